@@ -64,7 +64,7 @@ var outcomeMatch = regexp.MustCompile(`outcome(?:=|!=|=~|!~)\\?"([a-z_|]+)\\?"`)
 // dashboard and the alerts use no others.
 func TestDocumentedOutcomes(t *testing.T) {
 	t.Parallel()
-	documentation := readRepositoryFile(t, "docs/operations.md")
+	documentation := readRepositoryFile(t, "docs/server-monitoring.md")
 	known := []string{"success", "client_error", "server_error", "cut", "failed"}
 	for _, event := range []runtime.Event{
 		runtime.EventExecuted, runtime.EventReplayed, runtime.EventReleased, runtime.EventUnknown, runtime.EventInProgress,
@@ -102,7 +102,7 @@ func TestDocumentedAlerts(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(readRepositoryFile(t, "deploy/prometheus-rules.yaml")), &rules); err != nil {
 		t.Fatal(err)
 	}
-	documentation, count := readRepositoryFile(t, "docs/operations.md"), 0
+	documentation, count := readRepositoryFile(t, "docs/server-monitoring.md"), 0
 	for _, group := range rules.Groups {
 		for _, rule := range group.Rules {
 			count++

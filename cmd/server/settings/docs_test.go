@@ -2,6 +2,7 @@ package settings_test
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"testing"
 
@@ -11,12 +12,20 @@ import (
 // documentedName matches environment variables and the names of settings in code spans.
 var documentedName = regexp.MustCompile("ONCEBERG_[A-Z_]+|`(?:auth|catalog|idempotency|limits|log|tls|tracing)\\.[a-z0-9.-]+")
 
-// TestDocumentedSettings checks that the settings and variables in docs/operations.md exist.
+// TestDocumentedSettings checks that the settings and variables in the pages about the server exist.
 func TestDocumentedSettings(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../../docs/operations.md")
+	pages, err := filepath.Glob("../../../docs/server*.md")
 	if err != nil {
 		t.Fatal(err)
+	}
+	var text []byte
+	for _, page := range pages {
+		content, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, content...)
 	}
 	known := map[string]bool{}
 	for _, key := range settings.Keys() {
