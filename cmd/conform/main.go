@@ -128,6 +128,7 @@ func (s *settings) addReportFlags(f *pflag.FlagSet) {
 }
 
 func (s *settings) addFlags(f *pflag.FlagSet) {
+	f.SetNormalizeFunc(resolveDeprecatedFlag)
 	f.SortFlags = false
 	s.addTargetFlags(f)
 	f.StringVar(&s.secondToken, "second-token", "", "`token` of a second principal")
