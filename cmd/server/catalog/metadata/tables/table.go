@@ -31,6 +31,17 @@ type Table struct {
 	Metadata []byte
 }
 
+// NewTable returns the table of a metadata file that the catalog has stored. It does not check the text, which must not
+// be changed afterwards.
+func NewTable(metadataLocation string, text []byte) *Table {
+	return &Table{MetadataLocation: metadataLocation, Metadata: text}
+}
+
+// Size returns an estimate of the table's memory in bytes. It never changes.
+func (t *Table) Size() int64 {
+	return int64(cap(t.Metadata) + len(t.Metadata)/8 + len(t.MetadataLocation) + 4096)
+}
+
 // ParseFile parses an existing metadata file, so that its table can be registered.
 func ParseFile(metadataLocation string, text []byte) (*Table, error) {
 	err := rawjson.Check(text)
