@@ -31,6 +31,9 @@ type Config struct {
 	Optional     []string    `yaml:"optional"`      // properties, as Schema.property, that are optional although the spec requires them
 	DocComments  DocComments `yaml:"doc-comments"`
 	Summaries    string      `yaml:"summaries"` // file with one-line summaries, for FromSummaries
+
+	// ValidateRequests makes the handlers enforce enum, const, pattern, lengths, ranges and formats.
+	ValidateRequests bool `yaml:"validate"`
 }
 
 // DocComments is the source of the doc comments in the generated code.

@@ -48,6 +48,9 @@ type Operation struct {
 	// Shapes has the name of the request body's shape for each media type that is
 	// JSON or a form.
 	Shapes map[string]string
+	// ParameterShapes has the names of the shapes of parameters, by keys such as "query pageSize". A
+	// parameter has no shape if its Go type is enough to check it.
+	ParameterShapes map[string]string
 	// BodyRequired is false if the request body may be left out.
 	BodyRequired bool
 }

@@ -37,6 +37,8 @@ type Options struct {
 	// SecretFields lists more names of response properties and headers that must not be stored.
 	// StoredFields lists names that are stored although they look like those of secrets.
 	SecretFields, StoredFields []string
+	// Validate adds the limits of values to the shapes, such as enum and maximum.
+	Validate bool
 }
 
 // DefaultHeader is the header in Iceberg's spec.
