@@ -1,0 +1,103 @@
+package commitcheck
+
+import "strings"
+
+// State says whether a commit was applied.
+type State int
+
+const (
+	// Unknown means that the metadata proves neither of the other states.
+	Unknown State = iota
+	// Applied means that the commit was applied. Later commits may have undone its changes.
+	Applied
+	// NotApplied means that the commit is not in the history of this version of the table. A request
+	// that is still running can apply it later, unless [Result.Superseded] is true.
+	NotApplied
+)
+
+// String returns "unknown", "applied" or "not applied".
+func (s State) String() string {
+	switch s {
+	case Applied:
+		return "applied"
+	case NotApplied:
+		return "not applied"
+	}
+	return "unknown"
+}
+
+// Result is the result of [Check].
+type Result struct {
+	State State
+	// KeepFiles is true if this table uses files of the commit, or may use them. A server must then
+	// not respond with a 4xx. It is true for [Applied]. It is true for [Unknown] if the snapshots that
+	// would decide the state have expired, or if the table has a different snapshot with the same ID.
+	KeepFiles bool
+	// Superseded is true if the state is [NotApplied] and cannot change, because another snapshot has
+	// the sequence number of the commit's snapshot.
+	Superseded bool
+}
+
+// Check calls [Parse] and [Commit.Check].
+func Check(commit, metadata []byte) (Result, error) {
+	c, err := Parse(commit)
+	if err != nil {
+		return Result{}, err
+	}
+	return c.Check(metadata)
+}
+
+// Check looks for the commit in table metadata: the content of a metadata file, or the member
+// "metadata" of a loadTable response. It recognises an expired snapshot as long as another snapshot
+// has it as parent, or the snapshot log names it.
+//
+// Check decodes all snapshots. A server saves this time if it checks only commits that have failed.
+func (c *Commit) Check(metadata []byte) (Result, error) {
+	if !c.IsRecognizable() {
+		return Result{}, nil
+	}
+	t, err := parseTable(metadata)
+	if err != nil {
+		return Result{}, err
+	}
+	applied := c.creates && t.UUID != "" && strings.EqualFold(c.assignedUUID, t.UUID)
+	for _, added := range c.snapshots {
+		if found, ok := t.byID[*added.ID]; ok && found.ManifestList != added.ManifestList {
+			return Result{KeepFiles: true}, nil
+		}
+		applied = applied || t.mentions(*added.ID)
+	}
+	switch {
+	case applied:
+		return Result{State: Applied, KeepFiles: true}, nil
+	case c.creates, c.assertedUUID != "" && !strings.EqualFold(c.assertedUUID, t.UUID):
+		return Result{}, nil // the commit's table may have another name now
+	}
+	return c.checkAbsent(t), nil
+}
+
+// checkAbsent returns the result for a commit whose snapshots the table does not mention. A commit
+// is atomic, so a proof for one of its snapshots is enough.
+func (c *Commit) checkAbsent(t *table) Result {
+	isSameTable, isAbsent, isSuperseded := c.assertedUUID != "", false, false
+	for _, added := range c.snapshots {
+		isSameTable = isSameTable || added.hasParent() && t.mentions(*added.Parent)
+		switch {
+		case added.Sequence <= 0:
+			isAbsent = isAbsent || t.hasAllSnapshotsSince(added)
+		case added.Sequence > t.lastSequence():
+			isAbsent = true
+		case t.hasSequence(added.Sequence):
+			isAbsent = true
+			// Iceberg accepts a used sequence number from a snapshot without a parent.
+			isSuperseded = isSuperseded || added.hasParent()
+		}
+	}
+	switch {
+	case !isAbsent:
+		return Result{KeepFiles: len(t.Snapshots) > 0}
+	case !isSameTable:
+		return Result{}
+	}
+	return Result{State: NotApplied, Superseded: isSuperseded}
+}
