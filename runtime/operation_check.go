@@ -1,0 +1,87 @@
+package runtime
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// CheckOperations returns an error if the guard would ignore keys or settings with these
+// operations. Middleware panics with this error.
+func (g *Guard) CheckOperations(operations []*Operation) error {
+	ids, routes := map[string]bool{}, map[string]string{}
+	for i, op := range operations {
+		if op == nil {
+			return fmt.Errorf("runtime: operations[%d] is nil", i)
+		}
+		if err := errors.Join(op.checkRoute(), op.checkKey()); err != nil {
+			return err
+		}
+		if op.ID == "" || ids[op.ID] {
+			return fmt.Errorf("runtime: operation %s: ID %q is empty or not unique", op.Endpoint(), op.ID)
+		}
+		if other, taken := routes[op.routeWithoutNames()]; taken {
+			return fmt.Errorf("runtime: operations %q and %q have the same method and path", other, op.ID)
+		}
+		ids[op.ID], routes[op.routeWithoutNames()] = true, op.ID
+	}
+	if !slices.ContainsFunc(operations, func(op *Operation) bool { return op.Idempotent }) {
+		return errors.New("runtime: no operation accepts an idempotency key")
+	}
+	if g == nil {
+		return nil
+	}
+	for _, op := range slices.Concat(g.cfg.ReadOnly, g.cfg.RequireKey) {
+		if ids[op.ID] && !slices.Contains(operations, op) {
+			return fmt.Errorf("runtime: Config has the operation %q of another generated package", op.ID)
+		}
+	}
+	return nil
+}
+
+// checkKey returns an error if the fields about the idempotency key contradict each other.
+func (op *Operation) checkKey() error {
+	switch {
+	case op.Idempotent && (op.KeyHeader == "" || strings.ContainsAny(op.KeyHeader, ": \t")):
+		return fmt.Errorf("runtime: operation %q: KeyHeader must be a header name such as Idempotency-Key, not %q", op.ID, op.KeyHeader)
+	case !op.Idempotent && (op.KeyHeader != "" || op.KeyRequired):
+		return fmt.Errorf("runtime: operation %q has KeyHeader or KeyRequired, but Idempotent is false", op.ID)
+	}
+	return nil
+}
+
+// checkRoute returns an error if no request can match the method and the path.
+func (op *Operation) checkRoute() error {
+	if op.Method == "" || op.Method != strings.ToUpper(strings.TrimSpace(op.Method)) {
+		return fmt.Errorf("runtime: operation %q: Method must be an HTTP method in upper case, not %q", op.ID, op.Method)
+	}
+	isInvalid := func(segment string) bool {
+		name, _ := parameterName(segment)
+		return strings.ContainsAny(name, "{}*?") || strings.HasPrefix(name, ":") || strings.HasSuffix(name, "...")
+	}
+	if !strings.HasPrefix(op.Path, "/") || slices.ContainsFunc(strings.Split(op.Path, "/"), isInvalid) {
+		return fmt.Errorf("runtime: operation %q: Path must have the form /v1/namespaces/{namespace}, not %q", op.ID, op.Path)
+	}
+	return nil
+}
+
+// routeWithoutNames returns the method and the path, without the names of the parameters.
+func (op *Operation) routeWithoutNames() string {
+	segments := strings.Split(op.Path, "/")
+	for i, segment := range segments {
+		if _, ok := parameterName(segment); ok {
+			segments[i] = "{}"
+		}
+	}
+	return op.Method + " " + strings.Join(segments, "/")
+}
+
+// parameterName returns the name in a segment such as {table}. For other segments it returns the
+// segment and false.
+func parameterName(segment string) (string, bool) {
+	if strings.HasPrefix(segment, "{") && strings.HasSuffix(segment, "}") {
+		return segment[1 : len(segment)-1], true
+	}
+	return segment, false
+}
