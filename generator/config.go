@@ -34,6 +34,11 @@ type Config struct {
 
 	// ValidateRequests makes the handlers enforce enum, const, pattern, lengths, ranges and formats.
 	ValidateRequests bool `yaml:"validate"`
+
+	// Renames maps names of component schemas to their Go names.
+	//
+	// Deprecated: write x-go-name in the spec, and set GoNames.
+	Renames map[string]string `yaml:"renames"`
 }
 
 // DocComments is the source of the doc comments in the generated code.

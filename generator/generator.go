@@ -69,7 +69,7 @@ func Analyze(spec []byte, c Config) (*Analysis, error) {
 		return nil, err
 	}
 	repaired := read.Clone()
-	repairs, err := repair.Apply(repaired, repair.Options{Raw: c.Raw, Optional: c.Optional})
+	repairs, err := repair.Apply(repaired, repair.Options{Raw: c.Raw, Optional: c.Optional, Renames: c.Renames})
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"html"
 	"io"
 	"os"
 	"os/signal"
@@ -154,46 +155,16 @@ func writeResult(cmd *cobra.Command, format string, result interface{ WriteText(
 		return result.WriteText(cmd.OutOrStdout())
 	case "json":
 		return report.WriteJSON(cmd.OutOrStdout(), result)
+	case "html": // deprecated, and therefore not in the help
+		var text strings.Builder
+		if err := result.WriteText(&text); err != nil {
+			return err
+		}
+		const page = "<!DOCTYPE html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<title>%s</title>\n<pre>%s</pre>\n</html>\n"
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), page, cmd.CommandPath(), html.EscapeString(text.String()))
+		return err
 	}
 	return fmt.Errorf("--format: %q is not text or json", format)
-}
-
-func newCopyWithoutDescriptionsCommand() *cobra.Command {
-	var from, out, source string
-	cmd := &cobra.Command{
-		Use:   "import --from FILE --source URL",
-		Short: "Copy a spec without its descriptions and examples",
-		Long: "import copies the interface that a spec defines: paths, operations, parameters,\n" +
-			"schemas, statuses, media types and security. It leaves out descriptions, summaries,\n" +
-			"examples, comments and extensions.",
-		Example: "  gen import --from rest-catalog-open-api.yaml \\\n" +
-			"      --source https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml",
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			text, err := generator.ReadSpec(from, cmd.InOrStdin())
-			if err != nil {
-				return err
-			}
-			text, err = generator.CopyWithoutDescriptions(from, text, source)
-			if err != nil {
-				return err
-			}
-			if out == "-" {
-				_, err = cmd.OutOrStdout().Write(text)
-				return err
-			}
-			return os.WriteFile(out, text, 0o644)
-		},
-	}
-	cmd.Flags().StringVar(&from, "from", "", "the spec to copy; - reads standard input")
-	cmd.Flags().StringVar(&source, "source", "", "where the spec comes from, for the first lines of the copy")
-	cmd.Flags().StringVar(&out, "out", "spec/rest-catalog-open-api.yaml", "the file to write; - writes standard output")
-	for _, name := range []string{"from", "source"} {
-		if err := cmd.MarkFlagRequired(name); err != nil {
-			panic(err) // the flag exists
-		}
-	}
-	return cmd
 }
 
 // warnAboutKeys warns about mutations that accept no key, about reads for which the spec declares a key, and

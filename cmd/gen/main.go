@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/internal/version"
 )
 
 // Exit codes. A command that exits with exitError has changed no file, except that init may have written some.
@@ -40,6 +41,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		Example: "  gen                                     use onceberg.yaml in this folder\n" +
 			"  gen --spec rest-catalog-open-api.yaml --out catalog --package catalog\n" +
 			"  gen check                               in CI: is the generated code up to date?",
+		Version:       version.String(),
 		Args:          cobra.NoArgs,
 		RunE:          generate.RunE,
 		SilenceErrors: true,
@@ -48,6 +50,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root.CompletionOptions.DisableDefaultCmd = true
 	c.addFlags(root)
 	root.AddCommand(generate, newCheckCommand(c), newReportCommand(c), newDiffCommand(c), newCopyWithoutDescriptionsCommand(), newInitCommand())
+	root.AddCommand(newSpecCommand())
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
@@ -88,6 +91,8 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.BoolVar(&c.flags.ValidateRequests, "validate", false, "handlers enforce enum, const, pattern, lengths, ranges and formats")
 	f.StringVar((*string)(&c.flags.DocComments), "doc-comments", "", "source of doc comments: spec, summaries or none (default spec)")
 	f.StringVar(&c.flags.Summaries, "summaries", "", "YAML file with one-line summaries, for --doc-comments summaries; its keys operations and schemas map names to text")
+	f.StringToStringVar(&c.flags.Renames, "renames", nil, "other Go names for schemas: Old=New") //nolint:staticcheck // the flag of the deprecated setting
+	f.Lookup("renames").Hidden = true
 }
 
 // readConfig returns the settings of the configuration file, after the flags have replaced some. It does not check

@@ -202,11 +202,13 @@ func TestHelp(t *testing.T) {
 	names := []string{"generate", "check", "report", "diff", "import", "init"}
 	config := reflect.TypeFor[generator.Config]()
 	for i := range config.NumField() {
-		names = append(names, "--"+config.Field(i).Tag.Get("yaml"))
+		if name := config.Field(i).Tag.Get("yaml"); name != "renames" {
+			names = append(names, "--"+name)
+		}
 	}
 	r := gen("", "--help")
 	for _, name := range names {
-		if !strings.Contains(r.stdout, "  "+name+" ") {
+		if !strings.Contains(r.stdout, "  "+name+" ") && !strings.Contains(r.stdout, "  "+name+"[") {
 			t.Errorf("--help does not list %s:\n%s", name, r.stdout)
 		}
 	}
@@ -252,5 +254,12 @@ func TestWarnings(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestVersion(t *testing.T) {
+	t.Parallel()
+	if r := gen("", "--version"); r.code != exitOK || !strings.HasPrefix(r.stdout, "gen version ") {
+		t.Errorf("%+v", r)
 	}
 }

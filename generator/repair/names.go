@@ -2,6 +2,8 @@ package repair
 
 import (
 	"fmt"
+	"go/token"
+	"maps"
 	"slices"
 	"strings"
 
@@ -136,4 +138,21 @@ func (r *repairer) renameSchema(from, to string) {
 			}
 		}
 	})
+}
+
+// applyRenames gives component schemas the Go names that the configuration lists.
+func (r *repairer) applyRenames(renames map[string]string) {
+	for _, from := range slices.Sorted(maps.Keys(renames)) {
+		switch to := renames[from]; {
+		case !r.schemas().Has(from):
+			r.err = fmt.Errorf("renames: the spec has no schema %s", from)
+		case oapi.TypeName(to) != to || !token.IsExported(to):
+			r.err = fmt.Errorf("renames: %s: %q is not an exported Go name", from, to)
+		case r.schemas().Has(to):
+			r.err = fmt.Errorf("renames: %s: the spec already has a schema %s", from, to)
+		default:
+			r.report("name", schemaPointer(from), "its Go name is %s, by configuration", to)
+			r.renameSchema(from, to)
+		}
+	}
 }

@@ -23,8 +23,9 @@ type Repair struct {
 
 // Options are the parts of the configuration that change a spec.
 type Options struct {
-	Raw      []string // component schemas that become raw JSON in Go
-	Optional []string // properties, as Schema.property, that become optional
+	Raw      []string          // component schemas that become raw JSON in Go
+	Optional []string          // properties, as Schema.property, that become optional
+	Renames  map[string]string // Go names of component schemas
 }
 
 // Apply repairs a spec in place and returns the changes. It fails if the options name a schema that does not exist,
@@ -43,6 +44,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		r.mergeAllOf,
 		r.keepUntypedAsRaw,
 		r.addTextTypes,
+		func() { r.applyRenames(opts.Renames) },
 		r.nameInlineSchemas,
 		r.renameConflictingSchemas,
 	} {

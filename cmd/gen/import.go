@@ -1,0 +1,91 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/spf13/cobra"
+
+	"github.com/onceberg/onceberg/generator"
+)
+
+func newCopyWithoutDescriptionsCommand() *cobra.Command {
+	var from, out, source string
+	cmd := &cobra.Command{
+		Use:   "import --from FILE --source URL",
+		Short: "Copy a spec without its descriptions and examples",
+		Long: "import copies the interface that a spec defines: paths, operations, parameters,\n" +
+			"schemas, statuses, media types and security. It leaves out descriptions, summaries,\n" +
+			"examples, comments and extensions.",
+		Example: "  gen import --from rest-catalog-open-api.yaml \\\n" +
+			"      --source https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml",
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return importSpec(cmd, from, out, source) },
+	}
+	cmd.Flags().StringVar(&from, "from", "", "the spec to copy; - reads standard input")
+	cmd.Flags().StringVar(&source, "source", "", "where the spec comes from, for the first lines of the copy")
+	cmd.Flags().StringVar(&out, "out", "spec/rest-catalog-open-api.yaml", "the file to write; - writes standard output")
+	for _, name := range []string{"from", "source"} {
+		if err := cmd.MarkFlagRequired(name); err != nil {
+			panic(err) // the flag exists
+		}
+	}
+	return cmd
+}
+
+// importSpec copies the spec in the file from, without its descriptions, to the file out.
+func importSpec(cmd *cobra.Command, from, out, source string) error {
+	text, err := generator.ReadSpec(from, cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	text, err = generator.CopyWithoutDescriptions(from, text, source)
+	if err != nil {
+		return err
+	}
+	if out == "-" {
+		_, err = cmd.OutOrStdout().Write(text)
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(out), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(out, text, 0o644)
+}
+
+// newSpecCommand returns the hidden command "gen spec import", the former name of "gen import".
+func newSpecCommand() *cobra.Command {
+	var from, out, repository, revision, path string
+	cmd := &cobra.Command{
+		Use:   "import --from FILE",
+		Short: "Deprecated: use gen import",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			fmt.Fprintln(cmd.ErrOrStderr(), `gen: warning: "gen spec import" is deprecated; use "gen import"`)
+			replaced, _ := os.ReadFile(out) // without this file, the flags have no defaults
+			recorded := func(name string) string {
+				if match := regexp.MustCompile(`(?m)^# [Ss]ource.* ` + name + `: ([^,\r\n]+)`).FindSubmatch(replaced); match != nil {
+					return string(match[1])
+				}
+				return "unknown"
+			}
+			return importSpec(cmd, from, out, fmt.Sprintf("repository: %s, revision: %s, path: %s",
+				cmp.Or(repository, recorded("repository")), cmp.Or(revision, "unknown"), cmp.Or(path, recorded("path"))))
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&from, "from", "", "the spec to copy; - reads standard input")
+	f.StringVar(&out, "out", "spec/rest-catalog-open-api.yaml", "the file to write; - writes standard output")
+	f.StringVar(&repository, "repository", "", "repository of the spec (default as in the replaced file)")
+	f.StringVar(&revision, "revision", "", "revision of the repository")
+	f.StringVar(&path, "path", "", "path of the spec in the repository (default as in the replaced file)")
+	if err := cmd.MarkFlagRequired("from"); err != nil {
+		panic(err) // the flag exists
+	}
+	spec := &cobra.Command{Use: "spec", Hidden: true}
+	spec.AddCommand(cmd)
+	return spec
+}
