@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [interop, chaos]
+  build-tags: [corpus, interop, chaos]
 
 linters:
   default: none

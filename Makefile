@@ -41,6 +41,12 @@ test: deps ## test the libraries and the generator, with the race detector
 test-server: deps ## test the catalog server, with the race detector
 	cd cmd/server && $(RACE) $$(go list ./... | grep -v -e tests/faulty -e tests/deployments -e tests/chaos -e tests/attacks)
 
+.PHONY: corpus
+corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
+	@test -d "$$ONCEBERG_SPEC_DIR" || { echo "Set ONCEBERG_SPEC_DIR to the folder with the public specs; see spec/README.md" >&2; exit 1; }
+	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -tags corpus -count=1 -timeout 20m -run '^TestCorpus' \
+		./spec ./conformance ./generator/report ./tests/golden ./cmd/gen
+
 .PHONY: attacks
 attacks: ## tests with requests that try to exhaust the server
 	go test -count=1 -timeout 20m ./cmd/server/tests/attacks

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-
-	"github.com/onceberg/onceberg/internal/upstream"
 )
 
 func TestMalformedKeys(t *testing.T) {
@@ -60,21 +58,5 @@ func TestDefinitionsAreComplete(t *testing.T) {
 			t.Errorf("%+v", c)
 		}
 		ids[c.ID] = true
-	}
-}
-
-// Each sentence is a quotation from the specification, up to the first ellipsis.
-func TestSentencesAreQuotations(t *testing.T) {
-	t.Parallel()
-	text := upstream.Spec(t, upstream.Files[0])
-	if text == nil {
-		return
-	}
-	spec := strings.Join(strings.Fields(string(text)), " ")
-	for _, c := range Cases() {
-		sentence, _, _ := strings.Cut(c.Sentence, " …")
-		if strings.HasPrefix(c.Source, "rest-catalog-open-api.yaml") && !strings.Contains(spec, sentence) {
-			t.Errorf("%s: the specification does not contain %q", c.ID, sentence)
-		}
 	}
 }

@@ -1,17 +1,13 @@
 package spec_test
 
 import (
-	"bytes"
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/onceberg/onceberg/generator"
-	"github.com/onceberg/onceberg/internal/upstream"
 	"github.com/onceberg/onceberg/spec"
 )
 
@@ -53,42 +49,6 @@ func decode[T any](t *testing.T, source []byte) T {
 	return value
 }
 
-func TestDocumentIsImportedFromUpstream(t *testing.T) {
-	t.Parallel()
-	if n := len(decode[openAPI](t, spec.Document()).operations(t)); n != 35 {
-		t.Errorf("the spec has %d operations, want 35", n)
-	}
-	source := upstream.Spec(t, "iceberg-main-2026-08-21.yaml")
-	if source == nil {
-		return
-	}
-	want, err := generator.CopyWithoutDescriptions("upstream", source, "https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !bytes.Equal(spec.Document(), want) {
-		t.Error("rest-catalog-open-api.yaml is not the result of gen import for upstream's file")
-	}
-}
-
-func TestEveryOperationHasASummary(t *testing.T) {
-	t.Parallel()
-	specs := map[string][]byte{"our own": spec.Document()}
-	for _, name := range upstream.Files {
-		if source := upstream.Spec(t, name); source != nil {
-			specs[name] = source
-		}
-	}
-	ours := decode[summaries](t, spec.Summaries())
-	for name, source := range specs {
-		for id := range decode[openAPI](t, source).operations(t) {
-			if ours.Operations[id] == "" {
-				t.Errorf("%s: operation %s has no summary", name, id)
-			}
-		}
-	}
-}
-
 func TestSummariesBelongToTheSpec(t *testing.T) {
 	t.Parallel()
 	ours, document := decode[summaries](t, spec.Summaries()), decode[openAPI](t, spec.Document())
@@ -128,29 +88,18 @@ func TestSummariesCompleteASentence(t *testing.T) {
 	}
 }
 
-// A summary must not have five consecutive words in common with upstream's spec.
-func TestSummariesAreOurOwnWords(t *testing.T) {
+func TestEveryOperationHasASummary(t *testing.T) {
 	t.Parallel()
-	ours := decode[summaries](t, spec.Summaries())
-	for _, name := range upstream.Files {
-		source := upstream.Spec(t, name)
-		if source == nil {
-			return
-		}
-		theirs := " " + strings.Join(words(string(source)), " ") + " "
-		for _, group := range []map[string]string{ours.Operations, ours.Schemas} {
-			for key, text := range group {
-				run := words(text)
-				for i := 0; i+5 <= len(run); i++ {
-					if phrase := strings.Join(run[i:i+5], " "); strings.Contains(theirs, " "+phrase+" ") {
-						t.Errorf("%s: %q is also in upstream's spec (%s)", key, phrase, name)
-					}
-				}
-			}
-		}
-	}
+	checkSummaries(t, spec.Document())
 }
 
-func words(s string) []string {
-	return strings.FieldsFunc(strings.ToLower(s), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
+// checkSummaries fails the test if an operation of a spec has no summary.
+func checkSummaries(t *testing.T, source []byte) {
+	t.Helper()
+	ours := decode[summaries](t, spec.Summaries())
+	for id := range decode[openAPI](t, source).operations(t) {
+		if ours.Operations[id] == "" {
+			t.Errorf("operation %s has no summary", id)
+		}
+	}
 }

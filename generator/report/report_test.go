@@ -10,7 +10,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/report"
-	"github.com/onceberg/onceberg/internal/upstream"
 )
 
 const shop = `openapi: 3.1.0
@@ -168,30 +167,5 @@ added    schemas.Order.note: {"type":"string"}
 `
 	if diff := cmp.Diff(want, text.String()); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
-	}
-}
-
-func TestUpstream(t *testing.T) {
-	t.Parallel()
-	for file, want := range map[string]string{
-		"iceberg-main-2026-08-21.yaml": "35 operations, 17 declare Idempotency-Key, 17 idempotent",
-		"iceberg-1.11.0.yaml":          "32 operations, 16 declare Idempotency-Key, 16 idempotent",
-		"iceberg-1.6.1.yaml":           "25 operations, 0 declare Idempotency-Key, 0 idempotent",
-	} {
-		spec := upstream.Spec(t, file)
-		if spec == nil {
-			return
-		}
-		a := analyze(t, string(spec), generator.Config{Spec: file})
-		if got := report.Describe(a).String(); !strings.HasSuffix(got, want) {
-			t.Errorf("%s: %s, want %s", file, got, want)
-		}
-		imported, err := generator.CopyWithoutDescriptions(file, spec, "a test")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if d := report.Compare(a, analyze(t, string(imported), generator.Config{Spec: file})); len(d.Changes) > 0 {
-			t.Errorf("%s: the imported spec differs: %+v", file, d.Changes)
-		}
 	}
 }

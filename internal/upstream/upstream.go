@@ -1,57 +1,63 @@
-// Package upstream provides Apache Iceberg's original specs to tests.
+// Package upstream provides public specs to the tests of "make corpus".
 //
-// The files are not part of this repository. Tests look for them in the folder that ONCEBERG_SPEC_DIR names, or else in
-// shared/spec below a parent of the working folder.
+// The files are not part of this repository. They are in the folder that the environment variable ONCEBERG_SPEC_DIR
+// names. Tests that use this package have the build tag corpus, and names that begin with TestCorpus.
 package upstream
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"testing"
 )
 
-// Files are the names of the specs, newest first.
+// Files are the names of Apache Iceberg's specs, newest first.
 var Files = []string{
 	"iceberg-main-2026-08-21.yaml",
 	"iceberg-1.11.0.yaml",
 	"iceberg-1.6.1.yaml",
 }
 
-// Spec returns the spec with this file name. If the file does not exist, it returns nil and logs that the spec was not
-// checked. If the environment variable CI or ONCEBERG_SPEC_DIR is set, a missing file fails the test.
-func Spec(t testing.TB, name string) []byte {
+// Path returns the path of a file in the folder of the specs.
+func Path(t testing.TB, name string) string {
 	t.Helper()
 	folder := os.Getenv("ONCEBERG_SPEC_DIR")
-	if folder != "" {
-		return read(t, filepath.Join(folder, name))
+	if folder == "" {
+		t.Fatal("set ONCEBERG_SPEC_DIR to the folder with the public specs; see spec/README.md")
 	}
-	folder, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for folder != filepath.Dir(folder) {
-		folder = filepath.Dir(folder)
-		if path := filepath.Join(folder, "shared", "spec", name); exists(path) {
-			return read(t, path)
-		}
-	}
-	if os.Getenv("CI") != "" {
-		t.Fatalf("%s is missing; set ONCEBERG_SPEC_DIR to its folder", name)
-	}
-	t.Logf("NOT CHECKED on %s: set ONCEBERG_SPEC_DIR to its folder", name)
-	return nil
+	return filepath.Join(folder, name)
 }
 
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
-func read(t testing.TB, path string) []byte {
+// Spec returns the content of a file in the folder of the specs. A missing file fails the test.
+func Spec(t testing.TB, name string) []byte {
 	t.Helper()
-	text, err := os.ReadFile(path)
+	text, err := os.ReadFile(Path(t, name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return text
+}
+
+var versionField = regexp.MustCompile(`(?m)^\x{feff}?openapi:|"openapi"\s*:\s*"`)
+
+// Find returns the names of all specs below a subfolder, such as ".". It leaves out files without the field openapi,
+// which are parts of other specs. The test fails if there is no spec.
+func Find(t testing.TB, subfolder string) []string {
+	t.Helper()
+	var names []string
+	err := fs.WalkDir(os.DirFS(Path(t, ".")), subfolder, func(name string, _ fs.DirEntry, err error) error {
+		if err == nil && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) && versionField.Match(Spec(t, name)) {
+			names = append(names, name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatalf("find specs in %s: %v", Path(t, subfolder), err)
+	}
+	if len(names) == 0 {
+		t.Fatalf("%s has no specs", Path(t, subfolder))
+	}
+	return names
 }
