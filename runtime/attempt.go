@@ -172,7 +172,11 @@ func (k *keyedRequest) sendResponse(a *attempt) error {
 		if err != nil {
 			return stateUnknownError("The request was applied, but its response cannot be encoded", err)
 		}
-		_, _ = a.Write(body) // into memory
+		if a.body.Len() == 0 {
+			a.body = *bytes.NewBuffer(body) // avoids a copy of megabytes
+		} else {
+			_, _ = a.Write(body) // into memory
+		}
 	}
 	clear(k.w.Header())
 	maps.Copy(k.w.Header(), a.header)
@@ -273,6 +277,9 @@ func (k *keyedRequest) reconcile(ctx context.Context) (result ReconcileResult, b
 func writeBody(w http.ResponseWriter, r *http.Request, body any) error {
 	if body == nil {
 		WriteResponse(w, r, "", nil)
+		return nil
+	}
+	if WriteTrusted(w, r, "application/json", body) {
 		return nil
 	}
 	text, err := jsoncodec.Marshal(body)

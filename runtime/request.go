@@ -71,6 +71,7 @@ type responseState struct {
 	status     int
 	summary    []byte
 	summarized bool
+	trusted    []byte // see TrustJSON
 }
 
 type requestStateKey struct{}

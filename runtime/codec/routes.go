@@ -90,6 +90,8 @@ func newHandler(op *runtime.Operation, function reflect.Value, mediaTypes string
 			switch {
 			case encodeBody == nil && runtime.ResponseStatus(r.Context()) == op.Status:
 				return fmt.Errorf("the function for %s returned neither a response nor an error", op.ID)
+			case runtime.WriteTrusted(w, r, mediaType, results[0].Interface()):
+				return nil
 			case encodeBody == nil || runtime.DeferBody(w, r, encodeBody):
 				body = nil
 			default:
