@@ -1,0 +1,192 @@
+//go:build unix
+
+// Package testminio starts MinIO on a loopback address, as a real S3 and STS service for tests and benchmarks.
+// scripts/minio installs the program.
+package testminio
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+// The region and the keys of the administrator.
+const (
+	Region    = "eu-test-1"
+	AccessKey = "test-access-key"
+	SecretKey = "test-secret-key"
+)
+
+// Role is a role for STS. MinIO accepts every role, and gives a session at most the rights of the caller.
+const Role = "arn:aws:iam::123456789012:role/tables"
+
+const startTimeout = 2 * time.Minute
+
+// Endpoint is the URL of MinIO, or of a proxy in front of it.
+type Endpoint string
+
+// Properties returns the properties for catalog.Config.FileIO.
+func (e Endpoint) Properties() map[string]string {
+	return map[string]string{
+		"s3.endpoint": string(e), "s3.region": Region, "s3.access-key-id": AccessKey, "s3.secret-access-key": SecretKey,
+	}
+}
+
+// Flag returns the argument --catalog.io of the catalog server.
+func (e Endpoint) Flag() string {
+	properties := e.Properties()
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		pairs = append(pairs, name+"="+properties[name])
+	}
+	return "--catalog.io=" + strings.Join(pairs, ",")
+}
+
+// Server is a running MinIO.
+type Server struct {
+	Endpoint
+	// Client has the keys of the administrator.
+	Client *s3.Client
+
+	http    *http.Client
+	buckets atomic.Int64
+}
+
+// Start starts a server that ends with the test.
+func Start(tb testing.TB) *Server {
+	tb.Helper()
+	program, err := findProgram()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	address, err := freeAddress()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	home := tb.TempDir()
+	cmd := exec.Command(program, "server", "--quiet", "--address", address, filepath.Join(home, "data"))
+	cmd.Env = []string{
+		"HOME=" + home, "MINIO_ROOT_USER=" + AccessKey, "MINIO_ROOT_PASSWORD=" + SecretKey, "MINIO_SITE_REGION=" + Region,
+		"MINIO_UPDATE=off",  // it would contact its vendor
+		"MINIO_BROWSER=off", // the console would listen on all addresses
+	}
+	log := new(testproc.Log)
+	process, err := testproc.Start(cmd, log, func(line string) { fmt.Fprintln(log, line) })
+	if err != nil {
+		tb.Fatal(err)
+	}
+	s := &Server{Endpoint: Endpoint("http://" + address), http: &http.Client{Transport: &http.Transport{}}}
+	s.Client = s.ClientWith(AccessKey, SecretKey, "")
+	tb.Cleanup(func() {
+		s.http.CloseIdleConnections()
+		if err := process.Kill(); err != nil {
+			tb.Error(err)
+		}
+	})
+	if err := s.waitUntilReady(tb.Context(), process); err != nil {
+		tb.Fatalf("start MinIO: %v\n%s", err, log)
+	}
+	return s
+}
+
+func findProgram() (string, error) {
+	cache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache"))
+	for _, name := range []string{filepath.Join(cache, "onceberg", "minio", "bin", "minio"), "minio"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path, nil
+		}
+	}
+	return "", errors.New("MinIO is not installed: run scripts/minio")
+}
+
+func freeAddress() (string, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	return l.Addr().String(), l.Close()
+}
+
+// waitUntilReady waits for the health check that includes the buckets and the users.
+func (s *Server) waitUntilReady(ctx context.Context, process *testproc.Process) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, string(s.Endpoint)+"/minio/health/cluster", nil)
+	if err != nil {
+		return err
+	}
+	for {
+		if response, err := s.http.Do(request); err == nil {
+			response.Body.Close()
+			if response.StatusCode == http.StatusOK {
+				return nil
+			}
+		}
+		select {
+		case <-process.Done():
+			return errors.New("the program has ended")
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+// ClientWith returns a client with other credentials. It reads no settings of the machine.
+func (s *Server) ClientWith(accessKey, secretKey, sessionToken string) *s3.Client {
+	return s3.New(s3.Options{
+		BaseEndpoint: aws.String(string(s.Endpoint)), Region: Region, UsePathStyle: true, HTTPClient: s.http,
+		Credentials: credentials.NewStaticCredentialsProvider(accessKey, secretKey, sessionToken),
+	})
+}
+
+// Bucket creates a bucket and returns its location, such as "s3://bucket-1".
+func (s *Server) Bucket(tb testing.TB) string {
+	tb.Helper()
+	name := fmt.Sprint("bucket-", s.buckets.Add(1))
+	if _, err := s.Client.CreateBucket(tb.Context(), &s3.CreateBucketInput{Bucket: &name}); err != nil {
+		tb.Fatal(err)
+	}
+	return "s3://" + name
+}
+
+// Objects returns the locations of the objects that begin with a prefix, such as "s3://bucket-1/table/".
+func (s *Server) Objects(tb testing.TB, prefix string) (locations []string) {
+	tb.Helper()
+	bucket, key := Split(prefix)
+	for pages := s3.NewListObjectsV2Paginator(s.Client, &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: &key}); pages.HasMorePages(); {
+		page, err := pages.NextPage(tb.Context())
+		if err != nil {
+			tb.Fatal(err)
+		}
+		for _, object := range page.Contents {
+			locations = append(locations, "s3://"+bucket+"/"+*object.Key)
+		}
+	}
+	return locations
+}
+
+// Split returns the bucket and the key of a location.
+func Split(location string) (bucket, key string) {
+	_, path, _ := strings.Cut(location, "://")
+	bucket, key, _ = strings.Cut(path, "/")
+	return bucket, key
+}
