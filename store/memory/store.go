@@ -14,10 +14,9 @@ package memory
 
 import (
 	"bytes"
+	"container/heap"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -32,8 +31,8 @@ type Store struct {
 	closed     bool
 	entries    map[string]*entry
 	principals map[store.Hash]usage
-	bytes      int64     // the size of all payloads
-	nextExpiry time.Time // no record expires earlier
+	bytes      int64 // the size of all payloads
+	byExpiry   expiryHeap
 }
 
 var _ store.Store = (*Store)(nil)
@@ -43,6 +42,7 @@ type entry struct {
 	store.Record
 	retain    time.Duration // of the claim
 	takenOver bool          // the reservation was taken over from an earlier attempt
+	heapIndex int           // the position in Store.byExpiry
 }
 
 func (e *entry) expired(now time.Time) bool { return !now.Before(e.ExpiresAt) }
@@ -98,6 +98,7 @@ func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
+	s.byExpiry = nil
 	clear(s.entries)
 	clear(s.principals)
 	return nil
@@ -133,7 +134,8 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 		if err := s.checkLimits(claim.Binding.Principal, now); err != nil {
 			return store.Reservation{}, err
 		}
-		e = &entry{Record: store.Record{Key: claim.Key, CreatedAt: now}}
+		e = &entry{Record: store.Record{Key: claim.Key, CreatedAt: now, ExpiresAt: now.Add(claim.Retain)}}
+		heap.Push(&s.byExpiry, e)
 		s.entries[claim.Key] = e
 		s.addUsage(claim.Binding.Principal, 1, 0)
 	case e.Token == claim.Token && !e.Final() && !e.leaseExpired(now): // the caller repeats the call
@@ -153,13 +155,6 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 func (s *Store) startLease(e *entry, now time.Time, lease time.Duration) {
 	e.LeaseExpiresAt = now.Add(lease)
 	s.setExpiry(e, now.Add(max(e.retain, lease)))
-}
-
-func (s *Store) setExpiry(e *entry, at time.Time) {
-	e.ExpiresAt = at
-	if at.Before(s.nextExpiry) {
-		s.nextExpiry = at
-	}
 }
 
 // Finalize implements store.Store.
@@ -222,23 +217,6 @@ func (s *Store) PurgeExpired(ctx context.Context, limit int) (int, error) {
 	return s.deleteExpired(now, limit), nil
 }
 
-// deleteExpired deletes at most limit expired records, the oldest first, and returns how
-// many. A reservation never expires before its lease. The caller holds mu.
-func (s *Store) deleteExpired(now time.Time, limit int) int {
-	if now.Before(s.nextExpiry) {
-		return 0
-	}
-	byExpiry := slices.SortedFunc(maps.Values(s.entries), func(a, b *entry) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
-	for i, e := range byExpiry {
-		if i == limit || !e.expired(now) {
-			s.nextExpiry = e.ExpiresAt
-			return i
-		}
-		s.delete(e)
-	}
-	return len(byExpiry)
-}
-
 // delete deletes a record. The caller holds mu.
 func (s *Store) delete(e *entry) {
 	payload := 0
@@ -246,5 +224,6 @@ func (s *Store) delete(e *entry) {
 		payload = len(e.Outcome.Payload)
 	}
 	s.addUsage(e.Binding.Principal, -1, -payload)
+	heap.Remove(&s.byExpiry, e.heapIndex)
 	delete(s.entries, e.Key)
 }
