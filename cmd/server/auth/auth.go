@@ -75,6 +75,7 @@ func Open(s settings.Auth, now func() time.Time, log *slog.Logger) (*Auth, error
 	case settings.AuthOIDC:
 		a.openID = newOpenIDVerifier(s, now, log)
 		a.verifiers = append(a.verifiers, a.openID)
+		a.reloads = append(a.reloads, a.openID.keys.expire)
 	}
 	if s.RulesFile != "" {
 		rules, err := openFile("auth.rules-file", s.RulesFile, ParseRules)
@@ -124,7 +125,7 @@ func (a *Auth) openTokens(s settings.Auth, now func() time.Time) error {
 	return nil
 }
 
-// Reload reads all files again. The error names the files that are not valid; their
+// Reload reads all files again, and lets the cached keys of the OpenID issuer expire. The error names the files that are not valid; their
 // previous content stays in effect.
 func (a *Auth) Reload() error {
 	var problems []error
@@ -148,7 +149,7 @@ func (a *Auth) warnAboutEmptyFiles() {
 // Close closes the connections to the OpenID issuer.
 func (a *Auth) Close() {
 	if a.openID != nil {
-		a.openID.http.CloseIdleConnections()
+		a.openID.keys.http.CloseIdleConnections()
 	}
 }
 

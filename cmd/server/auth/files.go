@@ -10,8 +10,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"sync/atomic"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/onceberg/onceberg/internal/textfile"
 )
 
 // file has the parsed content of a file that a setting names. If a reload fails, it keeps the
@@ -61,9 +68,29 @@ func parseLines(content []byte, parse func(line string) error) error {
 	return lines.Err()
 }
 
-// cutWord splits a line at the first space or tab.
+// trailingComment matches a comment at the end of a line. A number, as in "worker #2", is part of the principal.
+var trailingComment = regexp.MustCompile(`[\s\pZ]+#(\D.*)?$`)
+
+// parseCredentialLines is like parseLines for files with principals. It accepts the encodings of common editors, and
+// comments at the end of a line.
+func parseCredentialLines(content []byte, parse func(line string) error) error {
+	text, err := textfile.Decode(content)
+	if err != nil {
+		return err
+	}
+	return parseLines([]byte(text), func(line string) (err error) {
+		if !utf8.ValidString(line) { // Windows calls this encoding ANSI
+			if line, err = charmap.Windows1252.NewDecoder().String(line); err != nil {
+				return fmt.Errorf("decode the text: %w", err)
+			}
+		}
+		return parse(trailingComment.ReplaceAllString(line, ""))
+	})
+}
+
+// cutWord splits a line at the first white space.
 func cutWord(line string) (word, rest string) {
-	i := strings.IndexAny(line, " \t")
+	i := strings.IndexFunc(line, unicode.IsSpace)
 	if i < 0 {
 		return line, ""
 	}
@@ -98,7 +125,7 @@ func parseHashedSecret(text string) (hashedSecret, error) {
 // token's digest. The time of a lookup depends only on digests, so it does not reveal tokens.
 func parseTokens(content []byte) (map[digest]string, error) {
 	tokens := map[digest]string{}
-	err := parseLines(content, func(line string) error {
+	err := parseCredentialLines(content, func(line string) error {
 		token, err := parseHashedSecret(line)
 		if err == nil && tokens[token.secret] != "" {
 			err = errors.New("duplicate token")
@@ -125,7 +152,7 @@ type clients map[string]hashedSecret
 // parseClients parses lines of the form "CLIENT-ID SHA256-OF-SECRET PRINCIPAL".
 func parseClients(content []byte) (clients, error) {
 	all := clients{}
-	err := parseLines(content, func(line string) error {
+	err := parseCredentialLines(content, func(line string) error {
 		id, rest := cutWord(line)
 		client, err := parseHashedSecret(rest)
 		if _, duplicate := all[id]; err == nil && duplicate {

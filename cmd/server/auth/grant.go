@@ -51,7 +51,7 @@ func (a *Auth) IssueToken(ctx context.Context, _ generated.GetTokenInput) (*gene
 	if err != nil {
 		return nil, err
 	}
-	if grant == tokenExchange && !a.tokenBelongsTo(ctx, form.Get("subject_token"), client) {
+	if grant == tokenExchange && !a.mayRenew(ctx, form.Get("subject_token"), client) {
 		return nil, oauthError("invalid_request", "The subject token belongs to another client")
 	}
 	token, err := a.issuer.newToken(id, client)
@@ -119,16 +119,14 @@ func isRenewal(ctx context.Context, form url.Values) bool {
 		form.Get("subject_token_type") == accessToken && form.Get("actor_token") == ""
 }
 
-// tokenBelongsTo reports whether a token has the client's principal. The token may have expired.
-func (a *Auth) tokenBelongsTo(ctx context.Context, token string, client hashedSecret) bool {
+// mayRenew reports whether a token has the client's principal. An issued token may have expired, and its signing
+// key may be gone after a restart. Its signature does not matter, because the client has sent its secret.
+func (a *Auth) mayRenew(ctx context.Context, token string, client hashedSecret) bool {
 	principal, err := a.principal(ctx, token)
-	if errors.Is(err, errExpiredToken) {
-		var claims *tokenClaims
-		if claims, _, err = a.issuer.verifySignature(token); err == nil {
-			principal = claims.Subject
-		}
+	if err != nil {
+		principal = unverifiedSubject(token)
 	}
-	return err == nil && principal == client.principal
+	return principal == client.principal
 }
 
 // oauthError returns the response for an error code of RFC 6749 section 5.2.

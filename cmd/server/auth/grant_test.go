@@ -171,7 +171,7 @@ func TestRenewalByExchange(t *testing.T) {
 	first, bobs := sv.requestToken(credentialsForm("etl", "s3cr3t")), sv.requestToken(credentialsForm("o/d+", "a b:%41"))
 	s.TokenKeyFile = "" // a random key
 	otherServer := open(t, s, c.now)
-	otherServers := otherServer.requestToken(credentialsForm("etl", "s3cr3t"))
+	otherServers := otherServer.requestToken(credentialsForm("o/d+", "a b:%41"))
 	renew := func(token string, headers ...string) (int, string) {
 		w, body := sv.postForm(exchangeForm(token, accessToken), headers...)
 		fresh, _ := body["access_token"].(string)
@@ -187,7 +187,7 @@ func TestRenewalByExchange(t *testing.T) {
 			t.Errorf("with the secret: %d, and then %d %s", status, code, principal)
 		}
 		for what, token := range map[string]string{
-			"another principal": bobs, "another principal's static token": "static-token-of-bob", "another server": otherServers, "not a token": "x",
+			"another principal": bobs, "another principal's static token": "static-token-of-bob", "another principal and key": otherServers, "not a token": "x",
 		} {
 			if status, _ := renew(token, "Authorization", basicHeader("etl", "s3cr3t")); status != 400 {
 				t.Errorf("%s: %d", what, status)
@@ -314,5 +314,20 @@ func TestInvalidIssuedTokens(t *testing.T) {
 	}
 	if status, text, _ := sv.request(sign(jose.HS256, "onceberg+jwt", key, with("exp", nil))); status != 401 {
 		t.Errorf("a token without expiry: %d %s", status, text)
+	}
+}
+
+// Java's client before 1.10 has no other way to get a new token after the server's signing key has changed.
+func TestRenewalWithNewSigningKey(t *testing.T) {
+	t.Parallel()
+	c := newClock()
+	before, s := startWithClients(t, c)
+	s.TokenKeyFile = ""
+	after := open(t, s, c.now)
+	form := exchangeForm(before.requestToken(credentialsForm("etl", "s3cr3t")), accessToken)
+	for secret, want := range map[string]int{"s3cr3t": 200, "wrong": 401} {
+		if w, body := after.postForm(form, "Authorization", basicHeader("etl", secret)); w.Code != want {
+			t.Errorf("%s: %d %v", secret, w.Code, body)
+		}
 	}
 }

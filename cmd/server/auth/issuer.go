@@ -8,9 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"unicode/utf8"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"github.com/onceberg/onceberg/internal/textfile"
 )
 
 // tokenIssuer signs and verifies the tokens of the token endpoint.
@@ -28,6 +31,10 @@ const minKeyLength = 32
 
 // parseSigningKeys parses a file with a signing key in each line.
 func parseSigningKeys(content []byte) ([][]byte, error) {
+	// With a byte order mark, a comment in the first line would become the key. Random bytes are used unchanged.
+	if text, err := textfile.Decode(content); err == nil && utf8.ValidString(text) {
+		content = []byte(text)
+	}
 	var keys [][]byte
 	err := parseLines(content, func(line string) error {
 		if len(line) < minKeyLength {
@@ -116,4 +123,14 @@ func (i *tokenIssuer) verifySignature(token string) (claims *tokenClaims, key []
 		}
 	}
 	return nil, nil, errors.Join(errInvalidToken, err)
+}
+
+// unverifiedSubject returns the principal that an issued token names, or "". It does not check the signature.
+func unverifiedSubject(token string) string {
+	var claims jwt.Claims
+	parsed, err := jwt.ParseSigned(token, []jose.SignatureAlgorithm{jose.HS256})
+	if err != nil || parsed.UnsafeClaimsWithoutVerification(&claims) != nil {
+		return ""
+	}
+	return claims.Subject
 }

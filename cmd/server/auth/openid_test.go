@@ -283,3 +283,36 @@ func TestOpenIDInvalidConfiguration(t *testing.T) {
 		})
 	}
 }
+
+// A removed key stops working although no client uses the new key.
+func TestOpenIDRemovedKey(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		after        time.Duration
+		down, reload bool
+		status       int
+	}{
+		"after a minute":    {after: time.Minute, status: 401},
+		"after a reload":    {after: time.Second, reload: true, status: 401},
+		"in a short outage": {after: 59 * time.Minute, down: true, status: 200},
+		"in a long outage":  {after: time.Hour, down: true, status: 503},
+	} {
+		i, c := authtest.NewIssuer(t), newClock()
+		sv := open(t, openIDSettings(i.URL), c.now)
+		token := i.Token(claims(i, c, nil))
+		if status, text, _ := sv.request(token); status != 200 {
+			t.Fatalf("%d %s", status, text)
+		}
+		i.RotateKey(true)
+		i.SetDown(test.down)
+		c.advance(test.after)
+		if test.reload {
+			sv.Reload()
+		}
+		for range 2 {
+			if status, text, _ := sv.request(token); status != test.status {
+				t.Errorf("%s: %d %s", name, status, text)
+			}
+		}
+	}
+}

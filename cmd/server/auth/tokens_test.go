@@ -205,3 +205,23 @@ func TestTwoAuthorizationHeaders(t *testing.T) {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
+
+func TestFilesOfEditors(t *testing.T) {
+	t.Parallel()
+	sum := sha256Hex("one")
+	for content, want := range map[string]string{
+		sum + " loader # nightly\n":           "loader",
+		sum + " loader\t#nightly\n":           "loader",
+		sum + " worker #2 # nightly\n":        "worker #2",
+		sum + " c#\n":                         "c#",
+		"\ufeff" + sum + " loader\r\n":        "loader",
+		"# tokens\r" + sum + "\u00a0loader\r": "loader",
+		sum + " caf\xe9\r\n":                  "café",
+		"\xff\xfe" + strings.Join(strings.Split(sum+" loader\r\n", ""), "\x00") + "\x00": "loader",
+	} {
+		sv := open(t, tokensFile(writeFile(t, content)), time.Now)
+		if status, got, _ := sv.request("one"); status != 200 || got != want {
+			t.Errorf("%q: %d %q", content, status, got)
+		}
+	}
+}

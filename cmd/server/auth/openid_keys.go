@@ -1,0 +1,210 @@
+package auth
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+
+	"github.com/onceberg/onceberg/cmd/server/settings"
+)
+
+const (
+	// issuerRetryInterval is the shortest time between two requests to an unavailable issuer.
+	// It is also the Retry-After of the responses to clients.
+	issuerRetryInterval = 2 * time.Second
+	issuerTimeout       = 10 * time.Second
+	maxIssuerResponse   = 1 << 20
+	// issuerCacheTime is how long a response of the issuer is cached. Without the cache, each token
+	// with an unknown key ID would cause a request to the issuer.
+	issuerCacheTime = time.Second
+	// keysLifetime is how long fetched keys are used. A key that the issuer removes stops working after this time.
+	keysLifetime = time.Minute
+	// keysOutageLifetime replaces keysLifetime while the issuer is unavailable.
+	keysOutageLifetime = time.Hour
+)
+
+// issuerKeys fetches and caches the public keys of an OpenID issuer.
+type issuerKeys struct {
+	settings settings.Auth
+	now      func() time.Time
+	log      *slog.Logger
+	http     *http.Client
+
+	mu       sync.Mutex
+	url      string    // of the keys; empty before the discovery
+	current  datedKeys // fetches the keys at its first use
+	fetched  datedKeys // the last set that has fetched its keys
+	failedAt time.Time
+}
+
+// datedKeys is a key set with the time of its creation. A set fetches keys again only for a token that it
+// cannot verify, so only a new set notices a removed key.
+type datedKeys struct {
+	*oidc.RemoteKeySet
+	created time.Time
+}
+
+func newIssuerKeys(s settings.Auth, now func() time.Time, log *slog.Logger) *issuerKeys {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	return &issuerKeys{settings: s, now: now, log: log, http: &http.Client{
+		Timeout:   issuerTimeout,
+		Transport: &issuerTransport{transport: transport, now: now, cache: map[string]cachedResponse{}},
+	}}
+}
+
+// expire makes the next request fetch the keys. It never fails; its type is that of the other reloads.
+func (k *issuerKeys) expire() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.current, k.failedAt = datedKeys{}, time.Time{}
+	return nil
+}
+
+// verifySignature returns the payload of a token with a valid signature. It returns errIssuerUnavailable
+// if it cannot get the key.
+func (k *issuerKeys) verifySignature(ctx context.Context, token string) ([]byte, error) {
+	if payload, ok := k.verifyDuringOutage(ctx, token); ok {
+		return payload, nil
+	}
+	keys, err := k.currentKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	payload, err := keys.VerifySignature(ctx, token)
+	if ctx.Err() != nil { // the client has left, which says nothing about the issuer
+		return nil, errIssuerUnavailable
+	}
+	fetchError := errors.Unwrap(err) // only errors of fetching keys wrap another error
+	k.mu.Lock()
+	if fetchError == nil {
+		k.fetched, k.failedAt = keys, time.Time{}
+		k.mu.Unlock()
+		return payload, err
+	}
+	k.noteFailure(ctx, fmt.Errorf("fetch the keys of auth.oidc.issuer: %w", fetchError))
+	k.mu.Unlock()
+	if verified, ok := k.verifyDuringOutage(ctx, token); ok {
+		return verified, nil
+	}
+	return nil, errIssuerUnavailable
+}
+
+// verifyDuringOutage verifies a token with the keys from before a recent failure of the issuer.
+func (k *issuerKeys) verifyDuringOutage(ctx context.Context, token string) (payload []byte, ok bool) {
+	k.mu.Lock()
+	keys, failedAt := k.fetched, k.failedAt
+	k.mu.Unlock()
+	if now := k.now(); now.Sub(failedAt) >= keysLifetime || now.Sub(keys.created) >= keysOutageLifetime {
+		return nil, false
+	}
+	payload, err := keys.VerifySignature(ctx, token)
+	return payload, err == nil
+}
+
+// currentKeys returns a key set that is younger than keysLifetime. After a failed discovery it does not contact
+// the issuer again for issuerRetryInterval.
+func (k *issuerKeys) currentKeys(ctx context.Context) (datedKeys, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.now().Sub(k.current.created) < keysLifetime {
+		return k.current, nil
+	}
+	// The key set keeps this context, so it must not be the context of a request.
+	background := oidc.ClientContext(context.Background(), k.http)
+	if k.url == "" {
+		if k.now().Sub(k.failedAt) < issuerRetryInterval {
+			return datedKeys{}, errIssuerUnavailable
+		}
+		var err error
+		if k.url, err = k.discoverKeysURL(background); err != nil {
+			k.noteFailure(ctx, err)
+			return datedKeys{}, errIssuerUnavailable
+		}
+	}
+	k.current = datedKeys{oidc.NewRemoteKeySet(background, k.url), k.now()}
+	return k.current, nil
+}
+
+// noteFailure logs a failed request to the issuer, and stores its time. The caller holds mu.
+func (k *issuerKeys) noteFailure(ctx context.Context, err error) {
+	k.failedAt = k.now()
+	k.log.ErrorContext(ctx, "the OpenID issuer is unavailable; tokens without a cached key get 503", slog.Any("error", err))
+}
+
+// discoverKeysURL returns the URL of the issuer's keys, from the settings or from the issuer.
+func (k *issuerKeys) discoverKeysURL(ctx context.Context) (string, error) {
+	if k.settings.OIDC.JWKSURL != "" {
+		return k.settings.OIDC.JWKSURL, nil
+	}
+	provider, err := oidc.NewProvider(ctx, k.settings.OIDC.Issuer)
+	if err != nil {
+		return "", fmt.Errorf("auth.oidc.issuer: %w", err)
+	}
+	var configuration struct {
+		KeysURL string `json:"jwks_uri"`
+	}
+	if err := provider.Claims(&configuration); err != nil || configuration.KeysURL == "" {
+		return "", errors.New("auth.oidc.issuer: the issuer's configuration has no jwks_uri")
+	}
+	return configuration.KeysURL, nil
+}
+
+// issuerTransport sends requests to the issuer. It caches responses for issuerCacheTime and
+// limits their size.
+type issuerTransport struct {
+	transport *http.Transport
+	now       func() time.Time
+
+	mu    sync.Mutex
+	cache map[string]cachedResponse // by URL
+}
+
+type cachedResponse struct {
+	at   time.Time
+	body []byte
+}
+
+// CloseIdleConnections closes unused connections. http.Client.CloseIdleConnections calls it.
+func (t *issuerTransport) CloseIdleConnections() { t.transport.CloseIdleConnections() }
+
+// RoundTrip implements http.RoundTripper.
+func (t *issuerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	url := r.URL.String()
+	t.mu.Lock()
+	cached, ok := t.cache[url]
+	t.mu.Unlock()
+	if ok && t.now().Sub(cached.at) < issuerCacheTime {
+		return &http.Response{
+			Status: "200 OK", StatusCode: http.StatusOK, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
+			Header: http.Header{"Content-Type": {"application/json"}}, Request: r,
+			Body: io.NopCloser(bytes.NewReader(cached.body)), ContentLength: int64(len(cached.body)),
+		}, nil
+	}
+	response, err := t.transport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxIssuerResponse+1))
+	response.Body.Close()
+	if err == nil && len(body) > maxIssuerResponse {
+		err = errors.New("the issuer's response is too large")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode == http.StatusOK {
+		t.mu.Lock()
+		t.cache[url] = cachedResponse{t.now(), body}
+		t.mu.Unlock()
+	}
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	return response, nil
+}
