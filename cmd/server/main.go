@@ -90,10 +90,12 @@ func newRootCommand() *cobra.Command {
 			"  server serve --config server.yaml\n" +
 			"  ONCEBERG_LISTEN=0.0.0.0:8181 server config",
 		Args:          cobra.NoArgs,
+		Version:       version(),
 		RunE:          serve.RunE,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
+	root.SetVersionTemplate("onceberg server {{.Version}}\n")
 	root.CompletionOptions.DisableDefaultCmd = true
 	flags := root.PersistentFlags()
 	flags.StringVar(&file, "config", "", "YAML file with the configuration")
@@ -124,6 +126,9 @@ func newConfigCommand(file *string) *cobra.Command {
 			s, err := loadSettings(cmd, *file)
 			if err != nil {
 				return err
+			}
+			for _, warning := range s.Warnings() {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 			}
 			return s.Print(cmd.OutOrStdout())
 		},

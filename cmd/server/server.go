@@ -44,6 +44,9 @@ type server struct {
 // serve. If it fails, it closes them again.
 func newServer(ctx context.Context, s *settings.Settings, log *slog.Logger) (sv *server, err error) {
 	sv = &server{log: log, shutdownTimeout: s.ShutdownTimeout}
+	for _, warning := range s.Warnings() {
+		log.Warn(warning)
+	}
 	if !s.Idempotency.Enabled {
 		log.Info("idempotency is off: the server ignores Idempotency-Key headers, and applies a retried mutation again; set idempotency.enabled to turn it on")
 	}
@@ -96,6 +99,7 @@ func newGuard(s *settings.Settings, sv *server) (*runtime.Guard, error) {
 	if err != nil {
 		return nil, err
 	}
+	observer.StartCounters(generated.Operations)
 	i := s.Idempotency
 	mode := runtime.ModeTwoPhase
 	if s.SharesDatabase() {

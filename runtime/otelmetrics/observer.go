@@ -69,6 +69,23 @@ func New(metrics metric.MeterProvider, traces trace.TracerProvider) (*Observer, 
 	return &Observer{meter, traces.Tracer(scope), events, duration, storeDuration}, nil
 }
 
+// StartCounters exports the counters of failures with the value 0, for each operation that accepts a key. Otherwise a
+// counter appears with the value 1, and Prometheus sees no increase at the first failure.
+func (o *Observer) StartCounters(operations []*runtime.Operation) {
+	failures := []runtime.Event{
+		runtime.EventStoreError, runtime.EventNotReplayable, runtime.EventUnknown, runtime.EventLeaseLost,
+		runtime.EventMismatch, runtime.EventInvalidKey,
+	}
+	for _, op := range operations {
+		if !op.Idempotent {
+			continue
+		}
+		for _, event := range failures {
+			o.events.Add(context.Background(), 0, metric.WithAttributes(attribute.String("operation", op.ID), attribute.String("outcome", string(event))))
+		}
+	}
+}
+
 // Watch adds gauges for the requests that the guard is serving. Call it once.
 func (o *Observer) Watch(guard *runtime.Guard) error {
 	gauge := func(value func() int) metric.Int64Callback {

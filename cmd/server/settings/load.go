@@ -45,6 +45,7 @@ func Load(from Sources) (*Settings, error) {
 	for _, key := range keys {
 		defaults[key.Name] = sourceText{key.Default, defaultOrigin}
 	}
+	keys = append(s.deprecatedKeys(), keys...) // first, so that a current name in the same source wins
 	for _, texts := range []sourceTexts{defaults, file, environ, readFlags(from.Flags)} {
 		for _, key := range keys {
 			e, ok := texts[key.Name]
@@ -88,7 +89,7 @@ const environPrefix = "ONCEBERG_"
 // ignoredVariable matches environment variables that begin with ONCEBERG_ but are not settings:
 // those of this project's tests, and those that Kubernetes sets in each pod if a service has a
 // name such as onceberg.
-var ignoredVariable = regexp.MustCompile(`^ONCEBERG_(TEST_.*|(.*_)?SERVICE_(HOST|PORT(_.*)?)|(.*_)?PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
+var ignoredVariable = regexp.MustCompile(`^ONCEBERG_(TEST_.*|SPEC_DIR|(.*_)?SERVICE_(HOST|PORT(_.*)?)|(.*_)?PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
 
 // readEnviron returns the settings in environment variables. Unknown variables with our prefix
 // are errors.
@@ -112,7 +113,7 @@ func readEnviron(environ []string) (sourceTexts, error) {
 
 // findKey returns the first key for which matches returns true.
 func findKey(matches func(Key) bool) (Key, bool) {
-	keys := Keys()
+	keys := append(Keys(), new(Settings).deprecatedKeys()...)
 	i := slices.IndexFunc(keys, matches)
 	if i < 0 {
 		return Key{}, false
@@ -134,6 +135,9 @@ func AddFlags(flags *pflag.FlagSet) {
 		if kind == "bool" {
 			f.NoOptDefVal = "true"
 		}
+	}
+	for _, key := range new(Settings).deprecatedKeys() {
+		flags.VarPF(&flagText{kind: key.ValueFormat()}, key.Name, "", key.About).Hidden = true
 	}
 }
 

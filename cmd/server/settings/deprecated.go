@@ -1,0 +1,41 @@
+package settings
+
+// deprecatedKeys returns the settings that Load accepts, but that --help and "server config" do not show.
+// About is the warning for their users.
+func (s *Settings) deprecatedKeys() []Key {
+	return []Key{
+		{"max-request-body", "", bothSizesValue{sizeValue{&s.Limits.Body, 1 << 30}, &s.Limits.LargeBody}, "use limits.body and limits.large-body"},
+		{
+			"idempotency.when-full", "",
+			choiceValue{new(string), []string{"evict", "refuse"}},
+			"nothing is evicted: a full in-memory store refuses new keys",
+		},
+	}
+}
+
+// bothSizesValue is a size that sets a second field too.
+type bothSizesValue struct {
+	sizeValue
+	second *int64
+}
+
+func (v bothSizesValue) set(text string) error {
+	err := v.sizeValue.set(text)
+	*v.second = *v.to
+	return err
+}
+
+// Warnings describes the settings that are valid, but deprecated or probably not intended.
+func (s *Settings) Warnings() []string {
+	var warnings []string
+	for _, key := range s.deprecatedKeys() {
+		if origin := s.origin(key.Name); origin != defaultOrigin {
+			warnings = append(warnings, key.Name+" (set by "+origin+") is deprecated; "+key.About)
+		}
+	}
+	if s.Auth.RulesFile != "" && s.Auth.Type == AuthNone {
+		warnings = append(warnings, `auth.rules-file is set without auth.type: requests have no principal, `+
+			`so only rules for the principal "*" apply, and they apply to everybody; set auth.type to tokens or oidc`)
+	}
+	return warnings
+}

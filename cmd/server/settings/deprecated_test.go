@@ -1,0 +1,44 @@
+package settings_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"github.com/onceberg/onceberg/cmd/server/settings"
+)
+
+func TestDeprecatedSettingsAndWarnings(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		flags, environ  string
+		body, largeBody int64
+		warning         string
+	}{
+		{"", "", 1 << 20, 16 << 20, ""},
+		{"--max-request-body=64MiB", "", 64 << 20, 64 << 20, "use limits.body"},
+		{"--max-request-body=5 --limits.body=3", "", 3, 5, "use limits.body"},
+		{"--max-request-body=5", "ONCEBERG_LIMITS_BODY=3", 5, 5, "--max-request-body"},
+		{"", "ONCEBERG_IDEMPOTENCY_WHEN_FULL=evict", 1 << 20, 16 << 20, "nothing is evicted"},
+		{"--auth.rules-file=rules.yaml", "", 1 << 20, 16 << 20, "without auth.type"},
+	} {
+		flags := pflag.NewFlagSet("server", pflag.ContinueOnError)
+		settings.AddFlags(flags)
+		if err := flags.Parse(strings.Fields(test.flags)); err != nil {
+			t.Fatal(err)
+		}
+		s, err := settings.Load(settings.Sources{Flags: flags, Environ: strings.Fields(test.environ)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		warnings := strings.Join(s.Warnings(), "\n")
+		if s.Limits.Body != test.body || s.Limits.LargeBody != test.largeBody ||
+			!strings.Contains(warnings, test.warning) || (warnings == "") != (test.warning == "") {
+			t.Errorf("%+v: got %+v and the warnings %q", test, s.Limits, warnings)
+		}
+		if help := flags.FlagUsages(); strings.Contains(help, "max-request-body") || strings.Contains(help, "when-full") {
+			t.Fatal("the help shows a deprecated flag")
+		}
+	}
+}
