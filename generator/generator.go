@@ -75,7 +75,7 @@ func Analyze(spec []byte, c Config) (*Analysis, error) {
 	}
 	p, err := plan.Build(read, repaired, plan.Options{
 		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
-		Validate: c.ValidateRequests,
+		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional,
 	})
 	if err != nil {
 		return nil, err

@@ -39,6 +39,9 @@ type Options struct {
 	SecretFields, StoredFields []string
 	// Validate adds the limits of values to the shapes, such as enum and maximum.
 	Validate bool
+	// Raw lists the schemas that get no shape. Optional lists the properties, as Schema.property,
+	// that shapes do not require.
+	Raw, Optional []string
 }
 
 // DefaultHeader is the header in Iceberg's spec.
