@@ -3,8 +3,13 @@ groups:
   - name: onceberg
     rules:
       - alert: OncebergStoreFailing
-        expr: sum by (job) (rate(onceberg_store_call_duration_seconds_count{outcome="failed"}[5m])) > 0
-        for: 5m
+        # The series of a histogram appears with the first failure, so it has no increase then. The counters
+        # of events start at 0.
+        expr: >-
+          sum by (job) (increase(onceberg_store_call_duration_seconds_count{outcome="failed"}[5m])) > 0
+          or sum by (job) (onceberg_store_call_duration_seconds_count{outcome="failed"}
+          unless last_over_time(onceberg_store_call_duration_seconds_count{outcome="failed"}[1h] offset 5m))
+          or sum by (job) (increase(onceberg_idempotency_events_total{outcome="store_error"}[5m])) > 0
         labels: {severity: critical}
         annotations:
           summary: Calls of the idempotency store fail. Requests with a key get 503, or run without protection.
@@ -31,16 +36,13 @@ groups:
           summary: Requests fail, and it is unknown whether they were applied; or they lose their lease.
 
       - alert: OncebergKeysReused
-        expr: >-
-          sum by (job) (rate(onceberg_idempotency_events_total{outcome=~"mismatch|invalid_key"}[15m]))
-          > 0.01 * sum by (job) (rate(onceberg_idempotency_events_total{outcome=~"executed|replayed"}[15m]))
-        for: 15m
+        expr: sum by (job) (increase(onceberg_idempotency_events_total{outcome=~"mismatch|invalid_key"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: A client uses one key for different requests, or sends invalid keys.
 
       - alert: OncebergPurgeFailing
-        expr: sum by (job) (increase(onceberg_store_purge_failures_total[1h])) > 2
+        expr: sum by (job) (increase(onceberg_store_purge_failures_total[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: Expired records are not deleted, so the table grows.

@@ -60,6 +60,23 @@ func TestMetricNames(t *testing.T) {
 
 var outcomeMatch = regexp.MustCompile(`outcome(?:=|!=|=~|!~)\\?"([a-z_|]+)\\?"`)
 
+// Prometheus sees the first failure only if its counter had the value 0 before.
+func TestAlertCountersStartAtZero(t *testing.T) {
+	t.Parallel()
+	metrics := start(t, "--idempotency.enabled").do(http.MethodGet, "/metrics", "").text
+	counters := regexp.MustCompile(`events_total\{`+outcomeMatch.String()).FindAllStringSubmatch(readRepositoryFile(t, "deploy/prometheus-rules.yaml"), -1)
+	if len(counters) == 0 {
+		t.Fatal("the alerts use no counters of events")
+	}
+	for _, match := range counters {
+		for outcome := range strings.SplitSeq(match[1], "|") {
+			if !strings.Contains(metrics, `onceberg_idempotency_events_total{operation="updateTable",outcome="`+outcome+`"} 0`) {
+				t.Errorf("the counter of %s does not start at 0", outcome)
+			}
+		}
+	}
+}
+
 // TestDocumentedOutcomes checks that the documentation has all outcome labels, and that the
 // dashboard and the alerts use no others.
 func TestDocumentedOutcomes(t *testing.T) {

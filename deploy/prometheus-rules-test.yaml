@@ -1,0 +1,93 @@
+# Tests of the alert rules, for "make alerts". Each series has a value for each minute.
+rule_files: [prometheus-rules.yaml]
+tests:
+  - name: first failed call of the store
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_store_call_duration_seconds_count{call="reserve",outcome="failed"}', values: _x10 1x30}
+    promql_expr_test:
+      - &quiet {expr: &firing 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 9m}
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergStoreFailing"}', value: 1}]}
+      - &resolved {expr: *firing, eval_time: 30m}
+
+  - name: first store_error
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_idempotency_events_total{outcome="store_error"}', values: 0x10 1x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergStoreFailing"}', value: 1}]}
+      - *resolved
+
+  - name: first not_replayable
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_idempotency_events_total{outcome="not_replayable"}', values: 0x10 1x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergNotReplayable"}', value: 1}]}
+      - *resolved
+
+  - name: first unknown
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_idempotency_events_total{outcome="unknown"}', values: 0x10 1x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergUnknownOutcome"}', value: 1}]}
+      - *resolved
+
+  - name: first lease_lost
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_idempotency_events_total{outcome="lease_lost"}', values: 0x10 1x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergUnknownOutcome"}', value: 1}]}
+      - *resolved
+
+  - name: first mismatch
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_idempotency_events_total{outcome="mismatch"}', values: 0x10 1x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergKeysReused"}', value: 1}]}
+      - *resolved
+
+  - name: first invalid_key
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_idempotency_events_total{outcome="invalid_key"}', values: 0x10 1x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergKeysReused"}', value: 1}]}
+      - *resolved
+
+  - name: first failed purge
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_store_purge_failures_total', values: 0x10 1x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergPurgeFailing"}', value: 1}]}
+      - *resolved
+
+  - name: slow reservations
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_store_call_duration_seconds_bucket{call="reserve",le="0.5"}', values: 0+90x30}
+      - {series: 'onceberg_store_call_duration_seconds_bucket{call="reserve",le="1"}', values: 0+100x30}
+      - {series: 'onceberg_store_call_duration_seconds_bucket{call="reserve",le="+Inf"}', values: 0+100x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergStoreSlow"}', value: 1}]}
+
+  - name: server errors
+    interval: 1m
+    input_series:
+      - {series: 'onceberg_http_request_duration_seconds_count{outcome="success"}', values: 0+90x30}
+      - {series: 'onceberg_http_request_duration_seconds_count{outcome="server_error"}', values: 0+10x30}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergServerErrors"}', value: 1}]}
