@@ -4,20 +4,17 @@
 #   curl http://127.0.0.1:8181/v1/config
 #
 # The nodes share a volume as their warehouse. Clients cannot access it. For tables with data, set
-# ONCEBERG_CATALOG_WAREHOUSE to an object store.
+# ONCEBERG_CATALOG_WAREHOUSE to an object store, and ONCEBERG_CATALOG_IO to its properties.
 name: onceberg
 
 x-server: &server
   image: onceberg-server
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
-    args:
-      VERSION: ${VERSION:-}
+  pull_policy: never
   environment:
     ONCEBERG_CATALOG_DSN: postgres://onceberg@database:5432/onceberg?sslmode=disable
     ONCEBERG_CATALOG_PASSWORD: ${DATABASE_PASSWORD:?set it to the password of the database}
-    ONCEBERG_CATALOG_WAREHOUSE: file:/var/lib/onceberg/warehouse
+    ONCEBERG_CATALOG_WAREHOUSE: ${ONCEBERG_CATALOG_WAREHOUSE:-file:/var/lib/onceberg/warehouse}
+    ONCEBERG_CATALOG_IO: ${ONCEBERG_CATALOG_IO:-}
     ONCEBERG_IDEMPOTENCY_ENABLED: "true"
     ONCEBERG_IDEMPOTENCY_STORE_TYPE: sql
     ONCEBERG_LOG_FORMAT: json
@@ -46,15 +43,22 @@ services:
     volumes:
       - database:/var/lib/postgresql/data
     healthcheck:
-      test: [CMD, pg_isready, --username=onceberg, --dbname=onceberg]
+      # During its first start, the image runs a temporary server that has only a Unix socket.
+      test: [CMD, pg_isready, --host=127.0.0.1, --username=onceberg, --dbname=onceberg]
       interval: 2s
       timeout: 2s
       retries: 30
     restart: unless-stopped
 
-  # Runs before the nodes start, also before each new version.
+  # Runs before the nodes start, also before each new version. Only this service builds the image,
+  # because concurrent builds of the same name fail.
   migrate:
     <<: *server
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+      args:
+        VERSION: ${VERSION:-}
     command: [migrate]
     depends_on:
       database:

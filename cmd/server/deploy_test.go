@@ -26,8 +26,9 @@ type composeFile struct {
 }
 
 type service struct {
-	Image string `yaml:"image"`
-	Build struct {
+	Image      string `yaml:"image"`
+	PullPolicy string `yaml:"pull_policy"`
+	Build      struct {
 		Context    string            `yaml:"context"`
 		Dockerfile string            `yaml:"dockerfile"`
 		Args       map[string]string `yaml:"args"`
@@ -50,7 +51,7 @@ type service struct {
 }
 
 // runsServer reports whether the service uses the image of deploy/Dockerfile.
-func (s service) runsServer() bool { return s.Build.Dockerfile != "" }
+func (s service) runsServer() bool { return s.Image == "onceberg-server" }
 
 func readComposeFile(t *testing.T) composeFile {
 	t.Helper()
@@ -66,6 +67,9 @@ func readComposeFile(t *testing.T) composeFile {
 // requiredVariable matches a variable without which Compose refuses to start.
 var requiredVariable = regexp.MustCompile(`\$\{[A-Z_]+:\?[^}]+\}`)
 
+// optionalVariable matches a variable with its default.
+var optionalVariable = regexp.MustCompile(`\$\{[A-Z_]+:-([^}]*)\}`)
+
 // TestComposeFile checks that all services, volumes and files exist to which compose.yaml
 // refers.
 func TestComposeFile(t *testing.T) {
@@ -75,6 +79,12 @@ func TestComposeFile(t *testing.T) {
 	for name, s := range c.Services {
 		if s.Image == "" || strings.HasSuffix(s.Image, ":latest") {
 			t.Errorf("%s: the image %q has no version", name, s.Image)
+		}
+		if builds := s.Build.Dockerfile != ""; builds != (name == "migrate") {
+			t.Errorf("%s: only migrate must build the image", name)
+		}
+		if s.runsServer() && !strings.HasPrefix(s.Environment["ONCEBERG_CATALOG_WAREHOUSE"], "${ONCEBERG_CATALOG_WAREHOUSE:-") {
+			t.Errorf("%s does not get the warehouse from the environment", name)
 		}
 		for on, how := range s.DependsOn {
 			target, exists := c.Services[on]
@@ -103,6 +113,9 @@ func TestComposeFile(t *testing.T) {
 			nodes++
 		}
 	}
+	if !slices.Contains(c.Services["database"].Healthcheck.Test, "--host=127.0.0.1") {
+		t.Error("the health check of the database does not use TCP")
+	}
 	if nodes != 3 {
 		t.Errorf("%d nodes", nodes)
 	}
@@ -119,6 +132,7 @@ func TestComposeSettings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			environ := slices.Clone(image["ENV"])
 			for variable, value := range s.Environment {
+				value = optionalVariable.ReplaceAllString(value, "$1")
 				environ = append(environ, variable+"="+requiredVariable.ReplaceAllString(value, "p4ssw0rd"))
 			}
 			for _, setting := range environ {
