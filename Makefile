@@ -74,11 +74,27 @@ build: ## build bin/gen, bin/server and bin/conform
 	go build -ldflags=-s -o bin/ ./cmd/gen ./cmd/server ./cmd/conform
 	go build ./... ./cmd/server/...
 
-VERSION ?= $(shell git describe --tags --always --dirty)
-
 .PHONY: dist
-dist: ## build dist/: conform for Linux and macOS, with checksums
+dist: ## build dist/: archives of all programs for Linux and macOS, with checksums
 	scripts/dist '$(VERSION)'
+
+.PHONY: pin
+pin: ## let cmd/server require the library of the last commit
+	@scripts/library-version pin
+
+.PHONY: compat
+compat: deps ## test that programs, settings and databases of earlier releases still work
+	go test -tags compat -count=1 -timeout 30m ./cmd/server/tests/compat
+
+.PHONY: test-install
+test-install: ## install the last commit with go install and from an archive, and use the programs
+	@scripts/library-version check
+	go test -tags install -count=1 -timeout 30m ./tests/install
+
+.PHONY: alerts
+alerts: ## test the alert rules with Prometheus
+	@scripts/deps alerts
+	promtool test rules deploy/prometheus-rules-test.yaml
 
 .PHONY: weight
 weight: build ## count modules, program sizes and lines; WEIGHT=build also measures builds

@@ -35,7 +35,7 @@ func TestAction(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := append(os.Environ(),
-		"TARGETS="+runtime.GOOS+"/"+runtime.GOARCH, "RELEASES=file://"+releases, "VERSION=v1.2.3",
+		"PROGRAMS=conform", "TARGETS="+runtime.GOOS+"/"+runtime.GOARCH, "RELEASES=file://"+releases, "VERSION=v1.2.3",
 		"GITHUB_ACTION_PATH="+folder, "RUNNER_TEMP="+temp, "GITHUB_STEP_SUMMARY="+summary,
 		"CONFORM_URL="+startServer(t, `{"idempotency-key-lifetime":"PT0S"}`), "CONFORM_ONLY=server/lifetime")
 	run := func(command string) (string, error) {
@@ -54,6 +54,9 @@ func TestAction(t *testing.T) {
 	}
 	if output, err := run(filepath.Join(temp, "conform") + " --version"); err != nil || !strings.Contains(output, "v1.2.3") {
 		t.Errorf("the version is %q, %v", output, err)
+	}
+	if output, err := run(`cd "$RUNNER_TEMP" && "$GITHUB_ACTION_PATH/install" bin/conform && bin/conform --version`); err != nil {
+		t.Errorf("installation with a relative path: %v: %s", err, output)
 	}
 	output, err := run(steps[1].Run)
 	if err == nil || !strings.Contains(output, "::error title=conform server/lifetime::") {
