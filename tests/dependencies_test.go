@@ -27,7 +27,7 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "runtime runtime/jsoncodec store"
+		runtime   = "runtime runtime/internal/... runtime/jsoncodec store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore internal/migration internal/sqldialect"
 	)

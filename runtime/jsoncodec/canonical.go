@@ -2,10 +2,14 @@ package jsoncodec
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
+	"hash"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
 )
 
 // AppendCanonical appends the canonical form of a JSON text to out. Two texts have
@@ -17,74 +21,112 @@ import (
 // The form is for hashing and comparing. It is not JSON. If Validate refuses the
 // text, AppendCanonical returns out unchanged and ok is false.
 func AppendCanonical(out, text []byte) (result []byte, ok bool) {
-	if Validate(text) != nil {
+	c := canonicalizer{Reader: jsonread.New(text), members: make([]member, 0, 16)}
+	result = c.appendValue(slices.Grow(out, min(len(text), 4*maxUnhashedValue)), nil)
+	if !c.Done() {
 		return out, false
 	}
-	s := NewScanner(text)
-	return s.appendCanonicalValue(out), true
+	return result, true
 }
 
-func (s *Scanner) appendCanonicalValue(out []byte) []byte {
-	switch token := s.Next(); token[0] {
+// maxUnhashedValue is the size above which the canonical form of a member's value is replaced by its
+// SHA-256. Sorting an object copies the values of its members. Without the hashes, a value within 100
+// nested objects would be copied 100 times. Stored records depend on this number.
+const maxUnhashedValue = 512
+
+type canonicalizer struct {
+	jsonread.Reader
+	members  []member // of all open objects
+	unsorted []byte   // a buffer for sorting
+}
+
+// member has the positions of a member in the output.
+type member struct{ start, nameEnd, end int }
+
+// memberValue is the value of the member that is being appended. A long value is hashed piece by
+// piece, so that it is never in the output as a whole.
+type memberValue struct {
+	start int       // position in the output
+	hash  hash.Hash // nil while the value is short
+}
+
+// append appends text to the output. If the value becomes long, it moves to the hash. v is nil
+// outside objects.
+func (v *memberValue) append(out, text []byte) []byte {
+	if v == nil || len(out)-v.start+len(text) <= maxUnhashedValue {
+		return append(out, text...)
+	}
+	if v.hash == nil {
+		v.hash = sha256.New()
+	}
+	v.hash.Write(out[v.start:])
+	v.hash.Write(text)
+	return out[:v.start]
+}
+
+// finish replaces a long value by its hash.
+func (v *memberValue) finish(out []byte) []byte {
+	if out = v.append(out, nil); v.hash == nil {
+		return out
+	}
+	v.hash.Write(out[v.start:])
+	return v.hash.Sum(append(out[:v.start], '#'))
+}
+
+func (c *canonicalizer) appendValue(out []byte, within *memberValue) []byte {
+	first := c.Peek()
+	switch first {
 	case '{':
-		return s.appendCanonicalObject(out)
+		return c.appendObject(out)
 	case '[':
 		out = append(out, '[')
-		for s.More() {
-			out = append(s.appendCanonicalValue(out), ',')
+		for more := c.Open(']'); more; more = c.More(']') {
+			out = within.append(append(c.appendValue(out, within), ','), nil)
 		}
 		return append(out, ']')
 	case '"':
-		return appendCanonicalString(out, token)
-	case 't', 'f', 'n':
-		return append(out, token...)
-	default:
-		return appendCanonicalNumber(out, string(token))
+		text := c.Text()
+		return within.append(appendLength(out, text), text)
 	}
+	start := c.Offset()
+	switch c.Skip(); {
+	case c.Failed():
+		return out
+	case first == 't' || first == 'f' || first == 'n':
+		return append(out, c.Since(start)...)
+	}
+	return appendCanonicalNumber(out, string(c.Since(start)))
 }
 
-// appendCanonicalString appends the length and the decoded text.
-func appendCanonicalString(out, quoted []byte) []byte {
-	text := Unquote(quoted)
-	out = strconv.AppendInt(append(out, '"'), int64(len(text)), 10)
-	return append(append(out, ':'), text...)
+// appendLength appends the start of a string. The decoded text follows it.
+func appendLength(out, text []byte) []byte {
+	return append(strconv.AppendInt(append(out, '"'), int64(len(text)), 10), ':')
 }
 
-// appendCanonicalObject appends the members of an object, sorted by name. Next has returned the
-// opening brace.
-func (s *Scanner) appendCanonicalObject(out []byte) []byte {
-	type member struct{ start, nameEnd, end int } // positions in out
-	var members []member
-	start := len(out)
-	for s.More() {
-		m := member{start: len(out)}
-		out = appendCanonicalString(out, s.Next())
-		m.nameEnd = len(out)
-		out = hashLongValue(s.appendCanonicalValue(out), m.nameEnd)
-		m.end = len(out)
-		members = append(members, m)
+// appendObject appends the members of an object, sorted by name.
+func (c *canonicalizer) appendObject(out []byte) []byte {
+	start, outer := len(out), len(c.members)
+	var value memberValue
+	for more := c.Open('}'); more; more = c.More('}') {
+		if len(c.members) == cap(c.members) { // append would grow large objects in many small steps
+			c.members, out = slices.Grow(c.members, len(c.members)), slices.Grow(out, len(out))
+		}
+		name, nameStart := c.Name(), len(out)
+		out = append(appendLength(out, name), name...)
+		value = memberValue{start: len(out)}
+		out = value.finish(c.appendValue(out, &value))
+		c.members = append(c.members, member{nameStart, value.start, len(out)})
 	}
-	unsorted := bytes.Clone(out[start:])
-	slices.SortStableFunc(members, func(a, b member) int {
-		return bytes.Compare(unsorted[a.start-start:a.nameEnd-start], unsorted[b.start-start:b.nameEnd-start])
+	members := c.members[outer:]
+	slices.SortFunc(members, func(a, b member) int {
+		return cmp.Or(bytes.Compare(out[a.start:a.nameEnd], out[b.start:b.nameEnd]), a.start-b.start)
 	})
+	c.members, c.unsorted = c.members[:outer], append(c.unsorted[:0], out[start:]...)
 	out = append(out[:start], '{')
 	for _, m := range members {
-		out = append(out, unsorted[m.start-start:m.end-start]...)
+		out = append(out, c.unsorted[m.start-start:m.end-start]...)
 	}
 	return append(out, '}')
-}
-
-// hashLongValue replaces the value that begins at start by its SHA-256 if it has more than 512
-// bytes. Sorting an object copies the values of its members. Without the hashes, a value within 100
-// nested objects would be copied 100 times.
-func hashLongValue(out []byte, start int) []byte {
-	const longest = 512
-	if len(out)-start <= longest {
-		return out
-	}
-	hash := sha256.Sum256(out[start:])
-	return append(append(out[:start], '#'), hash[:]...)
 }
 
 // appendCanonicalNumber appends a number as digits without outer zeros and a power of ten: it writes

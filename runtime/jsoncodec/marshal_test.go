@@ -108,6 +108,9 @@ func TestMarshalNilLists(t *testing.T) {
 			if err != nil || string(text) != test.want {
 				t.Errorf("%v\ngot  %s\nwant %s", err, text, test.want)
 			}
+			if parts, err := jsoncodec.MarshalBody(value); err != nil || string(parts[0]) != test.want+"\n" {
+				t.Errorf("MarshalBody: %v\ngot  %s\nwant %s", err, parts, test.want)
+			}
 			if !reflect.DeepEqual(value, test.value()) {
 				t.Errorf("changed the value to %+v", value)
 			}
@@ -120,6 +123,9 @@ func TestMarshalError(t *testing.T) {
 	cycle := &tree{}
 	cycle.Parent = cycle
 	for name, value := range map[string]any{"cycle": cycle, "function": []any{nil, func() {}}} {
+		if parts, err := jsoncodec.MarshalBody(value); err == nil {
+			t.Errorf("%s: MarshalBody returned %s", name, parts)
+		}
 		if text, err := jsoncodec.Marshal(value); err == nil || text != nil {
 			t.Errorf("%s: %v, %s", name, err, text)
 		}

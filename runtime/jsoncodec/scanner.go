@@ -5,15 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
 )
 
 // Validate returns an error unless text is a single JSON value in UTF-8. It also refuses
 // half a surrogate pair, such as "\ud800": encoding/json would replace it by U+FFFD,
 // so that different texts became equal.
 func Validate(text []byte) error {
+	if jsonread.Valid(text) {
+		return nil
+	}
 	if !utf8.Valid(text) {
 		return errors.New("not valid UTF-8")
 	}
@@ -24,38 +27,7 @@ func Validate(text []byte) error {
 		}
 		return fmt.Errorf("not valid JSON: %w", err)
 	}
-	if hasLoneSurrogate(text) {
-		return errors.New(`not valid JSON: it has half a surrogate pair, such as \ud800 alone`)
-	}
-	return nil
-}
-
-func hasLoneSurrogate(text []byte) bool {
-	for {
-		i := bytes.IndexByte(text, '\\')
-		if i < 0 {
-			return false
-		}
-		text = text[i:]
-		first := unicodeEscape(text)
-		if !utf16.IsSurrogate(first) {
-			text = text[2:]
-			continue
-		}
-		if utf16.DecodeRune(first, unicodeEscape(text[6:])) == utf8.RuneError {
-			return true
-		}
-		text = text[12:]
-	}
-}
-
-// unicodeEscape returns the code of the escape \uXXXX at the start of text, or -1.
-func unicodeEscape(text []byte) rune {
-	if !bytes.HasPrefix(text, []byte(`\u`)) {
-		return -1
-	}
-	code, _ := strconv.ParseUint(string(text[2:6]), 16, 16) // four digits, as the JSON is valid
-	return rune(code)
+	return errors.New(`not valid JSON: it has half a surrogate pair, such as \ud800 alone`)
 }
 
 // Scanner reads a JSON text that Validate accepts.

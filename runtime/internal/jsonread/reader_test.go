@@ -1,0 +1,63 @@
+package jsonread_test
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+)
+
+var (
+	samples = []string{
+		`{"a":[1,-0.5e+3,true,false,null,{}],"a long name":[ ]}`, `"plain text, ü表🧊 \"\\\/\b\f\n\r\t\u00fc\ud83e\uddca"`, ` 10E2 `, `0`,
+	}
+	surrogate = regexp.MustCompile(`(?i)\\ud[89a-f]`)
+)
+
+// compare checks that the reader agrees with encoding/json, which also accepts half a surrogate pair.
+func compare(t *testing.T, text []byte) {
+	t.Helper()
+	got, want := jsonread.Valid(text), json.Valid(text) && utf8.Valid(text)
+	if got != want && (got || !surrogate.Match(text)) {
+		t.Fatalf("%.100q: valid is %t", text, got)
+	}
+	if r := jsonread.New(text); got && r.Peek() == '"' {
+		var decoded string
+		if err := json.Unmarshal(text, &decoded); err != nil || string(r.Text()) != decoded {
+			t.Fatalf("%q: want %q, %v", text, decoded, err)
+		}
+	}
+}
+
+func TestEveryChangeOfOneByte(t *testing.T) {
+	t.Parallel()
+	for _, sample := range samples {
+		if !jsonread.Valid([]byte(sample)) {
+			t.Errorf("%s is refused", sample)
+		}
+		for i := range len(sample) {
+			compare(t, []byte(sample[:i]))
+			compare(t, []byte(sample[:i]+sample[i+1:]))
+			for c := range 256 {
+				compare(t, append(append([]byte(sample[:i]), byte(c)), sample[i+1:]...))
+			}
+		}
+	}
+}
+
+func TestDepth(t *testing.T) {
+	t.Parallel()
+	for _, depth := range []int{10_000, 10_001} {
+		compare(t, []byte(strings.Repeat("[", depth)+strings.Repeat("]", depth)))
+	}
+}
+
+func FuzzValid(f *testing.F) {
+	for _, sample := range samples {
+		f.Add([]byte(sample))
+	}
+	f.Fuzz(compare)
+}

@@ -1,0 +1,118 @@
+package jsonread
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/bits"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// Text reads a string and returns its decoded text. The result may be a part of the JSON text.
+func (r *Reader) Text() []byte {
+	if r.Peek() != '"' {
+		r.fail()
+		return nil
+	}
+	start := r.pos + 1
+	escaped := r.skipString()
+	switch {
+	case r.failed:
+		return nil
+	case escaped:
+		return unescape(r.text[start : r.pos-1])
+	}
+	return r.text[start : r.pos-1]
+}
+
+// skipString reads the string that Peek has found, and reports whether it has an escape.
+func (r *Reader) skipString() (escaped bool) {
+	text := r.text
+	for i := r.pos + 1; i < len(text); {
+		if i+8 <= len(text) {
+			plain := PlainBytes(binary.LittleEndian.Uint64(text[i:]))
+			if plain == 8 {
+				i += 8
+				continue
+			}
+			i += plain
+		}
+		size := 1
+		switch c := text[i]; {
+		case c == '"':
+			r.pos = i + 1
+			return escaped
+		case c == '\\':
+			_, size = decodeEscape(text[i:])
+			escaped = true
+		case c < ' ':
+			size = 0
+		case c >= utf8.RuneSelf:
+			if _, size = utf8.DecodeRune(text[i:]); size == 1 {
+				size = 0
+			}
+		}
+		if size == 0 {
+			break
+		}
+		i += size
+	}
+	r.fail()
+	return false
+}
+
+// PlainBytes tests eight bytes in little-endian order at once. It returns the number of bytes before
+// the first quote, backslash, control character or byte outside ASCII.
+func PlainBytes(word uint64) int {
+	const ones = 0x0101010101010101
+	// Each subtraction sets the high bit of a byte that is smaller than the subtrahend.
+	special := word | (word - ' '*ones) | ((word ^ '"'*ones) - ones) | ((word ^ '\\'*ones) - ones)
+	return bits.TrailingZeros64(special&(0x80*ones)) / 8
+}
+
+// unescape decodes the valid escapes in the text of a string.
+func unescape(text []byte) []byte {
+	out := make([]byte, 0, len(text))
+	for {
+		i := bytes.IndexByte(text, '\\')
+		if i < 0 {
+			return append(out, text...)
+		}
+		char, size := decodeEscape(text[i:])
+		out, text = utf8.AppendRune(append(out, text[:i]...), char), text[i+size:]
+	}
+}
+
+// decodeEscape decodes the escape at the start of text. If it is invalid, size is 0.
+func decodeEscape(text []byte) (char rune, size int) {
+	if len(text) < 2 {
+		return 0, 0
+	}
+	if i := strings.IndexByte(`"\/bfnrt`, text[1]); i >= 0 {
+		return rune("\"\\/\b\f\n\r\t"[i]), 2
+	}
+	switch char = unicodeEscape(text); {
+	case char < 0:
+		return 0, 0
+	case !utf16.IsSurrogate(char):
+		return char, 6
+	}
+	if char = utf16.DecodeRune(char, unicodeEscape(text[6:])); char == utf8.RuneError {
+		return 0, 0
+	}
+	return char, 12
+}
+
+// unicodeEscape returns the code of the escape \uXXXX at the start of text, or -1.
+func unicodeEscape(text []byte) rune {
+	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
+		return -1
+	}
+	code, err := strconv.ParseUint(string(text[2:6]), 16, 16)
+	if err != nil {
+		return -1
+	}
+	return rune(code)
+}

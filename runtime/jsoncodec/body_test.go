@@ -1,0 +1,48 @@
+package jsoncodec_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+func TestMarshalBodyAgreesWithMarshal(t *testing.T) {
+	t.Parallel()
+	type value struct {
+		Text    string              `json:"text"`
+		Count   int32               `json:"count,omitempty"`
+		Size    *uint64             `json:"größe,omitempty"`
+		Ratios  []float64           `json:"ratios"`
+		Exact   json.Number         `json:"exact"`
+		Strings map[string]string   `json:"strings"`
+		Flags   map[string][]*bool  `json:"flags,omitempty"`
+		Numbers map[int8][2]float32 `json:"numbers"`
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		v := rapid.Make[value]().Draw(t, "value")
+		v.Text += "\u2028 is a separator" + string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes"))
+		v.Exact = rapid.SampledFrom([]json.Number{"", "1.50", "-1e400", "7", "0", "1,2"}).Draw(t, "exact")
+		want, wantErr := jsoncodec.Marshal(v)
+		got, err := jsoncodec.MarshalBody(v)
+		if (err == nil) != (wantErr == nil) || err == nil && string(got[0]) != string(want)+"\n" {
+			t.Fatalf("got  %s, %v\nwant %s, %v", got, err, want, wantErr)
+		}
+	})
+}
+
+func TestMarshalBodyDoesNotCopyLargeRawJSON(t *testing.T) {
+	t.Parallel()
+	raw := json.RawMessage(`{ "a": "` + strings.Repeat("x", 4<<20) + `" }`)
+	parts, err := jsoncodec.MarshalBody(map[string][]json.RawMessage{"list": {raw, raw}})
+	if err != nil || len(parts) != 5 || &parts[1][0] != &raw[0] || &parts[3][0] != &raw[0] {
+		t.Fatalf("%d parts, %v", len(parts), err)
+	}
+	if got := bytes.ReplaceAll(bytes.Join(parts, nil), raw, []byte("RAW")); string(got) != `{"list":[RAW,RAW]}`+"\n" {
+		t.Errorf("%.100s", got)
+	}
+}
