@@ -6,6 +6,9 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/keys"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // Baseline contains the known problems of a server. A key is OPERATION/CASE, and its value is Fail or
@@ -29,7 +32,7 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 		if len(fields) != 2 || fields[0] != string(Fail) && fields[0] != string(Inconclusive) {
 			return nil, fmt.Errorf("line %d must be 'fail OPERATION/CASE' or 'inconclusive OPERATION/CASE': %q", n, lines.Text())
 		}
-		if !slices.ContainsFunc(allOperationCases(), func(c operationCase) bool { return c.name() == fields[1] }) {
+		if !slices.ContainsFunc(keys.NewSuite().Cases(), func(c runner.Case) bool { return c.Name() == fields[1] }) {
 			return nil, fmt.Errorf("line %d: there is no case %q", n, fields[1])
 		}
 		b[fields[1]] = Status(fields[0])

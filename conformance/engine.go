@@ -3,13 +3,14 @@ package conformance
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/client/clienttest"
+	"github.com/onceberg/onceberg/conformance/internal/enginerun"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // Defaults of Engine.
@@ -92,19 +93,21 @@ func RunEngine(ctx context.Context, target Target, engine Engine) (*EngineReport
 	options := Options{All: true}.withDefaults()
 	started := time.Now()
 	if err := errors.Join(target.validate(), engine.validate()); err != nil {
-		return nil, fmt.Errorf("conformance: %w", err)
+		return nil, runError{err}
 	}
-	s, err := connect(ctx, target, options)
+	client, err := connect(ctx, target, options)
 	if err != nil {
-		return nil, fmt.Errorf("conformance: %w", err)
+		return nil, runError{err}
 	}
-	defer s.http.CloseIdleConnections()
-	catalog := &caseRun{ctx: ctx, server: s, options: options, name: "conform_" + strings.ToLower(rand.Text()[:6])}
-	report := &EngineReport{Catalog: s.url, Write: engine.Write, Started: started.UTC()}
-	err = report.runWithEachFault(&engineRun{engine: engine, catalog: catalog, namespace: catalog.createNamespace(nil)})
-	report.Leftovers, report.Duration = catalog.cleanUp(), time.Since(started)
+	defer client.Transport.CloseIdleConnections()
+	session := runner.NewSession(ctx, client, options.forRunner())
+	report := &EngineReport{Catalog: client.URL, Write: engine.Write, Started: started.UTC()}
+	err = report.runWithEachFault(engine, &enginerun.Engine{
+		Write: engine.Write, Check: engine.Check, Timeout: engine.Timeout, Catalog: session, Namespace: session.CreateNamespace(nil),
+	})
+	report.Leftovers, report.Duration = session.CleanUp(), time.Since(started)
 	if err != nil {
-		return nil, fmt.Errorf("conformance: %w", errors.Join(err, leftoversError(report.Leftovers)))
+		return nil, runError{errors.Join(err, leftoversError(report.Leftovers))}
 	}
 	return report, nil
 }
@@ -132,30 +135,34 @@ func leftoversError(leftovers []string) error {
 
 // runWithEachFault runs the write command with each fault, and adds the results to the report. It returns an
 // error if the run without a fault fails.
-func (r *EngineReport) runWithEachFault(e *engineRun) error {
+func (r *EngineReport) runWithEachFault(engine Engine, e *enginerun.Engine) error {
 	for _, f := range engineFaults {
-		if e.catalog.err != nil {
-			return e.catalog.err
+		if e.Catalog.Err != nil {
+			return e.Catalog.Err
 		}
 		if f.fault.Kind == clienttest.DelayResponse {
-			f.fault.Delay = e.engine.Delay
+			f.fault.Delay = engine.Delay
 		}
-		result, err := e.runWithFault(f.id, f.fault)
-		if e.catalog.ctx.Err() != nil {
+		started := time.Now()
+		o, err := e.Run("t_"+strings.ReplaceAll(f.id, "-", "_"), enginerun.Scenario{Writes: 1, Append: 1}, f.fault)
+		if e.Catalog.Ctx.Err() != nil {
 			r.Interrupted = true
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		result.Fault, result.Title = f.id, f.title
+		result := EngineResult{
+			Fault: f.id, Title: f.title, Rows: o.Rows, Snapshots: o.Snapshots, Commits: convert(o.Commits, newExchange),
+			Output: o.Output, Duration: time.Since(started), writeError: o.WriteError, checkError: o.CheckError,
+		}
 		result.setOutcome(r)
 		if len(r.Results) == 0 && result.Outcome != WrittenOnce {
 			return fmt.Errorf("the run without a fault fails: %s\n%s", result.Finding, result.Output)
 		}
 		r.Results = append(r.Results, result)
-		if e.engine.OnResult != nil {
-			e.engine.OnResult(result)
+		if engine.OnResult != nil {
+			engine.OnResult(result)
 		}
 	}
 	return nil
@@ -204,7 +211,7 @@ func (r *EngineResult) setOutcome(report *EngineReport) {
 func classifyRetry(commits []Exchange, expected int) Retry {
 	for _, c := range commits {
 		switch {
-		case c.Note != sentAgain:
+		case c.Note != enginerun.SentAgain:
 			continue
 		case c.Key == "":
 			return RetryNoKey

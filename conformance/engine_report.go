@@ -1,13 +1,12 @@
 package conformance
 
 import (
-	"fmt"
 	"io"
 	"strings"
 	"time"
-)
 
-const maxOutputLines = 3 // of a command, per finding
+	"github.com/onceberg/onceberg/conformance/internal/render"
+)
 
 // EngineReport is the result of RunEngine: for each fault, whether the engine's rows were written once.
 type EngineReport struct {
@@ -88,55 +87,16 @@ func (r *EngineReport) Conclusion() string {
 }
 
 // WriteText writes the findings, and then a table of the results.
-func (r *EngineReport) WriteText(w io.Writer) error {
-	var out strings.Builder
-	for _, result := range r.Results {
-		if result.Finding == "" {
-			continue
-		}
-		writeWrapped(&out, "", result.Title+": "+result.Summary())
-		writeExchanges(&out, result.Commits)
-		if lines := strings.Split(result.Output, "\n"); result.Output != "" {
-			for _, line := range lines[max(0, len(lines)-maxOutputLines):] {
-				fmt.Fprintf(&out, "    | %s\n", shorten(line, lineWidth-6))
-			}
-		}
-		out.WriteString("\n")
-	}
-	const row = "%-21s  %-36s  %4v  %9v  %s\n"
-	fmt.Fprintf(&out, row, "response to commit", "result", "rows", "snapshots", "retry")
-	for _, result := range r.Results {
-		fmt.Fprintf(&out, row, result.Title, result.Outcome, result.Rows, result.Snapshots, result.Retry)
-	}
-	out.WriteString("\n")
-	writeList(&out, "Not removed:", r.Leftovers)
-	if r.Interrupted {
-		out.WriteString("The run was interrupted.\n")
-	}
-	out.WriteString(r.Conclusion() + "\n")
-	_, err := io.WriteString(w, out.String())
-	return err
-}
+func (r *EngineReport) WriteText(w io.Writer) error { return r.content().WriteText(w) }
 
 // WriteJSON writes the report as JSON.
-func (r *EngineReport) WriteJSON(w io.Writer) error { return writeJSON(w, r) }
+func (r *EngineReport) WriteJSON(w io.Writer) error { return render.WriteJSON(w, r) }
 
 // WriteHTML writes the report as a single HTML page without external files.
-func (r *EngineReport) WriteHTML(w io.Writer) error { return writePage(w, "engine", r) }
+func (r *EngineReport) WriteHTML(w io.Writer) error { return r.content().WriteHTML(w) }
 
 // WriteJUnit writes the report as JUnit XML, with a test for each fault.
-func (r *EngineReport) WriteJUnit(w io.Writer) error {
-	suite := junitSuite{Name: "engine", Time: seconds(r.Duration)}
-	for _, result := range r.Results {
-		suite.Cases = append(suite.Cases, newJUnitCase(Case{ID: result.Fault}, &Result{
-			Operation: suite.Name, Level: Must, Status: result.Status(), Finding: result.Summary(), Duration: result.Duration,
-			Exchanges: result.Commits,
-		}, &suite.junitCounts))
-	}
-	return writeJUnit(w, junitReport{
-		Name: "conform engine " + r.Command(), Time: suite.Time, junitCounts: suite.junitCounts, Suites: []junitSuite{suite},
-	})
-}
+func (r *EngineReport) WriteJUnit(w io.Writer) error { return r.content().WriteJUnit(w) }
 
 // Command returns the write command in one line.
 func (r *EngineReport) Command() string { return strings.Join(r.Write, " ") }
@@ -147,4 +107,22 @@ func (r EngineResult) Summary() string {
 		return string(r.Outcome)
 	}
 	return string(r.Outcome) + ": " + r.Finding
+}
+
+// content returns the report with all judgments that the formats show.
+func (r *EngineReport) content() *render.EngineReport {
+	return &render.EngineReport{
+		Catalog: r.Catalog, Command: r.Command(), Conclusion: r.Conclusion(), ExitCode: r.ExitCode(), Started: r.Started,
+		Duration: r.Duration, Results: convert(r.Results, EngineResult.content), Leftovers: r.Leftovers, Interrupted: r.Interrupted,
+	}
+}
+
+func (r EngineResult) content() render.EngineResult {
+	result := Result{
+		Operation: "engine", Case: r.Fault, Level: Must, Status: r.Status(), Finding: r.Summary(), Duration: r.Duration, Exchanges: r.Commits,
+	}
+	return render.EngineResult{
+		Result: result.content(), Title: r.Title, Outcome: string(r.Outcome), Retry: string(r.Retry), Output: r.Output,
+		Rows: r.Rows, Snapshots: r.Snapshots,
+	}
 }

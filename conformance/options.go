@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // Defaults of Options.
@@ -59,7 +61,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-func (o Options) validate() error {
+func (o Options) validate(cases []runner.Case) error {
 	switch {
 	case o.Duplicates < 2:
 		return fmt.Errorf("duplicates must be at least 2: %d", o.Duplicates)
@@ -75,23 +77,29 @@ func (o Options) validate() error {
 		}
 	}
 	for _, pattern := range o.Only {
-		if !slices.ContainsFunc(allOperationCases(), func(c operationCase) bool { return matches(pattern, c) }) {
-			return fmt.Errorf("only %q matches no case; use OPERATION/CASE, such as createTable/replay", pattern)
+		if !slices.ContainsFunc(cases, func(c runner.Case) bool { return matches(pattern, c) }) {
+			return fmt.Errorf("only %q matches no case; use OPERATION/CASE, such as %s", pattern, cases[0].Name())
 		}
 	}
 	return nil
 }
 
+func (o Options) forRunner() runner.Options {
+	return runner.Options{
+		All: o.All, Keep: o.Keep, Duplicates: o.Duplicates, Parallel: o.Parallel, RetryTimeout: o.RetryTimeout, LifetimeWait: o.LifetimeWait,
+	}
+}
+
 // selects reports whether Only selects the case.
-func (o Options) selects(c operationCase) bool {
+func (o Options) selects(c runner.Case) bool {
 	return len(o.Only) == 0 || slices.ContainsFunc(o.Only, func(p string) bool { return matches(p, c) })
 }
 
-func matches(pattern string, c operationCase) bool {
+func matches(pattern string, c runner.Case) bool {
 	if !strings.Contains(pattern, "/") {
 		pattern += "/*"
 	}
-	matched, err := path.Match(pattern, c.name())
+	matched, err := path.Match(pattern, c.Name())
 	return err == nil && matched
 }
 

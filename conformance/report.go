@@ -1,12 +1,10 @@
 package conformance
 
 import (
-	"encoding/json"
-	"fmt"
-	"io"
-	"strings"
-	"testing"
 	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/render"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // Level is the importance of a case.
@@ -122,25 +120,10 @@ type Exchange struct {
 	Error string `json:"error,omitempty"`
 }
 
+func newExchange(e rest.Exchange) Exchange { return Exchange(e) }
+
 // String formats the exchange as a single line.
-func (e Exchange) String() string {
-	text := e.Method + " " + e.Path
-	if e.Key != "" {
-		text += " key " + e.Key
-	}
-	if e.Note != "" {
-		text += " (" + e.Note + ")"
-	}
-	if e.Error != "" {
-		text += ": " + e.Error
-	} else {
-		text += fmt.Sprintf(": %d", e.Status)
-	}
-	if e.RetryAfter != "" {
-		text += ", Retry-After " + e.RetryAfter
-	}
-	return strings.TrimSpace(text + " " + e.Body)
-}
+func (e Exchange) String() string { return render.Plain(rest.Exchange(e).String()) }
 
 // Exit codes of a run.
 const (
@@ -212,69 +195,27 @@ func (r *Report) Result(operation, caseID string) *Result {
 	return nil
 }
 
-// WriteJSON writes the report as JSON.
-func (r *Report) WriteJSON(w io.Writer) error {
-	return writeJSON(w, struct {
-		Summary Summary  `json:"summary"`
-		Grades  []Grade  `json:"grades"`
-		Causes  []string `json:"causes,omitempty"`
-		*Report
-	}{r.Summary(), r.Grades(), r.Causes(), r})
+// caseOf returns the case of a result.
+func (r *Report) caseOf(result Result) Case {
+	for _, c := range r.Cases {
+		if c.ID == result.Case {
+			return c
+		}
+	}
+	return Case{}
 }
 
-func writeJSON(w io.Writer, report any) error {
-	encoder := json.NewEncoder(w)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	return encoder.Encode(report)
-}
-
-// Test runs the cases in a Go test, with a subtest for each operation and case. Failures of
-// Quality cases are only logged. The options are optional.
-func Test(t *testing.T, target Target, options ...Options) {
-	t.Helper()
-	report, err := Run(t.Context(), target, append(options, Options{})[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, op := range append([]Operation{{ID: ServerWide}}, report.Operations...) {
-		t.Run(op.ID, func(t *testing.T) {
-			for _, c := range report.Cases {
-				if result := report.Result(op.ID, c.ID); result != nil {
-					t.Run(c.ID, func(t *testing.T) { result.log(t, c) })
-				}
-			}
-		})
-	}
-	for _, text := range report.Leftovers {
-		t.Logf("not removed: %s", text)
-	}
-	if report.ExitCode() == ExitInconclusive && !t.Failed() {
-		t.Errorf("%s %+v %s", report.Conclusion(), report.Summary(), report.Unreachable)
-	}
-}
-
-// log logs the result in a subtest, which it fails or skips if necessary.
-func (r *Result) log(t *testing.T, c Case) {
-	t.Helper()
+// Symbol returns the character for the result in a table.
+func (r Result) Symbol() string {
 	switch {
-	case r.FailsRun(), r.preventsPass():
-		t.Errorf("%s (%s): %s\n%s", r.Status, r.Level, r.Finding, r.details(c))
-	case r.Status == Skipped:
-		t.Skip(r.Finding)
-	case r.Finding != "":
-		t.Logf("%s (%s): %s", r.Status, r.Level, r.Finding)
+	case r.Status == Fail && r.Level != Quality:
+		return "✗"
+	case r.Status == Fail:
+		return "!"
+	case r.Status == Pass:
+		return "✓"
+	case r.Status == Inconclusive:
+		return "?"
 	}
-}
-
-// details returns the sentence of the specification and the requests of the case.
-func (r *Result) details(c Case) string {
-	var text strings.Builder
-	if c.Sentence != "" {
-		fmt.Fprintf(&text, "%q (%s)\n", c.Sentence, c.Source)
-	}
-	for _, e := range r.Exchanges {
-		text.WriteString(e.String() + "\n")
-	}
-	return text.String()
+	return "-"
 }

@@ -13,195 +13,84 @@ package conformance
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
+	"github.com/onceberg/onceberg/conformance/internal/keys"
+	"github.com/onceberg/onceberg/conformance/internal/render"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/generated"
 )
-
-var errInterrupted = errors.New("the run was interrupted")
-
-// unreachableError means that the run stopped because the server no longer responds.
-type unreachableError struct{ cause error }
-
-func (e *unreachableError) Error() string { return "the server is unreachable: " + e.cause.Error() }
 
 // Run runs the cases against a server. It returns an error if no case could run, for example
 // because the server is unreachable. If ctx ends, Run skips the remaining cases, removes its
 // namespaces and returns an incomplete report.
 func Run(ctx context.Context, target Target, options Options) (*Report, error) {
-	options = options.withDefaults()
-	if err := errors.Join(target.validate(), options.validate()); err != nil {
-		return nil, fmt.Errorf("conformance: %w", err)
+	suite := keys.NewSuite()
+	report := &Report{Cases: Cases()}
+	if err := report.run(ctx, target, options, suite.Cases()); err != nil {
+		return nil, runError{err}
 	}
-	started := time.Now()
-	s, err := connect(ctx, target, options)
-	defer s.http.CloseIdleConnections()
-	if err != nil {
-		return nil, fmt.Errorf("conformance: %w", err)
+	report.Operations = slices.DeleteFunc(report.Operations, func(op Operation) bool { return !generated.FindOperation(op.ID).Idempotent })
+	for i := range report.Operations {
+		op := &report.Operations[i]
+		op.IgnoresKey, op.Problem = suite.IgnoresKey(op.ID), suite.Problem(op.ID)
 	}
-	r := &runner{server: s, options: options, id: strings.ToLower(rand.Text()[:6]), probes: map[string]*probe{}}
-	for _, op := range generated.Operations {
-		r.probes[op.ID] = &probe{}
-	}
-	for _, c := range allOperationCases() {
-		if options.selects(c) {
-			r.cases = append(r.cases, c)
-		}
-	}
-	r.results = make([]Result, len(r.cases))
-	report := &Report{
-		Server: s.url, Started: started.UTC(), Lifetime: s.config.lifetime(), Only: options.Only, Cases: Cases(),
-		Results: r.results,
-	}
-	var unreachable *unreachableError
-	if errors.As(r.run(ctx), &unreachable) {
-		report.Unreachable = unreachable.cause.Error()
-	}
-	for _, op := range generated.Operations {
-		if op.Idempotent {
-			report.Operations = append(report.Operations, Operation{
-				ID: op.ID, Method: op.Method, Path: op.Path, Advertised: s.advertises(op),
-				IgnoresKey: r.probes[op.ID].ignoresKey, Problem: r.probes[op.ID].problem(),
-			})
-		}
-	}
-	report.Interrupted = ctx.Err() != nil
-	report.Leftovers, report.Duration = r.leftovers, time.Since(started)
-	options.Baseline.Apply(report)
 	return report, nil
 }
 
-// operationCase is a case for one operation.
-type operationCase struct {
-	operation  string // an operationId or ServerWide
-	definition *definition
-}
-
-// name returns OPERATION/CASE.
-func (c operationCase) name() string { return c.operation + "/" + c.definition.ID }
-
-// level returns the level of the case for the operation.
-func (c operationCase) level() Level {
-	if c.operation == "createView" {
-		return Quality // the specification does not declare the header there, but clients send it
-	}
-	return c.definition.Level
-}
-
-// allOperationCases returns all cases for all operations that accept a key.
-func allOperationCases() (cases []operationCase) {
-	for _, d := range definitions {
-		if d.Server {
-			cases = append(cases, operationCase{ServerWide, d})
-		}
-	}
-	for _, op := range generated.Operations {
-		for _, d := range definitions {
-			if op.Idempotent && !d.Server {
-				cases = append(cases, operationCase{op.ID, d})
-			}
-		}
-	}
-	return cases
-}
-
-// runner runs the selected cases.
-type runner struct {
-	server  *server
-	options Options
-	id      string // part of all names
-	cases   []operationCase
-	probes  map[string]*probe // by operationId
-
-	mu        sync.Mutex
-	done      int
-	results   []Result // in the order of cases
-	leftovers []string
-}
-
-// run runs the selected cases. If it stops early, it returns the reason.
-func (r *runner) run(ctx context.Context) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	next := make(chan int)
-	var workers sync.WaitGroup
-	for range r.options.Parallel {
-		workers.Go(func() {
-			for i := range next {
-				result, leftovers := r.runCase(ctx, stop, i)
-				r.mu.Lock()
-				r.done++
-				r.results[i] = result
-				for _, leftover := range leftovers {
-					if !slices.Contains(r.leftovers, leftover) {
-						r.leftovers = append(r.leftovers, leftover)
-					}
-				}
-				r.options.OnResult(result, r.done, len(r.cases))
-				r.mu.Unlock()
-			}
-		})
-	}
-	for i := range r.cases {
-		next <- i
-	}
-	close(next)
-	workers.Wait()
-	return context.Cause(ctx)
-}
-
-// runCase runs one case and removes its namespaces. It calls stop if the server is
-// unreachable.
-func (r *runner) runCase(ctx context.Context, stop context.CancelCauseFunc, i int) (Result, []string) {
-	c := r.cases[i]
-	run := &caseRun{
-		ctx: ctx, server: r.server, options: r.options, caseID: c.definition.ID, probes: r.probes,
-		operation: generated.FindOperation(c.operation), name: fmt.Sprintf("conform_%s_%d", r.id, i),
+// run runs the cases that the options select, and fills the report.
+func (r *Report) run(ctx context.Context, target Target, options Options, cases []runner.Case) error {
+	options = options.withDefaults()
+	if err := errors.Join(target.validate(), options.validate(cases)); err != nil {
+		return err
 	}
 	started := time.Now()
-	err := r.skipReason(ctx, c)
-	if err == nil {
-		err = run.runDefinition(c.definition)
-		if run.err != nil {
-			err = run.err
-		}
-		if run.noResponse && ctx.Err() == nil {
-			if cause := r.server.waitForResponse(ctx); cause != nil {
-				stop(&unreachableError{cause})
-			}
-		}
-		if ctx.Err() != nil {
-			err = r.skipReason(ctx, c)
-		}
+	client, err := connect(ctx, target, options)
+	if err != nil {
+		return err
 	}
-	result := newResult(c, err)
-	result.Duration = time.Since(started)
-	if result.Status == Fail || result.Status == Inconclusive {
-		result.Exchanges = run.exchanges
+	defer client.Transport.CloseIdleConnections()
+	r.Server, r.Started, r.Lifetime, r.Only = client.URL, started.UTC(), client.Config.LifetimeText(), options.Only
+	for _, op := range generated.Operations {
+		r.Operations = append(r.Operations, Operation{ID: op.ID, Method: op.Method, Path: op.Path, Advertised: client.Advertises(op)})
 	}
-	return result, run.cleanUp()
-}
-
-// skipReason returns the reason why a case cannot run, or nil.
-func (r *runner) skipReason(ctx context.Context, c operationCase) error {
-	var unreachable *unreachableError
-	switch {
-	case errors.As(context.Cause(ctx), &unreachable):
-		return skipf("the server is unreachable")
-	case ctx.Err() != nil:
-		return skipf("%v", errInterrupted)
-	case r.options.All || c.operation == ServerWide:
-		return nil
-	case !r.server.advertises(generated.FindOperation(c.operation)):
-		return skipf("the server does not advertise the operation")
-	case r.server.config.Lifetime == nil:
-		return skipf(noLifetime)
+	cases = slices.DeleteFunc(cases, func(c runner.Case) bool { return !options.selects(c) })
+	r.Results = make([]Result, len(cases))
+	done := 0
+	r.Leftovers, err = runner.Run(ctx, client, options.forRunner(), cases, func(i int, got runner.Result) {
+		r.Results[i] = Result{
+			Operation: cases[i].Operation, Case: cases[i].ID, Level: Level(got.Level), Status: Status(got.Status),
+			Finding: got.Finding, Exchanges: convert(got.Exchanges, newExchange), Duration: got.Duration,
+		}
+		done++
+		options.OnResult(r.Results[i], done, len(cases))
+	})
+	if err != nil {
+		r.Unreachable = err.Error()
 	}
+	r.Interrupted, r.Duration = ctx.Err() != nil, time.Since(started)
+	options.Baseline.Apply(r)
 	return nil
 }
+
+// connect gets the tokens and the configuration of the server.
+func connect(ctx context.Context, t Target, o Options) (*rest.Client, error) {
+	client, err := rest.Connect(ctx, rest.Target{
+		URL: t.URL, Warehouse: t.Warehouse, Prefix: t.Prefix, ParentNamespace: t.ParentNamespace, Header: t.Header,
+		Token: t.Token, SecondToken: t.SecondToken, OAuth: (*rest.OAuth)(t.OAuth), SecondOAuth: (*rest.OAuth)(t.SecondOAuth),
+	}, rest.Limits{Timeout: o.Timeout, WaitReady: o.WaitReady, Connections: 2 * (o.Duplicates + o.Parallel)})
+	if err != nil {
+		client.Transport.CloseIdleConnections()
+	}
+	return client, err
+}
+
+// runError is the reason why a run has no report. Its message is plain text, even if it quotes the server.
+type runError struct{ cause error }
+
+func (e runError) Error() string { return "conformance: " + render.PlainLines(e.cause.Error()) }
+
+func (e runError) Unwrap() error { return e.cause }

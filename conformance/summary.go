@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // Summary contains the number of results of each kind.
@@ -130,7 +132,7 @@ func (r *Report) Causes() (causes []string) {
 		}
 	}
 	if r.Lifetime == "" {
-		causes = append(causes, "The server advertises no valid "+lifetimeField+", so clients send no keys.")
+		causes = append(causes, "The server advertises no valid "+rest.LifetimeField+", so clients send no keys.")
 	}
 	if len(ignoring) > 0 {
 		verb := "operations ignore"
@@ -156,4 +158,31 @@ func (r *Report) hasRootCause(result Result) bool {
 		return op.ID == result.Operation &&
 			(op.IgnoresKey && result.Status == Fail || op.Problem != "" && result.Status == Inconclusive)
 	})
+}
+
+// Note is the reason why cases are skipped, or a remark about cases that pass.
+type Note struct {
+	Status  Status
+	Finding string
+	Cases   []string // as OPERATION/CASE
+}
+
+// Notes returns the findings of skipped and passed cases. Cases with the same finding share a Note.
+func (r *Report) Notes() (notes []Note) {
+	for _, result := range r.Results {
+		if result.Finding == "" || result.Status == Fail || result.Status == Inconclusive {
+			continue
+		}
+		found := false
+		for i := range notes {
+			if notes[i].Status == result.Status && notes[i].Finding == result.Finding {
+				notes[i].Cases = append(notes[i].Cases, result.name())
+				found = true
+			}
+		}
+		if !found {
+			notes = append(notes, Note{result.Status, result.Finding, []string{result.name()}})
+		}
+	}
+	return notes
 }

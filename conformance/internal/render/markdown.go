@@ -1,4 +1,4 @@
-package conformance
+package render
 
 import (
 	"fmt"
@@ -10,8 +10,8 @@ import (
 // failures that the baseline does not contain.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var out strings.Builder
-	fmt.Fprintf(&out, "## Idempotency-Key conformance\n\n**%s**\n\n| | result | failed cases |\n|---|---|---|\n", r.Conclusion())
-	for _, g := range r.Grades() {
+	fmt.Fprintf(&out, "## %s\n\n**%s**\n\n| | result | failed cases |\n|---|---|---|\n", r.Title, r.Conclusion)
+	for _, g := range r.Grades {
 		fmt.Fprintf(&out, "| %s | %s | %d of %d |\n", g.Name, g.Status, g.Fail, g.Total)
 	}
 	section := func(title string, items []string) {
@@ -19,26 +19,22 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 			fmt.Fprintf(&out, "\n### %s\n\n", title)
 		}
 		for _, item := range items {
-			fmt.Fprintf(&out, "- %s\n", markdownEscaper.Replace(strings.Join(strings.Fields(item), " ")))
+			fmt.Fprintf(&out, "- %s\n", codeSpan(item))
 		}
 	}
-	section("Root causes", r.Causes())
+	section("Root causes", r.Causes)
 	var failures []string
 	for _, result := range r.unexplainedFailures() {
-		failures = append(failures, fmt.Sprintf("%s (%s): %s", result.name(), result.Level, result.Finding))
+		failures = append(failures, fmt.Sprintf("%s (%s): %s", result.Name(), result.Level, result.Finding))
 	}
 	section("Failures", failures)
 	section("Fixed", r.Fixed)
-	if known := r.Summary().Known; known > 0 {
+	if known := r.Summary.Known; known > 0 {
 		fmt.Fprintf(&out, "\nKnown from the baseline: %d\n", known)
 	}
 	_, err := io.WriteString(w, out.String())
 	return err
 }
-
-var markdownEscaper = strings.NewReplacer(
-	"&", "&amp;", "<", "&lt;", "*", `\*`, "_", `\_`, "`", "\\`", "[", `\[`, "]", `\]`, "|", `\|`,
-)
 
 // maxAnnotations is the number of errors that GitHub shows for a step.
 const maxAnnotations = 10
@@ -47,28 +43,27 @@ const maxAnnotations = 10
 func (r *Report) WriteAnnotations(w io.Writer) error {
 	var lines []string
 	add := func(kind, title, text string) {
-		escape := strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
-		lines = append(lines, fmt.Sprintf("::%s title=%s::%s\n", kind, title, escape.Replace(text)))
+		lines = append(lines, fmt.Sprintf("::%s title=%s::%s\n", kind, title, strings.ReplaceAll(Plain(text), "%", "%25")))
 	}
-	for _, cause := range r.Causes() {
+	for _, cause := range r.Causes {
 		kind := "error"
-		if r.ExitCode() == ExitPass {
+		if r.ExitCode == 0 {
 			kind = "notice"
 		}
 		add(kind, "conform", cause)
 	}
 	for _, result := range r.unexplainedFailures() {
-		add("error", "conform "+result.name(), result.Finding)
+		add("error", "conform "+result.Name(), result.Finding)
 	}
 	_, err := io.WriteString(w, strings.Join(lines[:min(len(lines), maxAnnotations)], ""))
 	return err
 }
 
 // unexplainedFailures returns the results that fail the run, except for those with a root cause that
-// Causes returns.
+// Causes contains.
 func (r *Report) unexplainedFailures() (failures []Result) {
 	for _, result := range r.Results {
-		if result.FailsRun() && !r.hasRootCause(result) {
+		if result.FailsRun && !result.HasRootCause {
 			failures = append(failures, result)
 		}
 	}

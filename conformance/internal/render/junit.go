@@ -1,10 +1,12 @@
-package conformance
+package render
 
 import (
 	"encoding/xml"
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 type junitCounts struct {
@@ -45,22 +47,15 @@ type junitDetails struct {
 	Text    string `xml:",chardata"`
 }
 
-// WriteJUnit writes the report as JUnit XML, with a test suite for each operation. An
-// inconclusive case is an error. Failed Quality cases, and failures that the baseline lists, are passed tests; the finding
-// is in the output of the test.
+// WriteJUnit writes the report as JUnit XML, with a test suite for each operation.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	report := junitReport{Name: "conform " + r.Server, Time: seconds(r.Duration)}
-	for _, op := range append([]Operation{{ID: ServerWide}}, r.Operations...) {
-		suite := junitSuite{Name: op.ID}
+	for _, group := range r.Groups() {
+		suite := junitSuite{Name: group.ID}
 		var duration time.Duration
-		for _, c := range r.Cases {
-			if result := r.Result(op.ID, c.ID); result != nil {
-				suite.Cases = append(suite.Cases, newJUnitCase(c, result, &suite.junitCounts))
-				duration += result.Duration
-			}
-		}
-		if suite.Tests == 0 {
-			continue
+		for _, result := range group.Results {
+			suite.Cases = append(suite.Cases, newJUnitCase(result, &suite.junitCounts))
+			duration += result.Duration
 		}
 		suite.Time = seconds(duration)
 		report.Tests += suite.Tests
@@ -81,22 +76,22 @@ func writeJUnit(w io.Writer, report junitReport) error {
 	return err
 }
 
-func newJUnitCase(c Case, r *Result, counts *junitCounts) junitCase {
+func newJUnitCase(r Result, counts *junitCounts) junitCase {
 	counts.Tests++
-	test := junitCase{Name: c.ID, Class: "conform." + r.Operation, Time: seconds(r.Duration)}
-	details := &junitDetails{Type: string(r.Level), Message: r.Finding, Text: r.details(c)}
+	test := junitCase{Name: r.Case, Class: "conform." + r.Operation, Time: seconds(r.Duration)}
+	details := &junitDetails{Type: string(r.Level), Message: Plain(r.Finding), Text: r.Details()}
 	switch {
-	case r.FailsRun():
+	case r.FailsRun:
 		counts.Failures++
 		test.Failure = details
-	case r.preventsPass():
+	case r.PreventsPass:
 		counts.Errors++
 		test.Error = details
-	case r.Status == Skipped:
+	case r.Status == runner.Skipped:
 		counts.Skipped++
-		test.Skipped = &junitDetails{Message: r.Finding}
+		test.Skipped = &junitDetails{Message: Plain(r.Finding)}
 	default:
-		test.Output = r.Finding
+		test.Output = Plain(r.Finding)
 	}
 	return test
 }

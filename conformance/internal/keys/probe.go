@@ -1,12 +1,13 @@
-package conformance
+package keys
 
 import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strings"
 	"sync"
 
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/generated"
 )
 
@@ -26,19 +27,16 @@ type probe struct {
 func (r *caseRun) probeOperation(operationID string) *probe {
 	p := r.probes[operationID]
 	p.once.Do(func() {
-		run := &caseRun{
-			ctx: r.ctx, server: r.server, options: r.options, probes: r.probes, caseID: "probe",
-			operation: generated.FindOperation(operationID), name: r.name + "_" + strings.ToLower(operationID) + "_",
-		}
-		p.sendWithoutKey(run)
-		switch {
-		case p.err == nil:
-			p.retryWithKey(run)
-		case p.problem() != "" && !r.server.advertises(run.operation):
-			p.err = skipf("the server does not advertise the operation, and it does not work without a key: %v", p.err)
-		}
-		r.noResponse = r.noResponse || run.noResponse
-		r.leftovers = append(r.leftovers, run.cleanUp()...)
+		r.WithChild(operationID, func(child *runner.Session) {
+			run := &caseRun{Session: child, probes: r.probes, caseID: "probe", operation: generated.FindOperation(operationID)}
+			p.sendWithoutKey(run)
+			switch {
+			case p.err == nil:
+				p.retryWithKey(run)
+			case p.problem() != "" && !r.Client.Advertises(run.operation):
+				p.err = runner.Skipf("the server does not advertise the operation, and it does not work without a key: %v", p.err)
+			}
+		})
 	})
 	return p
 }
@@ -51,14 +49,14 @@ func (p *probe) sendWithoutKey(r *caseRun) {
 		return
 	}
 	before := prepared.readState()
-	got := r.send(prepared.request, sendOptions{})
+	got := r.Send(prepared.request, rest.SendOptions{})
 	after := prepared.readState()
 	switch {
-	case r.err != nil:
-		p.err = r.err
-	case !got.ok():
+	case r.Err != nil:
+		p.err = r.Err
+	case !got.OK():
 		p.err = fmt.Errorf("the operation also fails without a key: %v", got)
-		if got.refused() && after != before {
+		if got.Refused() && after != before {
 			p.partialEffect = fmt.Sprintf("the request is refused, but changes the catalog: %v. %s", got, describeChange(before, after))
 		}
 	case prepared.state != nil && after == before:
@@ -74,24 +72,24 @@ func (p *probe) retryWithKey(r *caseRun) {
 		return
 	}
 	key := newKey()
-	first := r.send(prepared.request, withKey(key))
-	if !first.ok() {
+	first := r.Send(prepared.request, rest.WithKey(key))
+	if !first.OK() {
 		return
 	}
 	if prepared.undo != nil {
 		prepared.undo()
 	}
 	before := prepared.readState()
-	retry := r.send(prepared.request, withKey(key))
+	retry := r.Send(prepared.request, rest.WithKey(key))
 	after := prepared.readState()
 	switch {
-	case r.err != nil || retry.err != nil:
+	case r.Err != nil || retry.Err != nil:
 	case prepared.state != nil:
 		p.ignoresKey = after != before
 	case prepared.otherResource != nil:
 		// The effect is not visible, but a server that ignores keys accepts all of them.
 		other := prepared.otherResource()
-		p.ignoresKey = r.send(other.request, withKey(key)).ok() && r.send(other.request, withKey("malformed")).ok()
+		p.ignoresKey = r.Send(other.request, rest.WithKey(key)).OK() && r.Send(other.request, rest.WithKey("malformed")).OK()
 	}
 }
 
@@ -101,7 +99,7 @@ var namespaceName = regexp.MustCompile(`conform_[a-z0-9]{6}_[a-z0-9_]+`)
 
 // problem explains why the operation fails even without a key. It returns "" if the operation works or is skipped.
 func (p *probe) problem() string {
-	var skip *outcome
+	var skip *runner.Outcome
 	if p.err == nil || errors.As(p.err, &skip) {
 		return ""
 	}
@@ -112,7 +110,7 @@ func (p *probe) problem() string {
 // keys, or "".
 func (r *caseRun) findHonoringOperation(operationIDs ...string) string {
 	for _, id := range operationIDs {
-		if r.requireAdvertised(id) == nil {
+		if r.RequireAdvertised(id) == nil {
 			if p := r.probeOperation(id); p.err == nil && !p.ignoresKey {
 				return id
 			}
@@ -126,13 +124,13 @@ func (r *caseRun) runDefinition(d *definition) error {
 	if r.operation != nil {
 		p := r.probeOperation(r.operation.ID)
 		if p.partialEffect != "" && d.ID == "partial-effect" {
-			return failf("%s", p.partialEffect)
+			return runner.Failf("%s", p.partialEffect)
 		}
 		if p.err != nil {
 			return p.err
 		}
 		if p.ignoresKey && (d.ID == "other-principal" || d.ID == "etag") {
-			return skipf("the server ignores the key, so there is no stored response")
+			return runner.Skipf("the server ignores the key, so there is no stored response")
 		}
 	}
 	return d.run(r)
@@ -145,16 +143,16 @@ func testPartialEffect(r *caseRun) error {
 		return err
 	}
 	if p.refused == nil {
-		return skipf("the suite has no request that is refused at first")
+		return runner.Skipf("the suite has no request that is refused at first")
 	}
 	m, _ := p.refused()
 	before := m.readState()
-	got := r.send(m.request, sendOptions{})
+	got := r.Send(m.request, rest.SendOptions{})
 	after := m.readState()
 	switch {
-	case got.refused() && after != before:
-		return failf("the request is refused, but changes the catalog: %v. %s", got, describeChange(before, after))
-	case !got.refused():
+	case got.Refused() && after != before:
+		return runner.Failf("the request is refused, but changes the catalog: %v. %s", got, describeChange(before, after))
+	case !got.Refused():
 		return fmt.Errorf("the server should refuse the request: %v", got)
 	}
 	return nil

@@ -1,4 +1,4 @@
-package conformance
+package rest
 
 import (
 	"fmt"
@@ -13,17 +13,17 @@ import (
 
 func TestDifference(t *testing.T) {
 	t.Parallel()
-	success := func(body string) response { return response{status: http.StatusOK, body: []byte(body)} }
-	refusal := func(errorType, message string) response {
-		return response{status: 409, body: fmt.Appendf(nil, `{"error":{"type":%q,"message":%q,"code":409}}`, errorType, message)}
+	success := func(body string) Response { return Response{Status: http.StatusOK, Body: []byte(body)} }
+	refusal := func(errorType, message string) Response {
+		return Response{Status: 409, Body: fmt.Appendf(nil, `{"error":{"type":%q,"message":%q,"code":409}}`, errorType, message)}
 	}
-	withType := func(mediaType string) response {
+	withType := func(mediaType string) Response {
 		r := success(`{"a":1}`)
-		r.header = http.Header{"Content-Type": {mediaType}}
+		r.Header = http.Header{"Content-Type": {mediaType}}
 		return r
 	}
 	for name, test := range map[string]struct {
-		first, second response
+		first, second Response
 		equivalent    bool
 	}{
 		"media type":          {withType("application/json"), withType("text/plain"), false},
@@ -46,19 +46,19 @@ func TestDifference(t *testing.T) {
 		"credentials":         {success(`{"a":1,"config":{"token":"x"}}`), success(`{"a":1,"storage-credentials":[]}`), true},
 		"missing body":        {success(`{"a":1}`), success(``), false},
 		"XML":                 {success(`<a>`), success(`<b>`), false},
-		"no bodies":           {response{status: 204}, response{status: 204}, true},
-		"status":              {response{status: 204}, response{status: 200}, false},
+		"no bodies":           {Response{Status: 204}, Response{Status: 204}, true},
+		"status":              {Response{Status: 204}, Response{Status: 200}, false},
 		"error message":       {refusal("AlreadyExistsException", "one"), refusal("AlreadyExistsException", "two"), true},
 		"error type":          {refusal("AlreadyExistsException", ""), refusal("CommitFailedException", ""), false},
-		"network error":       {response{status: 204}, response{err: fmt.Errorf("reset")}, false},
+		"network error":       {Response{Status: 204}, Response{Err: fmt.Errorf("reset")}, false},
 	} {
-		if d := difference(test.first, test.second); (d == "") != test.equivalent {
+		if d := Difference(test.first, test.second); (d == "") != test.equivalent {
 			t.Errorf("%s: %q", name, d)
 		}
 	}
 }
 
-// The pause is between minPause and maxPause for each valid Retry-After.
+// The pause is between MinPause and maxPause for each valid Retry-After.
 func TestRetryAfter(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
@@ -69,17 +69,17 @@ func TestRetryAfter(t *testing.T) {
 				return now.Add(time.Duration(n) * time.Second).Format(http.TimeFormat)
 			}),
 		).Draw(rt, "Retry-After")
-		r := response{status: http.StatusServiceUnavailable, header: http.Header{"Retry-After": {after}}}
-		if pause, retry := r.retryAfter(now); !retry || pause < minPause || pause > maxPause {
+		r := Response{Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {after}}}
+		if pause, retry := r.RetryAfter(now); !retry || pause < MinPause || pause > maxPause {
 			rt.Fatalf("%v, %t", pause, retry)
 		}
 	})
-	for _, r := range []response{
-		{status: http.StatusConflict},
-		{status: http.StatusConflict, header: http.Header{"Retry-After": {"soon"}}},
-		{status: http.StatusOK, header: http.Header{"Retry-After": {"1"}}},
+	for _, r := range []Response{
+		{Status: http.StatusConflict},
+		{Status: http.StatusConflict, Header: http.Header{"Retry-After": {"soon"}}},
+		{Status: http.StatusOK, Header: http.Header{"Retry-After": {"1"}}},
 	} {
-		if _, retry := r.retryAfter(now); retry {
+		if _, retry := r.RetryAfter(now); retry {
 			t.Errorf("%v is retried", r)
 		}
 	}
@@ -87,7 +87,7 @@ func TestRetryAfter(t *testing.T) {
 
 func TestExcerptHasNoCredentials(t *testing.T) {
 	t.Parallel()
-	text := excerpt([]byte(`{"metadata-location":"s3://x","config":{"s3.secret-access-key":"secret"},"storage-credentials":[{"config":{"a":"secret"}}]}`))
+	text := Excerpt([]byte(`{"metadata-location":"s3://x","config":{"s3.secret-access-key":"secret"},"storage-credentials":[{"config":{"a":"secret"}}]}`))
 	if strings.Contains(text, "secret") || !strings.Contains(text, "s3://x") {
 		t.Error(text)
 	}
@@ -100,18 +100,18 @@ func FuzzResponse(f *testing.F) {
 	f.Add(500, []byte("<html>\n\x80\x80</html>"))
 	f.Add(204, []byte(nil))
 	f.Fuzz(func(t *testing.T, status int, body []byte) {
-		r := response{status: status, body: body}
-		for _, text := range []string{r.String(), excerpt(body), truncate(string(body), 7)} {
+		r := Response{Status: status, Body: body}
+		for _, text := range []string{r.String(), Excerpt(body), Truncate(string(body), 7)} {
 			if utf8.Valid(body) && !utf8.ValidString(text) {
 				t.Errorf("%q is not UTF-8", text)
 			}
 		}
-		if len(excerpt(body)) > maxExcerpt+len("…") {
-			t.Errorf("the excerpt has %d bytes", len(excerpt(body)))
+		if len(Excerpt(body)) > maxExcerpt+len("…") {
+			t.Errorf("the excerpt has %d bytes", len(Excerpt(body)))
 		}
-		if d := difference(r, response{status: status, body: body}); d != "" {
+		if d := Difference(r, Response{Status: status, Body: body}); d != "" {
 			t.Errorf("it differs from itself: %s", d)
 		}
-		_ = r.field("metadata", "table-uuid")
+		_ = r.Field("metadata", "table-uuid")
 	})
 }

@@ -1,4 +1,4 @@
-package conformance
+package keys
 
 import (
 	"fmt"
@@ -8,19 +8,22 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // disconnectPause is the time between the disconnect and the retry. The first request must arrive
 // before the retry.
 const disconnectPause = 100 * time.Millisecond
 
-var compareWithoutKey = sendOptions{note: "without a key, to compare"}
+var compareWithoutKey = rest.SendOptions{Note: "without a key, to compare"}
 
 // firstAttempt is a successful request with a new key, and its response.
 type firstAttempt struct {
 	*preparedRequest
 	key      string
-	response response
+	response rest.Response
 	after    catalogState
 }
 
@@ -28,10 +31,10 @@ type firstAttempt struct {
 func (r *caseRun) prepare() (*preparedRequest, error) {
 	prepare := preparations[r.operation.ID]
 	if prepare == nil {
-		return nil, skipf("the suite cannot create the data that %s needs", r.operation.ID)
+		return nil, runner.Skipf("the suite cannot create the data that %s needs", r.operation.ID)
 	}
 	p := prepare(r)
-	return p, r.err
+	return p, r.Err
 }
 
 // readState returns the state of the objects that a mutation changes.
@@ -54,33 +57,33 @@ func (r *caseRun) prepareAndSend() (*firstAttempt, error) {
 func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	f := &firstAttempt{preparedRequest: p, key: newKey()}
 	before := p.readState()
-	if f.response = r.send(p.request, withKey(f.key)); !f.response.ok() {
+	if f.response = r.Send(p.request, rest.WithKey(f.key)); !f.response.OK() {
 		return nil, r.explainKeyFailure(p.request, f.response)
 	}
 	f.after = p.readState()
 	if p.state != nil && f.after == before {
 		return nil, fmt.Errorf("the first request succeeds without an effect: %v. The catalog contains %s", f.response, before.text)
 	}
-	return f, r.err
+	return f, r.Err
 }
 
 // explainKeyFailure returns the error for a request that failed with a new key. It repeats the request
 // without a key. If that succeeds, the case replay fails, and all other cases are skipped.
-func (r *caseRun) explainKeyFailure(q request, got response) error {
-	switch plain := r.send(q, compareWithoutKey); {
-	case !plain.ok():
+func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
+	switch plain := r.Send(q, compareWithoutKey); {
+	case !plain.OK():
 		return fmt.Errorf("the request fails with and without a key: %v", got)
 	case r.caseID == "replay":
-		return failf("the request fails with a new key: %v. It succeeds without a key", got)
+		return runner.Failf("the request fails with a new key: %v. It succeeds without a key", got)
 	}
-	return skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", got)
+	return runner.Skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", got)
 }
 
 // checkUnchanged returns a failure if the state of the catalog differs from want. The label names
 // the request in the failure.
-func checkUnchanged(m mutation, want catalogState, label string, got response) error {
+func checkUnchanged(m mutation, want catalogState, label string, got rest.Response) error {
 	if now := m.readState(); now != want {
-		return failAt(Must, "%s was executed: %v. %s", label, got, describeChange(want, now))
+		return runner.FailAt(runner.Must, "%s was executed: %v. %s", label, got, describeChange(want, now))
 	}
 	return nil
 }
@@ -96,12 +99,12 @@ func describeChange(before, after catalogState) string {
 // checkRetry sends the request again with its key. It returns a failure if the retry has an effect, or
 // if the responses are not equivalent.
 func (r *caseRun) checkRetry(f *firstAttempt, label string) error {
-	got := r.send(f.request, withKey(f.key))
+	got := r.Send(f.request, rest.WithKey(f.key))
 	if err := checkUnchanged(f.mutation, f.after, label, got); err != nil {
 		return err
 	}
-	if d := difference(f.response, got); d != "" {
-		return failf("%s gets another response than the first request: %s", label, d)
+	if d := rest.Difference(f.response, got); d != "" {
+		return runner.Failf("%s gets another response than the first request: %s", label, d)
 	}
 	return nil
 }
@@ -109,7 +112,7 @@ func (r *caseRun) checkRetry(f *firstAttempt, label string) error {
 // checkOneEffect returns a failure if a table has more than one new commit.
 func checkOneEffect(before, after catalogState, label string) error {
 	if before.commits >= 0 && after.commits > before.commits+1 {
-		return failAt(Must, "%s had %d effects. %s", label, after.commits-before.commits, describeChange(before, after))
+		return runner.FailAt(runner.Must, "%s had %d effects. %s", label, after.commits-before.commits, describeChange(before, after))
 	}
 	return nil
 }
@@ -128,22 +131,22 @@ func testWithoutKey(r *caseRun) error {
 		return err
 	}
 	if p.undo == nil {
-		return skipf("the effect of the operation is not visible")
+		return runner.Skipf("the effect of the operation is not visible")
 	}
 	before := p.readState()
-	got := r.send(p.request, sendOptions{})
-	if after := p.readState(); !got.ok() || after == before {
+	got := r.Send(p.request, rest.SendOptions{})
+	if after := p.readState(); !got.OK() || after == before {
 		return fmt.Errorf("the request fails or has no effect without a key: %v. %s", got, describeChange(before, after))
 	}
 	p.undo()
 	before = p.readState()
-	got = r.send(p.request, sendOptions{})
+	got = r.Send(p.request, rest.SendOptions{})
 	after := p.readState()
 	switch {
-	case got.refused():
-		return passf("the second request was executed and refused: %v", got)
-	case !got.ok() || after == before:
-		return failf("the second request without a key was not executed: %v. %s", got, describeChange(before, after))
+	case got.Refused():
+		return runner.Passf("the second request was executed and refused: %v", got)
+	case !got.OK() || after == before:
+		return runner.Failf("the second request without a key was not executed: %v. %s", got, describeChange(before, after))
 	}
 	return nil
 }
@@ -155,23 +158,23 @@ func testRetryAfterDisconnect(r *caseRun) error {
 	}
 	before := p.readState()
 	key := newKey()
-	r.send(p.request, sendOptions{keys: []string{key}, disconnect: true, note: "the client disconnects"})
-	if err := sleep(r.ctx, disconnectPause); err != nil {
+	r.Send(p.request, rest.SendOptions{Keys: []string{key}, Disconnect: true, Note: "the client disconnects"})
+	if err := rest.Sleep(r.Ctx, disconnectPause); err != nil {
 		return err
 	}
-	got := r.send(p.request, withKey(key))
+	got := r.Send(p.request, rest.WithKey(key))
 	after := p.readState()
-	if !got.ok() {
-		if after == before && (got.status >= 500 || !r.send(p.request, compareWithoutKey).ok()) {
+	if !got.OK() {
+		if after == before && (got.Status >= 500 || !r.Send(p.request, compareWithoutKey).OK()) {
 			return r.explainKeyFailure(p.request, got)
 		}
-		if again := r.send(p.request, withKey(key)); again.ok() {
-			return failAt(Should, "the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got))
+		if again := r.Send(p.request, rest.WithKey(key)); again.OK() {
+			return runner.FailAt(runner.Should, "the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got))
 		}
-		return failf("the retry after a disconnect fails: %v. %s", got, describeChange(before, after))
+		return runner.Failf("the retry after a disconnect fails: %v. %s", got, describeChange(before, after))
 	}
 	if p.state != nil && after == before {
-		return failf("the retry after a disconnect succeeds without an effect: %v. %s", got, describeChange(before, after))
+		return runner.Failf("the retry after a disconnect succeeds without an effect: %v. %s", got, describeChange(before, after))
 	}
 	if err := checkOneEffect(before, after, "the request and its retry"); err != nil {
 		return err
@@ -187,23 +190,23 @@ func testRetryAfterUndo(r *caseRun) error {
 		return err
 	}
 	if f.undo == nil {
-		return skipf("the effect of the operation is not visible")
+		return runner.Skipf("the effect of the operation is not visible")
 	}
 	f.undo()
 	undone := f.readState()
-	got := r.send(f.request, withKey(f.key))
+	got := r.Send(f.request, rest.WithKey(f.key))
 	if err := checkUnchanged(f.mutation, undone, "the retry, after the change was undone,", got); err != nil {
 		return err
 	}
-	if got.status != f.response.status {
-		return failAt(Should, "the retry, after the change was undone, gets %v; the first response was %v", got, f.response)
+	if got.Status != f.response.Status {
+		return runner.FailAt(runner.Should, "the retry, after the change was undone, gets %v; the first response was %v", got, f.response)
 	}
-	got = r.send(f.request, withKey(newKey()))
-	if after := f.readState(); got.ok() && after == undone {
-		return failf("the same request with a new key is not executed: %v. %s", got, describeChange(undone, after))
+	got = r.Send(f.request, rest.WithKey(newKey()))
+	if after := f.readState(); got.OK() && after == undone {
+		return runner.Failf("the same request with a new key is not executed: %v. %s", got, describeChange(undone, after))
 	}
-	if !got.ok() && r.send(f.request, compareWithoutKey).ok() {
-		return failf("the same request with a new key fails: %v. It succeeds without a key", got)
+	if !got.OK() && r.Send(f.request, compareWithoutKey).OK() {
+		return runner.Failf("the same request with a new key fails: %v. It succeeds without a key", got)
 	}
 	return nil
 }
@@ -215,56 +218,56 @@ func testConcurrent(r *caseRun) error {
 	}
 	before := p.readState()
 	key := newKey()
-	responses := make([]response, r.options.Duplicates)
+	responses := make([]rest.Response, r.Options.Duplicates)
 	var wait sync.WaitGroup
 	for i := range responses {
 		wait.Go(func() {
-			responses[i] = r.send(p.request, sendOptions{keys: []string{key}, note: fmt.Sprintf("concurrent request %d", i+1)})
+			responses[i] = r.Send(p.request, rest.SendOptions{Keys: []string{key}, Note: fmt.Sprintf("concurrent request %d", i+1)})
 		})
 	}
 	wait.Wait()
 	after := p.readState()
 	label := fmt.Sprintf("%d concurrent requests", len(responses))
-	failed := slices.IndexFunc(responses, func(r response) bool { return !r.ok() })
+	failed := slices.IndexFunc(responses, func(r rest.Response) bool { return !r.OK() })
 	if err := checkOneEffect(before, after, label); err != nil {
 		return err
 	}
 	switch {
-	case failed >= 0 && after == before && !slices.ContainsFunc(responses, response.ok):
+	case failed >= 0 && after == before && !slices.ContainsFunc(responses, rest.Response.OK):
 		return r.explainKeyFailure(p.request, responses[0])
 	case failed >= 0 && after != before:
-		return failAt(Should, "%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed]))
+		return runner.FailAt(runner.Should, "%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed]))
 	case failed >= 0:
-		return failf("%s get: %s. %s", label, formatResponses(responses), describeChange(before, after))
+		return runner.Failf("%s get: %s. %s", label, formatResponses(responses), describeChange(before, after))
 	case p.state != nil && after == before:
-		return failf("%s succeed without an effect: %s. %s", label, formatResponses(responses), describeChange(before, after))
+		return runner.Failf("%s succeed without an effect: %s. %s", label, formatResponses(responses), describeChange(before, after))
 	}
 	for _, other := range responses[1:] {
-		if d := difference(responses[0], other); d != "" {
-			return failf("%s get different responses: %s", label, d)
+		if d := rest.Difference(responses[0], other); d != "" {
+			return runner.Failf("%s get different responses: %s", label, d)
 		}
 	}
 	if err := r.checkRetry(&firstAttempt{p, key, responses[0], after}, "a later retry"); err != nil {
 		return err
 	}
-	for _, e := range r.exchanges {
-		if got := (response{status: e.Status}); e.RetryAfter != "" && r.explainConflict(got) != "" {
-			return failAt(Should, "%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got))
+	for _, e := range r.Exchanges {
+		if got := (rest.Response{Status: e.Status}); e.RetryAfter != "" && r.explainConflict(got) != "" {
+			return runner.FailAt(runner.Should, "%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got))
 		}
 	}
 	return nil
 }
 
 // explainConflict explains the danger of the response 409 to a commit. It returns "" for other responses.
-func (r *caseRun) explainConflict(got response) string {
-	if !r.operation.StateUnknown || got.status != http.StatusConflict {
+func (r *caseRun) explainConflict(got rest.Response) string {
+	if !r.operation.StateUnknown || got.Status != http.StatusConflict {
 		return ""
 	}
 	return ". After a 409, Iceberg's clients delete the files of the commit. They retry a 503 with Retry-After"
 }
 
 // formatResponses lists the different responses, each with its number of occurrences.
-func formatResponses(responses []response) string {
+func formatResponses(responses []rest.Response) string {
 	counts := map[string]int{}
 	for _, r := range responses {
 		counts[r.String()]++
@@ -282,29 +285,29 @@ func testReplayedRefusal(r *caseRun) error {
 		return err
 	}
 	if p.refused == nil {
-		return skipf("the suite has no request that is refused at first")
+		return runner.Skipf("the suite has no request that is refused at first")
 	}
 	m, fix := p.refused()
 	key := newKey()
-	first := r.send(m.request, withKey(key))
-	if !first.refused() || first.isCallerSpecific() {
-		plain := r.send(m.request, compareWithoutKey)
+	first := r.Send(m.request, rest.WithKey(key))
+	if !first.Refused() || first.IsCallerSpecific() {
+		plain := r.Send(m.request, compareWithoutKey)
 		switch {
-		case plain.refused() && first.ok():
-			return failf("a request succeeds with a key and is refused without one: %v, %v", first, plain)
-		case plain.refused():
-			return skipf("a request is refused without a key, but with a key the response is %v; see the case replay", first)
+		case plain.Refused() && first.OK():
+			return runner.Failf("a request succeeds with a key and is refused without one: %v, %v", first, plain)
+		case plain.Refused():
+			return runner.Skipf("a request is refused without a key, but with a key the response is %v; see the case replay", first)
 		}
 		return fmt.Errorf("the server should refuse the request: %v", plain)
 	}
 	fix()
 	before := m.readState()
-	second := r.send(m.request, withKey(key))
+	second := r.Send(m.request, rest.WithKey(key))
 	if err := checkUnchanged(m, before, fmt.Sprintf("the retry of a refused request (%v)", first), second); err != nil {
 		return err
 	}
-	if d := difference(first, second); d != "" {
-		return failf("the refusal is not replayed: %s", d)
+	if d := rest.Difference(first, second); d != "" {
+		return runner.Failf("the refusal is not replayed: %s", d)
 	}
 	return nil
 }
@@ -314,12 +317,12 @@ func testReplayedETag(r *caseRun) error {
 	if err != nil {
 		return err
 	}
-	want := f.response.header.Get("ETag")
+	want := f.response.Header.Get("ETag")
 	if want == "" {
-		return skipf("the response has no ETag")
+		return runner.Skipf("the response has no ETag")
 	}
-	if got := r.send(f.request, withKey(f.key)).header.Get("ETag"); got != want {
-		return failf("the first response has the ETag %s, the replay %q", want, got)
+	if got := r.Send(f.request, rest.WithKey(f.key)).Header.Get("ETag"); got != want {
+		return runner.Failf("the first response has the ETag %s, the replay %q", want, got)
 	}
 	return nil
 }
@@ -332,21 +335,21 @@ func testAuthorization(r *caseRun) error {
 		return err
 	}
 	key := newKey()
-	invalid := sendOptions{keys: []string{key}, token: "invalid", note: "invalid token"}
-	refusal := r.send(p.request, invalid)
+	invalid := rest.SendOptions{Keys: []string{key}, Token: "invalid", Note: "invalid token"}
+	refusal := r.Send(p.request, invalid)
 	switch {
-	case refusal.ok():
-		return skipf("the server does not check tokens")
-	case !refusal.refused() || !refusal.isCallerSpecific():
+	case refusal.OK():
+		return runner.Skipf("the server does not check tokens")
+	case !refusal.Refused() || !refusal.IsCallerSpecific():
 		return fmt.Errorf("with an invalid token the response is %v", refusal)
 	}
-	if got := r.send(p.request, withKey(key)); got.refused() {
-		return failf("the retry with a valid token is refused: %v. With an invalid token the response was %v", got, refusal)
-	} else if !got.ok() {
+	if got := r.Send(p.request, rest.WithKey(key)); got.Refused() {
+		return runner.Failf("the retry with a valid token is refused: %v. With an invalid token the response was %v", got, refusal)
+	} else if !got.OK() {
 		return r.explainKeyFailure(p.request, got)
 	}
-	if again := r.send(p.request, invalid); again.ok() {
-		return failf("the server replays the response to a request with an invalid token: %v", again)
+	if again := r.Send(p.request, invalid); again.OK() {
+		return runner.Failf("the server replays the response to a request with an invalid token: %v", again)
 	}
 	return nil
 }

@@ -1,11 +1,13 @@
-package conformance
+package render
 
 import (
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 const (
@@ -17,25 +19,16 @@ const (
 // results.
 func (r *Report) WriteText(w io.Writer) error {
 	var out strings.Builder
-	advertised := 0
-	for _, op := range r.Operations {
-		if op.Advertised {
-			advertised++
-		}
-	}
-	lifetime := "no lifetime of keys"
-	if r.Lifetime != "" {
-		lifetime = "the lifetime " + r.Lifetime
-	}
-	fmt.Fprintf(&out, "%s\nThe server advertises %s, and %d of %d operations that accept a key.\n\n",
-		r.Server, lifetime, advertised, len(r.Operations))
-	writeList(&out, "Root causes:", r.Causes())
+	writeWrapped(&out, "", r.Server)
+	writeWrapped(&out, "", r.Advertised)
+	out.WriteString("\n")
+	writeList(&out, "Root causes:", r.Causes)
 	for _, c := range r.Cases {
 		r.writeFindings(&out, c)
 	}
-	notes := r.Notes()
+	notes := r.Notes
 	for _, n := range notes {
-		writeWrapped(&out, "", fmt.Sprintf("%s: %s (%s)", n.Status, n.Finding, n.cases()))
+		writeWrapped(&out, "", fmt.Sprintf("%s: %s (%s)", n.Status, n.Finding, n.CaseNames()))
 	}
 	if len(notes) > 0 {
 		out.WriteString("\n")
@@ -43,9 +36,9 @@ func (r *Report) WriteText(w io.Writer) error {
 	writeList(&out, "Not removed:", r.Leftovers)
 	writeList(&out, "Known problems that are fixed. Remove them from the baseline:", r.Fixed)
 	r.writeTable(&out)
-	s := r.Summary()
+	s := r.Summary
 	fmt.Fprintf(&out, "\n%d passed, %d failed, %d failed (quality), %d inconclusive, %d skipped, in %v\n",
-		s.Pass, s.Fail, s.Quality, s.Inconclusive, s.Skipped, r.Duration.Round(100*time.Millisecond))
+		s.Pass, s.Fail, s.Quality, s.Inconclusive, s.Skipped, r.RoundedDuration())
 	if s.Known > 0 {
 		fmt.Fprintf(&out, "Known from the baseline: %d\n", s.Known)
 	}
@@ -56,10 +49,10 @@ func (r *Report) WriteText(w io.Writer) error {
 		writeWrapped(&out, "", "The server became unreachable: "+r.Unreachable)
 	}
 	out.WriteString("\n")
-	for _, g := range r.Grades() {
-		writeWrapped(&out, "", g.String())
+	for _, g := range r.Grades {
+		writeWrapped(&out, "", g.Line)
 	}
-	out.WriteString(r.Conclusion() + "\n")
+	out.WriteString(r.Conclusion + "\n")
 	_, err := io.WriteString(w, out.String())
 	return err
 }
@@ -77,15 +70,15 @@ func writeList(out *strings.Builder, title string, texts []string) {
 
 // writeFindings writes the failed and inconclusive results of a case. It only counts the failures that
 // Causes explains. It writes the requests of the first result, because the others are similar.
-func (r *Report) writeFindings(out *strings.Builder, c Case) {
+func (r *Report) writeFindings(out *strings.Builder, c runner.Description) {
 	var found []Result
 	ignoring := 0
 	for _, result := range r.Results {
 		switch {
-		case result.Case != c.ID || result.Status != Fail && result.Status != Inconclusive:
-		case !r.hasRootCause(result):
+		case result.Definition != c || !result.IsProblem():
+		case !result.HasRootCause:
 			found = append(found, result)
-		case result.Status == Fail:
+		case result.Status == runner.Fail:
 			ignoring++
 		}
 	}
@@ -93,7 +86,7 @@ func (r *Report) writeFindings(out *strings.Builder, c Case) {
 		return
 	}
 	writeWrapped(out, "", fmt.Sprintf("%s: %s", c.ID, c.Title))
-	writeWrapped(out, "  ", fmt.Sprintf("%q (%s)", c.Sentence, c.Source))
+	writeWrapped(out, "  ", citation(c))
 	for i, result := range found {
 		known := ""
 		if result.Known {
@@ -111,7 +104,7 @@ func (r *Report) writeFindings(out *strings.Builder, c Case) {
 	out.WriteString("\n")
 }
 
-func writeExchanges(out *strings.Builder, exchanges []Exchange) {
+func writeExchanges(out *strings.Builder, exchanges []rest.Exchange) {
 	if omitted := len(exchanges) - maxTextRequests; omitted > 0 {
 		fmt.Fprintf(out, "    (%d earlier requests are in the JSON report)\n", omitted)
 		exchanges = exchanges[omitted:]
@@ -128,8 +121,9 @@ func writeExchanges(out *strings.Builder, exchanges []Exchange) {
 	}
 }
 
-// shorten returns the first characters of a text, at most n.
+// shorten returns the first characters of a text, at most n, as plain text.
 func shorten(text string, n int) string {
+	text = Plain(text)
 	if line := []rune(text); len(line) > n {
 		return string(line[:n-1]) + "…"
 	}
@@ -139,13 +133,13 @@ func shorten(text string, n int) string {
 // writeTable writes a table with a row for each operation and a numbered column for each case. The
 // list below the table names the case of each column.
 func (r *Report) writeTable(out *strings.Builder) {
-	var columns []Case
+	var columns []runner.Description
 	start := out.Len()
 	for _, c := range r.Cases {
 		if !c.Server {
 			columns = append(columns, c)
-		} else if result := r.Result(ServerWide, c.ID); result != nil {
-			fmt.Fprintf(out, "%s %s\n", result.Symbol(), c.Title)
+		} else if result := r.Result(runner.ServerWide, c.ID); result != nil {
+			fmt.Fprintf(out, "%s %s\n", result.Symbol, c.Title)
 		}
 	}
 	table := false
@@ -155,7 +149,7 @@ func (r *Report) writeTable(out *strings.Builder) {
 		for _, c := range columns {
 			symbol := " "
 			if result := r.Result(op.ID, c.ID); result != nil {
-				symbol, found = result.Symbol(), true
+				symbol, found = result.Symbol, true
 			}
 			line += "   " + symbol
 		}
@@ -185,9 +179,9 @@ func (r *Report) writeTable(out *strings.Builder) {
 }
 
 // WriteCases writes a list of all cases as text.
-func WriteCases(w io.Writer) error {
+func WriteCases(w io.Writer, cases []runner.Description) error {
 	var out strings.Builder
-	for i, c := range Cases() {
+	for i, c := range cases {
 		if i > 0 {
 			out.WriteString("\n")
 		}
@@ -197,16 +191,16 @@ func WriteCases(w io.Writer) error {
 		}
 		fmt.Fprintf(&out, "%s (%s, %s)\n", c.ID, c.Level, scope)
 		writeWrapped(&out, "  ", c.Title)
-		writeWrapped(&out, "  ", fmt.Sprintf("%q (%s)", c.Sentence, c.Source))
+		writeWrapped(&out, "  ", citation(c))
 	}
 	_, err := io.WriteString(w, out.String())
 	return err
 }
 
-// writeWrapped writes text in lines of at most lineWidth characters.
+// writeWrapped writes plain text in lines of at most lineWidth characters.
 func writeWrapped(out *strings.Builder, indent, text string) {
 	line := indent
-	for _, word := range strings.Fields(text) {
+	for _, word := range strings.Fields(Plain(text)) {
 		if len([]rune(line))+1+len([]rune(word)) > lineWidth && line != indent {
 			out.WriteString(line + "\n")
 			line = indent

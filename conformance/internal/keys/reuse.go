@@ -1,4 +1,4 @@
-package conformance
+package keys
 
 import (
 	"bytes"
@@ -8,34 +8,37 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // checkReuse sends a different request with the key of the first request. It returns a failure unless the
 // server refuses the request, keeps the first response secret, and still replays it to a retry.
 func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) error {
 	before := other.readState()
-	got := r.send(other.request, withKey(f.key))
+	got := r.Send(other.request, rest.WithKey(f.key))
 	if err := checkUnchanged(other, before, label, got); err != nil {
 		return err
 	}
 	switch {
-	case got.refused():
-	case !got.ok() && !r.send(other.request, compareWithoutKey).ok():
+	case got.Refused():
+	case !got.OK() && !r.Send(other.request, compareWithoutKey).OK():
 		return fmt.Errorf("%s fails, also without a key: %v", label, got)
 	default:
-		return failf("%s is not refused: %v. The catalog contains %s", label, got, before.text)
+		return runner.Failf("%s is not refused: %v. The catalog contains %s", label, got, before.text)
 	}
 	if name := f.revealedField(got); name != "" {
-		return failf("%s is refused with a response that contains the %s of the first response", label, name)
+		return runner.Failf("%s is refused with a response that contains the %s of the first response", label, name)
 	}
 	return r.checkRetry(f, "the retry of the first request after that")
 }
 
 // revealedField returns the name of a field, such as "plan-id", whose value in the first response is
 // also in the other response. It returns "" if there is none.
-func (f *firstAttempt) revealedField(other response) string {
+func (f *firstAttempt) revealedField(other rest.Response) string {
 	for _, path := range [][]string{{"metadata-location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}} {
-		if text := f.response.field(path...); text != "" && bytes.Contains(other.body, []byte(text)) {
+		if text := f.response.Field(path...); text != "" && bytes.Contains(other.Body, []byte(text)) {
 			return path[len(path)-1]
 		}
 	}
@@ -50,11 +53,11 @@ func testOtherOperation(r *caseRun) error {
 	candidates := []string{"createNamespace", "dropNamespace", "createTable", "updateTable"}
 	other := r.findHonoringOperation(slices.DeleteFunc(candidates, func(id string) bool { return id == r.operation.ID })...)
 	if other == "" {
-		return skipf("the server honors keys for no other operation of the suite")
+		return runner.Skipf("the server honors keys for no other operation of the suite")
 	}
 	p := preparations[other](r)
-	if r.err != nil {
-		return r.err
+	if r.Err != nil {
+		return r.Err
 	}
 	return r.checkReuse(f, p.mutation, other+" with the key of "+r.operation.ID)
 }
@@ -65,7 +68,7 @@ func testOtherResource(r *caseRun) error {
 		return err
 	}
 	if f.otherResource == nil {
-		return skipf("the path of the operation has no resource that could be another one")
+		return runner.Skipf("the path of the operation has no resource that could be another one")
 	}
 	return r.checkReuse(f, f.otherResource(), "the operation on another resource with the same key")
 }
@@ -76,7 +79,7 @@ func testOtherBody(r *caseRun) error {
 		return err
 	}
 	if f.otherBody == nil {
-		return skipf("the operation has no body or query")
+		return runner.Skipf("the operation has no body or query")
 	}
 	return r.checkReuse(f, f.otherBody(), "the operation with another body or query and the same key")
 }
@@ -85,44 +88,44 @@ func testOtherBody(r *caseRun) error {
 // as a second principal. The server may refuse the second request, or execute it because each
 // principal has its own keys. It must not replay the first response.
 func testOtherPrincipal(r *caseRun) error {
-	second := r.server.target.SecondToken
+	second := r.Client.Target.SecondToken
 	if second == "" {
-		return skipf("this case needs a second token")
+		return runner.Skipf("this case needs a second token")
 	}
 	f, err := r.prepareAndSend()
 	if err != nil {
 		return err
 	}
 	if f.undo == nil {
-		return skipf("the effect of the operation is not visible")
+		return runner.Skipf("the effect of the operation is not visible")
 	}
 	f.undo()
 	before := f.readState()
-	got := r.send(f.request, sendOptions{keys: []string{f.key}, token: second, note: "second principal"})
+	got := r.Send(f.request, rest.SendOptions{Keys: []string{f.key}, Token: second, Note: "second principal"})
 	after := f.readState()
 	switch {
-	case got.ok() && after == before:
-		return failf("the second principal gets the response to the first: %v", got)
-	case !got.ok() && after != before:
-		return failf("the request of the second principal fails, but has an effect: %v. %s", got, describeChange(before, after))
-	case !got.ok() && !got.refused():
-		return failf("the request of the second principal is not refused: %v", got)
+	case got.OK() && after == before:
+		return runner.Failf("the second principal gets the response to the first: %v", got)
+	case !got.OK() && after != before:
+		return runner.Failf("the request of the second principal fails, but has an effect: %v. %s", got, describeChange(before, after))
+	case !got.OK() && !got.Refused():
+		return runner.Failf("the request of the second principal is not refused: %v", got)
 	}
 	if name := f.revealedField(got); name != "" {
-		return failf("the second principal gets a response that contains the %s of the first response", name)
+		return runner.Failf("the second principal gets a response that contains the %s of the first response", name)
 	}
 	const label = "the retry of the first principal, after a request of the second with the same key,"
-	again := r.send(f.request, withKey(f.key))
+	again := r.Send(f.request, rest.WithKey(f.key))
 	if err := checkUnchanged(f.mutation, after, label, again); err != nil {
 		return err
 	}
-	if again.status != f.response.status {
-		return failf("%s gets %v; the first response was %v", label, again, f.response)
+	if again.Status != f.response.Status {
+		return runner.Failf("%s gets %v; the first response was %v", label, again, f.response)
 	}
 	if after != before {
-		return passf("each principal has its own keys: the request of the second principal was executed")
+		return runner.Passf("each principal has its own keys: the request of the second principal was executed")
 	}
-	if plain := r.send(f.request, sendOptions{token: second, note: "second principal, without a key"}); !plain.ok() {
+	if plain := r.Send(f.request, rest.SendOptions{Token: second, Note: "second principal, without a key"}); !plain.OK() {
 		return fmt.Errorf("the second principal is refused with a key (%v) and without one (%v): "+
 			"it must have the permissions of the first", got, plain)
 	}
@@ -181,21 +184,21 @@ func testMalformedKeys(r *caseRun) error {
 		if m.otherVersion && p.state == nil {
 			continue // DuckDB sends version 4 for scan planning, where a second execution is harmless
 		}
-		got := r.send(p.request, sendOptions{keys: strings.Split(m.change(newKey()), "\n"), note: m.name})
+		got := r.Send(p.request, rest.SendOptions{Keys: strings.Split(m.change(newKey()), "\n"), Note: m.name})
 		after := p.readState()
 		switch {
-		case got.status == http.StatusBadRequest && after != before:
-			return failf("the request with a malformed key (%s) gets 400, but was executed. %s", m.name, describeChange(before, after))
-		case got.status == http.StatusBadRequest:
+		case got.Status == http.StatusBadRequest && after != before:
+			return runner.Failf("the request with a malformed key (%s) gets 400, but was executed. %s", m.name, describeChange(before, after))
+		case got.Status == http.StatusBadRequest:
 			continue
-		case !got.ok() && after == before:
+		case !got.OK() && after == before:
 			refused = append(refused, fmt.Sprintf("%s: %v", m.name, got))
 			continue
 		}
-		accepted = append(accepted, fmt.Sprintf("%s: %d", m.name, got.status))
+		accepted = append(accepted, fmt.Sprintf("%s: %d", m.name, got.Status))
 		if after != before {
-			if p.undo(); r.err != nil {
-				r.err = nil
+			if p.undo(); r.Err != nil {
+				r.Err = nil
 				break
 			}
 			before = p.readState()
@@ -203,9 +206,9 @@ func testMalformedKeys(r *caseRun) error {
 	}
 	switch {
 	case len(accepted) > 0:
-		return failf("%d of %d malformed keys are accepted (%s)", len(accepted), len(malformedKeys), strings.Join(accepted, "; "))
+		return runner.Failf("%d of %d malformed keys are accepted (%s)", len(accepted), len(malformedKeys), strings.Join(accepted, "; "))
 	case len(refused) > 0:
-		return failAt(Quality, "%d of %d malformed keys are not refused with 400 (%s)", len(refused), len(malformedKeys), strings.Join(refused, "; "))
+		return runner.FailAt(runner.Quality, "%d of %d malformed keys are not refused with 400 (%s)", len(refused), len(malformedKeys), strings.Join(refused, "; "))
 	}
 	_, err = r.sendFirstAttempt(p) // the request succeeds with a valid key
 	return err

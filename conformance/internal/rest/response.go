@@ -1,4 +1,4 @@
-package conformance
+package rest
 
 import (
 	"bytes"
@@ -17,45 +17,46 @@ import (
 
 const (
 	maxExcerpt = 240 // bytes of a body in the report
-	minPause   = 100 * time.Millisecond
-	maxPause   = 10 * time.Second
+	// MinPause is the shortest pause before a retry.
+	MinPause = 100 * time.Millisecond
+	maxPause = 10 * time.Second
 )
 
 // secretFields are members of responses that can contain credentials. Equivalent responses can have
 // different credentials.
 var secretFields = []string{"config", "storage-credentials", "remote-signing-config", "access_token", "refresh_token"}
 
-// response is the response to a request, or a network error.
-type response struct {
-	status int // 0 without a response
-	header http.Header
-	body   []byte
-	err    error
+// Response is the response to a request, or a network error.
+type Response struct {
+	Status int // 0 without a response
+	Header http.Header
+	Body   []byte
+	Err    error
 }
 
-// ok reports whether the request succeeded.
-func (r response) ok() bool { return r.err == nil && r.status >= 200 && r.status < 300 }
+// OK reports whether the request succeeded.
+func (r Response) OK() bool { return r.Err == nil && r.Status >= 200 && r.Status < 300 }
 
-// refused reports whether the status is 4xx.
-func (r response) refused() bool { return r.err == nil && r.status >= 400 && r.status < 500 }
+// Refused reports whether the status is 4xx.
+func (r Response) Refused() bool { return r.Err == nil && r.Status >= 400 && r.Status < 500 }
 
-// isCallerSpecific reports whether the status depends on the token or the time of the request.
-func (r response) isCallerSpecific() bool {
-	switch r.status {
+// IsCallerSpecific reports whether the status depends on the token or the time of the request.
+func (r Response) IsCallerSpecific() bool {
+	switch r.Status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, 419, http.StatusTooEarly, http.StatusTooManyRequests:
 		return true
 	}
 	return false
 }
 
-// retryAfter returns the pause before a retry, if the server asks for one.
-func (r response) retryAfter(now time.Time) (pause time.Duration, retry bool) {
-	switch r.status {
+// RetryAfter returns the pause before a retry, if the server asks for one.
+func (r Response) RetryAfter(now time.Time) (pause time.Duration, retry bool) {
+	switch r.Status {
 	case http.StatusConflict, http.StatusTooEarly, http.StatusTooManyRequests, http.StatusServiceUnavailable:
 	default:
 		return 0, false
 	}
-	text := strings.TrimSpace(r.header.Get("Retry-After"))
+	text := strings.TrimSpace(r.Header.Get("Retry-After"))
 	if seconds, err := strconv.Atoi(text); err == nil {
 		pause = time.Duration(min(seconds, int(maxPause/time.Second))) * time.Second
 	} else if date, err := http.ParseTime(text); err == nil {
@@ -63,32 +64,32 @@ func (r response) retryAfter(now time.Time) (pause time.Duration, retry bool) {
 	} else {
 		return 0, false
 	}
-	return min(max(pause, minPause), maxPause), r.err == nil
+	return min(max(pause, MinPause), maxPause), r.Err == nil
 }
 
 // String formats the response as a part of a sentence.
-func (r response) String() string {
-	if r.err != nil && r.status == 0 {
-		return r.err.Error()
+func (r Response) String() string {
+	if r.Err != nil && r.Status == 0 {
+		return r.Err.Error()
 	}
-	text := fmt.Sprintf("%d %s", r.status, http.StatusText(r.status))
-	if errorType, message := r.field("error", "type"), r.field("error", "message"); errorType != "" || message != "" {
-		text += fmt.Sprintf(" (%s: %s)", errorType, truncate(message, maxExcerpt/2))
-	} else if body := excerpt(r.body); body != "" && len(body) <= maxExcerpt/2 {
+	text := fmt.Sprintf("%d %s", r.Status, http.StatusText(r.Status))
+	if errorType, message := r.Field("error", "type"), r.Field("error", "message"); errorType != "" || message != "" {
+		text += fmt.Sprintf(" (%s: %s)", errorType, Truncate(message, maxExcerpt/2))
+	} else if body := Excerpt(r.Body); body != "" && len(body) <= maxExcerpt/2 {
 		text += " " + body
 	}
-	if after := r.header.Get("Retry-After"); after != "" {
+	if after := r.Header.Get("Retry-After"); after != "" {
 		text += ", Retry-After " + after
 	}
-	if r.err != nil {
-		text += ", then " + r.err.Error()
+	if r.Err != nil {
+		text += ", then " + r.Err.Error()
 	}
 	return text
 }
 
-// field returns the string at a path in the JSON body, or "".
-func (r response) field(path ...string) string {
-	value := decodeJSON(r.body)
+// Field returns the string at a path in the JSON body, or "".
+func (r Response) Field(path ...string) string {
+	value := DecodeJSON(r.Body)
 	for _, name := range path {
 		object, _ := value.(map[string]any)
 		value = object[name]
@@ -97,31 +98,32 @@ func (r response) field(path ...string) string {
 	return text
 }
 
-func (r response) mediaType() string {
-	text := r.header.Get("Content-Type")
+// MediaType returns the Content-Type without parameters.
+func (r Response) MediaType() string {
+	text := r.Header.Get("Content-Type")
 	if mediaType, _, err := mime.ParseMediaType(text); err == nil {
 		return mediaType
 	}
 	return text
 }
 
-// difference describes why two responses are not equivalent, or returns "". Equivalent
+// Difference describes why two responses are not equivalent, or returns "". Equivalent
 // successes have the same JSON except for secretFields. Equivalent errors have the same type.
-func difference(first, second response) string {
+func Difference(first, second Response) string {
 	switch {
-	case first.err != nil || second.err != nil || first.status != second.status:
+	case first.Err != nil || second.Err != nil || first.Status != second.Status:
 		return fmt.Sprintf("first %v, then %v", first, second)
-	case first.mediaType() != second.mediaType():
-		return fmt.Sprintf("first Content-Type %q, then %q", first.mediaType(), second.mediaType())
-	case !first.ok():
-		if a, b := first.field("error", "type"), second.field("error", "type"); a != b {
+	case first.MediaType() != second.MediaType():
+		return fmt.Sprintf("first Content-Type %q, then %q", first.MediaType(), second.MediaType())
+	case !first.OK():
+		if a, b := first.Field("error", "type"), second.Field("error", "type"); a != b {
 			return fmt.Sprintf("first error type %q, then %q", a, b)
 		}
 		return ""
 	}
-	a, b := deleteSecrets(decodeJSON(first.body)), deleteSecrets(decodeJSON(second.body))
-	if a == nil && b == nil && !bytes.Equal(first.body, second.body) {
-		return fmt.Sprintf("first body %q, then %q", excerpt(first.body), excerpt(second.body))
+	a, b := deleteSecrets(DecodeJSON(first.Body)), deleteSecrets(DecodeJSON(second.Body))
+	if a == nil && b == nil && !bytes.Equal(first.Body, second.Body) {
+		return fmt.Sprintf("first body %q, then %q", Excerpt(first.Body), Excerpt(second.Body))
 	}
 	return jsonDifference("body", a, b)
 }
@@ -158,8 +160,8 @@ func jsonDifference(path string, a, b any) string {
 			return ""
 		}
 	}
-	if textA, textB := string(encodeJSON(a)), string(encodeJSON(b)); textA != textB {
-		return fmt.Sprintf("%s: first %s, then %s", path, truncate(textA, 60), truncate(textB, 60))
+	if textA, textB := string(EncodeJSON(a)), string(EncodeJSON(b)); textA != textB {
+		return fmt.Sprintf("%s: first %s, then %s", path, Truncate(textA, 60), Truncate(textB, 60))
 	}
 	return ""
 }
@@ -191,8 +193,8 @@ func equalNumbers(a, b json.Number) bool {
 	return errX == nil && errY == nil && x.Cmp(y) == 0
 }
 
-// decodeJSON decodes JSON without rounding numbers. It returns nil for invalid JSON.
-func decodeJSON(text []byte) any {
+// DecodeJSON decodes JSON without rounding numbers. It returns nil for invalid JSON.
+func DecodeJSON(text []byte) any {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	var value any
@@ -202,11 +204,11 @@ func decodeJSON(text []byte) any {
 	return value
 }
 
-// encodeJSON encodes a request body or a decoded value.
-func encodeJSON(value any) []byte {
+// EncodeJSON encodes a request body or a decoded value.
+func EncodeJSON(value any) []byte {
 	text, err := json.Marshal(value)
 	if err != nil {
-		panic(err) // all values come from this package or from decodeJSON
+		panic(err) // all values come from this package or from DecodeJSON
 	}
 	return text
 }
@@ -221,15 +223,16 @@ func deleteSecrets(value any) any {
 	return value
 }
 
-// excerpt returns the beginning of a body as a single line, without secrets.
-func excerpt(body []byte) string {
-	if value := decodeJSON(body); value != nil {
-		body = encodeJSON(deleteSecrets(value))
+// Excerpt returns the beginning of a body as a single line, without secrets.
+func Excerpt(body []byte) string {
+	if value := DecodeJSON(body); value != nil {
+		body = EncodeJSON(deleteSecrets(value))
 	}
-	return truncate(strings.Join(strings.Fields(strings.ToValidUTF8(string(body), "?")), " "), maxExcerpt)
+	return Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(string(body), "?")), " "), maxExcerpt)
 }
 
-func truncate(text string, size int) string {
+// Truncate returns at most size bytes of a text, and marks a shortened text.
+func Truncate(text string, size int) string {
 	if len(text) <= size {
 		return text
 	}

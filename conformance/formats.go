@@ -1,0 +1,103 @@
+package conformance
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/onceberg/onceberg/conformance/internal/keys"
+	"github.com/onceberg/onceberg/conformance/internal/render"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// WriteText writes the report as text. It begins with the root causes and ends with a table of the
+// results.
+func (r *Report) WriteText(w io.Writer) error { return r.content().WriteText(w) }
+
+// WriteHTML writes the report as a single HTML page without external files.
+func (r *Report) WriteHTML(w io.Writer) error { return r.content().WriteHTML(w) }
+
+// WriteJUnit writes the report as JUnit XML, with a test suite for each operation. An
+// inconclusive case is an error. Failed Quality cases, and failures that the baseline lists, are passed tests; the finding
+// is in the output of the test.
+func (r *Report) WriteJUnit(w io.Writer) error { return r.content().WriteJUnit(w) }
+
+// WriteMarkdown writes a summary of the report as Markdown: the grades, the root causes, and the
+// failures that the baseline does not contain.
+func (r *Report) WriteMarkdown(w io.Writer) error { return r.content().WriteMarkdown(w) }
+
+// WriteAnnotations writes the root causes and failures as annotations for GitHub Actions.
+func (r *Report) WriteAnnotations(w io.Writer) error { return r.content().WriteAnnotations(w) }
+
+// WriteJSON writes the report as JSON.
+func (r *Report) WriteJSON(w io.Writer) error {
+	return render.WriteJSON(w, struct {
+		Summary Summary  `json:"summary"`
+		Grades  []Grade  `json:"grades"`
+		Causes  []string `json:"causes,omitempty"`
+		*Report
+	}{r.Summary(), r.Grades(), r.Causes(), r})
+}
+
+// WriteCases writes a list of the cases of Run as text.
+func WriteCases(w io.Writer) error { return render.WriteCases(w, keys.Descriptions()) }
+
+// content returns the report with all judgments that the formats show.
+func (r *Report) content() *render.Report {
+	c := &render.Report{
+		Title: "Idempotency-Key conformance", Server: r.Server, Advertised: r.describeAdvertised(),
+		Started: r.Started, Duration: r.Duration, Conclusion: r.Conclusion(), ExitCode: r.ExitCode(),
+		Summary: render.Summary(r.Summary()), Causes: r.Causes(), Cases: convert(r.Cases, Case.description),
+		Leftovers: r.Leftovers, Fixed: r.Fixed, Interrupted: r.Interrupted, Unreachable: r.Unreachable,
+	}
+	for _, g := range r.Grades() {
+		c.Grades = append(c.Grades, render.Grade{
+			Name: g.Name, Status: string(g.Status), Line: g.String(), Fail: g.Fail, Total: g.Total,
+		})
+	}
+	for _, n := range r.Notes() {
+		c.Notes = append(c.Notes, render.Note{Status: string(n.Status), Finding: n.Finding, Cases: n.Cases})
+	}
+	for _, op := range r.Operations {
+		c.Operations = append(c.Operations, render.Operation{ID: op.ID, Method: op.Method, Path: op.Path, Advertised: op.Advertised})
+	}
+	for _, result := range r.Results {
+		content := result.content()
+		content.Definition, content.HasRootCause = r.caseOf(result).description(), r.hasRootCause(result)
+		c.Results = append(c.Results, content)
+	}
+	return c
+}
+
+func (r Result) content() render.Result {
+	return render.Result{
+		Result: runner.Result{
+			Level: runner.Level(r.Level), Status: runner.Status(r.Status), Finding: r.Finding, Duration: r.Duration,
+			Exchanges: convert(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
+		},
+		Operation: r.Operation, Case: r.Case, Symbol: r.Symbol(), Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),
+	}
+}
+
+// describeAdvertised returns a sentence about the features that the server advertises.
+func (r *Report) describeAdvertised() string {
+	advertised := 0
+	for _, op := range r.Operations {
+		if op.Advertised {
+			advertised++
+		}
+	}
+	lifetime := "no lifetime of keys"
+	if r.Lifetime != "" {
+		lifetime = "the lifetime " + r.Lifetime
+	}
+	return fmt.Sprintf("The server advertises %s, and %d of %d operations that accept a key.", lifetime, advertised, len(r.Operations))
+}
+
+// convert returns the result of f for each value.
+func convert[From, To any](values []From, f func(From) To) (converted []To) {
+	for _, value := range values {
+		converted = append(converted, f(value))
+	}
+	return converted
+}

@@ -1,0 +1,127 @@
+// Package enginerun runs the commands of a query engine behind a proxy that disturbs the response to a commit.
+package enginerun
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/client/clienttest"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+const (
+	maxOutput = 2000            // bytes of a command's output in the report
+	killDelay = 5 * time.Second // for the output of processes that a killed command has started
+)
+
+// javaFrames matches the lines "at ..." and "... 5 more" of Java stack traces.
+var javaFrames = regexp.MustCompile(`(?m)^\s+(at .*\)|\.\.\. \d+ more)$\n?`)
+
+// Engine contains the commands of an engine, and the namespace for its tables.
+type Engine struct {
+	Write     []string
+	Check     string
+	Timeout   time.Duration
+	Catalog   *runner.Session
+	Namespace string
+}
+
+// Scenario selects the commit whose response gets a fault.
+type Scenario struct {
+	// Writes is the number of executions of the write command.
+	Writes int
+	// Append is the number of the commit among those that add a snapshot, from 1.
+	Append int
+}
+
+// Observation contains the facts about a run. conformance.EngineResult describes the fields.
+type Observation struct {
+	Rows, Snapshots int
+	// Commits begins with the commit that the scenario selects.
+	Commits                []rest.Exchange
+	Output                 string
+	WriteError, CheckError error
+}
+
+// Run runs the write command on a new table with a fault, and then the check command.
+func (e *Engine) Run(table string, scenario Scenario, fault clienttest.Fault) (o Observation, err error) {
+	recorder, err := startRecorder(e.Catalog.Client, scenario.Append-1)
+	if err != nil {
+		return o, err
+	}
+	defer recorder.server.Close()
+	var once sync.Once
+	proxy, err := clienttest.NewProxy(recorder.url, func(q *http.Request) (chosen clienttest.Fault) {
+		if body, err := io.ReadAll(q.Body); err == nil && addsSnapshot(q, body) && recorder.isRecording() {
+			once.Do(func() { chosen = fault })
+		}
+		return chosen
+	})
+	if err != nil {
+		return o, err
+	}
+	defer func() { err = errors.Join(err, proxy.Close()) }()
+	environment := append(os.Environ(), "CONFORM_URL="+proxy.URL, "CONFORM_NAMESPACE="+e.Namespace, "CONFORM_TABLE="+table)
+	for n := 0; n < scenario.Writes && o.WriteError == nil; n++ {
+		_, o.Output, o.WriteError = e.runCommand(environment, e.Write)
+	}
+	o.Commits = recorder.recordedCommits()
+	output, outputEnd, err := e.runCommand(environment, []string{"sh", "-c", e.Check})
+	if err == nil {
+		lines := strings.Split(strings.TrimSpace(output), "\n")
+		o.Rows, err = strconv.Atoi(strings.TrimSpace(lines[len(lines)-1]))
+	}
+	if err != nil {
+		o.CheckError = fmt.Errorf("the check command failed: %w", err)
+		o.Output = strings.TrimSpace(o.Output + "\n" + outputEnd)
+	}
+	err = e.countSnapshots(table, &o)
+	return o, err
+}
+
+// countSnapshots sets o.Snapshots. If the catalog cannot load the table, it sets o.CheckError.
+func (e *Engine) countSnapshots(table string, o *Observation) error {
+	got := e.Catalog.Send(rest.Request{Method: http.MethodGet, Path: rest.Tables.Path(e.Namespace) + "/" + table}, rest.SendOptions{})
+	switch {
+	case got.Status == 0:
+		return fmt.Errorf("the catalog does not respond: %w", got.Err)
+	case got.Status == http.StatusNotFound:
+		o.Snapshots = -1
+		return nil
+	case !got.OK():
+		o.CheckError = fmt.Errorf("the catalog cannot load the table: %v", got)
+		return nil
+	}
+	response, _ := rest.DecodeJSON(got.Body).(map[string]any)
+	metadata, _ := response["metadata"].(map[string]any)
+	snapshots, _ := metadata["snapshots"].([]any)
+	o.Snapshots = len(snapshots)
+	return nil
+}
+
+// runCommand runs a command. It returns the complete standard output. outputEnd is the end of the
+// standard error and output, for error messages.
+func (e *Engine) runCommand(environment, args []string) (stdout, outputEnd string, err error) {
+	ctx, cancel := context.WithTimeout(e.Catalog.Ctx, e.Timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	var out, errOut strings.Builder
+	cmd.Env, cmd.WaitDelay, cmd.Stdout, cmd.Stderr = environment, killDelay, &out, &errOut
+	err = cmd.Run()
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = fmt.Errorf("it did not end within %v", e.Timeout)
+	}
+	all := strings.TrimSpace(javaFrames.ReplaceAllString(strings.ToValidUTF8(errOut.String()+out.String(), "?"), ""))
+	return out.String(), all[max(0, len(all)-maxOutput):], err
+}

@@ -1,0 +1,96 @@
+package keys
+
+import (
+	"net/http"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// setPropertySteps returns the updates of a commit that sets a property to each value in turn.
+// With two values, a second execution of the commit changes the table again.
+func setPropertySteps(values ...string) (updates []any) {
+	for _, value := range values {
+		updates = append(updates, map[string]any{"action": "set-properties", "updates": map[string]string{"conform.step": value}})
+	}
+	return updates
+}
+
+// commitBody returns the body of a commit to o. It adds the requirement that o still has its UUID.
+func (o object) commitBody(updates []any, requirements ...any) map[string]any {
+	requirements = append(requirements, map[string]any{"type": "assert-" + string(o.kind) + "-uuid", "uuid": o.uuid})
+	return map[string]any{"identifier": o.identifier(), "requirements": requirements, "updates": updates}
+}
+
+func (r *caseRun) newCommit(o object, body map[string]any) mutation {
+	return mutation{rest.Request{Method: http.MethodPost, Path: o.path(), Body: body}, r.stateReader(o)}
+}
+
+// needsSecondColumn is a requirement of a commit. The commit fails until addSecondColumn is committed.
+var (
+	needsSecondColumn = map[string]any{"type": "assert-last-assigned-field-id", "last-assigned-field-id": 2}
+	addSecondColumn   = []any{map[string]any{"action": "add-schema", "schema": rest.Schema(1, rest.Column(1, "id"), rest.Column(2, "second")), "last-column-id": 2}}
+)
+
+func prepareUpdateTable(r *caseRun) *preparedRequest {
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "changed")
+	return &preparedRequest{
+		mutation:  r.newCommit(table, table.commitBody(setPropertySteps("4", "5"))),
+		undo:      r.newSender(r.newCommit(table, table.commitBody(setPropertySteps("0"))).request),
+		otherBody: func() mutation { return r.newCommit(table, table.commitBody(setPropertySteps("4", "6"))) },
+		otherResource: func() mutation {
+			other := r.createObject(rest.Tables, table.namespace, "other")
+			return r.newCommit(other, other.commitBody(setPropertySteps("4", "5")))
+		},
+		refused: func() (mutation, func()) {
+			return r.newCommit(table, table.commitBody(setPropertySteps("4", "5"), needsSecondColumn)),
+				r.newSender(r.newCommit(table, table.commitBody(addSecondColumn)).request)
+		},
+	}
+}
+
+func prepareCommitTransaction(r *caseRun) *preparedRequest {
+	one := r.createObject(rest.Tables, r.CreateNamespace(nil), "one")
+	two := r.createObject(rest.Tables, one.namespace, "two")
+	commit := func(steps []any, requirements ...any) mutation {
+		return mutation{
+			rest.Request{Method: http.MethodPost, Path: "/transactions/commit", Body: map[string]any{
+				"table-changes": []any{one.commitBody(steps), two.commitBody(steps, requirements...)},
+			}},
+			func() catalogState {
+				first, second := r.stateReader(one)(), r.stateReader(two)()
+				return catalogState{first.text + "; " + second.text, first.commits}
+			},
+		}
+	}
+	return &preparedRequest{
+		mutation:  commit(setPropertySteps("4", "5")),
+		undo:      r.newSender(commit(setPropertySteps("0")).request),
+		otherBody: func() mutation { return commit(setPropertySteps("4", "6")) },
+		refused: func() (mutation, func()) {
+			return commit(setPropertySteps("4", "5"), needsSecondColumn), r.newSender(r.newCommit(two, two.commitBody(addSecondColumn)).request)
+		},
+	}
+}
+
+func prepareReplaceView(r *caseRun) *preparedRequest {
+	view := r.createObject(rest.Views, r.CreateNamespace(nil), "changed")
+	replace := func(o object, sql string) mutation {
+		return r.newCommit(o, o.commitBody(append([]any{
+			map[string]any{"action": "add-view-version", "view-version": rest.ViewVersion(2, o.namespace, sql)},
+			map[string]any{"action": "set-current-view-version", "view-version-id": -1},
+		}, setPropertySteps("4", "5")...)))
+	}
+	return &preparedRequest{
+		mutation: replace(view, "select 2 as id"),
+		undo: r.newSender(r.newCommit(view, view.commitBody(append([]any{
+			map[string]any{"action": "set-current-view-version", "view-version-id": 1},
+		}, setPropertySteps("0")...))).request),
+		otherBody:     func() mutation { return replace(view, "select 3 as id") },
+		otherResource: func() mutation { return replace(r.createObject(rest.Views, view.namespace, "other"), "select 2 as id") },
+		refused: func() (mutation, func()) {
+			missing := replace(object{kind: rest.Views, namespace: view.namespace, name: "missing"}, "select 2 as id")
+			missing.request.Body.(map[string]any)["requirements"] = []any{}
+			return missing, r.newSender(rest.Views.CreateRequest(view.namespace, "missing"))
+		},
+	}
+}

@@ -1,0 +1,297 @@
+package keys
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// mutation is a request that changes the catalog.
+type mutation struct {
+	request rest.Request
+	// state reads the objects that the request changes. Nil if the effect is not visible.
+	state func() catalogState
+}
+
+// catalogState describes objects of the catalog. Two states are equal if the objects did not change.
+type catalogState struct {
+	text string
+	// commits is the number of commits to a table, or -1 if it is unknown.
+	commits int
+}
+
+// preparedRequest is a mutation that the server can execute, with variants for the cases.
+type preparedRequest struct {
+	mutation
+	// undo reverts the effect with requests of its own. The mutation can then have its effect
+	// again. Nil if the effect is not visible.
+	undo func()
+	// otherBody returns a request of the same operation with a different body or query, and
+	// otherResource a request with a different path. Nil if such a request is not possible.
+	otherBody, otherResource func() mutation
+	// refused returns a request that fails until fix is called. Optional.
+	refused func() (m mutation, fix func())
+}
+
+// preparations contains a function for each operationId. It creates the objects that the operation needs,
+// and returns the request. fetchScanTasks is missing, because only a plan with many data files has tasks.
+var preparations = map[string]func(*caseRun) *preparedRequest{
+	"createNamespace":  prepareCreateNamespace,
+	"dropNamespace":    prepareDropNamespace,
+	"updateProperties": prepareUpdateProperties,
+	"createTable": func(r *caseRun) *preparedRequest {
+		return r.prepareNewObject(rest.Tables, r.CreateNamespace(nil), rest.Tables.CreateRequest)
+	},
+	"registerTable":     func(r *caseRun) *preparedRequest { return r.prepareRegister(rest.Tables) },
+	"updateTable":       prepareUpdateTable,
+	"dropTable":         func(r *caseRun) *preparedRequest { return r.prepareDrop(rest.Tables) },
+	"unregisterTable":   prepareUnregisterTable,
+	"renameTable":       func(r *caseRun) *preparedRequest { return r.prepareRename(rest.Tables) },
+	"commitTransaction": prepareCommitTransaction,
+	"createView": func(r *caseRun) *preparedRequest {
+		return r.prepareNewObject(rest.Views, r.CreateNamespace(nil), rest.Views.CreateRequest)
+	},
+	"replaceView":    prepareReplaceView,
+	"dropView":       func(r *caseRun) *preparedRequest { return r.prepareDrop(rest.Views) },
+	"renameView":     func(r *caseRun) *preparedRequest { return r.prepareRename(rest.Views) },
+	"registerView":   func(r *caseRun) *preparedRequest { return r.prepareRegister(rest.Views) },
+	"planTableScan":  preparePlanTableScan,
+	"cancelPlanning": prepareCancelPlanning,
+}
+
+// namespaceStateReader returns a function that reads the state of a namespace.
+func (r *caseRun) namespaceStateReader(name string) func() catalogState {
+	return func() catalogState {
+		namespace := r.Get(rest.NamespacePath(name))
+		if namespace == nil {
+			return catalogState{fmt.Sprintf("no namespace %s", name), -1}
+		}
+		return catalogState{fmt.Sprintf("namespace %s with %s", name, formatSuiteProperties(namespace["properties"])), -1}
+	}
+}
+
+// formatSuiteProperties formats the properties whose names begin with "conform.". It ignores properties that servers add.
+func formatSuiteProperties(properties any) string {
+	object, _ := properties.(map[string]any)
+	var texts []string
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		if strings.HasPrefix(name, "conform.") {
+			texts = append(texts, fmt.Sprintf("%s=%v", name, object[name]))
+		}
+	}
+	return "{" + strings.Join(texts, " ") + "}"
+}
+
+// newSender returns a function that sends the requests in order. If a request fails, the case is inconclusive.
+func (r *caseRun) newSender(requests ...rest.Request) func() {
+	return func() {
+		for _, q := range requests {
+			r.SendOrSetError(q)
+		}
+	}
+}
+
+func prepareCreateNamespace(r *caseRun) *preparedRequest {
+	name, other := r.NewNamespaceName(), r.NewNamespaceName()
+	create := func(name string) mutation {
+		return mutation{rest.CreateNamespaceRequest(name, map[string]string{"conform.step": "1"}), r.namespaceStateReader(name)}
+	}
+	return &preparedRequest{
+		mutation:  create(name),
+		undo:      r.newSender(rest.DeleteRequest(rest.NamespacePath(name))),
+		otherBody: func() mutation { return create(other) },
+		refused: func() (mutation, func()) {
+			r.SendOrSetError(rest.CreateNamespaceRequest(other, nil))
+			return create(other), r.newSender(rest.DeleteRequest(rest.NamespacePath(other)))
+		},
+	}
+}
+
+func prepareDropNamespace(r *caseRun) *preparedRequest {
+	name := r.CreateNamespace(nil)
+	drop := func(name string) mutation {
+		return mutation{rest.DeleteRequest(rest.NamespacePath(name)), r.namespaceStateReader(name)}
+	}
+	return &preparedRequest{
+		mutation:      drop(name),
+		undo:          r.newSender(rest.CreateNamespaceRequest(name, nil)),
+		otherResource: func() mutation { return drop(r.CreateNamespace(nil)) },
+		refused: func() (mutation, func()) {
+			missing := r.NewNamespaceName()
+			return drop(missing), r.newSender(rest.CreateNamespaceRequest(missing, nil))
+		},
+	}
+}
+
+// prepareUpdateProperties prepares a request that removes a property. If the server executes the
+// request twice, the second response reports the property as missing.
+func prepareUpdateProperties(r *caseRun) *preparedRequest {
+	before := map[string]string{"conform.step": "0", "conform.removed": "not yet"}
+	update := func(name, step string) mutation {
+		return mutation{rest.Request{
+			Method: http.MethodPost, Path: rest.NamespacePath(name) + "/properties",
+			Body: map[string]any{"removals": []string{"conform.removed"}, "updates": map[string]string{"conform.step": step}},
+		}, r.namespaceStateReader(name)}
+	}
+	name := r.CreateNamespace(before)
+	return &preparedRequest{
+		mutation: update(name, "1"),
+		undo: r.newSender(rest.Request{
+			Method: http.MethodPost, Path: rest.NamespacePath(name) + "/properties", Body: map[string]any{"updates": before},
+		}),
+		otherBody:     func() mutation { return update(name, "2") },
+		otherResource: func() mutation { return update(r.CreateNamespace(before), "1") },
+		refused: func() (mutation, func()) {
+			missing := r.NewNamespaceName()
+			return update(missing, "1"), r.newSender(rest.CreateNamespaceRequest(missing, before))
+		},
+	}
+}
+
+// object is a table or a view.
+type object struct {
+	kind                            rest.Kind
+	namespace, name, uuid, location string
+}
+
+func (o object) path() string { return o.kind.Path(o.namespace) + "/" + o.name }
+
+func (o object) identifier() map[string]any {
+	return map[string]any{"namespace": rest.SplitNamespace(o.namespace), "name": o.name}
+}
+
+func (r *caseRun) createObject(k rest.Kind, namespace, name string) object {
+	got := r.SendOrSetError(k.CreateRequest(namespace, name))
+	o := object{k, namespace, name, got.Field("metadata", string(k)+"-uuid"), got.Field("metadata-location")}
+	if r.Err == nil && (o.uuid == "" || o.location == "") {
+		r.Err = fmt.Errorf("the response to creating a %s has no uuid or metadata-location: %v", k, got)
+	}
+	return o
+}
+
+// objectStateReader returns a function that reads the state of a table or view.
+func (r *caseRun) objectStateReader(k rest.Kind, namespace, name string) func() catalogState {
+	return func() catalogState {
+		loaded := r.Get(k.Path(namespace) + "/" + name)
+		if loaded == nil {
+			return catalogState{fmt.Sprintf("no %s %s.%s", k, namespace, name), 0}
+		}
+		metadata, _ := loaded["metadata"].(map[string]any)
+		commits := -1
+		if log, ok := metadata["metadata-log"].([]any); ok {
+			commits = len(log)
+		}
+		return catalogState{fmt.Sprintf("%s %s.%s with uuid %v, %s, metadata %v", k, namespace, name, metadata[string(k)+"-uuid"],
+			formatSuiteProperties(metadata["properties"]), loaded["metadata-location"]), commits}
+	}
+}
+
+// stateReader returns a function that reads the state of o.
+func (r *caseRun) stateReader(o object) func() catalogState {
+	return r.objectStateReader(o.kind, o.namespace, o.name)
+}
+
+// prepareNewObject prepares a request that creates or registers a table or view.
+func (r *caseRun) prepareNewObject(k rest.Kind, namespace string, create func(namespace, name string) rest.Request) *preparedRequest {
+	newObject := func(namespace, name string) mutation {
+		return mutation{create(namespace, name), r.objectStateReader(k, namespace, name)}
+	}
+	return &preparedRequest{
+		mutation:      newObject(namespace, "new"),
+		undo:          r.newSender(k.DropRequest(namespace, "new")),
+		otherBody:     func() mutation { return newObject(namespace, "other") },
+		otherResource: func() mutation { return newObject(r.CreateNamespace(nil), "new") },
+		refused: func() (mutation, func()) {
+			r.SendOrSetError(k.CreateRequest(namespace, "existing"))
+			return newObject(namespace, "existing"), r.newSender(k.DropRequest(namespace, "existing"))
+		},
+	}
+}
+
+// prepareRegister prepares a request that registers the metadata file of an existing table or view
+// under another name. It drops the table first. It keeps the view, because many catalogs delete
+// the metadata file of a dropped view.
+func (r *caseRun) prepareRegister(k rest.Kind) *preparedRequest {
+	source := r.createObject(k, r.CreateNamespace(nil), "source")
+	if k == rest.Tables {
+		r.SendOrSetError(k.DropRequest(source.namespace, source.name))
+	}
+	return r.prepareNewObject(k, source.namespace, func(namespace, name string) rest.Request {
+		return rest.RegisterRequest(k, namespace, name, source.location)
+	})
+}
+
+func (r *caseRun) prepareDrop(k rest.Kind) *preparedRequest {
+	o := r.createObject(k, r.CreateNamespace(nil), "dropped")
+	drop := func(name string) mutation {
+		return mutation{k.DropRequest(o.namespace, name), r.objectStateReader(k, o.namespace, name)}
+	}
+	p := &preparedRequest{
+		mutation: drop("dropped"),
+		undo:     r.newSender(k.CreateRequest(o.namespace, "dropped")),
+		otherResource: func() mutation {
+			r.SendOrSetError(k.CreateRequest(o.namespace, "other"))
+			return drop("other")
+		},
+		refused: func() (mutation, func()) {
+			return drop("missing"), r.newSender(k.CreateRequest(o.namespace, "missing"))
+		},
+	}
+	if k == rest.Tables {
+		p.otherBody = func() mutation {
+			m := drop("dropped")
+			m.request.Query = rest.Purge
+			return m
+		}
+	}
+	return p
+}
+
+func prepareUnregisterTable(r *caseRun) *preparedRequest {
+	o := r.createObject(rest.Tables, r.CreateNamespace(nil), "unregistered")
+	unregister := func(name string) mutation {
+		path := rest.Tables.Path(o.namespace) + "/" + name
+		return mutation{rest.Request{Method: http.MethodPost, Path: path + "/unregister"}, r.objectStateReader(rest.Tables, o.namespace, name)}
+	}
+	return &preparedRequest{
+		mutation: unregister(o.name),
+		undo:     r.newSender(rest.RegisterRequest(rest.Tables, o.namespace, o.name, o.location)),
+		otherResource: func() mutation {
+			r.SendOrSetError(rest.Tables.CreateRequest(o.namespace, "other"))
+			return unregister("other")
+		},
+		refused: func() (mutation, func()) {
+			return unregister("missing"), r.newSender(rest.Tables.CreateRequest(o.namespace, "missing"))
+		},
+	}
+}
+
+func (r *caseRun) prepareRename(k rest.Kind) *preparedRequest {
+	namespace := r.createObject(k, r.CreateNamespace(nil), "old").namespace
+	rename := func(from, to string) mutation {
+		state := r.objectStateReader(k, namespace, from)
+		newState := r.objectStateReader(k, namespace, to)
+		return mutation{
+			rest.Request{Method: http.MethodPost, Path: "/" + string(k) + "s/rename", Body: map[string]any{
+				"source":      object{namespace: namespace, name: from}.identifier(),
+				"destination": object{namespace: namespace, name: to}.identifier(),
+			}},
+			func() catalogState { return catalogState{state().text + "; " + newState().text, -1} },
+		}
+	}
+	return &preparedRequest{
+		mutation: rename("old", "new"),
+		undo:     r.newSender(rename("new", "old").request),
+		otherBody: func() mutation {
+			r.SendOrSetError(k.CreateRequest(namespace, "other"))
+			return rename("other", "another")
+		},
+		refused: func() (mutation, func()) {
+			return rename("missing", "found"), r.newSender(k.CreateRequest(namespace, "missing"))
+		},
+	}
+}

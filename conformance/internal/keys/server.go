@@ -1,0 +1,233 @@
+package keys
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/sosodev/duration"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+func testAdvertisedLifetime(r *caseRun) error {
+	config := r.Client.Config
+	text, isString := config.Lifetime.(string)
+	parsed, err := duration.Parse(text)
+	switch {
+	case config.Lifetime == nil && config.Property(rest.LifetimeField) != "":
+		return runner.Failf("%s is a property, but clients expect it at the top level of the configuration", rest.LifetimeField)
+	case config.Lifetime == nil && r.Options.All:
+		return runner.Failf(noLifetime)
+	case config.Lifetime == nil:
+		return runner.Skipf(noLifetime)
+	case !isString || err != nil:
+		return runner.Failf("%s is %s, which is not an ISO 8601 duration", rest.LifetimeField, rest.EncodeJSON(config.Lifetime))
+	case parsed.ToTimeDuration() <= 0:
+		return runner.Failf("%s is %q, so keys expire immediately", rest.LifetimeField, text)
+	}
+	return nil
+}
+
+var errTooSlow = errors.New("the requests took longer than the lifetime of the key")
+
+// javaDuration matches the durations that java.time.Duration can parse.
+var javaDuration = regexp.MustCompile(`^(?i)P(\d+D)?(T(\d+H)?(\d+M)?(\d+([.,]\d{0,9})?S)?)?$`)
+
+func testLifetimeForJava(r *caseRun) error {
+	text := r.Client.Config.LifetimeText()
+	if text == "" {
+		return runner.Skipf(noLifetime)
+	}
+	if last := text[len(text)-1]; !javaDuration.MatchString(text) || last == 'T' || last == 'P' {
+		return runner.Failf("%s is %q. java.time.Duration cannot parse it, so Java clients do not start", rest.LifetimeField, text)
+	}
+	return nil
+}
+
+// lifetime returns the advertised lifetime, or 0 if it is missing or invalid.
+func (r *caseRun) lifetime() time.Duration {
+	parsed, err := duration.Parse(r.Client.Config.LifetimeText())
+	if err != nil {
+		return 0
+	}
+	return parsed.ToTimeDuration()
+}
+
+// sendToHonoringOperation sends a request with a new key to an operation for which the server does
+// not ignore keys.
+func (r *caseRun) sendToHonoringOperation() (*firstAttempt, error) {
+	if err := r.RequireAdvertised("createNamespace", "loadNamespaceMetadata"); err != nil {
+		return nil, err
+	}
+	id := r.findHonoringOperation("createNamespace", "createTable", "updateTable")
+	if id == "" {
+		return nil, runner.Skipf("the server ignores keys for createNamespace, createTable and updateTable, or these operations fail")
+	}
+	p := preparations[id](r)
+	if r.Err != nil {
+		return nil, r.Err
+	}
+	return r.sendFirstAttempt(p)
+}
+
+// testLifetimeEnd sends a retry after 90% of the key's lifetime, and another retry after its end.
+func testLifetimeEnd(r *caseRun) error {
+	lifetime := r.lifetime()
+	switch {
+	case lifetime <= 0:
+		return runner.Skipf(noLifetime)
+	case lifetime > r.Options.LifetimeWait:
+		return runner.Skipf("the lifetime is %v, and the suite waits only for %v", lifetime, r.Options.LifetimeWait)
+	}
+	started := time.Now()
+	f, err := r.sendToHonoringOperation()
+	if err != nil {
+		return err
+	}
+	if err := rest.Sleep(r.Ctx, lifetime*9/10-time.Since(started)); err != nil {
+		return err
+	}
+	err = r.checkRetry(f, fmt.Sprintf("a retry after 90%% of the lifetime (%v)", lifetime))
+	if err != nil && time.Since(started) >= lifetime {
+		return errTooSlow
+	}
+	if err != nil {
+		return err
+	}
+	if err := rest.Sleep(r.Ctx, lifetime/5); err != nil {
+		return err
+	}
+	late := r.Send(f.request, rest.WithKey(f.key))
+	if late.Err != nil || late.Status >= 500 {
+		return runner.FailAt(runner.Quality, "a retry after the end of the lifetime (%v) gets %v", lifetime, late)
+	}
+	return runner.Passf("a retry after the end of the lifetime (%v) gets %d", lifetime, late.Status)
+}
+
+// manyKeys is the number of requests that testRetryAfterManyKeys sends between a request and its retry.
+const manyKeys = 200
+
+func testRetryAfterManyKeys(r *caseRun) error {
+	if r.Client.Config.Lifetime == nil && !r.Options.All {
+		return runner.Skipf(noLifetime)
+	}
+	started := time.Now()
+	f, err := r.sendToHonoringOperation()
+	if err != nil {
+		return err
+	}
+	var workers sync.WaitGroup
+	for worker := range r.Options.Duplicates {
+		workers.Go(func() {
+			for n := worker; n < manyKeys && r.Ctx.Err() == nil; n += r.Options.Duplicates {
+				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: "one of many keys"}) // it was executed before
+			}
+		})
+	}
+	workers.Wait()
+	err = r.checkRetry(f, fmt.Sprintf("the retry after %d requests with other keys", manyKeys))
+	if lifetime := r.lifetime(); err != nil && lifetime > 0 && time.Since(started) >= lifetime {
+		return errTooSlow
+	}
+	return err
+}
+
+// testReadsIgnoreKeys checks that reads ignore valid and invalid keys, and that a key is still unused
+// after a read.
+func testReadsIgnoreKeys(r *caseRun) error {
+	if err := r.RequireAdvertised("createNamespace", "updateProperties", "loadNamespaceMetadata"); err != nil {
+		return err
+	}
+	namespace := r.CreateNamespace(map[string]string{"conform.step": "0"})
+	if r.RequireAdvertised("createTable") == nil {
+		r.createObject(rest.Tables, namespace, "existing")
+	}
+	reads := []rest.Request{r.Client.ConfigRequest()}
+	for _, path := range []string{
+		"/namespaces", rest.NamespacePath(namespace), rest.Tables.Path(namespace),
+		rest.Tables.Path(namespace) + "/existing", rest.Tables.Path(namespace) + "/missing",
+	} {
+		for _, method := range []string{http.MethodGet, http.MethodHead} {
+			q := rest.Request{Method: method, Path: path}
+			if op := q.Operation(); op != nil && r.RequireAdvertised(op.ID) == nil {
+				reads = append(reads, q)
+			}
+		}
+	}
+	var wrong []string
+	for _, q := range reads {
+		plain := r.Send(q, rest.SendOptions{})
+		if plain.Err != nil || plain.Status >= 500 {
+			return fmt.Errorf("%s %s: %v", q.Method, q.Path, plain)
+		}
+		for label, key := range map[string]string{"a key": newKey(), "an invalid key": "invalid"} {
+			if got := r.Send(q, rest.WithKey(key)); got.Status != plain.Status {
+				wrong = append(wrong, fmt.Sprintf("%s %s gets %d, and with %s %v", q.Method, q.Path, plain.Status, label, got))
+			}
+		}
+	}
+	if len(wrong) > 0 {
+		return runner.Failf("%s", strings.Join(wrong, "; "))
+	}
+
+	key := newKey()
+	read := rest.Request{Method: http.MethodGet, Path: rest.NamespacePath(namespace)}
+	before := r.Send(read, rest.WithKey(key))
+	update := rest.Request{
+		Method: http.MethodPost, Path: rest.NamespacePath(namespace) + "/properties",
+		Body: map[string]any{"updates": map[string]string{"conform.step": "1"}},
+	}
+	if got := r.Send(update, rest.WithKey(key)); !got.OK() {
+		if plain := r.Send(update, compareWithoutKey); !plain.OK() {
+			return runner.Passf("the effect of a read on a later mutation is not tested, because updateProperties fails without a key: %v", plain)
+		}
+		if other := r.Send(update, rest.WithKey(newKey())); !other.OK() {
+			return r.explainKeyFailure(update, other)
+		}
+		return runner.Failf("a key cannot be used for a mutation after it was sent with a read: %v", got)
+	}
+	after := r.Send(read, rest.WithKey(key))
+	if !before.OK() || !after.OK() {
+		return fmt.Errorf("reading namespace %s: %v, then %v", namespace, before, after)
+	}
+	if rest.Difference(before, after) == "" {
+		return runner.Failf("a read with a key gets a stored response, which does not show a change: %v", after)
+	}
+	return nil
+}
+
+// testErrorFormat checks the errors for a malformed key and for a reused key.
+func testErrorFormat(r *caseRun) error {
+	f, err := r.sendToHonoringOperation()
+	if err != nil {
+		return err
+	}
+	other := f.otherBody().request
+	refusals := 0
+	var wrong []string
+	for label, key := range map[string]string{"a malformed key": "invalid", "a reused key": f.key} {
+		got := r.Send(other, rest.WithKey(key))
+		if !got.Refused() {
+			continue // the cases malformed-key and other-body report this
+		}
+		refusals++
+		body, _ := rest.DecodeJSON(got.Body).(map[string]any)
+		fields, _ := body["error"].(map[string]any)
+		if got.Field("error", "type") == "" || got.Field("error", "message") == "" || fmt.Sprint(fields["code"]) != fmt.Sprint(got.Status) {
+			wrong = append(wrong, fmt.Sprintf("the error for %s needs error.type, error.message and the status as error.code: %v", label, got))
+		}
+	}
+	switch {
+	case len(wrong) > 0:
+		return runner.Failf("%s", strings.Join(wrong, "; "))
+	case refusals == 0:
+		return runner.Skipf("the server refuses neither a malformed key nor a reused key")
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package render
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+)
+
+var (
+	// GitHub Actions executes a line that begins with "::". Any word can begin a line after wrapping.
+	lineCommand = regexp.MustCompile(`(^| )::`)
+	// GitHub Actions and Azure Pipelines execute "##[name]" and "##vso[name]" anywhere in a line.
+	inlineCommand = regexp.MustCompile(`##(\w*)\[`)
+)
+
+// Plain returns a text as one line without commands for a terminal or a CI. It writes characters that are not
+// printable as in Go, such as \x1b.
+func Plain(text string) string {
+	var out strings.Builder
+	for _, r := range text {
+		switch {
+		case unicode.IsSpace(r):
+			out.WriteByte(' ')
+		case unicode.IsPrint(r):
+			out.WriteRune(r)
+		default:
+			out.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return inlineCommand.ReplaceAllString(lineCommand.ReplaceAllString(out.String(), `$1\::`), `##$1\[`)
+}
+
+// PlainLines applies Plain to each line of a text.
+func PlainLines(text string) string {
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		lines[i] = Plain(line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// codeSpan returns a text as code in Markdown. Backslashes would not be enough: GitHub also turns URLs, addresses and
+// @names into links.
+func codeSpan(text string) string {
+	return "` " + strings.ReplaceAll(Plain(text), "`", "'") + " `"
+}
+
+// WriteJSON writes a value as indented JSON. Its strings keep their values, but escapes make the output safe for
+// a terminal and for the log of a CI.
+func WriteJSON(w io.Writer, value any) error {
+	var text, out strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+	if err := encoder.Encode(value); err != nil {
+		return err
+	}
+	for _, r := range inlineCommand.ReplaceAllString(text.String(), `##$1\u005b`) {
+		if r == '\n' || unicode.IsPrint(r) {
+			out.WriteRune(r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			fmt.Fprintf(&out, `\u%04x`, unit)
+		}
+	}
+	_, err := io.WriteString(w, out.String())
+	return err
+}

@@ -1,0 +1,41 @@
+package render
+
+import (
+	"bytes"
+	"embed"
+	"html/template"
+	"io"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+//go:embed page
+var pageFiles embed.FS
+
+var page = template.Must(template.ParseFS(pageFiles, "page/*.tmpl"))
+
+// WriteHTML writes the report as a single HTML page without external files.
+func (r *Report) WriteHTML(w io.Writer) error { return writePage(w, "report", r) }
+
+func writePage(w io.Writer, name string, data any) error {
+	var out bytes.Buffer // no incomplete page after an error
+	if err := page.ExecuteTemplate(&out, name, data); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, PlainLines(out.String())) // the page can go to standard output
+	return err
+}
+
+// Problems returns the failed and inconclusive results.
+func (r *Report) Problems() []Result {
+	return slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return !result.IsProblem() })
+}
+
+// Class returns the CSS class of the result.
+func (r Result) Class() string {
+	if r.Status == runner.Fail && r.Level == runner.Quality {
+		return "quality"
+	}
+	return string(r.Status)
+}

@@ -1,0 +1,135 @@
+// Package render writes reports as text, Markdown, annotations, HTML, JSON and JUnit XML. It makes no judgments.
+//
+// Any string of a report can come from the tested server. Each format keeps such strings from becoming markup,
+// commands of a terminal or commands of a CI.
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// Report is the content of a report about a server. conformance.Report describes most fields.
+type Report struct {
+	Title, Server string
+	// Advertised is a sentence about the features that the server advertises.
+	Advertised       string
+	Started          time.Time
+	Duration         time.Duration
+	Conclusion       string
+	ExitCode         int
+	Summary          Summary
+	Grades           []Grade
+	Causes           []string
+	Notes            []Note
+	Cases            []runner.Description
+	Operations       []Operation
+	Results          []Result
+	Leftovers, Fixed []string
+	Interrupted      bool
+	Unreachable      string
+}
+
+// Summary contains the number of results of each kind.
+type Summary struct{ Pass, Fail, Known, Quality, Inconclusive, Skipped int }
+
+// Grade is the result of a group of cases. Line is the whole grade as one line.
+type Grade struct {
+	Name, Status, Line string
+	Fail, Total        int
+}
+
+// Note is the reason why cases are skipped, or a remark about cases that pass.
+type Note struct {
+	Status, Finding string
+	Cases           []string // as OPERATION/CASE
+}
+
+// CaseNames returns the first case and the number of the others, such as "createTable/etag and 3 more".
+func (n Note) CaseNames() string {
+	if len(n.Cases) == 1 {
+		return n.Cases[0]
+	}
+	return fmt.Sprintf("%s and %d more", n.Cases[0], len(n.Cases)-1)
+}
+
+// Operation is an operation of the spec.
+type Operation struct {
+	ID, Method, Path string
+	Advertised       bool
+}
+
+// Result is the result of a case for an operation.
+type Result struct {
+	runner.Result
+	Operation, Case               string
+	Definition                    runner.Description
+	Symbol                        string
+	Known, FailsRun, PreventsPass bool
+	// HasRootCause is true if Report.Causes explains the result.
+	HasRootCause bool
+}
+
+// Name returns OPERATION/CASE.
+func (r Result) Name() string { return r.Operation + "/" + r.Case }
+
+// IsProblem reports whether the case failed or is inconclusive.
+func (r Result) IsProblem() bool { return r.Status == runner.Fail || r.Status == runner.Inconclusive }
+
+// Details returns the source of the case and its requests, as plain text.
+func (r Result) Details() string {
+	var text strings.Builder
+	if r.Definition.Source != "" {
+		text.WriteString(citation(r.Definition) + "\n")
+	}
+	for _, e := range r.Exchanges {
+		text.WriteString(Plain(e.String()) + "\n")
+	}
+	return text.String()
+}
+
+// citation returns the source of a case, with its sentence if it has one.
+func citation(c runner.Description) string {
+	if c.Sentence == "" {
+		return "(" + c.Source + ")"
+	}
+	return fmt.Sprintf("%q (%s)", c.Sentence, c.Source)
+}
+
+// Result returns the result of a case for an operation, or nil if it was not selected.
+func (r *Report) Result(operation, caseID string) *Result {
+	i := slices.IndexFunc(r.Results, func(result Result) bool { return result.Operation == operation && result.Case == caseID })
+	if i < 0 {
+		return nil
+	}
+	return &r.Results[i]
+}
+
+// Group contains the results of an operation, or of the whole server.
+type Group struct {
+	Operation
+	Results []Result
+}
+
+// Groups returns a group for each operation that has results.
+func (r *Report) Groups() (groups []Group) {
+	for _, op := range append([]Operation{{ID: runner.ServerWide, Advertised: true}}, r.Operations...) {
+		g := Group{Operation: op}
+		for _, result := range r.Results {
+			if result.Operation == op.ID {
+				g.Results = append(g.Results, result)
+			}
+		}
+		if len(g.Results) > 0 {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+// RoundedDuration returns the duration of the run in tenths of a second.
+func (r *Report) RoundedDuration() time.Duration { return r.Duration.Round(100 * time.Millisecond) }

@@ -1,0 +1,75 @@
+package rest
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// Config is the response to GET /v1/config.
+type Config struct {
+	Defaults  map[string]any `json:"defaults"`
+	Overrides map[string]any `json:"overrides"`
+	Endpoints []string       `json:"endpoints"`
+	Lifetime  any            `json:"idempotency-key-lifetime"`
+}
+
+// defaultEndpoints are the operations of a server that advertises no endpoints, as
+// listed in the specification.
+var defaultEndpoints = []string{
+	"GET /v1/{prefix}/namespaces",
+	"POST /v1/{prefix}/namespaces",
+	"GET /v1/{prefix}/namespaces/{namespace}",
+	"DELETE /v1/{prefix}/namespaces/{namespace}",
+	"POST /v1/{prefix}/namespaces/{namespace}/properties",
+	"GET /v1/{prefix}/namespaces/{namespace}/tables",
+	"POST /v1/{prefix}/namespaces/{namespace}/tables",
+	"GET /v1/{prefix}/namespaces/{namespace}/tables/{table}",
+	"POST /v1/{prefix}/namespaces/{namespace}/tables/{table}",
+	"DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}",
+	"POST /v1/{prefix}/namespaces/{namespace}/register",
+	"POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/metrics",
+	"POST /v1/{prefix}/tables/rename",
+	"POST /v1/{prefix}/transactions/commit",
+}
+
+// Property returns a property of the configuration. As in Iceberg's clients, overrides take
+// precedence over defaults.
+func (c Config) Property(name string) string {
+	for _, properties := range []map[string]any{c.Overrides, c.Defaults} {
+		if text, ok := properties[name].(string); ok {
+			return text
+		}
+	}
+	return ""
+}
+
+// LifetimeText returns the advertised lifetime, or "".
+func (c Config) LifetimeText() string {
+	text, _ := c.Lifetime.(string)
+	return text
+}
+
+// Advertises reports whether the server lists the operation in its configuration.
+func (s *Client) Advertises(op *runtime.Operation) bool {
+	endpoints := s.Config.Endpoints
+	if endpoints == nil {
+		endpoints = defaultEndpoints
+	}
+	return slices.ContainsFunc(endpoints, func(e string) bool { return strings.Join(strings.Fields(e), " ") == op.Endpoint() })
+}
+
+// ConfigRequest returns the request for the configuration.
+func (s *Client) ConfigRequest() Request {
+	r := Request{Method: http.MethodGet, Path: "/config", NoPrefix: true}
+	if s.Target.Warehouse != "" {
+		r.Query = url.Values{"warehouse": {s.Target.Warehouse}}.Encode()
+	}
+	return r
+}
+
+// LifetimeField is the member of the configuration that contains the lifetime of keys.
+const LifetimeField = "idempotency-key-lifetime"

@@ -1,0 +1,99 @@
+package rest
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// SplitNamespace splits the name of a namespace at each dot.
+func SplitNamespace(namespace string) []string { return strings.Split(namespace, ".") }
+
+// NamespacePath returns the path of a namespace.
+func NamespacePath(name string) string {
+	var escaped []string
+	for _, level := range SplitNamespace(name) {
+		escaped = append(escaped, url.PathEscape(level))
+	}
+	return "/namespaces/" + strings.Join(escaped, "%1F") // all servers must accept this separator
+}
+
+// CreateNamespaceRequest returns a request that creates a namespace. The properties are optional.
+func CreateNamespaceRequest(name string, properties map[string]string) Request {
+	body := map[string]any{"namespace": SplitNamespace(name)}
+	if properties != nil {
+		body["properties"] = properties
+	}
+	return Request{Method: http.MethodPost, Path: "/namespaces", Body: body}
+}
+
+// DeleteRequest returns a DELETE request.
+func DeleteRequest(path string) Request { return Request{Method: http.MethodDelete, Path: path} }
+
+// Purge is the query of dropTable that also deletes the files of the table.
+const Purge = "purgeRequested=true"
+
+// Kind is the kind of an object in a namespace: table or view.
+type Kind string
+
+// Values of Kind.
+const (
+	Tables Kind = "table"
+	Views  Kind = "view"
+)
+
+// Path returns the path of the tables or views of a namespace.
+func (k Kind) Path(namespace string) string { return NamespacePath(namespace) + "/" + string(k) + "s" }
+
+// DropRequest returns a request that drops a table or view. The request asks the server to keep the
+// files of a table, because some servers delete them by default.
+func (k Kind) DropRequest(namespace, name string) Request {
+	q := DeleteRequest(k.Path(namespace) + "/" + name)
+	if k == Tables {
+		q.Query = "purgeRequested=false"
+	}
+	return q
+}
+
+// Column returns an optional column of the type long.
+func Column(id int, name string) map[string]any {
+	return map[string]any{"id": id, "name": name, "type": "long", "required": false}
+}
+
+// Schema returns a schema with the columns.
+func Schema(id int, columns ...any) map[string]any {
+	return map[string]any{"type": "struct", "schema-id": id, "fields": columns}
+}
+
+// ViewVersion returns a version of a view with the schema 0.
+func ViewVersion(id int, namespace, sql string) map[string]any {
+	return map[string]any{
+		"version-id": id, "timestamp-ms": time.Now().UnixMilli(), "schema-id": 0,
+		"summary":           map[string]string{"engine-name": "conform"},
+		"default-namespace": SplitNamespace(namespace),
+		"representations":   []any{map[string]any{"type": "sql", "sql": sql, "dialect": "spark"}},
+	}
+}
+
+// CreateRequest returns a request that creates a table or view.
+func (k Kind) CreateRequest(namespace, name string) Request {
+	body := map[string]any{
+		"name": name, "schema": Schema(0, Column(1, "id")), "properties": map[string]string{"conform.step": "0"},
+	}
+	if k == Views {
+		body["view-version"] = ViewVersion(1, namespace, "select 1 as id")
+	} else {
+		body["stage-create"] = false // optional, but some servers require it
+	}
+	return Request{Method: http.MethodPost, Path: k.Path(namespace), Body: body}
+}
+
+// RegisterRequest returns a request that registers a table or view.
+func RegisterRequest(k Kind, namespace, name, metadataFile string) Request {
+	path := NamespacePath(namespace) + "/register"
+	if k == Views {
+		path += "-view"
+	}
+	return Request{Method: http.MethodPost, Path: path, Body: map[string]any{"name": name, "metadata-location": metadataFile}}
+}

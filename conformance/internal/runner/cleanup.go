@@ -1,0 +1,112 @@
+package runner
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+const (
+	cleanUpTimeout = 30 * time.Second
+	cleanUps       = 6 // attempts
+)
+
+// CleanUp removes the namespaces of the case and their files. It describes each object that it
+// could not remove.
+func (r *Session) CleanUp() (leftovers []string) {
+	return append(r.leftovers, r.removeCreatedObjects()...)
+}
+
+func (r *Session) removeCreatedObjects() (leftovers []string) {
+	var unreachable *unreachableError
+	names := "namespaces " + strings.Join(r.namespaces, ", ")
+	switch {
+	case len(r.namespaces) == 0:
+		return nil
+	case r.Options.Keep:
+		return []string{names + ": kept"}
+	case errors.As(context.Cause(r.Ctx), &unreachable):
+		return []string{names + ": the server is unreachable"}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Ctx), cleanUpTimeout)
+	defer cancel()
+	if r.noResponse {
+		_ = rest.Sleep(ctx, time.Second) // the server may still execute the request
+	}
+	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, name: r.name, namespaces: r.namespaces}
+	leftovers = c.removeNamespaces(r.namespaces)
+	if !r.tablesDropped || len(leftovers) > 0 {
+		return leftovers
+	}
+	// The files of dropped tables can only be deleted after registering the tables again.
+	if r.RequireAdvertised("registerTable") != nil {
+		return []string{"files of dropped tables, because the server does not advertise registerTable"}
+	}
+	namespace := c.NewNamespaceName()
+	c.Send(rest.CreateNamespaceRequest(namespace, nil), rest.SendOptions{})
+	for i, id := range slices.Sorted(maps.Keys(r.metadataFiles)) {
+		c.Send(rest.RegisterRequest(rest.Tables, namespace, fmt.Sprintf("dropped%d", i), r.metadataFiles[id]), rest.SendOptions{})
+	}
+	return c.removeNamespaces([]string{namespace})
+}
+
+// removeNamespaces removes namespaces with their content. If the server refuses this, it repeats the
+// requests several times: the server may still execute a request of the case.
+func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
+	for n := range cleanUps {
+		leftovers = nil
+		for _, namespace := range namespaces {
+			leftovers = append(leftovers, r.removeNamespace(namespace)...)
+		}
+		if len(leftovers) == 0 || rest.Sleep(r.Ctx, rest.MinPause<<n) != nil {
+			break
+		}
+	}
+	return append(leftovers, r.orphans...)
+}
+
+func (r *Session) removeNamespace(namespace string) (leftovers []string) {
+	remove := func(path, query string) rest.Response {
+		got := r.Send(rest.Request{Method: http.MethodDelete, Path: path, Query: query}, rest.SendOptions{})
+		if got.Status == http.StatusNotFound {
+			return rest.Response{Status: http.StatusNoContent}
+		}
+		return got
+	}
+	for _, name := range r.listNames(rest.Tables.Path(namespace)) {
+		path := rest.Tables.Path(namespace) + "/" + name
+		got := remove(path, rest.Purge)
+		if got.Refused() && got.Status != http.StatusConflict && remove(path, "").OK() {
+			r.orphans = append(r.orphans, fmt.Sprintf("files of table %s.%s, which was dropped without purge: %v", namespace, name, got))
+		}
+	}
+	for _, name := range r.listNames(rest.Views.Path(namespace)) {
+		remove(rest.Views.Path(namespace)+"/"+name, "")
+	}
+	if got := remove(rest.NamespacePath(namespace), ""); !got.OK() {
+		leftovers = append(leftovers, fmt.Sprintf("namespace %s: %v", namespace, got))
+	}
+	return leftovers
+}
+
+// listNames returns the names of the tables or views at a path, or nil if the request fails.
+func (r *Session) listNames(path string) (names []string) {
+	var listing struct {
+		Identifiers []struct {
+			Name string `json:"name"`
+		} `json:"identifiers"`
+	}
+	_ = json.Unmarshal(r.Send(rest.Request{Method: http.MethodGet, Path: path}, rest.SendOptions{}).Body, &listing)
+	for _, id := range listing.Identifiers {
+		names = append(names, id.Name)
+	}
+	return names
+}

@@ -1,0 +1,82 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// Level is the importance of a case, as in conformance.Level.
+type Level string
+
+// Values of Level.
+const (
+	Must    Level = "must"
+	Should  Level = "should"
+	Quality Level = "quality"
+)
+
+// Status is the result of a case, as in conformance.Status.
+type Status string
+
+// Values of Status.
+const (
+	Pass         Status = "pass"
+	Fail         Status = "fail"
+	Inconclusive Status = "inconclusive"
+	Skipped      Status = "skipped"
+)
+
+// Outcome is an error that ends a case with a status.
+type Outcome struct {
+	Status  Status
+	level   Level // replaces the level of the case; optional
+	finding string
+}
+
+func (o *Outcome) Error() string { return o.finding }
+
+// Failf returns the *Outcome of a case that fails.
+func Failf(format string, args ...any) error { return FailAt("", format, args...) }
+
+// FailAt returns the *Outcome of a case that fails. The level replaces the level of the case, unless it
+// is empty.
+func FailAt(level Level, format string, args ...any) error {
+	return &Outcome{Fail, level, fmt.Sprintf(format, args...)}
+}
+
+// Skipf returns the *Outcome of a case that does not apply to the server.
+func Skipf(format string, args ...any) error {
+	return &Outcome{Status: Skipped, finding: fmt.Sprintf(format, args...)}
+}
+
+// Passf returns the *Outcome of a case that passes with a remark.
+func Passf(format string, args ...any) error {
+	return &Outcome{Status: Pass, finding: fmt.Sprintf(format, args...)}
+}
+
+// Result is the result of a case.
+type Result struct {
+	Level     Level
+	Status    Status
+	Finding   string
+	Exchanges []rest.Exchange // only if the case fails or is inconclusive
+	Duration  time.Duration
+}
+
+// NewResult converts the error that a case returns to a result.
+func NewResult(level Level, err error) Result {
+	if err == nil {
+		return Result{Level: level, Status: Pass}
+	}
+	r := Result{Level: level, Status: Inconclusive, Finding: err.Error()}
+	if o, ok := errors.AsType[*Outcome](err); ok {
+		r.Status = o.Status
+		if o.level != "" && level != Quality {
+			r.Level = o.level
+		}
+	}
+	return r
+}

@@ -1,0 +1,113 @@
+// Package runner runs the cases of a suite in parallel, each in its own namespaces, and removes these afterwards.
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// ServerWide is the operation of cases that run once for the whole server.
+const ServerWide = "server"
+
+// Options configures a run. conformance.Options describes the fields.
+type Options struct {
+	All, Keep                  bool
+	Duplicates, Parallel       int
+	RetryTimeout, LifetimeWait time.Duration
+}
+
+// Description describes a case for reports. conformance.Case describes the fields.
+type Description struct {
+	ID, Title           string
+	Level               Level
+	Sentence, Source    string
+	Server, SafeRetries bool
+}
+
+// Case is a case for one operation.
+type Case struct {
+	Operation string // an operationId or ServerWide
+	ID        string
+	Level     Level
+	// Run returns nil if the case passes, and an *Outcome for a failed or skipped case. Any other
+	// error makes the case inconclusive.
+	Run func(*Session) error
+}
+
+// Name returns OPERATION/CASE.
+func (c Case) Name() string { return c.Operation + "/" + c.ID }
+
+// unreachableError means that the run stopped because the server no longer responds.
+type unreachableError struct{ error }
+
+// Run runs the cases. It calls onResult with the index of each finished case, from one goroutine at a time.
+// It returns the objects that it could not remove, and the network error if the server became unreachable.
+func Run(ctx context.Context, client *rest.Client, options Options, cases []Case, onResult func(int, Result)) (leftovers []string, err error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	name := newRunName()
+	slots := make(chan struct{}, options.Parallel)
+	var mu sync.Mutex
+	var running sync.WaitGroup
+	for i, c := range cases {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			session := &Session{Ctx: ctx, Client: client, Options: options, name: fmt.Sprintf("%s_%d", name, i)}
+			result := session.runCase(c, stop)
+			remaining := session.CleanUp()
+			mu.Lock()
+			defer mu.Unlock()
+			leftovers = append(leftovers, remaining...)
+			onResult(i, result)
+		})
+	}
+	running.Wait()
+	if unreachable, ok := errors.AsType[*unreachableError](context.Cause(ctx)); ok {
+		err = unreachable.error
+	}
+	slices.Sort(leftovers)
+	return slices.Compact(leftovers), err
+}
+
+// runCase runs one case. It calls stop if the server is unreachable.
+func (r *Session) runCase(c Case, stop context.CancelCauseFunc) Result {
+	started := time.Now()
+	err := r.skipReason(c)
+	if err == nil {
+		err = c.Run(r)
+		if r.noResponse && r.Ctx.Err() == nil {
+			if cause := r.Client.WaitForResponse(r.Ctx); cause != nil {
+				stop(&unreachableError{cause})
+			}
+		}
+		err = cmp.Or(r.skipReason(c), r.Err, err)
+	}
+	result := NewResult(c.Level, err)
+	result.Duration = time.Since(started)
+	if result.Status == Fail || result.Status == Inconclusive {
+		result.Exchanges = r.Exchanges
+	}
+	return result
+}
+
+// skipReason returns the reason why a case cannot run, or nil.
+func (r *Session) skipReason(c Case) error {
+	var unreachable *unreachableError
+	switch {
+	case errors.As(context.Cause(r.Ctx), &unreachable):
+		return Skipf("the server is unreachable")
+	case r.Ctx.Err() != nil:
+		return Skipf("the run was interrupted")
+	case c.Operation != ServerWide && r.RequireAdvertised(c.Operation) != nil:
+		return Skipf("the server does not advertise the operation")
+	}
+	return nil
+}

@@ -1,0 +1,176 @@
+package runner
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/generated"
+)
+
+const maxExchanges = 40
+
+// Session sends the requests of one case. It has its own namespaces.
+type Session struct {
+	Ctx     context.Context
+	Client  *rest.Client
+	Options Options
+	// Err is the first error of SendOrSetError and Get. It is the result of the case, and the
+	// following requests fail without being sent.
+	Err error
+
+	name string // the beginning of the names of its namespaces
+
+	mu sync.Mutex // because Send is called concurrently
+	// Exchanges are the last requests. Read them only while no request is running.
+	Exchanges     []rest.Exchange
+	noResponse    bool // to at least one request
+	namespaces    []string
+	metadataFiles map[string]string // of tables, by UUID
+	tablesDropped bool              // without deleting their files
+	orphans       []string          // files that CleanUp cannot delete any more
+	leftovers     []string          // of child sessions
+}
+
+// NewSession returns a session whose namespaces have a random name. Call CleanUp after its last request.
+func NewSession(ctx context.Context, client *rest.Client, options Options) *Session {
+	return &Session{Ctx: ctx, Client: client, Options: options, name: newRunName()}
+}
+
+func newRunName() string { return "conform_" + strings.ToLower(rand.Text()[:6]) }
+
+// WithChild calls f with a session that has other namespaces, and removes them afterwards.
+func (r *Session) WithChild(name string, f func(*Session)) {
+	child := &Session{Ctx: r.Ctx, Client: r.Client, Options: r.Options, name: r.name + "_" + strings.ToLower(name) + "_"}
+	f(child)
+	r.noResponse = r.noResponse || child.noResponse
+	r.leftovers = append(r.leftovers, child.CleanUp()...)
+}
+
+// NewNamespaceName returns an unused name. CleanUp removes the namespace.
+func (r *Session) NewNamespaceName() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	name := fmt.Sprintf("%s%c", r.name, 'a'+len(r.namespaces))
+	if parent := r.Client.Target.ParentNamespace; parent != "" {
+		name = parent + "." + name
+	}
+	r.namespaces = append(r.namespaces, name)
+	return name
+}
+
+// Send sends a request. It retries responses with Retry-After for Options.RetryTimeout.
+func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
+	deadline := time.Now().Add(r.Options.RetryTimeout)
+	for {
+		got := r.SendOnce(q, o)
+		pause, retry := got.RetryAfter(time.Now())
+		if !retry {
+			return got
+		}
+		if time.Now().Add(pause).After(deadline) || rest.Sleep(r.Ctx, pause) != nil {
+			got.Err = fmt.Errorf("the server still sends Retry-After after %v", r.Options.RetryTimeout)
+			return got
+		}
+	}
+}
+
+// SendOnce sends a request without retries.
+func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
+	if r.Err != nil {
+		return rest.Response{Err: r.Err}
+	}
+	if err := r.Ctx.Err(); err != nil {
+		return rest.Response{Err: err}
+	}
+	// After an interrupt, the running request must end before CleanUp removes its effect.
+	got := r.Client.Send(context.WithoutCancel(r.Ctx), q, o)
+	e := rest.Exchange{
+		Method: q.Method, Path: r.Client.Path(q), Key: strings.Join(o.Keys, " | "), Note: o.Note,
+		Status: got.Status, RetryAfter: got.Header.Get("Retry-After"), Body: rest.Excerpt(got.Body),
+	}
+	if got.Err != nil {
+		e.Error = got.Err.Error()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Exchanges = append(r.Exchanges, e)
+	r.Exchanges = r.Exchanges[max(0, len(r.Exchanges)-maxExchanges):]
+	r.noResponse = r.noResponse || got.Status == 0 && !o.Disconnect
+	if !got.OK() {
+		return got
+	}
+	if id, file := got.Field("metadata", "table-uuid"), got.Field("metadata-location"); id != "" && file != "" {
+		if r.metadataFiles == nil {
+			r.metadataFiles = map[string]string{}
+		}
+		r.metadataFiles[id] = file
+	}
+	if op := q.Operation(); op != nil {
+		r.tablesDropped = r.tablesDropped || op.ID == "unregisterTable" || op.ID == "dropTable" && q.Query != rest.Purge
+	}
+	return got
+}
+
+// SendOrSetError sends a request that prepares the case. If it fails, it sets r.Err.
+func (r *Session) SendOrSetError(q rest.Request) rest.Response {
+	got := r.Send(q, rest.SendOptions{})
+	if !got.OK() {
+		r.setError(q, got)
+	}
+	return got
+}
+
+// setError sets r.Err to the failure of a request, unless r.Err contains an earlier failure.
+func (r *Session) setError(q rest.Request, got rest.Response) {
+	if r.Err != nil {
+		return
+	}
+	r.Err = fmt.Errorf("%s %s failed: %v", q.Method, r.Client.Path(q), got)
+	if op := q.Operation(); op != nil {
+		if err := r.RequireAdvertised(op.ID); err != nil {
+			r.Err = err
+		}
+	}
+}
+
+// RequireAdvertised returns an error if the server does not advertise one of the operations. The error
+// skips the case.
+func (r *Session) RequireAdvertised(ids ...string) error {
+	for _, id := range ids {
+		if !r.Options.All && !r.Client.Advertises(generated.FindOperation(id)) {
+			return Skipf("the case needs %s, which the server does not advertise", id)
+		}
+	}
+	return nil
+}
+
+// Get sends a GET request and returns the JSON object in the response, or nil if the status is
+// 404. If the request fails, it sets r.Err.
+func (r *Session) Get(path string) map[string]any {
+	q := rest.Request{Method: http.MethodGet, Path: path}
+	got := r.Send(q, rest.SendOptions{})
+	if got.Err == nil && got.Status == http.StatusNotFound {
+		if err := r.RequireAdvertised(q.Operation().ID); err != nil && r.Err == nil {
+			r.Err = err
+		}
+		return nil
+	}
+	object, _ := rest.DecodeJSON(got.Body).(map[string]any)
+	if !got.OK() || object == nil {
+		r.setError(q, got)
+	}
+	return object
+}
+
+// CreateNamespace creates a namespace and returns its name.
+func (r *Session) CreateNamespace(properties map[string]string) string {
+	name := r.NewNamespaceName()
+	r.SendOrSetError(rest.CreateNamespaceRequest(name, properties))
+	return name
+}
