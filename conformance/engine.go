@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/conformance/internal/enginerun"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
@@ -23,7 +22,8 @@ const (
 // namespace and a table, in the environment variables CONFORM_URL, CONFORM_NAMESPACE and
 // CONFORM_TABLE.
 type Engine struct {
-	// Write is the command that creates the table and writes rows to it, with its arguments.
+	// Write is the command that creates the table and writes rows to it, with its arguments. To test a second
+	// append, the command must append twice, or append again if the table exists.
 	Write []string
 	// Check is a shell command that reads all rows of the table. The last line of its output is
 	// the number of rows.
@@ -33,6 +33,8 @@ type Engine struct {
 	// Delay is the delay of the response in the run with the fault "delay". It must be longer than
 	// the engine's time limit for a response. Default: DefaultEngineDelay.
 	Delay time.Duration
+	// FirstAppendOnly omits the runs that disturb a second append.
+	FirstAppendOnly bool
 	// OnResult is called after each run. Optional.
 	OnResult func(EngineResult)
 }
@@ -69,24 +71,10 @@ const (
 	RetryNewCommit Retry = "new commit"
 )
 
-// engineFaults contains the fault of each run. The first run has no fault. In the other runs, the
-// fault affects the response to the first commit that adds a snapshot.
-var engineFaults = []struct {
-	id, title string
-	fault     clienttest.Fault
-}{
-	{"none", "no fault", clienttest.Fault{}},
-	{"disconnect", "the connection breaks", clienttest.Fault{Kind: clienttest.DropResponse}},
-	{"half", "half of the response", clienttest.Fault{Kind: clienttest.TruncateResponse}},
-	{"500", "500", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 500}},
-	{"502", "502", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 502}},
-	{"503", "503", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 503}},
-	{"503-retry-after", "503 with Retry-After", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 503, RetryAfter: "1"}},
-	{"delay", "a long delay", clienttest.Fault{Kind: clienttest.DelayResponse}},
-}
-
-// RunEngine runs the write command once without a fault, and then once with each fault. It returns
-// an error if the run without a fault fails. If ctx ends, it returns an incomplete report.
+// RunEngine runs the write command once without a fault, and then once with each fault. It repeats these
+// runs with the faults at the second append to the table.
+//
+// It returns an error if the run without a fault fails. If ctx ends, it returns an incomplete report.
 func RunEngine(ctx context.Context, target Target, engine Engine) (*EngineReport, error) {
 	engine.Timeout = cmp.Or(engine.Timeout, DefaultEngineTimeout)
 	engine.Delay = cmp.Or(engine.Delay, DefaultEngineDelay)
@@ -102,9 +90,12 @@ func RunEngine(ctx context.Context, target Target, engine Engine) (*EngineReport
 	defer client.Transport.CloseIdleConnections()
 	session := runner.NewSession(ctx, client, options.forRunner())
 	report := &EngineReport{Catalog: client.URL, Write: engine.Write, Started: started.UTC()}
-	err = report.runWithEachFault(engine, &enginerun.Engine{
+	test := engineTest{engine: engine, report: report, commands: &enginerun.Engine{
 		Write: engine.Write, Check: engine.Check, Timeout: engine.Timeout, Catalog: session, Namespace: session.CreateNamespace(nil),
-	})
+	}}
+	if err = test.run(); ctx.Err() != nil {
+		report.Interrupted, err = true, nil
+	}
 	report.Leftovers, report.Duration = session.CleanUp(), time.Since(started)
 	if err != nil {
 		return nil, runError{errors.Join(err, leftoversError(report.Leftovers))}
@@ -131,97 +122,4 @@ func leftoversError(leftovers []string) error {
 		return nil
 	}
 	return fmt.Errorf("not removed: %s", strings.Join(leftovers, "; "))
-}
-
-// runWithEachFault runs the write command with each fault, and adds the results to the report. It returns an
-// error if the run without a fault fails.
-func (r *EngineReport) runWithEachFault(engine Engine, e *enginerun.Engine) error {
-	for _, f := range engineFaults {
-		if e.Catalog.Err != nil {
-			return e.Catalog.Err
-		}
-		if f.fault.Kind == clienttest.DelayResponse {
-			f.fault.Delay = engine.Delay
-		}
-		started := time.Now()
-		o, err := e.Run("t_"+strings.ReplaceAll(f.id, "-", "_"), enginerun.Scenario{Writes: 1, Append: 1}, f.fault)
-		if e.Catalog.Ctx.Err() != nil {
-			r.Interrupted = true
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		result := EngineResult{
-			Fault: f.id, Title: f.title, Rows: o.Rows, Snapshots: o.Snapshots, Commits: convert(o.Commits, newExchange),
-			Output: o.Output, Duration: time.Since(started), writeError: o.WriteError, checkError: o.CheckError,
-		}
-		result.setOutcome(r)
-		if len(r.Results) == 0 && result.Outcome != WrittenOnce {
-			return fmt.Errorf("the run without a fault fails: %s\n%s", result.Finding, result.Output)
-		}
-		r.Results = append(r.Results, result)
-		if engine.OnResult != nil {
-			engine.OnResult(result)
-		}
-	}
-	return nil
-}
-
-// setOutcome sets Outcome, Retry and Finding. It compares the result with the run without a
-// fault, which is the first result in the report.
-func (r *EngineResult) setOutcome(report *EngineReport) {
-	normal := r
-	if len(report.Results) > 0 {
-		normal = &report.Results[0]
-	}
-	r.Retry = classifyRetry(r.Commits, len(normal.Commits))
-	applied := len(r.Commits) > 0 && r.Commits[0].Status/100 == 2
-	switch {
-	case len(r.Commits) == 0:
-		r.Outcome, r.Finding = NotTested, "the write command sent no commit with a snapshot to CONFORM_URL"
-		if r.writeError != nil {
-			r.Finding += ": " + r.writeError.Error()
-		}
-	case !applied:
-		r.Outcome, r.Finding = NotTested, "the catalog did not apply the commit: "+r.Commits[0].String()
-	case r.Snapshots < 0:
-		r.Outcome, r.Finding = Lost, "the catalog no longer has the table"
-	case r.checkError != nil:
-		r.Outcome, r.Finding = Unreadable, r.checkError.Error()
-	case r.Rows < max(1, normal.Rows):
-		r.Outcome, r.Finding = Lost, fmt.Sprintf("the table has %d rows, want %d", r.Rows, max(1, normal.Rows))
-	case r.Rows > normal.Rows:
-		r.Outcome, r.Finding = WrittenTwice, fmt.Sprintf("the table has %d rows, want %d", r.Rows, normal.Rows)
-	case r.writeError != nil:
-		r.Outcome, r.Finding = FailedAlthoughWritten, "the write command failed: "+r.writeError.Error()
-	default:
-		r.Outcome = WrittenOnce
-		switch {
-		case r.Snapshots > normal.Snapshots:
-			r.Finding = fmt.Sprintf("the table has %d snapshots, want %d", r.Snapshots, normal.Snapshots)
-		case r.Fault == "delay" && r.Retry == NoRetry:
-			r.Finding = "the engine did not send the commit again, probably because it waited for the response"
-		}
-	}
-}
-
-// classifyRetry returns how the engine sent the first commit again. expected is the number of commits
-// in the run without a fault.
-func classifyRetry(commits []Exchange, expected int) Retry {
-	for _, c := range commits {
-		switch {
-		case c.Note != enginerun.SentAgain:
-			continue
-		case c.Key == "":
-			return RetryNoKey
-		case c.Key == commits[0].Key:
-			return RetrySameKey
-		}
-		return RetryOtherKey
-	}
-	if len(commits) > expected {
-		return RetryNewCommit
-	}
-	return NoRetry
 }

@@ -16,8 +16,11 @@ type EngineReport struct {
 	Write    []string      `json:"write"`
 	Started  time.Time     `json:"started"`
 	Duration time.Duration `json:"duration_ns"`
-	// Results contains the run without a fault, and then a run for each fault.
+	// Results contains the run without a fault, and then a run for each fault. The same runs for the second
+	// append follow; their Fault begins with "second-".
 	Results []EngineResult `json:"results"`
+	// NoSecondAppend is the reason why no second append was tested, or "".
+	NoSecondAppend string `json:"no_second_append,omitempty"`
 	// Leftovers describes the objects that the run could not remove.
 	Leftovers []string `json:"leftovers,omitempty"`
 	// Interrupted is true if the context ended before the run was complete.
@@ -114,6 +117,7 @@ func (r *EngineReport) content() *render.EngineReport {
 	return &render.EngineReport{
 		Catalog: r.Catalog, Command: r.Command(), Conclusion: r.Conclusion(), ExitCode: r.ExitCode(), Started: r.Started,
 		Duration: r.Duration, Results: convert(r.Results, EngineResult.content), Leftovers: r.Leftovers, Interrupted: r.Interrupted,
+		NoSecondAppend: r.NoSecondAppend,
 	}
 }
 

@@ -1,6 +1,7 @@
 package conformance_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -50,7 +51,7 @@ type fakeTable struct {
 const brokenSuffix = "-broken"
 
 // startFakeCatalog starts a catalog in which a commit adds a snapshot. It replays commits with the
-// same key, and refuses a second commit of the same file.
+// same key, and refuses a second commit of the same file. Its configuration overrides uri.
 func startFakeCatalog(t *testing.T) string {
 	t.Helper()
 	var mu sync.Mutex
@@ -62,8 +63,12 @@ func startFakeCatalog(t *testing.T) string {
 		key := r.Header.Get(generated.KeyHeader)
 		table := created[r.URL.Path]
 		switch isTable := strings.Contains(r.URL.Path, "/tables/"); {
+		case r.URL.Path == "/v1/config":
+			fmt.Fprintf(w, `{"overrides":{"uri":"http://%s/moved/"}}`, r.Host)
+		case !strings.HasPrefix(r.URL.Path, "/moved/v1/"):
+			http.NotFound(w, r)
 		case !isTable:
-			fmt.Fprint(w, `{}`) // the configuration, namespaces and lists
+			fmt.Fprint(w, `{}`) // namespaces and lists
 		case r.Method == http.MethodDelete:
 			delete(created, r.URL.Path)
 			w.WriteHeader(http.StatusNoContent)
@@ -94,8 +99,14 @@ func startFakeCatalog(t *testing.T) string {
 	return server.URL
 }
 
+// tableURL returns the URL of the table. Like Iceberg's clients, it follows an override of uri.
 func tableURL() string {
-	return os.Getenv("CONFORM_URL") + "/v1/namespaces/" + os.Getenv("CONFORM_NAMESPACE") + "/tables/" + os.Getenv("CONFORM_TABLE")
+	var config struct{ Overrides struct{ URI string } }
+	if response, err := http.Get(os.Getenv("CONFORM_URL") + "/v1/config"); err == nil {
+		defer response.Body.Close()
+		_ = json.NewDecoder(response.Body).Decode(&config)
+	}
+	return cmp.Or(strings.TrimSuffix(config.Overrides.URI, "/"), os.Getenv("CONFORM_URL")) + "/v1/namespaces/" + os.Getenv("CONFORM_NAMESPACE") + "/tables/" + os.Getenv("CONFORM_TABLE")
 }
 
 // writeRows writes a file with three rows and commits it. The behaviour selects its reaction to a lost
@@ -190,16 +201,17 @@ func countRows() error {
 }
 
 // runFakeEngine calls RunEngine with the fake engine. The behaviour selects its reaction to a lost response.
-func runFakeEngine(t *testing.T, behaviour string) (*conformance.EngineReport, error) {
+// The script is the write command, in which APPEND runs the engine.
+func runFakeEngine(t *testing.T, behaviour, script string) (*conformance.EngineReport, error) {
 	t.Helper()
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	environment := []string{"env", "ENGINE=" + behaviour, "ENGINE_FILES=" + t.TempDir(), program}
+	environment := []string{"env", "ENGINE=" + behaviour, "GORACE=atexit_sleep_ms=0", "ENGINE_FILES=" + t.TempDir(), program}
 	quoted := "'" + strings.Join(environment, "' '") + "'"
 	return conformance.RunEngine(t.Context(), conformance.Target{URL: startFakeCatalog(t)}, conformance.Engine{
-		Write: append(environment, "write"), Check: quoted + " count", Delay: time.Second,
+		Write: []string{"sh", "-c", strings.ReplaceAll(script, "APPEND", quoted+" write")}, Check: quoted + " count", Delay: time.Second,
 	})
 }
 
@@ -220,23 +232,23 @@ func TestRunEngine(t *testing.T) {
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
-			report, err := runFakeEngine(t, behaviour)
+			report, err := runFakeEngine(t, behaviour, "APPEND")
 			if err != nil {
 				t.Fatal(err)
 			}
-			if report.ExitCode() != want.exitCode || len(report.Results) != 8 || len(report.Leftovers) > 0 {
+			if report.ExitCode() != want.exitCode || len(report.Results) != 16 || len(report.Leftovers) > 0 {
 				t.Errorf("%d results, exit code %d, leftovers %v", len(report.Results), report.ExitCode(), report.Leftovers)
 			}
 			for i, r := range report.Results {
 				outcome, retry := want.outcome, want.retry
-				waits := behaviour == "no timeout" && r.Fault == "delay"
-				if i == 0 || waits {
+				waits := behaviour == "no timeout" && strings.HasSuffix(r.Fault, "delay")
+				if i%8 == 0 || waits {
 					outcome, retry = conformance.WrittenOnce, conformance.NoRetry
 				}
 				if waits != strings.Contains(r.Finding, "waited for the response") {
 					t.Errorf("%s: finding %q", r.Title, r.Finding)
 				}
-				if behaviour == "no retry" && i > 0 && (!strings.Contains(r.Output, "the commit failed") || strings.Contains(r.Output, "Commit.java")) {
+				if behaviour == "no retry" && i%8 > 0 && (!strings.Contains(r.Output, "the commit failed") || strings.Contains(r.Output, "Commit.java")) {
 					t.Errorf("%s: output %q", r.Title, r.Output)
 				}
 				if r.Outcome != outcome || r.Retry != retry {
@@ -244,6 +256,26 @@ func TestRunEngine(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A command that stops after the first of two appends has lost no rows. A command that refuses an existing
+// table has no second append.
+func TestSecondAppend(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]int{"APPEND && APPEND": 16, "mkdir " + t.TempDir() + "/$CONFORM_TABLE && APPEND": 8} {
+		report, err := runFakeEngine(t, "no retry", script)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(report.Results) != want || (report.NoSecondAppend != "") != (want == 8) {
+			t.Errorf("%s: %d results, %q", script, len(report.Results), report.NoSecondAppend)
+		}
+		for i, r := range report.Results {
+			if i%8 > 0 && (r.Outcome != conformance.FailedAlthoughWritten || r.Rows != 3*(1+i/8)) {
+				t.Errorf("%s: %s: %s, %d rows", script, r.Title, r.Summary(), r.Rows)
+			}
+		}
 	}
 }
 

@@ -54,7 +54,7 @@ func TestDependencies(t *testing.T) {
 
 		{"client", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"cmd/conform", "conformance client/clienttest " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"cmd/conform", "conformance/... client/clienttest spec internal/textfile internal/version " + generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"cmd/server/catalog/metadata/...", "", [][]string{clouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", generated + " " + sqlstore, [][]string{clouds, generators}},

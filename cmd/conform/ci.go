@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -19,15 +18,6 @@ import (
 
 // release is the version of a release build, which sets it with -ldflags "-X main.release=v1.2.3".
 var release string
-
-// version returns the version of this program, such as "v1.2.3" or "(devel)".
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if release != "" || !ok {
-		return release
-	}
-	return info.Main.Version
-}
 
 // ciSettings are the values of the flags for runs in a CI.
 type ciSettings struct {

@@ -22,10 +22,12 @@ func newEngineCommand(exitCode *int) *cobra.Command {
 			"The write command creates a table and writes rows to it. The check command reads the table\n" +
 			"with the same engine and prints the number of rows in its last line. It must fetch the rows,\n" +
 			"because engines can run count(*) without the data files.\n\n" +
+			"The faults affect the first append to a table, and then the second. For this, the write\n" +
+			"command must append twice, or append again if the table exists.\n\n" +
 			"Both commands get these environment variables:\n\n" +
 			"  CONFORM_URL        the URL of the catalog, without /v1; requests must use this URL\n" +
 			"  CONFORM_NAMESPACE  a namespace, which exists\n" +
-			"  CONFORM_TABLE      the name of the table, which does not exist\n\n" +
+			"  CONFORM_TABLE      the name of the table, which does not exist at first\n\n" +
 			"The exit code is 0 if all rows are written once in each run, 1 if rows are written twice or\n" +
 			"lost, the table is unreadable, or the write command reports a failure, and 2 if the test is\n" +
 			"inconclusive.",
@@ -64,7 +66,8 @@ func newEngineCommand(exitCode *int) *cobra.Command {
 	f.StringVar(&engine.Check, "check", "", "shell `command` that prints the number of rows")
 	f.DurationVar(&engine.Timeout, "timeout", conformance.DefaultEngineTimeout, "time limit for a command")
 	f.DurationVar(&engine.Delay, "delay", conformance.DefaultEngineDelay,
-		"delay of a response, longer than the engine waits")
+		"delay, longer than the engine waits")
+	f.BoolVar(&engine.FirstAppendOnly, "first-append-only", false, "do not disturb a second append")
 	s.addTargetFlags(f)
 	s.addReportFlags(f)
 	return command

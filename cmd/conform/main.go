@@ -10,6 +10,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/version"
 )
 
 // progressInterval is the minimum time between two progress messages.
@@ -69,7 +71,7 @@ func newCommand(exitCode *int) *cobra.Command {
 		Example: "  conform http://localhost:8181\n" +
 			"  conform --only 'createTable/*' --only '*/concurrent' http://localhost:8181\n" +
 			"  CONFORM_TOKEN=... conform --warehouse prod --junit conform.xml https://catalog.example/api",
-		Version:       version(),
+		Version:       cmp.Or(release, version.String()),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -122,7 +124,7 @@ func (s *settings) addTargetFlags(f *pflag.FlagSet) {
 
 // addReportFlags adds the flags for report files.
 func (s *settings) addReportFlags(f *pflag.FlagSet) {
-	f.StringVar(&s.json, "json", "", "write the report as JSON to a `file`, or to standard output (-)")
+	f.StringVar(&s.json, "json", "", "write the report as JSON to a `file` or standard output (-)")
 	f.StringVar(&s.junit, "junit", "", "write the report as JUnit XML to a `file`")
 	f.StringVar(&s.html, "html", "", "write the report as HTML to a `file`")
 }

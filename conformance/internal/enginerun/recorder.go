@@ -2,11 +2,14 @@ package enginerun
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"path"
+	"strconv"
 	"sync"
 	"time"
 
@@ -34,7 +37,11 @@ type recorder struct {
 }
 
 func startRecorder(s *rest.Client, skip int) (*recorder, error) {
-	target, err := url.Parse(s.URL)
+	configTarget, err := url.Parse(s.URL)
+	if err != nil {
+		return nil, err
+	}
+	target, err := url.Parse(s.CatalogURL)
 	if err != nil {
 		return nil, err
 	}
@@ -60,6 +67,11 @@ func startRecorder(s *rest.Client, skip int) (*recorder, error) {
 				r.recordCommit(q, body, rest.Exchange{Error: err.Error()})
 				w.WriteHeader(http.StatusBadGateway)
 			},
+		}
+		if path.Clean(q.URL.Path) == "/v1/config" {
+			q.Header.Del("Accept-Encoding") // the transport then decompresses the response
+			forward.Rewrite = func(p *httputil.ProxyRequest) { p.SetURL(configTarget) }
+			forward.ModifyResponse = removeURI
 		}
 		forward.ServeHTTP(w, q)
 	})}
@@ -100,4 +112,22 @@ func (r *recorder) isRecording() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.skip == 0
+}
+
+// removeURI removes the property uri from a configuration. An engine would use that address instead of the proxy.
+func removeURI(response *http.Response) error {
+	body, err := io.ReadAll(response.Body)
+	if err = errors.Join(err, response.Body.Close()); err != nil {
+		return err
+	}
+	if config, ok := rest.DecodeJSON(body).(map[string]any); ok {
+		for _, name := range []string{"defaults", "overrides"} {
+			properties, _ := config[name].(map[string]any)
+			delete(properties, "uri")
+		}
+		body = rest.EncodeJSON(config)
+	}
+	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	response.Header.Set("Content-Length", strconv.Itoa(len(body)))
+	return nil
 }

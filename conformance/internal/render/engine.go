@@ -16,6 +16,7 @@ type EngineReport struct {
 	Started                      time.Time
 	Duration                     time.Duration
 	Results                      []EngineResult
+	NoSecondAppend               string
 	Leftovers                    []string
 	Interrupted                  bool
 }
@@ -48,11 +49,22 @@ func (r *EngineReport) WriteText(w io.Writer) error {
 	}
 	const row = "%-21s  %-36s  %4v  %9v  %s\n"
 	fmt.Fprintf(&out, row, "response to commit", "result", "rows", "snapshots", "retry")
+	lastHeading := ""
 	for _, result := range r.Results {
-		fmt.Fprintf(&out, row, result.Title, result.Outcome, result.Rows, result.Snapshots, result.Retry)
+		title := result.Title
+		if heading, fault, found := strings.Cut(title, ": "); found {
+			if title = fault; heading != lastHeading {
+				out.WriteString("\n" + heading + "\n")
+			}
+			lastHeading = heading
+		}
+		fmt.Fprintf(&out, row, title, result.Outcome, result.Rows, result.Snapshots, result.Retry)
 	}
 	out.WriteString("\n")
 	writeList(&out, "Not removed:", r.Leftovers)
+	if r.NoSecondAppend != "" {
+		writeWrapped(&out, "", "A second append was not tested: "+r.NoSecondAppend+".")
+	}
 	if r.Interrupted {
 		out.WriteString("The run was interrupted.\n")
 	}

@@ -44,11 +44,13 @@ type Limits struct {
 
 // Client sends requests to the target.
 type Client struct {
-	Target    Target
-	URL       string // without /v1
-	Transport *http.Transport
-	Token     string
-	Config    Config
+	Target Target
+	URL    string // without /v1
+	// CatalogURL is the URL for operations with a prefix. It is URL, unless the configuration has moved them.
+	CatalogURL string
+	Transport  *http.Transport
+	Token      string
+	Config     Config
 
 	timeout time.Duration
 	prefix  string
@@ -101,6 +103,13 @@ func (s *Client) Path(r Request) string {
 	return text
 }
 
+func (s *Client) requestURL(r Request) string {
+	if r.NoPrefix {
+		return s.URL + s.Path(r)
+	}
+	return s.CatalogURL + s.Path(r)
+}
+
 // Send sends a request once.
 func (s *Client) Send(ctx context.Context, r Request, o SendOptions) Response {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
@@ -141,7 +150,7 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions) (
 		// net/http repeats requests with a key, unless it cannot read the body again.
 		body = io.MultiReader(bytes.NewReader(text))
 	}
-	httpRequest, err := http.NewRequestWithContext(ctx, r.Method, s.URL+s.Path(r), body)
+	httpRequest, err := http.NewRequestWithContext(ctx, r.Method, s.requestURL(r), body)
 	if err != nil {
 		return nil, err
 	}

@@ -55,6 +55,7 @@ func (s *Client) connectOnce(ctx context.Context) (err error) {
 		return fmt.Errorf("GET %s/v1/config returns no catalog configuration: %w", s.URL, err)
 	}
 	s.prefix = cmp.Or(s.prefix, s.Config.Property("prefix"))
+	s.selectCatalogURL(ctx)
 	if err := s.checkNamespaces(ctx); err != nil || s.Target.SecondToken == "" {
 		return err
 	}
@@ -65,6 +66,18 @@ func (s *Client) connectOnce(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+// selectCatalogURL sets CatalogURL. It follows an override of uri only if the catalog is missing at the URL of the
+// target: a server in a container or behind a proxy often advertises an address that the tester does not want.
+func (s *Client) selectCatalogURL(ctx context.Context) {
+	s.CatalogURL = s.URL
+	uri, _ := s.Config.Overrides["uri"].(string)
+	scheme, _, _ := strings.Cut(s.URL, "://")
+	keepsEncryption := strings.HasPrefix(uri, "https://") || strings.HasPrefix(uri, scheme+"://")
+	if keepsEncryption && s.Send(ctx, listNamespaces, SendOptions{}).Status == http.StatusNotFound {
+		s.CatalogURL = strings.TrimRight(uri, "/")
+	}
 }
 
 var listNamespaces = Request{Method: http.MethodGet, Path: "/namespaces"}
@@ -88,7 +101,7 @@ func (s *Client) checkNamespaces(ctx context.Context) error {
 // connectError returns the error for a failed request of connect. It names the option that is
 // probably missing or wrong.
 func (s *Client) connectError(r Request, got Response) error {
-	err := fmt.Errorf("%s %s%s: %v", r.Method, s.URL, s.Path(r), got)
+	err := fmt.Errorf("%s %s: %v", r.Method, s.requestURL(r), got)
 	var hint string
 	switch {
 	case got.Status == 0 || got.Status >= 500 && r.Path == "/config":

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -31,6 +32,7 @@ type engine struct {
 	requirements string // of its Python environment
 	tests        int    // in test_NAME.py
 	outcomes     outcomes
+	secondAppend bool // also disturb a second append, which doubles the time
 }
 
 var (
@@ -39,7 +41,7 @@ var (
 		"500": conformance.FailedAlthoughWritten, "502": conformance.FailedAlthoughWritten,
 		"503": conformance.FailedAlthoughWritten, "503-retry-after": conformance.FailedAlthoughWritten,
 	}}
-	duckDB = engine{name: "duckdb", requirements: "engines/duckdb.txt", tests: 5, outcomes: outcomes{
+	duckDB = engine{name: "duckdb", requirements: "engines/duckdb.txt", tests: 5, secondAppend: true, outcomes: outcomes{
 		"502": conformance.Unreadable,
 	}}
 	spark = engine{name: "spark", requirements: "engines/spark.txt", tests: 7, outcomes: outcomes{
@@ -64,6 +66,7 @@ func TestEngines(t *testing.T) {
 // catalogs do. DuckDB then deletes the data files of the commit, and conform engine must report it.
 func TestConflict(t *testing.T) {
 	e := duckDB
+	e.secondAppend = false
 	e.outcomes = outcomes{
 		"disconnect": conformance.Unreadable, "500": conformance.Unreadable, "502": conformance.Unreadable,
 		"503": conformance.Unreadable, "503-retry-after": conformance.Unreadable, "delay": conformance.Unreadable,
@@ -103,6 +106,7 @@ func (e engine) runConform(t *testing.T, s subject) {
 		file, program := filepath.Join(r.dir, "report.json"), e.name+"_rows.py"
 		ended := runToFile(command(ctx, "engines", conform, "engine", "--catalog", r.server.url, "--json", file,
 			"--delay", "40s", // DuckDB waits for 30 seconds
+			fmt.Sprint("--first-append-only=", !e.secondAppend),
 			"--check", python+" "+program+" count", "--", python, program, "write"), filepath.Join(r.dir, "output.log"))
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -112,9 +116,12 @@ func (e engine) runConform(t *testing.T, s subject) {
 		if err := json.Unmarshal(text, &result); err != nil {
 			return nil, err
 		}
+		if e.secondAppend && result.NoSecondAppend != "" {
+			return nil, errors.New(result.NoSecondAppend)
+		}
 		for _, got := range result.Results {
 			test := report.Test{Name: got.Fault, Outcome: report.Passed}
-			if want := cmp.Or(e.outcomes[got.Fault], conformance.WrittenOnce); got.Outcome != want {
+			if want := cmp.Or(e.outcomes[strings.TrimPrefix(got.Fault, "second-")], conformance.WrittenOnce); got.Outcome != want {
 				test.Outcome, test.Detail = report.Failed, fmt.Sprintf("%s; want %s", got.Summary(), want)
 			}
 			tests = append(tests, test)

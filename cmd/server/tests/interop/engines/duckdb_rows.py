@@ -26,7 +26,7 @@ if __name__ == "__main__":
     lake = connect(os.environ["CONFORM_URL"])
     table = f"lake.{os.environ['CONFORM_NAMESPACE']}.{os.environ['CONFORM_TABLE']}"
     if sys.argv[1] == "write":
-        lake.execute(f"CREATE TABLE {table} (id INTEGER)")
+        lake.execute(f"CREATE TABLE IF NOT EXISTS {table} (id INTEGER)")
         lake.execute(f"INSERT INTO {table} VALUES (1), (2), (3)")
     else:
         # count(*) would not read the data files.

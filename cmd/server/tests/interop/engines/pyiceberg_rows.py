@@ -13,6 +13,6 @@ catalog = load_catalog("lake", type="rest", uri=os.environ["CONFORM_URL"])
 name = (os.environ["CONFORM_NAMESPACE"], os.environ["CONFORM_TABLE"])
 if sys.argv[1] == "write":
     rows = pyarrow.table({"id": [1, 2, 3]})
-    catalog.create_table(name, rows.schema).append(rows)
+    catalog.create_table_if_not_exists(name, rows.schema).append(rows)
 else:
     print(len(catalog.load_table(name).scan().to_arrow()))

@@ -1,0 +1,178 @@
+package conformance
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/client/clienttest"
+	"github.com/onceberg/onceberg/conformance/internal/enginerun"
+)
+
+type engineFault struct {
+	id, title string
+	fault     clienttest.Fault
+}
+
+// engineFaults contains the fault of each run. The first run has no fault. In the other runs, the
+// fault affects the response to one commit that adds a snapshot.
+var engineFaults = []engineFault{
+	{"none", "no fault", clienttest.Fault{}},
+	{"disconnect", "the connection breaks", clienttest.Fault{Kind: clienttest.DropResponse}},
+	{"half", "half of the response", clienttest.Fault{Kind: clienttest.TruncateResponse}},
+	{"500", "500", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 500}},
+	{"502", "502", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 502}},
+	{"503", "503", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 503}},
+	{"503-retry-after", "503 with Retry-After", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 503, RetryAfter: "1"}},
+	{"delay", "a long delay", clienttest.Fault{Kind: clienttest.DelayResponse}},
+}
+
+// secondPrefix is the beginning of EngineResult.Fault for the runs that disturb the second append.
+const secondPrefix = "second-"
+
+// engineTest runs the commands of an engine with each fault, and adds the results to a report.
+type engineTest struct {
+	engine   Engine
+	commands *enginerun.Engine
+	report   *EngineReport
+}
+
+// run disturbs the first append, and then the second. It returns an error if the first run without a fault fails.
+func (t *engineTest) run() error {
+	scenario := enginerun.Scenario{Writes: 1, Append: 1}
+	first, err := t.runWithFault(scenario, engineFaults[0], nil)
+	if err != nil {
+		return err
+	}
+	if first.Outcome != WrittenOnce {
+		return fmt.Errorf("the run without a fault fails: %s\n%s", first.Finding, first.Output)
+	}
+	if err = t.runWithEachFault(scenario, first); err != nil {
+		return err
+	}
+	if t.engine.FirstAppendOnly {
+		t.report.NoSecondAppend = "it was not selected"
+		return nil
+	}
+	// Unlike the first append, the second requires that the branch is at a certain snapshot.
+	scenario.Append = 2
+	if countApplied(first.Commits) < 2 {
+		scenario.Writes = 2
+	}
+	second, err := t.runWithFault(scenario, engineFaults[0], nil)
+	if err != nil {
+		return err
+	}
+	if second.Outcome != WrittenOnce || scenario.Writes == 2 && second.Rows <= first.Rows {
+		t.report.NoSecondAppend = "the write command fails or adds no rows if the table exists; let it create only a missing table"
+		return nil
+	}
+	return t.runWithEachFault(scenario, second)
+}
+
+// runWithEachFault reports the run without a fault, and then a run for each fault.
+func (t *engineTest) runWithEachFault(scenario enginerun.Scenario, normal EngineResult) error {
+	t.addResult(normal)
+	for _, f := range engineFaults[1:] {
+		result, err := t.runWithFault(scenario, f, &normal)
+		if err != nil {
+			return err
+		}
+		t.addResult(result)
+	}
+	return nil
+}
+
+func (t *engineTest) addResult(r EngineResult) {
+	t.report.Results = append(t.report.Results, r)
+	if t.engine.OnResult != nil {
+		t.engine.OnResult(r)
+	}
+}
+
+// runWithFault runs the commands on a new table. normal is the result without a fault, or nil for that run itself.
+func (t *engineTest) runWithFault(scenario enginerun.Scenario, f engineFault, normal *EngineResult) (EngineResult, error) {
+	if err := t.commands.Catalog.Err; err != nil {
+		return EngineResult{}, err
+	}
+	if f.fault.Kind == clienttest.DelayResponse {
+		f.fault.Delay = t.engine.Delay
+	}
+	if scenario.Append == 2 {
+		f.id, f.title = secondPrefix+f.id, "second append: "+f.title
+	}
+	started := time.Now()
+	o, err := t.commands.Run("t_"+strings.ReplaceAll(f.id, "-", "_"), scenario, f.fault)
+	result := EngineResult{
+		Fault: f.id, Title: f.title, Rows: o.Rows, Snapshots: o.Snapshots, Commits: convert(o.Commits, newExchange),
+		Output: o.Output, Duration: time.Since(started), writeError: o.WriteError, checkError: o.CheckError,
+	}
+	result.setOutcome(cmp.Or(normal, &result))
+	return result, cmp.Or(t.commands.Catalog.Ctx.Err(), err)
+}
+
+// countApplied returns the number of successful commits, without retries.
+func countApplied(commits []Exchange) (n int) {
+	for _, c := range commits {
+		if c.Status/100 == 2 && c.Note != enginerun.SentAgain {
+			n++
+		}
+	}
+	return n
+}
+
+// setOutcome sets Outcome, Retry and Finding. It compares the result with the run without a fault.
+func (r *EngineResult) setOutcome(normal *EngineResult) {
+	r.Retry = classifyRetry(r.Commits, len(normal.Commits))
+	applied := len(r.Commits) > 0 && r.Commits[0].Status/100 == 2
+	switch {
+	case len(r.Commits) == 0:
+		r.Outcome, r.Finding = NotTested, "the write command sent no commit with a snapshot to CONFORM_URL"
+		if r.writeError != nil {
+			r.Finding += ": " + r.writeError.Error()
+		}
+	case !applied:
+		r.Outcome, r.Finding = NotTested, "the catalog did not apply the commit: "+r.Commits[0].String()
+	case r.Snapshots < 0:
+		r.Outcome, r.Finding = Lost, "the catalog no longer has the table"
+	case r.checkError != nil:
+		r.Outcome, r.Finding = Unreadable, r.checkError.Error()
+	case r.writeError != nil && r.Rows > 0 && countApplied(r.Commits) < countApplied(normal.Commits):
+		r.Outcome, r.Finding = FailedAlthoughWritten, "the write command failed before its last commit: "+r.writeError.Error()
+	case r.Rows < max(1, normal.Rows):
+		r.Outcome, r.Finding = Lost, fmt.Sprintf("the table has %d rows, want %d", r.Rows, max(1, normal.Rows))
+	case r.Rows > normal.Rows:
+		r.Outcome, r.Finding = WrittenTwice, fmt.Sprintf("the table has %d rows, want %d", r.Rows, normal.Rows)
+	case r.writeError != nil:
+		r.Outcome, r.Finding = FailedAlthoughWritten, "the write command failed: "+r.writeError.Error()
+	default:
+		r.Outcome = WrittenOnce
+		switch {
+		case r.Snapshots > normal.Snapshots:
+			r.Finding = fmt.Sprintf("the table has %d snapshots, want %d", r.Snapshots, normal.Snapshots)
+		case strings.TrimPrefix(r.Fault, secondPrefix) == "delay" && r.Retry == NoRetry:
+			r.Finding = "the engine did not send the commit again, probably because it waited for the response"
+		}
+	}
+}
+
+// classifyRetry returns how the engine sent the first commit again. expected is the number of commits
+// in the run without a fault.
+func classifyRetry(commits []Exchange, expected int) Retry {
+	for _, c := range commits {
+		switch {
+		case c.Note != enginerun.SentAgain:
+			continue
+		case c.Key == "":
+			return RetryNoKey
+		case c.Key == commits[0].Key:
+			return RetrySameKey
+		}
+		return RetryOtherKey
+	}
+	if len(commits) > expected {
+		return RetryNewCommit
+	}
+	return NoRetry
+}
