@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/keys"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/textfile"
 )
 
 // Baseline contains the known problems of a server. A key is OPERATION/CASE, and its value is Fail or
@@ -19,10 +20,19 @@ const baselineHeader = `# Known problems of the server. They do not fail a run o
 # Create this file again with --write-baseline.
 `
 
-// ReadBaseline reads a file that WriteBaseline has written.
+// ReadBaseline reads a file that WriteBaseline has written. It accepts the encodings and line ends of common editors.
 func ReadBaseline(r io.Reader) (Baseline, error) {
+	content, err := io.ReadAll(r)
+	if err != nil {
+		return nil, err
+	}
+	decoded, err := textfile.Decode(content)
+	if err != nil {
+		return nil, err
+	}
 	b := Baseline{}
-	lines := bufio.NewScanner(r)
+	cases := keys.NewSuite().Cases()
+	lines := bufio.NewScanner(strings.NewReader(decoded))
 	for n := 1; lines.Scan(); n++ {
 		text, _, _ := strings.Cut(lines.Text(), "#")
 		fields := strings.Fields(text)
@@ -32,7 +42,7 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 		if len(fields) != 2 || fields[0] != string(Fail) && fields[0] != string(Inconclusive) {
 			return nil, fmt.Errorf("line %d must be 'fail OPERATION/CASE' or 'inconclusive OPERATION/CASE': %q", n, lines.Text())
 		}
-		if !slices.ContainsFunc(keys.NewSuite().Cases(), func(c runner.Case) bool { return c.Name() == fields[1] }) {
+		if !slices.ContainsFunc(cases, func(c runner.Case) bool { return c.Name() == fields[1] }) {
 			return nil, fmt.Errorf("line %d: there is no case %q", n, fields[1])
 		}
 		b[fields[1]] = Status(fields[0])
