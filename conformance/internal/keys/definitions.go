@@ -51,6 +51,14 @@ var definitions = []*definition{
 		Sentence: acceptRetries, Source: lifetimeSchema,
 	}, testRetryAfterManyKeys},
 	{runner.Description{
+		ID: "quick-retry", Title: "a quick retry after another client's commit is replayed", Level: runner.Must, Server: true,
+		SafeRetries: true, Sentence: equivalentResponse, Source: keyParameter,
+	}, testQuickRetry},
+	{runner.Description{
+		ID: "clock-ahead", Title: "a retry of a client whose clock is ahead is replayed", Level: runner.Must, Server: true,
+		SafeRetries: true, Sentence: equivalentResponse, Source: keyParameter,
+	}, testClockAhead},
+	{runner.Description{
 		ID: "without-key", Title: "two requests without a key are both executed", Level: runner.Must,
 		Sentence: "Optional client-provided idempotency key", Source: keyParameter,
 	}, testWithoutKey},

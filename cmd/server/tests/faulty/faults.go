@@ -1,17 +1,12 @@
 package faulty
 
 import (
-	"bytes"
-	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -376,7 +371,7 @@ var Faults = append(otherFaults, []Fault{
 	{
 		Name:       "deletes records before the end of the lifetime",
 		Fails:      []string{"lifetime-end"},
-		MayFail:    []string{"many-keys"},
+		MayFail:    []string{"many-keys", "quick-retry", "clock-ahead"},
 		Operations: []string{conformance.ServerWide},
 		install: func(g *guard) http.Handler {
 			g.lifetime = time.Second
@@ -386,6 +381,7 @@ var Faults = append(otherFaults, []Fault{
 	{
 		Name:       "keeps only the last hundred keys",
 		Fails:      []string{"many-keys"},
+		MayFail:    []string{"quick-retry", "clock-ahead"},
 		Operations: []string{conformance.ServerWide},
 		install:    changeGuard(func(g *guard) { g.maxRecords = 100 }),
 	},
@@ -403,144 +399,16 @@ var Faults = append(otherFaults, []Fault{
 			}
 		}),
 	},
+	{
+		Name:       "checks a commit with a young key before it looks for the record",
+		Fails:      []string{"quick-retry"},
+		Operations: []string{conformance.ServerWide},
+		install:    refuseRepeatedAppend(func(age time.Duration) bool { return age >= 0 }),
+	},
+	{
+		Name:       "takes a key from the future for a new key",
+		Fails:      []string{"clock-ahead"},
+		Operations: []string{conformance.ServerWide},
+		install:    refuseRepeatedAppend(func(age time.Duration) bool { return age < 0 }),
+	},
 }...)
-
-// executeAndReplay sends the stored response to a retry, but also executes the retry.
-func executeAndReplay(g *guard) http.Handler {
-	var seen sync.Map
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		key, ok := parseUUIDv7([]string{r.Header.Get("Idempotency-Key")})
-		fingerprint := readRequest(r).fingerprint()
-		body, _ := io.ReadAll(r.Body)
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		retry := r.Clone(r.Context())
-		retry.Body = io.NopCloser(bytes.NewReader(body))
-		a := serve(g, r)
-		if _, loaded := seen.LoadOrStore(key+fingerprint, true); loaded && ok && isMutation(r) && isFinalStatus(a.status) {
-			serve(g.catalog, retry)
-		}
-		a.send(w)
-	})
-}
-
-// respondWhileRunning returns an install function. The server sends the response a to each retry that
-// arrives while the first attempt is running.
-func respondWhileRunning(a *response) func(*guard) http.Handler {
-	return changeGuard(func(g *guard) {
-		g.catalog = delayTested(g.catalog)
-		g.onDuplicate = func(_ context.Context, existing *record) *response {
-			select {
-			case <-existing.done:
-				return existing.response
-			default:
-				return a
-			}
-		}
-	})
-}
-
-func store401(g *guard) http.Handler {
-	var refused sync.Map
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		key := r.Header.Get("Idempotency-Key")
-		if a, found := refused.Load(key); found && isMutation(r) {
-			a.(*response).send(w)
-			return
-		}
-		a := serve(g, r)
-		if a.status == http.StatusUnauthorized && key != "" {
-			refused.Store(key, a)
-		}
-		a.send(w)
-	})
-}
-
-func replayToAnyone(g *guard) http.Handler {
-	var responses sync.Map
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		key := r.Header.Get("Idempotency-Key")
-		authenticated := principals[r.Header.Get("Authorization")] != ""
-		if a, found := responses.Load(key); found && !authenticated {
-			a.(*response).send(w)
-			return
-		}
-		a := serve(g, r)
-		if authenticated && isMutation(r) {
-			responses.Store(key, a)
-		}
-		a.send(w)
-	})
-}
-
-// ignoreNewKeys replaces the key of a request by the key of the first equal request.
-func ignoreNewKeys(g *guard) http.Handler {
-	var keys sync.Map
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if values := r.Header.Values("Idempotency-Key"); len(values) == 1 && isMutation(r) {
-			if key, ok := parseUUIDv7(values); ok {
-				first, _ := keys.LoadOrStore(readRequest(r).fingerprint(), key)
-				r.Header.Set("Idempotency-Key", first.(string))
-			}
-		}
-		g.ServeHTTP(w, r)
-	})
-}
-
-const lifetimeField = "idempotency-key-lifetime"
-
-// changeConfig returns an install function that changes the response to GET /v1/config.
-func changeConfig(f func(config map[string]any)) func(*guard) http.Handler {
-	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
-		a := serve(g, r)
-		var config map[string]any
-		if r.URL.Path == "/v1/config" && json.Unmarshal(a.body, &config) == nil {
-			f(config)
-			a.body, _ = json.Marshal(config) // it was JSON before
-			a.header.Set("Content-Length", strconv.Itoa(len(a.body)))
-		}
-		a.send(w)
-	})
-}
-
-// slowPause is long enough for a retry to arrive while the first attempt is running.
-const slowPause = time.Second
-
-// delayTested delays the request under test. It has no effect if the client disconnects.
-func delayTested(catalog http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isUnderTest(r) {
-			select {
-			case <-time.After(slowPause):
-			case <-r.Context().Done():
-				errorResponse(http.StatusServiceUnavailable, "ServiceUnavailableException", "The client has disconnected").send(w)
-				return
-			}
-		}
-		catalog.ServeHTTP(w, r)
-	})
-}
-
-// unavailableOnce responds with 503 to the first attempt of the request under test. A correct
-// server may do this.
-func unavailableOnce(catalog http.Handler) http.Handler {
-	var seen sync.Map
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isUnderTest(r) {
-			if _, loaded := seen.LoadOrStore(r.Header.Get("Idempotency-Key"), true); !loaded {
-				retryLater().send(w)
-				return
-			}
-		}
-		catalog.ServeHTTP(w, r)
-	})
-}
-
-// isUnderTest reports whether a case tests the response to this request of createTable or updateTable.
-// Other requests only prepare the case.
-func isUnderTest(r *http.Request) bool {
-	if r.Header.Get("Idempotency-Key") == "" || r.Method != http.MethodPost {
-		return false
-	}
-	return strings.HasSuffix(r.URL.Path, "/tables/changed") ||
-		strings.HasSuffix(r.URL.Path, "/tables") && strings.Contains(readRequest(r).body, `"name":"new"`)
-}

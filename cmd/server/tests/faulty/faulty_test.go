@@ -73,7 +73,8 @@ func (f *Fault) selectedCases() []string {
 	if f.Operations != nil {
 		return f.Operations
 	}
-	only := []string{conformance.ServerWide, someOperations[1]}
+	// The cases quick-retry and clock-ahead have their own faults, and clock-ahead waits for seconds.
+	only := []string{"server/lifetime*", "server/reads", "server/error-format", "server/many-keys", someOperations[1]}
 	for _, operation := range someOperations[2:] {
 		for _, c := range conformance.Cases() {
 			if !c.Server && (slices.Contains(f.Fails, c.ID) || slices.Contains(f.MayFail, c.ID)) {

@@ -1,0 +1,86 @@
+package keys
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+const (
+	clockSkew = time.Minute
+	// skewPause is the age of a key at its last retry. By the time in the key, it is still from the future.
+	skewPause = 2 * time.Second
+)
+
+func testQuickRetry(r *caseRun) error { return r.checkOvertakenRetries(0, 0) }
+
+func testClockAhead(r *caseRun) error { return r.checkOvertakenRetries(clockSkew, 0, skewPause) }
+
+// checkOvertakenRetries appends a snapshot with a key, appends a second snapshot as another client would, and retries
+// the first commit after each pause. The clock of the first client is ahead by skew.
+//
+// A server can use the time in a key to guess that the key is new. These retries defeat such a guess.
+func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Duration) error {
+	if r.Client.Config.Lifetime == nil && !r.Options.All {
+		return runner.Skipf(noLifetime)
+	}
+	if r.findHonoringOperation("updateTable") == "" {
+		return runner.Skipf("the server ignores keys for updateTable, or the operation is missing or fails")
+	}
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "overtaken")
+	commit, key := r.newAppend(table, 1), newKeyAt(time.Now().Add(skew))
+	started := time.Now()
+	first := r.Send(commit.request, rest.WithKey(key))
+	switch {
+	case first.OK():
+	case !r.Send(commit.request, compareWithoutKey).OK():
+		return runner.Skipf("the server refuses the suite's snapshot, which has no files: %v", first)
+	case skew > 0 && first.Refused():
+		return runner.FailAt(runner.Quality, "a key from a clock that is %v ahead is refused: %v", skew, first)
+	default:
+		return runner.Skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", first)
+	}
+	r.SendOrSetError(r.newAppend(table, 2).request)
+	want := commit.readState()
+	for _, pause := range pauses {
+		if err := rest.Sleep(r.Ctx, pause); err != nil {
+			return err
+		}
+		got := r.Send(commit.request, rest.WithKey(key))
+		if lifetime := r.lifetime(); lifetime > 0 && time.Since(started) >= lifetime {
+			return errTooSlow
+		}
+		if err := checkUnchanged(commit, want, "the retry after another client's commit", got); err != nil {
+			return err
+		}
+		if !got.OK() { // the body may show the newer state
+			return runner.Failf("the commit was applied, but its retry after another client's commit gets %v", got)
+		}
+	}
+	return nil
+}
+
+// newAppend returns a commit that adds the n-th snapshot to the main branch and sets a property.
+func (r *caseRun) newAppend(table object, n int) mutation {
+	snapshot := map[string]any{
+		"snapshot-id": n, "sequence-number": n, "timestamp-ms": time.Now().UnixMilli(), "schema-id": 0,
+		"manifest-list": fmt.Sprintf("%s.snap-%d.avro", table.location, n), "summary": map[string]string{"operation": "append"},
+	}
+	if n > 1 {
+		snapshot["parent-snapshot-id"] = n - 1
+	}
+	updates := append(setPropertySteps(strconv.Itoa(n)),
+		map[string]any{"action": "add-snapshot", "snapshot": snapshot},
+		map[string]any{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": n})
+	return r.newCommit(table, table.commitBody(updates,
+		map[string]any{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": snapshot["parent-snapshot-id"]}))
+}
+
+// newKeyAt returns a valid key of a client whose clock shows the time.
+func newKeyAt(now time.Time) string {
+	millis := fmt.Sprintf("%012x", now.UnixMilli())
+	return millis[:8] + "-" + millis[8:] + newKey()[13:]
+}
