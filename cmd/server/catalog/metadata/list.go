@@ -12,8 +12,10 @@ import (
 // empty list.
 type List[ID comparable] struct {
 	items []Item[ID]
-	// positions are the indexes in items by ID. The map is built when an item is first looked up.
+	// positions are the indexes in items by ID. The map is nil until it is needed.
 	positions map[ID][]int
+	// searches counts the lookups without positions.
+	searches int
 	// removed is the number of items whose text is nil. They are no longer part of the list.
 	removed int
 	// changed is true if the list has changed since it was read.
@@ -61,10 +63,20 @@ func (l *List[ID]) positionsOf(id ID) []int {
 }
 
 // Has reports whether there is an item with the ID.
-func (l *List[ID]) Has(id ID) bool { return len(l.positionsOf(id)) > 0 }
+func (l *List[ID]) Has(id ID) bool { return l.Find(id) != nil }
 
 // Find returns the text of the first item with the ID, or nil.
 func (l *List[ID]) Find(id ID) rawjson.Value {
+	const maxSearches = 32 // an append needs fewer, and they take less time than building the map
+	if l.positions == nil && l.searches < maxSearches {
+		l.searches++
+		for i := range l.Items() {
+			if l.items[i].ID == id {
+				return l.items[i].Text
+			}
+		}
+		return nil
+	}
 	if at := l.positionsOf(id); len(at) > 0 {
 		return l.items[at[0]].Text
 	}
@@ -113,7 +125,7 @@ func (l *List[ID]) removeAt(positions []int) {
 
 // SetItems replaces all items.
 func (l *List[ID]) SetItems(items []Item[ID]) {
-	*l = List[ID]{items: items, changed: true}
+	*l = List[ID]{items: slices.Clone(items), changed: true} // a part of a slice would keep the other texts in memory
 }
 
 // Text returns the items as a JSON array. If include is not nil, the array has only the items for which it returns true.
@@ -134,6 +146,24 @@ func (l *List[ID]) WriteTo(object *rawjson.Object, name string) {
 	}
 }
 
+// Elements visits the texts of the items, for [rawjson.Object.Pack].
+func (l *List[ID]) Elements(yield func(*rawjson.Value) bool) {
+	for i := range l.Items() {
+		if !yield(&l.items[i].Text) {
+			return
+		}
+	}
+}
+
+// Freeze frees the memory that only changes need. Until the next change, Clone, Items, Len and Text are safe for
+// concurrent use.
+func (l *List[ID]) Freeze() { *l = List[ID]{items: l.Items(), changed: l.changed} }
+
+// Clone returns a copy that can be changed independently. It has the capacity for one more item.
+func (l *List[ID]) Clone() *List[ID] {
+	return &List[ID]{items: append(make([]Item[ID], 0, l.Len()+1), l.Items()...), changed: l.changed}
+}
+
 // NumberedList is a list in which the catalog assigns the IDs: schemas, partition specs, sort orders, view versions. If
 // an item is added again, it keeps its ID.
 type NumberedList struct {
@@ -149,6 +179,15 @@ type NumberedList struct {
 func ReadNumberedList(r *Reader, name, idName string) *NumberedList {
 	return &NumberedList{List: *ReadList(r, name, idName, rawjson.AsInt32)}
 }
+
+// Freeze is like [List.Freeze]. It also resets Last.
+func (l *NumberedList) Freeze() {
+	l.List.Freeze()
+	*l = NumberedList{List: l.List}
+}
+
+// Clone returns a copy for another commit.
+func (l *NumberedList) Clone() *NumberedList { return &NumberedList{List: *l.List.Clone()} }
 
 // AssignID returns the ID for an item. If the list has an equal item, AssignID returns the ID of that item. Otherwise it
 // returns a new ID, which is higher than all others and at least minimum, and the caller must add the item. Two items are

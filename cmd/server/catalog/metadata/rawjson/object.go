@@ -9,7 +9,6 @@
 package rawjson
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -131,24 +130,76 @@ func (o *Object) All() iter.Seq2[string, Value] {
 }
 
 // Clone returns a copy that can be changed independently.
-func (o *Object) Clone() *Object { return &Object{slices.Clone(o.members), maps.Clone(o.index)} }
+func (o *Object) Clone() *Object {
+	if len(o.members) == len(o.index) {
+		return &Object{slices.Clone(o.members), maps.Clone(o.index)}
+	}
+	clone := &Object{} // without the deleted members, which would pile up in copies of copies
+	for name, value := range o.All() {
+		clone.Set(name, value)
+	}
+	return clone
+}
 
 // Text returns the object as JSON.
-func (o *Object) Text() Value {
-	size := 2
+func (o *Object) Text() Value { return o.encode(nil, false) }
+
+// Elements visits the elements of an array in order. It can be used several times.
+type Elements = iter.Seq[*Value]
+
+// Pack returns the object as JSON. If arrays has the name of a member, its elements replace the member's value.
+// Afterwards all members and elements share memory with the result, so the texts that they came from can be freed.
+func (o *Object) Pack(arrays map[string]Elements) Value { return o.encode(arrays, true) }
+
+// encode returns the object as JSON, with a single allocation of its size. If share is true, it points the members to
+// the result.
+func (o *Object) encode(arrays map[string]Elements, share bool) Value {
+	size := len("{}")
+	var quoted Value
 	for name, value := range o.All() {
-		size += len(name) + len(value) + len(`"":,`)
-	}
-	text := bytes.NewBuffer(make([]byte, 0, size))
-	text.WriteByte('{')
-	for name, value := range o.All() {
-		if text.Len() > 1 {
-			text.WriteByte(',')
+		quoted = appendString(quoted[:0], name)
+		size += len(quoted) + len(":[],")
+		if arrays[name] == nil {
+			size += len(value)
+			continue
 		}
-		text.Write(OfString(name))
-		text.WriteByte(':')
-		text.Write(value)
+		for element := range arrays[name] {
+			size += len(*element) + len(",")
+		}
 	}
-	text.WriteByte('}')
-	return text.Bytes()
+	text := append(make(Value, 0, size), '{')
+	for i, m := range o.members {
+		if m.value == nil {
+			continue
+		}
+		if len(text) > 1 {
+			text = append(text, ',')
+		}
+		text = append(appendString(text, m.name), ':')
+		start := len(text)
+		if elements := arrays[m.name]; elements != nil {
+			text = moveElements(text, elements)
+		} else {
+			text = append(text, m.value...)
+		}
+		if share {
+			o.members[i].value = slices.Clip(text[start:])
+		}
+	}
+	return append(text, '}')
+}
+
+// moveElements appends an array to text, and points the elements to their copies.
+func moveElements(text Value, elements Elements) Value {
+	text = append(text, '[')
+	first := len(text)
+	for element := range elements {
+		if len(text) > first {
+			text = append(text, ',')
+		}
+		start := len(text)
+		text = append(text, *element...)
+		*element = slices.Clip(text[start:])
+	}
+	return append(text, ']')
 }

@@ -54,6 +54,9 @@ func eachMember(text Value, visit func(name, value Value)) error {
 
 // endOfString returns the index of the quote that ends the string at i, or len(text).
 func endOfString(text Value, i int) int {
+	if n := bytes.IndexByte(text[i+1:], '"'); n >= 0 && text[i+n] != '\\' {
+		return i + 1 + n
+	}
 	for i++; i < len(text) && text[i] != '"'; i++ {
 		if text[i] == '\\' {
 			i++

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // AsInt64 reads an integer. Numbers with a fraction or an exponent are errors, because IDs must not be rounded.
@@ -103,12 +104,17 @@ func Member(text Value, name string) Value {
 }
 
 // OfString returns a string as JSON.
-func OfString(s string) Value {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
+func OfString(s string) Value { return appendString(make(Value, 0, len(s)+len(`""`)), s) }
+
+func appendString(text Value, s string) Value {
+	if !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }) {
+		return append(append(append(text, '"'), s...), '"')
+	}
+	var escaped bytes.Buffer
+	encoder := json.NewEncoder(&escaped)
 	encoder.SetEscapeHTML(false)
 	_ = encoder.Encode(s) // never fails for a string
-	return bytes.TrimSuffix(text.Bytes(), []byte("\n"))
+	return append(text, bytes.TrimSuffix(escaped.Bytes(), []byte("\n"))...)
 }
 
 // OfInt returns an integer as JSON.

@@ -239,8 +239,7 @@ func (s *state) buildResult(current *Table) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.writeToObject()
-	result.Table = &Table{location, s.Object.Text()}
+	result.Table = s.toTable(location)
 	if s.upgraded { // the rules of the new version also apply to the old parts of the table
 		_, err = ParseFile(location, result.Table.Metadata)
 	}

@@ -156,8 +156,8 @@ func readRef(r *metadata.Reader) *ref {
 }
 
 // ref returns a ref, or nil. All refs were checked when the metadata was read.
-func (s *state) ref(name string) *ref {
-	text := s.refs.Get(name)
+func (c *content) ref(name string) *ref {
+	text := c.refs.Get(name)
 	if text == nil {
 		return nil
 	}
@@ -223,10 +223,10 @@ func (s *state) removeDanglingRefs() {
 }
 
 // referencedSnapshots returns the IDs of the snapshots of all branches and tags.
-func (s *state) referencedSnapshots() map[int64]bool {
+func (c *content) referencedSnapshots() map[int64]bool {
 	ids := map[int64]bool{}
-	for name := range s.refs.All() {
-		if ref := s.ref(name); ref != nil {
+	for name := range c.refs.All() {
+		if ref := c.ref(name); ref != nil {
 			ids[ref.snapshot] = true
 		}
 	}

@@ -2,6 +2,8 @@ package tables
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
@@ -21,8 +23,8 @@ const (
 	defaultVersion    = 2
 )
 
-// state is the metadata of a table while a request changes it.
-type state struct {
+// content is the parsed text of a metadata file.
+type content struct {
 	metadata.State
 	version                                             int
 	lastUpdated, lastSequence, nextRow, currentSnapshot int64
@@ -34,7 +36,11 @@ type state struct {
 	statistics, partitionStatistics *metadata.List[int64]
 	metadataLog, keys               *metadata.List[string]
 	refs                            *rawjson.Object
+}
 
+// state is the metadata of a table while a request changes it.
+type state struct {
+	content
 	newUUID func() string
 	// oldLocation is the location before the request.
 	oldLocation string
@@ -68,17 +74,13 @@ func newState(version int) (*state, error) {
 	return s, nil
 }
 
-func readTable(t *Table) (*state, error) {
-	s, err := readState(t.Metadata)
-	if err != nil {
-		return nil, metadata.FileError(t.MetadataLocation, err)
-	}
-	return s, nil
+func stateOf(c content) *state {
+	return &state{content: c, added: map[int64]int64{}, parsed: map[int]*schemas.Schema{}}
 }
 
 func readState(text []byte) (*state, error) {
 	r := metadata.NewReader("table metadata", text)
-	s := &state{
+	s := stateOf(content{
 		State:               metadata.ReadState(r, "table-uuid"),
 		version:             r.Int32("format-version"),
 		lastUpdated:         r.Int64("last-updated-ms"),
@@ -95,9 +97,7 @@ func readState(text []byte) (*state, error) {
 		metadataLog:         metadata.ReadList(r, "metadata-log", "metadata-file", rawjson.AsString),
 		keys:                metadata.ReadList(r, "encryption-keys", "key-id", rawjson.AsString),
 		refs:                metadata.ReadOr(r, "refs", rawjson.SplitObject, &rawjson.Object{}),
-		added:               map[int64]int64{},
-		parsed:              map[int]*schemas.Schema{},
-	}
+	})
 	if s.lastUpdated < 0 { // iceberg-go refuses later metadata of this table
 		r.Fail("last-updated-ms %d is before 1970", s.lastUpdated)
 	}
@@ -152,6 +152,16 @@ func (s *state) readCurrentParts(r *metadata.Reader) {
 
 // writeToObject writes the state to its object. Members that did not change keep their text.
 func (s *state) writeToObject() {
+	s.writeMembers()
+	for name, list := range s.lists() {
+		if s.Object.Get(name) != nil {
+			list.WriteTo(s.Object, name)
+		}
+	}
+}
+
+// writeMembers writes the state to its object, except for the items of lists.
+func (s *state) writeMembers() {
 	if s.UUID != "" {
 		s.Object.SetIfDifferent("table-uuid", rawjson.OfString(s.UUID))
 	}
@@ -173,18 +183,12 @@ func (s *state) writeToObject() {
 			s.Object.Delete("current-snapshot-id")
 		}
 	}
-	s.Schemas.WriteTo(s.Object, "schemas")
-	s.specs.WriteTo(s.Object, "partition-specs")
-	s.orders.WriteTo(s.Object, "sort-orders")
-	s.Object.SetIfDifferent("properties", s.Properties.Text())
-	s.Object.SetIfDifferent("refs", s.refs.Text())
-	s.snapshots.WriteTo(s.Object, "snapshots")
-	s.statistics.WriteTo(s.Object, "statistics")
-	s.partitionStatistics.WriteTo(s.Object, "partition-statistics")
-	s.snapshotLog.WriteTo(s.Object, "snapshot-log")
-	s.metadataLog.WriteTo(s.Object, "metadata-log")
-	if s.keys.Len() > 0 || s.Object.Get("encryption-keys") != nil {
-		s.keys.WriteTo(s.Object, "encryption-keys")
+	s.Object.Set("properties", s.Properties.Text())
+	s.Object.Set("refs", s.refs.Text())
+	for _, name := range slices.Sorted(maps.Keys(s.lists())) {
+		if s.Object.Get(name) == nil && (name != "encryption-keys" || s.keys.Len() > 0) {
+			s.Object.Set(name, rawjson.OfArray(nil))
+		}
 	}
 	if s.version == 1 { // members for old readers
 		s.Object.SetIfDifferent("schema", s.Schemas.Find(s.currentSchema))

@@ -23,42 +23,51 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
 )
 
-// Table is one version of a table's metadata. A commit does not change it, but returns a new Table.
+// Table is one version of a table's metadata. A commit does not change it, but returns a new Table. It is safe for
+// concurrent use, and parses its text at most once, so it is the value for a cache.
 type Table struct {
 	// MetadataLocation is the location of the metadata file. It is empty for a staged table.
 	MetadataLocation string
 	// Metadata is the content of the file without compression. Clients get the same text.
 	Metadata []byte
+	// index is nil in a Table that is written as a literal. Each use of such a table parses its text.
+	index *index
 }
 
 // NewTable returns the table of a metadata file that the catalog has stored. It does not check the text, which must not
 // be changed afterwards.
 func NewTable(metadataLocation string, text []byte) *Table {
-	return &Table{MetadataLocation: metadataLocation, Metadata: text}
+	return &Table{MetadataLocation: metadataLocation, Metadata: text, index: &index{text: text}}
 }
 
 // Size returns an estimate of the table's memory in bytes. It never changes.
 func (t *Table) Size() int64 {
-	return int64(cap(t.Metadata) + len(t.Metadata)/8 + len(t.MetadataLocation) + 4096)
+	return int64(cap(t.Metadata) + len(t.Metadata)/4 + len(t.MetadataLocation) + 4096)
 }
 
 // ParseFile parses an existing metadata file, so that its table can be registered.
 func ParseFile(metadataLocation string, text []byte) (*Table, error) {
+	t := NewTable(metadataLocation, text)
 	err := rawjson.Check(text)
 	if err == nil {
 		_, err = table.ParseMetadataBytes(text)
 	}
 	if err == nil {
-		_, err = readState(text)
+		_, err = t.content()
 	}
 	if err != nil {
 		return nil, fault.New(fault.Invalid, "Invalid table metadata in %s: %w", metadataLocation, err)
 	}
-	return &Table{metadataLocation, text}, nil
+	return t, nil
 }
 
 // Identity returns the UUID and the location of the table.
 func (t *Table) Identity() (*metadata.Identity, error) {
+	if t.isIndexed() {
+		if c, err := t.content(); err == nil {
+			return &metadata.Identity{UUID: c.UUID, Location: c.Location}, nil
+		}
+	}
 	return metadata.ReadIdentity(t.MetadataLocation, t.Metadata, "table-uuid")
 }
 
@@ -73,12 +82,12 @@ func (t *Table) Iceberg() (table.Metadata, error) {
 
 // PreviousLocations returns the locations of the earlier metadata files in the table's log, the latest first.
 func (t *Table) PreviousLocations() ([]string, error) {
-	s, err := readTable(t)
+	c, err := t.content()
 	if err != nil {
-		return nil, err
+		return nil, metadata.FileError(t.MetadataLocation, err)
 	}
 	var locations []string
-	for _, entry := range slices.Backward(s.metadataLog.Items()) {
+	for _, entry := range slices.Backward(c.metadataLog.Items()) {
 		locations = append(locations, entry.ID)
 	}
 	return locations, nil
@@ -110,16 +119,17 @@ func (t *Table) MetadataFor(mode SnapshotMode) ([]byte, error) {
 	if mode != ReferencedSnapshots {
 		return t.Metadata, nil
 	}
-	s, err := readTable(t)
+	c, err := t.content()
 	if err != nil {
-		return nil, err
+		return nil, metadata.FileError(t.MetadataLocation, err)
 	}
-	referenced := s.referencedSnapshots()
-	if len(referenced) == s.snapshots.Len() {
+	referenced := c.referencedSnapshots()
+	if len(referenced) == c.snapshots.Len() {
 		return t.Metadata, nil
 	}
-	s.Object.Set("snapshots", s.snapshots.Text(func(id int64) bool { return referenced[id] }))
-	return s.Object.Text(), nil
+	object := c.Object.Clone()
+	object.Set("snapshots", c.snapshots.Text(func(id int64) bool { return referenced[id] }))
+	return object.Text(), nil
 }
 
 // ETag returns the quoted entity tag of a table's metadata in a mode.
