@@ -81,6 +81,19 @@
       <version>${iceberg.version}</version>
       <scope>test</scope>
     </dependency>
+    <!-- FileIO for s3: locations. -->
+    <dependency>
+      <groupId>org.apache.iceberg</groupId>
+      <artifactId>iceberg-aws</artifactId>
+      <version>${iceberg.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.iceberg</groupId>
+      <artifactId>iceberg-aws-bundle</artifactId>
+      <version>${iceberg.version}</version>
+      <scope>test</scope>
+    </dependency>
     <!-- FileIO for file: locations. -->
     <dependency>
       <groupId>org.apache.hadoop</groupId>
