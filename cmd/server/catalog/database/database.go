@@ -130,18 +130,20 @@ const (
 
 // find reads a row into model and locks it. It returns false if there is no such row. Without a lock, it uses a
 // query that can run on the read-only connections of SQLite.
-func (r *Reader) find(ctx context.Context, model any, table string, lock Lock, where string, args ...any) (bool, error) {
+func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, args ...any) (bool, error) {
 	if lock != Unlocked {
 		if err := r.beginOnce(); err != nil {
 			return false, err
 		}
 	}
 	suffix := map[Lock]string{Shared: r.dialect.ForShare, Exclusive: r.dialect.ForUpdate}[lock]
+	// The query names its columns, because a later release may add more.
+	query := r.db.NewSelect().Model(model).Where(where, args...)
 	var err error
 	if suffix == "" {
-		err = r.db.NewSelect().Model(model).Where(where, args...).Scan(ctx)
+		err = query.Scan(ctx)
 	} else {
-		err = r.db.NewRaw("SELECT * FROM "+table+" WHERE "+where+suffix, args...).Scan(ctx, model)
+		err = r.db.NewRaw("?"+suffix, query).Scan(ctx, model)
 	}
 	if errors.Is(err, sql.ErrNoRows) {
 		return false, nil
@@ -211,6 +213,9 @@ func (d *DB) writeOnce(ctx context.Context, do func(tx *Tx) error) error {
 		tx.undoEffects()
 	}()
 	if err := do(tx); err != nil || bunTx == nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	err := bunTx.Commit()

@@ -49,7 +49,7 @@ func (r *Reader) EntryByID(ctx context.Context, id string) (*Entry, error) {
 
 func (r *Reader) findEntry(ctx context.Context, lock Lock, where string, args ...any) (*Entry, error) {
 	e := new(Entry)
-	found, err := r.find(ctx, e, "iceberg_tables", lock, where, args...)
+	found, err := r.find(ctx, e, lock, where, args...)
 	if err != nil {
 		return nil, r.wrapError("read entry", err)
 	}

@@ -1,13 +1,18 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"embed"
+	"errors"
+	"fmt"
 	"io"
+	"slices"
 
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/internal/migration"
+	"github.com/onceberg/onceberg/internal/sqldialect"
 )
 
 //go:embed migrations
@@ -21,13 +26,51 @@ var migrations = &migration.Set{
 }
 
 // Migrate creates or upgrades the tables. Several nodes can call it at the same time: the first node migrates, and
-// the rest wait. It needs two connections and enlarges a smaller pool until it returns.
-func Migrate(ctx context.Context, db *bun.DB) error { return migrations.Migrate(ctx, db) }
+// the rest wait. It needs two connections and enlarges a smaller pool until it returns. It does not change a
+// database with the tables of Iceberg's JDBC catalog.
+func Migrate(ctx context.Context, db *bun.DB) error {
+	if err := checkNoJDBCCatalog(ctx, db); err != nil {
+		return err
+	}
+	return migrations.Migrate(ctx, db)
+}
 
 // CheckMigrations returns nil if all migrations of this release have been applied, and ErrNotMigrated if some are missing. It
 // returns a different error if a newer release has changed the tables so that this release cannot use them.
 func CheckMigrations(ctx context.Context, db *bun.DB) error {
-	return migrations.CheckMigrations(ctx, db)
+	err := migrations.CheckMigrations(ctx, db)
+	if errors.Is(err, ErrNotMigrated) {
+		return cmp.Or(checkNoJDBCCatalog(ctx, db), err)
+	}
+	return err
+}
+
+// checkNoJDBCCatalog returns an error if the table iceberg_tables belongs to Iceberg's JDBC catalog.
+func checkNoJDBCCatalog(ctx context.Context, db *bun.DB) error {
+	d, err := sqldialect.Of(db)
+	if err != nil {
+		return fmt.Errorf("catalog: %w", err)
+	}
+	columns, err := columnsOfTables(ctx, db)
+	switch {
+	case err != nil && !d.IsMissingTable(err):
+		return fmt.Errorf("catalog: read the columns of iceberg_tables: %w", err)
+	case slices.Contains(columns, "table_namespace"):
+		return errors.New("the table iceberg_tables belongs to Iceberg's JDBC catalog or to PyIceberg's SQL catalog, " +
+			"and the database was not changed; use another database or schema, and add the existing tables with registerTable")
+	}
+	return nil
+}
+
+// columnsOfTables returns the names of the columns of iceberg_tables.
+func columnsOfTables(ctx context.Context, db *bun.DB) ([]string, error) {
+	rows, err := db.QueryContext(ctx, "SELECT t.* FROM iceberg_tables AS t WHERE 1 = 0")
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	columns, err := rows.Columns()
+	return columns, errors.Join(err, rows.Err())
 }
 
 // PrintMigrations writes the SQL of all migrations, for an administrator who runs it by hand on an empty database.

@@ -43,7 +43,7 @@ type namespaceRow struct {
 // Namespace returns a namespace, or nil if it does not exist.
 func (r *Reader) Namespace(ctx context.Context, levels []string, lock Lock) (*Namespace, error) {
 	var row namespaceRow
-	found, err := r.find(ctx, &row, "iceberg_namespaces", lock, "name = ?", EncodeNamespace(levels))
+	found, err := r.find(ctx, &row, lock, "name = ?", EncodeNamespace(levels))
 	if err != nil {
 		return nil, r.wrapError("read namespace", err)
 	}

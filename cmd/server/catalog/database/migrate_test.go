@@ -1,0 +1,60 @@
+package database_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+)
+
+func TestDatabaseOfJDBCCatalog(t *testing.T) {
+	t.Parallel()
+	for name, dsn := range dsns {
+		db := open(t, dsn(t))
+		if _, err := db.Exec("CREATE TABLE iceberg_tables (catalog_name TEXT, table_namespace TEXT, table_name TEXT)"); err != nil {
+			t.Fatal(err)
+		}
+		for _, err := range []error{database.Migrate(t.Context(), db), database.CheckMigrations(t.Context(), db)} {
+			if err == nil || !strings.Contains(err.Error(), "JDBC catalog") {
+				t.Errorf("%s: error %v, want the name of the other catalog", name, err)
+			}
+		}
+		if _, err := db.Exec("DELETE FROM iceberg_catalog_migrations"); err == nil {
+			t.Errorf("%s: Migrate has created a table", name)
+		}
+	}
+}
+
+func TestColumnsOfLaterRelease(t *testing.T) {
+	t.Parallel()
+	for name, dsn := range dsns {
+		db := open(t, dsn(t))
+		if err := database.Migrate(t.Context(), db); err != nil {
+			t.Fatal(err)
+		}
+		for _, statement := range []string{
+			"INSERT INTO iceberg_namespaces VALUES ('1', 'n', '{}')",
+			"INSERT INTO iceberg_tables VALUES ('2', '1', 't', 'table', 'file:/t', '', 1)",
+			"ALTER TABLE iceberg_namespaces ADD note TEXT", "ALTER TABLE iceberg_tables ADD note TEXT",
+		} {
+			if _, err := db.Exec(statement); err != nil {
+				t.Fatal(err)
+			}
+		}
+		d, err := database.New(database.Config{DB: db})
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(t, d, func(ctx context.Context, tx *database.Tx) error {
+			for _, lock := range []database.Lock{database.Unlocked, database.Shared, database.Exclusive} {
+				n, errNamespace := tx.Namespace(ctx, []string{"n"}, lock)
+				e, errEntry := tx.Entry(ctx, []string{"n"}, "t", lock)
+				if n == nil || e == nil {
+					t.Errorf("%s, lock %d: errors %v and %v", name, lock, errNamespace, errEntry)
+				}
+			}
+			return nil
+		})
+	}
+}
