@@ -10,11 +10,14 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect"
 	"github.com/uptrace/bun/driver/pgdriver"
@@ -33,6 +36,9 @@ type Dialect struct {
 	// code returns the database's code of an error. It returns "" for other errors.
 	code       func(error) string
 	conditions map[string]condition // by code
+	// rollbacks are the codes that prove a rollback in the response to COMMIT. MySQL has no such
+	// code: a cluster can report even a deadlock for a transaction that its other nodes apply.
+	rollbacks []string
 }
 
 // condition is the meaning of an error code.
@@ -42,13 +48,12 @@ const (
 	transient    condition = iota + 1 // the statement or transaction was rolled back and can run again
 	disconnected                      // the server ended the session
 	unavailable                       // the server accepts no connections or no changes, or its disk is full
-	ambiguous                         // the server does not know whether it committed
 	missingTable
 	tooLarge
 	unprepared // a prepared statement is missing, exists already, or is out of date
 )
 
-// Postgres is also the dialect of CockroachDB and YugabyteDB.
+// Postgres is the dialect of PostgreSQL with pgdriver, pgx or lib/pq.
 var Postgres = &Dialect{
 	Name:      "postgres",
 	ForUpdate: " FOR UPDATE",
@@ -58,8 +63,16 @@ var Postgres = &Dialect{
 		if e, ok := errors.AsType[pgdriver.Error](err); ok {
 			return e.Field('C')
 		}
+		if e, ok := errors.AsType[interface {
+			error
+			SQLState() string
+		}](err); ok {
+			return e.SQLState()
+		}
 		return ""
 	},
+	// Conflicts, deferred constraints, and exceptions of deferred triggers.
+	rollbacks: []string{"40001", "40P01", "23000", "23001", "23502", "23503", "23505", "23514", "23P01", "P0001"},
 	conditions: map[string]condition{
 		"40001": transient,    // serialization_failure
 		"40P01": transient,    // deadlock_detected
@@ -67,12 +80,12 @@ var Postgres = &Dialect{
 		"57P02": disconnected, // crash_shutdown
 		"08003": disconnected, // connection_does_not_exist
 		"08006": disconnected, // connection_failure
+		"25P03": disconnected, // idle_in_transaction_session_timeout
+		"57P05": disconnected, // idle_session_timeout
 		"57P03": unavailable,  // cannot_connect_now
 		"53300": unavailable,  // too_many_connections
 		"53100": unavailable,  // disk_full
 		"25006": unavailable,  // read_only_sql_transaction
-		"40003": ambiguous,    // statement_completion_unknown
-		"08007": ambiguous,    // transaction_resolution_unknown
 		"42P01": missingTable, // undefined_table
 		"26000": unprepared,   // invalid_sql_statement_name
 		"42P05": unprepared,   // duplicate_prepared_statement
@@ -128,6 +141,7 @@ var SQLite = &Dialect{
 		}
 		return strconv.Itoa(e.Code() & 0xff) // the primary result code
 	},
+	rollbacks: []string{"5", "6", "19"}, // busy, locked, and a deferred constraint
 	conditions: map[string]condition{
 		"5":         transient,   // SQLITE_BUSY
 		"6":         transient,   // SQLITE_LOCKED
@@ -176,6 +190,7 @@ func (d *Dialect) IsUnprepared(err error) bool { return d.condition(err) == unpr
 func (d *Dialect) IsConnectionLost(err error) bool {
 	for _, lost := range []error{
 		driver.ErrBadConn, mysql.ErrInvalidConn, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE,
+		pgconn.ErrConnClosed,
 	} {
 		if errors.Is(err, lost) {
 			return true
@@ -231,11 +246,9 @@ func (d *Dialect) IsUnavailable(err error) bool {
 	return network || errors.Is(err, ErrReadOnly) || d.IsConnectionLost(err) || d.condition(err) == unavailable
 }
 
-// IsRolledBack reports whether a failed commit certainly had no effect: the database
-// returned an error, or the commit was never sent.
+// IsRolledBack reports whether the error of a COMMIT proves that the transaction had no effect.
+// After every other error the outcome is unknown. For example, a proxy can respond with an error
+// after it has forwarded the COMMIT, and a context can end while the server commits.
 func (d *Dialect) IsRolledBack(err error) bool {
-	if errors.Is(err, sql.ErrTxDone) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return true
-	}
-	return d.code(err) != "" && !d.IsConnectionLost(err) && d.condition(err) != ambiguous
+	return slices.Contains(d.rollbacks, d.code(err)) || errors.Is(err, pgx.ErrTxCommitRollback)
 }

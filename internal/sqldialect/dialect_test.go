@@ -58,14 +58,14 @@ func TestPostgres(t *testing.T) {
 		"40003": "",
 		"08007": "",
 		"23505": "rolled back",
-		"42P01": "missing table, rolled back",
-		"26000": "rolled back, unprepared",
-		"42P05": "rolled back, unprepared",
-		"0A000": "rolled back, unprepared",
-		"22012": "rolled back",
-		"53100": "rolled back, unavailable",
-		"25006": "rolled back, unavailable",
-		"57P03": "rolled back, unavailable",
+		"42P01": "missing table",
+		"26000": "unprepared",
+		"42P05": "unprepared",
+		"0A000": "unprepared",
+		"22012": "",
+		"53100": "unavailable",
+		"25006": "unavailable",
+		"57P03": "unavailable",
 	} {
 		_, err := db.ExecContext(t.Context(), "DO $$ BEGIN RAISE EXCEPTION 'x' USING ERRCODE = '"+code+"'; END $$")
 		if err == nil {
@@ -80,21 +80,21 @@ func TestPostgres(t *testing.T) {
 func TestMySQL(t *testing.T) {
 	t.Parallel()
 	for number, want := range map[uint16]string{
-		1213: "rolled back, transient",
-		1205: "rolled back, transient",
-		1020: "rolled back, transient",
+		1213: "transient",
+		1205: "transient",
+		1020: "transient",
 		1053: "lost, unavailable",
 		1927: "lost, unavailable",
-		1146: "missing table, rolled back",
-		1153: "rolled back, too large",
-		1062: "rolled back",
-		1021: "rolled back, unavailable",
-		1114: "rolled back, unavailable",
-		1040: "rolled back, unavailable",
-		1047: "rolled back, unavailable",
-		1203: "rolled back, unavailable",
-		1226: "rolled back, unavailable",
-		1290: "rolled back, unavailable",
+		1146: "missing table",
+		1153: "too large",
+		1062: "",
+		1021: "unavailable",
+		1114: "unavailable",
+		1040: "unavailable",
+		1047: "unavailable",
+		1203: "unavailable",
+		1226: "unavailable",
+		1290: "unavailable",
 	} {
 		if got := properties(sqldialect.MySQL, &mysql.MySQLError{Number: number}); got != want {
 			t.Errorf("%d: %q, want %q", number, got, want)
@@ -125,8 +125,8 @@ func TestSQLite(t *testing.T) {
 		err  error
 		want string
 	}{
-		{missing, "missing table, rolled back"},
-		{full, "rolled back, unavailable"},
+		{missing, "missing table"},
+		{full, "unavailable"},
 		{coded(5), "rolled back, transient"},
 		{coded(5 | 2<<8), "rolled back, transient"}, // SQLITE_BUSY_SNAPSHOT
 		{coded(6), "rolled back, transient"},
@@ -155,9 +155,9 @@ func TestDriverErrors(t *testing.T) {
 		{&net.OpError{Op: "read", Err: syscall.ECONNRESET}, "lost, unavailable"},
 		{&net.OpError{Op: "write", Err: syscall.EPIPE}, "lost, unavailable"},
 		{&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, "unavailable"},
-		{sql.ErrTxDone, "rolled back"},
-		{context.Canceled, "rolled back"},
-		{context.DeadlineExceeded, "rolled back"},
+		{sql.ErrTxDone, ""},
+		{context.Canceled, ""},
+		{context.DeadlineExceeded, ""},
 	} {
 		for name, f := range map[string]*sqldialect.Dialect{
 			"postgres": sqldialect.Postgres, "mysql": sqldialect.MySQL, "sqlite": sqldialect.SQLite,
