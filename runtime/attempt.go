@@ -3,22 +3,37 @@ package runtime
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"maps"
 	"net/http"
+	"time"
 
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// attempt is a single run of a handler under a key. It is the http.ResponseWriter of the handler
+// exchange is a request with its handler and the writer of its response.
+type exchange struct {
+	g       *Guard
+	w       http.ResponseWriter
+	r       *http.Request
+	state   *requestState
+	handler Handler
+}
+
+// detachedContext returns a context with the values of the request. It continues when the client
+// disconnects, because the client will retry and expect the outcome.
+func (x *exchange) detachedContext(timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(x.r.Context()), timeout)
+}
+
+// attempt is a single run of a mutation's handler. It is the http.ResponseWriter of the handler
 // and keeps the response in memory, because the record must be stored before the response is sent.
 type attempt struct {
 	header http.Header
 	status int
 	body   bytes.Buffer
-	encode func() ([]byte, error) // see DeferBody
+	encode func() ([][]byte, error) // see DeferBody
 
 	err      *Error // the error of the handler, or nil
 	errLevel slog.Level
@@ -27,19 +42,19 @@ type attempt struct {
 }
 
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
-func (k *keyedRequest) runHandler(ctx context.Context, h Handler) *attempt {
-	a := &attempt{header: maps.Clone(k.w.Header())}
-	r := k.requestWithContext(ctx)
-	k.state.response = responseState{}
+func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
+	a := &attempt{header: x.w.Header().Clone()}
+	r := x.requestWithContext(ctx)
+	x.state.response = responseState{}
 	err := callHandler(h, a, r)
-	a.state = k.state.response
+	a.state = x.state.response
 	if err != nil {
-		a.aborted = isAbort(err)
+		a.state.cause, a.aborted = err, isAbort(err)
 		a.err = toError(err)
 		a.errLevel = errorLevel(ctx, a.err)
-		a.header, a.status, a.encode = maps.Clone(k.w.Header()), 0, nil
+		a.header, a.status, a.encode = x.w.Header().Clone(), 0, nil
 		a.body.Reset()
-		writeError(a, r, k.state.op, a.err)
+		writeError(a, r, x.state.op, a.err)
 	}
 	a.WriteHeader(http.StatusOK)
 	if etag, ok := a.header["Etag"]; ok {
@@ -63,9 +78,9 @@ func callHandler(h Handler, w http.ResponseWriter, r *http.Request) (err error) 
 }
 
 // requestWithContext returns a copy of the request with the context ctx and an unread body.
-func (k *keyedRequest) requestWithContext(ctx context.Context) *http.Request {
-	r := k.r.WithContext(ctx)
-	r.Body = io.NopCloser(bytes.NewReader(k.state.body))
+func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
+	r := x.r.WithContext(ctx)
+	r.Body = io.NopCloser(bytes.NewReader(x.state.body))
 	return r
 }
 
@@ -88,17 +103,22 @@ func (a *attempt) Write(p []byte) (int, error) {
 	return a.body.Write(p)
 }
 
-// FlushError returns an error, because the response cannot be sent before the handler returns.
-// http.ResponseController calls it.
-func (a *attempt) FlushError() error {
-	return errors.New("the response to a request with an idempotency key cannot be flushed before it is recorded")
-}
+// Flush implements http.Flusher. It sends no data, because the outcome must be stored first.
+func (a *attempt) Flush() { a.WriteHeader(http.StatusOK) }
 
 // DeferBody lets the guard encode the body of a successful response after it has stored the record.
 // Otherwise, the database transaction would hold its locks while a large body is encoded. It
-// returns false if the body must be written now: the guard stores it, or the request has no key.
+// returns false if the body must be written now: the guard stores it, or w is not its buffer.
 // Generated code calls it.
 func DeferBody(w http.ResponseWriter, r *http.Request, encode func() ([]byte, error)) bool {
+	return DeferBodyParts(w, r, func() ([][]byte, error) {
+		body, err := encode()
+		return [][]byte{body}, err
+	})
+}
+
+// DeferBodyParts is like DeferBody for a body in several parts, which are sent without a copy.
+func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]byte, error)) bool {
 	a, ok := w.(*attempt)
 	status := ResponseStatus(r.Context())
 	if !ok || !requestStateOf(r.Context()).response.summarized || !isSuccess(status) || !bodyAllowed(status) {
@@ -146,7 +166,7 @@ func (a *attempt) classify(onlyAttempt bool) attemptResult {
 		return resultFinal
 	case isClientError(a.status), a.status == http.StatusNotImplemented, a.status == http.StatusServiceUnavailable:
 		return resultNotApplied
-	case a.err != nil && a.err.NotApplied:
+	case a.state.cause != nil && toError(a.state.cause).NotApplied:
 		return resultNotApplied
 	}
 	return resultUnknown
@@ -160,29 +180,28 @@ func (a *attempt) looksLikeFailure() bool {
 
 // sendResponse sends the client the response that the handler wrote into memory. It panics with
 // http.ErrAbortHandler if the handler aborted the connection.
-func (k *keyedRequest) sendResponse(a *attempt) error {
+func (x *exchange) sendResponse(a *attempt) error {
 	if a.err != nil {
-		logError(k.r, k.g.cfg.Logger, a.errLevel, k.state.op, a.err)
+		logError(x.r, x.g.cfg.Logger, a.errLevel, x.state.op, a.err)
 	}
 	if a.aborted {
 		panic(http.ErrAbortHandler)
 	}
+	parts := [][]byte{a.body.Bytes()}
 	if a.encode != nil {
 		body, err := a.encode()
 		if err != nil {
 			return stateUnknownError("The request was applied, but its response cannot be encoded", err)
 		}
-		if a.body.Len() == 0 {
-			a.body = *bytes.NewBuffer(body) // avoids a copy of megabytes
-		} else {
-			_, _ = a.Write(body) // into memory
-		}
+		parts = append(parts, body...)
 	}
-	clear(k.w.Header())
-	maps.Copy(k.w.Header(), a.header)
-	k.w.WriteHeader(a.status)
-	if a.body.Len() > 0 {
-		_, _ = k.w.Write(a.body.Bytes()) // fails only if the client has disconnected
+	clear(x.w.Header())
+	maps.Copy(x.w.Header(), a.header)
+	x.w.WriteHeader(a.status)
+	for _, part := range parts {
+		if len(part) > 0 {
+			_, _ = x.w.Write(part) // fails only if the client has disconnected
+		}
 	}
 	return nil
 }
@@ -196,7 +215,7 @@ func (k *keyedRequest) sendUnknownOutcome(a *attempt) error {
 		return k.sendResponse(a)
 	}
 	k.logUnsentError(a)
-	return stateUnknownError("An earlier attempt of this request was lost; it is unknown whether it was applied", a.err)
+	return stateUnknownError("An earlier attempt of this request was lost; it is unknown whether it was applied", a.state.cause)
 }
 
 func stateUnknownError(message string, cause error) *Error {
@@ -206,71 +225,10 @@ func stateUnknownError(message string, cause error) *Error {
 }
 
 // logUnsentError logs the error of an attempt whose response is not sent. a may be nil.
-func (k *keyedRequest) logUnsentError(a *attempt) {
+func (x *exchange) logUnsentError(a *attempt) {
 	if a != nil && a.err != nil {
-		logError(k.r, k.g.cfg.Logger, slog.LevelDebug, k.state.op, a.err)
+		logError(x.r, x.g.cfg.Logger, slog.LevelDebug, x.state.op, a.err)
 	}
-}
-
-// ReconcileResult tells whether a lost attempt was applied.
-type ReconcileResult int
-
-// The results of Config.Reconcile.
-const (
-	// ReconcileUnknown means that the attempt may have been applied. The request runs again. If
-	// it then fails, the client gets "commit state unknown".
-	ReconcileUnknown ReconcileResult = iota
-	// ReconcileNotApplied means that the attempt has made no change and never will. The
-	// request runs as if it were the first.
-	ReconcileNotApplied
-	// ReconcileApplied means that the attempt was applied. The request does not run again. The
-	// body that Config.Reconcile returns is recorded and sent. If it is nil although the
-	// operation has a response body, the client gets "commit state unknown".
-	ReconcileApplied
-)
-
-// runAfterLostAttempt runs a request after its earlier attempt was lost. onlyAttempt is true if
-// Config.Reconcile has found that the earlier attempt was not applied.
-func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) (a *attempt, onlyAttempt bool) {
-	result, body, response := k.reconcile(ctx)
-	if result != ReconcileApplied {
-		k.state.takenOver = result == ReconcileUnknown
-		a = k.runHandler(ctx, k.handler)
-		if isSuccess(a.status) || !IsFinal(a.status) {
-			return a, result == ReconcileNotApplied
-		}
-		// The lost attempt may have been applied in the meantime.
-		result, body, response = k.reconcile(ctx)
-	}
-	if result != ReconcileApplied {
-		return a, result == ReconcileNotApplied
-	}
-	k.logUnsentError(a)
-	return k.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
-		k.state.response = response
-		if body == nil && (k.state.op.Status == 0 || bodyAllowed(k.state.op.Status)) {
-			return stateUnknownError("An earlier attempt of this request was applied, but its response is lost", nil)
-		}
-		return writeBody(w, r, body)
-	}), false
-}
-
-// reconcile calls Config.Reconcile. If that fails, the result is ReconcileUnknown. response has the
-// headers and the summary that Config.Reconcile has set.
-func (k *keyedRequest) reconcile(ctx context.Context) (result ReconcileResult, body any, response responseState) {
-	if k.g.cfg.Reconcile == nil {
-		return ReconcileUnknown, nil, response
-	}
-	k.state.response = response
-	err := callHandler(func(http.ResponseWriter, *http.Request) (err error) {
-		result, body, err = k.g.cfg.Reconcile(ctx, newRequest(k.r.WithContext(ctx), k.state))
-		return err
-	}, nil, nil)
-	if err != nil {
-		k.log().Error("could not find out whether a lost attempt was applied", slog.Any("cause", err))
-		return ReconcileUnknown, nil, responseState{}
-	}
-	return result, body, k.state.response
 }
 
 // writeBody writes a success response with a JSON body. If body is nil, the response has no body.

@@ -56,7 +56,7 @@ func (k *keyedRequest) retryWriteInBackground(write func(context.Context) error,
 		call := k.call
 		k.call = nil
 		limit = k.g.cfg.Lifetime
-		finish = func(outcome *store.Outcome) { k.g.calls.finish(newCallID(&k.claim), call, outcome) }
+		finish = func(outcome *store.Outcome) { k.g.calls.finish(k.callID, call, outcome) }
 	}
 	log := k.log()
 	log.Error("outcome not stored yet; trying again", slog.Any("cause", cause))

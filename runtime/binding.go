@@ -3,14 +3,24 @@ package runtime
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"hash"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 	"github.com/onceberg/onceberg/store"
+)
+
+// The version of the request hash ends store.Binding.Operation, which releases without versions do
+// not compare. Their records have a hash of version 1 or 2. Every change to the hash, also to
+// jsoncodec.AppendCanonical, needs a new version.
+const (
+	versionPrefix = " hash="
+	hashVersion   = "2"
 )
 
 // newBinding reads the body and returns the hashes that identify a request: the hash of its
@@ -46,10 +56,59 @@ func newBinding(r *http.Request, state *requestState) (store.Binding, error) {
 		h.add("body", string(body))
 	}
 	return store.Binding{
-		Operation: state.op.ID + " " + r.URL.EscapedPath(), // ASCII, which every database accepts
+		Operation: state.op.ID + " " + fullPath(r) + versionPrefix + hashVersion,
 		Principal: sha256.Sum256([]byte(Principal(r.Context()))),
 		Request:   store.Hash(h.Sum(nil)),
 	}, nil
+}
+
+// isSameRequest reports whether the binding of a record belongs to this request. It returns an
+// error if the record has an unknown version of the hash.
+func (k *keyedRequest) isSameRequest(stored store.Binding) (bool, error) {
+	own := k.callID.binding
+	if stored.Principal != own.Principal {
+		return false, nil
+	}
+	_, version, _ := strings.Cut(stored.Operation, versionPrefix)
+	switch {
+	case stored.Request == own.Request, version == "" && stored.Request == hashV1(k.r, k.state):
+		return hasSamePath(stored, k.r, k.state.op), nil
+	case version == "", version == hashVersion:
+		return false, nil
+	}
+	return false, fmt.Errorf("unknown version %q of the request hash", version)
+}
+
+// hasSamePath reports whether a binding has the operation and the path of a request. The hash does
+// not contain the base path, which may select another catalog.
+func hasSamePath(stored store.Binding, r *http.Request, op *Operation) bool {
+	text, _, hasVersion := strings.Cut(stored.Operation, versionPrefix)
+	if text == "" { // the store does not keep the text
+		return true
+	}
+	path := r.URL.EscapedPath()
+	if hasVersion {
+		path = fullPath(r)
+	}
+	storedPath, sameOperation := strings.CutPrefix(text, op.ID+" ")
+	return sameOperation && normalizePath(storedPath) == normalizePath(path)
+}
+
+// fullPath returns the path of a request, with a base path that http.StripPrefix has removed. It is
+// escaped to ASCII, which every database accepts.
+func fullPath(r *http.Request) string {
+	if sent, err := url.ParseRequestURI(r.RequestURI); err == nil && strings.HasSuffix(sent.Path, r.URL.Path) {
+		return sent.EscapedPath()
+	}
+	return r.URL.EscapedPath()
+}
+
+// normalizePath returns the same text for all encodings of a path.
+func normalizePath(path string) string {
+	if decoded, err := url.PathUnescape(path); err == nil {
+		path = decoded
+	}
+	return strings.ReplaceAll(path, "+", " ")
 }
 
 // fieldHash hashes fields with their lengths, so that ("ab", "c") and ("a", "bc") differ.

@@ -20,7 +20,7 @@ type Config struct {
 	Grace time.Duration
 	// Lease is how long a key stays reserved after its server has crashed. It is renewed while
 	// the handler runs. The default is 30 seconds, the minimum 10 milliseconds, the maximum
-	// Lifetime plus Grace.
+	// Lifetime plus Grace. In transactional mode, sqlstore frees the key after 3 seconds.
 	Lease time.Duration
 	// WaitTimeout is how long a request waits for a concurrent duplicate. The default is 2
 	// seconds.
@@ -28,8 +28,8 @@ type Config struct {
 	// MaxWaiters is how many requests may wait at the same time. Further requests get a response at once.
 	// The default is 1000.
 	MaxWaiters int
-	// ExecutionTimeout is how long the handler of a request with a key may run. Its context
-	// ends then, and not when the client disconnects. The default is 60 seconds.
+	// ExecutionTimeout is how long the handler of an operation that accepts keys may run. Its
+	// context ends then, and not when the client disconnects. The default is 60 seconds.
 	ExecutionTimeout time.Duration
 	// InProgressStatus is the status of the response while another attempt is running. The
 	// default is InProgressAuto.
@@ -55,7 +55,7 @@ type Config struct {
 	// Mode is how changes and records are stored. The default is ModeTwoPhase.
 	Mode Mode
 	// ReadOnly has the operations that accept a key although they only read, such as
-	// planTableScan. Their handlers run before the transaction that stores the outcome.
+	// planTableScan. Their handlers run outside of the transaction that stores the outcome.
 	// Their keys may be UUIDs of any version, because DuckDB sends version 4 for scans.
 	ReadOnly []*Operation
 	// RequireKey has operations that need a key although the spec makes it optional. A request
@@ -68,14 +68,19 @@ type Config struct {
 	Volatile bool
 	// Authorize decides whether a request is allowed. It is called for every request, also for
 	// retries, before the record is read. So the table in the request may no longer exist. An
-	// Error is sent to the client. Any other error becomes a 403 without its text. Nil allows
-	// all requests.
+	// Error is sent to the client. Any other error becomes a 403 without its text. For the
+	// retry of a commit, see Guard.Refuse. Nil allows all requests.
 	Authorize func(ctx context.Context, req *Request) error
 	// Reconcile finds out whether a lost attempt was applied, and returns the response body if
 	// it was. It can set headers with SetHeader and call Summarize. It is called in two-phase
 	// mode before the request runs again, and once more if the request then fails. It is
 	// optional.
 	Reconcile func(ctx context.Context, req *Request) (result ReconcileResult, body any, err error)
+	// RefuseRerun reports whether a request must not run again after a lost attempt. For example,
+	// a second dropTable could drop a new table of the same name. The client then gets "commit
+	// state unknown". It is called only if the lost attempt may have been applied, and Reconcile
+	// cannot tell. Nil lets every request run again.
+	RefuseRerun func(ctx context.Context, req *Request) bool
 	// Replay returns the response body that belongs to a summary; see Summarize. It may contain
 	// a newer state and new credentials. It can set headers with SetHeader. If it fails, the
 	// client gets a 503 or a 500, since the request was applied.

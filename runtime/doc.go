@@ -8,15 +8,15 @@
 // response. For each request the guard does the following:
 //
 //  1. It calls Config.Authorize, also before a replay: a principal that has lost its rights
-//     gets a 403, not the stored response.
+//     gets a 403, not the stored response. Guard.Refuse describes the exception for commits.
 //  2. It hashes the operation, the path, the query, the principal and the body. If the key was
 //     used before with another request, the response is 422 IdempotencyKeyReusedException.
 //  3. It waits if another request with the key is running, for at most Config.WaitTimeout.
 //     Then the response is 503 for commits, 409 for other operations, with Retry-After.
 //  4. If the key has an outcome, it replays it: status, body, Content-Type, ETag and Location,
 //     with the header Idempotency-Replayed: true.
-//  5. Otherwise it runs the handler, records the outcome, and then sends the response. The
-//     handler continues if the client disconnects.
+//  5. Otherwise it reserves the key, runs the handler, records the outcome, and then sends the
+//     response. The handler continues if the client disconnects.
 //
 // # Outcomes
 //
@@ -30,13 +30,14 @@
 // only its success is recorded. If it fails, the failure may be an effect of the first attempt,
 // such as "table already exists", and Iceberg's clients would delete files after it. The
 // response is therefore 500 CommitStateUnknownException, unless Config.Reconcile finds out
-// whether the first attempt was applied.
+// whether the first attempt was applied. Config.RefuseRerun prevents the second run.
 //
 // # Modes
 //
 // In ModeTransactional the handler's changes and the record are a single database transaction. A
 // crash leaves neither, so there are no unknown outcomes, except when the database does not
-// confirm the commit. The store may run the handler several times for one request.
+// confirm the commit. The handler runs again only after a rollback, for example after a deadlock.
+// Mutations without a key get the same transaction.
 //
 // ModeTwoPhase works with any backend. The guard reserves the key, runs the handler, and then
 // stores the outcome. After a crash the key stays reserved until its lease ends.

@@ -13,7 +13,7 @@ import (
 // Only the first of several concurrent duplicates runs and uses the store.
 func TestConcurrentDuplicates(t *testing.T) {
 	t.Parallel()
-	for mode, storeCalls := range map[runtime.Mode]int{runtime.ModeTwoPhase: 2, runtime.ModeTransactional: 1} {
+	for mode, storeCalls := range map[runtime.Mode]int{runtime.ModeTwoPhase: 2, runtime.ModeTransactional: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			server := newServerWithStore(t, newTransactionalStore(t), func(w http.ResponseWriter, r *http.Request) error {
 				sleep(time.Second)

@@ -75,7 +75,12 @@ func (e *Error) Error() string {
 }
 
 // Unwrap returns the cause.
-func (e *Error) Unwrap() error { return e.Cause }
+func (e *Error) Unwrap() error {
+	if e == nil {
+		return nil
+	}
+	return e.Cause
+}
 
 // typeName returns the error type for the client, such as "NotFoundException". If e.Type is empty, it depends on the
 // status, and for some statuses on the operation. op may be nil.
@@ -136,7 +141,9 @@ func toError(err error) *Error {
 	var own *Error
 	var maxBytes *http.MaxBytesError
 	switch {
-	case errors.As(err, &own):
+	case errors.As(err, &own) && own == nil:
+		e.Cause = errors.New("the error is a nil *runtime.Error")
+	case own != nil:
 		*e = *own
 		if own.Cause == nil && error(own) != err { //nolint:errorlint // is err a wrapper of own?
 			e.Cause = err

@@ -19,6 +19,7 @@ type Guard struct {
 	cfg           Config
 	store         store.Store         // nil if keys are ignored
 	transactional store.Transactional // the same store in ModeTransactional, else nil
+	exclusive     store.Exclusive     // the same store if it implements this interface too, else nil
 	createdAt     time.Time
 
 	calls   inFlightCalls
@@ -51,6 +52,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 	}
 	if cfg.Mode == ModeTransactional {
 		g.transactional, _ = g.store.(store.Transactional)
+		g.exclusive, _ = s.(store.Exclusive)
 	}
 	g.backgroundContext, g.stopBackground = context.WithCancel(context.Background())
 	return g, nil
@@ -130,41 +132,53 @@ func (g *Guard) Waiting() int {
 
 // Handler returns the HTTP handler of an operation. It authorizes each request, applies requests
 // with a key once, and writes errors in Iceberg's format. path is op.Path, or op.Path without its
-// optional prefix. The path of a request must end with it.
+// optional prefix. The path of a request must end with it. Handler panics if op accepts keys
+// but has no valid KeyHeader, because retries would be applied again.
 func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	if g == nil {
 		g = &Guard{cfg: Config{}.withDefaults()}
 	}
+	if err := op.checkKey(); err != nil && op.Idempotent && g.store != nil {
+		panic(err)
+	}
 	template := strings.Split(path, "/")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		response := &responseWriter{ResponseWriter: w}
-		err := g.serve(response, r, op, template, h)
-		if err == nil {
+		pathValues, ok := matchPath(template, escapedPath(r))
+		if !ok {
+			g.sendError(&responseWriter{ResponseWriter: w}, r, op, RouteNotFound(r))
 			return
 		}
-		if isAbort(err) {
-			panic(http.ErrAbortHandler)
-		}
-		e := toError(err)
-		logError(r, g.cfg.Logger, errorLevel(r.Context(), e), op, e)
-		if response.started {
-			panic(http.ErrAbortHandler) // close the connection, so that the client notices
-		}
-		writeError(w, r, op, e)
+		g.serveOperation(w, r, &requestState{op: op, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}, h)
 	})
 }
 
-func (g *Guard) serve(w http.ResponseWriter, r *http.Request, op *Operation, template []string, h Handler) (err error) {
+// serveOperation serves a request whose path matches the operation in state.
+func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) {
+	response := &responseWriter{ResponseWriter: w}
+	if err := g.serve(response, r, state, h); err != nil {
+		g.sendError(response, r, state.op, err)
+	}
+}
+
+func (g *Guard) sendError(w *responseWriter, r *http.Request, op *Operation, err error) {
+	if isAbort(err) {
+		panic(http.ErrAbortHandler)
+	}
+	e := toError(err)
+	logError(r, g.cfg.Logger, errorLevel(r.Context(), e), op, e)
+	if w.started {
+		panic(http.ErrAbortHandler) // close the connection, so that the client notices
+	}
+	writeError(w, r, op, e)
+}
+
+func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = newPanicError(value)
 		}
 	}()
-	pathValues, ok := matchPath(template, escapedPath(r))
-	if !ok {
-		return RouteNotFound(r)
-	}
-	state := &requestState{op: op, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}
+	op := state.op
 	r = r.WithContext(context.WithValue(r.Context(), requestStateKey{}, state))
 	keys := r.Header[http.CanonicalHeaderKey(op.KeyHeader)]
 	if op.Idempotent && len(keys) > 0 && g.store != nil {
@@ -180,7 +194,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, op *Operation, tem
 	if g.store != nil && g.cfg.requiresKey(op) {
 		return Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader)
 	}
-	return h(w, r)
+	return (&exchange{g: g, w: w, r: r, state: state, handler: h}).runWithoutKey()
 }
 
 // authorize calls Config.Authorize. It returns the request with the values of Request.SetValue, or
@@ -225,6 +239,13 @@ func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter 
 func (w *responseWriter) WriteHeader(status int) {
 	w.started = w.started || status >= http.StatusOK
 	w.ResponseWriter.WriteHeader(status)
+}
+
+// Flush implements http.Flusher.
+func (w *responseWriter) Flush() {
+	if http.NewResponseController(w.ResponseWriter).Flush() == nil {
+		w.started = true
+	}
 }
 
 func (w *responseWriter) Write(p []byte) (int, error) {

@@ -223,7 +223,8 @@ func TestAuthorize(t *testing.T) {
 	server.send(r).wantReplay(200, "{}")
 	before := server.record(r.key)
 	revoked = true
-	for _, key := range []string{r.key, newKey(), "invalid", ""} {
+	server.send(r).wantError(500, runtime.TypeStateUnknown) // after a 403, the client would delete files
+	for _, key := range []string{newKey(), "invalid", ""} {
 		got := server.send(request{path: tablePath, key: key, user: "alice"}).wantError(403, "ForbiddenException")
 		if strings.Contains(got.Body.String(), "17") {
 			t.Errorf("the response contains the internal reason: %s", got.Body)

@@ -34,7 +34,7 @@ func Key(ctx context.Context) string {
 }
 
 // TakenOver reports whether an earlier attempt of the request ended without a stored outcome, so
-// that its changes may have been applied already. This happens only in two-phase mode.
+// that its changes may have been applied already. That attempt ran in two-phase mode.
 func TakenOver(ctx context.Context) bool {
 	state := requestStateOf(ctx)
 	return state != nil && state.takenOver
@@ -105,7 +105,7 @@ func ReadBody(r *http.Request) ([]byte, error) {
 	if state := requestStateOf(r.Context()); state != nil {
 		return state.readBody(r)
 	}
-	return readLimited(r, DefaultMaxRequestBody)
+	return readLimited(r, DefaultMaxRequestBody, false)
 }
 
 // ResponseStatus returns the status of the success response: that of SetStatus, or

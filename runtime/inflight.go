@@ -8,12 +8,8 @@ import (
 
 // callID identifies requests that are equal and have the same key. They share an inFlightCall.
 type callID struct {
-	key                string
-	principal, request store.Hash
-}
-
-func newCallID(claim *store.Claim) callID {
-	return callID{claim.Key, claim.Binding.Principal, claim.Binding.Request}
+	key     string
+	binding store.Binding
 }
 
 // inFlightCall is a request with a key, and its concurrent duplicates in this process.

@@ -1,7 +1,6 @@
 package runtime
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -15,11 +14,12 @@ import (
 //
 //	serveKeyed            authorize the request, read the key, hash the request
 //	runOrAwaitDuplicate   wait if a concurrent duplicate is running in this process
-//	runTwoPhase           two-phase mode: reserve the key, run the handler, store the outcome
-//	runTransactional      transactional mode: run the handler and store the outcome in a single transaction
+//	runOrAwaitOtherNode   wait if another node holds the key
+//	tryTwoPhase           two-phase mode: reserve the key, run the handler, store the outcome
+//	tryTransactional      transactional mode: the same, with the changes and the outcome in one transaction
 //	sendResponse          send the response, or replay the response of an earlier attempt
 //
-// The record of a key has these states. In transactional mode it is final at once.
+// The record of a key has these states. In transactional mode a lost attempt was rolled back.
 //
 //	absent    -- Reserve -->             held
 //	held      -- Finalize -->            final    the response is final, see IsFinal
@@ -30,23 +30,22 @@ import (
 
 // keyedRequest is a request with an idempotency key.
 type keyedRequest struct {
-	g         *Guard
-	w         http.ResponseWriter
-	r         *http.Request
-	state     *requestState
-	handler   Handler
+	exchange
 	startedAt time.Time
 	claim     store.Claim
 	call      *inFlightCall // set while other requests wait for this request
+	callID    callID
 	waited    bool
+	wasHeld   bool // the request has seen the reservation of another attempt
+	wasLost   bool // the lease of that reservation had expired
 }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
 func (g *Guard) serveKeyed(w http.ResponseWriter, r *http.Request, state *requestState, h Handler, keys []string) error {
-	k := &keyedRequest{g: g, w: w, r: r, state: state, handler: h, startedAt: time.Now()}
+	k := &keyedRequest{exchange: exchange{g: g, w: w, r: r, state: state, handler: h}, startedAt: time.Now()}
 	var err error
 	if k.r, err = g.authorize(r, state); err != nil {
-		return err
+		return g.Refuse(r, state.op, err)
 	}
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op)
 	if k.claim.Key, err = parseKey(state.op.KeyHeader, keys, anyVersion); err != nil {
@@ -55,10 +54,11 @@ func (g *Guard) serveKeyed(w http.ResponseWriter, r *http.Request, state *reques
 	}
 	if k.claim.Binding, err = newBinding(k.r, state); err != nil {
 		k.observe(EventRefused)
-		return err
+		return g.Refuse(r, state.op, err)
 	}
 	k.claim.Lease, k.claim.Retain = g.cfg.Lease, g.cfg.Lifetime+g.cfg.Grace
-	k.claim.Retry = k.keyAge() > retryAge
+	k.claim.Retry, k.claim.NoTakeover = k.keyAge() > retryAge, true
+	k.callID = callID{k.claim.Key, k.claim.Binding}
 	return k.runOrAwaitDuplicate()
 }
 
@@ -70,7 +70,7 @@ const retryAge = 1500 * time.Millisecond
 // process. In that case it waits, and replays the outcome of the other request.
 func (k *keyedRequest) runOrAwaitDuplicate() error {
 	for {
-		call, first := k.g.calls.join(newCallID(&k.claim))
+		call, first := k.g.calls.join(k.callID)
 		if first {
 			k.call = call
 			defer k.shareOutcome(nil)
@@ -86,10 +86,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	if done, err := k.checkStaleKey(); done {
 		return err
 	}
-	if k.g.transactional != nil {
-		return k.runTransactional()
-	}
-	return k.runTwoPhase()
+	return k.runOrAwaitOtherNode()
 }
 
 // shareOutcome passes the outcome to the concurrent duplicates, which replay it. If outcome is nil,
@@ -97,24 +94,31 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 // may read slowly.
 func (k *keyedRequest) shareOutcome(outcome *store.Outcome) {
 	if k.call != nil {
-		k.g.calls.finish(newCallID(&k.claim), k.call, outcome)
+		k.g.calls.finish(k.callID, k.call, outcome)
 		k.call = nil
 	}
 }
 
-// runTwoPhase reserves the key and runs the handler. While another node holds the key, it waits and
-// tries again.
-func (k *keyedRequest) runTwoPhase() error {
+// runOrAwaitOtherNode reserves the key and runs the handler. While another node holds the key, it
+// waits and tries again.
+func (k *keyedRequest) runOrAwaitOtherNode() error {
+	try := k.tryTwoPhase
+	if k.g.transactional != nil {
+		try = k.tryTransactional
+	}
 	for delay := minPollDelay; ; delay = min(2*delay, maxPollDelay) {
-		reservation, err := k.tryReserve()
-		if err != nil {
-			return k.handleStoreError(err)
-		}
-		if reservation.Acquired {
-			return k.runWithReservation(reservation.TakenOver)
-		}
-		if done, err := k.respondFromRecord(reservation.Existing); done {
+		holder, err := try()
+		if holder == nil {
 			return err
+		}
+		if done, err := k.respondFromRecord(holder); done {
+			return err
+		}
+		k.claim.Retry, k.wasHeld = true, true
+		if holder.LeaseExpired && !k.wasLost {
+			// The record may have another version of the hash, and stores compare only hashes.
+			k.claim.Binding, k.claim.NoTakeover, k.wasLost = holder.Binding, false, true
+			continue
 		}
 		next := time.Now().Add(jitter(delay))
 		if !time.Now().Before(k.waitDeadline()) || !k.waitUntil(minTime(next, k.waitDeadline()), nil) {
@@ -127,156 +131,6 @@ const (
 	minPollDelay = 25 * time.Millisecond
 	maxPollDelay = 250 * time.Millisecond
 )
-
-// tryReserve reserves the key in the store. It continues if the client disconnects, so that it
-// knows whether the key was reserved.
-func (k *keyedRequest) tryReserve() (store.Reservation, error) {
-	k.claim.Token = store.NewToken()
-	ctx, cancel := k.detachedContext(storeTimeout)
-	defer cancel()
-	reservation, err := k.g.store.Reserve(ctx, k.claim)
-	if errors.Is(err, context.DeadlineExceeded) {
-		k.releaseInBackground()
-	}
-	return reservation, err
-}
-
-// runWithReservation runs the handler while this request holds the key.
-func (k *keyedRequest) runWithReservation(takenOver bool) error {
-	lease := k.g.renewLeaseInBackground(&k.claim)
-	defer lease.stop()
-	ctx, cancel := k.detachedContext(k.g.cfg.ExecutionTimeout)
-	defer cancel()
-	k.state.key = k.claim.Key
-
-	var a *attempt
-	onlyAttempt := true // no earlier attempt can have been applied
-	if takenOver {
-		k.observe(EventTakenOver)
-	}
-	if takenOver || k.keyPredatesGuard() {
-		a, onlyAttempt = k.runAfterLostAttempt(ctx)
-	} else {
-		a = k.runHandler(ctx, k.handler)
-	}
-	if lease.stop() {
-		return k.sendAfterLostLease(a)
-	}
-	return k.storeAndSend(a, onlyAttempt)
-}
-
-// storeAndSend stores the result of an attempt, and sends its response.
-func (k *keyedRequest) storeAndSend(a *attempt, onlyAttempt bool) error {
-	key, token := k.claim.Key, k.claim.Token
-	var outcome *store.Outcome
-	var write func(context.Context) error
-	result := a.classify(onlyAttempt)
-	switch result {
-	case resultFinal:
-		outcome = k.outcomeOf(a)
-		write = func(ctx context.Context) error {
-			return k.g.store.Finalize(ctx, key, token, *outcome, k.claim.Retain)
-		}
-	case resultNotApplied:
-		write = func(ctx context.Context) error { return k.g.store.Release(ctx, key, token) }
-	case resultUnknown:
-		write = func(ctx context.Context) error { return k.g.store.Renew(ctx, key, token, 0) }
-	}
-	ctx, cancel := k.detachedContext(storeTimeout)
-	err := write(ctx)
-	cancel()
-	if errors.Is(err, store.ErrLeaseLost) {
-		return k.sendAfterLostLease(a)
-	}
-	if err != nil {
-		k.observe(EventStoreError)
-		k.retryWriteInBackground(write, outcome, err)
-	}
-	if !onlyAttempt && result == resultUnknown {
-		return k.sendUnknownOutcome(a)
-	}
-	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[result])
-	k.shareOutcome(outcome)
-	return k.sendResponse(a)
-}
-
-// sendAfterLostLease sends the response of an attempt whose key was taken over while the handler
-// ran.
-func (k *keyedRequest) sendAfterLostLease(a *attempt) error {
-	k.log().Warn("lease lost while the handler ran")
-	k.observe(EventLeaseLost)
-	return k.sendUnknownOutcome(a)
-}
-
-// runTransactional runs the handler and stores its outcome in a single database transaction. After
-// a crash there is neither a change nor a record. The store may run the handler several times.
-func (k *keyedRequest) runTransactional() error {
-	ctx, cancel := k.detachedContext(k.g.cfg.ExecutionTimeout)
-	defer cancel()
-	k.state.key = k.claim.Key
-	k.claim.Token = store.NewToken()
-
-	var a *attempt
-	var outcome *store.Outcome
-	mutation := func(ctx context.Context) (store.Outcome, store.Decision, error) {
-		k.logUnsentError(a)
-		a = k.runHandler(ctx, k.handler)
-		if !IsFinal(a.status) {
-			return store.Outcome{}, store.Abort, nil
-		}
-		outcome = k.outcomeOf(a)
-		if isSuccess(a.status) {
-			return *outcome, store.Commit, nil
-		}
-		return *outcome, store.Reject, nil
-	}
-	if k.g.cfg.isReadOnly(k.state.op) {
-		result, decision, _ := mutation(ctx) // before the transaction begins
-		mutation = func(context.Context) (store.Outcome, store.Decision, error) { return result, decision, nil }
-	}
-	record, err := k.g.transactional.Transact(ctx, k.claim, mutation)
-	if err == nil && record == nil && a.looksLikeFailure() && !IsFinal(a.status) {
-		// The client may clean up after this response. Check that no other attempt was applied.
-		record, err = k.loadRecord()
-	}
-	switch {
-	case err != nil && a == nil:
-		return k.handleStoreError(err)
-	case err != nil:
-		return k.transactionError(a, err)
-	case record != nil:
-		k.logUnsentError(a)
-		if done, err := k.respondFromRecord(record); done {
-			return err
-		}
-		if record.LeaseExpired && a != nil {
-			return k.sendUnknownOutcome(a)
-		}
-		return k.inProgressError()
-	case !IsFinal(a.status):
-		k.observe(EventReleased)
-		k.shareOutcome(nil)
-		return k.sendResponse(a)
-	}
-	k.observe(EventExecuted)
-	k.shareOutcome(outcome)
-	return k.sendResponse(a)
-}
-
-// transactionError returns the error response for a failed transaction.
-func (k *keyedRequest) transactionError(a *attempt, err error) error {
-	k.logUnsentError(a)
-	k.observe(EventStoreError)
-	if errors.Is(err, store.ErrUnknownOutcome) {
-		k.observe(EventUnknown)
-		return stateUnknownError("The database did not confirm the commit; it is unknown whether it was applied", err)
-	}
-	if errors.Is(err, store.ErrCorrupt) {
-		return k.notReplayableError("it cannot be read", err)
-	}
-	k.observe(EventRefused)
-	return unavailableError("The transaction was rolled back", err)
-}
 
 // loadRecord returns the record of the key, or nil if the store has no record.
 func (k *keyedRequest) loadRecord() (*store.Record, error) {
@@ -291,7 +145,11 @@ func (k *keyedRequest) loadRecord() (*store.Record, error) {
 // for a reused key. It returns false if the record has no outcome, because an attempt is running or
 // was lost.
 func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err error) {
-	if !record.Binding.Same(k.claim.Binding) {
+	same, err := k.isSameRequest(record.Binding)
+	if err != nil {
+		return true, k.notReplayableError("a newer release has written it", err)
+	}
+	if !same {
 		k.observe(EventMismatch)
 		return true, Errorf(http.StatusUnprocessableEntity, TypeKeyReused,
 			"%s was used before with another request", k.state.op.KeyHeader)
@@ -335,7 +193,7 @@ func (k *keyedRequest) handleStoreError(err error) error {
 		return unavailableError("The store of idempotency records is full; the request was not executed", err)
 	}
 	k.observe(EventStoreError)
-	if k.g.cfg.OnStoreError != StoreErrorBypass {
+	if k.g.cfg.OnStoreError != StoreErrorBypass || k.wasHeld {
 		k.observe(EventRefused)
 		return unavailableError("The store of idempotency records does not respond; the request was not executed", err)
 	}
@@ -343,7 +201,7 @@ func (k *keyedRequest) handleStoreError(err error) error {
 	k.observe(EventBypassed)
 	k.shareOutcome(nil)
 	k.state.key = ""
-	return k.handler(k.w, k.requestWithContext(k.r.Context()))
+	return k.runWithoutKey()
 }
 
 // checkStaleKey refuses the request if the key is too old to have a record and Config.StaleKey is
@@ -406,12 +264,6 @@ func (k *keyedRequest) waitUntil(t time.Time, done <-chan struct{}) bool {
 	case <-k.g.closing:
 	}
 	return false
-}
-
-// detachedContext returns a context with the values of the request. It continues when the client
-// disconnects, because the client will retry and expect the outcome.
-func (k *keyedRequest) detachedContext(timeout time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(k.r.Context()), timeout)
 }
 
 func (k *keyedRequest) observe(event Event) {

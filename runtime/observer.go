@@ -131,9 +131,16 @@ type observedTransactional struct {
 	transactional store.Transactional
 }
 
-func (s observedTransactional) Transact(
-	ctx context.Context, claim store.Claim, mutation store.Mutation,
-) (r *store.Record, err error) {
-	defer s.report(ctx, CallTransact, time.Now(), &err)
-	return s.transactional.Transact(ctx, claim, mutation)
+// Transact reports the time before the mutation as CallReserve, and the rest as CallTransact.
+func (s observedTransactional) Transact(ctx context.Context, claim store.Claim, mutation store.Mutation) (*store.Record, error) {
+	call, start := CallReserve, time.Now()
+	record, err := s.transactional.Transact(ctx, claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
+		if call == CallReserve {
+			s.observer.ObserveStore(ctx, call, time.Since(start), nil)
+			call, start = CallTransact, time.Now()
+		}
+		return mutation(txCtx)
+	})
+	s.observer.ObserveStore(ctx, call, time.Since(start), storeFailure(err))
+	return record, err
 }

@@ -326,13 +326,10 @@ func TestResponseIsSentAfterRecord(t *testing.T) {
 	}
 }
 
-func TestResponseCannotBeFlushed(t *testing.T) {
+func TestResponseIsBuffered(t *testing.T) {
 	t.Parallel()
 	server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
 		controller := http.NewResponseController(w)
-		if err := controller.Flush(); err == nil || errors.Is(err, http.ErrNotSupported) {
-			t.Errorf("Flush returns %v, want an error with the reason", err)
-		}
 		if _, _, err := controller.Hijack(); err == nil {
 			t.Error("the handler can hijack the connection")
 		}
@@ -341,7 +338,9 @@ func TestResponseCannotBeFlushed(t *testing.T) {
 		if _, err := w.Write([]byte("x")); !errors.Is(err, http.ErrBodyNotAllowed) {
 			t.Errorf("writing a body after status 204 returns %v, want %v", err, http.ErrBodyNotAllowed)
 		}
-		return nil
+		return controller.Flush()
 	})
-	server.send(request{key: newKey()}).want(204, "")
+	if server.send(request{key: newKey()}).want(204, "").Flushed {
+		t.Error("the response was flushed before it was recorded")
+	}
 }

@@ -30,12 +30,15 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 			o.Header[name] = slices.Clone(values)
 		}
 	}
+	o.Header.Del("Content-Encoding")
+	o.Header.Del("Content-Length")
 	if a.state.summarized && isSuccess(a.status) {
 		o.Kind, o.Payload = store.KindSummary, a.state.summary
 		return o
 	}
-	body, ok := a.body.Bytes(), true
-	if isSuccess(a.status) && len(body) > 0 && len(k.state.op.Secrets) > 0 {
+	body, err := decodeResponse(a.header, k.w.Header(), a.body.Bytes(), k.g.cfg.MaxStoredBody)
+	ok := err == nil
+	if ok && isSuccess(a.status) && len(body) > 0 && len(k.state.op.Secrets) > 0 {
 		body, ok = removeSecrets(body, k.state.op.Secrets)
 	}
 	if !ok || int64(len(body)) > k.g.cfg.MaxStoredBody {
@@ -50,7 +53,20 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 			o.Kind, o.Payload = store.KindZstd, compressed
 		}
 	}
+	// A replay would take the handler's invalid JSON for a damaged record.
+	if o.Kind == store.KindBody && hasInvalidJSON(o) {
+		if len(body) == 0 {
+			o.Header.Del("Content-Type")
+		} else {
+			o.Kind, o.Payload = store.KindZstd, encoder().EncodeAll(body, nil)
+		}
+	}
 	return o
+}
+
+// hasInvalidJSON reports whether an uncompressed body is not the JSON that its media type promises.
+func hasInvalidJSON(o *store.Outcome) bool {
+	return len(o.Header["Content-Type"]) > 0 && isJSON(o.Header) && bodyAllowed(o.Status) && !json.Valid(o.Payload)
 }
 
 // minCompressedBody is the size in bytes from which bodies are compressed.
@@ -81,7 +97,7 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	case store.KindBody:
 		body = o.Payload
 		// A compressed body has a checksum.
-		if len(o.Header["Content-Type"]) > 0 && isJSON(o.Header) && bodyAllowed(o.Status) && !json.Valid(body) {
+		if hasInvalidJSON(o) {
 			return k.notReplayableError("its body is not valid JSON", nil)
 		}
 	case store.KindZstd:

@@ -54,6 +54,7 @@ type requestState struct {
 	op         *Operation
 	pathValues []pathValue
 	maxBody    int64
+	wrapped    bool // the handler is an existing server, which decodes content codings itself
 
 	bodyRead bool
 	body     []byte
@@ -71,6 +72,7 @@ type responseState struct {
 	status     int
 	summary    []byte
 	summarized bool
+	cause      error  // the error of the handler, also if its router has written the response
 	trusted    []byte // see TrustJSON
 }
 
@@ -144,16 +146,16 @@ func (s *requestState) pathValue(name string) (value string, ok bool, err error)
 func (s *requestState) readBody(r *http.Request) ([]byte, error) {
 	if !s.bodyRead {
 		s.bodyRead = true
-		s.body, s.bodyErr = readLimited(r, s.maxBody)
+		s.body, s.bodyErr = readLimited(r, s.maxBody, s.wrapped)
 	}
 	return s.body, s.bodyErr
 }
 
-func readLimited(r *http.Request, limit int64) ([]byte, error) {
+func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error) {
 	if r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0 {
 		return nil, nil
 	}
-	if coding := contentCoding(r.Header); coding != "" {
+	if coding := contentCoding(r.Header); coding != "" && !allowCoding {
 		return nil, Errorf(http.StatusUnsupportedMediaType, "",
 			"Request body has the content coding %.100q, and must be sent without one", coding)
 	}

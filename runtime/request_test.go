@@ -274,7 +274,7 @@ func TestStoredBinding(t *testing.T) {
 	key := newKey()
 	server.send(request{key: key, user: "alice", path: "/v1/p/namespaces/ü%1Fx/tables?token=hidden"}).want(200, "{}")
 	binding := server.record(key).Binding
-	if want := "createTable /v1/p/namespaces/%C3%BC%1Fx/tables"; binding.Operation != want {
+	if want := "createTable /v1/p/namespaces/%C3%BC%1Fx/tables hash=2"; binding.Operation != want {
 		t.Errorf("operation %q, want %q", binding.Operation, want)
 	}
 	const hashOfAlice = "2bd806c97f0e00af1a1fc3328fa763a9269723c8db8fac4f93af71db186d6e90"

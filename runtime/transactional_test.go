@@ -19,7 +19,7 @@ func withReadOnly(cfg *runtime.Config) {
 }
 
 // The changes and the outcome of a request are stored in the same transaction. The handler of a
-// read-only operation runs before the transaction begins.
+// read-only operation runs outside of the transaction.
 func TestTransaction(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -69,7 +69,8 @@ func TestTransaction(t *testing.T) {
 	}
 }
 
-// Two servers run the same request at the same time. The server that commits last rolls back
+// With a store that is no store.Exclusive, two servers can run the same request at the same time.
+// The server that commits last rolls back
 // its changes and replays the first response.
 func TestConcurrentTransactions(t *testing.T) {
 	t.Parallel()
@@ -157,7 +158,7 @@ func TestTransactionFails(t *testing.T) {
 	}{
 		"no transaction": {func(s *transactionalStore) { s.beginErr = errConnection }, tablePath, success, 0, 503, unavailable, false},
 		"no transaction for a read-only operation": {
-			func(s *transactionalStore) { s.beginErr = errConnection }, tablesPath, success, 1, 503, unavailable, false,
+			func(s *transactionalStore) { s.beginErr = errConnection }, tablesPath, success, 0, 503, unavailable, false,
 		},
 		"rolled back":    {func(s *transactionalStore) { s.commitErr = errConnection }, tablePath, success, 1, 503, unavailable, false},
 		"corrupt record": {func(s *transactionalStore) { s.commitErr = store.ErrCorrupt }, tablePath, success, 1, 500, runtime.TypeStateUnknown, false},
@@ -204,17 +205,16 @@ func TestTransactionBypass(t *testing.T) {
 	server.wantRuns(2)
 }
 
-// If the key is older than a second, the request is probably a retry, and the store looks for
-// its record before the handler runs.
+// A retry does not run the handler, whatever the time in its key is.
 func TestTransactionOfRetry(t *testing.T) {
 	t.Parallel()
-	for age, runs := range map[time.Duration]int64{0: 2, 2 * time.Second: 1, time.Hour: 1, -time.Hour: 2} {
+	for _, age := range []time.Duration{0, 2 * time.Second, time.Hour, -time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			server := newServerWithStore(t, newTransactionalStore(t), respondWith(200, "{}"), withMode(runtime.ModeTransactional))
 			r := request{key: keyWithTime(time.Now().Add(-age))}
 			server.send(r).want(200, "{}")
 			server.send(r).wantReplay(200, "{}")
-			server.wantRuns(runs)
+			server.wantRuns(1)
 		})
 	}
 }

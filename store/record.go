@@ -11,7 +11,7 @@ import (
 
 // Binding identifies the request that a key belongs to.
 type Binding struct {
-	// Operation is the operation ID and its resource, for people who read the table.
+	// Operation has the operation ID, the path of the request, and the version of the hash Request.
 	Operation string
 	// Principal is the SHA-256 of the principal's name.
 	Principal Hash

@@ -20,7 +20,7 @@
 // Calls with the old token then return ErrLeaseLost.
 //
 // If the store shares its database with the backend, Transactional runs the writes of the backend
-// and of the record in the same transaction. Then no reservation is needed.
+// and of the record in the same transaction.
 package store
 
 import (
@@ -49,6 +49,10 @@ var (
 	// ErrUnknownOutcome means that the response to a commit was lost. The transaction may or may
 	// not have been applied.
 	ErrUnknownOutcome = errors.New("store: outcome of the commit is unknown")
+
+	// ErrBusy means that a transaction could not begin, or that conflicts with other transactions
+	// rolled it back each time. It was not applied.
+	ErrBusy = errors.New("store: the database is busy or unavailable")
 
 	// ErrClosed means that the store has been closed.
 	ErrClosed = errors.New("store: closed")
@@ -111,7 +115,8 @@ type Transactional interface {
 	// Transact runs the mutation with a transaction of the store's database. The mutation gets the
 	// transaction from its context; the documentation of the store explains how. The store may begin
 	// the transaction when the mutation first uses it. If Claim.Retry is true and a record holds the
-	// key, Transact returns that record and does not run the mutation.
+	// key, Transact returns that record and does not run the mutation. An Exclusive store always
+	// does so.
 	//
 	// The Decision of the mutation determines the next step:
 	//
@@ -132,6 +137,21 @@ type Transactional interface {
 	// After a deadlock or serialization failure, the store runs the mutation again in a new
 	// transaction, a limited number of times.
 	Transact(ctx context.Context, claim Claim, mutation Mutation) (*Record, error)
+}
+
+// Exclusive is a Transactional store whose Transact reserves the key before it runs the mutation.
+// If a record or another attempt holds the key, Transact returns that record and does not run the
+// mutation. If an attempt loses the key, it is rolled back, and Transact returns ErrLeaseLost.
+//
+// With other Transactional stores, concurrent duplicates on two nodes can both run before one is
+// rolled back, and requests without a key get no transaction.
+type Exclusive interface {
+	Transactional
+
+	// RunInTransaction runs a mutation without a key. It gets its transaction as in Transact. The
+	// transaction is committed if the mutation returns nil. Errors, panics and conflicts have the
+	// same effects as in Transact.
+	RunInTransaction(ctx context.Context, mutation func(ctx context.Context) error) error
 }
 
 // Mutation runs the handler of the backend and returns its outcome.
@@ -157,7 +177,7 @@ type Claim struct {
 	Token Token
 	// Binding identifies the request.
 	Binding Binding
-	// Lease is the duration of the reservation without a Renew. Transact does not use it.
+	// Lease is the duration of the reservation without a Renew. Transact needs no Renew.
 	Lease time.Duration
 	// Retain is how long the record exists after its last change: the advertised lifetime of keys
 	// and the grace period.
@@ -168,6 +188,9 @@ type Claim struct {
 	// writes or runs anything. Retry affects only the speed, never the result; a store may ignore it
 	// in Reserve.
 	Retry bool
+	// NoTakeover makes Reserve and Transact return the reservation of a lost attempt instead of
+	// taking it over, so that the caller can inspect it first. A store may ignore it.
+	NoTakeover bool
 }
 
 // Reservation is the result of Reserve.

@@ -140,7 +140,7 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 		s.addUsage(claim.Binding.Principal, 1, 0)
 	case e.Token == claim.Token && !e.Final() && !e.leaseExpired(now): // the caller repeats the call
 		return store.Reservation{Acquired: true, TakenOver: e.takenOver}, nil
-	case !e.leaseExpired(now) || !e.Binding.Same(claim.Binding):
+	case !e.leaseExpired(now) || claim.NoTakeover || !e.Binding.Same(claim.Binding):
 		return store.Reservation{Existing: e.copyAt(now)}, nil
 	default:
 		e.takenOver = true

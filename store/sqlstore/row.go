@@ -46,10 +46,10 @@ func (r *row) leaseExpired() bool {
 }
 
 // blocks reports whether the claim cannot acquire the key because of this row. A reservation with
-// an expired lease blocks only other requests.
+// an expired lease blocks only other requests and claims with NoTakeover.
 func (r *row) blocks(claim store.Claim) bool {
 	sameRequest := r.Principal == claim.Binding.Principal.String() && r.Request == claim.Binding.Request.String()
-	return !r.expired() && !(r.leaseExpired() && sameRequest)
+	return !r.expired() && !(r.leaseExpired() && sameRequest && !claim.NoTakeover)
 }
 
 // ownedBy reports whether the token reserved or finalized the row.

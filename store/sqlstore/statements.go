@@ -77,6 +77,8 @@ func reservationRow(claim store.Claim) *arguments {
 		Audit:     replaceInvalidText(claim.Audit),
 		Lease:     &lease,
 		Retain:    max(claim.Retain.Milliseconds(), lease),
+
+		KeepReservation: claim.NoTakeover,
 	}
 }
 

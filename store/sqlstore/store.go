@@ -30,6 +30,10 @@ type Options struct {
 	// contain a secret. SQLite has neither.
 	User, Password string
 
+	// Pgx makes [OpenDB] connect to PostgreSQL with pgx instead of bun's pgdriver. Errors of the
+	// server then have the type *pgconn.PgError.
+	Pgx bool
+
 	// Logger is optional. The store never logs the DSN or the content of a record.
 	Logger *slog.Logger
 }

@@ -1,0 +1,126 @@
+package runtime_test
+
+import (
+	"encoding/hex"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
+)
+
+// releasedHashes has the request hashes that the releases 99eff37 (v1) and a6b550e (v2) store.
+var releasedHashes = []struct {
+	request request
+	v1, v2  string
+}{
+	{
+		request{path: tablesPath, body: `{"name":"t"}`},
+		"b4c46f84d42356e07473eb90b8fd38c25511451637e2cf0e9ac5e7fea2486c0e",
+		"56a4c0854255b62a42a914dd7d9353237c42095cee11158af0178be18dc7b6cc",
+	},
+	{
+		request{path: "/v1/p/namespaces/%C3%BC%1Fx+y/tables/t%2B?b=2&a=1&b=1", body: ` {"z":[true,false,null,{}], "a\"b":"\u00e9\n\ud83d\ude00", "a":1, "a":0, "":[]}`},
+		"3abc6c25f08e3cfc270356880a263ab1e6fba1e452b1ae764e9c95e987924012",
+		"7a5e23a8323d67e8b12c800519f5e9e69877f9aa879e8f1b8b57d61beef98cc5",
+	},
+	{
+		request{path: tablePath, body: `[0,-0.0,1,-12.50,100,0.0012,1E+3,5e-07,9007199254740993,1e9999999999999999,0e9999999999999999]`},
+		"595c615ed1eee24042aed3616b16bb2d4da949d29f0675e7b8311c0aaeaedeba",
+		"d8cccfe07c3c5013b6a0260ae7c3c32dce318361880809c0ae47abd3c104502c",
+	},
+	{
+		request{path: tablePath, body: `{"b":[` + strings.Repeat(`{"y":"text","x":10},`, 60) + `1],"a":"` + strings.Repeat("x", 600) + `"}`},
+		"354ccfa53d5658f20e5c63cad012497ccf665a6a0fa4919f3219e5285bea969d",
+		"cae22b396c268c1034f6209697cf835def128f930231f666e5191f72fa1a711b",
+	},
+	{
+		request{path: tablePath, body: strings.Repeat("[", 513) + strings.Repeat("]", 513)},
+		"58c6f5916dbef465c7e53dbc7a4810dedbb5619a8dfc91b86d62642c6796adb0",
+		"92d90be849fab96ded0bc708406ce18f83b81bf46d50ed94f53cfe76018aa817",
+	},
+	{
+		request{path: tablePath + "?a=%zz", body: `{"not JSON`},
+		"b9ef1244d3932bcf6b5165c98f3fc2cf5ebb8759593ba5c801e3f402a885af3e",
+		"a39c7704922c72e024a5fc9e056a471489f2f96b6793f85ca693ad74a4da572e",
+	},
+	{
+		request{method: http.MethodDelete, path: tablePath + "?purgeRequested=true"},
+		"4b8bca303033ecc0cf02c165fc2a6c84f27a1a178283f28fa47c3de818e3b5bc",
+		"289a706339737f2a98d705f0c25ab28b19e05d6e8f4bd440493708e9f355ae0f",
+	},
+}
+
+// insertRecord stores a record and returns its key. Unless it is final, its attempt is lost.
+func insertRecord(t *testing.T, s store.Store, binding store.Binding, final bool) string {
+	t.Helper()
+	claim := store.Claim{Key: newKey(), Token: store.NewToken(), Binding: binding, Lease: time.Hour, Retain: time.Hour}
+	_, err := s.Reserve(t.Context(), claim)
+	if err == nil && final {
+		err = s.Finalize(t.Context(), claim.Key, claim.Token, store.Outcome{Status: 204, Kind: store.KindBody}, time.Hour)
+	} else if err == nil {
+		err = s.Renew(t.Context(), claim.Key, claim.Token, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return claim.Key
+}
+
+func TestRecordsOfOtherReleases(t *testing.T) {
+	t.Parallel()
+	for _, mode := range modes {
+		for _, test := range releasedHashes {
+			server := newServerWithStore(t, newTransactionalStore(t), respondWith(200, "{}"), withMode(mode))
+			r := test.request
+			r.key = newKey()
+			server.send(r).want(200, "{}")
+			binding := server.record(r.key).Binding
+			if got := binding.Request.String(); got != test.v2 {
+				t.Errorf("%.40s: hash %s, which running nodes of an earlier release do not recognise", r.body, got)
+			}
+			binding.Operation = strings.TrimSuffix(binding.Operation, " hash=2")
+			for _, hash := range []string{test.v2, test.v1} {
+				hex.Decode(binding.Request[:], []byte(hash))
+				r.key = insertRecord(t, server.store, binding, true)
+				server.send(r).wantReplay(204, "")
+				server.send(request{method: r.method, path: r.path, key: r.key, body: "7"}).wantError(422, runtime.TypeKeyReused)
+				r.key = insertRecord(t, server.store, binding, false)
+				server.send(r).want(200, "{}")
+				server.send(r).wantReplay(200, "{}")
+			}
+			binding.Operation += " hash=3"
+			r.key = insertRecord(t, server.store, binding, true)
+			if got := server.send(r); got.Code != 500 {
+				t.Errorf("record with an unknown version: got %d, want 500", got.Code)
+			}
+			server.wantRuns(3)
+		}
+	}
+}
+
+// Two base paths can be two catalogs, also if the router removes them.
+func TestBasePathBelongsToKey(t *testing.T) {
+	t.Parallel()
+	for _, strip := range []bool{false, true} {
+		for _, status := range []int{200, 500} {
+			server := newServer(t, respondWith(status, "{}"))
+			mux := http.NewServeMux()
+			for _, base := range []string{"/a", "/b"} {
+				handler := server.guard.Handler(createTable, "/v1/namespaces/{namespace}/tables", server.handle)
+				if strip {
+					handler = http.StripPrefix(base, handler)
+				}
+				mux.Handle(base+"/", handler)
+			}
+			server.http = mux
+			key := newKey()
+			server.send(request{path: "/a" + tablesPath, key: key}).want(status, "{}")
+			server.send(request{path: "/b" + tablesPath, key: key}).wantError(422, runtime.TypeKeyReused)
+			server.wantRuns(1)
+			server.send(request{path: "/a" + tablesPath, key: key}).check(status, "{}", status == 200)
+		}
+	}
+}

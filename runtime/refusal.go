@@ -1,0 +1,43 @@
+package runtime
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"net/http"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// Refuse returns the error to send for a request that is refused before its handler. Call it in
+// your authentication layer, with the 401 as an Error. The guard calls it for the errors of
+// Config.Authorize.
+//
+// Usually the result is refusal itself. But Iceberg's Java client deletes the files of a commit
+// after 401 and 403. So if an earlier attempt with the request's key may have applied the commit,
+// the result is 500 CommitStateUnknownException. It contains no part of the stored response.
+func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
+	if g == nil || g.store == nil || !op.Idempotent || !op.StateUnknown || !isClientError(toError(refusal).Status) {
+		return refusal
+	}
+	key, err := parseKey(op.KeyHeader, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
+	if err != nil || !g.mayBeApplied(r, op, key) {
+		return refusal
+	}
+	return stateUnknownError("This request is refused, but an earlier attempt may have been applied: "+toError(refusal).Message, refusal)
+}
+
+// mayBeApplied reports whether an attempt with the key may have applied the request, or may still
+// apply it. It does not read the body, because the sender has no rights.
+func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) bool {
+	ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
+	defer cancel()
+	record, err := g.store.Load(ctx, key)
+	if err != nil {
+		return !errors.Is(err, store.ErrNotFound)
+	}
+	if name := Principal(ctx); name != "" && record.Binding.Principal != sha256.Sum256([]byte(name)) {
+		return false
+	}
+	return hasSamePath(record.Binding, r, op) && (!record.Final() || isSuccess(record.Outcome.Status))
+}

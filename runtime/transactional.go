@@ -1,0 +1,126 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// tryTransactional reserves the key, runs the handler, and commits its changes together with the
+// outcome. If a record holds the key, it only returns that record.
+func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
+	ctx, cancel := k.detachedContext(k.g.cfg.ExecutionTimeout)
+	defer cancel()
+	k.state.key, k.state.takenOver = k.claim.Key, k.wasLost
+	if k.state.takenOver && k.refusesRerun(ctx) { // the lost attempt ran in two-phase mode
+		k.observe(EventUnknown)
+		return nil, rerunRefusedError()
+	}
+	k.claim.Token = store.NewToken()
+	if k.g.exclusive == nil { // such a store reads the record first only for a retry
+		k.claim.Retry, k.claim.NoTakeover = true, false
+	}
+
+	var a *attempt
+	var outcome *store.Outcome
+	holder, err = k.g.transactional.Transact(ctx, k.claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
+		if !k.g.cfg.isReadOnly(k.state.op) {
+			k.logUnsentError(a)
+			a = k.runHandler(txCtx, k.handler)
+		} else if a == nil {
+			a = k.runHandler(ctx, k.handler)
+		}
+		if !IsFinal(a.status) {
+			return store.Outcome{}, store.Abort, a.rollbackError()
+		}
+		outcome = k.outcomeOf(a)
+		if isSuccess(a.status) {
+			return *outcome, store.Commit, nil
+		}
+		return *outcome, store.Reject, nil
+	})
+	switch {
+	case a != nil:
+		return nil, k.respondAfterTransaction(a, outcome, holder, storeFailure(err))
+	case err != nil || holder == nil:
+		return nil, k.handleStoreError(err)
+	}
+	return holder, nil
+}
+
+// respondAfterTransaction responds to a request whose handler has run. holder and err are the
+// results of Transact.
+func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcome, holder *store.Record, err error) error {
+	if err == nil && holder == nil && a.looksLikeFailure() && !IsFinal(a.status) {
+		// The client may clean up after this response. Check that no other attempt was applied.
+		holder, err = k.loadRecord()
+	}
+	switch {
+	case err != nil:
+		k.logUnsentError(a)
+		return k.handleTransactionError(err)
+	case holder != nil:
+		k.logUnsentError(a)
+		if done, err := k.respondFromRecord(holder); done {
+			return err
+		}
+		if holder.LeaseExpired && !isSuccess(a.status) {
+			return k.sendUnknownOutcome(a)
+		}
+		return k.inProgressError()
+	case !IsFinal(a.status):
+		k.observe(EventReleased)
+		k.shareOutcome(nil)
+		return k.sendResponse(a)
+	}
+	k.observe(EventExecuted)
+	k.shareOutcome(outcome)
+	return k.sendResponse(a)
+}
+
+// handleTransactionError reports the events of a failed transaction and returns its error response.
+func (k *keyedRequest) handleTransactionError(err error) error {
+	if errors.Is(err, store.ErrLeaseLost) {
+		k.observe(EventLeaseLost)
+	} else {
+		k.observe(EventStoreError)
+	}
+	switch {
+	case errors.Is(err, store.ErrUnknownOutcome):
+		k.observe(EventUnknown)
+	case errors.Is(err, store.ErrCorrupt):
+		return k.notReplayableError("it cannot be read", err)
+	default:
+		k.observe(EventRefused)
+	}
+	return transactionError(err)
+}
+
+// transactionError returns the error response for a failed transaction.
+func transactionError(err error) error {
+	if errors.Is(err, store.ErrUnknownOutcome) {
+		return stateUnknownError("The database did not confirm the commit; it is unknown whether it was applied", err)
+	}
+	return unavailableError("The transaction was rolled back", err)
+}
+
+var errHandlerFailed = errors.New("the handler failed")
+
+// rollbackError returns the error that makes the store roll back the attempt. Unless the response
+// is final, it wraps the handler's error, in which the store recognises a deadlock.
+func (a *attempt) rollbackError() error {
+	if a.state.cause == nil || IsFinal(a.status) {
+		return errHandlerFailed
+	}
+	return fmt.Errorf("%w: %w", errHandlerFailed, a.state.cause)
+}
+
+// storeFailure returns the error of a transaction, or nil if only the handler has failed.
+func storeFailure(err error) error {
+	if errors.Is(err, errHandlerFailed) && !errors.Is(err, store.ErrBusy) {
+		return nil
+	}
+	return err
+}

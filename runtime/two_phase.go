@@ -1,0 +1,103 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// tryTwoPhase reserves the key, runs the handler and stores the outcome. If a record holds the key,
+// it only returns that record.
+func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
+	reservation, err := k.tryReserve()
+	switch {
+	case err != nil:
+		return nil, k.handleStoreError(err)
+	case reservation.Acquired:
+		return nil, k.runWithReservation(reservation.TakenOver)
+	case reservation.Existing == nil:
+		return nil, k.handleStoreError(errors.New("the store returned neither a reservation nor a record"))
+	}
+	return reservation.Existing, nil
+}
+
+// tryReserve reserves the key in the store. It continues if the client disconnects, so that it
+// knows whether the key was reserved.
+func (k *keyedRequest) tryReserve() (store.Reservation, error) {
+	k.claim.Token = store.NewToken()
+	ctx, cancel := k.detachedContext(storeTimeout)
+	defer cancel()
+	reservation, err := k.g.store.Reserve(ctx, k.claim)
+	if errors.Is(err, context.DeadlineExceeded) {
+		k.releaseInBackground()
+	}
+	return reservation, err
+}
+
+// runWithReservation runs the handler while this request holds the key.
+func (k *keyedRequest) runWithReservation(takenOver bool) error {
+	lease := k.g.renewLeaseInBackground(&k.claim)
+	defer lease.stop()
+	ctx, cancel := k.detachedContext(k.g.cfg.ExecutionTimeout)
+	defer cancel()
+	k.state.key = k.claim.Key
+
+	var a *attempt
+	onlyAttempt := true // no earlier attempt can have been applied
+	if takenOver {
+		k.observe(EventTakenOver)
+	}
+	if takenOver || k.keyPredatesGuard() {
+		a, onlyAttempt = k.runAfterLostAttempt(ctx)
+	} else {
+		a = k.runHandler(ctx, k.handler)
+	}
+	if lease.stop() {
+		return k.sendAfterLostLease(a)
+	}
+	return k.storeAndSend(a, onlyAttempt)
+}
+
+// storeAndSend stores the result of an attempt, and sends its response.
+func (k *keyedRequest) storeAndSend(a *attempt, onlyAttempt bool) error {
+	key, token := k.claim.Key, k.claim.Token
+	var outcome *store.Outcome
+	var write func(context.Context) error
+	result := a.classify(onlyAttempt)
+	switch result {
+	case resultFinal:
+		outcome = k.outcomeOf(a)
+		write = func(ctx context.Context) error {
+			return k.g.store.Finalize(ctx, key, token, *outcome, k.claim.Retain)
+		}
+	case resultNotApplied:
+		write = func(ctx context.Context) error { return k.g.store.Release(ctx, key, token) }
+	case resultUnknown:
+		write = func(ctx context.Context) error { return k.g.store.Renew(ctx, key, token, 0) }
+	}
+	ctx, cancel := k.detachedContext(storeTimeout)
+	err := write(ctx)
+	cancel()
+	if errors.Is(err, store.ErrLeaseLost) {
+		return k.sendAfterLostLease(a)
+	}
+	if err != nil {
+		k.observe(EventStoreError)
+		k.retryWriteInBackground(write, outcome, err)
+	}
+	if !onlyAttempt && result == resultUnknown {
+		return k.sendUnknownOutcome(a)
+	}
+	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[result])
+	k.shareOutcome(outcome)
+	return k.sendResponse(a)
+}
+
+// sendAfterLostLease sends the response of an attempt whose key was taken over while the handler
+// ran.
+func (k *keyedRequest) sendAfterLostLease(a *attempt) error {
+	k.log().Warn("lease lost while the handler ran")
+	k.observe(EventLeaseLost)
+	return k.sendUnknownOutcome(a)
+}
