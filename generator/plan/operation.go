@@ -84,6 +84,7 @@ type builder struct {
 	header       string
 	shapesByName map[string]Shape
 	index        *secretIndex
+	warnings     []*document.Error
 }
 
 func (b *builder) newOperation(path, method string, item *document.Node) (Operation, error) {

@@ -4,6 +4,7 @@ package plan
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,8 @@ type Plan struct {
 	Operations []Operation
 	// Shapes are the shapes of request bodies, sorted by name.
 	Shapes []Shape
+	// Warnings are the problems that do not stop the generator.
+	Warnings []*document.Error
 }
 
 // Options correct and extend the spec.
@@ -58,6 +61,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		OpenAPI:   original.OpenAPIVersion(),
 		KeyHeader: canonicalHeader(b.header),
 	}
+	var problems []error
 	for path, item := range repaired.PathItems() {
 		for _, method := range document.Methods {
 			if item.Get(method) == nil {
@@ -65,22 +69,27 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 			}
 			op, err := b.newOperation(path, method, item)
 			if err != nil {
-				return nil, err
+				problems = append(problems, err)
+				continue
 			}
 			p.Operations = append(p.Operations, op)
 		}
 	}
-	if err := b.checkDuplicateRoutes(p); err != nil {
+	if len(problems) == 0 { // otherwise the plan lacks operations
+		problems = append(problems, b.checkAlsoAndExcept(p), b.checkSecretFields())
+	}
+	if err := errors.Join(append(problems, b.checkDuplicateRoutes(p))...); err != nil {
 		return nil, err
 	}
-	if err := b.checkAlsoAndExcept(p); err != nil {
-		return nil, err
-	}
-	if err := b.checkSecretFields(); err != nil {
-		return nil, err
-	}
+	b.warnAboutRequiredSecrets(p)
+	p.Warnings = b.warnings
 	p.Shapes = b.sortedShapes()
 	return p, nil
+}
+
+// warn adds a warning about a node of the original spec to the plan.
+func (b *builder) warn(at document.Pointer, format string, args ...any) {
+	b.warnings = append(b.warnings, b.read.Errorf(at, format, args...))
 }
 
 // Find returns the operation with an operationId.

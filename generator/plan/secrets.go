@@ -44,16 +44,9 @@ const maxDepth, maxVisits = 8, 200_000
 // findSecrets returns the secret fields in the success responses of an operation.
 func (b *builder) findSecrets(op document.Pointer) ([]Secret, error) {
 	s := secretSearch{secretIndex: b.index}
-	for status, response := range b.read.Lookup(op.To("responses")).Members() {
-		if !strings.HasPrefix(status, "2") {
-			continue
-		}
-		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
-			if IsJSON(mediaType) {
-				s.addSchema(s.spec.Resolve(media.Get("schema")))
-				s.search("", media.Get("schema"), 0)
-			}
-		}
+	for _, schema := range b.successSchemas(op) {
+		s.addSchema(schema)
+		s.search("", schema, 0)
 	}
 	if s.visits > maxVisits {
 		return nil, b.read.Errorf(op.To("responses"), "the schemas contain each other in too many ways to search them for secrets")
