@@ -60,15 +60,17 @@ func (c *Commit) Check(metadata []byte) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	applied := c.creates && t.UUID != "" && strings.EqualFold(c.assignedUUID, t.UUID)
+	isMentioned := false
 	for _, added := range c.snapshots {
 		if found, ok := t.byID[*added.ID]; ok && found.ManifestList != added.ManifestList {
 			return Result{KeepFiles: true}, nil
 		}
-		applied = applied || t.mentions(*added.ID)
+		isMentioned = isMentioned || t.mentions(*added.ID)
 	}
 	switch {
-	case applied:
+	case c.creates && c.assignedUUID != "" && !strings.EqualFold(c.assignedUUID, t.UUID):
+		return Result{KeepFiles: isMentioned}, nil
+	case c.creates && c.assignedUUID != "", isMentioned:
 		return Result{State: Applied, KeepFiles: true}, nil
 	case c.creates, c.assertedUUID != "" && !strings.EqualFold(c.assertedUUID, t.UUID):
 		return Result{}, nil // the commit's table may have another name now

@@ -145,6 +145,9 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 		return nil, false, readErrorUnlessChanged(ctx, tx, e, err)
 	}
 	result, err := commit.Apply(ctx, base, c.config.Now(), uuid.NewString)
+	if isClientError(err) {
+		err = c.refusalUnlessApplied(ctx, commit, base, err)
+	}
 	if err != nil || !result.Changed {
 		return result, true, err
 	}

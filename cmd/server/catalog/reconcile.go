@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -48,16 +50,17 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 	}
 	var first *tables.Table
 	for t := current; ; previous = previous[1:] {
-		applied, err := commit.AppliedTo(t)
+		found, err := commit.Check(t)
 		if err != nil {
 			return runtime.ReconcileUnknown, nil, err
 		}
-		if applied {
+		switch {
+		case found.State == commitcheck.Applied:
 			first = t
-		} else if first != nil {
+		case first != nil:
 			return runtime.ReconcileApplied, first, nil
-		} else if never, err := commit.NeverAppliedTo(t); err != nil || never {
-			return runtime.ReconcileNotApplied, nil, err
+		case found.State == commitcheck.NotApplied:
+			return runtime.ReconcileNotApplied, nil, nil
 		}
 		if len(previous) > 0 {
 			t, err = c.readTable(ctx, previous[0])
@@ -72,7 +75,38 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 	}
 }
 
-// anyApplied reports whether at least one of the commits was already applied.
+// refusalUnlessApplied returns the 4xx error for a commit, unless the commit may have been applied
+// before and its snapshot has expired. Clients delete the files of a commit after a 4xx.
+func (c *Catalog) refusalUnlessApplied(ctx context.Context, commit *tables.Commit, current *tables.Table, refusal error) error {
+	if applied, err := c.mayBeApplied(ctx, commit, current); applied || err != nil {
+		return fault.Wrap(err, fault.StateUnknown, "This commit may have been applied before: the snapshots of its time have expired")
+	}
+	return refusal
+}
+
+// mayBeApplied reports whether a table may use files of a commit. If expired snapshots leave this
+// open, it reads the earlier versions in the table's log.
+func (c *Catalog) mayBeApplied(ctx context.Context, commit *tables.Commit, current *tables.Table) (bool, error) {
+	if possible, err := commit.MayBeIn(current); err != nil || !possible {
+		return false, err
+	}
+	previous, err := current.PreviousLocations()
+	if err != nil {
+		return false, err
+	}
+	for _, location := range append([]string{current.MetadataLocation}, previous...) {
+		t, err := c.readTable(ctx, location)
+		if err != nil {
+			return false, fault.Wrap(err, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
+		}
+		if found, err := commit.Check(t); err != nil || found.State == commitcheck.Applied || !found.KeepFiles {
+			return found.KeepFiles, err
+		}
+	}
+	return true, nil
+}
+
+// anyApplied reports whether at least one of the commits may have been applied before.
 func (c *Catalog) anyApplied(ctx context.Context, r *database.Reader, commits []tableCommit) (bool, error) {
 	for _, commit := range commits {
 		t, err := c.currentTable(ctx, r, commit.id)
@@ -82,7 +116,7 @@ func (c *Catalog) anyApplied(ctx context.Context, r *database.Reader, commits []
 		if t == nil {
 			continue
 		}
-		if applied, err := commit.AppliedTo(t); err != nil || applied {
+		if applied, err := c.mayBeApplied(ctx, commit.Commit, t); err != nil || applied {
 			return applied, err
 		}
 	}

@@ -1,70 +1,98 @@
 package tables
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
+	"github.com/onceberg/onceberg/commitcheck"
 )
-
-// Some clients retry a commit after its response was lost, but without an Idempotency-Key. The requirements of such a
-// commit no longer hold, because the commit itself has changed the table. After a 409 the client would delete data files
-// that the table uses. Snapshot IDs and table UUIDs are random, so they identify a commit that was applied before.
 
 type step = metadata.Step[*state]
 
-// AppliedTo reports whether the table contains a snapshot that the commit adds. A commit that creates a table is
-// recognised by the UUID instead. Such a commit was applied before, and later commits may have changed its effect.
+// Check looks for the commit in a version of a table. Package commitcheck explains why a catalog needs this.
+func (c *Commit) Check(t *Table) (commitcheck.Result, error) {
+	return commitcheck.Check(c.text(), t.Metadata)
+}
+
+// text returns the commit as JSON.
+func (c *Commit) text() []byte {
+	join := func(steps []step) []byte {
+		texts := make([][]byte, len(steps))
+		for i, s := range steps {
+			texts[i] = s.Members.Object.Text()
+		}
+		return bytes.Join(texts, []byte(","))
+	}
+	return fmt.Appendf(nil, `{"requirements":[%s],"updates":[%s]}`, join(c.parsed.Requirements), join(c.parsed.Updates))
+}
+
+// AppliedTo reports whether [Commit.Check] finds that the commit was applied. Later commits may have changed its effect.
 func (c *Commit) AppliedTo(t *Table) (bool, error) {
-	s, err := readTable(t)
-	if err != nil {
-		return false, err
-	}
-	return c.isAppliedTo(s), nil
+	result, err := c.Check(t)
+	return result.State == commitcheck.Applied, err
 }
 
-// isAppliedTo returns false if it is unknown whether the commit was applied.
-func (c *Commit) isAppliedTo(s *state) bool {
-	return slices.ContainsFunc(c.parsed.Updates, func(update step) bool {
-		switch update.Name {
-		case "add-snapshot":
-			return !c.Creates() && s.snapshots.Has(addedSnapshot(update).id)
-		case "assign-uuid":
-			return c.Creates() && strings.EqualFold(update.Members.String("uuid"), s.UUID)
-		}
-		return false
-	})
-}
-
-// NeverAppliedTo reports whether the commit was certainly never applied to the table. The commit must assert the UUID of the
-// table and add a snapshot. The result is true if the table has not reached the sequence number of this snapshot, or if
-// another snapshot has the number. If the snapshot with the number has expired, the result is false.
+// NeverAppliedTo reports whether [Commit.Check] finds that the commit was not applied.
 func (c *Commit) NeverAppliedTo(t *Table) (bool, error) {
-	s, err := readTable(t)
-	if err != nil || c.isAppliedTo(s) {
-		return false, err
-	}
-	isSameTable := slices.ContainsFunc(c.parsed.Requirements, func(requirement step) bool {
-		return requirement.Name == "assert-table-uuid" && strings.EqualFold(requirement.Members.String("uuid"), s.UUID)
-	})
-	return isSameTable && slices.ContainsFunc(c.parsed.Updates, func(update step) bool {
-		if update.Name != "add-snapshot" {
-			return false
-		}
-		number := addedSnapshot(update).sequence
-		return number > s.lastSequence || number > 0 && s.hasSequenceNumber(number)
-	}), nil
+	result, err := c.Check(t)
+	return result.State == commitcheck.NotApplied, err
 }
 
-// hasSequenceNumber reports whether a snapshot of the table has a sequence number.
-func (s *state) hasSequenceNumber(number int64) bool {
-	return slices.ContainsFunc(s.snapshots.Items(), func(item metadata.Item[int64]) bool {
-		other, err := rawjson.AsInt64(rawjson.Member(item.Text, "sequence-number"))
-		return err == nil && other == number
+// MayBeIn reports whether the table may use files of the commit. For an ordinary conflict it is faster than [Commit.Check].
+func (c *Commit) MayBeIn(t *Table) (bool, error) {
+	s, err := readTable(t)
+	if err != nil || !c.needsCheck(s) {
+		return false, err
+	}
+	result, err := c.Check(t)
+	return result.KeepFiles, err
+}
+
+// isAppliedTo reports whether Apply must treat the commit as repeated. That includes a different snapshot with a used ID.
+func (c *Commit) isAppliedTo(s *state) bool {
+	if !c.needsCheck(s) {
+		return false
+	}
+	if c.addsSnapshot(func(added *snapshot) bool { return s.snapshots.Has(added.id) }) {
+		return true
+	}
+	result, err := commitcheck.Check(c.text(), s.Object.Text())
+	return err == nil && result.State == commitcheck.Applied
+}
+
+// needsCheck returns false for a new commit and for an ordinary conflict, so that they do not decode all snapshots.
+func (c *Commit) needsCheck(s *state) bool {
+	return c.Creates() || c.addsSnapshot(func(added *snapshot) bool {
+		switch {
+		case s.snapshots.Has(added.id):
+			return true
+		case added.sequence == 0: // format version 1
+			return added.parent == nil || *added.parent != s.currentSnapshot
+		}
+		return added.sequence <= s.lastSequence && !s.hasSequenceNumber(added.sequence)
 	})
+}
+
+// addsSnapshot reports whether the commit adds a snapshot that matches.
+func (c *Commit) addsSnapshot(matches func(*snapshot) bool) bool {
+	return slices.ContainsFunc(c.parsed.Updates, func(update step) bool {
+		return update.Name == "add-snapshot" && matches(addedSnapshot(update))
+	})
+}
+
+// hasSequenceNumber reports whether a snapshot of the table has a sequence number. It begins with the newest snapshot.
+func (s *state) hasSequenceNumber(number int64) bool {
+	for _, item := range slices.Backward(s.snapshots.Items()) {
+		if other, err := rawjson.AsInt64(rawjson.Member(item.Text, "sequence-number")); err == nil && other == number {
+			return true
+		}
+	}
+	return false
 }
 
 func addedSnapshot(update step) *snapshot {
@@ -85,7 +113,7 @@ func (c *Commit) resultIfStillInEffect(ctx context.Context, s *state, current *T
 		switch update.Name {
 		case "add-snapshot":
 			added := addedSnapshot(update)
-			if !rawjson.Equal(s.snapshots.Find(added.id), added.text) {
+			if s.snapshots.Has(added.id) && !rawjson.Equal(s.snapshots.Find(added.id), added.text) { // it may have expired
 				return nil, stateUnknownError(nil)
 			}
 		case "set-snapshot-ref":
