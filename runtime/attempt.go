@@ -237,13 +237,13 @@ func writeBody(w http.ResponseWriter, r *http.Request, body any) error {
 		WriteResponse(w, r, "", nil)
 		return nil
 	}
-	if WriteTrusted(w, r, "application/json", body) {
-		return nil
-	}
-	text, err := jsoncodec.Marshal(body)
+	parts, err := jsoncodec.MarshalBody(body)
 	if err != nil {
 		return err
 	}
-	WriteResponse(w, r, "application/json", append(text, '\n'))
+	WriteResponse(w, r, "application/json", parts[0])
+	for _, part := range parts[1:] {
+		_, _ = w.Write(part) // fails only if the client has disconnected or the status has no body
+	}
 	return nil
 }

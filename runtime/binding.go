@@ -51,9 +51,9 @@ func newBinding(r *http.Request, state *requestState) (store.Binding, error) {
 		canonical, ok = jsoncodec.AppendCanonical(nil, body)
 	}
 	if ok {
-		h.add("JSON", string(canonical))
+		h.addBytes("JSON", canonical)
 	} else {
-		h.add("body", string(body))
+		h.addBytes("body", body)
 	}
 	return store.Binding{
 		Operation: state.op.ID + " " + fullPath(r) + versionPrefix + hashVersion,
@@ -116,12 +116,21 @@ type fieldHash struct{ hash.Hash }
 
 // add adds a field to the hash. kind distinguishes fields of different kinds with equal values.
 func (h fieldHash) add(kind string, values ...string) {
-	var length [8]byte
-	binary.BigEndian.PutUint64(length[:], uint64(len(values)))
-	h.Write(length[:])
-	for _, value := range append([]string{kind}, values...) {
-		binary.BigEndian.PutUint64(length[:], uint64(len(value)))
-		h.Write(length[:])
-		h.Write([]byte(value))
+	field := binary.BigEndian.AppendUint64(make([]byte, 0, 128), uint64(len(values)))
+	field = appendWithLength(field, kind)
+	for _, value := range values {
+		field = appendWithLength(field, value)
 	}
+	h.Write(field)
+}
+
+// addBytes is like add for a single value, which it does not copy.
+func (h fieldHash) addBytes(kind string, value []byte) {
+	field := appendWithLength(binary.BigEndian.AppendUint64(nil, 1), kind)
+	h.Write(binary.BigEndian.AppendUint64(field, uint64(len(value))))
+	h.Write(value)
+}
+
+func appendWithLength(out []byte, text string) []byte {
+	return append(binary.BigEndian.AppendUint64(out, uint64(len(text))), text...)
 }

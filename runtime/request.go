@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -162,7 +163,7 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 	if r.ContentLength > limit {
 		return nil, bodyTooLargeError(limit)
 	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, limit+1))
+	body, err := readAll(io.LimitReader(r.Body, limit+1), r.ContentLength)
 	var maxBytes *http.MaxBytesError
 	switch {
 	case errors.As(err, &maxBytes):
@@ -175,6 +176,30 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 		return nil, bodyTooLargeError(limit)
 	}
 	return body, nil
+}
+
+// readAll is like io.ReadAll, but copies little if the body has the announced length. The buffer grows
+// in steps, so that a client cannot occupy much memory by only announcing a large body.
+func readAll(r io.Reader, announced int64) ([]byte, error) {
+	const firstSize, growth = 32 << 10, 8
+	var body []byte
+	for int64(len(body)) <= announced {
+		if len(body) == cap(body) {
+			size := announced + 1 // the last Read needs space to report the end
+			for size > firstSize && size/growth > int64(len(body)) {
+				size /= growth
+			}
+			body = append(make([]byte, 0, size), body...)
+		}
+		n, err := r.Read(body[len(body):cap(body)])
+		if body = body[:len(body)+n]; err == io.EOF {
+			return body, nil
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	// The length is unknown, or a middleware has replaced the body.
+	return io.ReadAll(io.MultiReader(bytes.NewReader(body), r))
 }
 
 // contentCoding returns the first content coding other than "identity". Bodies with a coding

@@ -1,47 +1,70 @@
 package codec
 
 import (
+	"context"
 	"reflect"
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// The operation GET /v1/config, and the members of its response that withConfigDefaults sets.
+// The operation GET /v1/config, and the members of its response that WithConfigDefaults sets.
 const (
 	configID        = "getConfig"
 	endpointsMember = "endpoints"
 	lifetimeMember  = "idempotency-key-lifetime"
 )
 
-// withConfigDefaults returns a function that serves GET /v1/config. It calls the given function of the
+// WithConfigDefaults returns a function that serves GET /v1/config. It calls the given function of the
 // API if that is not nil. Then it adds the supported endpoints and the lifetime of a key, unless the
 // result has them. Clients send keys only if the configuration has a lifetime.
-func withConfigDefaults(function reflect.Value, endpoints []string, guard *runtime.Guard) reflect.Value {
-	t := function.Type()
-	if t.NumOut() != 2 || t.Out(0).Kind() != reflect.Pointer || t.Out(0).Elem().Kind() != reflect.Struct {
+//
+// If Config lacks these two members, WithConfigDefaults returns the given function.
+func WithConfigDefaults[Input, Config any](
+	function func(context.Context, Input) (*Config, error), endpoints []string, guard *runtime.Guard,
+) func(context.Context, Input) (*Config, error) {
+	if !isConfig(reflect.TypeFor[*Config]()) {
 		return function
 	}
-	config := reflect.New(t.Out(0).Elem())
-	if !fieldOfMember(config, endpointsMember).IsValid() || !fieldOfMember(config, lifetimeMember).IsValid() {
-		return function
+	return func(ctx context.Context, in Input) (*Config, error) {
+		complete := new(Config)
+		if function != nil {
+			own, err := function(ctx, in)
+			if own == nil || err != nil {
+				return own, err
+			}
+			*complete = *own
+		}
+		setConfigDefaults(reflect.ValueOf(complete), endpoints, guard)
+		return complete, nil
 	}
-	return reflect.MakeFunc(t, func(args []reflect.Value) []reflect.Value {
-		results := []reflect.Value{config, reflect.Zero(t.Out(1))}
-		if !function.IsNil() {
-			results = function.Call(args)
+}
+
+// Endpoints returns the endpoints for GET /v1/config: that operation, and all supported operations.
+func Endpoints(operations []*runtime.Operation, supported map[*runtime.Operation]bool) []string {
+	var endpoints []string
+	for _, op := range operations {
+		if supported[op] || op.ID == configID {
+			endpoints = append(endpoints, op.Endpoint())
 		}
-		if !results[1].IsNil() || results[0].IsNil() {
-			return results
-		}
-		complete := reflect.New(t.Out(0).Elem())
-		complete.Elem().Set(results[0].Elem())
-		setIfMissing(fieldOfMember(complete, endpointsMember), endpoints)
-		if lifetime := runtime.FormatDuration(guard.Lifetime()); lifetime != "" {
-			setIfMissing(fieldOfMember(complete, lifetimeMember), lifetime)
-		}
-		return []reflect.Value{complete, results[1]}
-	})
+	}
+	return endpoints
+}
+
+// isConfig reports whether t is a pointer to a struct with the members that setConfigDefaults sets.
+func isConfig(t reflect.Type) bool {
+	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {
+		return false
+	}
+	config := reflect.New(t.Elem())
+	return fieldOfMember(config, endpointsMember).IsValid() && fieldOfMember(config, lifetimeMember).IsValid()
+}
+
+func setConfigDefaults(config reflect.Value, endpoints []string, guard *runtime.Guard) {
+	setIfMissing(fieldOfMember(config, endpointsMember), endpoints)
+	if lifetime := runtime.FormatDuration(guard.Lifetime()); lifetime != "" {
+		setIfMissing(fieldOfMember(config, lifetimeMember), lifetime)
+	}
 }
 
 // fieldOfMember returns the struct field that holds an optional JSON member. If the struct has no

@@ -1,73 +1,242 @@
 package codec
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
-	"net/url"
-	"strings"
-	"unicode/utf8"
+	"reflect"
+	"strconv"
 
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// decodeJSON decodes a request body into dest. Its errors have status 400 and name the wrong
-// member. It returns an error if the body does not have the shape; see Shapes.
-func decodeJSON(body []byte, shapes Shapes, shape string, dest any) error {
-	if err := validateJSON(body); err != nil {
+// Unmarshal decodes JSON into a generated model. Unlike encoding/json, it distinguishes the case of
+// member names.
+func Unmarshal[T any](text []byte, dest *T) error {
+	if err := decode(text, nil, reflect.ValueOf(dest).Elem()); err != nil {
 		return err
-	}
-	text, err := shapes.check(shape, body)
-	if err != nil {
-		return err
-	}
-	err = json.Unmarshal(text, dest)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
-		return badRequest(err, "Field /%s has the wrong type or is out of range: %s", strings.ReplaceAll(wrong.Field, ".", "/"), wrong.Value)
-	}
-	if err != nil {
-		return badRequest(err, "Request body does not fit the operation")
 	}
 	return nil
 }
 
-// validateJSON returns an error of status 400 if the request body is not valid JSON.
-func validateJSON(body []byte) error {
-	if err := jsoncodec.Validate(body); err != nil {
-		return badRequest(err, "Request body is %s", err)
-	}
-	return nil
-}
+// check checks the syntax and the shape of a JSON text.
+func check(text []byte, shape *linkedShape) *shapeError { return decode(text, shape, reflect.Value{}) }
 
-// decodeForm decodes an application/x-www-form-urlencoded body into dest. It converts the body to a
-// JSON object and decodes that like decodeJSON. Values are strings unless the shape requires a
-// different type. Members that occur several times are lists.
-func decodeForm(body []byte, shapes Shapes, shape string, dest any) error {
-	form, err := url.ParseQuery(string(body))
-	if text, _ := url.QueryUnescape(string(body)); err != nil || !utf8.ValidString(text) {
-		return badRequest(err, "Request body is not a valid form in UTF-8")
+// decode checks a JSON text and stores its value in dest, unless dest is the zero Value.
+func decode(text []byte, shape *linkedShape, dest reflect.Value) *shapeError {
+	d := decoder{Reader: jsonread.New(text), rereadBudget: 64*len(text) + 1<<20}
+	var t *gotype.Type
+	if dest.IsValid() {
+		t = gotype.Of(dest.Type())
 	}
-	object := map[string]any{}
-	for name, texts := range form {
-		member := shapes[shapes[shape].Members[name]]
-		isList := len(texts) > 1 || member.Types&JSONArray != 0
-		if isList {
-			member = shapes[member.Items]
+	err := d.readValue(shape, t, dest, false)
+	if err != nil || !d.Done() {
+		if syntax := jsoncodec.Validate(text); syntax != nil {
+			return &shapeError{problem: "is " + syntax.Error()}
 		}
-		values := make([]any, len(texts))
-		for i, text := range texts {
-			values[i] = text
-			if member.Types != 0 && member.Types&JSONString == 0 && json.Valid([]byte(text)) {
-				values[i] = json.RawMessage(text)
+	}
+	return err
+}
+
+// decoder checks and decodes a JSON text in one pass. Its methods read the next value, check it against
+// the shape s, and store it in v, which has the type t. If t is nil, they only check the value.
+type decoder struct {
+	jsonread.Reader
+	// rereadBudget limits how many bytes are read again for unions and for uniqueItems. Without a
+	// limit, nested unions take quadratic or exponential time.
+	rereadBudget int
+	unionDepth   int
+	// otherCase has the positions of unknown members such as "Name" in a shape that has "name".
+	otherCase []span
+}
+
+// jsonTypes has the JSON type that a Go value of each kind can store. Zero allows all.
+var jsonTypes = [...]JSONType{
+	gotype.Bool: JSONBoolean, gotype.Int: JSONInteger, gotype.Uint: JSONInteger, gotype.Float: JSONNumber, gotype.Number: JSONNumber,
+	gotype.String: JSONString, gotype.Slice: JSONArray, gotype.Map: JSONObject, gotype.Struct: JSONObject,
+}
+
+func (d *decoder) readValue(s *linkedShape, t *gotype.Type, v reflect.Value, mayBeNull bool) *shapeError {
+	if s == nil && t == nil {
+		d.Skip()
+		return nil
+	}
+	if s = s.orAny(); s.nullOr != nil {
+		s, mayBeNull = s.nullOr, true
+	}
+	found := nextType(&d.Reader)
+	switch {
+	case found == JSONNull && (mayBeNull || s.types.allows(found)):
+		return d.readNull(t, v)
+	case found == JSONNull:
+		return &shapeError{problem: "must not be null"}
+	case !s.types.allows(found):
+		return wrongType(s.types, found)
+	}
+	for t != nil && t.Kind == gotype.Pointer {
+		if v.IsNil() {
+			v.Set(reflect.New(t.Elem.Go))
+		}
+		t, v = t.Elem, v.Elem()
+	}
+	switch {
+	case t == nil:
+	case t.Kind == gotype.Nullable:
+		value := reflect.New(t.Elem.Go).Elem()
+		err := d.readValue(s, t.Elem, value, false)
+		setNullable(v, true, value)
+		return err
+	case jsonTypes[t.Kind] == 0:
+		return d.readAsText(s, t, v)
+	case !jsonTypes[t.Kind].allows(found):
+		return wrongType(jsonTypes[t.Kind], found)
+	}
+	if s.tag != "" || s.anyOf != nil {
+		start := d.Reader
+		if err := d.checkUnion(s, found); err != nil || t == nil && s.members == nil && s.limits == nil && !s.open {
+			return err
+		}
+		d.returnTo(start)
+	}
+	return d.readContent(s, t, v, found)
+}
+
+// readContent reads a value whose type is correct, and checks its limits.
+func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, found JSONType) (err *shapeError) {
+	start, value := d.Offset(), limitedValue{jsonType: found}
+	switch found {
+	case JSONObject:
+		value.size, err = d.readObject(s, t, v)
+	case JSONArray:
+		value.size, err = d.readArray(s, t, v)
+	case JSONString:
+		if value.text = d.Text(); t != nil {
+			v.SetString(string(value.text))
+		}
+	default:
+		d.Skip()
+		err = setLiteral(s, t, v, d.Since(start))
+	}
+	if s.limits == nil || err != nil || d.Failed() {
+		return err
+	}
+	value.json = d.Since(start)
+	if d.rereadBudget -= len(value.json); d.rereadBudget < 0 {
+		return nestedTooDeeply()
+	}
+	for _, limit := range s.limits {
+		if problem := limit(value); problem != "" {
+			return &shapeError{problem: problem}
+		}
+	}
+	return nil
+}
+
+// setLiteral stores a number or a boolean.
+func setLiteral(s *linkedShape, t *gotype.Type, v reflect.Value, text []byte) *shapeError {
+	const safeDigits = 18 // every integer of this length fits an int64
+	var err error
+	switch {
+	case t == nil:
+		if s.types&^JSONNull == JSONInteger && len(text) > safeDigits {
+			_, err = strconv.ParseInt(string(text), 10, 64)
+		}
+	case t.Kind == gotype.Bool:
+		v.SetBool(string(text) == "true")
+	case t.Kind == gotype.Int:
+		var number int64
+		number, err = strconv.ParseInt(string(text), 10, t.Go.Bits())
+		v.SetInt(number)
+	case t.Kind == gotype.Uint:
+		var number uint64
+		number, err = strconv.ParseUint(string(text), 10, t.Go.Bits())
+		v.SetUint(number)
+	case t.Kind == gotype.Float:
+		var number float64
+		number, err = strconv.ParseFloat(string(text), 64)
+		v.SetFloat(number)
+	default:
+		v.SetString(string(text))
+	}
+	if err != nil {
+		return outOfRange()
+	}
+	return nil
+}
+
+func (d *decoder) readNull(t *gotype.Type, v reflect.Value) *shapeError {
+	if t != nil {
+		switch t.Kind {
+		case gotype.Other, gotype.Raw, gotype.Union:
+			return d.readAsText(nil, t, v)
+		case gotype.Nullable:
+			setNullable(v, false, reflect.Zero(t.Elem.Go))
+		default:
+			v.SetZero()
+		}
+	}
+	d.Skip()
+	return nil
+}
+
+// setNullable sets a nullable.Nullable, which is a map with one entry. The key false means null.
+func setNullable(nullable reflect.Value, key bool, value reflect.Value) {
+	nullable.Set(reflect.MakeMap(nullable.Type()))
+	nullable.SetMapIndex(reflect.ValueOf(key), value)
+}
+
+// readAsText checks a value and passes its text to a type that stores the text or decodes it itself.
+func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *shapeError {
+	if s == anyShape {
+		s = nil // skips the value faster
+	}
+	start := d.Offset()
+	d.otherCase = d.otherCase[:0]
+	if err := d.readValue(s, nil, reflect.Value{}, false); err != nil || d.Failed() {
+		return err
+	}
+	if t.Kind == gotype.Raw {
+		v.SetBytes(bytes.Clone(d.Since(start)))
+		return nil
+	}
+	var err error
+	text, dest := withoutMembers(d.Since(start), start, d.otherCase), v.Addr().Interface()
+	if unmarshaler, ok := dest.(json.Unmarshaler); ok {
+		err = unmarshaler.UnmarshalJSON(text)
+	} else {
+		err = json.Unmarshal(text, dest)
+	}
+	if wrong, ok := errors.AsType[*shapeError](err); ok || err == nil {
+		return wrong
+	}
+	return &shapeError{problem: "has the wrong type or is out of range"}
+}
+
+// readArray returns the number of elements.
+func (d *decoder) readArray(s *linkedShape, t *gotype.Type, v reflect.Value) (size int, err *shapeError) {
+	var elementType *gotype.Type
+	var element reflect.Value
+	if t != nil {
+		elementType = t.Elem
+		v.SetZero()
+	}
+	for more := d.Open(']'); more; more = d.More(']') {
+		if t != nil {
+			if size == v.Cap() {
+				v.Grow(max(4, size))
 			}
+			v.SetLen(size + 1)
+			element = v.Index(size)
 		}
-		object[name] = values
-		if !isList {
-			object[name] = values[0]
+		if err := d.readValue(s.items, elementType, element, false); err != nil {
+			return size, err.within(strconv.Itoa(size))
 		}
+		size++
 	}
-	text, err := json.Marshal(object)
-	if err != nil {
-		return err
+	if t != nil && size == 0 {
+		v.Set(reflect.MakeSlice(t.Go, 0, 0))
 	}
-	return decodeJSON(text, shapes, shape, dest)
+	return size, nil
 }

@@ -1,8 +1,11 @@
 package codec
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -25,6 +28,15 @@ func wantError(t *testing.T, input string, err error, status int, message string
 	}
 }
 
+// readBody reads a request body into dest, as a generated handler does.
+func readBody[T any](mediaType string, body []byte, shapes Shapes, shape string, dest *T) error {
+	r := httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(body))
+	r.Header.Set("Content-Type", mediaType)
+	request := NewRequest(r, NewChecker(shapes))
+	*dest = Body[T](request, shape, mediaType)
+	return request.Err()
+}
+
 type item struct {
 	Name  string   `json:"name"`
 	Count *int32   `json:"count,omitempty"`
@@ -35,7 +47,7 @@ type item struct {
 func TestDecodeJSON(t *testing.T) {
 	t.Parallel()
 	var got item
-	err := decodeJSON([]byte(` {"name":"\ud83e\uddca\\ud800","count":7} `), nil, "", &got)
+	err := readBody(jsonType, []byte(` {"name":"\ud83e\uddca\\ud800","count":7} `), nil, "", &got)
 	if err != nil || got.Name != `🧊\ud800` || *got.Count != 7 {
 		t.Errorf("%v, %+v", err, got)
 	}
@@ -47,12 +59,12 @@ func TestDecodeJSON(t *testing.T) {
 		`{"name":"\ud800"}`:       "half a surrogate pair",
 		`{"name":"\udc00\ud800"}`: "half a surrogate pair",
 		`{"\uD83Ex":1}`:           "half a surrogate pair",
-		`{"name":1}`:              "Field /name has the wrong type or is out of range: number",
-		`{"count":3000000000}`:    "Field /count has the wrong type or is out of range: number 3000000000",
-		`{"inner":{"tags":{}}}`:   "Field /inner/tags has the wrong type or is out of range: object",
-		`[]`:                      "Request body does not fit the operation",
+		`{"name":1}`:              "Field /name must be a string, not an integer",
+		`{"count":3000000000}`:    "Field /count is out of range",
+		`{"inner":{"tags":{}}}`:   "Field /inner/tags must be an array, not an object",
+		`[]`:                      "Request body must be an object, not an array",
 	} {
-		wantError(t, body, decodeJSON([]byte(body), nil, "", new(item)), 400, message)
+		wantError(t, body, readBody(jsonType, []byte(body), nil, "", new(item)), 400, message)
 	}
 }
 
@@ -76,13 +88,13 @@ func TestDecodeForm(t *testing.T) {
 		if err := json.Unmarshal([]byte(want), &wanted); err != nil {
 			t.Fatal(err)
 		}
-		err := decodeForm([]byte(body), shapes, "Item", &got)
+		err := readBody(formType, []byte(body), shapes, "Item", &got)
 		if diff := cmp.Diff(wanted, got); diff != "" || err != nil {
 			t.Errorf("%s: %v (-want +got)\n%s", body, err, diff)
 		}
 	}
 	var union map[string]any
-	if err := decodeForm([]byte("a=1&b=2&b=3"), nil, "", &union); err != nil {
+	if err := readBody(formType, []byte("a=1&b=2&b=3"), nil, "", &union); err != nil {
 		t.Error(err)
 	}
 	if diff := cmp.Diff(map[string]any{"a": "1", "b": []any{"2", "3"}}, union); diff != "" {
@@ -95,6 +107,6 @@ func TestDecodeForm(t *testing.T) {
 		"name=n&count=x": "Field /count must be an integer, not a string",
 		"name=n&name=m":  "Field /name must be a string, not an array",
 	} {
-		wantError(t, body, decodeForm([]byte(body), shapes, "Item", new(item)), 400, message)
+		wantError(t, body, readBody(formType, []byte(body), shapes, "Item", new(item)), 400, message)
 	}
 }

@@ -37,6 +37,18 @@ var commitShapes = Shapes{
 	"either":     {Types: JSONString | JSONArray},
 }
 
+// union stores its text, as generated unions do.
+type union struct{ union json.RawMessage }
+
+func (u *union) UnmarshalJSON(text []byte) error { return u.union.UnmarshalJSON(text) }
+
+// check returns the text that a union gets from a request body.
+func (s Shapes) check(shape string, body []byte) ([]byte, error) {
+	var u union
+	err := readBody(jsonType, body, s, shape, &u)
+	return u.union, err
+}
+
 // commit returns a valid Commit with additional members.
 func commit(members string) string {
 	return `{"requirements":[],"name":"n","note":null` + members + `}`
@@ -57,7 +69,7 @@ func TestShapesAccept(t *testing.T) {
 		// Members that the schema does not name are values of an open shape, in any case.
 		commit(`,"properties":{"NAME":"a","name":"b"},"requirements":[{"type":"uuid","uuid":"u","UUID":1}]`),
 	} {
-		if checked, err := commitShapes.check("Commit", []byte(text)); err != nil || string(checked) != text {
+		if checked, err := commitShapes.check("Commit", []byte(text)); err != nil || string(checked) != strings.TrimSpace(text) {
 			t.Errorf("%s: %v, %s", text, err, checked)
 		}
 	}
@@ -162,9 +174,6 @@ func FuzzShapesCheck(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if !json.Valid(text) {
-			return
-		}
 		checked, err := commitShapes.check("Commit", text)
 		if err != nil {
 			wantError(t, string(text), err, 400, "")

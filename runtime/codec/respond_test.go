@@ -3,12 +3,15 @@ package codec
 import (
 	"encoding/json"
 	"math"
-	"reflect"
+	"net/http/httptest"
 	"testing"
+
+	"github.com/onceberg/onceberg/runtime"
 )
 
-func TestEncode(t *testing.T) {
+func TestRespond(t *testing.T) {
 	t.Parallel()
+	request, op := httptest.NewRequest("GET", "/", nil), &runtime.Operation{Status: 200}
 	text := "ü"
 	all := []string{"application/vnd.item+json", "text/plain; charset=utf-8", "image/png"}
 	for _, test := range []struct {
@@ -24,20 +27,18 @@ func TestEncode(t *testing.T) {
 		{&text, all, "text/plain; charset=utf-8", "ü"},
 		{[]byte("\x00\xff"), all, "image/png", "\x00\xff"},
 		{[]byte("\x00\xff"), []string{"*/*"}, "application/octet-stream", "\x00\xff"},
-		{(*item)(nil), all, "", ""},
+		{&[]byte{1}, all, "image/png", "\x01"},
 	} {
-		mediaType, encodeBody := resultEncoder(reflect.ValueOf(test.result), test.mediaTypes)
-		var body []byte
-		var err error
-		if encodeBody != nil {
-			body, err = encodeBody()
-		}
-		if err != nil || mediaType != test.mediaType || string(body) != test.body {
-			t.Errorf("%v: %s %q, %v", test.result, mediaType, body, err)
+		response := httptest.NewRecorder()
+		err := Respond(response, request, op, test.result, test.mediaTypes...)
+		if mediaType := response.Header().Get("Content-Type"); err != nil || mediaType != test.mediaType || response.Body.String() != test.body {
+			t.Errorf("%v: %s %q, %v", test.result, mediaType, response.Body, err)
 		}
 	}
-	_, encodeBody := resultEncoder(reflect.ValueOf([]any{1, math.Inf(1)}), nil)
-	if body, err := encodeBody(); err == nil || body != nil {
-		t.Errorf("infinity: %q, %v", body, err)
+	for _, result := range []any{[]any{1, math.Inf(1)}, (*item)(nil), nil, json.RawMessage{}} {
+		response := httptest.NewRecorder()
+		if err := Respond(response, request, op, result); err == nil || response.Body.Len() > 0 {
+			t.Errorf("%v: %q, %v", result, response.Body, err)
+		}
 	}
 }

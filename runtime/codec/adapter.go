@@ -1,0 +1,124 @@
+package codec
+
+import (
+	"cmp"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// Routes returns the routes for generated code that has no handlers. api is the generated struct,
+// whose functions are in the order of operations. Routes calls them by reflection, and reads their
+// inputs as the struct tags describe.
+//
+// Deprecated: Generate the code again. Its handlers use RouteTable.
+func Routes(api any, operations []*runtime.Operation, shapes Shapes, guard *runtime.Guard) []Route {
+	functions, checker, table := reflect.ValueOf(api), NewChecker(shapes), NewRouteTable(operations)
+	supported := map[*runtime.Operation]bool{}
+	for i, op := range operations {
+		supported[op] = !functions.Field(i).IsNil()
+	}
+	for i, op := range operations {
+		function := functions.Field(i)
+		if t := function.Type(); op.ID == configID && t.NumOut() == 2 && isConfig(t.Out(0)) {
+			function = adaptConfig(function, Endpoints(operations, supported), guard)
+		}
+		mediaTypes := strings.Fields(functions.Type().Field(i).Tag.Get("response"))
+		table.Add(op, guard, adaptFunction(op, function, mediaTypes, checker))
+	}
+	return table.Routes()
+}
+
+// adaptConfig is WithConfigDefaults for a function whose type is known only at run time.
+func adaptConfig(function reflect.Value, endpoints []string, guard *runtime.Guard) reflect.Value {
+	t := function.Type()
+	return reflect.MakeFunc(t, func(args []reflect.Value) []reflect.Value {
+		complete := reflect.New(t.Out(0).Elem())
+		if !function.IsNil() {
+			results := function.Call(args)
+			if results[0].IsNil() || !results[1].IsNil() {
+				return results
+			}
+			complete.Elem().Set(results[0].Elem())
+		}
+		setConfigDefaults(complete, endpoints, guard)
+		return []reflect.Value{complete, reflect.Zero(t.Out(1))}
+	})
+}
+
+// adaptFunction returns the handler that calls a function of the API.
+func adaptFunction(op *runtime.Operation, function reflect.Value, mediaTypes []string, checker *Checker) runtime.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if function.IsNil() {
+			return runtime.NotImplemented(op)
+		}
+		request, input := NewRequest(r, checker), reflect.New(function.Type().In(1)).Elem()
+		if readTaggedInput(request, input); request.Err() != nil {
+			return request.Err()
+		}
+		results := function.Call([]reflect.Value{reflect.ValueOf(r.Context()), input})
+		if err, failed := results[len(results)-1].Interface().(error); failed {
+			return err
+		}
+		if len(results) == 1 {
+			return RespondEmpty(w, r)
+		}
+		return Respond(w, r, op, results[0].Interface(), mediaTypes...)
+	}
+}
+
+// readTaggedInput fills an input struct. Each field that is not a parameter is a body, with the optional
+// tags body for its media types, and shape.
+func readTaggedInput(r *Request, input reflect.Value) {
+	var mediaTypes []string
+	var bodies []reflect.StructField // for each media type
+	for field, value := range input.Fields() {
+		if readTaggedParameter(r, field.Tag, value) {
+			continue
+		}
+		for mediaType := range strings.FieldsSeq(cmp.Or(field.Tag.Get("body"), jsonType)) {
+			mediaTypes, bodies = append(mediaTypes, mediaType), append(bodies, field)
+		}
+	}
+	if len(bodies) == 0 {
+		return
+	}
+	if c := r.Content(bodies[0].Type.Kind() != reflect.Pointer, mediaTypes...); c.declared != "" {
+		field := bodies[slices.Index(mediaTypes, c.declared)]
+		c.decode(field.Tag.Get("shape"), allocate(input.FieldByIndex(field.Index)))
+	}
+}
+
+// readTaggedParameter reads a field with a tag such as query:"name,joined". It returns false if the
+// field is not a parameter. Pointers and lists are optional, unless the tag has the option required.
+func readTaggedParameter(r *Request, tag reflect.StructTag, field reflect.Value) bool {
+	for _, in := range []string{inPath, inQuery, inHeader, inCookie} {
+		text, ok := tag.Lookup(strings.ToLower(in))
+		if !ok {
+			continue
+		}
+		name, rest, _ := strings.Cut(text, ",")
+		options := strings.Split(rest, ",")
+		p := Parameter{request: r, in: in, name: name, isJSON: slices.Contains(options, "json")}
+		if slices.Contains(options, "joined") {
+			p = p.Split(",")
+		}
+		optional := field.Kind() == reflect.Pointer || field.Kind() == reflect.Slice
+		if !p.read(allocate(field), !optional || slices.Contains(options, "required")) {
+			field.SetZero()
+		}
+		return true
+	}
+	return false
+}
+
+// allocate sets a pointer to a new value, and returns that value. It returns other fields unchanged.
+func allocate(field reflect.Value) reflect.Value {
+	if field.Kind() == reflect.Pointer {
+		field.Set(reflect.New(field.Type().Elem()))
+	}
+	return reflect.Indirect(field)
+}

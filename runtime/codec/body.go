@@ -1,0 +1,125 @@
+package codec
+
+import (
+	"bytes"
+	"encoding/json"
+	"mime"
+	"net/http"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+const (
+	jsonType = "application/json"
+	formType = "application/x-www-form-urlencoded"
+	textType = "text/plain"
+)
+
+// Body returns the required body of a request. It must have the named shape and one of the media
+// types, which may be patterns such as image/*. The default is application/json.
+func Body[T any](r *Request, shape string, mediaTypes ...string) T {
+	var value T
+	if c := r.Content(true, mediaTypes...); c.declared != "" {
+		c.decode(shape, reflect.ValueOf(&value).Elem())
+	}
+	return value
+}
+
+// OptionalBody is like Body, but returns nil if the request has no body.
+func OptionalBody[T any](r *Request, shape string, mediaTypes ...string) *T {
+	c := r.Content(false, mediaTypes...)
+	return BodyAs[T](c, shape, c.declared)
+}
+
+// BodyAs returns the body if it has one of the media types, and nil otherwise. It is for operations whose
+// media types have different Go types.
+func BodyAs[T any](c Content, shape string, mediaTypes ...string) *T {
+	if c.declared == "" || !slices.Contains(mediaTypes, c.declared) {
+		return nil
+	}
+	value := new(T)
+	c.decode(shape, reflect.ValueOf(value).Elem())
+	return value
+}
+
+// Content is a request body that is not decoded yet.
+type Content struct {
+	request   *Request
+	text      []byte
+	mediaType string // from the header Content-Type
+	declared  string // the matching media type of the spec; empty if there is no body
+}
+
+// Content reads the body, which must have one of the media types. The default is application/json.
+func (r *Request) Content(required bool, mediaTypes ...string) Content {
+	if r.err != nil {
+		return Content{}
+	}
+	c := Content{request: r}
+	if c.text, r.err = runtime.ReadBody(r.http); r.err != nil {
+		return Content{}
+	}
+	if len(mediaTypes) == 0 {
+		mediaTypes = []string{jsonType}
+	}
+	c.mediaType, c.declared = matchMediaType(r.http.Header.Get("Content-Type"), mediaTypes)
+	// An empty text or form is a value.
+	if len(bytes.TrimSpace(c.text)) == 0 && (c.declared == "" || strings.HasSuffix(c.mediaType, "json")) {
+		if required {
+			r.fail(badRequest(nil, "Request body is required"))
+		}
+		return Content{}
+	}
+	if c.declared == "" {
+		r.fail(runtime.Errorf(http.StatusUnsupportedMediaType, "",
+			"Request body must have the Content-Type %s, not %q", strings.Join(mediaTypes, " or "), c.mediaType))
+	}
+	return c
+}
+
+// matchMediaType returns the media type in a Content-Type, and the candidate that matches it, or "".
+// application/json also matches types such as application/vnd.iceberg+json. A missing Content-Type
+// matches no candidate, because other websites can make a browser send such a request.
+func matchMediaType(contentType string, candidates []string) (mediaType, declared string) {
+	if contentType == jsonType && candidates[0] == jsonType {
+		return jsonType, jsonType
+	}
+	mediaType, _, err := mime.ParseMediaType(contentType)
+	if err != nil {
+		mediaType = strings.ToLower(strings.TrimSpace(contentType))
+	}
+	for _, general := range []bool{false, true} {
+		for _, candidate := range candidates {
+			base, _, _ := strings.Cut(candidate, ";")
+			matches, _ := path.Match(strings.ToLower(base), mediaType)
+			if matches || general && base == jsonType && strings.HasSuffix(mediaType, "+json") {
+				return mediaType, candidate
+			}
+		}
+	}
+	return mediaType, ""
+}
+
+// decode checks the body and stores it in dest. Bytes and raw JSON are not copied.
+func (c Content) decode(shapeName string, dest reflect.Value) {
+	shape := c.request.checker.shape(shapeName)
+	switch {
+	case dest.Type() == reflect.TypeFor[[]byte]():
+		dest.SetBytes(c.text)
+	case c.mediaType == formType:
+		c.request.fail(decodeForm(c.text, shape, dest))
+	case dest.Type() == reflect.TypeFor[json.RawMessage]():
+		dest.SetBytes(c.text)
+		c.request.fail(invalidBody(check(c.text, shape)))
+	case c.mediaType == textType && dest.Kind() == reflect.String:
+		if dest.SetString(string(c.text)); shape != nil {
+			c.request.fail(invalidBody(checkTexts([]string{dest.String()}, shape)))
+		}
+	default:
+		c.request.fail(invalidBody(decode(c.text, shape, dest)))
+	}
+}

@@ -1,0 +1,109 @@
+package codec
+
+import (
+	"maps"
+	"slices"
+	"sync"
+)
+
+// Checker has the shapes of a spec, prepared for checking requests. It is safe for concurrent use.
+type Checker struct {
+	linked func() map[string]*linkedShape
+}
+
+// NewChecker returns a checker that prepares the shapes at its first use. It panics then if a
+// Limit is invalid.
+func NewChecker(shapes Shapes) *Checker {
+	return &Checker{sync.OnceValue(shapes.link)}
+}
+
+// shape returns the shape with a name, or nil.
+func (c *Checker) shape(name string) *linkedShape { return c.linked()[name] }
+
+// linkedShape is a Shape with pointers instead of names. A nil pointer allows any value.
+type linkedShape struct {
+	types                 JSONType
+	members               []linkedMember // the required members first
+	required              int            // the number of required members
+	items, values, nullOr *linkedShape
+	open, closed          bool
+	limits                []limitCheck
+
+	// A union with a discriminator has a tag, but no anyOf.
+	anyOf  []*linkedShape
+	tag    string
+	tagged map[string][]*linkedShape
+}
+
+type linkedMember struct {
+	name  string
+	shape *linkedShape
+}
+
+// anyShape allows any value.
+var anyShape = &linkedShape{}
+
+func (s *linkedShape) orAny() *linkedShape {
+	if s == nil {
+		return anyShape
+	}
+	return s
+}
+
+// memberIndex returns the index of a member, or -1.
+func (s *linkedShape) memberIndex(name []byte) int {
+	for i := range s.members {
+		if s.members[i].name == string(name) {
+			return i
+		}
+	}
+	return -1
+}
+
+func (s Shapes) link() map[string]*linkedShape {
+	linked := make(map[string]*linkedShape, len(s))
+	for name := range s {
+		linked[name] = new(linkedShape)
+	}
+	for name, shape := range s {
+		*linked[name] = shape.link(linked)
+	}
+	return linked
+}
+
+func (s Shape) link(linked map[string]*linkedShape) linkedShape {
+	list := func(names ...string) (shapes []*linkedShape) {
+		for _, name := range names {
+			shapes = append(shapes, linked[name].orAny())
+		}
+		return shapes
+	}
+	l := linkedShape{
+		types: s.Types, items: linked[s.Items], values: linked[s.Values], nullOr: linked[s.NullOr], open: s.Open, closed: s.Closed,
+		anyOf: list(s.AnyOf...), tag: s.Tag, tagged: map[string][]*linkedShape{},
+	}
+	addMembers := func(names []string) {
+		for _, name := range names {
+			shape, declared := s.Members[name]
+			if !declared {
+				shape = s.Values
+			}
+			if l.memberIndex([]byte(name)) < 0 {
+				l.members = append(l.members, linkedMember{name, linked[shape]})
+			}
+		}
+	}
+	addMembers(s.Required)
+	l.required = len(l.members)
+	addMembers(slices.Sorted(maps.Keys(s.Members)))
+	for value, names := range s.Tagged {
+		l.tagged[value] = list(names...)
+	}
+	for value, name := range s.Variants {
+		l.tag, l.tagged[value] = s.Discriminator, list(name)
+	}
+	for _, limit := range s.Limits {
+		l.limits = append(l.limits, limit.compile())
+	}
+	return l
+}

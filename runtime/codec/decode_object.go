@@ -1,0 +1,108 @@
+package codec
+
+import (
+	"bytes"
+	"reflect"
+	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
+)
+
+// readObject returns the number of members.
+func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (size int, err *shapeError) {
+	present := make([]bool, s.required)
+	if t != nil && t.Kind == gotype.Map && v.IsNil() {
+		v.Set(reflect.MakeMap(t.Go))
+	}
+	for more := d.Open('}'); more; more = d.More('}') {
+		start, name := d.Offset(), d.Name()
+		shape, mayBeNull := s.values, false
+		i := s.memberIndex(name)
+		switch {
+		case i >= s.required:
+			shape, mayBeNull = s.members[i].shape, !s.open
+		case i >= 0:
+			shape, present[i] = s.members[i].shape, true
+		case s.closed:
+			return size, &shapeError{[]string{string(name)}, "is not allowed"}
+		}
+		if err := d.readMember(shape, t, v, name, mayBeNull); err != nil {
+			return size, err.within(string(name))
+		}
+		if i < 0 && t == nil && !s.open && s.hasMemberInOtherCase(name) {
+			d.otherCase = append(d.otherCase, span{start, d.Offset()})
+		}
+		size++
+	}
+	if i := slices.Index(present, false); i >= 0 {
+		return size, &shapeError{[]string{s.members[i].name}, "is required"}
+	}
+	return size, nil
+}
+
+// readMember reads the value of a member. s is the shape of that value, and v is the struct or map.
+func (d *decoder) readMember(s *linkedShape, t *gotype.Type, v reflect.Value, name []byte, mayBeNull bool) *shapeError {
+	if t != nil {
+		switch field := t.Field(name); {
+		case field != nil:
+			return d.readValue(s, field.Type, v.Field(field.Index), mayBeNull)
+		case t.Kind == gotype.Map:
+			return d.readEntry(s, t, v, string(name))
+		case t.Additional != nil:
+			return d.readEntry(s, t.Additional.Type, v.Field(t.Additional.Index), string(name))
+		}
+	}
+	return d.readValue(s, nil, reflect.Value{}, mayBeNull)
+}
+
+// readEntry reads a value into the map v.
+func (d *decoder) readEntry(s *linkedShape, t *gotype.Type, v reflect.Value, name string) *shapeError {
+	if v.IsNil() {
+		v.Set(reflect.MakeMap(t.Go))
+	}
+	if t.Go == gotype.StringMap && d.Peek() == '"' && (s == nil || s.types == JSONString && s.limits == nil && s.anyOf == nil) {
+		entries, _ := reflect.TypeAssert[map[string]string](v)
+		entries[name] = string(d.Text())
+		return nil
+	}
+	value := reflect.New(t.Elem.Go).Elem()
+	err := d.readValue(s, t.Elem, value, false)
+	v.SetMapIndex(reflect.ValueOf(name), value)
+	return err
+}
+
+func (s *linkedShape) hasMemberInOtherCase(name []byte) bool {
+	return slices.ContainsFunc(s.members, func(m linkedMember) bool { return bytes.EqualFold([]byte(m.name), name) })
+}
+
+// span is the position of a member in a request body.
+type span struct{ start, end int }
+
+// withoutMembers returns a text in which spaces replace the members. offset is the position of the text
+// in the body. The text of a union may reach encoding/json, which would decode the unchecked member
+// "Name" as "name".
+func withoutMembers(text []byte, offset int, members []span) []byte {
+	if len(members) == 0 {
+		return text
+	}
+	const space = " \t\r\n"
+	text = bytes.Clone(text)
+	slices.SortFunc(members, func(a, b span) int { return a.start - b.start })
+	end := 0
+	for _, member := range members {
+		start := member.start - offset
+		if start < end { // a union and its variant have both found the member
+			continue
+		}
+		end = member.end - offset
+		if after := bytes.TrimLeft(text[end:], space); after[0] == ',' {
+			end = len(text) - len(after) + 1
+		} else if before := bytes.TrimRight(text[:start], space); before[len(before)-1] == ',' {
+			start = len(before) - 1
+		}
+		for i := start; i < end; i++ {
+			text[i] = ' '
+		}
+	}
+	return text
+}

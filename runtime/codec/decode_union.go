@@ -1,0 +1,101 @@
+package codec
+
+import (
+	"reflect"
+	"strconv"
+
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+)
+
+// maxUnionDepth stops a union that is its own variant.
+const maxUnionDepth = 30_000
+
+func nestedTooDeeply() *shapeError { return &shapeError{problem: "is nested too deeply"} }
+
+// returnTo moves the decoder back to an earlier position.
+func (d *decoder) returnTo(start jsonread.Reader) {
+	d.rereadBudget -= d.Offset() - start.Offset() + 1
+	d.Reader = start
+}
+
+// checkUnion reads a value that must have the shape of a variant.
+func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
+	if d.rereadBudget < 0 || d.unionDepth == maxUnionDepth {
+		d.rereadBudget = -1
+		return nestedTooDeeply()
+	}
+	var variants []*linkedShape
+	var tagErr *shapeError
+	if s.tag != "" && (found == JSONObject || s.anyOf == nil) {
+		variants, tagErr = d.selectVariants(s)
+	}
+	if variants == nil {
+		variants = s.anyOf
+	}
+	if variants == nil {
+		return tagErr
+	}
+	known := len(d.otherCase)
+	d.unionDepth++
+	err := d.checkVariants(variants, found)
+	d.unionDepth--
+	if s.anyOf != nil { // another variant that fits may declare these members
+		d.otherCase = d.otherCase[:known]
+	}
+	if err != nil && tagErr != nil && len(err.path) == 1 && s.variantsRequireTag() {
+		return tagErr
+	}
+	return err
+}
+
+// variantsRequireTag reports whether each variant that is an object requires the tag.
+func (s *linkedShape) variantsRequireTag() bool {
+	for _, variant := range s.anyOf {
+		if i := variant.memberIndex([]byte(s.tag)); variant.types.allows(JSONObject) && (i < 0 || i >= variant.required) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkVariants reads a value as the first variant that fits. If no variant fits, it returns the error
+// with the longest path, because the client has probably meant that variant.
+func (d *decoder) checkVariants(variants []*linkedShape, found JSONType) *shapeError {
+	var best *shapeError
+	var types JSONType
+	start, bestOffset := d.Reader, 0
+	for _, variant := range variants {
+		if types |= variant.types; !variant.types.allows(found) {
+			continue
+		}
+		d.returnTo(start)
+		err := d.readValue(variant, nil, reflect.Value{}, false)
+		if err == nil || d.Failed() || d.rereadBudget < 0 {
+			return err
+		}
+		if best == nil || len(err.path) > len(best.path) || len(err.path) == len(best.path) && d.Offset() > bestOffset {
+			best, bestOffset = err, d.Offset()
+		}
+	}
+	if best == nil {
+		return wrongType(types, found)
+	}
+	return best
+}
+
+// selectVariants returns the variants that the tag of the next object selects. It does not move the
+// decoder.
+func (d *decoder) selectVariants(s *linkedShape) ([]*linkedShape, *shapeError) {
+	defer d.returnTo(d.Reader)
+	if !d.Find(s.tag) {
+		return nil, &shapeError{[]string{s.tag}, "is required"}
+	}
+	if found := nextType(&d.Reader); found != JSONString {
+		return nil, wrongType(JSONString, found).within(s.tag)
+	}
+	value := d.Text()
+	if variants := s.tagged[string(value)]; variants != nil {
+		return variants, nil
+	}
+	return nil, &shapeError{[]string{s.tag}, "has the unknown value " + strconv.Quote(shorten(string(value)))}
+}

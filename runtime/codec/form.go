@@ -1,0 +1,149 @@
+package codec
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+)
+
+// decodeForm decodes an application/x-www-form-urlencoded body into dest. Unless dest is url.Values, it
+// converts the body to a JSON object and decodes that.
+func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
+	form, err := url.ParseQuery(string(body))
+	if text, _ := url.QueryUnescape(string(body)); err != nil || !utf8.ValidString(text) {
+		return badRequest(err, "Request body is not a valid form in UTF-8")
+	}
+	if shape = shape.orAny(); shape.nullOr != nil {
+		shape = shape.nullOr
+	}
+	if values, ok := dest.Addr().Interface().(*url.Values); ok {
+		*values = form
+		return invalidBody(checkValues(form, shape, func(member string) string { return member }))
+	}
+	var members [][]byte
+	for _, name := range slices.Sorted(maps.Keys(form)) {
+		members = append(members, slices.Concat(quote(name), []byte(":"), textsToJSON(form[name], shape.fieldShape(name))))
+	}
+	return invalidBody(decode(joinJSON('{', members, '}'), shape, dest))
+}
+
+// fieldShape returns the shape of a field of a form, or nil. The fields that a union declares itself are
+// in each of its variants.
+func (s *linkedShape) fieldShape(name string) *linkedShape {
+	for _, shape := range slices.Concat(append(slices.Collect(maps.Values(s.tagged)), s.anyOf, []*linkedShape{s})...) {
+		if i := shape.memberIndex([]byte(name)); i >= 0 {
+			return shape.members[i].shape
+		}
+	}
+	return nil
+}
+
+// checkValues checks an object that a function gets as url.Values. key returns the key of a member. Only
+// strings, numbers and booleans are checked, because clients spell nested values in many ways.
+func checkValues(values url.Values, shape *linkedShape, key func(member string) string) *shapeError {
+	for i, member := range shape.members {
+		types, texts := member.shape.orAny().types, values[key(member.name)]
+		switch {
+		case types.allows(JSONObject) || types.allows(JSONArray):
+		case texts != nil:
+			if err := checkTexts(texts, member.shape); err != nil {
+				return err.within(member.name)
+			}
+		case i < shape.required:
+			return &shapeError{[]string{member.name}, "is required"}
+		}
+	}
+	return nil
+}
+
+// checkTexts checks the texts of a parameter or a field against its shape.
+func checkTexts(texts []string, shape *linkedShape) *shapeError {
+	return check(textsToJSON(texts, shape), shape)
+}
+
+// textsToJSON converts the texts of a parameter or a field to a JSON value. Several texts are a list.
+func textsToJSON(texts []string, shape *linkedShape) []byte {
+	if shape = shape.orAny(); len(texts) == 1 && shape.types&JSONArray == 0 {
+		return textToJSON(texts[0], shape)
+	}
+	elements := make([][]byte, len(texts))
+	for i, text := range texts {
+		elements[i] = textToJSON(text, shape.items.orAny())
+	}
+	return joinJSON('[', elements, ']')
+}
+
+// textToJSON converts a text to a JSON string, unless the shape needs another type.
+func textToJSON(text string, shape *linkedShape) []byte {
+	literal, quoted := []byte(text), quote(text)
+	if !jsonread.Valid(literal) {
+		return quoted
+	}
+	isScalar := jsonread.IsNumber(literal) || text == "true" || text == "false"
+	if !shape.types.allows(JSONString) || isScalar && check(quoted, shape) != nil && check(literal, shape) == nil {
+		return literal
+	}
+	return quoted
+}
+
+func quote(text string) []byte {
+	quoted, _ := json.Marshal(text) // cannot fail for a string
+	return quoted
+}
+
+func joinJSON(opening byte, values [][]byte, closing byte) []byte {
+	return slices.Concat([]byte{opening}, bytes.Join(values, []byte(",")), []byte{closing})
+}
+
+// Values returns the entries of the query that belong to an object, or nil. These are the entries with
+// the name of the parameter, and those such as filter[age][min] for the parameter filter. Exploded and
+// Split select other styles.
+func Values(p Parameter) url.Values {
+	values, key := url.Values{}, func(member string) string { return member }
+	if p.separator != "" {
+		for pair := range slices.Chunk(p.appendTexts(nil, true), 2) {
+			if len(pair) == 2 {
+				values.Add(pair[0], pair[1])
+			} else if pair[0] != "" {
+				p.request.fail(badRequest(nil, "%s must have a value after each name", p.label()))
+			}
+		}
+	} else {
+		for name, texts := range p.query() {
+			owns := func(parameter string) bool { return name == parameter || strings.HasPrefix(name, parameter+"[") }
+			if owns(p.name) || p.exploded && !slices.ContainsFunc(p.others, owns) {
+				values[name] = texts
+			}
+		}
+		if !p.exploded {
+			key = func(member string) string { return p.name + "[" + member + "]" }
+		}
+	}
+	if len(values) == 0 {
+		return nil
+	}
+	shape := p.shape.orAny()
+	if p.exploded && !slices.ContainsFunc(shape.members, func(m linkedMember) bool { return values.Has(m.name) }) {
+		return values // the entries may be unknown parameters
+	}
+	if err := checkValues(values, shape, key); err != nil {
+		p.request.fail(p.invalid(err))
+	}
+	return values
+}
+
+// RequiredValues is Values for a required parameter.
+func RequiredValues(p Parameter) url.Values {
+	values := Values(p)
+	if values == nil {
+		p.request.fail(badRequest(nil, "%s is required", p.label()))
+	}
+	return values
+}

@@ -1,0 +1,81 @@
+package codec
+
+import (
+	"encoding/base64"
+	"net/mail"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+)
+
+// formatCheck returns the check for a format of strings. An unknown format allows all strings.
+func formatCheck(name string) limitCheck {
+	isValid := formats[name]
+	return newCheck(JSONString, "must have the format "+name, func(v limitedValue) bool {
+		return isValid == nil || isValid(string(v.text))
+	})
+}
+
+var formats = map[string]func(string) bool{
+	"date": isDate,
+	"time": isTime,
+	"date-time": func(text string) bool {
+		date, clock, _ := strings.Cut(strings.ToUpper(text), "T")
+		return isDate(date) && isTime(clock)
+	},
+	"duration": func(text string) bool { return hasDurationUnits(text) && text != "P" && !strings.HasSuffix(text, "T") },
+	"uuid":     matcher(`^(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`),
+	"email": func(text string) bool {
+		_, err := mail.ParseAddress("<" + text + ">")
+		return err == nil && strings.TrimSpace(text) == text
+	},
+	"hostname": func(text string) bool {
+		text = strings.TrimSuffix(text, ".")
+		return len(text) <= 253 && hasHostLabels(text+".")
+	},
+	"ipv4": func(text string) bool {
+		address, err := netip.ParseAddr(text)
+		return err == nil && address.Is4()
+	},
+	"ipv6": func(text string) bool {
+		address, err := netip.ParseAddr(text)
+		return err == nil && address.Is6() && address.Zone() == ""
+	},
+	"uri":           func(text string) bool { return hasScheme(text) && isURIReference(text) },
+	"uri-reference": isURIReference,
+	"byte": func(text string) bool { // specs use this format for both alphabets, with or without padding
+		text = strings.TrimSuffix(strings.TrimSuffix(text, "="), "=")
+		_, err := base64.RawStdEncoding.DecodeString(text)
+		if err != nil {
+			_, err = base64.RawURLEncoding.DecodeString(text)
+		}
+		return err == nil
+	},
+}
+
+var (
+	// isTime follows RFC 3339. time.Parse refuses leap seconds, and accepts hours with one digit.
+	isTime           = matcher(`^([01]\d|2[0-3]):[0-5]\d:([0-5]\d|60)(\.\d+)?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
+	hasDurationUnits = matcher(`^P(\d+W|(\d+Y)?(\d+M)?(\d+D)?(T(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?)$`)
+	hasHostLabels    = matcher(`^([[:alnum:]]([[:alnum:]-]{0,61}[[:alnum:]])?\.)+$`)
+	hasScheme        = matcher(`^[[:alpha:]][[:alnum:]+.-]*:`)
+)
+
+// matcher returns a function that matches a regular expression, which it compiles at its first call.
+func matcher(expression string) func(string) bool {
+	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
+	return func(text string) bool { return compiled().MatchString(text) }
+}
+
+func isDate(text string) bool {
+	_, err := time.Parse(time.DateOnly, text)
+	return err == nil
+}
+
+func isURIReference(text string) bool {
+	_, err := url.Parse(text)
+	return err == nil && !strings.ContainsAny(text, ` <>"\`)
+}

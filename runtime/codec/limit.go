@@ -1,0 +1,178 @@
+package codec
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math/big"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+// Limit is a keyword of JSON Schema that restricts values, such as maxLength. It ignores values of
+// the types to which the keyword does not apply.
+type Limit struct {
+	Keyword string
+	// Value is a JSON array for enum, a regular expression in Go's syntax for pattern, and a name for
+	// format. It is empty for uniqueItems, and a number for all other keywords.
+	Value string
+}
+
+// limitedValue is a value that has been read.
+type limitedValue struct {
+	jsonType JSONType
+	json     []byte
+	text     []byte // the decoded text of a string
+	size     int    // the number of elements or members
+}
+
+// limitCheck returns the problem with a value, or "". The problem does not quote the value, because
+// that may be a secret, and the guard stores the response.
+type limitCheck func(limitedValue) string
+
+func (l Limit) compile() limitCheck {
+	switch l.Keyword {
+	case "enum":
+		return enumCheck(l.Value)
+	case "pattern":
+		pattern := regexp.MustCompile(l.Value)
+		return newCheck(JSONString, "must match the pattern "+l.Value, func(v limitedValue) bool { return pattern.Match(v.text) })
+	case "format":
+		return formatCheck(l.Value)
+	case "uniqueItems":
+		return newCheck(JSONArray, "must not have equal elements", hasUniqueElements)
+	case "minLength", "maxLength":
+		return l.sizeCheck(JSONString, "character")
+	case "minItems", "maxItems":
+		return l.sizeCheck(JSONArray, "element")
+	case "minProperties", "maxProperties":
+		return l.sizeCheck(JSONObject, "member")
+	case "minimum":
+		return l.rangeCheck("at least", 0, 1)
+	case "maximum":
+		return l.rangeCheck("at most", 0, -1)
+	case "exclusiveMinimum":
+		return l.rangeCheck("greater than", 1)
+	case "exclusiveMaximum":
+		return l.rangeCheck("less than", -1)
+	case "multipleOf":
+		divisor := l.number()
+		return newCheck(JSONNumber, "must be a multiple of "+l.Value, func(v limitedValue) bool {
+			number, ok := exactNumber(v.json)
+			return ok && number.Quo(number, divisor).IsInt()
+		})
+	}
+	panic(fmt.Sprintf("codec: the limit %q is unknown", l.Keyword))
+}
+
+// newCheck returns a check that applies to values of the given types.
+func newCheck(types JSONType, problem string, isValid func(limitedValue) bool) limitCheck {
+	return func(v limitedValue) string {
+		if !types.allows(v.jsonType) || isValid(v) {
+			return ""
+		}
+		return problem
+	}
+}
+
+func (l Limit) number() *big.Rat {
+	number, ok := new(big.Rat).SetString(l.Value)
+	if !ok {
+		panic(fmt.Sprintf("codec: the limit %s is %q, which is not a number", l.Keyword, l.Value))
+	}
+	return number
+}
+
+func (l Limit) sizeCheck(jsonType JSONType, unit string) limitCheck {
+	bound, _ := l.number().Float64()
+	relation, refused := "at most", 1
+	if strings.HasPrefix(l.Keyword, "min") {
+		relation, refused = "at least", -1
+	}
+	if bound != 1 {
+		unit += "s"
+	}
+	return newCheck(jsonType, fmt.Sprintf("must have %s %s %s", relation, l.Value, unit), func(v limitedValue) bool {
+		if jsonType == JSONString {
+			v.size = utf8.RuneCount(v.text)
+		}
+		return cmp.Compare(float64(v.size), bound) != refused
+	})
+}
+
+// rangeCheck compares numbers with the limit. allowed has the valid results of cmp.Compare.
+func (l Limit) rangeCheck(relation string, allowed ...int) limitCheck {
+	bound := l.number()
+	roundedBound, _ := bound.Float64()
+	return newCheck(JSONNumber, "must be "+relation+" "+l.Value, func(v limitedValue) bool {
+		rounded, _ := strconv.ParseFloat(string(v.json), 64) // too large a number becomes infinity
+		if rounded != roundedBound || string(v.json) == l.Value {
+			return slices.Contains(allowed, cmp.Compare(rounded, roundedBound))
+		}
+		number, ok := exactNumber(v.json)
+		return ok && slices.Contains(allowed, number.Cmp(bound))
+	})
+}
+
+// exactNumber parses a number without rounding. It refuses numbers with more than 1,000 digits, such
+// as 1e999999, because arithmetic with them is slow.
+func exactNumber(text []byte) (*big.Rat, bool) {
+	const maxDigits = 1000
+	if i := bytes.IndexAny(text, "eE"); i >= 0 {
+		if exponent, err := strconv.Atoi(string(text[i+1:])); err != nil || exponent > maxDigits || exponent < -maxDigits {
+			return nil, false
+		}
+	}
+	if len(text) > maxDigits {
+		return nil, false
+	}
+	return new(big.Rat).SetString(string(text))
+}
+
+func enumCheck(array string) limitCheck {
+	var listed []string
+	spellings, forms := map[string]bool{}, map[string]bool{}
+	visitElements([]byte(array), func(element, form []byte) {
+		listed = append(listed, string(element))
+		spellings[string(element)], forms[string(form)] = true, true
+	})
+	const maxListed = 20
+	if len(listed) > maxListed {
+		listed = append(listed[:maxListed], "...")
+	}
+	problem := "must be one of " + strings.Join(listed, ", ")
+	if len(listed) == 1 {
+		problem = "must be " + listed[0]
+	}
+	return newCheck(0, problem, func(v limitedValue) bool {
+		if spellings[string(v.json)] {
+			return true
+		}
+		form, _ := jsoncodec.AppendCanonical(nil, v.json)
+		return forms[string(form)]
+	})
+}
+
+func hasUniqueElements(v limitedValue) bool {
+	forms := map[string]bool{}
+	visitElements(v.json, func(_, form []byte) { forms[string(form)] = true })
+	return len(forms) == v.size
+}
+
+// visitElements calls visit with the text and the canonical form of each element of a JSON array.
+func visitElements(array []byte, visit func(element, form []byte)) {
+	var form []byte
+	r := jsonread.New(array)
+	for more := r.Peek() == '[' && r.Open(']'); more; more = r.More(']') {
+		start := r.Offset()
+		r.Skip()
+		form, _ = jsoncodec.AppendCanonical(form[:0], r.Since(start))
+		visit(r.Since(start), form)
+	}
+}

@@ -1,0 +1,161 @@
+package codec
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// The locations of parameters, as they appear in messages.
+const inPath, inQuery, inHeader, inCookie = "Path", "Query", "Header", "Cookie"
+
+// Parameter is a parameter of a request. Its methods return a copy that differs from OpenAPI's default
+// style. Required, Optional, OptionalList and Values read the value.
+type Parameter struct {
+	request   *Request
+	in, name  string
+	shape     *linkedShape
+	separator string
+	others    []string
+
+	isJSON, exploded, encoded, reserved bool
+}
+
+// Check sets the shape that the value must have.
+func (p Parameter) Check(shape string) Parameter {
+	p.shape = p.request.checker.shape(shape)
+	return p
+}
+
+// JSON declares that the value is a JSON text.
+func (p Parameter) JSON() Parameter {
+	p.isJSON = true
+	return p
+}
+
+// Split declares that a single entry of the query has all elements of a list, or all names and values
+// of an object.
+func (p Parameter) Split(separator string) Parameter {
+	p.separator = separator
+	return p
+}
+
+// Exploded declares that each element of a list is a cookie, or that each member of an object is an
+// entry of the query. others are the parameters whose entries do not belong to that object.
+func (p Parameter) Exploded(others ...string) Parameter {
+	p.exploded, p.others = true, others
+	return p
+}
+
+// Encoded keeps the percent-encoding of a path parameter or a cookie, so that the function can split it.
+func (p Parameter) Encoded() Parameter {
+	p.encoded = true
+	return p
+}
+
+// AllowReserved declares that "+" in the query is a plus, and not a space.
+func (p Parameter) AllowReserved() Parameter {
+	p.reserved = true
+	return p
+}
+
+// label returns a text for messages, such as "Query parameter pageSize".
+func (p *Parameter) label() string { return p.in + " parameter " + p.name }
+
+// appendTexts appends the decoded texts that the request has for the parameter.
+func (p *Parameter) appendTexts(texts []string, isList bool) []string {
+	r := p.request.http
+	switch p.in {
+	case inPath:
+		value, ok, err := runtime.PathValue(r.Context(), p.name)
+		switch p.request.fail(err); {
+		case !ok:
+			return texts
+		case p.encoded:
+			value = runtime.RawPathValue(r.Context(), p.name)
+		case isList:
+			return append(texts, splitEncoded(runtime.RawPathValue(r.Context(), p.name), url.QueryUnescape)...)
+		}
+		return append(texts, value)
+	case inQuery:
+		return append(texts, p.queryTexts(isList)...)
+	case inHeader:
+		if fields := r.Header[http.CanonicalHeaderKey(p.name)]; len(fields) > 0 {
+			joined := strings.Join(fields, ",") // RFC 9110 section 5.3
+			if !isList {
+				return append(texts, strings.TrimSpace(joined))
+			}
+			for element := range strings.SplitSeq(joined, ",") {
+				texts = append(texts, strings.TrimSpace(element))
+			}
+		}
+	case inCookie:
+		for _, cookie := range r.CookiesNamed(p.name) {
+			switch elements := splitEncoded(cookie.Value, url.PathUnescape); {
+			case p.encoded:
+				texts = append(texts, cookie.Value)
+			case isList:
+				texts = append(texts, elements...)
+			default: // the commas belong to the value
+				texts = append(texts, strings.Join(elements, ","))
+			}
+			if !p.exploded {
+				break
+			}
+		}
+	}
+	return texts
+}
+
+func (p *Parameter) queryTexts(isList bool) []string {
+	texts := p.query()[p.name]
+	switch {
+	case !isList || len(texts) != 1 || p.separator == "":
+		return texts
+	case p.separator != ",": // clients encode spaces and pipes also between the elements
+		return strings.Split(texts[0], p.separator)
+	}
+	for pair := range strings.SplitSeq(p.rawQuery(), "&") {
+		key, value, _ := strings.Cut(pair, "=")
+		if decoded, err := url.QueryUnescape(key); err == nil && decoded == p.name {
+			return splitEncoded(value, url.QueryUnescape)
+		}
+	}
+	return nil
+}
+
+func (p *Parameter) rawQuery() string {
+	if p.reserved {
+		return strings.ReplaceAll(p.request.http.URL.RawQuery, "+", "%2B")
+	}
+	return p.request.http.URL.RawQuery
+}
+
+// query returns the parsed query.
+func (p *Parameter) query() url.Values {
+	if p.request.http.URL.RawQuery == "" || p.request.query != nil && !p.reserved {
+		return p.request.query
+	}
+	query, err := url.ParseQuery(p.rawQuery())
+	if err != nil {
+		p.request.fail(badRequest(err, "The query is not validly encoded"))
+	}
+	if !p.reserved {
+		p.request.query = query
+	}
+	return query
+}
+
+// splitEncoded splits a list at its commas, and then decodes the elements, which may contain %2C.
+// Elements that are not validly encoded remain as they are.
+func splitEncoded(list string, decode func(string) (string, error)) []string {
+	elements := strings.Split(list, ",")
+	for i, element := range elements {
+		if decoded, err := decode(element); err == nil {
+			elements[i] = decoded
+		}
+	}
+	return elements
+}

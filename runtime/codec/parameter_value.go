@@ -1,0 +1,140 @@
+package codec
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"strconv"
+
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+)
+
+// Required returns the value of a required parameter. If the optional prefix of a path is missing, its
+// value is empty.
+func Required[T any](p Parameter) T {
+	var value T
+	p.read(reflect.ValueOf(&value).Elem(), true)
+	return value
+}
+
+// Optional returns the value of an optional parameter, or nil.
+func Optional[T any](p Parameter) *T {
+	var value T
+	if !p.read(reflect.ValueOf(&value).Elem(), false) {
+		return nil
+	}
+	return &value
+}
+
+// OptionalList returns the elements of an optional list, or nil.
+func OptionalList[T any](p Parameter) []T {
+	var list []T
+	p.read(reflect.ValueOf(&list).Elem(), false)
+	return list
+}
+
+// read stores the value of the parameter in dest, and reports whether the request has the parameter.
+func (p *Parameter) read(dest reflect.Value, required bool) bool {
+	isList := dest.Kind() == reflect.Slice && !p.isJSON
+	var buffer [1]string
+	texts := p.appendTexts(buffer[:0], isList)
+	if len(texts) == 0 {
+		if required && p.in != inPath {
+			p.request.fail(badRequest(nil, "%s is required", p.label()))
+		}
+		return false
+	}
+	p.request.fail(p.set(dest, texts, isList))
+	return true
+}
+
+// set parses and checks the texts of the parameter, and stores them in dest.
+func (p *Parameter) set(dest reflect.Value, texts []string, isList bool) error {
+	switch {
+	case isList:
+		dest.Set(reflect.MakeSlice(dest.Type(), len(texts), len(texts)))
+		for i, text := range texts {
+			if err := p.setScalar(dest.Index(i), text); err != nil {
+				return err
+			}
+		}
+	case len(texts) > 1:
+		return badRequest(nil, "%s is given %d times", p.label(), len(texts))
+	case p.isJSON:
+		if err := decode([]byte(texts[0]), p.shape, dest); err != nil {
+			return badRequest(nil, "%s is not valid JSON, or does not fit its schema: %s", p.label(), err)
+		}
+		return nil
+	default:
+		if err := p.setScalar(dest, texts[0]); err != nil {
+			return err
+		}
+	}
+	return p.check(dest)
+}
+
+// check checks a parsed value against the shape of the parameter.
+func (p *Parameter) check(value reflect.Value) error {
+	if p.shape == nil {
+		return nil
+	}
+	var texts []string // in JSON's spelling: true for True, and 7 for 007
+	if value.Kind() != reflect.Slice {
+		texts = append(texts, fmt.Sprint(value))
+	} else {
+		for _, element := range value.Seq2() {
+			if text := fmt.Sprint(element); text != "" || p.in != inHeader { // RFC 9110 section 5.6.1.2
+				texts = append(texts, text)
+			}
+		}
+	}
+	if err := checkTexts(texts, p.shape); err != nil {
+		return p.invalid(err)
+	}
+	return nil
+}
+
+// invalid returns the error response for a value that does not have the shape of the parameter.
+func (p *Parameter) invalid(err *shapeError) error {
+	return badRequest(nil, "%s%s %s", p.label(), err.pointer(), err.problem)
+}
+
+// setScalar parses a string, a number or a boolean, and stores it in the field.
+func (p *Parameter) setScalar(field reflect.Value, text string) error {
+	var err error
+	var want string
+	switch bits := field.Type(); field.Kind() {
+	case reflect.String:
+		if field.Type() == reflect.TypeFor[json.Number]() && !jsonread.IsNumber([]byte(text)) {
+			want, err = "a number", strconv.ErrSyntax
+		}
+		field.SetString(text)
+	case reflect.Bool:
+		var value bool
+		want = "true or false"
+		value, err = strconv.ParseBool(text)
+		field.SetBool(value)
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		var value int64
+		want = "an integer"
+		value, err = strconv.ParseInt(text, 10, bits.Bits())
+		field.SetInt(value)
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		var value uint64
+		want = "a positive integer"
+		value, err = strconv.ParseUint(text, 10, bits.Bits())
+		field.SetUint(value)
+	case reflect.Float32, reflect.Float64:
+		var value float64
+		want = "a number"
+		value, err = strconv.ParseFloat(text, bits.Bits())
+		field.SetFloat(value)
+	default:
+		return fmt.Errorf("%s has the unsupported type %s", p.label(), field.Type())
+	}
+	if errors.Is(err, strconv.ErrRange) || errors.Is(err, strconv.ErrSyntax) {
+		return badRequest(err, "%s must be %s, not %s", p.label(), want, strconv.Quote(shorten(text)))
+	}
+	return err
+}

@@ -1,0 +1,91 @@
+package codec
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"reflect"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+// Respond writes the result of a function as the success response. The result may be nil if the
+// function has chosen another status with runtime.SetStatus.
+//
+// mediaTypes are the media types in the spec. The default is application/json. If they include
+// text/plain, a string is sent without encoding. A []byte gets the first media type that is neither
+// JSON nor text/plain.
+func Respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, mediaTypes ...string) error {
+	status := runtime.ResponseStatus(r.Context())
+	if isNil(result) && status == op.Status {
+		return fmt.Errorf("the function for %s returned neither a response nor an error", op.ID)
+	}
+	if isNil(result) || status == http.StatusNoContent || status == http.StatusNotModified {
+		return RespondEmpty(w, r)
+	}
+	mediaType, encode := resultEncoder(result, mediaTypes)
+	if runtime.DeferBodyParts(w, r, encode) {
+		runtime.WriteResponse(w, r, mediaType, nil)
+		return nil
+	}
+	parts, err := encode()
+	if err != nil {
+		return fmt.Errorf("encoding the response: %w", err)
+	}
+	runtime.WriteResponse(w, r, mediaType, parts[0])
+	for _, part := range parts[1:] {
+		_, _ = w.Write(part) // fails only if the client has disconnected
+	}
+	return nil
+}
+
+// RespondEmpty writes a success response without a body.
+func RespondEmpty(w http.ResponseWriter, r *http.Request) error {
+	runtime.WriteResponse(w, r, "", nil)
+	return nil
+}
+
+func isNil(result any) bool {
+	switch v := reflect.ValueOf(result); v.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map:
+		return v.IsNil()
+	}
+	return result == nil
+}
+
+// resultEncoder returns the media type of the response to a result, and the function that returns the
+// parts of its body.
+func resultEncoder(result any, declared []string) (mediaType string, encode func() ([][]byte, error)) {
+	find := func(matches func(string) bool) string {
+		for _, mediaType := range declared {
+			if base, _, _ := strings.Cut(mediaType, ";"); matches(base) {
+				return mediaType
+			}
+		}
+		return ""
+	}
+	isText := func(t string) bool { return t == textType }
+	isJSON := func(t string) bool { return strings.HasSuffix(t, "/json") || strings.HasSuffix(t, "+json") }
+	switch value := result.(type) {
+	case *[]byte:
+		return resultEncoder(*value, declared)
+	case *string:
+		return resultEncoder(*value, declared)
+	case []byte:
+		mediaType = find(func(t string) bool { return !isText(t) && !isJSON(t) })
+		if mediaType == "" {
+			mediaType = find(isText)
+		}
+		if mediaType == "" || strings.Contains(mediaType, "*") {
+			mediaType = "application/octet-stream"
+		}
+		return mediaType, func() ([][]byte, error) { return [][]byte{value}, nil }
+	case string:
+		if mediaType = find(isText); mediaType != "" {
+			return mediaType, func() ([][]byte, error) { return [][]byte{[]byte(value)}, nil }
+		}
+	}
+	return cmp.Or(find(isJSON), jsonType), func() ([][]byte, error) { return jsoncodec.MarshalBody(result) }
+}

@@ -1,0 +1,97 @@
+package codec
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+)
+
+// ErrOtherVariant is the error of a union's As method if the union has another variant.
+var ErrOtherVariant = errors.New("the union has another variant")
+
+// Variant distinguishes a variant of a union from the other variants.
+type Variant struct {
+	// Types are the JSON types of the variant. Zero allows all.
+	Types JSONType
+	// Values are the possible strings in the member Tag, if an object has this member. Without a Tag,
+	// they are the possible strings of the value itself. Nil allows all.
+	Tag    string
+	Values []string
+	// Required members must be present in an object, and Forbidden members must be absent.
+	Required, Forbidden []string
+}
+
+// As decodes the text of a union as the variant T. The text must fit one of the descriptions. A
+// variant has several descriptions if it is a union itself.
+func As[T any](union []byte, descriptions ...Variant) (value T, err error) {
+	var mismatch *shapeError
+	for _, description := range descriptions {
+		if mismatch = description.match(union); mismatch == nil {
+			break
+		}
+	}
+	if mismatch != nil {
+		return value, fmt.Errorf("%w than %T: %w", ErrOtherVariant, value, mismatch)
+	}
+	err = Unmarshal(union, &value)
+	return value, err
+}
+
+// Discriminator returns the string in a member of a union. It is empty if the member is missing.
+func Discriminator(union []byte, member string) (string, error) {
+	r := jsonread.New(union)
+	if c := r.Peek(); c != '{' && c != 'n' {
+		return "", errors.New("the union is not an object")
+	}
+	if !r.Find(member) || r.Peek() == 'n' {
+		return "", nil
+	}
+	if found := nextType(&r); found != JSONString {
+		return "", wrongType(JSONString, found).within(member)
+	}
+	return string(r.Text()), nil
+}
+
+// match returns the reason why a text is not this variant, or nil.
+func (v Variant) match(text []byte) *shapeError {
+	start := jsonread.New(text)
+	found := nextType(&start)
+	switch r := start; {
+	case len(text) == 0:
+		return &shapeError{problem: "is not set"}
+	case !v.Types.allows(found):
+		return wrongType(v.Types, found)
+	case found == JSONString && v.Tag == "":
+		return v.matchValue(&r)
+	case found != JSONObject:
+		return nil
+	case v.Tag != "" && r.Find(v.Tag):
+		if err := v.matchValue(&r); err != nil {
+			return err.within(v.Tag)
+		}
+	}
+	for _, name := range v.Required {
+		if r := start; !r.Find(name) {
+			return &shapeError{[]string{name}, "is missing"}
+		}
+	}
+	for _, name := range v.Forbidden {
+		if r := start; r.Find(name) {
+			return &shapeError{[]string{name}, "is present"}
+		}
+	}
+	return nil
+}
+
+func (v Variant) matchValue(r *jsonread.Reader) *shapeError {
+	if v.Values == nil || r.Peek() == 'n' && !slices.Contains(v.Required, v.Tag) { // null means absent
+		return nil
+	}
+	if value := string(r.Text()); !slices.Contains(v.Values, value) {
+		return &shapeError{problem: "is " + strconv.Quote(shorten(value))}
+	}
+	return nil
+}
