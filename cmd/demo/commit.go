@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -16,44 +15,48 @@ import (
 	"github.com/onceberg/onceberg/client/clienttest"
 )
 
-// demonstrateRetries commits to a table with a key and to a table without a key. It loses the first
-// response to each commit.
+const tablesPath = "/v1/namespaces/demo/tables"
+
+// demonstrateRetries sends requests with and without a key, and loses the first response to each.
 func demonstrateRetries(ctx context.Context, out io.Writer, url string) error {
 	if _, err := send(ctx, http.MethodPost, url+"/v1/namespaces", "", `{"namespace": ["demo"]}`); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "\nCommit to a table with an idempotency key, and lose the response:")
-	key := uuid.Must(uuid.NewV7()).String()
-	if err := commitAndRetry(ctx, out, url, "with_key", key, result{http.StatusOK, true, true}); err != nil {
+	fmt.Fprintln(out, "\nCreate a table without an idempotency key, and lose the response:")
+	if err := sendTwice(ctx, out, url, tablesPath, "", newTable("without_key"), result{http.StatusConflict, false}); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "The client got the stored response. The commit was applied once.")
+	fmt.Fprintln(out, "The client gets an error, although its own request has created the table.")
 
-	fmt.Fprintln(out, "\nThe same without a key:")
-	if err := commitAndRetry(ctx, out, url, "without_key", "", result{http.StatusConflict, false, false}); err != nil {
+	fmt.Fprintln(out, "\nThe same with a key:")
+	if err := sendTwice(ctx, out, url, tablesPath, newKey(), newTable("with_key"), result{http.StatusOK, true}); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "But the commit was applied. Without the file, the table can no longer be read.")
-	return nil
+	fmt.Fprintln(out, "The client gets the stored response.")
+
+	fmt.Fprintln(out, "\nCommit a snapshot with a key, as Spark does. After a 409, an engine would delete files that the table uses:")
+	if err := commitTwice(ctx, out, url, "with_key", newKey()); err != nil {
+		return err
+	}
+	fmt.Fprintln(out, "\nCommit without a key, as DuckDB does. The server recognises the snapshot:")
+	return commitTwice(ctx, out, url, "without_key", "")
 }
 
-// result is the result of commitAndRetry.
+func newKey() string { return uuid.Must(uuid.NewV7()).String() }
+
+func newTable(name string) string {
+	return `{"name": "` + name + `", "schema": {"type": "struct", "fields": [{"id": 1, "name": "id", "type": "long", "required": true}]}}`
+}
+
+// result describes the response to a retry.
 type result struct {
-	status     int  // of the retry
-	replayed   bool // the retry got the stored response
-	fileExists bool // the file of the snapshot exists
+	status   int
+	replayed bool // it is the stored response
 }
 
-const tablesPath = "/v1/namespaces/demo/tables"
-
-// commitAndRetry creates a table, and commits a snapshot through a proxy that drops the response. Then
-// it sends the same commit again. If the retry gets an error response, commitAndRetry deletes the file
-// of the snapshot, as engines do. It returns an error if the result differs from want.
-func commitAndRetry(ctx context.Context, out io.Writer, url, name, key string, want result) error {
-	file, body, err := prepareCommit(ctx, url, name)
-	if err != nil {
-		return err
-	}
+// sendTwice sends a request through a proxy that drops the response, and then sends it again. It
+// returns an error if the second response differs from want.
+func sendTwice(ctx context.Context, out io.Writer, url, path, key, body string, want result) error {
 	var attempts atomic.Int32
 	proxy, err := clienttest.NewProxy(url, func(*http.Request) clienttest.Fault {
 		if attempts.Add(1) == 1 {
@@ -65,62 +68,55 @@ func commitAndRetry(ctx context.Context, out io.Writer, url, name, key string, w
 		return err
 	}
 	defer proxy.Close()
-	fmt.Fprintf(out, "  POST %s/%s\n", tablesPath, name)
+	fmt.Fprintf(out, "  POST %s\n", path)
 	if key != "" {
 		fmt.Fprintf(out, "  Idempotency-Key: %s\n", key)
 	}
-	if first, err := send(ctx, http.MethodPost, proxy.URL+tablesPath+"/"+name, key, body); err == nil || first.status != 0 {
+	if first, err := send(ctx, http.MethodPost, proxy.URL+path, key, body); err == nil || first.status != 0 {
 		return fmt.Errorf("the proxy did not lose the response: status %d", first.status)
 	}
 	fmt.Fprintln(out, "  attempt 1: no response")
-	retry, err := send(ctx, http.MethodPost, proxy.URL+tablesPath+"/"+name, key, body)
+	retry, err := send(ctx, http.MethodPost, proxy.URL+path, key, body)
 	fmt.Fprintf(out, "  attempt 2: %d", retry.status)
 	if retry.replayed {
 		fmt.Fprint(out, ", Idempotency-Replayed: true")
 	}
+	if err != nil {
+		fmt.Fprintf(out, ", %v", err)
+	}
 	fmt.Fprintln(out)
-	if err != nil {
-		fmt.Fprintf(out, "  %v\n  The client concludes that the commit failed, and deletes its file, as engines do.\n", err)
-		if err := os.Remove(file); err != nil {
-			return err
-		}
-	}
-
-	table, err := send(ctx, http.MethodGet, url+tablesPath+"/"+name, "", "")
-	if err != nil {
-		return err
-	}
-	if len(table.Metadata.Snapshots) != 1 {
-		return fmt.Errorf("the table has %d snapshots, not 1", len(table.Metadata.Snapshots))
-	}
-	_, err = os.Stat(strings.TrimPrefix(table.Metadata.Snapshots[0].ManifestList, "file://"))
-	got := result{retry.status, retry.replayed, err == nil}
-	fmt.Fprintf(out, "  The table has 1 snapshot. The snapshot's file exists: %t\n", got.fileExists)
-	if got != want {
+	if got := (result{retry.status, retry.replayed}); got != want {
 		return fmt.Errorf("the result is %+v, not %+v", got, want)
 	}
 	return nil
 }
 
-// prepareCommit creates a table and writes the file of its first snapshot. It returns the
-// file and the request body that commits the snapshot.
-func prepareCommit(ctx context.Context, url, name string) (file, body string, err error) {
-	table, err := send(ctx, http.MethodPost, url+tablesPath, "",
-		`{"name": "`+name+`", "schema": {"type": "struct", "fields": [{"id": 1, "name": "id", "type": "long", "required": true}]}}`)
+// commitTwice commits the first snapshot of a table with sendTwice, and checks that it was applied once.
+func commitTwice(ctx context.Context, out io.Writer, url, name, key string) error {
+	path := tablesPath + "/" + name
+	table, err := send(ctx, http.MethodGet, url+path, "", "")
 	if err != nil {
-		return "", "", err
+		return err
 	}
-	// This file lists the data files of the snapshot. The catalog does not read it, so it can
-	// be empty.
-	file = strings.TrimPrefix(table.Metadata.Location, "file://") + "/metadata/snap-1.avro"
-	body = fmt.Sprintf(`{
+	// The catalog does not read the manifest list, so the demo does not write it.
+	body := fmt.Sprintf(`{
 		"requirements": [{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": null}],
 		"updates": [
 			{"action": "add-snapshot", "snapshot": {"snapshot-id": 1, "sequence-number": 1, "timestamp-ms": %d,
 				"schema-id": 0, "summary": {"operation": "append"}, "manifest-list": %q}},
 			{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 1}
-		]}`, time.Now().UnixMilli(), "file://"+file)
-	return file, body, os.WriteFile(file, nil, 0o600)
+		]}`, time.Now().UnixMilli(), table.Metadata.Location+"/metadata/snap-1.avro")
+	if err := sendTwice(ctx, out, url, path, key, body, result{http.StatusOK, key != ""}); err != nil {
+		return err
+	}
+	if table, err = send(ctx, http.MethodGet, url+path, "", ""); err != nil {
+		return err
+	}
+	if len(table.Metadata.Snapshots) != 1 {
+		return fmt.Errorf("the table has %d snapshots, not 1", len(table.Metadata.Snapshots))
+	}
+	fmt.Fprintln(out, "The table has 1 snapshot. The commit was applied once.")
+	return nil
 }
 
 // response is a response of the catalog.
@@ -130,9 +126,7 @@ type response struct {
 
 	Metadata struct {
 		Location  string
-		Snapshots []struct {
-			ManifestList string `json:"manifest-list"`
-		}
+		Snapshots []json.RawMessage
 	}
 	Error struct{ Type, Message string }
 }

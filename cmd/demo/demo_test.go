@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -22,9 +21,9 @@ func TestDemo(t *testing.T) {
 	for _, part := range []string{
 		"generated is up to date",
 		"18 idempotent",
-		"attempt 1: no response\n  attempt 2: 200, Idempotency-Replayed: true\n  The table has 1 snapshot. The snapshot's file exists: true\n",
-		"attempt 1: no response\n  attempt 2: 409\n",
-		"The snapshot's file exists: false\n",
+		"attempt 1: no response\n  attempt 2: 409, AlreadyExistsException",
+		"attempt 1: no response\n  attempt 2: 200, Idempotency-Replayed: true\nThe table has 1 snapshot.",
+		"attempt 1: no response\n  attempt 2: 200\nThe table has 1 snapshot.",
 	} {
 		if !strings.Contains(out.String(), part) {
 			t.Errorf("the output lacks %q", part)
@@ -53,32 +52,29 @@ func TestDemonstrateRetriesFindsFaults(t *testing.T) {
 		fault        string
 		retry        int // status of the retry with a key
 		replayed     string
-		retryWithout int // status of the retry without a key
+		retryWithout int // status of a repeated commit without a key
 		snapshots    int
 		want         string
 	}{
-		{"none", 200, "true", 409, 1, ""},
-		{"keys are ignored", 409, "", 409, 1, "the result is {status:409 replayed:false fileExists:false}"},
-		{"replays are not marked", 200, "", 409, 1, "the result is {status:200 replayed:false fileExists:true}"},
-		{"commits are applied twice", 200, "true", 409, 2, "the table has 2 snapshots"},
-		{"requirements are ignored", 200, "true", 200, 1, "the result is {status:200 replayed:false fileExists:true}"},
+		{"none", 200, "true", 200, 1, ""},
+		{"keys are ignored", 409, "", 200, 1, "the result is {status:409 replayed:false}"},
+		{"replays are not marked", 200, "", 200, 1, "the result is {status:200 replayed:false}"},
+		{"commits are applied twice", 200, "true", 200, 2, "the table has 2 snapshots"},
+		{"repeated commits are refused", 200, "true", 409, 1, "the result is {status:409 replayed:false}"},
 	} {
 		t.Run(c.fault, func(t *testing.T) {
 			t.Parallel()
-			folder := t.TempDir()
-			if err := os.Mkdir(filepath.Join(folder, "metadata"), 0o700); err != nil {
-				t.Fatal(err)
-			}
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				snapshot := map[string]string{"manifest-list": "file://" + folder + "/metadata/snap-1.avro"}
-				metadata := map[string]any{"location": "file://" + folder, "snapshots": []any{snapshot, snapshot}[:c.snapshots]}
+				metadata := map[string]any{"snapshots": make([]struct{}, c.snapshots)}
 				status := http.StatusOK
-				if r.Method == http.MethodPost && strings.Contains(r.URL.Path, "/tables/") {
+				switch {
+				case r.Header.Get("Idempotency-Key") != "":
+					status = c.retry
+					w.Header().Set("Idempotency-Replayed", c.replayed)
+				case r.URL.Path == tablesPath:
+					status = http.StatusConflict
+				case r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, tablesPath):
 					status = c.retryWithout
-					if r.Header.Get("Idempotency-Key") != "" {
-						status = c.retry
-						w.Header().Set("Idempotency-Replayed", c.replayed)
-					}
 				}
 				body := map[string]any{"metadata": metadata}
 				if status != http.StatusOK {

@@ -1,6 +1,6 @@
 // Command demo shows why commits need idempotency keys. It generates the handlers from
-// Iceberg's spec, and starts the server in examples/catalog. Then it commits to a table and
-// loses the response, first with a key and then without.
+// Iceberg's spec, and starts the server in examples/catalog. Then it creates tables and commits
+// to them, with and without a key, and loses the first response to each request.
 //
 // Run it in a checkout. The exit status is 1 if a step does not have the expected result.
 package main

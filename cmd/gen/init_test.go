@@ -1,10 +1,7 @@
 package main
 
 import (
-	"net/http"
-	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -23,37 +20,6 @@ func writeFile(t *testing.T, name, text string) {
 }
 
 // TestInit in package tests runs the new servers.
-func TestInitExistingModule(t *testing.T) {
-	t.Parallel()
-	module := t.TempDir()
-	const program = "package main\n\nfunc main() {}\n"
-	writeFile(t, filepath.Join(module, "go.mod"), "module example.com/team\n\ngo 1.25\n")
-	writeFile(t, filepath.Join(module, "team.go"), "package team\n")
-	folder := filepath.Join(module, "cmd", "catalog")
-	writeFile(t, filepath.Join(folder, "main.go"), program)
-
-	if r := gen("", "init", "--dir", folder, "--spec", icebergSpec); r.code != exitOK {
-		t.Fatalf("%+v", r)
-	}
-	if text, err := os.ReadFile(filepath.Join(folder, "main.go")); err != nil || string(text) != program {
-		t.Errorf("main.go changed: %v\n%s", err, text)
-	}
-	vet := exec.CommandContext(t.Context(), "go", "vet", "./...")
-	vet.Dir, vet.Env = module, append(os.Environ(), "GOWORK=off")
-	if out, err := vet.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
-	if r := gen("", "init", "--dir", folder, "--spec", "init_test.go"); r.code == exitOK {
-		t.Errorf("a Go file is accepted as a spec: %+v", r)
-	}
-	if r := gen("", "init", "--dir", folder, "--spec", icebergSpec); r.code != exitOK {
-		t.Errorf("the correct spec does not replace the wrong one: %+v", r)
-	}
-	if r := gen("", "init", "--dir", folder); r.code != exitOK {
-		t.Errorf("another run needs the spec again: %+v", r)
-	}
-}
-
 func TestInitErrors(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -61,13 +27,16 @@ func TestInitErrors(t *testing.T) {
 		args       []string
 		want       string
 	}{
-		"other package":      {"team.go", "package team\n", nil, "belongs to package team"},
-		"other folder":       {"onceberg.yaml", "out: api\n", nil, "out and package must be catalog"},
-		"other router":       {"onceberg.yaml", "out: catalog\npackage: catalog\n", nil, "add --router echo"},
-		"unknown router":     {"", "", []string{"--router", "gin"}, `"gin" is not one of`},
-		"flag of generate":   {"", "", []string{"--out", "api"}, "no flag --out"},
-		"missing spec":       {"", "", []string{"--spec", "missing.yaml"}, "missing.yaml"},
-		"folder of onceberg": {"", "", []string{"--dir", "testdata/server"}, "in a checkout of onceberg"},
+		"invalid Go file":     {"team.go", "team\n", nil, "team.go:1"},
+		"no spec in the file": {"onceberg.yaml", "out: api\n", nil, "spec must name a file"},
+		"other router":        {"onceberg.yaml", "spec: s.yaml\n", []string{"--router", "http"}, "router is echo"},
+		"out is outside":      {"onceberg.yaml", "spec: s.yaml\nout: ../api\n", nil, "outside of the module"},
+		"generator fails":     {"onceberg.yaml", "spec: s.yaml\nonly: [missing]\n", nil, "no operation missing"},
+		"not a spec":          {"", "", []string{"--spec", "init_test.go"}, "init_test.go"},
+		"unknown router":      {"", "", []string{"--router", "gin"}, `"gin" is not one of`},
+		"flag of generate":    {"", "", []string{"--out", "api"}, "no flag --out"},
+		"missing spec":        {"", "", []string{"--spec", "missing.yaml"}, "missing.yaml"},
+		"folder of onceberg":  {"", "", []string{"--dir", "testdata/server"}, "in a checkout of onceberg"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -87,22 +56,5 @@ func TestInitErrors(t *testing.T) {
 				t.Errorf("init wrote %v (%v)", after, err)
 			}
 		})
-	}
-}
-
-func TestDownload(t *testing.T) {
-	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/spec" {
-			w.WriteHeader(http.StatusNotFound)
-		}
-		_, _ = w.Write([]byte("openapi: 3.1.1"))
-	}))
-	defer server.Close()
-	if text, err := download(t.Context(), server.URL+"/spec"); err != nil || string(text) != "openapi: 3.1.1" {
-		t.Errorf("%q, %v", text, err)
-	}
-	if text, err := download(t.Context(), server.URL+"/other"); err == nil {
-		t.Errorf("the body of a 404 is used: %q", text)
 	}
 }

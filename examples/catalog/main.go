@@ -1,10 +1,11 @@
-// Command catalog-server is a small Iceberg catalog with namespaces and tables. It stores them in an SQLite
-// database and in a folder with metadata files.
+// Command catalog-server is an Iceberg REST catalog with namespaces and tables. It stores them in
+// SQLite or PostgreSQL, and in a folder with metadata files.
 package main
 
 //go:generate go tool gen
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -13,22 +14,18 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"syscall"
 	"time"
-
-	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/store/purge"
-	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
 func main() {
 	listen := flag.String("listen", "127.0.0.1:8181", "address to listen on")
-	folder := flag.String("folder", "data", "folder for the database and the tables")
+	folder := flag.String("folder", "data", "folder for the tables and the SQLite database")
+	dsn := flag.String("dsn", "", "database, such as postgres://user@host/catalog (default $CATALOG_DSN, or SQLite in the folder)")
 	flag.Parse()
-	err := fmt.Errorf("unknown argument %q", flag.Arg(0))
+	err := errors.New("the server takes only flags; -help lists them")
 	if flag.NArg() == 0 {
-		err = run(*listen, *folder)
+		err = run(*listen, *folder, cmp.Or(*dsn, os.Getenv("CATALOG_DSN")))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -36,46 +33,23 @@ func main() {
 	}
 }
 
-func run(listen, folder string) error {
+// run serves requests until the process gets a signal to stop.
+func run(listen, folder, dsn string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	folder, err := filepath.Abs(folder)
+	s, err := openServer(ctx, folder, dsn)
 	if err != nil {
 		return err
 	}
-	db, err := openDatabase(ctx, folder)
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-
-	records, err := sqlstore.New(db, sqlstore.Options{})
-	if err != nil {
-		return err
-	}
-	defer records.Close()
-	purger, err := purge.New(records, time.Hour, purge.Options{})
-	if err != nil {
-		return err
-	}
-	go purger.Run(ctx) // deletes expired records
-
-	// In transactional mode, a transaction stores both the changes of a request and its
-	// idempotency record.
-	guard, err := runtime.NewGuard(records, runtime.Config{Mode: runtime.ModeTransactional})
-	if err != nil {
-		return err
-	}
-	defer guard.Close(context.Background())
+	defer s.Close()
 
 	listener, err := net.Listen("tcp", listen)
 	if err != nil {
 		return err
 	}
 	fmt.Println("http://" + listener.Addr().String())
-	s := &server{db: db, folder: folder}
 	httpServer := &http.Server{
-		Handler:           newHandler(s.api(), guard),
+		Handler:           s.handler(),
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       time.Minute, // for the whole request
 	}

@@ -1,63 +1,79 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
-	"errors"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/store/sqlstore"
 
 	"github.com/onceberg/onceberg/examples/catalog/catalog"
 )
 
 func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
-	if len(in.Body.Namespace) != 1 {
-		return nil, runtime.Errorf(http.StatusBadRequest, "", "A namespace must have one level, not %d", len(in.Body.Namespace))
+	levels := in.Body.Namespace
+	row := &namespaceRow{Name: strings.Join(levels, separator), Properties: map[string]string{}}
+	if slices.Contains(levels, "") || strings.Count(row.Name, separator) != len(levels)-1 {
+		return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid namespace: %q", levels)
 	}
-	created := namespace{Name: in.Body.Namespace[0], Properties: map[string]string{}}
-	if err := checkName(created.Name); err != nil {
+	if err := cmp.Or(checkName(row.Name), row.setProperties(valueOf(in.Body.Properties))); err != nil {
 		return nil, err
 	}
-	if in.Body.Properties != nil {
-		created.Properties = *in.Body.Properties
+	if parent := strings.Join(levels[:len(levels)-1], separator); parent != "" {
+		if _, err := s.findNamespace(ctx, parent); isNotFound(err) { // the spec has no 404 for this operation
+			return nil, runtime.Errorf(http.StatusBadRequest, "", "Parent namespace does not exist: %s", withDots(parent))
+		} else if err != nil {
+			return nil, err
+		}
 	}
-	// sqlstore.DB returns the transaction of a request with a key, and s.db otherwise.
-	result, err := sqlstore.DB(ctx, s.db).NewInsert().Model(&created).Ignore().Exec(ctx)
+	result, err := s.conn(ctx).NewInsert().Model(row).Ignore().Exec(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if rows, _ := result.RowsAffected(); rows == 0 {
-		return nil, runtime.Errorf(http.StatusConflict, "AlreadyExistsException", "Namespace already exists: %s", created.Name)
+		return nil, runtime.Errorf(http.StatusConflict, "AlreadyExistsException", "Namespace already exists: %s", withDots(row.Name))
 	}
-	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace, Properties: &created.Properties}, nil
+	return &catalog.CreateNamespaceResponse{Namespace: levels, Properties: &row.Properties}, nil
 }
 
 func (s *server) listNamespaces(ctx context.Context, in catalog.ListNamespacesInput) (*catalog.ListNamespacesResponse, error) {
-	names := []catalog.Namespace{}
-	if in.Parent != nil && *in.Parent != "" { // namespaces are not nested
-		_, err := s.findNamespace(ctx, *in.Parent)
-		return &catalog.ListNamespacesResponse{Namespaces: &names}, err
+	names, err := s.childNamespaces(ctx, valueOf(in.Parent))
+	if err != nil {
+		return nil, err
 	}
-	var found []namespace
-	err := sqlstore.DB(ctx, s.db).NewSelect().Model(&found).Order("name").Scan(ctx)
-	for _, n := range found {
-		names = append(names, catalog.Namespace{n.Name})
+	page, next, err := selectPage(names, in.PageToken, in.PageSize)
+	namespaces := []catalog.Namespace{}
+	for _, name := range page {
+		namespaces = append(namespaces, strings.Split(name, separator))
 	}
-	return &catalog.ListNamespacesResponse{Namespaces: &names}, err
+	return &catalog.ListNamespacesResponse{Namespaces: &namespaces, NextPageToken: next}, err
+}
+
+// childNamespaces returns the namespaces directly below a parent. An empty parent is the top level.
+func (s *server) childNamespaces(ctx context.Context, parent string) (names []string, err error) {
+	prefix := ""
+	if parent != "" {
+		if _, err := s.findNamespace(ctx, parent); err != nil {
+			return nil, err
+		}
+		prefix = parent + separator
+	}
+	err = s.conn(ctx).NewSelect().Table("namespaces").Column("name").Where("substr(name, 1, length(?0)) = ?0", prefix).Scan(ctx, &names)
+	return slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name[len(prefix):], separator) }), err
 }
 
 func (s *server) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMetadataInput) (*catalog.GetNamespaceResponse, error) {
-	found, err := s.findNamespace(ctx, in.Namespace)
+	row, err := s.findNamespace(ctx, in.Namespace)
 	if err != nil {
 		return nil, err
 	}
 	return &catalog.GetNamespaceResponse{
-		Namespace: catalog.Namespace{found.Name}, Properties: nullable.NewNullableWithValue(found.Properties),
+		Namespace: strings.Split(row.Name, separator), Properties: nullable.NewNullableWithValue(row.Properties),
 	}, nil
 }
 
@@ -66,35 +82,57 @@ func (s *server) namespaceExists(ctx context.Context, in catalog.NamespaceExists
 	return err
 }
 
+func (s *server) updateProperties(ctx context.Context, in catalog.UpdatePropertiesInput) (*catalog.UpdateNamespacePropertiesResponse, error) {
+	row, err := s.findNamespace(ctx, in.Namespace)
+	if err != nil {
+		return nil, err
+	}
+	updates, removed, missing := valueOf(in.Body.Updates), []string{}, []string{}
+	for _, name := range valueOf(in.Body.Removals) {
+		if _, ok := updates[name]; ok {
+			return nil, runtime.Errorf(http.StatusUnprocessableEntity, "", "Property is in both updates and removals: %s", name)
+		}
+		if _, ok := row.Properties[name]; ok {
+			removed = append(removed, name)
+		} else {
+			missing = append(missing, name)
+		}
+		delete(row.Properties, name)
+	}
+	if err := row.setProperties(updates); err != nil {
+		return nil, err
+	}
+	_, err = s.conn(ctx).NewUpdate().Model(row).WherePK().Exec(ctx)
+	return &catalog.UpdateNamespacePropertiesResponse{
+		Updated: slices.Sorted(maps.Keys(updates)), Removed: removed, Missing: nullable.NewNullableWithValue(missing),
+	}, err
+}
+
+func (row *namespaceRow) setProperties(properties map[string]string) error {
+	for name, value := range properties {
+		if strings.Contains(name+value, "\x00") { // PostgreSQL cannot store it
+			return runtime.Errorf(http.StatusBadRequest, "", "Property %q contains the character NUL", name)
+		}
+		row.Properties[name] = value
+	}
+	return nil
+}
+
 func (s *server) dropNamespace(ctx context.Context, in catalog.DropNamespaceInput) error {
-	found, err := s.findNamespace(ctx, in.Namespace)
+	tables, err := s.tableNames(ctx, in.Namespace)
 	if err != nil {
 		return err
 	}
-	result, err := sqlstore.DB(ctx, s.db).NewDelete().Model(found).WherePK().
-		Where("NOT EXISTS (SELECT * FROM tables WHERE namespace = ?)", found.Name).Exec(ctx)
+	children, err := s.childNamespaces(ctx, in.Namespace)
 	if err != nil {
 		return err
 	}
-	if rows, _ := result.RowsAffected(); rows == 0 {
-		return runtime.Errorf(http.StatusConflict, "NamespaceNotEmptyException", "Namespace is not empty: %s", found.Name)
+	if len(tables)+len(children) > 0 {
+		return runtime.Errorf(http.StatusConflict, "NamespaceNotEmptyException", "Namespace is not empty: %s", withDots(in.Namespace))
 	}
-	return nil
+	_, err = s.conn(ctx).NewDelete().Model(&namespaceRow{Name: in.Namespace}).WherePK().Exec(ctx)
+	return err
 }
 
-// checkName returns an error for the name of a namespace or table that paths or the database cannot contain.
-func checkName(name string) error {
-	if name == "" || strings.Contains(name, "\x00") {
-		return runtime.Errorf(http.StatusBadRequest, "", "Invalid name: %q", name)
-	}
-	return nil
-}
-
-func (s *server) findNamespace(ctx context.Context, name string) (*namespace, error) {
-	found := &namespace{Name: name}
-	err := sqlstore.DB(ctx, s.db).NewSelect().Model(found).WherePK().Scan(ctx)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil, runtime.Errorf(http.StatusNotFound, "NoSuchNamespaceException", "Namespace does not exist: %s", name)
-	}
-	return found, err
-}
+// valueOf returns the value of an optional field, or the zero value if the field is missing.
+func valueOf[T any](optional *T) T { return *cmp.Or(optional, new(T)) }

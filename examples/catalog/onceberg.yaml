@@ -1,9 +1,12 @@
-# Configuration of the generator. "go generate" writes the code again.
+# Configuration of the generator. "go tool gen" writes the code again.
 # All settings: go tool gen --help
 spec: ../../spec/rest-catalog-open-api.yaml
 out: catalog
 package: catalog
 router: http
+
+# Requests that violate an enum, a pattern or a range of the spec get a 400.
+validate: true
 
 # Clients send a key with createView, although the spec does not declare it.
 also: [createView]
@@ -13,3 +16,7 @@ except: [getToken, reportMetrics, signRequest]
 
 # Iceberg's Java client omits this property when it is empty, although the spec requires it.
 optional: [CreateViewRequest.properties]
+
+# This copy of the spec has no descriptions. With Apache's own file, remove these two settings.
+doc-comments: summaries
+summaries: ../../spec/summaries.yaml

@@ -1,71 +1,77 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
-	"errors"
+	"encoding/json"
 	"net/http"
-	"time"
-
-	"github.com/oapi-codegen/nullable"
+	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/store/sqlstore"
 
 	"github.com/onceberg/onceberg/examples/catalog/catalog"
 )
 
-func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
-	if err := checkName(in.Body.Name); err != nil {
-		return nil, err
-	}
-	if _, err := s.findNamespace(ctx, in.Namespace); err != nil {
-		return nil, err
-	}
-	metadata, err := newMetadata("file://"+s.folder, in.Body)
+// create serves createTable. newMetadata returns the metadata of the table at a location.
+func (s *server) create(ctx context.Context, in catalog.CreateTableInput, newMetadata func(location string) ([]byte, error)) (*catalog.LoadTableResult, error) {
+	location := strings.TrimRight(cmp.Or(valueOf(in.Body.Location), s.newLocation()), "/")
+	metadata, err := newMetadata(location)
 	if err != nil {
 		return nil, err
 	}
-	created := table{Namespace: in.Namespace, Name: in.Body.Name}
-	if created.MetadataLocation, err = writeMetadata(ctx, metadata); err != nil {
+	if err := s.reserveTableName(ctx, in.Namespace, in.Body.Name); err != nil {
 		return nil, err
 	}
-	result, err := sqlstore.DB(ctx, s.db).NewInsert().Model(&created).Ignore().Exec(ctx)
-	if err != nil {
-		if _, notFound := s.findNamespace(ctx, in.Namespace); notFound != nil { // another request dropped it
-			return nil, notFound
-		}
+	result := &catalog.LoadTableResult{}
+	if err := json.Unmarshal(metadata, &result.Metadata); err != nil {
 		return nil, err
 	}
-	if rows, _ := result.RowsAffected(); rows == 0 {
-		return nil, runtime.Errorf(http.StatusConflict, "AlreadyExistsException", "Table already exists: %s.%s", created.Namespace, created.Name)
+	if valueOf(in.Body.StageCreate) { // the client writes its files, and creates the table with a commit
+		return result, s.createFolders(location)
 	}
-	return &catalog.LoadTableResult{MetadataLocation: nullable.NewNullableWithValue(created.MetadataLocation), Metadata: *metadata}, nil
+	row := &tableRow{Namespace: in.Namespace, Name: in.Body.Name}
+	if err := s.saveTable(ctx, row, metadata); err != nil {
+		return nil, err
+	}
+	result.MetadataLocation.Set(row.MetadataLocation)
+	runtime.SetHeader(ctx, "ETag", etag(row, allSnapshots))
+	return result, nil
+}
+
+// reserveTableName checks that a name is valid and free. It locks the namespace, so that the name
+// stays free until the request ends.
+func (s *server) reserveTableName(ctx context.Context, namespace, name string) error {
+	if _, err := s.findNamespace(ctx, namespace); err != nil {
+		return err
+	}
+	switch _, err := s.findTable(ctx, namespace, name); {
+	case err == nil:
+		return runtime.Errorf(http.StatusConflict, "AlreadyExistsException", "Table already exists: %s.%s", withDots(namespace), name)
+	case !isNotFound(err):
+		return err
+	}
+	return checkName(name)
 }
 
 func (s *server) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {
-	if _, err := s.findNamespace(ctx, in.Namespace); err != nil {
+	names, err := s.tableNames(ctx, in.Namespace)
+	if err != nil {
 		return nil, err
 	}
-	var found []table
-	err := sqlstore.DB(ctx, s.db).NewSelect().Model(&found).Where("namespace = ?", in.Namespace).Order("name").Scan(ctx)
-	names := []catalog.TableIdentifier{}
-	for _, t := range found {
-		names = append(names, catalog.TableIdentifier{Namespace: catalog.Namespace{t.Namespace}, Name: t.Name})
+	page, next, err := selectPage(names, in.PageToken, in.PageSize)
+	tables := []catalog.TableIdentifier{}
+	for _, name := range page {
+		tables = append(tables, catalog.TableIdentifier{Namespace: strings.Split(in.Namespace, separator), Name: name})
 	}
-	return &catalog.ListTablesResponse{Identifiers: &names}, err
+	return &catalog.ListTablesResponse{Identifiers: &tables, NextPageToken: next}, err
 }
 
-func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*catalog.LoadTableResult, error) {
-	found, err := s.findTable(ctx, in.Namespace, in.Table)
-	if err != nil {
+func (s *server) tableNames(ctx context.Context, namespace string) (names []string, err error) {
+	if _, err := s.findNamespace(ctx, namespace); err != nil {
 		return nil, err
 	}
-	metadata, err := readMetadata(found.MetadataLocation)
-	if err != nil {
-		return nil, err
-	}
-	return &catalog.LoadTableResult{MetadataLocation: nullable.NewNullableWithValue(found.MetadataLocation), Metadata: *metadata}, nil
+	err = s.conn(ctx).NewSelect().Table("tables").Column("name").Where("namespace = ?", namespace).Scan(ctx, &names)
+	return names, err
 }
 
 func (s *server) tableExists(ctx context.Context, in catalog.TableExistsInput) error {
@@ -73,58 +79,30 @@ func (s *server) tableExists(ctx context.Context, in catalog.TableExistsInput) e
 	return err
 }
 
-// updateTable commits to a table. It checks the requirements and writes a new metadata file.
-// If a concurrent commit has changed the table since, it returns a conflict.
-func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*catalog.CommitTableResponse, error) {
-	found, err := s.findTable(ctx, in.Namespace, in.Table)
-	if err != nil {
-		return nil, err
-	}
-	before := found.MetadataLocation
-	metadata, err := readMetadata(before)
-	if err != nil {
-		return nil, err
-	}
-	for _, requirement := range in.Body.Requirements {
-		if err := checkRequirement(metadata, requirement); err != nil {
-			return nil, err
-		}
-	}
-	*metadata.MetadataLog = append(*metadata.MetadataLog, catalog.MetadataLog{{MetadataFile: before, TimestampMs: *metadata.LastUpdatedMs}}...)
-	metadata.LastUpdatedMs = new(time.Now().UnixMilli())
-	for _, update := range in.Body.Updates {
-		if err := applyUpdate(metadata, update); err != nil {
-			return nil, err
-		}
-	}
-	if found.MetadataLocation, err = writeMetadata(ctx, metadata); err != nil {
-		return nil, err
-	}
-	result, err := sqlstore.DB(ctx, s.db).NewUpdate().Model(found).WherePK().Where("metadata_location = ?", before).Exec(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if rows, _ := result.RowsAffected(); rows == 0 {
-		return nil, conflict("another commit changed the table")
-	}
-	return &catalog.CommitTableResponse{MetadataLocation: found.MetadataLocation, Metadata: *metadata}, nil
-}
-
-// dropTable removes a table from the catalog. Its files remain.
-func (s *server) dropTable(ctx context.Context, in catalog.DropTableInput) error {
-	found, err := s.findTable(ctx, in.Namespace, in.Table)
-	if err != nil {
+func (s *server) renameTable(ctx context.Context, in catalog.RenameTableInput) error {
+	from, to := in.Body.Source, in.Body.Destination
+	toNamespace := strings.Join(to.Namespace, separator)
+	if _, err := s.findNamespace(ctx, toNamespace); err != nil {
 		return err
 	}
-	_, err = sqlstore.DB(ctx, s.db).NewDelete().Model(found).WherePK().Exec(ctx)
+	row, err := s.findTable(ctx, strings.Join(from.Namespace, separator), from.Name)
+	if err != nil || row.Namespace == toNamespace && row.Name == to.Name {
+		return err
+	}
+	if err := s.reserveTableName(ctx, toNamespace, to.Name); err != nil {
+		return err
+	}
+	_, err = s.conn(ctx).NewUpdate().Model(row).WherePK().Set("namespace = ?, name = ?", toNamespace, to.Name).Exec(ctx)
 	return err
 }
 
-func (s *server) findTable(ctx context.Context, namespace, name string) (*table, error) {
-	found := &table{Namespace: namespace, Name: name}
-	err := sqlstore.DB(ctx, s.db).NewSelect().Model(found).WherePK().Scan(ctx)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil, runtime.Errorf(http.StatusNotFound, "NoSuchTableException", "Table does not exist: %s.%s", namespace, name)
+// dropTable removes a table from the catalog. Its files remain, even if the client requests a
+// purge: other tables may use them.
+func (s *server) dropTable(ctx context.Context, in catalog.DropTableInput) error {
+	row, err := s.findTable(ctx, in.Namespace, in.Table)
+	if err != nil {
+		return err
 	}
-	return found, err
+	_, err = s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx)
+	return err
 }

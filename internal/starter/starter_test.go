@@ -1,0 +1,107 @@
+package starter
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/spec"
+)
+
+const (
+	goMod   = "module acme/lake\n\ngo 1.26.0\n"
+	program = "package main\n\nfunc main() {}\n"
+)
+
+func newFolder(t *testing.T, files map[string]string) string {
+	t.Helper()
+	folder := t.TempDir()
+	for name, text := range files {
+		file := filepath.Join(folder, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return folder
+}
+
+func TestPlan(t *testing.T) {
+	t.Parallel()
+	const next = "next steps"
+	type files = map[string]string
+	for name, test := range map[string]struct {
+		files     files
+		dir, spec string
+		want      files // a part of each file; empty if the file must not be written
+	}{
+		"empty folder": {want: files{
+			"server.go": "labstack/echo/v4", "README.md": "go run .", "internal/metadata/table.go": "package metadata",
+			"onceberg.yaml": "validate: true", summariesFile: "createTable", specFile: "openapi", next: "go run .",
+		}},
+		"new folder in a module": {
+			files: files{"go.mod": goMod, "team.go": "package team"}, dir: "cmd/lake",
+			want: files{"cmd/lake/metadata.go": `"acme/lake/cmd/lake/internal/metadata"`},
+		},
+		"configuration decides": {
+			files: files{"go.mod": goMod, "README.md": "ours", "onceberg.yaml": "spec: s.yaml\nout: gen/api\npackage: api\nrouter: echo5"},
+			want:  files{"server.go": "echo/v5", "tables.go": `catalog "acme/lake/gen/api"`, "s.yaml": "openapi", "onceberg.yaml": "", "README.md": ""},
+		},
+		"own spec has the doc comments": {
+			files: files{"own.yaml": string(spec.Document()) + "# own"}, spec: "own.yaml",
+			want: files{specFile: "# own", summariesFile: ""},
+		},
+		"existing server": {
+			files: files{"go.mod": goMod, "app.go": program},
+			want:  files{"main.go": "", "README.md": "", "onceberg.yaml": "router: http", next: "runtime.Middleware(guard, catalog.Operations)"},
+		},
+		"existing server in subfolders, with a package catalog": {
+			files: files{"go.mod": goMod, "catalog/routes.go": "package catalog\nimport \"github.com/labstack/echo/v5\""},
+			want:  files{"main.go": "", "onceberg.yaml": "out: catalogapi", next: "echov5.Middleware(guard, catalogapi.Operations)"},
+		},
+		"second run": {
+			files: files{"go.mod": goMod, "a.go": "package main\nimport \"acme/lake/generated\"", "onceberg.yaml": "spec: s.yaml", "s.yaml": string(spec.Document())},
+			want:  files{"main.go": "", "s.yaml": "", next: "unchanged"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			folder := newFolder(t, test.files)
+			options := Options{Folder: filepath.Join(folder, test.dir)}
+			if test.spec != "" {
+				options.Spec = filepath.Join(folder, test.spec)
+			}
+			p, err := Plan(t.Context(), options)
+			if err != nil {
+				t.Fatal(err)
+			}
+			p.files[filepath.Join(folder, next)] = []byte(p.NextSteps)
+			for file, want := range test.want {
+				if got, written := p.files[filepath.Join(folder, file)]; written != (want != "") || !strings.Contains(string(got), want) {
+					t.Errorf("%s: want %q in %.2000q; files: %v", file, want, got, slices.Sorted(maps.Keys(p.files)))
+				}
+			}
+			if checkout := p.module.Replace[0].New.Path; filepath.IsAbs(checkout) || !exists(filepath.Join(p.module.folder(), checkout, "go.work")) {
+				t.Errorf("go.mod must have the relative path of the checkout: %s", checkout)
+			}
+		})
+	}
+}
+
+func TestFailureRestoresFiles(t *testing.T) {
+	t.Parallel()
+	folder := newFolder(t, map[string]string{"go.mod": goMod})
+	p, err := Plan(t.Context(), Options{Folder: folder})
+	if err != nil {
+		t.Fatal(err)
+	}
+	failure := errors.New("the generator failed")
+	err = p.Write(t.Context(), func() error { return failure })
+	entries, _ := os.ReadDir(folder)
+	if text, _ := os.ReadFile(filepath.Join(folder, "go.mod")); !errors.Is(err, failure) || len(entries) != 1 || string(text) != goMod {
+		t.Errorf("%v, files %v, go.mod:\n%s", err, entries, text)
+	}
+}
