@@ -378,7 +378,9 @@ type AddEncryptionKeyUpdateAction string
 
 type AddPartitionSpecUpdate struct {
 	Action AddPartitionSpecUpdateAction `json:"action"`
-	Spec   PartitionSpec                `json:"spec"`
+
+	// Spec defines how a table divides its rows into partitions.
+	Spec PartitionSpec `json:"spec"`
 }
 
 type AddPartitionSpecUpdateAction string
@@ -387,28 +389,37 @@ type AddSchemaUpdate struct {
 	Action AddSchemaUpdateAction `json:"action"`
 	// Deprecated: the spec marks it as deprecated.
 	LastColumnId *int64 `json:"last-column-id,omitempty"`
-	Schema       Schema `json:"schema"`
+
+	// Schema contains the columns of a table and the ids of those that identify a row.
+	Schema Schema `json:"schema"`
 }
 
 type AddSchemaUpdateAction string
 
+// AddSnapshotUpdate adds a snapshot to a table, but does not make it current.
 type AddSnapshotUpdate struct {
-	Action   AddSnapshotUpdateAction `json:"action"`
-	Snapshot Snapshot                `json:"snapshot"`
+	Action AddSnapshotUpdateAction `json:"action"`
+
+	// Snapshot is the state of a table's data after an operation.
+	Snapshot Snapshot `json:"snapshot"`
 }
 
 type AddSnapshotUpdateAction string
 
 type AddSortOrderUpdate struct {
-	Action    AddSortOrderUpdateAction `json:"action"`
-	SortOrder SortOrder                `json:"sort-order"`
+	Action AddSortOrderUpdateAction `json:"action"`
+
+	// SortOrder defines the order of rows within data files.
+	SortOrder SortOrder `json:"sort-order"`
 }
 
 type AddSortOrderUpdateAction string
 
 type AddViewVersionUpdate struct {
-	Action      AddViewVersionUpdateAction `json:"action"`
-	ViewVersion ViewVersion                `json:"view-version"`
+	Action AddViewVersionUpdateAction `json:"action"`
+
+	// ViewVersion is a version of the definition of a view.
+	ViewVersion ViewVersion `json:"view-version"`
 }
 
 type AddViewVersionUpdateAction string
@@ -428,7 +439,9 @@ type Apply struct {
 type ApplyFunction0 = string
 
 type ApplyFunction2 struct {
-	Catalog    *string                 `json:"catalog,omitempty"`
+	Catalog *string `json:"catalog,omitempty"`
+
+	// Identifier identifies an object in the catalog by a list of levels, beginning with the outermost.
 	Identifier CatalogObjectIdentifier `json:"identifier"`
 }
 
@@ -438,6 +451,7 @@ type Apply_Function struct {
 
 type ApplyType string
 
+// AssertCreate requires that no table has this name.
 type AssertCreate struct {
 	Type AssertCreateType `json:"type"`
 }
@@ -479,6 +493,7 @@ type AssertLastAssignedPartitionId struct {
 
 type AssertLastAssignedPartitionIdType string
 
+// AssertRefSnapshotId requires that a branch or a tag refers to this snapshot, or does not exist if the id is null.
 type AssertRefSnapshotId struct {
 	Ref        string                   `json:"ref"`
 	SnapshotId nullable.Nullable[int64] `json:"snapshot-id"`
@@ -487,6 +502,7 @@ type AssertRefSnapshotId struct {
 
 type AssertRefSnapshotIdType string
 
+// AssertTableUUID requires that the table has this UUID.
 type AssertTableUUID struct {
 	Type AssertTableUUIDType `json:"type"`
 	Uuid string              `json:"uuid"`
@@ -494,6 +510,7 @@ type AssertTableUUID struct {
 
 type AssertTableUUIDType string
 
+// AssertViewUUID requires that the view has this UUID.
 type AssertViewUUID struct {
 	Type AssertViewUUIDType `json:"type"`
 	Uuid string             `json:"uuid"`
@@ -525,6 +542,7 @@ type BlobMetadata struct {
 
 type BooleanTypeValue = bool
 
+// CatalogConfig contains settings for clients and the list of supported endpoints.
 type CatalogConfig struct {
 	Defaults               map[string]string `json:"defaults"`
 	Endpoints              *[]string         `json:"endpoints,omitempty"`
@@ -532,6 +550,7 @@ type CatalogConfig struct {
 	Overrides              map[string]string `json:"overrides"`
 }
 
+// CatalogObjectIdentifier identifies an object in the catalog by a list of levels, beginning with the outermost.
 type CatalogObjectIdentifier = []string
 
 type CommitReport struct {
@@ -543,22 +562,29 @@ type CommitReport struct {
 	TableName      string             `json:"table-name"`
 }
 
+// CommitTableRequest contains changes to a table, and the requirements for them.
 type CommitTableRequest struct {
+	// Identifier identifies a table or a view by its namespace and name.
 	Identifier   *TableIdentifier   `json:"identifier,omitempty"`
 	Requirements []TableRequirement `json:"requirements"`
 	Updates      []TableUpdate      `json:"updates"`
 }
 
+// CommitTableResponse contains a table's metadata after a commit.
 type CommitTableResponse struct {
+	// Metadata is the complete state of a table, as in its metadata file.
 	Metadata         TableMetadata `json:"metadata"`
 	MetadataLocation string        `json:"metadata-location"`
 }
 
+// CommitTransactionRequest contains changes to several tables that are committed together.
 type CommitTransactionRequest struct {
 	TableChanges []CommitTableRequest `json:"table-changes"`
 }
 
+// CommitViewRequest contains changes to a view, and the requirements for them.
 type CommitViewRequest struct {
+	// Identifier identifies a table or a view by its namespace and name.
 	Identifier   *TableIdentifier   `json:"identifier,omitempty"`
 	Requirements *[]ViewRequirement `json:"requirements,omitempty"`
 	Updates      []ViewUpdate       `json:"updates"`
@@ -600,32 +626,48 @@ type CounterResult struct {
 	Value int64  `json:"value"`
 }
 
+// CreateNamespaceRequest contains the name and the properties of a new namespace.
 type CreateNamespaceRequest struct {
+	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
 	Namespace  Namespace          `json:"namespace"`
 	Properties *map[string]string `json:"properties,omitempty"`
 }
 
+// CreateNamespaceResponse describes the new namespace.
 type CreateNamespaceResponse struct {
+	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
 	Namespace  Namespace          `json:"namespace"`
 	Properties *map[string]string `json:"properties,omitempty"`
 }
 
+// CreateTableRequest describes a new table.
 type CreateTableRequest struct {
-	Location      *string            `json:"location,omitempty"`
-	Name          string             `json:"name"`
+	Location *string `json:"location,omitempty"`
+	Name     string  `json:"name"`
+
+	// PartitionSpec defines how a table divides its rows into partitions.
 	PartitionSpec *PartitionSpec     `json:"partition-spec,omitempty"`
 	Properties    *map[string]string `json:"properties,omitempty"`
-	Schema        Schema             `json:"schema"`
-	StageCreate   *bool              `json:"stage-create,omitempty"`
-	WriteOrder    *SortOrder         `json:"write-order,omitempty"`
+
+	// Schema contains the columns of a table and the ids of those that identify a row.
+	Schema      Schema `json:"schema"`
+	StageCreate *bool  `json:"stage-create,omitempty"`
+
+	// WriteOrder defines the order of rows within data files.
+	WriteOrder *SortOrder `json:"write-order,omitempty"`
 }
 
+// CreateViewRequest describes a new view.
 type CreateViewRequest struct {
-	Location    *string            `json:"location,omitempty"`
-	Name        string             `json:"name"`
-	Properties  *map[string]string `json:"properties,omitempty"`
-	Schema      Schema             `json:"schema"`
-	ViewVersion ViewVersion        `json:"view-version"`
+	Location   *string            `json:"location,omitempty"`
+	Name       string             `json:"name"`
+	Properties *map[string]string `json:"properties,omitempty"`
+
+	// Schema contains the columns of a table and the ids of those that identify a row.
+	Schema Schema `json:"schema"`
+
+	// ViewVersion is a version of the definition of a view.
+	ViewVersion ViewVersion `json:"view-version"`
 }
 
 type DataFile struct {
@@ -687,6 +729,7 @@ type EqualityDeleteFile struct {
 
 type EqualityDeleteFileContent string
 
+// ErrorModel contains the message, the type and the status of an error.
 type ErrorModel struct {
 	Code    int64     `json:"code"`
 	Message string    `json:"message"`
@@ -697,6 +740,7 @@ type ErrorModel struct {
 type ExpressionType = string
 
 type FailedPlanningResult struct {
+	// Error contains the message, the type and the status of an error.
 	Error  ErrorModel `json:"error"`
 	Status PlanStatus `json:"status"`
 }
@@ -706,6 +750,7 @@ type FalseExpression struct {
 	Type ExpressionType `json:"type"`
 }
 
+// FetchPlanningResult contains the status of a plan, and its tasks when it is finished.
 type FetchPlanningResult struct {
 	union json.RawMessage
 }
@@ -714,12 +759,14 @@ type FetchScanTasksRequest struct {
 	PlanTask PlanTask `json:"plan-task"`
 }
 
+// FetchScanTasksResult contains the scan tasks of a plan task.
 type FetchScanTasksResult = ScanTasks
 
 type FieldName = string
 
 type FileFormat string
 
+// FileScanTask is a data file to read, with its delete files and the remaining filter.
 type FileScanTask struct {
 	DataFile             DataFile   `json:"data-file"`
 	DeleteFileReferences *[]int64   `json:"delete-file-references,omitempty"`
@@ -830,7 +877,9 @@ type FunctionStructType struct {
 
 type FunctionStructTypeType string
 
+// GetNamespaceResponse contains the properties of a namespace.
 type GetNamespaceResponse struct {
+	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
 	Namespace  Namespace                            `json:"namespace"`
 	Properties nullable.Nullable[map[string]string] `json:"properties,omitempty"`
 }
@@ -845,17 +894,25 @@ type IdReferenceType string
 type IntegerTypeValue = int64
 
 type ListFunctionsResponse struct {
-	Identifiers   *[]CatalogObjectIdentifier   `json:"identifiers,omitempty"`
+	Identifiers *[]CatalogObjectIdentifier `json:"identifiers,omitempty"`
+
+	// NextPageToken marks the position of the next page of a list; only the server interprets it.
 	NextPageToken nullable.Nullable[PageToken] `json:"next-page-token,omitempty"`
 }
 
+// ListNamespacesResponse is a page of namespaces.
 type ListNamespacesResponse struct {
-	Namespaces    *[]Namespace                 `json:"namespaces,omitempty"`
+	Namespaces *[]Namespace `json:"namespaces,omitempty"`
+
+	// NextPageToken marks the position of the next page of a list; only the server interprets it.
 	NextPageToken nullable.Nullable[PageToken] `json:"next-page-token,omitempty"`
 }
 
+// ListTablesResponse is a page of table or view names.
 type ListTablesResponse struct {
-	Identifiers   *[]TableIdentifier           `json:"identifiers,omitempty"`
+	Identifiers *[]TableIdentifier `json:"identifiers,omitempty"`
+
+	// NextPageToken marks the position of the next page of a list; only the server interprets it.
 	NextPageToken nullable.Nullable[PageToken] `json:"next-page-token,omitempty"`
 }
 
@@ -894,6 +951,7 @@ type Literals1 struct {
 
 type Literals1Type string
 
+// LoadCredentialsResponse contains new credentials for a table's files.
 type LoadCredentialsResponse struct {
 	StorageCredentials []StorageCredential `json:"storage-credentials"`
 }
@@ -903,18 +961,24 @@ type LoadFunctionResult struct {
 	MetadataLocation *string          `json:"metadata-location,omitempty"`
 }
 
+// LoadTableResult contains a table's metadata, the path of its metadata file, and the settings to read its data.
 type LoadTableResult struct {
-	Config              *map[string]string        `json:"config,omitempty"`
+	Config *map[string]string `json:"config,omitempty"`
+
+	// Metadata is the complete state of a table, as in its metadata file.
 	Metadata            TableMetadata             `json:"metadata"`
 	MetadataLocation    nullable.Nullable[string] `json:"metadata-location,omitempty"`
 	RemoteSigningConfig *RemoteSigningConfig      `json:"remote-signing-config,omitempty"`
 	StorageCredentials  *[]StorageCredential      `json:"storage-credentials,omitempty"`
 }
 
+// LoadViewResult contains a view's metadata, the path of its metadata file, and the settings to use the view.
 type LoadViewResult struct {
-	Config           *map[string]string `json:"config,omitempty"`
-	Metadata         ViewMetadata       `json:"metadata"`
-	MetadataLocation string             `json:"metadata-location"`
+	Config *map[string]string `json:"config,omitempty"`
+
+	// Metadata is the complete state of a view, as in its metadata file.
+	Metadata         ViewMetadata `json:"metadata"`
+	MetadataLocation string       `json:"metadata-location"`
 }
 
 type LongTypeValue = int64
@@ -950,6 +1014,7 @@ type NamedReference struct {
 
 type NamedReferenceType string
 
+// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
 type Namespace = []string
 
 type NotPredicate struct {
@@ -999,6 +1064,7 @@ type OAuthTokenResponse struct {
 
 type OAuthTokenResponseTokenType string
 
+// PageToken marks the position of the next page of a list; only the server interprets it.
 type PageToken = string
 
 type PartitionField struct {
@@ -1008,6 +1074,7 @@ type PartitionField struct {
 	Transform Transform `json:"transform"`
 }
 
+// PartitionSpec defines how a table divides its rows into partitions.
 type PartitionSpec struct {
 	Fields []PartitionField `json:"fields"`
 	SpecId *int64           `json:"spec-id,omitempty"`
@@ -1021,6 +1088,7 @@ type PartitionStatisticsFile struct {
 
 type PlanStatus string
 
+// PlanTableScanRequest defines the snapshots, the columns and the filter of a scan.
 type PlanTableScanRequest struct {
 	CaseSensitive     *bool        `json:"case-sensitive,omitempty"`
 	EndSnapshotId     *int64       `json:"end-snapshot-id,omitempty"`
@@ -1033,6 +1101,7 @@ type PlanTableScanRequest struct {
 	UseSnapshotSchema *bool        `json:"use-snapshot-schema,omitempty"`
 }
 
+// PlanTableScanResult is a finished plan, the id of an unfinished plan, or an error.
 type PlanTableScanResult struct {
 	union json.RawMessage
 }
@@ -1072,12 +1141,14 @@ type Reference struct {
 	union json.RawMessage
 }
 
+// RegisterTableRequest contains the name of a table and the location of its metadata file.
 type RegisterTableRequest struct {
 	MetadataLocation string `json:"metadata-location"`
 	Name             string `json:"name"`
 	Overwrite        *bool  `json:"overwrite,omitempty"`
 }
 
+// RegisterViewRequest contains the name of a view and the location of its metadata file.
 type RegisterViewRequest struct {
 	MetadataLocation string `json:"metadata-location"`
 	Name             string `json:"name"`
@@ -1126,6 +1197,7 @@ type RemovePartitionStatisticsUpdate struct {
 
 type RemovePartitionStatisticsUpdateAction string
 
+// RemovePropertiesUpdate deletes properties of a table or a view.
 type RemovePropertiesUpdate struct {
 	Action   RemovePropertiesUpdateAction `json:"action"`
 	Removals []string                     `json:"removals"`
@@ -1161,11 +1233,16 @@ type RemoveStatisticsUpdate struct {
 
 type RemoveStatisticsUpdateAction string
 
+// RenameTableRequest contains the old and the new name of a table or a view.
 type RenameTableRequest struct {
+	// Destination identifies a table or a view by its namespace and name.
 	Destination TableIdentifier `json:"destination"`
-	Source      TableIdentifier `json:"source"`
+
+	// Source identifies a table or a view by its namespace and name.
+	Source TableIdentifier `json:"source"`
 }
 
+// ReportMetricsRequest contains a scan report or a commit report.
 type ReportMetricsRequest struct {
 	ReportType string `json:"report-type"`
 	union      json.RawMessage
@@ -1194,6 +1271,7 @@ type ScanTasks struct {
 	PlanTasks     *[]PlanTask     `json:"plan-tasks,omitempty"`
 }
 
+// Schema contains the columns of a table and the ids of those that identify a row.
 type Schema struct {
 	Fields             []StructField `json:"fields"`
 	IdentifierFieldIds *[]int64      `json:"identifier-field-ids,omitempty"`
@@ -1253,6 +1331,7 @@ type SetPredicate struct {
 	Values Literals       `json:"values"`
 }
 
+// SetPropertiesUpdate sets properties of a table or a view.
 type SetPropertiesUpdate struct {
 	Action  SetPropertiesUpdateAction `json:"action"`
 	Updates map[string]string         `json:"updates"`
@@ -1260,6 +1339,7 @@ type SetPropertiesUpdate struct {
 
 type SetPropertiesUpdateAction string
 
+// SetSnapshotRefUpdate creates a branch or a tag, or moves it to another snapshot.
 type SetSnapshotRefUpdate struct {
 	Action             SetSnapshotRefUpdateAction `json:"action"`
 	MaxRefAgeMs        *int64                     `json:"max-ref-age-ms,omitempty"`
@@ -1277,12 +1357,15 @@ type SetSnapshotRefUpdateType string
 type SetStatisticsUpdate struct {
 	Action SetStatisticsUpdateAction `json:"action"`
 	// Deprecated: the spec marks it as deprecated.
-	SnapshotId *int64         `json:"snapshot-id,omitempty"`
+	SnapshotId *int64 `json:"snapshot-id,omitempty"`
+
+	// Statistics refers to a file with column statistics of a snapshot.
 	Statistics StatisticsFile `json:"statistics"`
 }
 
 type SetStatisticsUpdateAction string
 
+// Snapshot is the state of a table's data after an operation.
 type Snapshot struct {
 	AddedRows        *int64           `json:"added-rows,omitempty"`
 	FirstRowId       *int64           `json:"first-row-id,omitempty"`
@@ -1307,6 +1390,7 @@ type SnapshotLog = []struct {
 	TimestampMs int64 `json:"timestamp-ms"`
 }
 
+// SnapshotReference is a branch or a tag, with the retention rules for its snapshots.
 type SnapshotReference struct {
 	MaxRefAgeMs        *int64                `json:"max-ref-age-ms,omitempty"`
 	MaxSnapshotAgeMs   *int64                `json:"max-snapshot-age-ms,omitempty"`
@@ -1328,11 +1412,13 @@ type SortField struct {
 	Transform Transform     `json:"transform"`
 }
 
+// SortOrder defines the order of rows within data files.
 type SortOrder struct {
 	Fields  []SortField `json:"fields"`
 	OrderId *int64      `json:"order-id,omitempty"`
 }
 
+// StatisticsFile refers to a file with column statistics of a snapshot.
 type StatisticsFile struct {
 	BlobMetadata          []BlobMetadata `json:"blob-metadata"`
 	FileFooterSizeInBytes int64          `json:"file-footer-size-in-bytes"`
@@ -1341,6 +1427,7 @@ type StatisticsFile struct {
 	StatisticsPath        string         `json:"statistics-path"`
 }
 
+// StorageCredential contains the settings for access to the files under a location prefix.
 type StorageCredential struct {
 	Config map[string]string `json:"config"`
 	Prefix string            `json:"prefix"`
@@ -1348,6 +1435,7 @@ type StorageCredential struct {
 
 type StringTypeValue = string
 
+// StructField is a column or a nested field, with an id that never changes.
 type StructField struct {
 	Doc            *string             `json:"doc,omitempty"`
 	Id             int64               `json:"id"`
@@ -1358,6 +1446,7 @@ type StructField struct {
 	WriteDefault   *PrimitiveTypeValue `json:"write-default,omitempty"`
 }
 
+// StructType is a list of fields with names and types.
 type StructType struct {
 	Fields []StructField  `json:"fields"`
 	Type   StructTypeType `json:"type"`
@@ -1365,11 +1454,15 @@ type StructType struct {
 
 type StructTypeType string
 
+// TableIdentifier identifies a table or a view by its namespace and name.
 type TableIdentifier struct {
-	Name      string    `json:"name"`
+	Name string `json:"name"`
+
+	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
 	Namespace Namespace `json:"namespace"`
 }
 
+// TableMetadata is the complete state of a table, as in its metadata file.
 type TableMetadata struct {
 	CurrentSchemaId     *int64                     `json:"current-schema-id,omitempty"`
 	CurrentSnapshotId   *int64                     `json:"current-snapshot-id,omitempty"`
@@ -1396,10 +1489,12 @@ type TableMetadata struct {
 	TableUuid           string                     `json:"table-uuid"`
 }
 
+// TableRequirement is a condition that a table must meet before a commit.
 type TableRequirement struct {
 	union json.RawMessage
 }
 
+// TableUpdate is a change to a table's metadata.
 type TableUpdate struct {
 	union json.RawMessage
 }
@@ -1460,16 +1555,20 @@ type UnaryPredicate struct {
 	Type ExpressionType `json:"type"`
 }
 
+// UnregisterTableResult contains the last metadata of a removed table.
 type UnregisterTableResult struct {
+	// Metadata is the complete state of a table, as in its metadata file.
 	Metadata         TableMetadata `json:"metadata"`
 	MetadataLocation string        `json:"metadata-location"`
 }
 
+// UpdateNamespacePropertiesRequest contains the properties to set and the keys to delete.
 type UpdateNamespacePropertiesRequest struct {
 	Removals *[]string          `json:"removals,omitempty"`
 	Updates  *map[string]string `json:"updates,omitempty"`
 }
 
+// UpdateNamespacePropertiesResponse lists the keys that were set, deleted or not found.
 type UpdateNamespacePropertiesResponse struct {
 	Missing nullable.Nullable[[]string] `json:"missing,omitempty"`
 	Removed []string                    `json:"removed"`
@@ -1499,6 +1598,7 @@ type ViewHistoryEntry struct {
 	VersionId   int64 `json:"version-id"`
 }
 
+// ViewMetadata is the complete state of a view, as in its metadata file.
 type ViewMetadata struct {
 	CurrentVersionId int64              `json:"current-version-id"`
 	FormatVersion    int64              `json:"format-version"`
@@ -1514,16 +1614,21 @@ type ViewRepresentation struct {
 	union json.RawMessage
 }
 
+// ViewRequirement is a condition that a view must meet before a commit.
 type ViewRequirement struct {
 	union json.RawMessage
 }
 
+// ViewUpdate is a change to a view's metadata.
 type ViewUpdate struct {
 	union json.RawMessage
 }
 
+// ViewVersion is a version of the definition of a view.
 type ViewVersion struct {
-	DefaultCatalog   *string              `json:"default-catalog,omitempty"`
+	DefaultCatalog *string `json:"default-catalog,omitempty"`
+
+	// DefaultNamespace is the name of a namespace: a list of levels, beginning with the outermost.
 	DefaultNamespace Namespace            `json:"default-namespace"`
 	Representations  []ViewRepresentation `json:"representations"`
 	SchemaId         int64                `json:"schema-id"`

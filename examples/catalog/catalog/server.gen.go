@@ -9,76 +9,111 @@ import (
 // API has a function for each operation. If a function is nil, the server responds to the
 // operation with status 501. A function can return a *runtime.Error to choose the status.
 type API struct {
+	// Returns settings for clients and the list of supported endpoints.
 	// GET /v1/config
 	GetConfig func(context.Context, GetConfigInput) (*CatalogConfig, error)
+	// Exchanges credentials or a token for an access token; new servers use an identity provider instead.
 	// POST /v1/oauth/tokens
 	//
 	// Deprecated: the spec marks it as deprecated.
 	GetToken func(context.Context, GetTokenInput) (*OAuthTokenResponse, error)
+	// Lists the namespaces at the top level or directly below a parent, page by page.
 	// GET /v1/{prefix}/namespaces
 	ListNamespaces func(context.Context, ListNamespacesInput) (*ListNamespacesResponse, error)
+	// Creates a namespace, with optional properties.
 	// POST /v1/{prefix}/namespaces
 	CreateNamespace func(context.Context, CreateNamespaceInput) (*CreateNamespaceResponse, error)
+	// Returns a namespace's properties.
 	// GET /v1/{prefix}/namespaces/{namespace}
 	LoadNamespaceMetadata func(context.Context, LoadNamespaceMetadataInput) (*GetNamespaceResponse, error)
+	// Deletes an empty namespace.
 	// DELETE /v1/{prefix}/namespaces/{namespace}
 	DropNamespace func(context.Context, DropNamespaceInput) error
+	// Checks whether a namespace exists; only the status of the response matters.
 	// HEAD /v1/{prefix}/namespaces/{namespace}
 	NamespaceExists func(context.Context, NamespaceExistsInput) error
+	// Sets and deletes properties of a namespace in one step.
 	// POST /v1/{prefix}/namespaces/{namespace}/properties
 	UpdateProperties func(context.Context, UpdatePropertiesInput) (*UpdateNamespacePropertiesResponse, error)
+	// Lists the tables of a namespace, page by page.
 	// GET /v1/{prefix}/namespaces/{namespace}/tables
 	ListTables func(context.Context, ListTablesInput) (*ListTablesResponse, error)
+	// Creates a table, or stages a table that a later commit creates.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables
 	CreateTable func(context.Context, CreateTableInput) (*LoadTableResult, error)
+	// Lists the functions of a namespace, page by page.
 	// GET /v1/{prefix}/namespaces/{namespace}/functions
 	ListFunctions func(context.Context, ListFunctionsInput) (*ListFunctionsResponse, error)
+	// Returns a function with all its overloads.
 	// GET /v1/{prefix}/namespaces/{namespace}/functions/{function}
 	LoadFunction func(context.Context, LoadFunctionInput) (*LoadFunctionResult, error)
+	// Plans a scan on the server; the response has the plan, or an id to fetch it later.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan
 	PlanTableScan func(context.Context, PlanTableScanInput) (*PlanTableScanResult, error)
+	// Returns the status of a plan, and its tasks when it is finished.
 	// GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}
 	FetchPlanningResult func(context.Context, FetchPlanningResultInput) (*FetchPlanningResult, error)
+	// Cancels a plan, so that the server can release its resources.
 	// DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}
 	CancelPlanning func(context.Context, CancelPlanningInput) error
+	// Returns the file scan tasks of a plan task.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/tasks
 	FetchScanTasks func(context.Context, FetchScanTasksInput) (*FetchScanTasksResult, error)
+	// Adds an existing table to the catalog, by its metadata file.
 	// POST /v1/{prefix}/namespaces/{namespace}/register
 	RegisterTable func(context.Context, RegisterTableInput) (*LoadTableResult, error)
+	// Returns the metadata of a table, and the settings to read its files.
 	// GET /v1/{prefix}/namespaces/{namespace}/tables/{table}
 	LoadTable func(context.Context, LoadTableInput) (*LoadTableResult, error)
+	// Commits changes to a table if all requirements of the request are met.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}
 	UpdateTable func(context.Context, UpdateTableInput) (*CommitTableResponse, error)
+	// Removes a table, and deletes its files if the client requests it.
 	// DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}
 	DropTable func(context.Context, DropTableInput) error
+	// Checks whether a table exists; only the status of the response matters.
 	// HEAD /v1/{prefix}/namespaces/{namespace}/tables/{table}
 	TableExists func(context.Context, TableExistsInput) error
+	// Removes a table and keeps its files.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/unregister
 	UnregisterTable func(context.Context, UnregisterTableInput) (*UnregisterTableResult, error)
+	// Returns storage credentials for a table's files.
 	// GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials
 	LoadCredentials func(context.Context, LoadCredentialsInput) (*LoadCredentialsResponse, error)
+	// Signs a client's request to object storage.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/sign
 	SignRequest func(context.Context, SignRequestInput) (*RemoteSignResult, error)
+	// Changes the name of a table, and its namespace if necessary.
 	// POST /v1/{prefix}/tables/rename
 	RenameTable func(context.Context, RenameTableInput) error
+	// Receives measurements of a scan or a commit from a client.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/metrics
 	ReportMetrics func(context.Context, ReportMetricsInput) error
+	// Commits changes to several tables: either all or none of them.
 	// POST /v1/{prefix}/transactions/commit
 	CommitTransaction func(context.Context, CommitTransactionInput) error
+	// Lists the views of a namespace, page by page.
 	// GET /v1/{prefix}/namespaces/{namespace}/views
 	ListViews func(context.Context, ListViewsInput) (*ListTablesResponse, error)
+	// Creates a view with its first version and schema.
 	// POST /v1/{prefix}/namespaces/{namespace}/views
 	CreateView func(context.Context, CreateViewInput) (*LoadViewResult, error)
+	// Returns the metadata of a view, and the settings to use it.
 	// GET /v1/{prefix}/namespaces/{namespace}/views/{view}
 	LoadView func(context.Context, LoadViewInput) (*LoadViewResult, error)
+	// Commits changes to a view if all requirements of the request are met.
 	// POST /v1/{prefix}/namespaces/{namespace}/views/{view}
 	ReplaceView func(context.Context, ReplaceViewInput) (*LoadViewResult, error)
+	// Removes a view.
 	// DELETE /v1/{prefix}/namespaces/{namespace}/views/{view}
 	DropView func(context.Context, DropViewInput) error
+	// Checks whether a view exists; only the status of the response matters.
 	// HEAD /v1/{prefix}/namespaces/{namespace}/views/{view}
 	ViewExists func(context.Context, ViewExistsInput) error
+	// Changes the name of a view, and its namespace if necessary.
 	// POST /v1/{prefix}/views/rename
 	RenameView func(context.Context, RenameViewInput) error
+	// Adds an existing view to the catalog, by its metadata file.
 	// POST /v1/{prefix}/namespaces/{namespace}/register-view
 	RegisterView func(context.Context, RegisterViewInput) (*LoadViewResult, error)
 }
