@@ -59,7 +59,7 @@ func (r *records) close() error {
 }
 
 func sqlOptions(s settings.SQL, log *slog.Logger) sqlstore.Options {
-	return sqlstore.Options{MaxPoolSize: s.MaxPoolSize, User: s.User, Password: s.Password, Logger: log}
+	return sqlstore.Options{MaxPoolSize: s.MaxPoolSize, User: s.User, Password: s.Password, Pgx: true, Logger: log}
 }
 
 // addSettingName adds the name of a setting to an error about its database.

@@ -3,7 +3,6 @@ package sqlstore
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"net"
 	"net/url"
 	"strings"
@@ -33,10 +32,7 @@ func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error
 	if err != nil {
 		return nil, dsnSyntaxError("MySQL")
 	}
-	if config.Params["transaction_isolation"] == "" && config.Params["tx_isolation"] == "" {
-		connector = readCommittedConnector{connector}
-	}
-	sqldb := sql.OpenDB(connector)
+	sqldb := sql.OpenDB(mysqlConnector{connector, config})
 	if err := sqldb.PingContext(ctx); err != nil { // before the dialect reads the version
 		sqldb.Close()
 		return nil, err
@@ -81,8 +77,6 @@ func mysqlConfig(dsn string) (*mysql.Config, error) {
 	if config.Params == nil {
 		config.Params = map[string]string{}
 	}
-	// Values that do not fit must fail instead of being cut. And backslashes in literals must
-	// have the meaning that bun expects.
 	setDefaultParam(config, "sql_mode", "'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'")
 	// Shorter than the read timeout, so that a lock gives an error instead of breaking the connection.
 	setDefaultParam(config, "innodb_lock_wait_timeout", "10")
@@ -114,23 +108,4 @@ func parseMySQLURL(dsn string) (*mysql.Config, error) {
 	config.User = u.User.Username()
 	config.Passwd, _ = u.User.Password()
 	return config, nil
-}
-
-// readCommittedConnector opens connections with the isolation level READ COMMITTED. At the
-// default level, inserts and deletes lock the gaps between keys, and other inserts wait. The DSN
-// cannot set the level, because no parameter for it works in all versions of MySQL and MariaDB.
-type readCommittedConnector struct{ driver.Connector }
-
-// Connect implements driver.Connector.
-func (c readCommittedConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	conn, err := c.Connector.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	_, err = conn.(driver.ExecerContext).ExecContext(ctx, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", nil)
-	if err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return conn, nil
 }

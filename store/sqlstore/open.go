@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/internal/dsntext"
 	"github.com/onceberg/onceberg/internal/sqldialect"
 )
 
@@ -20,11 +22,20 @@ const (
 	writeTimeout = 30 * time.Second
 )
 
+const (
+	// maxIdleTime is the time after which the pool closes an unused connection.
+	maxIdleTime = 5 * time.Minute
+	// frozenSessionTimeout is the time after which the database ends the transaction of a frozen node and
+	// releases its locks. MySQL applies it to all idle connections, so it is longer than maxIdleTime.
+	frozenSessionTimeout = maxIdleTime + time.Minute
+)
+
 // OpenDB connects to a database and sends a ping. It sets the timeouts, the isolation level and the
 // other options that the store needs. These are the forms of a DSN:
 //
 //	postgres://user:password@host:5432/database?sslmode=verify-full
 //	postgres://user:password@a:5432,b:5432/database?target_session_attrs=read-write
+//	host=db user=catalog dbname=catalog       (the keywords of libpq)
 //	mysql://user:password@host:3306/database
 //	user:password@tcp(host:3306)/database     (the form of go-sql-driver/mysql)
 //	sqlite:/var/lib/catalog.db                (a path, with ?options as in a URI)
@@ -34,9 +45,12 @@ const (
 // If a PostgreSQL DSN has several hosts, connections go to the first one that accepts changes, so that they
 // follow a failover.
 //
-// The drivers pgdriver, go-sql-driver/mysql and modernc.org/sqlite define the parameters. Passwords
-// in a URL must be percent-encoded. An invalid DSN gives a [DSNError]. The only part of the DSN
-// that errors can contain is the path of a SQLite file.
+// libpq, go-sql-driver/mysql and modernc.org/sqlite define the parameters. libpq's environment variables,
+// such as PGSSLMODE, complete a PostgreSQL DSN. Unlike in libpq, a URL without any sslmode requires TLS. The
+// driver for PostgreSQL is bun's pgdriver, or pgx with Options.Pgx.
+//
+// Passwords in a URL must be percent-encoded. An invalid DSN gives a [DSNError]. Errors never contain
+// the password.
 func OpenDB(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
 	options = options.withDefaults()
 	database, err := DatabaseOf(dsn)
@@ -54,6 +68,9 @@ func OpenDB(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
 			return db, nil
 		}
 	}
+	if _, isInvalid := errors.AsType[*DSNError](err); !isInvalid && dsntext.IsAmbiguous(dsn) {
+		err = hiddenError{err}
+	}
 	return nil, fmt.Errorf("sqlstore: open: %w", err)
 }
 
@@ -62,7 +79,7 @@ func OpenDB(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
 // [DSNError].
 func DatabaseOf(dsn string) (string, error) {
 	switch scheme, rest, _ := strings.Cut(dsn, ":"); {
-	case scheme == "postgres" || scheme == "postgresql":
+	case scheme == "postgres" || scheme == "postgresql" || dsntext.IsKeywordForm(dsn):
 		return sqldialect.Postgres.Name, nil
 	case dsn == memoryDSN:
 		return sqldialect.SQLite.Name, nil
@@ -93,13 +110,24 @@ func dsnSyntaxError(database string) error {
 	return &DSNError{"cannot parse the " + database + " DSN; are special characters in the password percent-encoded?"}
 }
 
+// hiddenError hides the text of a driver's error, which names the host or the database of an
+// ambiguous DSN.
+type hiddenError struct{ cause error }
+
+func (e hiddenError) Error() string {
+	return "cannot connect; the reason is hidden, because it could contain a part of the password: " +
+		"percent-encode @, /, ?, # and = in the values of the DSN"
+}
+
+func (e hiddenError) Unwrap() error { return e.cause }
+
 // configurePool sets the size of a pool. Connections are replaced after a while, so that the pool
 // follows a database that moves to another machine.
 func configurePool(db *bun.DB, options Options) {
 	db.SetMaxOpenConns(options.MaxPoolSize)
 	db.SetMaxIdleConns(options.MaxPoolSize)
 	db.SetConnMaxLifetime(30 * time.Minute)
-	db.SetConnMaxIdleTime(5 * time.Minute)
+	db.SetConnMaxIdleTime(maxIdleTime)
 }
 
 // pingOrClose closes the database if it does not respond.

@@ -34,11 +34,13 @@ func TestOpenErrorsHideThePassword(t *testing.T) {
 		"mysql, driver's form":   "u:" + secret + "@tcp(h:1)d",
 		"nobody listens":         "postgres://u:" + secret + "@127.0.0.1:1/d?sslmode=disable",
 		"nobody listens (mysql)": "mysql://u:" + secret + "@127.0.0.1:1/d",
+		"password as database":   "postgres://127.0.0.1:1/" + secret + "@db/d",
+		"keywords":               "host=127.0.0.1 port=1 password=" + secret,
 		"wrong password":         wrong.String(),
 		"sqlite, bad parameter":  "sqlite:x.db?a=%zz" + secret,
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{})
+		db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Pgx: true})
 		cancel()
 		if err == nil {
 			db.Close()
@@ -147,7 +149,7 @@ func TestSQLiteName(t *testing.T) {
 func TestDatabaseOf(t *testing.T) {
 	t.Parallel()
 	for dsn, want := range map[string]string{
-		"postgres://u@h/d": "postgres", "postgresql://h/d": "postgres", "postgres:": "postgres",
+		"postgres://u@h/d": "postgres", "postgresql://h/d": "postgres", "postgres:": "postgres", "host=h password=a@/b": "postgres",
 		"mysql://h/d": "mysql", "mariadb://h/d": "mysql", "mysql:": "mysql", "u:p@tcp(h:1)/d": "mysql", "tcp(h)/d": "mysql",
 		"sqlite:x.db": "sqlite", "sqlite:/x.db?mode=ro": "sqlite", "file:x.db": "sqlite", ":memory:": "sqlite", "file::memory:": "sqlite",
 	} {
@@ -257,5 +259,18 @@ func TestOpenWithoutResponse(t *testing.T) {
 		if took := time.Since(start); took > cancelTimeout {
 			t.Errorf("%s: returned after %v", dsn[:5], took)
 		}
+	}
+}
+
+// OpenDB corrects the session variables that would lose or change records.
+func TestMySQLSession(t *testing.T) {
+	t.Parallel()
+	dsn, _, _ := strings.Cut(testdb.MariaDB(t).Database(t), "?")
+	dsn += "?autocommit=0&completion_type=1&sql_select_limit=1&charset=gbk&sql_mode=%27NO_BACKSLASH_ESCAPES,EMPTY_STRING_IS_NULL,ANSI_QUOTES%27"
+	var got string
+	err := openDB(t, dsn, sqlstore.Options{}).QueryRow("SELECT CONCAT_WS(' ', @@autocommit + 0, @@completion_type, "+
+		"@@sql_select_limit > 1, @@character_set_client, @@sql_mode, @@wait_timeout, CONVERT(? USING utf8mb4))", `🧊\'`).Scan(&got)
+	if want := `1 NO_CHAIN 1 utf8mb4 ANSI_QUOTES,STRICT_ALL_TABLES 360 🧊\'`; got != want || err != nil {
+		t.Errorf("got %s, %v, want %s", got, err, want)
 	}
 }

@@ -18,12 +18,14 @@ func TestSecretsAreMasked(t *testing.T) {
 		"mysql://ann:s3cr3t@db/catalog":                             "mysql://ann:xxxxx@db/catalog",
 		"ann:s3cr3t@tcp(db:3306)/catalog?x=s3cr3t":                  "ann:xxxxx@tcp(db:3306)/catalog",
 		"ann:p@s3cr3t@tcp(db:3306)/catalog":                         "ann:xxxxx@tcp(db:3306)/catalog",
-		"postgres://ann:%zzs3cr3t@db/catalog":                       "postgres:xxxxx@db/catalog",
-		"mysql:s3cr3t":                                              "mysql:xxxxx",
-		"tcp(db:3306)/x?x=s3cr3t":                                   "tcp(db:3306)/x",
-		"sqlite:/var/lib/catalog.db?_key=s3cr3t":                    "sqlite:/var/lib/catalog.db",
-		"file:/catalog.db":                                          "file:/catalog.db",
-		":memory:":                                                  ":memory:",
+		"postgres://ann:%zzs3cr3t@db/catalog":                       "postgres://ann:xxxxx@db/catalog",
+		"postgres://ann:12/s3cr3t@db/catalog":                       "postgres:xxxxx",
+		"host=db password=a@s3cr3t sslrootcert=/ca.pem":             "postgres:xxxxx",
+		"mysql:s3cr3t":                           "mysql:xxxxx",
+		"tcp(db:3306)/x?x=s3cr3t":                "tcp(db:3306)/x",
+		"sqlite:/var/lib/catalog.db?_key=s3cr3t": "sqlite:/var/lib/catalog.db",
+		"file:/catalog.db":                       "file:/catalog.db",
+		":memory:":                               ":memory:",
 	} {
 		printed := show(t, mustLoad(t, "", []string{"ONCEBERG_IDEMPOTENCY_STORE_TYPE=sql", "ONCEBERG_IDEMPOTENCY_SQL_DSN=" + dsn}, nil))
 		if strings.Contains(printed, password) {
@@ -68,7 +70,7 @@ func TestRefusedSecretsAreNotQuoted(t *testing.T) {
 		"catalog.io": {
 			"s3.access-key-id=A,s3.secret-access-key=s3cr3t,ETPW", "s3.secret-access-key=A,s3.secret-access-key=s3cr3t", "s3cr3t", "=s3cr3t",
 		},
-		"catalog.dsn":           {"oracle://u:s3cr3t@h/d", "host=db password=s3cr3t", "sqlite:?_key=s3cr3t"},
+		"catalog.dsn":           {"oracle://u:s3cr3t@h/d", "host:db password=s3cr3t", "sqlite:?_key=s3cr3t"},
 		"idempotency.sql.dsn":   {"postgres//u:s3cr3t@h/d"},
 		"tracing.otlp-endpoint": {"me:s3cr3t@traces:4318", "traces:4318/x?k=s3cr3t"},
 		"auth.oidc.jwks-url":    {"htps://me:s3cr3t@login"},

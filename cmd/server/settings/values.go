@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/dsntext"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -223,29 +224,7 @@ func (v dsnValue) set(s string) error {
 }
 
 // String returns the DSN without its options and with a masked password.
-func (v dsnValue) String() string {
-	s := *v.to
-	if u, err := url.Parse(s); err == nil && u.Host != "" {
-		return redactURL(s)
-	}
-	scheme, _, _ := strings.Cut(s, ":")
-	at := strings.LastIndex(s, "@")
-	switch {
-	case s == "", scheme == "sqlite", scheme == "file", s == ":memory:":
-		path, _, _ := strings.Cut(s, "?")
-		return path
-	case at < 0 && strings.Contains(s, ":") && !strings.Contains(scheme, "("): // a URL without a host
-		return scheme + ":" + mask
-	case at < 0: // tcp(host)/database
-		database, _, _ := strings.Cut(s, "?")
-		return database
-	}
-	// user:password@tcp(host)/database, or a URL that url.Parse rejects. A password may
-	// contain any character, including @ and ?.
-	user, _, _ := strings.Cut(s[:at], ":")
-	rest, _, _ := strings.Cut(s[at:], "?")
-	return user + ":" + mask + rest
-}
+func (v dsnValue) String() string { return dsntext.Redact(*v.to) }
 
 // sizeValue accepts a size of at most max bytes, such as "65536" or "64 KiB".
 type sizeValue struct {

@@ -1,9 +1,8 @@
 //go:build unix
 
-package sqlstore
+package pgconnect
 
 import (
-	"crypto/tls"
 	"errors"
 	"net"
 	"syscall"
@@ -14,9 +13,6 @@ import (
 // isReusable reports whether a connection is open and has no unread data. A server that shuts down
 // sends a message or closes the connection.
 func isReusable(conn net.Conn) bool {
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn()
-	}
 	socket, ok := conn.(syscall.Conn)
 	if !ok {
 		return true
@@ -26,11 +22,10 @@ func isReusable(conn net.Conn) bool {
 		return false
 	}
 	idle := false
-	err = raw.Read(func(fd uintptr) bool {
+	err = raw.Control(func(fd uintptr) { // raw.Read fails after the deadline of the last query
 		var peek [1]byte
 		_, _, err := unix.Recvfrom(int(fd), peek[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
 		idle = errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EWOULDBLOCK)
-		return true
 	})
 	return err == nil && idle
 }
