@@ -148,6 +148,10 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 			g.sendError(&responseWriter{ResponseWriter: w}, r, op, RouteNotFound(r))
 			return
 		}
+		if g.isWrapping(r, op) {
+			g.serveBehindMiddleware(w, r, op, h)
+			return
+		}
 		g.serveOperation(w, r, &requestState{op: op, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}, h)
 	})
 }

@@ -1,0 +1,109 @@
+package runtime
+
+import (
+	"context"
+	"net/http"
+	"slices"
+)
+
+// Middleware returns a middleware that adds idempotency keys to an existing server. operations is
+// the variable Operations of the generated package:
+//
+//	handler = runtime.Middleware(guard, catalog.Operations)(handler)
+//
+// The middleware finds the operation of a request by its method and the end of its path, so the
+// server can have a base path. {prefix} can have any number of segments. For an operation, it calls
+// Config.Authorize, and applies a request with a key once. It adds the lifetime of keys to the
+// response to GET /v1/config. It passes all other requests on unchanged, without Config.Authorize.
+//
+// A retry does not reach the wrapped handler. So authenticate requests before the middleware, and
+// call WithPrincipal. A nil guard passes all requests on.
+//
+// Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.
+func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {
+	if err := g.CheckOperations(operations); err != nil {
+		panic(err)
+	}
+	if !slices.ContainsFunc(operations, isConfig) { // clients send no keys without the lifetime
+		operations = append(slices.Clone(operations), configOperation)
+	}
+	routes := newRoutes(operations)
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			op, pathValues := routes.find(r.Method, escapedPath(r))
+			if g == nil || op == nil || g.isWrapping(r, op) {
+				next.ServeHTTP(w, r)
+				return
+			}
+			state := &requestState{op: op, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op), wrapped: true}
+			g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, op})), state, next)
+		})
+	}
+}
+
+func (g *Guard) serveWrapped(w http.ResponseWriter, r *http.Request, state *requestState, next http.Handler) {
+	if state.op.isMutation() {
+		g.serveOperation(w, r, state, func(w http.ResponseWriter, r *http.Request) error {
+			next.ServeHTTP(w, withSupportedCodings(r))
+			return nil
+		})
+		return
+	}
+	// A read keeps its writer, so that it can stream, and the server handles its panics.
+	authorized, err := g.authorize(r.WithContext(context.WithValue(r.Context(), requestStateKey{}, state)), state)
+	switch {
+	case err != nil:
+		g.sendError(&responseWriter{ResponseWriter: w}, r, state.op, err)
+	case isConfig(state.op) && g.Lifetime() > 0:
+		g.serveConfig(w, withSupportedCodings(authorized), next)
+	default:
+		next.ServeHTTP(w, authorized)
+	}
+}
+
+func (op *Operation) isMutation() bool {
+	return op.Idempotent || !isOneOf(op.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
+}
+
+// withSupportedCodings returns a deep copy of a request, which accepts only the codings that the
+// guard can decode. A handler may change its copy, and still run again after a deadlock.
+func withSupportedCodings(r *http.Request) *http.Request {
+	r = r.Clone(r.Context())
+	removeUnsupportedCodings(r.Header)
+	return r
+}
+
+// RecordError is for routers whose handlers return errors, behind Middleware. It gives the error to
+// the guard, which repeats a transaction after a deadlock. If the result is true, the caller must
+// write the error response before it returns to the middleware. Otherwise the guard would take the
+// empty response for a success.
+func RecordError(ctx context.Context, err error) bool {
+	state := requestStateOf(ctx)
+	if state == nil || !state.wrapped || !state.op.isMutation() {
+		return false
+	}
+	state.response.cause = err
+	return true
+}
+
+type wrappingKey struct{}
+
+// wrapping is in the context of a request that has passed Middleware.
+type wrapping struct {
+	guard *Guard
+	op    *Operation
+}
+
+// isWrapping reports whether the guard already serves the request in Middleware. A second pass
+// through the guard would wait for the request's own key.
+func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
+	return r.Context().Value(wrappingKey{}) == wrapping{g, op}
+}
+
+// serveBehindMiddleware runs a generated handler for a request that Middleware already guards.
+func (g *Guard) serveBehindMiddleware(w http.ResponseWriter, r *http.Request, op *Operation, h Handler) {
+	if err := callHandler(h, w, r); err != nil {
+		RecordError(r.Context(), err)
+		g.sendError(&responseWriter{ResponseWriter: w}, r, op, err)
+	}
+}

@@ -1,0 +1,56 @@
+package runtime
+
+import (
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"maps"
+	"net/http"
+	"strconv"
+)
+
+var configOperation = &Operation{ID: "getConfig", Method: http.MethodGet, Path: "/v1/config"}
+
+func isConfig(op *Operation) bool {
+	return op.Method == http.MethodGet && (op.ID == configOperation.ID || op.Path == configOperation.Path)
+}
+
+// serveConfig sends the wrapped server's response to GET /v1/config, with the lifetime of keys.
+func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	a := &attempt{header: w.Header().Clone()}
+	next.ServeHTTP(a, r)
+	if a.status == http.StatusOK && r.Method == http.MethodGet {
+		if err := g.addLifetime(a, w.Header()); err != nil {
+			g.cfg.Logger.Warn("cannot add the lifetime to the response to GET /v1/config, so clients send no keys", slog.Any("cause", err))
+		}
+	}
+	clear(w.Header())
+	maps.Copy(w.Header(), a.header)
+	if a.status != 0 { // otherwise the router may still write an error
+		w.WriteHeader(a.status)
+		_, _ = a.body.WriteTo(w) // fails only if the client has disconnected
+	}
+}
+
+// addLifetime changes the response in a. It replaces a lifetime that the server has set, because
+// only the guard knows how long it keeps records. outer has the headers of outer middlewares.
+func (g *Guard) addLifetime(a *attempt, outer http.Header) error {
+	body, err := decodeResponse(a.header, outer, a.body.Bytes(), maxStoredBody)
+	if err != nil {
+		return err
+	}
+	var config map[string]json.RawMessage
+	if json.Unmarshal(body, &config) != nil || config == nil {
+		return errors.New("the body is not a JSON object")
+	}
+	config["idempotency-key-lifetime"] = strconv.AppendQuote(nil, FormatDuration(g.Lifetime()))
+	for _, name := range []string{"Content-Encoding", "Content-Length", "Content-Digest", "ETag", "Etag"} { // they describe the old body
+		if outer[name] == nil {
+			delete(a.header, name)
+		}
+	}
+	a.body.Reset()
+	encoder := json.NewEncoder(&a.body)
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(config)
+}

@@ -1,0 +1,98 @@
+package runtime
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+)
+
+// route has the path template of an operation, as the segments before and after {prefix}. Without
+// {prefix}, all segments are in tail.
+type route struct {
+	op         *Operation
+	hasPrefix  bool
+	head, tail []string
+}
+
+// routeTable finds operations by the end of a path.
+type routeTable []route
+
+// newRoutes puts the longest templates first. Otherwise a commit to a table with the name
+// "namespaces" would look like createNamespace with a long prefix.
+func newRoutes(operations []*Operation) (routes routeTable) {
+	for _, op := range operations {
+		r := route{op: op, tail: strings.Split(op.Path, "/")[1:]}
+		if i := slices.Index(r.tail, "{prefix}"); i >= 0 {
+			r.hasPrefix, r.head, r.tail = true, r.tail[:i], r.tail[i+1:]
+		}
+		routes = append(routes, r)
+	}
+	slices.SortStableFunc(routes, func(a, b route) int {
+		return cmp.Or(
+			len(b.head)+len(b.tail)-len(a.head)-len(a.tail),
+			strings.Count(a.op.Path, "{")-strings.Count(b.op.Path, "{"),
+		)
+	})
+	return routes
+}
+
+// find returns the operation of a request and its path parameters, or nil. It also accepts the
+// variants of a request that routers commonly accept, because their keys must not be ignored.
+func (routes routeTable) find(method, escaped string) (*Operation, []pathValue) {
+	segments := strings.Split(escaped, "/")[1:]
+	for _, r := range routes {
+		if r.op.Method != method {
+			continue
+		}
+		if values, ok := r.match(segments); ok {
+			return r.op, values
+		}
+	}
+	if clean := path.Clean("/" + escaped); clean != escaped {
+		return routes.find(method, clean)
+	}
+	if method == http.MethodHead {
+		return routes.find(http.MethodGet, escaped)
+	}
+	return nil, nil
+}
+
+// match returns the path parameters. It prefers the shortest prefix.
+func (r route) match(segments []string) ([]pathValue, bool) {
+	values, ok := matchEnd(r.tail, segments)
+	if !ok || !r.hasPrefix {
+		return values, ok
+	}
+	segments = segments[:len(segments)-len(r.tail)]
+	for start := len(segments); start >= 0; start-- {
+		before, ok := matchEnd(r.head, segments[:start])
+		if !ok || len(r.head) == 0 && start > 0 {
+			continue
+		}
+		if start < len(segments) {
+			before = append(before, pathValue{"prefix", strings.Join(segments[start:], "/")})
+		}
+		return append(before, values...), true
+	}
+	return nil, false
+}
+
+// matchEnd compares a part of a template with the last segments of a path.
+func matchEnd(template, segments []string) (values []pathValue, ok bool) {
+	if len(segments) < len(template) {
+		return nil, false
+	}
+	for i, segment := range segments[len(segments)-len(template):] {
+		name, isParameter := parameterName(template[i])
+		switch decoded, _ := url.PathUnescape(segment); {
+		case isParameter && segment != "":
+			values = append(values, pathValue{name, segment})
+		case decoded != name:
+			return nil, false
+		}
+	}
+	return values, true
+}
