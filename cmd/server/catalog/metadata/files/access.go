@@ -98,7 +98,8 @@ func followLinks(path string) (string, error) {
 }
 
 // Resolve returns the canonical location of a file: the path without symbolic links, or the URI of an object. If the target
-// of a link does not exist, Resolve does not follow links.
+// of a link does not exist, Resolve does not follow links. Repeated slashes count as one, because some object stores
+// ignore them.
 func (s *Store) Resolve(location string) (string, error) {
 	file, err := parseLocation(location)
 	if err != nil {
@@ -106,7 +107,7 @@ func (s *Store) Resolve(location string) (string, error) {
 	}
 	file = file.normalized()
 	if !file.isLocal() {
-		return strings.TrimSuffix(file.bucket+file.path, "/"), nil
+		return strings.TrimSuffix(file.bucket+path.Clean(file.path), "/"), nil
 	}
 	if target, err := followLinks(file.path); err == nil {
 		return target, nil

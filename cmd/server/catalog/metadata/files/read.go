@@ -8,13 +8,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
-	"syscall"
 
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/klauspost/compress/zstd"
-
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 )
 
 // MaxMetadata is the maximum size of a metadata file in bytes, before and after decompression.
@@ -84,38 +80,6 @@ func readAll(r io.Reader, expectedSize int64) ([]byte, error) {
 	return text.Bytes(), nil
 }
 
-// readError adds a [fault.Kind] to an error in reading a file. The message does not contain the error of the storage.
-func readError(location string, err error) error {
-	var known *fault.Error
-	switch {
-	case errors.As(err, &known):
-		return err
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
-		return fault.Wrap(fs.ErrNotExist, fault.NotFound, "Failed to open input stream for file: %s", location)
-	case errors.Is(err, ErrInvalidLocation), errors.Is(err, errContent):
-		return fault.New(fault.Invalid, "Cannot read file: %s: %w", location, err)
-	}
-	return storageError("read", location, err)
-}
-
-// storageError returns the error for storage that does not work or denies access.
-func storageError(verb, location string, err error) error {
-	cause := fmt.Errorf("%s %s: %w", verb, location, err)
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return cause
-	}
-	if errors.Is(err, fs.ErrPermission) || hasS3Code(err, "AccessDenied") || hasS3Code(err, "Forbidden") {
-		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: this server has no access", verb, location)
-	}
-	return fault.Wrap(cause, fault.Unavailable, "Cannot %s file: %s: the storage is unavailable", verb, location)
-}
-
-// hasS3Code reports whether S3 returned an error code.
-func hasS3Code(err error, code string) bool {
-	var coded interface{ ErrorCode() string }
-	return errors.As(err, &coded) && coded.ErrorCode() == code
-}
-
 // Fingerprint changes if another file replaces a metadata file. Compare fingerprints with ==.
 type Fingerprint struct{ size, modified int64 }
 
@@ -132,19 +96,11 @@ func (s *Store) Stat(ctx context.Context, location string) (Fingerprint, error) 
 }
 
 func (s *Store) fileInfo(ctx context.Context, location string) (fs.FileInfo, error) {
-	files, name, err := s.fileIO(ctx, location)
+	storage, file, err := s.storageOf(ctx, location)
 	if err != nil {
 		return nil, err
 	}
-	if files, ok := files.(iceio.StatIO); ok {
-		return files.Stat(name)
-	}
-	file, err := files.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	info, err := file.Stat()
-	return info, errors.Join(err, file.Close())
+	return storage.stat(ctx, file)
 }
 
 // IO returns the store as iceberg-go's file IO. It serves the locations of all buckets until the context ends.
@@ -155,18 +111,13 @@ type storeIO struct {
 	store *Store
 }
 
-// Open implements [iceio.IO]. It only opens regular files: a pipe could block, and a device may have no end.
+// Open implements [iceio.IO].
 func (o storeIO) Open(location string) (iceio.File, error) {
-	files, name, err := o.store.fileIO(o.ctx, location)
-	if _, isLocal := files.(iceio.LocalFS); isLocal {
-		if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-			return nil, readError(location, errNotAFile)
-		}
-	}
+	storage, parsed, err := o.store.storageOf(o.ctx, location)
 	if err != nil {
 		return nil, readError(location, err)
 	}
-	file, err := files.Open(name)
+	file, err := storage.open(o.ctx, parsed)
 	if err != nil {
 		return nil, readError(location, err)
 	}
@@ -175,11 +126,10 @@ func (o storeIO) Open(location string) (iceio.File, error) {
 
 // Remove implements [iceio.IO].
 func (o storeIO) Remove(location string) error {
-	files, name, err := o.store.fileIO(o.ctx, location)
-	if err != nil {
+	if err := o.store.deleteFile(o.ctx, location); err != nil {
 		return &fs.PathError{Op: "remove", Path: location, Err: err}
 	}
-	return files.Remove(name)
+	return nil
 }
 
 // openFile is a file whose errors have a [fault.Kind].

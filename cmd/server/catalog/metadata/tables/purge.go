@@ -24,8 +24,9 @@ const (
 // Purge calls remove with all files of a dropped table, in several batches. It never removes a folder, because another
 // table may use it. If the property gc.enabled is false, other tables may use the data files, so they remain.
 //
-// Data files and delete files come first, then manifests, manifest lists, older metadata files and statistics. The metadata
-// file comes last, and only if remove has returned no error. So a failed purge can be repeated.
+// A file is removed only after all files that it refers to, so that a failed purge can be repeated. Data files and delete
+// files come first, then manifests, then manifest lists, older metadata files and statistics. The metadata file comes last.
+// If remove returns an error, Purge ends before the next of these steps.
 //
 // Purge ignores manifests that are missing, or in a location that the catalog may not read. For any other error in
 // reading a manifest it fails, because it cannot find the data files without the manifest.
@@ -56,8 +57,14 @@ func (t *Table) Purge(ctx context.Context, files iceio.IO, remove func(locations
 			}
 		}
 	}
+	if err := unused.finishStep(); err != nil {
+		return err
+	}
 	for _, manifest := range found {
 		unused.add(manifest.FilePath())
+	}
+	if err := unused.finishStep(); err != nil {
+		return err
 	}
 	unused.add(lists...)
 	for previous := range metadata.PreviousFiles() {
@@ -69,8 +76,8 @@ func (t *Table) Purge(ctx context.Context, files iceio.IO, remove func(locations
 	for file := range metadata.PartitionStatistics() {
 		unused.add(file.StatisticsPath)
 	}
-	if unused.removeCollected(); unused.err != nil {
-		return unused.err
+	if err := unused.finishStep(); err != nil {
+		return err
 	}
 	return remove([]string{t.MetadataLocation})
 }
@@ -130,6 +137,12 @@ func (f *fileRemover) add(paths ...string) {
 			f.removeCollected()
 		}
 	}
+}
+
+// finishStep removes the remaining files, and returns the first error of remove.
+func (f *fileRemover) finishStep() error {
+	f.removeCollected()
+	return f.err
 }
 
 // removeCollected removes the files that were added since its last call.

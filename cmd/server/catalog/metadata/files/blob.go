@@ -1,0 +1,74 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+
+	"gocloud.dev/blob"
+	"gocloud.dev/gcerrors"
+)
+
+// The build tags gcs and azure replace these functions with versions that use the error codes of the SDKs. The SDKs are too
+// large for every build.
+var newGCSBucket, newAzureBucket = newBlobBucket, newBlobBucket
+
+// blobBucket is a bucket behind the Go Cloud Development Kit.
+type blobBucket struct {
+	client *blob.Bucket
+	// convert converts an error of the client, which is not nil, to an error of a bucket.
+	convert func(error) error
+}
+
+func newBlobBucket(client *blob.Bucket) bucket { return blobBucket{client, blobError} }
+
+func (b blobBucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
+	r, err := b.client.NewRangeReader(ctx, key, offset, -1, nil)
+	if err != nil {
+		return nil, nil, b.convert(err)
+	}
+	return r, objectInfo{key, r.Size(), r.ModTime()}, nil
+}
+
+func (b blobBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
+	attributes, err := b.client.Attributes(ctx, key)
+	if err != nil {
+		return nil, b.convert(err)
+	}
+	return objectInfo{key, attributes.Size, attributes.ModTime}, nil
+}
+
+func (b blobBucket) create(ctx context.Context, key string, content []byte) error {
+	// With a buffer for the whole content, the upload is one request.
+	if err := b.client.WriteAll(ctx, key, content, &blob.WriterOptions{IfNotExist: true, BufferSize: len(content) + 1}); err != nil {
+		return b.convert(err)
+	}
+	return nil
+}
+
+func (b blobBucket) remove(ctx context.Context, key string) error {
+	if err := b.client.Delete(ctx, key); err != nil {
+		return b.convert(err)
+	}
+	return nil
+}
+
+// blobError converts an error by the portable code of the kit. This code is NotFound also for a failure of DNS in Azure, and
+// for a 403 of Google Cloud Storage. Only the first can be recognised without the SDK.
+func blobError(err error) error {
+	if _, isNetwork := errors.AsType[net.Error](err); isNetwork {
+		return unknownError{err}
+	}
+	switch gcerrors.Code(err) {
+	case gcerrors.NotFound:
+		return fs.ErrNotExist
+	case gcerrors.FailedPrecondition:
+		return fs.ErrExist
+	case gcerrors.PermissionDenied:
+		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	}
+	return unknownError{err}
+}

@@ -1,0 +1,88 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"regexp"
+	"strings"
+	"time"
+
+	iceio "github.com/apache/iceberg-go/io"
+	"github.com/apache/iceberg-go/io/gocloud/blobfs"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+)
+
+// bucket is the client of a bucket in an object store. Its errors are fs.ErrNotExist, fs.ErrExist, fs.ErrPermission,
+// errNoBucket or errInvalidName only if the store has responded with its code for them.
+type bucket interface {
+	// get returns the content of an object from an offset on. The info is valid for the offset 0.
+	get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error)
+	head(ctx context.Context, key string) (fs.FileInfo, error)
+	// create returns fs.ErrExist instead of replacing an object.
+	create(ctx context.Context, key string, content []byte) error
+	remove(ctx context.Context, key string) error
+}
+
+// These match the start of a location at a cloud provider. They exclude other spellings of the same bucket, such as with a
+// user or a port.
+var (
+	s3Root    = regexp.MustCompile(`^(s3[an]?|oss)://[\w.-]+$`)
+	gcsRoot   = regexp.MustCompile(`^gs://[\w.-]+$`)
+	azureRoot = regexp.MustCompile(`^(abfs|wasb)s?://[\w$-]+@[\w.-]+$`)
+)
+
+// connectBucket returns the client for a bucket such as "s3://name". iceberg-go configures it, but its file IO is used only
+// for unknown object stores: it has no context for each call, and reports several outages as missing files.
+func connectBucket(ctx context.Context, root string, properties map[string]string) (bucket, error) {
+	scheme, name, _ := strings.Cut(root, "://")
+	root = strings.ToLower(scheme) + "://" + name
+	fileIO, err := iceio.LoadFS(ctx, properties, root+"/")
+	if errors.Is(err, iceio.ErrIOSchemeNotFound) {
+		return nil, fmt.Errorf("%w: no file IO for %s", ErrInvalidLocation, root)
+	}
+	if err != nil {
+		return nil, unknownError{fmt.Errorf("file IO for %s: %w", root, err)}
+	}
+	if cloud, ok := fileIO.(*blobfs.FileIO); ok {
+		var client *s3.Client
+		switch {
+		case s3Root.MatchString(root) && cloud.As(&client):
+			return &s3Bucket{client: client, name: name}, nil
+		case gcsRoot.MatchString(root):
+			return newGCSBucket(cloud.Bucket), nil
+		case azureRoot.MatchString(root):
+			return newAzureBucket(cloud.Bucket), nil
+		}
+	}
+	return customBucket{fileIO, root + "/"}, nil
+}
+
+// checkAbsent returns fs.ErrExist if an object exists. It is for stores that cannot refuse to replace an object. The names
+// of metadata files contain a UUID, so a conflict after the check is very unlikely.
+func checkAbsent(ctx context.Context, b bucket, key string) error {
+	body, _, err := b.get(ctx, key, 0)
+	switch {
+	case err == nil:
+		return errors.Join(fs.ErrExist, body.Close())
+	case isMissing(err):
+		return nil
+	}
+	return err
+}
+
+// objectInfo implements fs.FileInfo.
+type objectInfo struct {
+	key      string
+	size     int64
+	modified time.Time
+}
+
+func (i objectInfo) Name() string       { return i.key[strings.LastIndex(i.key, "/")+1:] }
+func (i objectInfo) Size() int64        { return i.size }
+func (i objectInfo) ModTime() time.Time { return i.modified }
+func (objectInfo) Mode() fs.FileMode    { return fs.ModeIrregular }
+func (objectInfo) IsDir() bool          { return false }
+func (objectInfo) Sys() any             { return nil }

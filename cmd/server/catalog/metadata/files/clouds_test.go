@@ -1,0 +1,132 @@
+//go:build gcs && azure
+
+package files_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+	iceio "github.com/apache/iceberg-go/io"
+	_ "github.com/apache/iceberg-go/io/gocloud/azure"
+	"github.com/apache/iceberg-go/io/gocloud/blobfs"
+	_ "github.com/apache/iceberg-go/io/gocloud/gcs"
+	"gocloud.dev/blob/azureblob"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+)
+
+const gcsRoot, azureRoot = "gs://bucket/", "abfss://container@account.test/"
+
+// cloudStore returns a store whose SDKs of Google and Azure send all requests to a handler.
+func cloudStore(t *testing.T, handler http.HandlerFunc) *files.Store {
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	t.Setenv("GCE_METADATA_HOST", server.Listener.Addr().String())
+	return files.NewStore(map[string]string{
+		"gcs.endpoint": server.URL + "/storage/v1/", "gcs.no-auth": "true",
+		"adls.connection-string.account": "AccountName=account;AccountKey=a2V5;BlobEndpoint=" + server.URL,
+	})
+}
+
+// Only the code for a missing object makes a file missing. The name of each file selects the response.
+func TestCloudErrors(t *testing.T) {
+	store := cloudStore(t, func(w http.ResponseWriter, r *http.Request) {
+		number, code, _ := strings.Cut(path.Base(r.URL.Path), "-")
+		status, err := strconv.Atoi(number)
+		if err != nil {
+			<-r.Context().Done()
+			return
+		}
+		w.Header().Set("X-Ms-Error-Code", code)
+		w.WriteHeader(status)
+	})
+	for location, want := range map[string]fault.Kind{
+		gcsRoot + "404": fault.NotFound, gcsRoot + "403": fault.Denied, gcsRoot + "400": fault.Unavailable,
+		azureRoot + "404-BlobNotFound": fault.NotFound, azureRoot + "404": fault.Unavailable,
+		azureRoot + "404-ContainerNotFound": fault.Invalid, azureRoot + "403-AuthorizationFailure": fault.Denied,
+	} {
+		_, readErr := store.Read(t.Context(), location)
+		_, statErr := store.Stat(t.Context(), location)
+		deleteErr := store.Delete(t.Context(), location)
+		if !fault.Is(readErr, want) || !fault.Is(statErr, want) || (deleteErr == nil) != (want == fault.NotFound) {
+			t.Errorf("%s: read: %v, stat: %v, delete: %v", location, readErr, statErr, deleteErr)
+		}
+	}
+	for _, root := range []string{gcsRoot, azureRoot} {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		if _, err := store.Read(ctx, root+"silent"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%s: %v", root, err)
+		}
+		cancel()
+	}
+}
+
+// An upload is one conditional request, and does not replace another object.
+func TestCloudWrites(t *testing.T) {
+	var requests atomic.Int64
+	store := cloudStore(t, func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		io.Copy(io.Discard, r.Body)
+		conditional := r.Header.Get("If-None-Match") == "*" || r.URL.Query().Get("ifGenerationMatch") == "0"
+		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
+		switch {
+		case conditional && strings.Contains(r.URL.String(), "taken"):
+			w.Header().Set("X-Ms-Error-Code", "ConditionNotMet")
+			w.WriteHeader(http.StatusPreconditionFailed)
+		case r.Method == http.MethodPut:
+			w.WriteHeader(http.StatusCreated)
+		default:
+			io.WriteString(w, "{}")
+		}
+	})
+	for _, root := range []string{gcsRoot, azureRoot} {
+		requests.Store(0)
+		if err := store.Write(t.Context(), root+"new", make([]byte, 3<<20)); err != nil || requests.Load() != 1 {
+			t.Errorf("%s: %d requests, %v", root, requests.Load(), errors.Unwrap(err))
+		}
+		if err := store.Write(t.Context(), root+"taken", []byte(text)); !errors.Is(err, fs.ErrExist) {
+			t.Errorf("%s: %v", root, errors.Unwrap(err))
+		}
+	}
+}
+
+// withoutDNS is a transport that fails without a connection.
+type withoutDNS struct{}
+
+func (withoutDNS) Do(r *http.Request) (*http.Response, error) {
+	return nil, &net.DNSError{Err: "no such host", Name: r.URL.Host, IsNotFound: true}
+}
+
+func TestAzureWithoutDNS(t *testing.T) {
+	iceio.Unregister("wasb")
+	iceio.Register("wasb", func(ctx context.Context, _ *url.URL, _ map[string]string) (iceio.IO, error) {
+		client, err := container.NewClientWithNoCredential("http://account.test/container", &container.ClientOptions{
+			ClientOptions: azcore.ClientOptions{Transport: withoutDNS{}, Retry: policy.RetryOptions{MaxRetries: -1}},
+		})
+		if err != nil {
+			return nil, err
+		}
+		bucket, err := azureblob.OpenBucket(ctx, client, nil)
+		return blobfs.New(ctx, bucket, nil), err
+	})
+	_, err := files.NewStore(nil).Read(t.Context(), "wasb://container@account.test/file")
+	if !fault.Is(err, fault.Unavailable) || !strings.Contains(errors.Unwrap(err).Error(), "no such host") {
+		t.Errorf("%v: %v", err, errors.Unwrap(err))
+	}
+}

@@ -1,0 +1,72 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	iceio "github.com/apache/iceberg-go/io"
+)
+
+// customBucket is a bucket behind a file IO that the program has registered with iceberg-go.
+type customBucket struct {
+	files iceio.IO
+	// prefix is the part of a location before the key.
+	prefix string
+}
+
+func (b customBucket) get(_ context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
+	file, err := b.files.Open(b.prefix + key)
+	if err != nil {
+		return nil, nil, customError(err)
+	}
+	if offset > 0 {
+		if _, err := file.Seek(offset, io.SeekStart); err != nil {
+			return nil, nil, errors.Join(err, file.Close())
+		}
+	}
+	if info, err := file.Stat(); err == nil {
+		return file, info, nil
+	}
+	return file, objectInfo{key: key}, nil // the size is not needed to read the whole file
+}
+
+func (b customBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
+	if files, ok := b.files.(iceio.StatIO); ok {
+		info, err := files.Stat(b.prefix + key)
+		return info, customError(err)
+	}
+	file, info, err := b.get(ctx, key, 0)
+	if err != nil {
+		return nil, err
+	}
+	return info, file.Close()
+}
+
+func (b customBucket) create(ctx context.Context, key string, content []byte) error {
+	writer, ok := b.files.(iceio.WriteFileIO)
+	if !ok {
+		return fmt.Errorf("%T cannot write", b.files)
+	}
+	if err := checkAbsent(ctx, b, key); err != nil {
+		return err
+	}
+	return customError(writer.WriteFile(b.prefix+key, content))
+}
+
+func (b customBucket) remove(_ context.Context, key string) error {
+	return customError(b.files.Remove(b.prefix + key))
+}
+
+// customError converts an error of a file IO, which may use the SDK of S3, to an error of a bucket.
+func customError(err error) error {
+	switch {
+	case errors.Is(err, fs.ErrInvalid):
+		return errInvalidName
+	case s3Code(err) != "" && !isMissing(err):
+		return s3Error(err)
+	}
+	return err
+}

@@ -1,0 +1,65 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	iceio "github.com/apache/iceberg-go/io"
+)
+
+// disk is the storage of local files. The operating system cannot interrupt its calls.
+type disk struct{}
+
+// open only opens regular files: a pipe could block, and a device may have no end.
+func (disk) open(_ context.Context, file parsedLocation) (iceio.File, error) {
+	if info, err := os.Stat(file.path); err == nil && !info.Mode().IsRegular() {
+		return nil, errNotAFile
+	}
+	return os.Open(file.path)
+}
+
+func (disk) stat(_ context.Context, file parsedLocation) (fs.FileInfo, error) {
+	return os.Stat(file.path)
+}
+
+func (disk) remove(_ context.Context, file parsedLocation) error {
+	if info, err := os.Lstat(file.path); err == nil && info.IsDir() { // Remove would delete an empty folder
+		return errNotAFile
+	}
+	return os.Remove(file.path)
+}
+
+// create writes a temporary file and links it to the path. This is atomic, and fails if the path exists.
+func (disk) create(_ context.Context, location parsedLocation, text []byte) (err error) {
+	path := location.path
+	folder := filepath.Dir(path)
+	if err := os.MkdirAll(folder, 0o755); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(folder, "."+filepath.Base(path)+".*.tmp")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.Remove(file.Name())) }()
+	_, err = file.Write(text)
+	if err == nil {
+		err = file.Chmod(0o644) // engines may run as other users
+	}
+	if err == nil {
+		err = file.Sync()
+	}
+	if err := errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	if err := os.Link(file.Name(), path); err != nil {
+		return err
+	}
+	parent, err := os.Open(folder)
+	if err != nil {
+		return err
+	}
+	return errors.Join(parent.Sync(), parent.Close()) // makes the new name durable
+}

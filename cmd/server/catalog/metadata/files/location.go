@@ -1,0 +1,80 @@
+package files
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// parsedLocation is a location, split into the bucket and the path.
+type parsedLocation struct {
+	// bucket is the start of the URI in an object store, such as "s3://bucket". It is empty for a local path.
+	bucket string
+	// path is the local path, or the key in the bucket with a slash before it.
+	path string
+}
+
+func (p parsedLocation) isLocal() bool { return p.bucket == "" }
+
+// key returns the key of an object.
+func (p parsedLocation) key() string { return p.path[1:] }
+
+// IsLocal reports whether a location is on a local disk.
+func IsLocal(location string) bool {
+	parsed, err := parseLocation(location)
+	return err == nil && parsed.isLocal()
+}
+
+var uri = regexp.MustCompile(`(?s)^([a-zA-Z][a-zA-Z0-9+.-]*):(.*)$`)
+
+// parseLocation parses a location. It does not decode percent signs, because the file IO of Java and Python does not
+// either. It refuses the segments "." and "..", which disks and object stores treat differently.
+func parseLocation(location string) (parsedLocation, error) {
+	invalid := func(reason string) (parsedLocation, error) {
+		return parsedLocation{}, fmt.Errorf("%w: %q %s", ErrInvalidLocation, location, reason)
+	}
+	parsed := parsedLocation{path: location}
+	if match := uri.FindStringSubmatch(location); match != nil {
+		scheme, rest := strings.ToLower(match[1]), match[2]
+		authority, isAbsolute := strings.CutPrefix(rest, "//")
+		switch {
+		case scheme == "file" && isAbsolute:
+			parsed.path = strings.TrimPrefix(authority, "localhost")
+		case scheme == "file":
+			parsed.path = rest
+		case scheme == "mem":
+			return invalid("is in memory, and would be lost")
+		case !isAbsolute || authority == "" || authority[0] == '/':
+			return invalid("has no bucket")
+		default:
+			bucket, key, _ := strings.Cut(authority, "/")
+			parsed = parsedLocation{match[1] + "://" + bucket, "/" + key}
+		}
+	}
+	segments := strings.Split(parsed.path, "/")
+	switch {
+	case !strings.HasPrefix(parsed.path, "/"):
+		return invalid("is not an absolute path")
+	case strings.ContainsRune(parsed.path, 0):
+		return invalid("contains a zero byte")
+	case slices.Contains(segments, "."), slices.Contains(segments, ".."):
+		return invalid(`has the segment "." or ".."`)
+	}
+	return parsed, nil
+}
+
+// normalized returns the same value for all names of a bucket and a path: "s3a" and "s3n" mean "s3". The key of an object
+// keeps repeated slashes.
+func (p parsedLocation) normalized() parsedLocation {
+	if p.isLocal() {
+		return parsedLocation{path: path.Clean(p.path)}
+	}
+	scheme, name, _ := strings.Cut(p.bucket, "://")
+	scheme = strings.ToLower(scheme)
+	if scheme == "s3a" || scheme == "s3n" {
+		scheme = "s3"
+	}
+	return parsedLocation{scheme + "://" + name, "/" + strings.TrimRight(p.key(), "/")}
+}

@@ -1,0 +1,130 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"regexp"
+	"slices"
+	"sync/atomic"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+)
+
+// s3Bucket is a bucket in S3 or in a compatible object store.
+type s3Bucket struct {
+	client *s3.Client
+	name   string
+	// unconditional is true if the store does not support If-None-Match for uploads.
+	unconditional atomic.Bool
+}
+
+func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
+	in := &s3.GetObjectInput{Bucket: &b.name, Key: &key}
+	if offset > 0 {
+		in.Range = aws.String(fmt.Sprintf("bytes=%d-", offset))
+	}
+	out, err := b.client.GetObject(ctx, in)
+	if err = s3Error(err); isMissing(err) && escapedKey(key) != key {
+		return b.get(ctx, escapedKey(key), offset)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return out.Body, objectInfo{key, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
+}
+
+func (b *s3Bucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
+	out, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: &key})
+	if err == nil {
+		return objectInfo{key, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
+	}
+	if code := s3Code(err); code != "NotFound" && code != "BadRequest" {
+		return nil, s3Error(err)
+	}
+	body, info, err := b.get(ctx, key, 0) // the response to HEAD has no body, and therefore no error code
+	if err != nil {
+		return nil, err
+	}
+	return info, body.Close()
+}
+
+func (b *s3Bucket) create(ctx context.Context, key string, content []byte) error {
+	if !b.unconditional.Load() {
+		err := b.put(ctx, key, content, aws.String("*"))
+		if !slices.Contains([]string{"NotImplemented", "InvalidArgument", "InvalidRequest"}, s3Code(err)) {
+			return s3Error(err)
+		}
+	}
+	if err := checkAbsent(ctx, b, key); err != nil {
+		return err
+	}
+	err := b.put(ctx, key, content, nil)
+	if err == nil {
+		b.unconditional.Store(true)
+	}
+	return s3Error(err)
+}
+
+func (b *s3Bucket) put(ctx context.Context, key string, content []byte, ifNoneMatch *string) error {
+	_, err := b.client.PutObject(ctx, &s3.PutObjectInput{
+		Bucket: &b.name, Key: &key, IfNoneMatch: ifNoneMatch,
+		Body: bytes.NewReader(content), ContentType: aws.String(http.DetectContentType(content)),
+	}, func(o *s3.Options) { o.ContinueHeaderThresholdBytes = -1 }) // "Expect: 100-continue" would cost a round trip
+	return err
+}
+
+func (b *s3Bucket) remove(ctx context.Context, key string) error {
+	_, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: &key})
+	if err = s3Error(err); (err == nil || isMissing(err)) && escapedKey(key) != key {
+		return b.remove(ctx, escapedKey(key))
+	}
+	return err
+}
+
+var escapedByFileIO = regexp.MustCompile(`[\x00-\x1f]|\.\./`)
+
+// escapedKey returns the key under which iceberg-go's file IO stores an object. It differs for control characters, and for
+// folders whose names end with two dots. Earlier releases of the catalog have written such objects.
+func escapedKey(key string) string {
+	return escapedByFileIO.ReplaceAllStringFunc(key, func(match string) string {
+		last := len(match) - 1
+		return fmt.Sprintf("%s__%#x__", match[:last], match[last])
+	})
+}
+
+// s3Code returns the error code in a response of S3, or an empty text. For a response without a code, the SDK uses the name
+// of the status, such as "NotFound".
+func s3Code(err error) string {
+	var coded interface{ ErrorCode() string }
+	if errors.As(err, &coded) {
+		return coded.ErrorCode()
+	}
+	return ""
+}
+
+// s3Error converts an error of the SDK to an error of a bucket.
+func s3Error(err error) error {
+	if err == nil {
+		return nil
+	}
+	switch s3Code(err) {
+	case "NoSuchKey":
+		return fs.ErrNotExist
+	case "PreconditionFailed":
+		return fs.ErrExist
+	case "NoSuchBucket":
+		return errNoBucket
+	case "InvalidBucketName", "KeyTooLongError", "XMinioInvalidObjectName", "XMinioInvalidResourceName":
+		return errInvalidName
+	case "AccessDenied", "AllAccessDisabled", "Forbidden", "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken",
+		"PermanentRedirect", "AuthorizationHeaderMalformed": // the last two mean a wrong region
+		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	}
+	return unknownError{err}
+}
