@@ -95,6 +95,7 @@ type Authorizer interface {
 func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request) error {
 	c.authorizer = a
 	return func(ctx context.Context, req *runtime.Request) error {
+		markJavaLoad(req)
 		if a == nil {
 			return c.checkBody(req)
 		}

@@ -21,7 +21,7 @@
 //
 // For a response with metadata, the record contains only the location of the
 // metadata file. Metadata files never change, so [Catalog.Replay] can return the same
-// metadata again. It issues new credentials, because credentials are not stored.
+// metadata again. It issues credentials again, because they are not stored.
 //
 // # Scans
 //
@@ -69,6 +69,9 @@ type Config struct {
 	// FileIO configures access to object stores, with iceberg-go's property names
 	// such as s3.endpoint. It may contain secrets.
 	FileIO map[string]string
+	// CacheSize limits the memory for cached metadata, in bytes. Zero means DefaultCacheSize, and
+	// a negative size disables the cache.
+	CacheSize int64
 	// Credentials issues storage credentials to clients. Optional.
 	Credentials Credentials
 	// Warehouses are the warehouse names that clients may request. All are names of this catalog.
@@ -95,6 +98,9 @@ type Catalog struct {
 	db         *database.DB
 	files      *files.Store
 	authorizer Authorizer // set by Authorize; nil allows everything
+	cache      *metadataCache
+	// unusedObjects has the locations of unused metadata files, for RunDeletions.
+	unusedObjects chan string
 }
 
 // New returns a catalog. Call RunDeletions too, or files are never deleted.
@@ -122,7 +128,11 @@ func New(config Config) (*Catalog, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
-	return &Catalog{config: config, separator: s, db: db, files: store}, nil
+	return &Catalog{
+		config: config, separator: s, db: db, files: store,
+		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
+		unusedObjects: make(chan string, maxUnusedObjects),
+	}, nil
 }
 
 // API returns the operations that the catalog supports.

@@ -140,13 +140,13 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 // applyToTable applies a commit to a table. It returns false if the table has changed since
 // e was read.
 func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database.Entry, commit *tables.Commit) (_ *tables.Result, done bool, _ error) {
-	base, err := c.readTable(ctx, e.MetadataLocation)
+	base, err := c.contentOf(ctx, e)
 	if err != nil {
 		return nil, false, readErrorUnlessChanged(ctx, tx, e, err)
 	}
-	result, err := commit.Apply(ctx, base, c.config.Now(), uuid.NewString)
+	result, err := commit.Apply(ctx, base.table, c.config.Now(), uuid.NewString)
 	if isClientError(err) {
-		err = c.refusalUnlessApplied(ctx, commit, base, err)
+		err = c.refusalUnlessApplied(ctx, commit, base.table, err)
 	}
 	if err != nil || !result.Changed {
 		return result, true, err
@@ -165,15 +165,15 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 // applyToView applies a commit to a view. It returns false if the view has changed since e
 // was read.
 func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, e *database.Entry, commit *views.Commit) (_ *views.View, done bool, _ error) {
-	base, err := c.readView(ctx, e.MetadataLocation)
+	base, err := c.contentOf(ctx, e)
 	if err != nil {
 		return nil, false, readErrorUnlessChanged(ctx, tx, e, err)
 	}
-	before, err := viewMetadataFile(base)
+	before, err := viewMetadataFile(base.view)
 	if err != nil {
 		return nil, false, err
 	}
-	result, err := commit.Apply(ctx, base, c.config.Now(), uuid.NewString)
+	result, err := commit.Apply(ctx, base.view, c.config.Now(), uuid.NewString)
 	if err != nil {
 		return nil, false, err
 	}
@@ -190,8 +190,6 @@ func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, e *database.
 
 // readErrorUnlessChanged returns the error for an entry whose metadata file cannot be read. If
 // the entry has changed since e was read, it returns nil, and the caller reads the entry again.
-// If the file is missing, it returns a 503, because a 404 would be replayed to every retry,
-// although the storage may only be unmounted.
 func readErrorUnlessChanged(ctx context.Context, tx *database.Tx, e *database.Entry, cause error) error {
 	if !fault.Is(cause, fault.NotFound) {
 		return cause
@@ -200,7 +198,7 @@ func readErrorUnlessChanged(ctx context.Context, tx *database.Tx, e *database.En
 	if err != nil || current == nil || current.Version != e.Version {
 		return err
 	}
-	return fault.Wrap(cause, fault.Unavailable, "The current metadata file is missing: %s", e.MetadataLocation)
+	return missingMetadataError(ctx, e.MetadataLocation)
 }
 
 // scheduleDeletions schedules the deletion of metadata files that a table does not need any more.

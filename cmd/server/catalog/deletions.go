@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
@@ -30,6 +31,9 @@ var pollDelays = []time.Duration{0, 20 * time.Millisecond, 200 * time.Millisecon
 // RunDeletions deletes the files that commits and purges have made useless, until ctx ends. Several
 // servers may run it at the same time.
 func (c *Catalog) RunDeletions(ctx context.Context) {
+	var unused sync.WaitGroup
+	defer unused.Wait()
+	unused.Go(func() { c.deleteUnusedObjects(ctx) })
 	delays := pollDelays
 	for {
 		delay := idleInterval
@@ -104,14 +108,14 @@ func (c *Catalog) deleteMetadataFile(ctx context.Context, location string) error
 // purgeTable deletes the files that a table's last metadata file refers to, and then that file. If
 // the file is missing, an earlier attempt has deleted everything.
 func (c *Catalog) purgeTable(ctx context.Context, metadataLocation string) error {
-	t, err := c.readTable(ctx, metadataLocation)
+	file, err := c.readContent(ctx, database.Table, metadataLocation)
 	if fault.Is(err, fault.NotFound) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	identity, err := t.Identity()
+	identity, err := file.table.Identity()
 	if err != nil {
 		return err
 	}
@@ -125,7 +129,7 @@ func (c *Catalog) purgeTable(ctx context.Context, metadataLocation string) error
 			slog.String("location", metadataLocation))
 		return nil
 	}
-	return t.Purge(ctx, c.files.IO(ctx), func(useless []string) error {
+	return file.table.Purge(ctx, c.files.IO(ctx), func(useless []string) error {
 		useless, err := c.filterDeletable(ctx, c.db.Read(), "", identity.Location, useless)
 		if err != nil {
 			return err

@@ -54,7 +54,7 @@ type metadataFile struct {
 	// uuid and location are the UUID and the location of the table or view.
 	uuid, location   string
 	metadataLocation string
-	metadata         []byte
+	content          content
 	// written is true if the file exists already.
 	written bool
 }
@@ -64,7 +64,7 @@ func tableMetadataFile(t *tables.Table) (metadataFile, error) {
 	if err != nil {
 		return metadataFile{}, err
 	}
-	return metadataFile{database.Table, identity.UUID, identity.Location, t.MetadataLocation, t.Metadata, false}, nil
+	return metadataFile{database.Table, identity.UUID, identity.Location, t.MetadataLocation, content{table: t}, false}, nil
 }
 
 func viewMetadataFile(v *views.View) (metadataFile, error) {
@@ -72,7 +72,7 @@ func viewMetadataFile(v *views.View) (metadataFile, error) {
 	if err != nil {
 		return metadataFile{}, err
 	}
-	return metadataFile{database.View, identity.UUID, identity.Location, v.MetadataLocation, v.Metadata, false}, nil
+	return metadataFile{database.View, identity.UUID, identity.Location, v.MetadataLocation, content{view: v}, false}, nil
 }
 
 // insertEntry writes the metadata file of a new table or view if file.written is false. Then it
@@ -83,7 +83,7 @@ func (c *Catalog) insertEntry(ctx context.Context, tx *database.Tx, id identifie
 		return false, err
 	}
 	if !file.written {
-		if err := c.writeFile(ctx, tx, file.metadataLocation, file.metadata); err != nil {
+		if err := c.writeFile(ctx, tx, file.metadataLocation, file.content.text()); err != nil {
 			return false, err
 		}
 	}
@@ -92,7 +92,11 @@ func (c *Catalog) insertEntry(ctx context.Context, tx *database.Tx, id identifie
 		return false, err
 	}
 	e.NamespaceID = locked.ID
-	return tx.Insert(ctx, e)
+	inserted, err := tx.Insert(ctx, e)
+	if inserted && !file.written {
+		c.cacheWritten(ctx, e, file.content)
+	}
+	return inserted, err
 }
 
 // createEntry adds a table or view like insertEntry, but returns an error if the name is taken.
@@ -115,7 +119,7 @@ func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, id identifie
 // entry by compare-and-swap. If the entry has changed since it was read, writeAndSwap
 // deletes the file and returns false. moved means that the location has changed.
 func (c *Catalog) writeAndSwap(ctx context.Context, tx *database.Tx, e *database.Entry, file metadataFile, moved bool) (bool, error) {
-	next := &database.Entry{ID: e.ID, MetadataLocation: file.metadataLocation}
+	next := &database.Entry{ID: e.ID, Version: e.Version + 1, MetadataLocation: file.metadataLocation}
 	var err error
 	switch {
 	case moved:
@@ -128,7 +132,7 @@ func (c *Catalog) writeAndSwap(ctx context.Context, tx *database.Tx, e *database
 	if err != nil {
 		return false, err
 	}
-	if err := c.writeFile(ctx, tx, file.metadataLocation, file.metadata); err != nil {
+	if err := c.writeFile(ctx, tx, file.metadataLocation, file.content.text()); err != nil {
 		return false, err
 	}
 	swapped, err := tx.Swap(ctx, e, file.metadataLocation, file.uuid)
@@ -139,6 +143,7 @@ func (c *Catalog) writeAndSwap(ctx context.Context, tx *database.Tx, e *database
 		c.deleteUnusedFile(ctx, file.metadataLocation)
 		return false, nil
 	}
+	c.cacheWritten(ctx, next, file.content)
 	return true, tx.ReplaceFolders(ctx, next)
 }
 
@@ -159,6 +164,7 @@ func (c *Catalog) dropEntry(
 		if err := before(tx, e); err != nil {
 			return err
 		}
+		c.cache.remove(e)
 		return tx.Delete(ctx, e)
 	})
 }

@@ -97,18 +97,20 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 	if strings.HasSuffix(operation, "View") {
 		kind = database.View
 	}
-	location, metadata := "", []byte(s.Staged)
-	if s.Staged == nil {
+	var file content
+	if s.Staged != nil {
+		file.table = tables.NewTable("", s.Staged)
+	} else {
 		var err error
-		if location, metadata, err = c.readSummarizedMetadata(ctx, s, kind); err != nil {
+		if file, err = c.readSummarizedMetadata(ctx, s, kind); err != nil {
 			return nil, err
 		}
 	}
 	credentials := s.Credentials && c.config.Credentials != nil
-	t := &tables.Table{MetadataLocation: location, Metadata: metadata}
+	t := file.table
 	switch operation {
 	case "createView", "replaceView", "registerView":
-		return viewResult(&views.View{MetadataLocation: location, Metadata: metadata}), nil
+		return viewResult(file.view), nil
 	case "updateTable":
 		return commitResult(ctx, t), nil
 	case "unregisterTable":
@@ -150,22 +152,26 @@ func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySumm
 //
 // It looks for the current file only under the name in the request, because rights depend on
 // names: after a rename, the principal may not be allowed to read the table.
-func (c *Catalog) readSummarizedMetadata(ctx context.Context, s replaySummary, kind database.Kind) (location string, metadata []byte, err error) {
-	location = s.Location
-	metadata, err = c.files.Read(ctx, location)
-	for range maxAttempts { // commits may delete the current file too, before it is read
-		if !fault.Is(err, fault.NotFound) {
-			break
+func (c *Catalog) readSummarizedMetadata(ctx context.Context, s replaySummary, kind database.Kind) (content, error) {
+	// The cache has the file if it is still current. A replay does not depend on this entry otherwise.
+	var file content
+	e, err := findEntry(ctx, c.db.Read(), s.id())
+	if err == nil && e != nil && e.Kind == kind && e.MetadataLocation == s.Location {
+		file, err = c.contentOf(ctx, e)
+	} else {
+		file, err = c.readContent(ctx, kind, s.Location)
+	}
+	for attempt := 0; fault.Is(err, fault.NotFound); attempt++ { // commits may delete the current file too, before it is read
+		if attempt == maxAttempts {
+			return content{}, missingMetadataError(ctx, e.MetadataLocation)
 		}
-		e, failed := findEntry(ctx, c.db.Read(), s.id())
-		if failed != nil {
-			return "", nil, failed
+		if e, err = findEntry(ctx, c.db.Read(), s.id()); err != nil {
+			return content{}, err
 		}
 		if e == nil || e.Kind != kind || s.UUID == "" || !strings.EqualFold(e.UUID, s.UUID) {
-			return "", nil, fmt.Errorf("the metadata file %s was deleted, and there is no %s %s with the same UUID", s.Location, kind, s.id())
+			return content{}, fmt.Errorf("the metadata file %s was deleted, and there is no %s %s with the same UUID", s.Location, kind, s.id())
 		}
-		location = e.MetadataLocation
-		metadata, err = c.files.Read(ctx, location)
+		file, err = c.contentOf(ctx, e)
 	}
-	return location, metadata, err
+	return file, err
 }

@@ -1,34 +1,101 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
-	"log/slog"
-	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/views"
 )
 
-// readTable reads a metadata file. Unlike tables.ParseFile, it does not check the text.
-func (c *Catalog) readTable(ctx context.Context, location string) (*tables.Table, error) {
+// readContent reads a metadata file that an entry points to, or has pointed to, without the cache. It checks only that the
+// text is JSON, because responses contain the text without another check.
+func (c *Catalog) readContent(ctx context.Context, kind database.Kind, location string) (content, error) {
 	text, err := c.files.Read(ctx, location)
 	if err != nil {
-		return nil, err
+		return content{}, storedFileError(location, err)
 	}
-	return &tables.Table{MetadataLocation: location, Metadata: text}, nil
+	if !json.Valid(text) {
+		return content{}, fmt.Errorf("metadata file %s is not valid JSON", location)
+	}
+	if cap(text) > len(text)+len(text)/8 { // after decompression
+		text = bytes.Clone(text)
+	}
+	if kind == database.View {
+		return content{view: &views.View{MetadataLocation: location, Metadata: text}}, nil
+	}
+	return content{table: tables.NewTable(location, text)}, nil
 }
 
-// readView reads a metadata file. Unlike views.ParseFile, it does not check the text.
-func (c *Catalog) readView(ctx context.Context, location string) (*views.View, error) {
-	text, err := c.files.Read(ctx, location)
-	if err != nil {
-		return nil, err
+// storedFileError returns the error for a file that the catalog has chosen to read. It is never the client's fault, and a
+// 400 would make the client delete the files of a commit that may have been applied before.
+func storedFileError(location string, err error) error {
+	if fault.Is(err, fault.Invalid) {
+		return fault.Wrap(fmt.Errorf("read %s: %w", location, err), fault.Denied, "%v", err)
 	}
-	return &views.View{MetadataLocation: location, Metadata: text}, nil
+	return err
+}
+
+// readTable reads a metadata file of a table without the cache.
+func (c *Catalog) readTable(ctx context.Context, location string) (*tables.Table, error) {
+	file, err := c.readContent(ctx, database.Table, location)
+	if fault.Is(err, fault.NotFound) {
+		return nil, missingMetadataError(ctx, location)
+	}
+	return file.table, err
+}
+
+// contentOf returns the metadata file that an entry points to, from the cache if possible.
+func (c *Catalog) contentOf(ctx context.Context, e *database.Entry) (content, error) {
+	key, err := c.cacheKeyOf(ctx, e)
+	if err != nil {
+		return content{}, err
+	}
+	return c.cache.get(ctx, key, func() (content, error) { return c.readContent(ctx, e.Kind, e.MetadataLocation) })
+}
+
+// cacheKeyOf returns the key of an entry's metadata file. It looks at a local file, which costs little, so that the catalog
+// notices if the file is missing or has changed.
+func (c *Catalog) cacheKeyOf(ctx context.Context, e *database.Entry) (key cacheKey, err error) {
+	key = cacheKey{location: e.MetadataLocation, entryID: e.ID, version: e.Version}
+	if files.IsLocal(e.MetadataLocation) {
+		key.fingerprint, err = c.files.Stat(ctx, e.MetadataLocation)
+	}
+	return key, storedFileError(e.MetadataLocation, err)
+}
+
+// cacheWritten adds a file that the catalog has written for an entry. A rollback needs no undo: the location is unique, and
+// no entry will point to it.
+func (c *Catalog) cacheWritten(ctx context.Context, e *database.Entry, file content) {
+	if key, err := c.cacheKeyOf(ctx, e); err == nil {
+		c.cache.put(key, file)
+	}
+}
+
+// loadContent returns the current metadata of the table or view with a name in the namespace of the request's path.
+func (c *Catalog) loadContent(ctx context.Context, name string, kind database.Kind) (identifier, content, error) {
+	missing := ""
+	for attempt := 1; ; attempt++ {
+		id, e, err := c.loadEntry(ctx, name, kind)
+		if err != nil {
+			return id, content{}, err
+		}
+		if e.MetadataLocation == missing || attempt > maxAttempts {
+			return id, content{}, responseError(missingMetadataError(ctx, missing))
+		}
+		file, err := c.contentOf(ctx, e)
+		if !fault.Is(err, fault.NotFound) {
+			return id, file, responseError(err)
+		}
+		missing = e.MetadataLocation // a commit or a purge may have deleted it after the entry was read
+	}
 }
 
 // writeFile writes a metadata file, and deletes it if the transaction is rolled back.
@@ -38,14 +105,4 @@ func (c *Catalog) writeFile(ctx context.Context, tx *database.Tx, location strin
 		tx.OnRollback(func() { c.deleteUnusedFile(ctx, location) })
 	}
 	return err
-}
-
-// deleteUnusedFile deletes a metadata file that no entry points to. It also works after the request
-// has ended. If it fails, the file stays and does no harm.
-func (c *Catalog) deleteUnusedFile(ctx context.Context, location string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
-	defer cancel()
-	if err := c.files.Delete(ctx, location); err != nil {
-		c.config.Logger.WarnContext(ctx, "an unused metadata file could not be deleted", slog.Any("cause", err))
-	}
 }

@@ -112,16 +112,15 @@ func TestStorageFailures(t *testing.T) {
 				s.must(200, s.do("POST", request.path, request.body, key...))
 			}
 			bucket.fail(c.err)
-			s.must(c.status, s.get(tablePath(name)))
+			s.must(200, s.get(tablePath(name))) // from the cache
 			bucket.fail(nil)
-			s.must(200, s.get(tablePath(name)))
 		}
 	})
 }
 
 // While the storage is unreachable, a replay fails. It does not return a different version.
 func TestReplayWithoutStorage(t *testing.T) {
-	onSQLite(t, catalog.Config{}, func(t *testing.T, s server) {
+	onSQLite(t, catalog.Config{CacheSize: -1}, func(t *testing.T, s server) {
 		bucket, location := newBucket(t)
 		key := newKey()
 		create := func() response { return s.do("POST", tablesPath, newTable("t", `"location":"`+location+`/t"`), key...) }

@@ -10,6 +10,7 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
@@ -17,17 +18,13 @@ import (
 
 // getTable returns the table in the request's path, or a 404.
 func (c *Catalog) getTable(ctx context.Context, name string) (identifier, *tables.Table, error) {
-	id, e, err := c.loadEntry(ctx, name, database.Table)
-	if err != nil {
-		return id, nil, err
-	}
-	t, err := c.readTable(ctx, e.MetadataLocation)
-	return id, t, responseError(err)
+	id, file, err := c.loadContent(ctx, name, database.Table)
+	return id, file.table, err
 }
 
 // loadTable returns a table's metadata. If the client has it already, the response has the
-// status 304 and no body. If the metadata file is missing, loadTable returns an error in both
-// cases.
+// status 304 and no body. A client that asks for credentials always gets a body: after a 304, it
+// would use its old credentials, which may have expired.
 func (c *Catalog) loadTable(ctx context.Context, in generated.LoadTableInput) (*generated.LoadTableResult, error) {
 	mode := tables.AllSnapshots
 	if given := in.Snapshots; given != nil {
@@ -36,25 +33,21 @@ func (c *Catalog) loadTable(ctx context.Context, in generated.LoadTableInput) (*
 			return nil, responseError(err)
 		}
 	}
-	id, e, err := c.loadEntry(ctx, in.Table, database.Table)
+	id, t, err := c.getTable(ctx, in.Table)
 	if err != nil {
 		return nil, err
 	}
-	tag := tables.ETag(e.MetadataLocation, mode)
-	if given := in.IfNoneMatch; given != nil && matchesETag(*given, tag) {
-		_, err := c.files.Stat(ctx, e.MetadataLocation)
+	tag := tables.ETag(t.MetadataLocation, mode)
+	credentials := c.wantsCredentials(in.XIcebergAccessDelegation)
+	if given := in.IfNoneMatch; given != nil && matchesETag(*given, tag) && !credentials {
 		runtime.SetStatus(ctx, http.StatusNotModified)
-		return nil, responseError(err)
-	}
-	t, err := c.readTable(ctx, e.MetadataLocation)
-	if err != nil {
-		return nil, responseError(err)
+		return nil, nil
 	}
 	shown, err := t.MetadataFor(mode)
 	if err != nil {
 		return nil, err
 	}
-	result, err := c.tableResult(ctx, id, t, c.wantsCredentials(in.XIcebergAccessDelegation))
+	result, err := c.tableResult(ctx, id, t, credentials)
 	if err != nil {
 		return nil, err
 	}
@@ -250,8 +243,12 @@ func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) er
 // metadata.
 func (c *Catalog) unregisterTable(ctx context.Context, in generated.UnregisterTableInput) (*generated.UnregisterTableResult, error) {
 	var t *tables.Table
-	id, err := c.dropEntry(ctx, in.Table, database.Table, func(_ *database.Tx, e *database.Entry) (err error) {
-		t, err = c.readTable(ctx, e.MetadataLocation)
+	id, err := c.dropEntry(ctx, in.Table, database.Table, func(_ *database.Tx, e *database.Entry) error {
+		file, err := c.contentOf(ctx, e)
+		if fault.Is(err, fault.NotFound) {
+			return missingMetadataError(ctx, e.MetadataLocation)
+		}
+		t = file.table
 		return err
 	})
 	if err != nil {

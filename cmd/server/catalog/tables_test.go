@@ -319,7 +319,11 @@ func TestConditionalLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, headers := range [][]string{nil, {"If-None-Match", changed.header.Get("ETag")}} {
-		r := s.must(404, s.do("GET", tablePath("t"), "", headers...))
+		// Only newer Java clients can distinguish a 404 from a missing table.
+		for _, client := range []string{"", "PyIceberg 0.12.0", "Apache Iceberg 1.9.2 (commit 1)"} {
+			s.must(503, s.do("GET", tablePath("t"), "", append(headers, "X-Client-Version", client)...))
+		}
+		r := s.must(404, s.do("GET", tablePath("t"), "", append(headers, "X-Client-Version", "Apache Iceberg 1.11.0 (commit 1)")...))
 		if r.message() != "NotFoundException: Failed to open input stream for file: "+changed.metadataLocation() {
 			t.Error(r.text)
 		}

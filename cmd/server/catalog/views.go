@@ -81,15 +81,11 @@ func (c *Catalog) addView(
 
 // loadView returns a view's metadata.
 func (c *Catalog) loadView(ctx context.Context, in generated.LoadViewInput) (*generated.LoadViewResult, error) {
-	_, e, err := c.loadEntry(ctx, in.View, database.View)
+	_, file, err := c.loadContent(ctx, in.View, database.View)
 	if err != nil {
 		return nil, err
 	}
-	v, err := c.readView(ctx, e.MetadataLocation)
-	if err != nil {
-		return nil, responseError(err)
-	}
-	return viewResult(v), nil
+	return viewResult(file.view), nil
 }
 
 // viewExists returns a 404 if the view does not exist.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
 )
 
 const (
@@ -36,16 +38,12 @@ func (t *Table) Purge(ctx context.Context, files iceio.IO, remove func(locations
 			err = fmt.Errorf("table metadata %s: a manifest cannot be decoded: %v", t.MetadataLocation, value)
 		}
 	}()
-	metadata, err := table.ParseMetadataBytes(t.Metadata)
-	if err != nil {
-		return fmt.Errorf("table metadata %s: %w", t.MetadataLocation, err)
-	}
 	s, err := readTable(t)
 	if err != nil {
 		return err
 	}
 	files = manifests.IO{IO: files}
-	found, lists, err := manifestsOf(ctx, metadata, files)
+	found, lists, err := s.allManifests(ctx, files)
 	if err != nil {
 		return err
 	}
@@ -67,14 +65,11 @@ func (t *Table) Purge(ctx context.Context, files iceio.IO, remove func(locations
 		return err
 	}
 	unused.add(lists...)
-	for previous := range metadata.PreviousFiles() {
-		unused.add(previous.MetadataFile)
+	for _, previous := range s.metadataLog.Items() {
+		unused.add(previous.ID)
 	}
-	for file := range metadata.Statistics() {
-		unused.add(file.StatisticsPath)
-	}
-	for file := range metadata.PartitionStatistics() {
-		unused.add(file.StatisticsPath)
+	for _, file := range slices.Concat(s.statistics.Items(), s.partitionStatistics.Items()) {
+		unused.add(pathMember(file.Text, "statistics-path"))
 	}
 	if err := unused.finishStep(); err != nil {
 		return err
@@ -82,22 +77,39 @@ func (t *Table) Purge(ctx context.Context, files iceio.IO, remove func(locations
 	return remove([]string{t.MetadataLocation})
 }
 
-// manifestsOf returns the manifests of all snapshots without duplicates, and the locations of their manifest lists.
-func manifestsOf(
-	ctx context.Context, metadata table.Metadata, files iceio.IO,
-) (found []iceberg.ManifestFile, lists []string, err error) {
+// pathMember returns the path in a member of a JSON object, or an empty text.
+func pathMember(object rawjson.Value, name string) string {
+	path, _ := rawjson.AsString(rawjson.Member(object, name)) // another value names no file
+	return path
+}
+
+// snapshotManifests returns the manifests of a snapshot. In format version 1, it may name them instead of a manifest list.
+func snapshotManifests(id int64, snapshot rawjson.Value, files iceio.IO) (found []iceberg.ManifestFile, _ error) {
+	embedded := rawjson.Member(snapshot, "manifests")
+	if list := pathMember(snapshot, "manifest-list"); list != "" || embedded == nil {
+		return table.Snapshot{ManifestList: list}.Manifests(files)
+	}
+	paths, err := rawjson.ArrayOf(rawjson.AsString)(embedded)
+	for _, path := range paths {
+		found = append(found, iceberg.NewManifestFile(1, path, 0, 0, id).Build())
+	}
+	return found, err
+}
+
+// allManifests returns the manifests of all snapshots without duplicates, and the locations of their manifest lists.
+func (s *state) allManifests(ctx context.Context, files iceio.IO) (found []iceberg.ManifestFile, lists []string, err error) {
 	seen := map[string]bool{}
-	for _, snapshot := range metadata.Snapshots() {
+	for _, snapshot := range s.snapshots.Items() {
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
 		}
-		lists = append(lists, snapshot.ManifestList)
-		some, err := snapshot.Manifests(files)
+		lists = append(lists, pathMember(snapshot.Text, "manifest-list"))
+		some, err := snapshotManifests(snapshot.ID, snapshot.Text, files)
 		if isUnreadable(err) {
 			continue
 		}
 		if err != nil {
-			return nil, nil, fmt.Errorf("manifests of snapshot %d: %w", snapshot.SnapshotID, err)
+			return nil, nil, fmt.Errorf("manifests of snapshot %d: %w", snapshot.ID, err)
 		}
 		for _, manifest := range some {
 			if !seen[manifest.FilePath()] {

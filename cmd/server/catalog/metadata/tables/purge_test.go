@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/apache/iceberg-go"
@@ -193,6 +194,53 @@ func TestPurgeWithMissingManifests(t *testing.T) {
 	}
 	if got[0] != l.uri("m-added.avro") || got[1] != l.uri("list-1.avro") || got[2] != l.uri("list-2.avro") {
 		t.Errorf("got %v", got)
+	}
+}
+
+// If the deletion of any one file fails, a second purge still removes all files.
+func TestPurgeAfterFailure(t *testing.T) {
+	t.Parallel()
+	for _, busy := range []string{"data-1.parquet", "delete-1.parquet", "m-added.avro", "m-deletes.avro", "list-2.avro", "s.puffin"} {
+		l := newDiskTable(t, `{}`)
+		for _, name := range []string{"data-0.parquet", "data-1.parquet", "data-2.parquet", "delete-1.parquet", "s.puffin"} {
+			l.put(t, name, nil)
+		}
+		store := files.NewStore(nil)
+		errBusy := errors.New("busy")
+		for _, want := range []error{errBusy, nil} {
+			err := l.table.Purge(t.Context(), store.IO(t.Context()), func(locations []string) error {
+				if i := slices.Index(locations, l.uri(busy)); i >= 0 && want != nil {
+					return errors.Join(want, store.Delete(t.Context(), slices.Delete(locations, i, i+1)...))
+				}
+				return store.Delete(t.Context(), locations...)
+			})
+			if !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", busy, err, want)
+			}
+		}
+		if left := filesUnder(t, l.folder); len(left) > 0 {
+			t.Errorf("%s: left over: %q", busy, left)
+		}
+	}
+}
+
+// A snapshot of format version 1 can name its manifests itself. A missing manifest does not hide the others.
+func TestPurgeWithoutManifestList(t *testing.T) {
+	t.Parallel()
+	l := newDiskTable(t, `{}`)
+	var out bytes.Buffer
+	schema := iceberg.NewSchema(0, iceberg.NestedField{ID: 1, Name: "id", Type: iceberg.Int64Type{}})
+	data := entry(t, iceberg.EntryStatusADDED, iceberg.EntryContentData, 1, l.uri("old.parquet"))
+	if _, err := iceberg.WriteManifest(l.uri("old.avro"), &out, 1, *iceberg.UnpartitionedSpec, schema, 1, []iceberg.ManifestEntry{data}); err != nil {
+		t.Fatal(err)
+	}
+	l.put(t, "old.avro", out.Bytes())
+	old := tables.NewTable(l.uri("v1.json"), fmt.Appendf(nil, `{"format-version":1,"location":%q,"last-updated-ms":1,"last-column-id":2,
+		"schema":%s,"partition-spec":[],"snapshots":[{"snapshot-id":1,"timestamp-ms":1,"manifests":[%q,%q]}]}`,
+		l.folder, twoColumns, l.uri("none.avro"), l.uri("old.avro")))
+	got, err := purge(t.Context(), old, files.NewStore(nil).IO(t.Context()))
+	if want := []string{l.uri("old.parquet"), l.uri("none.avro"), l.uri("old.avro"), l.uri("v1.json")}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 
