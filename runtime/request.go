@@ -74,7 +74,6 @@ type responseState struct {
 	summary    []byte
 	summarized bool
 	cause      error  // the error of the handler, also if its router has written the response
-	trusted    []byte // see TrustJSON
 }
 
 type requestStateKey struct{}
