@@ -70,7 +70,7 @@ func TestConflictingCommits(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
 		s.must(200, s.createTable("t"))
 		applied := 0
-		for _, r := range concurrently(20, func(i int) response { return s.do("POST", tablePath("t"), appendSnapshot(i+1), newKey()...) }) {
+		for _, r := range concurrently(20, func(i int) response { return s.do("POST", tablePath("t"), appendSnapshot(2*i+1), newKey()...) }) {
 			switch {
 			case r.status == 200:
 				applied++
