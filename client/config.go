@@ -2,12 +2,15 @@ package client
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -24,40 +27,82 @@ const (
 
 var getConfig = &runtime.Operation{ID: "getConfig", Method: http.MethodGet, Path: configPath}
 
-// keySupport describes whether a server supports idempotency keys.
-type keySupport struct {
-	lifetime time.Duration // 0 if the server does not support keys
-	err      error         // set if the advertised lifetime is invalid
+// catalogConfig has the parts of a catalog's configuration that the Transport needs.
+type catalogConfig struct {
+	lifetime  time.Duration // 0 if the server does not support keys
+	err       error         // set if the advertised lifetime is invalid
+	prefix    string
+	separator string // of the levels of a namespace; empty for the default
 }
 
-// loadKeySupport returns the cached configuration of a server, or requests it. Responses
+// catalogID identifies one of the catalogs of a server.
+type catalogID struct{ server, prefix string }
+
+func newCatalogID(server, prefix string) catalogID {
+	return catalogID{server, unescape(strings.Trim(prefix, "/"))}
+}
+
+// unescape decodes a value of the configuration, which servers send with or without percent-encoding.
+func unescape(text string) string {
+	if decoded, err := url.PathUnescape(text); err == nil {
+		return decoded
+	}
+	return text
+}
+
+// loadConfig returns the cached configuration of a catalog, or requests it. Responses
 // other than a valid configuration are not cached.
-func (t *Transport) loadKeySupport(r *http.Request, m match) (keySupport, error) {
-	if cached, ok := t.servers.Load(m.server); ok {
-		support := cached.(keySupport)
-		return support, support.err
+func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) {
+	cached, ok := t.catalogs.Load(newCatalogID(m.server, m.prefix))
+	if !ok {
+		cached, ok = t.servers.Load(m.server)
 	}
-	request, err := http.NewRequestWithContext(r.Context(), http.MethodGet, m.server+configPath, http.NoBody)
+	if ok {
+		config := cached.(catalogConfig)
+		return config, config.err
+	}
+	request, err := newRead(r.Context(), r, m.op, m.server+configPath)
 	if err != nil {
-		return keySupport{}, err
+		return catalogConfig{}, err
 	}
-	request.Host = r.Host
-	maps.Copy(request.Header, r.Header)
-	for _, name := range []string{m.op.KeyHeader, "Content-Type", "Content-Length", "Content-Encoding", "Accept-Encoding", "Expect"} {
-		request.Header.Del(name)
+	l := &retryLoop{options: &t.options, op: getConfig, request: request, timeout: t.options.AttemptTimeout}
+	response, err := l.sendUntilFinal()
+	if refusal, ok := errors.AsType[*StatusError](err); ok && t.options.ResolveCommits && !isTemporary(refusal.Status) {
+		return catalogConfig{}, nil // it may need a warehouse; the mutation is safe without a key too
 	}
-	response, err := (&retryLoop{options: &t.options, op: getConfig, request: request}).sendUntilFinal()
 	if err != nil {
-		return keySupport{}, fmt.Errorf("requesting the server's configuration: %w", err)
+		return catalogConfig{}, fmt.Errorf("requesting the server's configuration: %w", err)
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil {
-		return keySupport{}, err
+		return catalogConfig{}, err
 	}
-	support := parseConfig(text)
-	t.servers.Store(m.server, support)
-	return support, support.err
+	config := parseConfig(text)
+	t.storeConfig(m.server, config)
+	return config, config.err
+}
+
+func (t *Transport) storeConfig(server string, config catalogConfig) {
+	t.servers.Store(server, config)
+	t.catalogs.Store(newCatalogID(server, config.prefix), config)
+}
+
+// newRead returns a GET request with the credentials of a mutation.
+func newRead(ctx context.Context, mutation *http.Request, op *runtime.Operation, target string) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, target, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	request.Host = mutation.Host
+	maps.Copy(request.Header, mutation.Header)
+	for _, name := range []string{
+		op.KeyHeader, "Content-Type", "Content-Length", "Content-Encoding", "Accept-Encoding", "Expect",
+		"If-Match", "If-None-Match",
+	} {
+		request.Header.Del(name)
+	}
+	return request, nil
 }
 
 // cacheConfig caches the configuration in the response to a caller's request. The caller
@@ -83,7 +128,7 @@ func (t *Transport) cacheConfig(r *http.Request, response *http.Response) {
 		return
 	}
 	for _, server := range servers {
-		t.servers.Store(server, parseConfig(text))
+		t.storeConfig(server, parseConfig(text))
 	}
 }
 
@@ -109,22 +154,30 @@ func isConfig(text []byte) bool {
 	return len(members) == 0
 }
 
-// parseConfig reads the lifetime of keys from a catalog configuration.
-func parseConfig(text []byte) keySupport {
-	var config struct {
+// parseConfig reads the response to GET /v1/config.
+func parseConfig(text []byte) catalogConfig {
+	var properties struct {
+		Defaults, Overrides struct {
+			Prefix    string `json:"prefix"`
+			Separator string `json:"namespace-separator"`
+		}
+	}
+	_ = json.Unmarshal(text, &properties) // keys do not depend on them
+	config := catalogConfig{
+		prefix:    cmp.Or(properties.Overrides.Prefix, properties.Defaults.Prefix),
+		separator: unescape(cmp.Or(properties.Overrides.Separator, properties.Defaults.Separator)),
+	}
+	var keys struct {
 		Lifetime *string `json:"idempotency-key-lifetime"`
 	}
-	if err := json.Unmarshal(text, &config); err != nil {
-		return keySupport{err: fmt.Errorf("invalid server configuration: %w", err)}
+	if err := json.Unmarshal(text, &keys); err != nil {
+		config.err = fmt.Errorf("invalid server configuration: %w", err)
+	} else if keys.Lifetime != nil {
+		if config.lifetime, err = parseLifetime(*keys.Lifetime); err != nil {
+			config.err = fmt.Errorf("invalid idempotency-key-lifetime %.100q: %w", *keys.Lifetime, err)
+		}
 	}
-	if config.Lifetime == nil {
-		return keySupport{}
-	}
-	lifetime, err := parseLifetime(*config.Lifetime)
-	if err != nil {
-		return keySupport{err: fmt.Errorf("invalid idempotency-key-lifetime %.100q: %w", *config.Lifetime, err)}
-	}
-	return keySupport{lifetime: lifetime}
+	return config
 }
 
 // parseLifetime parses an ISO 8601 duration. Like Java, it accepts lower case.

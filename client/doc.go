@@ -21,7 +21,8 @@
 // sends a mutation first, Transport requests the configuration itself, with the headers of the mutation.
 // If that fails, the mutation is not sent and RoundTrip returns an *Error. The caller must therefore
 // request the configuration first if the server redirects or needs parameters, such as a warehouse.
-// All Iceberg clients do this when they start.
+// All Iceberg clients do this when they start. With Options.ResolveCommits, a server that refuses the
+// request counts as a server without keys.
 //
 // # Which responses are retried
 //
@@ -35,6 +36,21 @@
 // The pause between attempts doubles each time and is at least Retry-After. Transport
 // stops after Options.MaxAttempts, at the end of the key's lifetime, and when the next
 // attempt would start after the deadline of the request's context.
+//
+// # Servers without keys
+//
+// A mutation is sent once. If its response is missing, incomplete or from a gateway, RoundTrip
+// returns an *Error. The catalog's own 5xx is returned as a response; its outcome is unknown too.
+//
+// With Options.ResolveCommits, that 5xx also becomes an *Error. And if a commit adds a snapshot or
+// creates a table, Transport loads the table after an unknown outcome or a refusal:
+//
+//   - If the table has the commit, RoundTrip returns a success with the current metadata.
+//   - If another snapshot has the commit's sequence number, it returns 409.
+//   - Otherwise the commit can still be applied. Transport sends it again if its requirements
+//     prevent a second application, and loads the table again. The end is ErrUnresolved.
+//
+// On a server with keys, the retries come first.
 //
 // # Errors
 //

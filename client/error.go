@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
+	"os"
 	"strings"
 )
 
@@ -17,6 +19,10 @@ var (
 	ErrLifetime = errors.New("the key expires before the next attempt")
 )
 
+// ErrUnresolved is the reason of an Error if Options.ResolveCommits has looked for a commit, but the
+// table does not prove its outcome. Sending the same commit again through the same Transport is safe.
+var ErrUnresolved = errors.New("the table does not prove the outcome of the commit")
+
 // ErrBodyTooLarge means that a request was not sent because its body is larger than
 // Options.MaxBuffer and has no GetBody.
 var ErrBodyTooLarge = errors.New("request body too large to retry")
@@ -24,10 +30,7 @@ var ErrBodyTooLarge = errors.New("request body too large to retry")
 var errDeadline = fmt.Errorf("the deadline ends before the next attempt: %w", context.DeadlineExceeded)
 
 // Error is returned for a mutation without a final response. http.Client wraps it in a
-// *url.Error; use errors.As.
-//
-// If http.Client.Timeout ends during an attempt, http.Client returns only the text of the
-// error. Use a deadline in the request's context to avoid this.
+// *url.Error; use errors.As or [IsStateUnknown].
 type Error struct {
 	// Operation is the operationId.
 	Operation string
@@ -37,7 +40,8 @@ type Error struct {
 	// Attempts is the number of attempts. 0 means that the request was not sent.
 	Attempts int
 	// StateUnknown is true if the mutation may have been applied. The caller must then
-	// keep the files of the commit, and must not repeat it with a new key.
+	// keep the files of the commit, and must not repeat it with a new key. It is always true
+	// if the caller has set the key, because an earlier request with that key may have been applied.
 	StateUnknown bool
 	// Reason is the limit that prevented another attempt. Nil if Cause cannot be retried.
 	Reason error
@@ -79,7 +83,21 @@ func (e *Error) Unwrap() []error {
 }
 
 // Timeout reports whether a deadline ended the request. url.Error.Timeout calls it.
-func (e *Error) Timeout() bool { return errors.Is(e, context.DeadlineExceeded) }
+func (e *Error) Timeout() bool {
+	return errors.Is(e, context.DeadlineExceeded) || e.Reason == nil && os.IsTimeout(e.Cause)
+}
+
+// IsStateUnknown reports whether the error of a mutation leaves open whether it was applied.
+//
+// Unlike errors.As, it also works if http.Client has replaced the *Error after its Timeout. The
+// Transport returns shortly before that Timeout, but on a busy machine it can be too late.
+func IsStateUnknown(err error) bool {
+	if failure, ok := errors.AsType[*Error](err); ok {
+		return failure.StateUnknown
+	}
+	_, isFromClient := errors.AsType[*url.Error](err)
+	return isFromClient || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+}
 
 // StatusError is a response that does not tell the outcome of the request, such as a 503.
 type StatusError struct {

@@ -20,7 +20,8 @@ type Options struct {
 	// MaxAttempts is the maximum number of attempts, including the first. Default: 10.
 	MaxAttempts int
 	// AttemptTimeout is the time limit for an attempt. Default: 90 seconds, which is
-	// longer than an onceberg server lets a handler run.
+	// longer than an onceberg server lets a handler run. It does not apply to a mutation
+	// that the Transport can neither retry nor resolve.
 	AttemptTimeout time.Duration
 	// MinBackoff and MaxBackoff limit the pause between attempts. The pause doubles each
 	// time and is shortened by a random part of up to a half. A longer Retry-After
@@ -30,6 +31,17 @@ type Options struct {
 	// request body needs GetBody, otherwise RoundTrip returns ErrBodyTooLarge. A larger
 	// response is streamed, and not retried if it is cut off. Default: 64 MiB.
 	MaxBuffer int64
+	// ResolveCommits makes the Transport load the table if the outcome of a commit is unknown, and look
+	// for the commit's snapshot. This protects commits on servers without keys. See the package comment.
+	ResolveCommits bool
+	// CheckInterval is the time after which ResolveCommits loads the table while it still waits for the
+	// response to a commit. Default: 5 seconds.
+	CheckInterval time.Duration
+	// DisableKeys treats all servers as servers without keys. It is for servers that advertise keys,
+	// but ignore them on some operations.
+	DisableKeys bool
+	// OnResolve is called if ResolveCommits has found the outcome of a commit in the table. Optional.
+	OnResolve func(commit *http.Request, applied bool)
 	// OnAttempt is called after each attempt with a key, by the goroutine that sends the
 	// request. Optional.
 	OnAttempt func(Attempt)
@@ -92,6 +104,9 @@ func (o Options) withDefaults() Options {
 	if o.MaxBackoff == 0 {
 		o.MaxBackoff = max(10*time.Second, o.MinBackoff)
 	}
+	if o.CheckInterval == 0 {
+		o.CheckInterval = 5 * time.Second
+	}
 	if o.MaxBuffer == 0 {
 		o.MaxBuffer = 64 << 20
 	}
@@ -113,6 +128,8 @@ func (o Options) validate() error {
 		return fmt.Errorf("client: Options.MinBackoff must not be negative: %v", o.MinBackoff)
 	case o.MaxBackoff < o.MinBackoff:
 		return fmt.Errorf("client: Options.MaxBackoff must be at least MinBackoff: %v", o.MaxBackoff)
+	case o.CheckInterval < 0:
+		return fmt.Errorf("client: Options.CheckInterval must not be negative: %v", o.CheckInterval)
 	case o.MaxBuffer < 0:
 		return fmt.Errorf("client: Options.MaxBuffer must not be negative: %d", o.MaxBuffer)
 	}

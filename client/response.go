@@ -43,6 +43,7 @@ func readResponse(response *http.Response, limit int64, classify func(a *attempt
 	if isTemporary(status) {
 		defer body.Close()
 		text, _ := io.ReadAll(io.LimitReader(body, maxErrorSize))
+		response.Body = io.NopCloser(bytes.NewReader(text))
 		a.err, a.retry = newStatusError(response, text), true
 		a.mayHaveApplied = status != http.StatusTooEarly && status != http.StatusTooManyRequests
 		return a

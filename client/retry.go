@@ -2,16 +2,13 @@ package client
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptrace"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -27,33 +24,52 @@ type retryLoop struct {
 	options *Options
 	op      *runtime.Operation // a mutation, or getConfig
 	request *http.Request      // each attempt sends a copy
-	key     string             // empty for getConfig
-	expires time.Time          // the end of the key's lifetime
+	// buffered is true if each attempt gets its body from request.GetBody.
+	buffered bool
+	timeout  time.Duration // of an attempt; 0 is no limit
+	key      string        // empty if the request has none
+	keyed    bool          // the server supports keys
+	expires  time.Time     // the end of the key's lifetime
+	// hasCallersKey is true if the caller has set the key, and so may have sent it before.
+	hasCallersKey bool
 	// mayHaveApplied is true if any attempt may have been applied.
 	mayHaveApplied bool
+	// unprotected is true if an earlier call may have been applied, and the server has no record of its key.
+	unprotected  bool
+	attempts     int
+	lastResponse *http.Response // of the last attempt; nil after a network error
 }
 
-// sendWithKey sends a mutation with the caller's key or a new key.
-func (t *Transport) sendWithKey(r *http.Request, op *runtime.Operation, lifetime time.Duration) (*http.Response, error) {
+// newRetryLoop prepares a mutation. lifetime is 0 if the server does not support keys.
+func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetime time.Duration) *retryLoop {
 	now := t.options.Clock.Now()
-	l := &retryLoop{options: &t.options, op: op, request: r.Clone(r.Context()), expires: now.Add(lifetime)}
+	l := &retryLoop{options: &t.options, op: op, request: r.Clone(r.Context()), keyed: lifetime > 0, expires: now.Add(lifetime)}
 	if l.request.Header == nil {
 		l.request.Header = http.Header{}
 	}
-	if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
-		return nil, l.newError(0, nil, err)
+	if l.keyed {
+		l.timeout = t.options.AttemptTimeout
 	}
 	if keys := r.Header.Values(op.KeyHeader); len(keys) > 0 {
-		l.key = keys[0]
-		if created := keyTime(l.key); created.Before(now) {
+		l.key, l.hasCallersKey = keys[0], true
+		created := keyTime(l.key)
+		if created.Before(now) {
 			l.expires = created.Add(lifetime)
 		}
-	} else {
-		l.key = newKey(now)
-		l.request.Header.Set(op.KeyHeader, l.key)
+		isResend := t.unknownKeys.has(l.key)
+		l.unprotected = isResend && !now.Before(l.expires)
+		// A key that is older than the Transport may be from an earlier process.
+		l.mayHaveApplied = isResend || l.keyed && created.UnixMilli() < t.created.UnixMilli()
 	}
-	l.request.Header.Del("Accept-Encoding") // net/http decompresses responses only without it
-	return l.sendUntilFinal()
+	return l
+}
+
+// addKey adds a new key to a request that has none.
+func (l *retryLoop) addKey() {
+	if !l.hasCallersKey {
+		l.key = newKey(l.options.Clock.Now())
+		l.request.Header.Set(l.op.KeyHeader, l.key)
+	}
 }
 
 // sendUntilFinal sends the request until a response is final or a limit is reached.
@@ -61,7 +77,6 @@ func (l *retryLoop) sendUntilFinal() (*http.Response, error) {
 	clock := l.options.Clock
 	for n := 1; ; n++ {
 		a := l.sendOnce()
-		l.mayHaveApplied = l.mayHaveApplied || a.mayHaveApplied
 		if a.err == nil {
 			l.reportAttempt(n, a, 0)
 			return a.response, nil
@@ -112,58 +127,10 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 }
 
 // keyExpired reports whether the lifetime of the key has ended at the given time.
-func (l *retryLoop) keyExpired(at time.Time) bool { return l.key != "" && !at.Before(l.expires) }
-
-// sendOnce sends a copy of the request once and classifies the result.
-func (l *retryLoop) sendOnce() attempt {
-	var connected atomic.Bool
-	var sent atomic.Int32
-	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), &httptrace.ClientTrace{
-		GotConn:      func(httptrace.GotConnInfo) { connected.Store(true) },
-		WroteHeaders: func() { sent.Add(1) },
-	}))
-	timeout := l.options.AttemptTimeout
-	timer := time.AfterFunc(timeout, func() { cancel(timeoutError{timeout}) })
-	end := func() { timer.Stop(); cancel(nil) }
-
-	request := l.request.Clone(ctx)
-	if request.GetBody != nil {
-		body, err := request.GetBody()
-		if err != nil {
-			end()
-			return attempt{err: fmt.Errorf("getting the request body: %w", err)}
-		}
-		request.Body = body
-	}
-	response, err := l.options.Base.RoundTrip(request)
-	if err != nil {
-		end()
-		return networkFailure(err, connected.Load())
-	}
-	// net/http itself repeats a request with a key if a reused connection breaks. It
-	// returns only the result of the last repetition.
-	repeated := sent.Load() > 1
-	var a attempt
-	if l.op == getConfig {
-		a = readResponse(response, maxConfigSize, classifyConfig)
-	} else {
-		a = readResponse(response, l.options.MaxBuffer, func(a *attempt, text []byte) {
-			a.classify(text, l.mayHaveApplied || repeated)
-		})
-		a.mayHaveApplied = a.mayHaveApplied || repeated
-	}
-	if body, ok := response.Body.(streamedBody); ok && a.err == nil {
-		timer.Stop() // a large response may take longer
-		response.Body = streamedBody{body, func() error { defer end(); return body.Close() }}
-	} else {
-		end()
-	}
-	response.Request = request.WithContext(l.request.Context())
-	return a
-}
+func (l *retryLoop) keyExpired(at time.Time) bool { return l.keyed && !at.Before(l.expires) }
 
 func (l *retryLoop) reportAttempt(n int, a attempt, pause time.Duration) {
-	if l.options.OnAttempt == nil || l.op == getConfig {
+	if l.options.OnAttempt == nil || !l.keyed {
 		return
 	}
 	report := Attempt{Operation: l.op, Key: l.key, Number: n, Cause: a.err, Pause: pause}
@@ -176,18 +143,10 @@ func (l *retryLoop) reportAttempt(n int, a attempt, pause time.Duration) {
 
 func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
 	return &Error{
-		Operation: l.op.ID, Key: l.key, Attempts: attempts, StateUnknown: l.mayHaveApplied && l.op != getConfig,
+		Operation: l.op.ID, Key: l.key, Attempts: attempts, StateUnknown: (l.mayHaveApplied || l.hasCallersKey) && l.op != getConfig,
 		Reason: reason, Cause: cause,
 	}
 }
-
-// timeoutError ends an attempt after Options.AttemptTimeout.
-type timeoutError struct{ after time.Duration }
-
-func (e timeoutError) Error() string { return fmt.Sprintf("no response within %v", e.after) }
-
-// Timeout implements net.Error.
-func (e timeoutError) Timeout() bool { return true }
 
 // bufferBody sets GetBody, so that each attempt can send the same body. It reads the body
 // into memory if the caller has not set GetBody.

@@ -21,6 +21,7 @@ type route struct {
 type match struct {
 	op     *runtime.Operation
 	server string // without /v1
+	prefix string
 }
 
 // newRoutes returns the routes of all mutations. Routes with fixed segments come before
@@ -47,15 +48,16 @@ func newRoutes(operations []*runtime.Operation) (routes []route) {
 	return routes
 }
 
-// findIdempotentOperation returns the operation of a request, and the URL of the server. It returns
-// false if the operation accepts no key.
+// findMutation returns the operation of a request, and the URL of the server. It returns false if
+// the request is no mutation of the catalog.
 //
 // Several matches are possible, because the URL of a server may have a path, and {prefix} may have
-// several segments. findIdempotentOperation prefers, in this order:
+// several segments. findMutation prefers, in this order:
 //  1. a server whose configuration the client has read
-//  2. the {prefix} with the fewest segments
-//  3. the shortest server URL
-func (t *Transport) findIdempotentOperation(r *http.Request) (best match, ok bool) {
+//  2. the {prefix} in that configuration
+//  3. the {prefix} with the fewest segments
+//  4. the shortest server URL
+func (t *Transport) findMutation(r *http.Request) (best match, ok bool) {
 	if isRead(r.Method) || r.URL == nil || r.URL.Opaque != "" || r.URL.Host == "" {
 		return match{}, false
 	}
@@ -78,17 +80,24 @@ func (t *Transport) findIdempotentOperation(r *http.Request) (best match, ok boo
 			if groups == nil {
 				continue
 			}
-			rank := -strings.Count(strings.Join(groups[1:], ""), "/")
+			prefix := strings.Join(groups[1:], "")
+			rank := -strings.Count(prefix, "/")
+			if _, ok := t.catalogs.Load(newCatalogID(server, prefix)); ok {
+				rank += len(path)
+			}
 			if known {
 				rank += len(path)
 			}
 			if best.op == nil || rank > bestRank {
-				best, bestRank = match{route.op, server}, rank
+				best, bestRank = match{route.op, server, prefix}, rank
 			}
 		}
 	}
-	return best, best.op != nil && best.op.Idempotent
+	return best, best.op != nil && (best.op.Idempotent || !slices.Contains(changeNothing, best.op.ID))
 }
+
+// changeNothing has the operations that use POST, accept no key, and do not change the catalog.
+var changeNothing = []string{"getToken", "reportMetrics", "signRequest"}
 
 // origin returns the scheme and host of a request's URL.
 func origin(r *http.Request) string { return r.URL.Scheme + "://" + r.URL.Host }

@@ -1,18 +1,24 @@
 package client
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"sync"
+	"time"
 )
 
 // Transport is an http.RoundTripper that adds idempotency keys to the mutations of an
 // Iceberg REST catalog and retries them until their outcome is known. It is safe for
 // concurrent use.
 type Transport struct {
-	options Options
-	routes  []route
-	servers sync.Map // server URL to keySupport
+	options     Options
+	routes      []route
+	servers     sync.Map // server URL to the catalogConfig that was read last
+	catalogs    sync.Map // catalogID to catalogConfig
+	created     time.Time
+	unknownKeys recentSet // keys of requests that have ended with StateUnknown
+	sentCommits recentSet // digests of commits that may have been applied
 }
 
 var _ http.RoundTripper = (*Transport)(nil)
@@ -23,26 +29,74 @@ func NewTransport(options Options) (*Transport, error) {
 	if err := options.validate(); err != nil {
 		return nil, err
 	}
-	return &Transport{options: options, routes: newRoutes(options.Operations)}, nil
+	return &Transport{options: options, routes: newRoutes(options.Operations), created: options.Clock.Now()}, nil
 }
 
-// RoundTrip sends a request and returns the final response. It retries mutations that
-// have a key, and returns an *Error if none of their responses is final. It sends other
-// requests once.
+// RoundTrip sends a request and returns the final response. It retries mutations that have a key,
+// and sends other requests once. For a mutation without a final response, it returns an *Error.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	m, ok := t.findIdempotentOperation(r)
+	m, ok := t.findMutation(r)
 	if !ok {
 		return t.sendUnchanged(r)
 	}
-	support, err := t.loadKeySupport(r, m)
-	if err != nil {
-		closeBody(r)
-		return nil, &Error{Operation: m.op.ID, Cause: err}
+	deadline, hasDeadline := r.Context().Deadline()
+	if !hasDeadline || r.Cancel == nil { //nolint:staticcheck // http.Client sets Cancel if it has a Timeout
+		return t.sendMutation(r, m)
 	}
-	if support.lifetime == 0 {
-		return t.sendUnchanged(r)
+	// After its Timeout, http.Client would keep only the text of the *Error.
+	ctx, cancel := context.WithDeadline(r.Context(), deadline.Add(-min(time.Until(deadline)/10, 250*time.Millisecond)))
+	response, err := t.sendMutation(r.WithContext(ctx), m)
+	cancelAfterBody(response, cancel)
+	return response, err
+}
+
+func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, error) {
+	var config catalogConfig
+	if m.op.Idempotent {
+		var err error
+		if config, err = t.loadConfig(r, m); err != nil {
+			closeBody(r)
+			return nil, t.newRetryLoop(r, m.op, 0).newError(0, nil, err)
+		}
 	}
-	return t.sendWithKey(r, m.op, support.lifetime)
+	if t.options.DisableKeys {
+		config.lifetime = 0
+	}
+	l := t.newRetryLoop(r, m.op, config.lifetime)
+	isCommit := t.options.ResolveCommits && (m.op.ID == updateTable || m.op.ID == commitTransaction)
+	if isCommit || l.keyed {
+		if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
+			return nil, l.newError(0, nil, err)
+		}
+		l.buffered = true
+		l.request.Header.Del("Accept-Encoding") // net/http decompresses responses only without it
+	}
+	send := l.sendWithoutKey
+	if l.keyed {
+		l.addKey()
+		send = l.sendUntilFinal
+	}
+	if isCommit {
+		if c := t.newCommitLoop(l, config); c != nil {
+			send = c.resolve
+		}
+	}
+	response, err := send()
+	if err != nil && l.mayHaveApplied && l.key != "" {
+		t.unknownKeys.add(l.key)
+	}
+	return response, err
+}
+
+// cancelAfterBody calls cancel as soon as the body of a response no longer needs the connection.
+func cancelAfterBody(response *http.Response, cancel func()) {
+	if response != nil {
+		if body, ok := response.Body.(streamedBody); ok {
+			response.Body = streamedBody{body, func() error { defer cancel(); return body.Close() }}
+			return
+		}
+	}
+	cancel()
 }
 
 // CloseIdleConnections closes the idle connections of Options.Base.

@@ -1,0 +1,117 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// sendWithoutKey sends a mutation once, to a server that would apply a retry again.
+func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
+	a := l.sendOnce()
+	if a.err == nil {
+		return a.response, nil
+	}
+	if refusal, ok := errors.AsType[*StatusError](a.err); ok && !l.unprotected {
+		// Iceberg's clients have their own errors for a 5xx of the catalog.
+		isCatalogFailure := refusal.Status >= 500 && refusal.Type+refusal.Message != "" && !l.options.ResolveCommits
+		if isCatalogFailure || !l.mayHaveApplied {
+			return a.response, nil
+		}
+	}
+	return nil, l.newError(1, l.request.Context().Err(), a.err)
+}
+
+// sendOnce sends a copy of the request once and classifies the result.
+func (l *retryLoop) sendOnce() (a attempt) {
+	l.attempts++
+	defer func() { l.lastResponse, l.mayHaveApplied = a.response, l.mayHaveApplied || a.mayHaveApplied }()
+	var connected atomic.Bool
+	var sent atomic.Int32
+	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), &httptrace.ClientTrace{
+		GotConn:      func(httptrace.GotConnInfo) { connected.Store(true) },
+		WroteHeaders: func() { sent.Add(1) },
+	}))
+	if timeout := l.timeout; timeout > 0 { // it ends with this call, because a large response may take longer
+		defer time.AfterFunc(timeout, func() { cancel(timeoutError{timeout}) }).Stop()
+	}
+	request, err := l.copyRequest(ctx)
+	if err != nil {
+		cancel(nil)
+		return attempt{err: err}
+	}
+	response, err := l.options.Base.RoundTrip(request)
+	if err != nil {
+		cancel(nil)
+		return networkFailure(err, connected.Load())
+	}
+	// net/http itself repeats a request with a key if a reused connection breaks. It
+	// returns only the result of the last repetition.
+	if a = l.read(response, l.keyed && sent.Load() > 1); a.err == nil {
+		cancelAfterBody(response, func() { cancel(nil) })
+	} else {
+		cancel(nil)
+	}
+	response.Request = request.WithContext(l.request.Context())
+	return a
+}
+
+func (l *retryLoop) copyRequest(ctx context.Context) (*http.Request, error) {
+	request := l.request.Clone(ctx)
+	if l.buffered && request.GetBody != nil {
+		var err error
+		if request.Body, err = request.GetBody(); err != nil {
+			return nil, fmt.Errorf("getting the request body: %w", err)
+		}
+	}
+	if !l.keyed && !isRead(request.Method) {
+		preventResend(request)
+	}
+	return request, nil
+}
+
+// preventResend keeps net/http from sending a request again when a reused connection breaks. It does
+// that if the request has one of two headers, and if it can send the body again.
+func preventResend(r *http.Request) {
+	_, hasKey := r.Header["Idempotency-Key"]
+	_, hasOldKey := r.Header["X-Idempotency-Key"]
+	if !hasKey && !hasOldKey {
+		return
+	}
+	if r.GetBody = nil; r.Body == nil || r.Body == http.NoBody {
+		r.Body = io.NopCloser(strings.NewReader(""))
+	}
+}
+
+// read classifies a response. repeated is true if the request was sent more than once for it.
+func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
+	switch {
+	case l.op == getConfig:
+		return readResponse(response, maxConfigSize, classifyConfig)
+	case !l.op.Idempotent && isSuccess(response.StatusCode): // an extension of the spec may send a stream
+		response.Body = streamedBody{response.Body, response.Body.Close}
+		return attempt{response: response}
+	}
+	a := readResponse(response, l.options.MaxBuffer, func(a *attempt, text []byte) {
+		a.classify(text, l.mayHaveApplied || repeated)
+		if a.err == nil && l.unprotected && !isSuccess(response.StatusCode) && !isReplayed(response) {
+			a.err = newStatusError(response, text) // the earlier request may be the reason for this refusal
+		}
+	})
+	a.mayHaveApplied = a.mayHaveApplied || repeated
+	return a
+}
+
+// timeoutError ends an attempt after Options.AttemptTimeout.
+type timeoutError struct{ after time.Duration }
+
+func (e timeoutError) Error() string { return fmt.Sprintf("no response within %v", e.after) }
+
+// Timeout implements net.Error.
+func (e timeoutError) Timeout() bool { return true }

@@ -1,0 +1,43 @@
+package client
+
+import "sync"
+
+// recentLimit is the number of texts that a recentSet keeps at least.
+const recentLimit = 10_000
+
+// recentSet counts the texts that were added last. The zero value is empty. It is safe for
+// concurrent use.
+type recentSet struct {
+	mu           sync.Mutex
+	newer, older map[string]int
+}
+
+// add adds a text, and reports whether the set had it already.
+func (s *recentSet) add(text string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	count := s.newer[text] + s.older[text]
+	delete(s.newer, text)
+	delete(s.older, text)
+	if s.newer == nil || len(s.newer) >= recentLimit {
+		s.newer, s.older = map[string]int{}, s.newer
+	}
+	s.newer[text] = count + 1
+	return count > 0
+}
+
+// removeIfSingle removes a text that was added only once.
+func (s *recentSet) removeIfSingle(text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newer[text]+s.older[text] == 1 {
+		delete(s.newer, text)
+		delete(s.older, text)
+	}
+}
+
+func (s *recentSet) has(text string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.newer[text]+s.older[text] > 0
+}
