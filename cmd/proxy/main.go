@@ -1,0 +1,135 @@
+// Command proxy makes the commits of any engine safe against lost responses, on any Iceberg REST
+// catalog. It runs on the engine's machine and has no database:
+//
+//	proxy --catalog https://catalog.example/api
+//
+// The engine then uses http://127.0.0.1:8182 as the URL of the catalog.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/onceberg/onceberg/client"
+	"github.com/onceberg/onceberg/internal/version"
+)
+
+const (
+	exitFailure  = 1
+	exitBadInput = 2
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process
+	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
+}
+
+// settings are the flags.
+type settings struct {
+	catalog, listen string
+	options         client.Options
+}
+
+// run runs the command line until ctx ends, and returns the exit code.
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	var s settings
+	exitCode := exitBadInput
+	command := &cobra.Command{
+		Use: "proxy --catalog URL",
+		Long: "proxy makes the commits of any engine safe against lost responses, on any Iceberg REST catalog.\n" +
+			"Run it on the engine's machine, and give the engine the URL that it prints.\n\n" +
+			"If the catalog supports Idempotency-Key, proxy adds keys and retries. Otherwise it loads the\n" +
+			"table and looks for the commit. It forwards the engine's credentials and has no database.",
+		Version: version.String(), Args: cobra.NoArgs, SilenceErrors: true, SilenceUsage: true,
+		RunE: func(*cobra.Command, []string) error {
+			catalog, err := s.validate()
+			if err != nil {
+				return err
+			}
+			exitCode = exitFailure
+			p, err := newProxy(catalog, s.options, slog.New(slog.NewTextHandler(stderr, nil)))
+			if err != nil {
+				return err
+			}
+			defer p.transport.CloseIdleConnections()
+			return serve(ctx, s.listen, p, stdout)
+		},
+	}
+	flags := command.Flags()
+	flags.StringVar(&s.catalog, "catalog", "", "`URL` of the catalog, without /v1")
+	flags.StringVar(&s.listen, "listen", "127.0.0.1:8182", "loopback `address` to listen on")
+	flags.IntVar(&s.options.MaxAttempts, "attempts", 10, "limit for the attempts of a request, and for the checks of its table")
+	flags.DurationVar(&s.options.AttemptTimeout, "attempt-timeout", 90*time.Second, "time limit for an attempt that can be retried or checked")
+	flags.DurationVar(&s.options.CheckInterval, "check-interval", 5*time.Second, "time between checks of the table while a response is late")
+	flags.BoolVar(&s.options.DisableKeys, "no-keys", false, "use no keys, although the catalog advertises them")
+	command.SetArgs(args)
+	command.SetOut(stdout)
+	command.SetErr(stderr)
+	if err := command.Execute(); err != nil {
+		fmt.Fprintln(stderr, "proxy:", err)
+		return exitCode
+	}
+	return 0
+}
+
+// validate returns the URL of the catalog. Its errors do not quote the URL, which may contain a secret.
+func (s *settings) validate() (*url.URL, error) {
+	catalog, err := url.Parse(strings.TrimRight(s.catalog, "/"))
+	host, _, _ := net.SplitHostPort(s.listen)
+	switch {
+	case err != nil || catalog.Scheme != "http" && catalog.Scheme != "https" || catalog.Hostname() == "":
+		return nil, errors.New("--catalog must be a URL such as https://catalog.example/api")
+	case strings.ContainsAny(s.catalog, "@?#"):
+		return nil, errors.New("--catalog must have no user, query or fragment; set credentials and warehouse in the engine")
+	case !isLoopback(host):
+		return nil, fmt.Errorf("--listen must be a loopback address such as 127.0.0.1:8182, because a network could lose the proxy's responses too: %q", s.listen)
+	case catalog.Host == s.listen:
+		return nil, errors.New("--catalog must not be the address of the proxy")
+	case s.options.MaxAttempts < 1:
+		return nil, errors.New("--attempts must be at least 1")
+	case s.options.AttemptTimeout <= 0:
+		return nil, errors.New("--attempt-timeout must be positive")
+	case s.options.CheckInterval <= 0:
+		return nil, errors.New("--check-interval must be positive")
+	}
+	return catalog, nil
+}
+
+// shutdownTimeout is the time for running commits after a signal. Ending them would lose their responses.
+const shutdownTimeout = 2 * time.Minute
+
+func serve(ctx context.Context, address string, handler http.Handler, stdout io.Writer) error {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return fmt.Errorf("--listen: %w", err)
+	}
+	fmt.Fprintf(stdout, "listening on http://%s\n", listener.Addr())
+	// There is no idle timeout: an engine that reuses a connection at that moment could not tell
+	// whether its commit has arrived.
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
+	defer server.Close()
+	failed := make(chan error, 1)
+	go func() { failed <- server.Serve(listener) }()
+	select {
+	case err := <-failed:
+		return err
+	case <-ctx.Done():
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+	defer cancel()
+	return server.Shutdown(ctx)
+}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+
+	"github.com/onceberg/onceberg/client"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// proxy forwards the requests of engines through a client.Transport.
+type proxy struct {
+	catalog   *url.URL
+	hidesKeys bool
+	log       *slog.Logger
+	transport *client.Transport
+	forward   *httputil.ReverseProxy
+	origins   *http.CrossOriginProtection
+}
+
+func newProxy(catalog *url.URL, options client.Options, log *slog.Logger) (*proxy, error) {
+	base := http.DefaultTransport.(*http.Transport).Clone()
+	base.MaxIdleConnsPerHost = base.MaxIdleConns
+	options.Operations, options.Base, options.ResolveCommits = generated.Operations, base, true
+	options.OnAttempt = func(a client.Attempt) {
+		if a.Pause > 0 {
+			log.Info("retrying with the same key", "operation", a.Operation.ID, "attempt", a.Number, "status", a.Status)
+		}
+	}
+	options.OnResolve = func(r *http.Request, applied bool) {
+		log.Info("the table proves the outcome of a commit", "path", r.URL.EscapedPath(), "applied", applied)
+	}
+	transport, err := client.NewTransport(options)
+	if err != nil {
+		return nil, err
+	}
+	p := &proxy{catalog: catalog, hidesKeys: options.DisableKeys, log: log, transport: transport, origins: http.NewCrossOriginProtection()}
+	p.forward = &httputil.ReverseProxy{
+		Rewrite: p.rewriteRequest, Transport: transport, ModifyResponse: p.rewriteResponse, ErrorHandler: p.writeFailure,
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+	}
+	return p, nil
+}
+
+// ServeHTTP refuses web pages, which could otherwise reach the catalog through the user's browser.
+// The check of the host covers a page whose name resolves to loopback (DNS rebinding).
+func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch {
+	case p.origins.Check(r) != nil:
+		writeError(w, http.StatusForbidden, "ForbiddenException", "Web pages of other origins must not use this proxy")
+	case !isLoopback((&url.URL{Host: r.Host}).Hostname()):
+		writeError(w, http.StatusForbidden, "ForbiddenException", fmt.Sprintf("The host %.100q is not localhost or a loopback address", r.Host))
+	case strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-") || r.URL.Query().Has("X-Amz-Signature"):
+		writeError(w, http.StatusBadRequest, "BadRequestException",
+			"The proxy cannot forward SigV4 requests, because the signature covers the host; connect to the catalog directly")
+	default:
+		p.forward.ServeHTTP(w, r)
+	}
+}
+
+func isLoopback(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}
+
+// writeFailure responds to a request that has no final response of the catalog.
+func (p *proxy) writeFailure(w http.ResponseWriter, r *http.Request, err error) {
+	p.log.Warn("request failed", "method", r.Method, "path", r.URL.EscapedPath(), "error", err)
+	message := "onceberg proxy: " + strings.TrimPrefix(err.Error(), "client: ")
+	failure, isMutation := errors.AsType[*client.Error](err)
+	switch {
+	case !isMutation:
+		writeError(w, http.StatusBadGateway, "ServiceFailureException", message)
+	case errors.Is(err, client.ErrUnresolved): // a repetition by the engine is safe, and checks the table again
+		writeError(w, http.StatusInternalServerError, runtime.TypeStateUnknown, message)
+	case failure.StateUnknown: // DuckDB would repeat the request after a 500
+		writeError(w, http.StatusBadGateway, runtime.TypeStateUnknown, message)
+	case errors.Is(err, client.ErrBodyTooLarge):
+		writeError(w, http.StatusRequestEntityTooLarge, "BadRequestException", message)
+	default:
+		w.Header().Set("Retry-After", "1")
+		writeError(w, http.StatusServiceUnavailable, "ServiceUnavailableException", message)
+	}
+}
+
+func writeError(w http.ResponseWriter, status int, errorType, message string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	body := map[string]generated.ErrorModel{"error": {Code: int64(status), Type: errorType, Message: message}}
+	_ = json.NewEncoder(w).Encode(body) // the engine may have gone
+}

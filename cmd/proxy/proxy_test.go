@@ -1,0 +1,104 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/version"
+)
+
+func TestEngineStaysOnTheProxy(t *testing.T) {
+	t.Parallel()
+	catalog := &scriptedCatalog{
+		config: reply{200, `{"defaults":{"uri":"http://a.test"},"idempotency-key-lifetime":"PT1M","overrides":{"prefix":"p","uri":"http://a.test"}}`},
+		loads:  []reply{{307, "/api/v1/other"}, {307, "http://a.test/v1/other?token=s3cret"}},
+	}
+	url := startProxy(t, catalog.start(t), "--no-keys")
+	got, header := send(t, "GET", url+"/v1/config", "", "Accept-Encoding", "zstd, gzip")
+	if got.body != `{"defaults":{},"overrides":{"prefix":"p"}}` || header.Get("Access-Control-Allow-Origin") != "" {
+		t.Errorf("got %v with %v", got, header)
+	}
+	const path = "/v1/main%7Cw/namespaces/a%1Fb%2Fc/tables?pageToken=a;b"
+	if _, header := send(t, "GET", url+path, ""); header.Get("Location") != "/v1/other" {
+		t.Errorf("got %v", header)
+	}
+	if got, _ := send(t, "GET", url+path, ""); got.status != 502 || !strings.Contains(got.body, "--catalog") || strings.Contains(got.body, "s3cret") {
+		t.Errorf("got %v", got)
+	}
+	if _, read := catalog.requests(); read[0] != "/api"+path {
+		t.Errorf("the catalog got %s", read[0])
+	}
+}
+
+func TestRefusedRequests(t *testing.T) {
+	t.Parallel()
+	catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied}}
+	url := startProxy(t, catalog.start(t))
+	for _, c := range []struct {
+		name, value string
+		want        reply
+	}{
+		{"Authorization", "AWS4-HMAC-SHA256 Credential=x", reply{400, "SigV4"}},
+		{"Origin", "https://page.test", reply{403, "Web pages"}},
+		{"Sec-Fetch-Site", "cross-site", reply{403, "Web pages"}},
+		{"Host", "page.test:8182", reply{403, "page.test"}},
+	} {
+		got, _ := send(t, "POST", url+tablePath, secondAppend, c.name, c.value)
+		if keys, _ := catalog.requests(); got.status != c.want.status || !strings.Contains(got.body, c.want.body) || keys != nil {
+			t.Errorf("%s: %v", c.name, got)
+		}
+	}
+}
+
+func TestCommandLine(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]reply{
+		"--version":                                 {0, version.String()},
+		"--no-keys":                                 {2, "--catalog"},
+		"--catalog a.test:8181":                     {2, "--catalog"},
+		"--catalog http://u:s3cret@a.test":          {2, "no user"},
+		"--catalog http://127.0.0.1:8182":           {2, "address of the proxy"},
+		"--catalog http://a.test --listen :0":       {2, "loopback"},
+		"--catalog http://a.test --attempts 0":      {2, "--attempts"},
+		"--catalog http://a.test --listen [::1]:-1": {1, "--listen"},
+	} {
+		var output strings.Builder
+		code := run(t.Context(), strings.Fields(args), &output, &output)
+		if code != want.status || !strings.Contains(output.String(), want.body) || strings.Contains(output.String(), "s3cret") {
+			t.Errorf("%s: exit code %d, %s", args, code, &output)
+		}
+	}
+}
+
+// BenchmarkLatency sends commits to a catalog that responds at once, directly and through the proxy in turn.
+func BenchmarkLatency(b *testing.B) {
+	for name, size := range map[string]int{"4KiB": 4 << 10, "1MiB": 1 << 20} {
+		b.Run(name, func(b *testing.B) {
+			one := snapshot(10, "null")
+			metadata := table(slices.Repeat([]string{one}, size/len(one))...).body
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				io.WriteString(w, map[string]string{"GET": "{}", "POST": metadata}[r.Method])
+			}))
+			defer server.Close()
+			urls, times := []string{server.URL, startProxy(b, server.URL)}, [2][]time.Duration{}
+			for id := 20; b.Loop(); id++ {
+				for i, url := range urls {
+					start := time.Now()
+					if got, _ := send(b, "POST", url+tablePath, appendCommit(id, "10")); got.status != 200 {
+						b.Fatal(got)
+					}
+					times[i] = append(times[i], time.Since(start))
+				}
+			}
+			for i, unit := range []string{"direct-median-µs", "proxy-median-µs"} {
+				slices.Sort(times[i])
+				b.ReportMetric(float64(times[i][len(times[i])/2].Microseconds()), unit)
+			}
+		})
+	}
+}
