@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -32,7 +33,8 @@ type engine struct {
 	requirements string // of its Python environment
 	tests        int    // in test_NAME.py
 	outcomes     outcomes
-	secondAppend bool // also disturb a second append, which doubles the time
+	secondAppend bool     // also disturb a second append, which doubles the time
+	wrapper      []string // a command that runs the write command; optional
 }
 
 var (
@@ -104,10 +106,14 @@ func (e engine) runConform(t *testing.T, s subject) {
 			return nil, err
 		}
 		file, program := filepath.Join(r.dir, "report.json"), e.name+"_rows.py"
-		ended := runToFile(command(ctx, "engines", conform, "engine", "--catalog", r.server.url, "--json", file,
+		flags := []string{
+			"engine", "--catalog", r.server.url, "--json", file,
 			"--delay", "40s", // DuckDB waits for 30 seconds
 			fmt.Sprint("--first-append-only=", !e.secondAppend),
-			"--check", python+" "+program+" count", "--", python, program, "write"), filepath.Join(r.dir, "output.log"))
+			"--check", python + " " + program + " count", "--",
+		}
+		args := slices.Concat(flags, e.wrapper, []string{python, program, "write"})
+		ended := runToFile(command(ctx, "engines", conform, args...), filepath.Join(r.dir, "output.log"))
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return nil, errors.Join(ended, err)
