@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/conformance/internal/catalog"
 	"github.com/onceberg/onceberg/conformance/internal/keys"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/internal/textfile"
@@ -31,7 +32,7 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 		return nil, err
 	}
 	b := Baseline{}
-	cases := keys.NewSuite().Cases()
+	cases := slices.Concat(keys.NewSuite().Cases(), catalog.Cases())
 	lines := bufio.NewScanner(strings.NewReader(decoded))
 	for n := 1; lines.Scan(); n++ {
 		text, _, _ := strings.Cut(lines.Text(), "#")

@@ -5,20 +5,24 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// Case is a test of one requirement. It runs for each operation that accepts a key, or once for
-// the whole server.
+// Case is a test of one requirement. A case of Run runs for each operation that accepts a key, or once for
+// the whole server. A case of RunCatalog runs for one operation.
 type Case struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
 	Level Level  `json:"level"`
 	// Sentence is the requirement, quoted from the specification. Source names the document and
-	// the part that contains the sentence.
+	// the part that contains the sentence. The cases of RunCatalog have only a source.
 	Sentence string `json:"sentence"`
 	Source   string `json:"source"`
 	// Server is true if the case runs once for the whole server.
 	Server bool `json:"server,omitempty"`
 	// SafeRetries is true if the case belongs to the grade "Safe retries".
 	SafeRetries bool `json:"safe_retries,omitempty"`
+	// Operation is the operationId of a case of RunCatalog. The ID of such a case is unique only within its operation.
+	Operation string `json:"operation,omitempty"`
+	// Covers is the type of update or requirement that a case of RunCatalog tests, such as "add-schema", or "".
+	Covers string `json:"covers,omitempty"`
 }
 
 // Cases returns the cases of Run in the order of the report.
@@ -27,13 +31,13 @@ func Cases() []Case { return convert(keys.Descriptions(), newCase) }
 func newCase(d runner.Description) Case {
 	return Case{
 		ID: d.ID, Title: d.Title, Level: Level(d.Level), Sentence: d.Sentence, Source: d.Source,
-		Server: d.Server, SafeRetries: d.SafeRetries,
+		Server: d.Server, SafeRetries: d.SafeRetries, Operation: d.Operation, Covers: d.Covers,
 	}
 }
 
 func (c Case) description() runner.Description {
 	return runner.Description{
 		ID: c.ID, Title: c.Title, Level: runner.Level(c.Level), Sentence: c.Sentence, Source: c.Source,
-		Server: c.Server, SafeRetries: c.SafeRetries,
+		Server: c.Server, SafeRetries: c.SafeRetries, Operation: c.Operation, Covers: c.Covers,
 	}
 }

@@ -40,7 +40,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 }
 
 // WriteCases writes a list of the cases of Run as text.
-func WriteCases(w io.Writer) error { return render.WriteCases(w, keys.Descriptions()) }
+func WriteCases(w io.Writer) error { return render.WriteCases(w, keys.Descriptions(), nil) }
 
 // content returns the report with all judgments that the formats show.
 func (r *Report) content() *render.Report {
@@ -50,9 +50,12 @@ func (r *Report) content() *render.Report {
 		Summary: render.Summary(r.Summary()), Causes: r.Causes(), Cases: convert(r.Cases, Case.description),
 		Leftovers: r.Leftovers, Fixed: r.Fixed, Interrupted: r.Interrupted, Unreachable: r.Unreachable,
 	}
+	if r.Suite == CatalogSuite {
+		c.Title, c.OwnCases = "Iceberg REST catalog conformance", true
+	}
 	for _, g := range r.Grades() {
 		c.Grades = append(c.Grades, render.Grade{
-			Name: g.Name, Status: string(g.Status), Line: g.String(), Fail: g.Fail, Total: g.Total,
+			Name: g.Name, Status: string(g.Status), Line: g.String(), Fail: g.Fail, Total: g.Total, Coverage: g.Coverage,
 		})
 	}
 	for _, n := range r.Notes() {
@@ -86,6 +89,9 @@ func (r *Report) describeAdvertised() string {
 		if op.Advertised {
 			advertised++
 		}
+	}
+	if r.Suite == CatalogSuite {
+		return fmt.Sprintf("The server advertises %d of %d operations.", advertised, len(r.Operations))
 	}
 	lifetime := "no lifetime of keys"
 	if r.Lifetime != "" {

@@ -31,7 +31,7 @@ type Options struct {
 	Only []string
 	// Keep leaves the namespaces of the run in the catalog.
 	Keep bool
-	// Duplicates is the number of concurrent requests with the same key.
+	// Duplicates is the number of concurrent requests in a case. In Run, they have the same key.
 	Duplicates int
 	// Parallel is the number of cases that run at the same time.
 	Parallel int

@@ -38,6 +38,8 @@ const ServerWide = "server"
 
 // Report is the result of a run.
 type Report struct {
+	// Suite is CatalogSuite for a report of RunCatalog, and "" for a report of Run.
+	Suite string `json:"suite,omitempty"`
 	// Server is the URL of the server.
 	Server   string        `json:"server"`
 	Started  time.Time     `json:"started"`
@@ -46,10 +48,10 @@ type Report struct {
 	Lifetime string `json:"lifetime,omitempty"`
 	// Only contains the selected cases, as in Options.Only.
 	Only []string `json:"only,omitempty"`
-	// Operations are all operations that accept a key.
+	// Operations are all operations that accept a key, or all operations for RunCatalog.
 	Operations []Operation `json:"operations"`
 	Cases      []Case      `json:"cases"`
-	// Results are in the order of Operations and Cases.
+	// Results are in the order of Operations and Cases. The schema cases of RunCatalog are at the end.
 	Results []Result `json:"results"`
 	// Leftovers describes the objects that the run could not remove. The files of views are not included:
 	// the API cannot delete them.
@@ -62,7 +64,7 @@ type Report struct {
 	Unreachable string `json:"unreachable,omitempty"`
 }
 
-// Operation is an operation that accepts a key.
+// Operation is an operation of the specification.
 type Operation struct {
 	ID         string `json:"id"`
 	Method     string `json:"method"`
@@ -108,6 +110,8 @@ func (r Result) name() string { return r.Operation + "/" + r.Case }
 type Exchange struct {
 	Method string `json:"method"`
 	Path   string `json:"path"`
+	// RequestBody is the beginning of the request body.
+	RequestBody string `json:"request_body,omitempty"`
 	// Key is the value of the Idempotency-Key header.
 	Key string `json:"key,omitempty"`
 	// Note describes how the request was sent, such as "invalid token".
@@ -157,9 +161,13 @@ func (r *Report) ExitCode() int {
 
 // importance returns the rank of a result for ExitCode: 3 for a Must case of an operation, 2 for
 // any other case of an operation, and 1 for a case of the whole server. The last rank is 0 if the
-// server does not support keys.
+// server does not support keys. In the catalog suite, the cases of the configuration rank below all others.
 func (r *Report) importance(result Result) int {
 	switch {
+	case r.Suite == CatalogSuite && result.Operation == "getConfig":
+		return 1
+	case r.Suite == CatalogSuite:
+		return 2
 	case result.Operation != ServerWide && result.Level == Must:
 		return 3
 	case result.Operation != ServerWide:
@@ -173,6 +181,8 @@ func (r *Report) importance(result Result) int {
 // Conclusion summarizes the run in a sentence.
 func (r *Report) Conclusion() string {
 	switch code := r.ExitCode(); {
+	case code == ExitFail && r.Suite == CatalogSuite:
+		return "The catalog violates the specification."
 	case code == ExitFail:
 		return "The server does not implement Idempotency-Key correctly."
 	case code == ExitInconclusive:
@@ -181,8 +191,10 @@ func (r *Report) Conclusion() string {
 		return "The server has no new problems."
 	case len(r.Only) > 0:
 		return "The server passes the selected cases."
+	case r.Suite == CatalogSuite:
+		return "The catalog follows the specification in all tested cases."
 	}
-	return "The server implements Idempotency-Key correctly."
+	return "The server implements Idempotency-Key correctly in all tested cases."
 }
 
 // Result returns the result of a case for an operation, or nil if it was not selected.
@@ -198,7 +210,7 @@ func (r *Report) Result(operation, caseID string) *Result {
 // caseOf returns the case of a result.
 func (r *Report) caseOf(result Result) Case {
 	for _, c := range r.Cases {
-		if c.ID == result.Case {
+		if c.ID == result.Case && (c.Operation == "" || c.Operation == result.Operation) {
 			return c
 		}
 	}

@@ -213,9 +213,9 @@ func TestConclusion(t *testing.T) {
 	t.Parallel()
 	pass := []conformance.Result{{Operation: "dropView", Case: "replay", Level: conformance.Must, Status: conformance.Pass}}
 	for want, r := range map[string]*conformance.Report{
-		"\nThe server implements Idempotency-Key correctly.\n": {Results: pass},
-		"\nThe server passes the selected cases.\n":            {Results: pass, Only: []string{"dropView/replay"}},
-		"\nThe server became unreachable: connection refused\n\nSafe retries: inconclusive\nFull: inconclusive\n" +
+		"\nThe server implements Idempotency-Key correctly in all tested cases.\n": {Results: pass},
+		"\nThe server passes the selected cases.\n":                                {Results: pass, Only: []string{"dropView/replay"}},
+		"\nThe server became unreachable: connection refused\n\nSafe retries: inconclusive (0 of 0 operations)\nFull: inconclusive (0 of 0 operations)\n" +
 			"The run is inconclusive: too few cases have a result.\n": {Results: pass, Unreachable: "connection refused"},
 	} {
 		var out strings.Builder

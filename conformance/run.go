@@ -1,13 +1,15 @@
 // Package conformance tests whether an Iceberg REST server, written in any language,
-// implements the Idempotency-Key header correctly.
+// follows the specification. Run and Test test the Idempotency-Key header, and RunCatalog and
+// TestCatalog the operations of the catalog. RunEngine tests a query engine.
 //
-// Run sends requests to the server and checks the responses and the state of the catalog.
+// A run sends requests to the server and checks the responses and the state of the catalog.
 // It creates everything it needs in its own namespaces and removes them afterwards. In a
 // Go test of a server:
 //
 //	conformance.Test(t, conformance.Target{URL: server.URL})
+//	conformance.TestCatalog(t, conformance.Target{URL: server.URL})
 //
-// Each case refers to a sentence of the specification. A case that the specification
+// Each case refers to a part of the specification. A case that the specification
 // requires (Must) or implies (Should) fails the run. Quality cases do not.
 package conformance
 
@@ -24,7 +26,7 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// Run runs the cases against a server. It returns an error if no case could run, for example
+// Run runs the key cases against a server. It returns an error if no case could run, for example
 // because the server is unreachable. If ctx ends, Run skips the remaining cases, removes its
 // namespaces and returns an incomplete report.
 func Run(ctx context.Context, target Target, options Options) (*Report, error) {

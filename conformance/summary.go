@@ -52,14 +52,19 @@ type Grade struct {
 	// Fail is the number of failed cases, Total the number of passed and failed cases.
 	Fail  int `json:"fail"`
 	Total int `json:"total"`
+	// Coverage names the tested parts, such as "5 of 18 operations; authorization not tested".
+	Coverage string `json:"coverage"`
 }
 
 // scanOperations change no data, so their retries are safe without a key.
 var scanOperations = []string{"planTableScan", "cancelPlanning", "fetchScanTasks"}
 
 // Grades returns two results for the server: "Safe retries" (does it apply each request once?) and "Full" (does it pass
-// all cases that count?).
+// all cases that count?). A report of RunCatalog has one grade, "Catalog".
 func (r *Report) Grades() []Grade {
+	if r.Suite == CatalogSuite {
+		return []Grade{r.grade("Catalog", "the tested operations follow the specification", func(Result) bool { return true })}
+	}
 	safe := map[string]bool{}
 	for _, c := range r.Cases {
 		safe[c.ID] = c.SafeRetries
@@ -69,7 +74,7 @@ func (r *Report) Grades() []Grade {
 			func(result Result) bool {
 				return safe[result.Case] && !slices.Contains(scanOperations, result.Operation)
 			}),
-		r.grade("Full", "the server does everything that the specification requires or implies",
+		r.grade("Full", "the server handles keys as the specification requires or implies",
 			func(Result) bool { return true }),
 	}
 }
@@ -79,6 +84,11 @@ func (r *Report) grade(name, meaning string, includes func(Result) bool) Grade {
 		meaning = "in the selected cases"
 	}
 	g := Grade{Name: name, Meaning: meaning, Status: Pass}
+	if r.Suite == CatalogSuite {
+		g.Coverage = r.catalogCoverage()
+	} else {
+		g.Coverage = r.keyCoverage(includes)
+	}
 	inconclusive := r.Interrupted || r.Unreachable != ""
 	for _, result := range r.Results {
 		if result.Level == Quality || !includes(result) {
@@ -105,13 +115,17 @@ func (r *Report) grade(name, meaning string, includes func(Result) bool) Grade {
 
 // String formats the grade as a single line.
 func (g Grade) String() string {
+	text := "inconclusive"
 	switch g.Status {
 	case Fail:
-		return fmt.Sprintf("%s: no, %d of %d cases fail", g.Name, g.Fail, g.Total)
+		text = fmt.Sprintf("no, %d of %d cases fail", g.Fail, g.Total)
 	case Pass:
-		return fmt.Sprintf("%s: yes, %s", g.Name, g.Meaning)
+		text = "yes, " + g.Meaning
 	}
-	return g.Name + ": inconclusive"
+	if g.Coverage != "" {
+		text += " (" + g.Coverage + ")"
+	}
+	return g.Name + ": " + text
 }
 
 var refusesTables = regexp.MustCompile(`/(tables|views) failed: 4\d[^4]`)
@@ -131,7 +145,7 @@ func (r *Report) Causes() (causes []string) {
 			affected[op.Problem] = append(affected[op.Problem], op.ID)
 		}
 	}
-	if r.Lifetime == "" {
+	if r.Lifetime == "" && r.Suite != CatalogSuite {
 		causes = append(causes, "The server advertises no valid "+rest.LifetimeField+", so clients send no keys.")
 	}
 	if len(ignoring) > 0 {

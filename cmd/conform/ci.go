@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -129,15 +128,4 @@ func withDefaultJSONFile(args []string) []string {
 		}
 	}
 	return args
-}
-
-// writeCases writes the list of cases as text or as JSON.
-func writeCases(w io.Writer, asJSON bool) error {
-	if !asJSON {
-		return conformance.WriteCases(w)
-	}
-	encoder := json.NewEncoder(w)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	return encoder.Encode(conformance.Cases())
 }

@@ -4,6 +4,10 @@
 //	conform http://localhost:8181
 //	conform --token "$TOKEN" --html report.html https://catalog.example/api
 //
+// It tests whether a catalog follows the rest of the specification:
+//
+//	conform catalog http://localhost:8181
+//
 // It also tests whether a query engine writes its rows once after a lost response:
 //
 //	conform engine --catalog http://localhost:8181 --check 'python count.py' -- python write.py
@@ -21,7 +25,6 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -29,9 +32,6 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/version"
 )
-
-// progressInterval is the minimum time between two progress messages.
-const progressInterval = 10 * time.Second
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -55,53 +55,25 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 }
 
 func newCommand(exitCode *int) *cobra.Command {
-	s := &settings{}
-	command := &cobra.Command{
-		Use:   "conform URL",
-		Short: "Test whether an Iceberg REST server implements Idempotency-Key correctly",
-		Long: "conform tests whether an Iceberg REST server applies each request with an Idempotency-Key\n" +
-			"once: after disconnects, for concurrent requests, and with reused and malformed keys.\n" +
-			"URL is the URL that clients are configured with, without /v1.\n\n" +
-			"It works in its own namespaces (conform_...) and removes them afterwards, also after an\n" +
-			"interrupt. The exit code is 0 if the server passes, 1 if it violates a requirement of\n" +
-			"the specification (must) or an implied one (should), and 2 if the run is inconclusive.\n\n" +
-			"Each option is also an environment variable: CONFORM_WAIT_READY=1m is --wait-ready 1m, and\n" +
-			"CONFORM_URL is the URL. Repeatable options have one value per line.\n" +
-			"Set secrets as environment variables: other users can see the command line.",
-		Example: "  conform http://localhost:8181\n" +
-			"  conform --only 'createTable/*' --only '*/concurrent' http://localhost:8181\n" +
-			"  CONFORM_TOKEN=... conform --warehouse prod --junit conform.xml https://catalog.example/api",
-		Version:       cmp.Or(release, version.String()),
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 && !s.list && (len(args) > 0 || os.Getenv("CONFORM_URL") == "") {
-				return fmt.Errorf("one URL is needed, got %d; see conform --help", len(args))
-			}
-			return nil
-		},
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return setFlagsFromEnvironment(c.Flags()) },
-		RunE: func(c *cobra.Command, args []string) error {
-			if s.list {
-				return writeCases(c.OutOrStdout(), s.json != "")
-			}
-			if err := s.validate(); err != nil {
-				return err
-			}
-			var err error
-			*exitCode, err = s.testServer(c.Context(), append(args, os.Getenv("CONFORM_URL"))[0], c.OutOrStdout(), c.ErrOrStderr())
-			return err
-		},
-	}
+	command := keySuite.newCommand(exitCode)
+	command.Use = "conform URL"
+	command.Short = "Test whether an Iceberg REST server implements Idempotency-Key correctly"
+	command.Long = "conform tests whether an Iceberg REST server applies each request with an Idempotency-Key\n" +
+		"once: after disconnects, for concurrent requests, and with reused and malformed keys.\n" +
+		suiteHelp
+	command.Example = "  conform http://localhost:8181\n" +
+		"  conform --only 'createTable/*' --only '*/concurrent' http://localhost:8181\n" +
+		"  CONFORM_TOKEN=... conform --warehouse prod --junit conform.xml https://catalog.example/api"
+	command.Version = cmp.Or(release, version.String())
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetHelpCommand(&cobra.Command{Hidden: true})
-	s.addFlags(command.Flags())
-	command.AddCommand(newEngineCommand(exitCode))
+	command.AddCommand(newCatalogCommand(exitCode), newEngineCommand(exitCode))
 	return command
 }
 
 // settings are the values of the flags.
 type settings struct {
+	suite                                              suite
 	token, secondToken, credential, oauthServer, scope string
 	warehouse, prefix                                  string
 	headers                                            []string
@@ -136,9 +108,9 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.secondToken, "second-token", "", "`token` of a second principal")
 	f.BoolVar(&s.options.All, "all", false, "also test operations that the server does not advertise")
 	f.StringArrayVar(&s.options.Only, "only", nil, "run only `OPERATION/CASE`, with * for any part; repeatable")
-	f.BoolVar(&s.list, "list", false, "list the cases with their sentences of the specification")
+	f.BoolVar(&s.list, "list", false, "list the cases with their sources in the specification")
 	f.BoolVar(&s.options.Keep, "keep", false, "do not remove the namespaces of the run")
-	f.IntVar(&s.options.Duplicates, "duplicates", conformance.DefaultDuplicates, "number of concurrent requests with the same key")
+	f.IntVar(&s.options.Duplicates, "duplicates", conformance.DefaultDuplicates, "number of concurrent requests in a case")
 	f.IntVar(&s.options.Parallel, "parallel", conformance.DefaultParallel, "number of cases that run at the same time")
 	f.DurationVar(&s.options.Timeout, "timeout", conformance.DefaultTimeout, "time limit for a response")
 	f.DurationVar(&s.options.RetryTimeout, "retry-timeout", conformance.DefaultRetryTimeout, "time limit for retries after Retry-After")
@@ -187,19 +159,12 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 	if s.options.Baseline, err = s.ci.readBaseline(); err != nil {
 		return 0, err
 	}
-	started := time.Now()
-	next := progressInterval
-	s.options.OnResult = func(_ conformance.Result, done, total int) {
-		if passed := time.Since(started); passed >= next && done < total {
-			next = passed + progressInterval
-			fmt.Fprintf(stderr, "conform: %d of %d cases after %v\n", done, total, passed.Truncate(time.Second))
-		}
-	}
+	s.options.OnResult = newProgress(stderr, isTerminal(stderr))
 	defer context.AfterFunc(ctx, func() {
 		fmt.Fprintln(stderr, "conform: interrupted, removing the namespaces. Interrupt again to quit immediately.")
 	})()
 	s.options.WaitReady = s.ci.waitReady
-	report, err := conformance.Run(ctx, target, s.options)
+	report, err := s.suite.run(ctx, target, s.options)
 	if err != nil {
 		return 0, err
 	}

@@ -54,7 +54,10 @@ func compareGolden(t *testing.T, name, got string) {
 
 func TestHelpAndList(t *testing.T) {
 	t.Parallel()
-	for name, args := range map[string][]string{"help.txt": {"--help"}, "list.txt": {"--list"}, "engine_help.txt": {"engine", "--help"}} {
+	for name, args := range map[string][]string{
+		"help.txt": {"--help"}, "list.txt": {"--list"}, "engine_help.txt": {"engine", "--help"},
+		"catalog_help.txt": {"catalog", "--help"}, "catalog_list.txt": {"catalog", "--list"},
+	} {
 		exitCode, stdout, stderr := conform(t, args...)
 		if exitCode != 0 || stderr != "" {
 			t.Errorf("%v: exit code %d: %s", args, exitCode, stderr)

@@ -10,9 +10,9 @@ import (
 // failures that the baseline does not contain.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var out strings.Builder
-	fmt.Fprintf(&out, "## %s\n\n**%s**\n\n| | result | failed cases |\n|---|---|---|\n", r.Title, r.Conclusion)
+	fmt.Fprintf(&out, "## %s\n\n**%s**\n\n| | result | failed cases | tested |\n|---|---|---|---|\n", r.Title, r.Conclusion)
 	for _, g := range r.Grades {
-		fmt.Fprintf(&out, "| %s | %s | %d of %d |\n", g.Name, g.Status, g.Fail, g.Total)
+		fmt.Fprintf(&out, "| %s | %s | %d of %d | %s |\n", g.Name, g.Status, g.Fail, g.Total, g.Coverage)
 	}
 	section := func(title string, items []string) {
 		if len(items) > 0 {

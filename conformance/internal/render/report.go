@@ -16,6 +16,8 @@ import (
 // Report is the content of a report about a server. conformance.Report describes most fields.
 type Report struct {
 	Title, Server string
+	// OwnCases is true if each operation has its own cases. Otherwise operations and cases form a matrix.
+	OwnCases bool
 	// Advertised is a sentence about the features that the server advertises.
 	Advertised       string
 	Started          time.Time
@@ -39,8 +41,8 @@ type Summary struct{ Pass, Fail, Known, Quality, Inconclusive, Skipped int }
 
 // Grade is the result of a group of cases. Line is the whole grade as one line.
 type Grade struct {
-	Name, Status, Line string
-	Fail, Total        int
+	Name, Status, Coverage, Line string
+	Fail, Total                  int
 }
 
 // Note is the reason why cases are skipped, or a remark about cases that pass.
@@ -88,6 +90,9 @@ func (r Result) Details() string {
 	}
 	for _, e := range r.Exchanges {
 		text.WriteString(Plain(e.String()) + "\n")
+		if e.RequestBody != "" {
+			text.WriteString("  request body: " + Plain(e.RequestBody) + "\n")
+		}
 	}
 	return text.String()
 }

@@ -3,6 +3,8 @@ package render
 import (
 	"fmt"
 	"io"
+	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -35,7 +37,12 @@ func (r *Report) WriteText(w io.Writer) error {
 	}
 	writeList(&out, "Not removed:", r.Leftovers)
 	writeList(&out, "Known problems that are fixed. Remove them from the baseline:", r.Fixed)
-	r.writeTable(&out)
+	if r.OwnCases {
+		r.writeRows(&out)
+	} else {
+		r.writeTable(&out)
+	}
+	out.WriteString("\n✓ pass   ✗ fail   ! fail (quality)   ? inconclusive   - skipped\n")
 	s := r.Summary
 	fmt.Fprintf(&out, "\n%d passed, %d failed, %d failed (quality), %d inconclusive, %d skipped, in %v\n",
 		s.Pass, s.Fail, s.Quality, s.Inconclusive, s.Skipped, r.RoundedDuration())
@@ -85,7 +92,7 @@ func (r *Report) writeFindings(out *strings.Builder, c runner.Description) {
 	if len(found)+ignoring == 0 {
 		return
 	}
-	writeWrapped(out, "", fmt.Sprintf("%s: %s", c.ID, c.Title))
+	writeWrapped(out, "", fmt.Sprintf("%s: %s", path.Join(c.Operation, c.ID), c.Title))
 	writeWrapped(out, "  ", citation(c))
 	for i, result := range found {
 		known := ""
@@ -128,6 +135,22 @@ func shorten(text string, n int) string {
 		return string(line[:n-1]) + "…"
 	}
 	return text
+}
+
+// writeRows writes each operation with a symbol for each of its cases.
+func (r *Report) writeRows(out *strings.Builder) {
+	const symbolsPerLine = 40
+	for _, group := range r.Groups() {
+		label := group.ID
+		for results := range slices.Chunk(group.Results, symbolsPerLine) {
+			fmt.Fprintf(out, "%-23s", label)
+			for _, result := range results {
+				out.WriteString(result.Symbol)
+			}
+			out.WriteString("\n")
+			label = ""
+		}
+	}
 }
 
 // writeTable writes a table with a row for each operation and a numbered column for each case. The
@@ -175,23 +198,28 @@ func (r *Report) writeTable(out *strings.Builder) {
 			fmt.Fprintf(out, "%2d  %-16s %-8s %s\n", i+1, c.ID, c.Level, c.Title)
 		}
 	}
-	out.WriteString("\n✓ pass   ✗ fail   ! fail (quality)   ? inconclusive   - skipped\n")
 }
 
-// WriteCases writes a list of all cases as text.
-func WriteCases(w io.Writer, cases []runner.Description) error {
+// WriteCases writes a list of cases as text. untested contains the reason for each operation without a case.
+func WriteCases(w io.Writer, cases []runner.Description, untested map[string]string) error {
 	var out strings.Builder
 	for i, c := range cases {
 		if i > 0 {
 			out.WriteString("\n")
 		}
-		scope := "for each operation"
+		scope := ", for each operation"
 		if c.Server {
-			scope = "once"
+			scope = ", once"
+		} else if c.Operation != "" {
+			scope = ""
 		}
-		fmt.Fprintf(&out, "%s (%s, %s)\n", c.ID, c.Level, scope)
+		fmt.Fprintf(&out, "%s (%s%s)\n", path.Join(c.Operation, c.ID), c.Level, scope)
 		writeWrapped(&out, "  ", c.Title)
 		writeWrapped(&out, "  ", citation(c))
+	}
+	for _, name := range slices.Sorted(maps.Keys(untested)) {
+		out.WriteString("\n")
+		writeWrapped(&out, "", name+" has no case: "+untested[name])
 	}
 	_, err := io.WriteString(w, out.String())
 	return err

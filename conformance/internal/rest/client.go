@@ -60,7 +60,22 @@ type Client struct {
 type Request struct {
 	Method, Path, Query string // the path without /v1 and the prefix
 	Body                any
-	NoPrefix            bool // the operation has no prefix in its path
+	NoPrefix            bool   // the operation has no prefix in its path
+	IfNoneMatch         string // an ETag; optional
+}
+
+// RawBody is a Request.Body that is sent without encoding.
+type RawBody string
+
+// EncodedBody returns the body as it is sent.
+func (r Request) EncodedBody() []byte {
+	switch body := r.Body.(type) {
+	case nil:
+		return nil
+	case RawBody:
+		return []byte(body)
+	}
+	return EncodeJSON(r.Body)
 }
 
 var pathParameter = regexp.MustCompile(`\{[^/]+\}`)
@@ -72,7 +87,10 @@ func (r Request) Operation() *runtime.Operation {
 		prefix = "/v1"
 	}
 	for _, op := range generated.Operations {
-		if matched, _ := path.Match(pathParameter.ReplaceAllString(op.Path, "*"), prefix+r.Path); matched && op.Method == r.Method {
+		if op.Method != r.Method {
+			continue
+		}
+		if matched, _ := path.Match(pathParameter.ReplaceAllString(op.Path, "*"), prefix+r.Path); matched {
 			return op
 		}
 	}
@@ -144,9 +162,8 @@ func (s *Client) Send(ctx context.Context, r Request, o SendOptions) Response {
 
 func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions) (*http.Request, error) {
 	var body io.Reader
-	text := []byte{}
+	text := r.EncodedBody()
 	if r.Body != nil {
-		text = EncodeJSON(r.Body)
 		// net/http repeats requests with a key, unless it cannot read the body again.
 		body = io.MultiReader(bytes.NewReader(text))
 	}
@@ -164,6 +181,9 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions) (
 	}
 	if token := cmp.Or(o.Token, s.Token); token != "" {
 		httpRequest.Header.Set("Authorization", "Bearer "+token)
+	}
+	if r.IfNoneMatch != "" {
+		httpRequest.Header.Set("If-None-Match", r.IfNoneMatch)
 	}
 	if o.Keys != nil {
 		httpRequest.Header[generated.KeyHeader] = o.Keys

@@ -53,13 +53,13 @@ func (c Config) LifetimeText() string {
 	return text
 }
 
-// Advertises reports whether the server lists the operation in its configuration.
+// Advertises reports whether the server lists the operation in its configuration. Each server has getConfig.
 func (s *Client) Advertises(op *runtime.Operation) bool {
 	endpoints := s.Config.Endpoints
 	if endpoints == nil {
 		endpoints = defaultEndpoints
 	}
-	return slices.ContainsFunc(endpoints, func(e string) bool { return strings.Join(strings.Fields(e), " ") == op.Endpoint() })
+	return op.ID == "getConfig" || slices.ContainsFunc(endpoints, func(e string) bool { return strings.Join(strings.Fields(e), " ") == op.Endpoint() })
 }
 
 // ConfigRequest returns the request for the configuration.

@@ -9,6 +9,8 @@ import (
 type Exchange struct {
 	Method string
 	Path   string
+	// RequestBody is the beginning of the request body.
+	RequestBody string
 	// Key is the value of the Idempotency-Key header.
 	Key string
 	// Note describes how the request was sent, such as "invalid token".

@@ -10,11 +10,14 @@ import (
 // SplitNamespace splits the name of a namespace at each dot.
 func SplitNamespace(namespace string) []string { return strings.Split(namespace, ".") }
 
+// EscapeName escapes a name for a path. The result has no plus sign, which some servers decode as a space.
+func EscapeName(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
+
 // NamespacePath returns the path of a namespace.
 func NamespacePath(name string) string {
 	var escaped []string
 	for _, level := range SplitNamespace(name) {
-		escaped = append(escaped, url.PathEscape(level))
+		escaped = append(escaped, EscapeName(level))
 	}
 	return "/namespaces/" + strings.Join(escaped, "%1F") // all servers must accept this separator
 }

@@ -125,19 +125,19 @@ func Difference(first, second Response) string {
 	if a == nil && b == nil && !bytes.Equal(first.Body, second.Body) {
 		return fmt.Sprintf("first body %q, then %q", Excerpt(first.Body), Excerpt(second.Body))
 	}
-	return jsonDifference("body", a, b)
+	return JSONDifference("body", a, b)
 }
 
-// jsonDifference describes the first difference between two JSON values, or returns "". A
+// JSONDifference describes the first difference between two JSON values, or returns "". A
 // null member equals a missing member, and 1.0 equals 1.
-func jsonDifference(path string, a, b any) string {
+func JSONDifference(path string, a, b any) string {
 	switch a := a.(type) {
 	case map[string]any:
 		if b, ok := b.(map[string]any); ok {
 			all := maps.Clone(a)
 			maps.Copy(all, b)
 			for _, name := range slices.Sorted(maps.Keys(all)) {
-				if d := jsonDifference(path+"/"+name, a[name], b[name]); d != "" {
+				if d := JSONDifference(path+"/"+name, a[name], b[name]); d != "" {
 					return d
 				}
 			}
@@ -149,7 +149,7 @@ func jsonDifference(path string, a, b any) string {
 				b = reorderLike(b, a)
 			}
 			for i := range a {
-				if d := jsonDifference(fmt.Sprintf("%s/%d", path, i), a[i], b[i]); d != "" {
+				if d := JSONDifference(fmt.Sprintf("%s/%d", path, i), a[i], b[i]); d != "" {
 					return d
 				}
 			}
@@ -177,7 +177,7 @@ func reorderLike(values, model []any) []any {
 	rest := slices.Clone(values)
 	for i := range model {
 		for j := i; j < len(rest); j++ {
-			if jsonDifference("", model[i], rest[j]) == "" {
+			if JSONDifference("", model[i], rest[j]) == "" {
 				rest[i], rest[j] = rest[j], rest[i]
 				break
 			}

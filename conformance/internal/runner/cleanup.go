@@ -63,10 +63,10 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 	for n := range cleanUps {
 		leftovers = nil
-		for _, namespace := range namespaces {
+		for _, namespace := range slices.Backward(namespaces) { // nested namespaces first
 			leftovers = append(leftovers, r.removeNamespace(namespace)...)
 		}
-		if len(leftovers) == 0 || rest.Sleep(r.Ctx, rest.MinPause<<n) != nil {
+		if len(leftovers) == 0 || r.RequireAdvertised("dropNamespace", "listTables", "dropTable") != nil || rest.Sleep(r.Ctx, rest.MinPause<<n) != nil {
 			break
 		}
 	}
@@ -82,16 +82,18 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 		return got
 	}
 	for _, name := range r.listNames(rest.Tables.Path(namespace)) {
-		path := rest.Tables.Path(namespace) + "/" + name
+		path := rest.Tables.Path(namespace) + "/" + rest.EscapeName(name)
 		got := remove(path, rest.Purge)
-		if got.Refused() && got.Status != http.StatusConflict && remove(path, "").OK() {
+		// A purge can also fail with 500, because the snapshots of the suites have no files.
+		if !got.OK() && got.Status != http.StatusConflict && remove(path, "").OK() {
 			r.orphans = append(r.orphans, fmt.Sprintf("files of table %s.%s, which was dropped without purge: %v", namespace, name, got))
 		}
 	}
 	for _, name := range r.listNames(rest.Views.Path(namespace)) {
-		remove(rest.Views.Path(namespace)+"/"+name, "")
+		remove(rest.Views.Path(namespace)+"/"+rest.EscapeName(name), "")
 	}
-	if got := remove(rest.NamespacePath(namespace), ""); !got.OK() {
+	load := rest.Request{Method: http.MethodGet, Path: rest.NamespacePath(namespace)}
+	if got := remove(load.Path, ""); !got.OK() && !r.isAbsent(load) {
 		leftovers = append(leftovers, fmt.Sprintf("namespace %s: %v", namespace, got))
 	}
 	return leftovers
@@ -109,4 +111,10 @@ func (r *Session) listNames(path string) (names []string) {
 		names = append(names, id.Name)
 	}
 	return names
+}
+
+// isAbsent reports whether the server finds no namespace with the name, or refuses the name itself.
+func (r *Session) isAbsent(load rest.Request) bool {
+	status := r.Send(load, rest.SendOptions{}).Status
+	return r.Client.Advertises(load.Operation()) && (status == http.StatusNotFound || status == http.StatusBadRequest)
 }

@@ -29,6 +29,7 @@ type Description struct {
 	Level               Level
 	Sentence, Source    string
 	Server, SafeRetries bool
+	Operation, Covers   string
 }
 
 // Case is a case for one operation.
@@ -36,6 +37,8 @@ type Case struct {
 	Operation string // an operationId or ServerWide
 	ID        string
 	Level     Level
+	// AfterOthers is true if the case starts only after all earlier cases have ended.
+	AfterOthers bool
 	// Run returns nil if the case passes, and an *Outcome for a failed or skipped case. Any other
 	// error makes the case inconclusive.
 	Run func(*Session) error
@@ -57,6 +60,9 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 	var mu sync.Mutex
 	var running sync.WaitGroup
 	for i, c := range cases {
+		if c.AfterOthers {
+			running.Wait()
+		}
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()

@@ -13,7 +13,10 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-const maxExchanges = 40
+const (
+	maxExchanges   = 40
+	maxRequestBody = 2000 // bytes in the report
+)
 
 // Session sends the requests of one case. It has its own namespaces.
 type Session struct {
@@ -23,6 +26,8 @@ type Session struct {
 	// Err is the first error of SendOrSetError and Get. It is the result of the case, and the
 	// following requests fail without being sent.
 	Err error
+	// OnResponse is called for each response, also concurrently. Optional.
+	OnResponse func(rest.Request, rest.Response, rest.Exchange)
 
 	name string // the beginning of the names of its namespaces
 
@@ -64,6 +69,14 @@ func (r *Session) NewNamespaceName() string {
 	return name
 }
 
+// TrackNamespace makes CleanUp remove a namespace whose name begins with a result of NewNamespaceName. It returns the name.
+func (r *Session) TrackNamespace(name string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.namespaces = append(r.namespaces, name)
+	return name
+}
+
 // Send sends a request. It retries responses with Retry-After for Options.RetryTimeout.
 func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
 	deadline := time.Now().Add(r.Options.RetryTimeout)
@@ -93,9 +106,13 @@ func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
 	e := rest.Exchange{
 		Method: q.Method, Path: r.Client.Path(q), Key: strings.Join(o.Keys, " | "), Note: o.Note,
 		Status: got.Status, RetryAfter: got.Header.Get("Retry-After"), Body: rest.Excerpt(got.Body),
+		RequestBody: rest.Truncate(string(q.EncodedBody()), maxRequestBody),
 	}
 	if got.Err != nil {
 		e.Error = got.Err.Error()
+	}
+	if r.OnResponse != nil {
+		r.OnResponse(q, got, e)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

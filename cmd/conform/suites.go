@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+// suite contains the functions of package conformance for a suite of cases.
+type suite struct {
+	run        func(context.Context, conformance.Target, conformance.Options) (*conformance.Report, error)
+	cases      func() []conformance.Case
+	writeCases func(io.Writer) error
+}
+
+var (
+	keySuite     = suite{conformance.Run, conformance.Cases, conformance.WriteCases}
+	catalogSuite = suite{conformance.RunCatalog, conformance.CatalogCases, conformance.WriteCatalogCases}
+)
+
+// suiteHelp is the end of the help of both suites.
+const suiteHelp = "URL is the URL that clients are configured with, without /v1.\n\n" +
+	"It works in its own namespaces (conform_...) and removes them afterwards, also after an\n" +
+	"interrupt. The exit code is 0 if the server passes, 1 if it violates a requirement of\n" +
+	"the specification (must) or an implied one (should), and 2 if the run is inconclusive.\n\n" +
+	"Each option is also an environment variable: CONFORM_WAIT_READY=1m is --wait-ready 1m, and\n" +
+	"CONFORM_URL is the URL. Repeatable options have one value per line.\n" +
+	"Set secrets as environment variables: other users can see the command line."
+
+func newCatalogCommand(exitCode *int) *cobra.Command {
+	command := catalogSuite.newCommand(exitCode)
+	command.Use = "catalog URL"
+	command.Short = "Test whether a catalog follows Iceberg's REST specification"
+	command.Long = "conform catalog tests namespaces, tables, views, commits, transactions and concurrent requests,\n" +
+		"and compares each response with the specification's schemas. The server needs no support for keys.\n" + suiteHelp
+	command.Example = "  conform catalog http://localhost:8181\n" +
+		"  conform catalog --only updateTable --only '*/race-*' --html report.html http://localhost:8181"
+	// These flags have no effect here. They are accepted so that a script can pass the same flags to both suites.
+	for _, name := range []string{"second-token", "second-credential", "lifetime-wait"} {
+		command.Flag(name).Hidden = true
+	}
+	return command
+}
+
+// newCommand returns a command that runs the suite, without a name and help.
+func (u suite) newCommand(exitCode *int) *cobra.Command {
+	s := &settings{suite: u}
+	command := &cobra.Command{
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) != 1 && !s.list && (len(args) > 0 || os.Getenv("CONFORM_URL") == "") {
+				return fmt.Errorf("one URL is needed, got %d; see %s --help", len(args), c.CommandPath())
+			}
+			return nil
+		},
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return setFlagsFromEnvironment(c.Flags()) },
+		RunE: func(c *cobra.Command, args []string) error {
+			if s.list {
+				return u.list(c.OutOrStdout(), s.json != "")
+			}
+			if err := s.validate(); err != nil {
+				return err
+			}
+			var err error
+			*exitCode, err = s.testServer(c.Context(), append(args, os.Getenv("CONFORM_URL"))[0], c.OutOrStdout(), c.ErrOrStderr())
+			return err
+		},
+	}
+	s.addFlags(command.Flags())
+	return command
+}
+
+// list writes the list of cases as text or as JSON.
+func (u suite) list(w io.Writer, asJSON bool) error {
+	if !asJSON {
+		return u.writeCases(w)
+	}
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(u.cases())
+}

@@ -1,0 +1,43 @@
+package conformance
+
+import (
+	"context"
+	"io"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance/internal/catalog"
+	"github.com/onceberg/onceberg/conformance/internal/render"
+)
+
+// CatalogSuite is the value of Report.Suite for a report of RunCatalog.
+const CatalogSuite = "catalog"
+
+// RunCatalog tests the operations of a catalog: namespaces, tables, views, commits, transactions and concurrent
+// requests. It compares each response with the schemas of the specification. The server needs no support for
+// idempotency keys. Errors and the end of ctx are handled as in Run.
+func RunCatalog(ctx context.Context, target Target, options Options) (*Report, error) {
+	report := &Report{Suite: CatalogSuite, Cases: CatalogCases()}
+	if err := report.run(ctx, target, options, catalog.Cases()); err != nil {
+		return nil, runError{err}
+	}
+	return report, nil
+}
+
+// TestCatalog runs the cases of RunCatalog in a Go test, with a subtest for each operation and case. Failures of
+// Quality cases are only logged. The options are optional.
+func TestCatalog(t *testing.T, target Target, options ...Options) {
+	t.Helper()
+	report, err := RunCatalog(t.Context(), target, append(options, Options{})[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	report.logSubtests(t)
+}
+
+// CatalogCases returns the cases of RunCatalog in the order of the report.
+func CatalogCases() []Case { return convert(catalog.Descriptions(), newCase) }
+
+// WriteCatalogCases writes a list of the cases of RunCatalog as text, and the reason for each operation without a case.
+func WriteCatalogCases(w io.Writer) error {
+	return render.WriteCases(w, catalog.Descriptions(), catalog.Untested)
+}

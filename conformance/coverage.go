@@ -1,0 +1,78 @@
+package conformance
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/catalog"
+)
+
+// tally records for each name whether a case has tested it.
+type tally map[string]bool
+
+func (t tally) add(name string, tested bool) { t[name] = t[name] || tested }
+
+// format returns a text such as "5 of 18 operations".
+func (t tally) format(noun string) string {
+	n := 0
+	for _, tested := range t {
+		if tested {
+			n++
+		}
+	}
+	return fmt.Sprintf("%d of %d %s", n, len(t), noun)
+}
+
+// hasRun reports whether the case has passed or failed.
+func (r *Result) hasRun() bool { return r != nil && (r.Status == Pass || r.Status == Fail) }
+
+// keyCoverage describes the operations and key cases that a grade is based on.
+func (r *Report) keyCoverage(includes func(Result) bool) string {
+	operations := tally{}
+	var untested []string
+	for _, c := range r.Cases {
+		if c.Level == Quality || !includes(Result{Case: c.ID}) {
+			continue
+		}
+		tested := r.Result(ServerWide, c.ID).hasRun()
+		for _, op := range r.Operations {
+			if includes(Result{Operation: op.ID, Case: c.ID}) {
+				hasRun := r.Result(op.ID, c.ID).hasRun()
+				operations.add(op.ID, hasRun)
+				tested = tested || hasRun
+			}
+		}
+		if !tested {
+			untested = append(untested, c.ID)
+		}
+	}
+	const maxNames = 5
+	switch text := operations.format("operations"); {
+	case len(untested) > maxNames:
+		return fmt.Sprintf("%s; %d kinds of cases not tested", text, len(untested))
+	case len(untested) > 0:
+		return text + "; " + strings.Join(untested, ", ") + " not tested"
+	default:
+		return text
+	}
+}
+
+// catalogCoverage describes the parts of the specification that a run of the catalog suite has tested.
+func (r *Report) catalogCoverage() string {
+	cases, operations, updates, requirements := tally{}, tally{}, tally{}, tally{}
+	for _, op := range r.Operations {
+		operations.add(op.ID, false)
+	}
+	for _, c := range r.Cases {
+		tested := r.Result(c.Operation, c.ID).hasRun()
+		cases.add(c.Operation+"/"+c.ID, tested)
+		operations.add(c.Operation, tested && c.ID != catalog.SchemaCase)
+		if strings.HasPrefix(c.Covers, "assert-") {
+			requirements.add(c.Covers, tested)
+		} else if c.Covers != "" {
+			updates.add(c.Covers, tested)
+		}
+	}
+	return fmt.Sprintf("%s, %s, %s, %s; authorization, data files and idempotency keys not tested",
+		cases.format("cases"), operations.format("operations"), updates.format("updates"), requirements.format("requirements"))
+}

@@ -1,0 +1,199 @@
+package catalog
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// Updates, and patterns for their effects.
+const (
+	setProperty     = `{"action":"set-properties","updates":{"conform.new":"1"}}`
+	hasProperty     = `{"properties":{"conform.new":"1"}}`
+	newColumn       = `{"id":4,"name":"added","type":"date","required":false}`
+	useLastSchema   = `{"action":"set-current-schema","schema-id":-1}`
+	useLastSpec     = `{"action":"set-default-spec","spec-id":-1}`
+	useLastOrder    = `{"action":"set-default-sort-order","sort-order-id":-1}`
+	hasSortOrder    = `{"default-sort-order":{"fields":[{"direction":"desc","null-order":"nulls-last"}]}}`
+	otherUUID       = "0c0f0e00-0000-4000-8000-000000000001"
+	chosenLocations = "locations that the client chooses"
+)
+
+var (
+	evolveSchema = join(addSchema(columns, newColumn), useLastSchema)
+	evolveSpec   = join(addSpec(1), useLastSpec)
+	evolveOrder  = join(addOrder(2), useLastOrder)
+)
+
+// join joins elements of a JSON array.
+func join(elements ...string) string { return strings.Join(elements, ",") }
+
+func addSchema(fields ...string) string {
+	return `{"action":"add-schema","last-column-id":4,"schema":{"type":"struct","schema-id":1,"fields":[` + join(fields...) + `]}}`
+}
+
+func partitionSpec(id, column int, transform string) string {
+	return fmt.Sprintf(`{"spec-id":%d,"fields":[{"field-id":1000,"source-id":%d,"name":"part","transform":%q}]}`, id, column, transform)
+}
+
+func addSpec(column int) string {
+	return `{"action":"add-spec","spec":` + partitionSpec(1, column, "bucket[16]") + `}`
+}
+
+func sortOrder(column int) string {
+	return fmt.Sprintf(`{"order-id":1,"fields":[{"source-id":%d,"transform":"identity","direction":"desc","null-order":"nulls-last"}]}`, column)
+}
+
+func addOrder(column int) string {
+	return `{"action":"add-sort-order","sort-order":` + sortOrder(column) + `}`
+}
+
+// addSnapshot returns an update that adds a snapshot. A parent or sequence number of 0 is omitted. The manifest list
+// does not exist, because the suite has no access to the storage.
+func addSnapshot(id, parent, sequence int64, more ...string) string {
+	if parent != 0 {
+		more = append(more, fmt.Sprint(`"parent-snapshot-id":`, parent))
+	}
+	if sequence != 0 {
+		more = append(more, fmt.Sprint(`"sequence-number":`, sequence))
+	}
+	return fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%d,"timestamp-ms":${now},"schema-id":${current-schema-id},`+
+		`"manifest-list":"${location}/metadata/snap-%[1]d.avro",%s}}`, id, join(append(more, `"summary":{"operation":"append","conform":"1"}`)...))
+}
+
+func setRef(name, refType string, id int64) string {
+	return fmt.Sprintf(`{"action":"set-snapshot-ref","ref-name":%q,"type":%q,"snapshot-id":%d}`, name, refType, id)
+}
+
+func setMain(id int64) string { return setRef("main", "branch", id) }
+
+// appendSnapshot returns the updates that add the n-th snapshot to the main branch. Its ID is n.
+func appendSnapshot(n int64) string { return join(addSnapshot(n, n-1, n), setMain(n)) }
+
+// assertRef returns the requirement that a ref is at a snapshot, or that it is missing if the ID is 0.
+func assertRef(name string, id int64) string {
+	requirement := members{"type": "assert-ref-snapshot-id", "ref": name, "snapshot-id": nil}
+	if id != 0 {
+		requirement["snapshot-id"] = id
+	}
+	return encode(requirement)
+}
+
+func isAtSnapshot(id int64) string {
+	return fmt.Sprintf(`{"current-snapshot-id":%d,"snapshots":[{"snapshot-id":%[1]d}]}`, id)
+}
+
+// appendRequest returns the commit of the n-th snapshot, as a client sends it.
+func (o *object) appendRequest(n int64) rest.Request {
+	return o.commitRequest(assertRef("main", n-1), appendSnapshot(n))
+}
+
+// newTableWithSnapshots creates a table whose main branch has the snapshots 1 to n.
+func (r *caseRun) newTableWithSnapshots(n int64) *object {
+	o := r.newTableInFormat(defaultFormat)
+	for i := range n {
+		o.update(r.prepare(o.appendRequest(i + 1)))
+	}
+	return o
+}
+
+// covering returns the case as the test of a type of update or requirement.
+func (d definition) covering(name string) definition {
+	d.Covers = name
+	return d
+}
+
+// commitCase is a case that sends one commit to a new table or view. Its JSON can contain the variables of object.expand.
+type commitCase struct {
+	id, title, source string
+	// covers is the tested type of update or requirement. Optional.
+	covers string
+	// level is must by default, and should for an invalid commit or a rule of the table spec.
+	level runner.Level
+	// feature is as for tryFeature.
+	feature string
+
+	// format is the format version of the table, and snapshots the length of its main branch. Both are optional.
+	format    int
+	snapshots int64
+	// before contains the updates of a commit that prepares the case. Optional.
+	before string
+
+	requirements, updates string
+
+	// want is a pattern that the metadata must contain after the commit. gone is a pattern that it contains only before.
+	want, gone string
+	// refusal is the response if the server must refuse the commit. Without want, gone and refusal, the commit is invalid.
+	refusal *refusal
+}
+
+func (c commitCase) isInvalid() bool { return c.want == "" && c.gone == "" && c.refusal == nil }
+
+// defineCommits returns the definitions of the cases for a table or a view.
+func defineCommits(k rest.Kind, commits ...[]commitCase) (cases []definition) {
+	for _, c := range slices.Concat(commits...) {
+		level := must
+		if c.isInvalid() || strings.HasPrefix(c.source, tableSpec) {
+			level = should
+		}
+		cases = append(cases, newCase(commitOperation(k)+"/"+cmp.Or(c.id, c.covers), cmp.Or(c.level, level), c.source, c.title,
+			func(r *caseRun) { c.run(r, c.prepare(r, k)) }).covering(c.covers))
+	}
+	return cases
+}
+
+func (c commitCase) prepare(r *caseRun, k rest.Kind) (o *object) {
+	switch {
+	case c.snapshots > 0:
+		o = r.newTableWithSnapshots(c.snapshots)
+	case c.format > 0:
+		o = r.newTableInFormat(c.format)
+	default:
+		o = r.newObject(k)
+	}
+	usesColumns := strings.Contains(c.before+c.updates, `"fields"`)
+	if usesColumns && k == rest.Tables && findMismatch("", parse(`{"fields":[`+columns+`]}`), o.metadata["current-schema"]) != "" {
+		r.skipf("the case needs the column IDs 1 to 3, but the server assigns others")
+	}
+	switch q := o.commitRequest("", c.before); {
+	case c.before == "":
+	case c.feature != "":
+		o.update(r.tryFeature(c.feature, q))
+	default:
+		o.update(r.prepare(q))
+	}
+	return o
+}
+
+func (c commitCase) run(r *caseRun, o *object) {
+	q, want, gone := o.commitRequest(c.requirements, c.updates), o.expand(c.want), o.expand(c.gone)
+	contains := func(pattern string) bool { return findMismatch("", parse(pattern), o.metadata) == "" }
+	switch {
+	case c.isInvalid():
+		r.refuseInvalid(q, o)
+	case c.refusal != nil:
+		r.refuse(q, *c.refusal, o)
+	case gone != "" && !contains(gone):
+		r.skipf("the case needs metadata with %s, which the server does not keep", gone)
+	case c.feature == "" && strings.Contains(c.updates, "add-snapshot"):
+		r.expectApplied(o, r.commitSnapshot(q), want)
+	default:
+		r.expectApplied(o, r.tryFeature(c.feature, q), want)
+		if gone != "" && contains(gone) {
+			r.failf("the commit succeeds, but the metadata still has %s", gone)
+		}
+	}
+}
+
+// commitSnapshot sends a commit with a new snapshot, which must succeed unless the server misses the manifest list.
+func (r *caseRun) commitSnapshot(q rest.Request) rest.Response {
+	got := r.send(q)
+	if text := strings.ToLower(got.Field("error", "message")); strings.Contains(text, "manifest") || strings.Contains(text, ".avro") {
+		r.end(fmt.Errorf("the server seems to read the manifest list, which the suite cannot write: %v", got))
+	}
+	return r.expectSuccess(q, got)
+}

@@ -1,0 +1,170 @@
+package catalog
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// rounds is the number of times that a case sends concurrent requests, because a race can need several attempts.
+const rounds = 4
+
+const concurrencySource = tableSpec + "Optimistic Concurrency"
+
+var concurrencyCases = []definition{
+	newCase("updateTable/race-properties", must, concurrencySource, "no acknowledged concurrent commit is lost",
+		func(r *caseRun) { r.testNoLostCommit(rest.Tables) }),
+	newCase("replaceView/race-properties", must, viewSpec+"Metadata Location", "no acknowledged concurrent commit is lost",
+		func(r *caseRun) { r.testNoLostCommit(rest.Views) }),
+	newCase("updateProperties/race-properties", should, "", "no acknowledged concurrent update is lost", func(r *caseRun) {
+		name := r.newNamespaceWithProperties()
+		r.expectNoLostUpdate(func() members { return r.loadProperties(name) }, func(n int) rest.Request {
+			return propertiesRequest(name, fmt.Sprintf(`{"removals":[],"updates":{"conform.%d":"1"}}`, n))
+		})
+	}),
+	newCase("updateTable/race-appends", must, "schema AssertRefSnapshotId", "one of several appends to the same snapshot wins", func(r *caseRun) {
+		o := r.newTableWithSnapshots(1)
+		r.raceAppends(func(_ int, commits []any) rest.Request { return post(o.path(), commits[0]) }, o)
+	}),
+	newCase("commitTransaction/race-appends", must, "", "one of several conflicting transactions wins, in all tables", func(r *caseRun) {
+		a, b := r.newTablePair()
+		r.prepare(transaction(a.appendRequest(1).Body, b.appendRequest(1).Body))
+		r.raceAppends(func(i int, commits []any) rest.Request { return transaction(commits[i%2], commits[1-i%2]) }, a, b)
+	}),
+	newCase("createNamespace/race-create", must, "response 409", "one of several requests for the same name wins", func(r *caseRun) {
+		for range rounds {
+			q := rest.CreateNamespaceRequest(r.NewNamespaceName(), nil)
+			r.findWinner(r.sendConcurrently(func(int) rest.Request { return q }))
+		}
+	}),
+	newCase("createTable/race-create", must, "response 409", "one of several requests for the same name wins",
+		func(r *caseRun) { r.raceCreations(rest.Tables) }),
+	newCase("createView/race-create", must, "response 409", "one of several requests for the same name wins",
+		func(r *caseRun) { r.raceCreations(rest.Views) }),
+	newCase("renameTable/race-rename", must, "", "one of several renames of a table wins", func(r *caseRun) {
+		o := r.newObject(rest.Tables)
+		source := o.sibling(rest.Tables, "source")
+		r.prepare(o.renameRequest(source))
+		target := func(i int) *object { return o.sibling(rest.Tables, fmt.Sprint("n", i)) }
+		if winner := r.findWinner(r.sendConcurrently(func(i int) rest.Request { return source.renameRequest(target(i)) })); winner >= 0 {
+			r.expectNames("the list of tables", r.listAll(o.listRequest()), target(winner).fullName())
+		}
+	}),
+}
+
+// sendConcurrently sends Options.Duplicates requests at the same time. It sends no retries: the retry of an applied
+// request could be refused.
+func (r *caseRun) sendConcurrently(newRequest func(i int) rest.Request) []rest.Response {
+	responses := make([]rest.Response, r.Options.Duplicates)
+	start := make(chan struct{})
+	var running sync.WaitGroup
+	for i := range responses {
+		q := newRequest(i)
+		running.Go(func() {
+			<-start
+			responses[i] = r.SendOnce(q, rest.SendOptions{Note: fmt.Sprintf("concurrent request %d", i+1)})
+		})
+	}
+	close(start)
+	running.Wait()
+	for _, got := range responses {
+		r.end(got.Err) // the server may still apply the request
+		if got.Status == http.StatusInternalServerError {
+			r.notef(quality, "a concurrent request gets %v, so its client cannot know the outcome", got)
+		}
+	}
+	return responses
+}
+
+// findWinner returns the index of the only success among conflicting requests, or -1.
+func (r *caseRun) findWinner(responses []rest.Response) int {
+	successes := slices.DeleteFunc(slices.Clone(responses), func(got rest.Response) bool { return !got.OK() })
+	switch {
+	case len(successes) > 1:
+		r.failf("%d of %d conflicting requests succeed", len(successes), len(responses))
+	case len(successes) == 0:
+		// The clients can retry, so this is safe.
+		r.notef(quality, "none of %d conflicting requests succeeds: %v", len(responses), responses[0])
+	}
+	return slices.IndexFunc(responses, rest.Response.OK)
+}
+
+func (r *caseRun) testNoLostCommit(k rest.Kind) {
+	o := r.newObject(k)
+	r.expectNoLostUpdate(func() members { return asObject(r.load(o)["properties"]) },
+		func(n int) rest.Request { return o.commitRequest("", setNumbered(n)) })
+}
+
+// expectNoLostUpdate sets different properties at the same time. The server may refuse requests, but the stored
+// properties must agree with its responses. setRequest returns the request that sets conform.N.
+func (r *caseRun) expectNoLostUpdate(load func() members, setRequest func(n int) rest.Request) {
+	responses := []rest.Response{r.prepare(setRequest(0))}
+	for range rounds {
+		responses = append(responses, r.sendConcurrently(func(i int) rest.Request { return setRequest(len(responses) + i) })...)
+		properties := load()
+		var lost []string
+		for n, got := range responses {
+			switch name := fmt.Sprint("conform.", n); {
+			case got.OK() && properties[name] == nil:
+				lost = append(lost, name)
+			case got.Refused() && properties[name] != nil:
+				r.failf("the request that sets %s gets %v, but is applied", name, got)
+			}
+		}
+		if len(lost) > 0 {
+			r.failf("%d of %d requests are acknowledged, but their properties are missing: %s", len(lost), len(responses), strings.Join(lost, ", "))
+		}
+	}
+}
+
+// raceAppends appends different snapshots to the same parent at the same time. newRequest gets a commit for each table.
+func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request, tables ...*object) {
+	for round := range rounds {
+		parent := r.loadCommonSnapshot(tables)
+		snapshotID := func(i int) int64 { return int64(100 + round*r.Options.Duplicates + i) }
+		responses := r.sendConcurrently(func(i int) rest.Request {
+			var commits []any
+			for _, o := range tables {
+				add := addSnapshot(snapshotID(i), parent, asInt(o.metadata["last-sequence-number"])+1)
+				commits = append(commits, o.commitBody(assertRef("main", parent), join(add, setMain(snapshotID(i)))))
+			}
+			return newRequest(i, commits)
+		})
+		r.findWinner(responses)
+		current := r.loadCommonSnapshot(tables)
+		for i, got := range responses {
+			switch {
+			case got.OK() && current != snapshotID(i), got.Refused() && current == snapshotID(i):
+				r.failf("the commit of snapshot %d gets %d, but the current snapshot is %d", snapshotID(i), got.Status, current)
+			case got.Refused() && got.Status != http.StatusConflict && !got.IsCallerSpecific():
+				r.notef(should, "a conflicting commit gets %v; clients try again only after 409", got)
+			}
+		}
+	}
+}
+
+// loadCommonSnapshot returns the ID of the current snapshot, which must be the same in all tables.
+func (r *caseRun) loadCommonSnapshot(tables []*object) int64 {
+	id := asInt(r.load(tables[0])["current-snapshot-id"])
+	for _, o := range tables[1:] {
+		if other := asInt(r.load(o)["current-snapshot-id"]); other != id {
+			r.failf("a transaction was applied in part: one table is at snapshot %d, the other at %d", id, other)
+		}
+	}
+	return id
+}
+
+func (r *caseRun) raceCreations(k rest.Kind) {
+	first := r.newObject(k)
+	for round := range rounds {
+		o := first.sibling(k, fmt.Sprint("n", round))
+		properties := func(i int) string { return fmt.Sprintf(`"properties":{"conform.request":"%d"}`, i+1) }
+		if winner := r.findWinner(r.sendConcurrently(func(i int) rest.Request { return o.createRequest(properties(i)) })); winner >= 0 {
+			r.expectStored(o, "{"+properties(winner)+"}")
+		}
+	}
+}

@@ -1,0 +1,191 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// createCase is a case that creates a table.
+type createCase struct {
+	id, title, source string
+	// changes contains the members of the request that differ from the usual request.
+	changes string
+	// want is a pattern for the metadata. Without it, the request is invalid.
+	want string
+	// format is the format version that the case needs. Optional.
+	format int
+	// feature is as for tryFeature.
+	feature string
+}
+
+const (
+	createSource       = "schema CreateTableRequest"
+	typesSource        = tableSpec + "Schemas and Data Types"
+	partitioningSource = tableSpec + "Partitioning"
+	sortingSource      = tableSpec + "Sorting"
+	metadataSource     = tableSpec + "Table Metadata Fields"
+	hasColumns         = `{"current-schema":{"fields":[{"name":"id"}]}}`
+)
+
+var primitiveTypes = strings.Fields("boolean int long float double decimal(9,2) date time timestamp timestamptz string uuid fixed[16] binary")
+
+var createCases = []createCase{
+	{id: "no-stage-create", title: "stage-create is optional", source: createSource, changes: `"stage-create":null`, want: hasColumns},
+	{id: "no-properties", title: "the properties are optional", source: createSource, changes: `"properties":null`, want: hasColumns},
+	{id: "no-schema-id", title: "the ID of the schema is optional", source: "schema Schema",
+		changes: `"schema":{"type":"struct","fields":[` + columns + `]}`, want: hasColumns},
+	{id: "no-partition-ids", title: "the IDs of the partition spec and its fields are optional", source: "schema PartitionSpec",
+		changes: `"partition-spec":{"fields":[{"source-id":2,"name":"text","transform":"identity"}]}`,
+		want:    `{"default-spec":{"fields":[{"name":"text","transform":"identity"}]}}`},
+	{id: "primitive-types", title: "a table keeps columns of all primitive types", source: typesSource,
+		changes: schemaMember(columnsOf(primitiveTypes...)), want: columnsPattern(columnsOf(primitiveTypes...))},
+	{id: "nested-types", title: "a table keeps structs, lists, maps and comments", source: typesSource,
+		changes: schemaMember(nestedColumns), want: columnsPattern(nestedColumns)},
+	{id: "partitioned", title: "a table keeps its partition spec", source: createSource,
+		changes: `"partition-spec":` + partitionSpec(0, 1, "bucket[16]"), want: `{"default-spec":{"fields":[{"name":"part","transform":"bucket[16]"}]}}`},
+	{id: "sorted", title: "a table keeps its sort order", source: createSource,
+		changes: `"write-order":` + sortOrder(2), want: hasSortOrder},
+	{id: "format-3-types", title: "a table in format 3 keeps nanosecond timestamps", source: typesSource, format: 3, feature: "nanosecond timestamps",
+		changes: schemaMember(columnsOf("timestamp_ns", "timestamptz_ns")), want: columnsPattern(columnsOf("timestamp_ns", "timestamptz_ns"))},
+	{id: "format-3-defaults", title: "a table in format 3 keeps default values", source: "schema StructField", format: 3, feature: "default values",
+		changes: schemaMember(columnWithDefault), want: columnsPattern(columnWithDefault)},
+
+	{id: "invalid-type", title: "an unknown type is refused", source: typesSource, changes: schemaMember(columnsOf("no-such-type"))},
+	{id: "invalid-decimal", title: "a decimal with more than 38 digits is refused", source: typesSource, changes: schemaMember(columnsOf("decimal(39,2)"))},
+	{id: "invalid-column-names", title: "two columns with one name are refused", source: typesSource,
+		changes: schemaMember(columns + `,{"id":4,"name":"id","type":"int","required":false}`)},
+	{id: "invalid-identifier", title: "an optional column as identifier is refused", source: tableSpec + "Identifier Field IDs",
+		changes: `"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[2],"fields":[` + columns + `]}`},
+	{id: "invalid-partition-source", title: "a partition field without a column is refused", source: partitioningSource,
+		changes: `"partition-spec":` + partitionSpec(0, 99, "identity")},
+	{id: "invalid-transform", title: "a transform that does not fit its column is refused", source: partitioningSource,
+		changes: `"partition-spec":` + partitionSpec(0, 2, "hour")},
+	{id: "invalid-sort-source", title: "a sort field without a column is refused", source: sortingSource, changes: `"write-order":` + sortOrder(99)},
+	{id: "invalid-type-for-format", title: "a type of format 3 is refused in format 2", source: typesSource, format: 2,
+		changes: schemaMember(columnsOf("timestamp_ns"))},
+}
+
+const (
+	nestedColumns = `{"id":1,"name":"s","required":false,"doc":"ü 雪","type":{"type":"struct","fields":[{"id":4,"name":"a","type":"int","required":true}]}},` +
+		`{"id":2,"name":"l","required":false,"type":{"element-id":5,"type":"list","element":"string","element-required":true}},` +
+		`{"id":3,"name":"m","required":true,"type":{"key-id":6,"value-id":7,"type":"map","key":"string","value":"double","value-required":false}}`
+	columnWithDefault = `{"id":1,"name":"n","type":"int","required":false,"write-default":7}`
+)
+
+func schemaMember(fields string) string {
+	return `"schema":{"type":"struct","schema-id":0,"fields":[` + fields + `]}`
+}
+
+// columnsOf returns a column for each type.
+func columnsOf(types ...string) string {
+	var fields []string
+	for i, name := range types {
+		fields = append(fields, fmt.Sprintf(`{"id":%d,"name":"c%[1]d","type":%q,"required":false}`, i+1, name))
+	}
+	return strings.Join(fields, ",")
+}
+
+var fieldIDs = regexp.MustCompile(`"([a-z]+-)?id":\d+,`)
+
+// columnsPattern returns a pattern for metadata with these columns. A server may give them other IDs.
+func columnsPattern(fields string) string {
+	return `{"current-schema":{"fields":[` + fieldIDs.ReplaceAllString(fields, "") + `]}}`
+}
+
+func createTableCases() (cases []definition) {
+	for _, c := range createCases {
+		level := must
+		if strings.HasPrefix(c.source, tableSpec) {
+			level = should
+		}
+		cases = append(cases, newCase("createTable/"+c.id, level, c.source, c.title, c.run))
+	}
+	for format := 1; format <= 3; format++ {
+		cases = append(cases, newCase(fmt.Sprint("createTable/format-", format), should, metadataSource,
+			fmt.Sprintf("a table in format %d has the required members", format), func(r *caseRun) { r.testRequiredMembers(format) }))
+	}
+	return append(cases,
+		newCase("createTable/field-ids", should, partitioningSource, "partitions, order and identifiers keep their columns under new IDs", testFieldIDs),
+		// The spec does not forbid a server to choose another location.
+		newCase("createTable/location", quality, createSource, "a chosen location is used or refused", func(r *caseRun) {
+			first := r.newObject(rest.Tables)
+			o, location := first.sibling(rest.Tables, "two"), first.expand(`"location":"${location}-chosen"`)
+			r.expectApplied(o, r.tryFeature(chosenLocations, o.createRequest(location)), "{"+location+"}")
+		}),
+		newCase("createTable/null-members", quality, createSource, "null in optional members is accepted, as Java sends it", func(r *caseRun) {
+			q := r.newName(rest.Tables).createRequest("")
+			maps.Copy(asObject(q.Body), members{"location": nil, "partition-spec": nil, "write-order": nil})
+			r.succeed(q)
+		}))
+}
+
+func (c createCase) run(r *caseRun) {
+	var o *object
+	if c.format == 0 {
+		o = r.newName(rest.Tables)
+	} else {
+		o = r.newTableInFormat(c.format).sibling(rest.Tables, "two")
+		c.changes += "," + formatMember(c.format)
+	}
+	if q := o.createRequest(c.changes); c.want == "" {
+		r.refuseInvalid(q, o)
+	} else {
+		r.expectApplied(o, r.tryFeature(c.feature, q), c.want)
+	}
+}
+
+func formatMember(format int) string {
+	return fmt.Sprintf(`"properties":{"conform.old":"1","format-version":"%d"}`, format)
+}
+
+// newTableInFormat creates a table. The property format-version is a convention of the clients and not a part of the spec,
+// so the case is skipped if the server refuses or ignores it.
+func (r *caseRun) newTableInFormat(format int) *object {
+	o := r.newName(rest.Tables)
+	if format == defaultFormat {
+		r.create(o)
+	} else {
+		o.update(r.tryFeature(fmt.Sprint("format ", format), o.createRequest(formatMember(format))))
+	}
+	if got := asInt(o.metadata["format-version"]); got != int64(format) {
+		r.skipf("the server creates format %d instead of format %d", got, format)
+	}
+	return o
+}
+
+func (r *caseRun) testRequiredMembers(format int) {
+	required := "table-uuid location last-updated-ms last-column-id"
+	if format >= 2 {
+		required += " last-sequence-number schemas current-schema-id partition-specs default-spec-id last-partition-id sort-orders default-sort-order-id"
+	}
+	if format >= 3 {
+		required += " next-row-id"
+	}
+	metadata := r.load(r.newTableInFormat(format))
+	for name := range strings.FieldsSeq(required) {
+		if metadata[name] == nil {
+			r.failf("/metadata/%s is missing, but format %d requires it", name, format)
+		}
+	}
+}
+
+// testFieldIDs creates a table with unusual field IDs. The server may keep or replace them, but must do so everywhere.
+func testFieldIDs(r *caseRun) {
+	o := r.newName(rest.Tables)
+	r.succeed(o.createRequest(`"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[7],"fields":[` +
+		`{"id":7,"name":"id","type":"long","required":true},{"id":1,"name":"text","type":"string","required":false}]},` +
+		`"partition-spec":` + partitionSpec(0, 1, "bucket[16]") + `,"write-order":` + sortOrder(7)))
+	ids := map[string]int64{}
+	for _, field := range asList(asObject(r.load(o)["current-schema"])["fields"]) {
+		ids[fmt.Sprint(asObject(field)["name"])] = asInt(asObject(field)["id"])
+	}
+	r.expectContent("the metadata of the loaded table", o.metadata, fmt.Sprintf(`{"default-spec":{"fields":[{"source-id":%d}]},`+
+		`"default-sort-order":{"fields":[{"source-id":%d}]},"current-schema":{"identifier-field-ids":[%[2]d]}}`, ids["text"], ids["id"]))
+	if last := asInt(o.metadata["last-column-id"]); last < max(ids["text"], ids["id"]) {
+		r.failf("last-column-id is %d, but the columns have the IDs %v", last, ids)
+	}
+}

@@ -1,0 +1,179 @@
+package catalog
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// caseRun is the execution of a case.
+type caseRun struct {
+	*runner.Session
+	log *responseLog
+	// minorProblem is the result of the case if it finds no other problem.
+	minorProblem error
+}
+
+// end sets the result of the case, unless the case has ended before or err is nil.
+func (r *caseRun) end(err error) { r.Err = cmp.Or(r.Err, err) }
+
+func (r *caseRun) failf(format string, args ...any) { r.end(runner.Failf(format, args...)) }
+
+func (r *caseRun) skipf(format string, args ...any) { r.end(runner.Skipf(format, args...)) }
+
+// notef records a failure, but continues the case, which may find a worse failure.
+func (r *caseRun) notef(level runner.Level, format string, args ...any) {
+	r.minorProblem = cmp.Or(r.minorProblem, runner.FailAt(level, format, args...))
+}
+
+// supports reports whether the run may call the operation.
+func (r *caseRun) supports(operation string) bool { return r.RequireAdvertised(operation) == nil }
+
+// mayBeUnsupported contains the operations for which the spec declares 406.
+var mayBeUnsupported = []string{"createNamespace", "updateProperties", "planTableScan", "renameTable", "renameView"}
+
+// send sends a request. It ends the case if the server lacks the operation, or if the response allows no judgment.
+func (r *caseRun) send(q rest.Request) rest.Response {
+	op := q.Operation()
+	r.end(r.RequireAdvertised(op.ID))
+	got := r.Send(q, rest.SendOptions{})
+	switch {
+	case got.Status == http.StatusNotAcceptable && slices.Contains(mayBeUnsupported, op.ID):
+		r.skipf("the server does not support this use of %s (406)", op.ID)
+	case !r.Client.Advertises(op) && isMissingRoute(op, got):
+		r.skipf("the server neither advertises nor implements %s", op.ID)
+	case got.Err != nil, got.Status == http.StatusServiceUnavailable, got.IsCallerSpecific() && got.Status != http.StatusForbidden:
+		r.end(fmt.Errorf("%s gets no final response: %v", op.ID, got))
+	}
+	return got
+}
+
+// isMissingRoute reports whether the response shows that the server has no handler for the operation.
+func isMissingRoute(op *runtime.Operation, got rest.Response) bool {
+	return got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented ||
+		got.Status == http.StatusNotFound && op.Method != http.MethodHead && rest.DecodeJSON(got.Body) == nil
+}
+
+// prepare sends a request that is not under test. If it fails, the case is inconclusive.
+func (r *caseRun) prepare(q rest.Request) rest.Response {
+	got := r.send(q)
+	if !got.OK() {
+		r.end(fmt.Errorf("the case needs %s, which fails: %v", q.Operation().ID, got))
+	}
+	return got
+}
+
+// succeed sends a request that must succeed. The schema cases check the exact status.
+func (r *caseRun) succeed(q rest.Request) rest.Response { return r.expectSuccess(q, r.send(q)) }
+
+func (r *caseRun) expectSuccess(q rest.Request, got rest.Response) rest.Response {
+	if got.Status == http.StatusForbidden {
+		r.end(fmt.Errorf("the principal may not call %s: %v", q.Operation().ID, got))
+	} else if !got.OK() {
+		r.failf("%s fails: %v", q.Operation().ID, got)
+	}
+	return got
+}
+
+// tryFeature sends a request with a feature that a server need not have. If the server refuses the request, the case is
+// skipped. Without a feature, the request must succeed.
+func (r *caseRun) tryFeature(feature string, q rest.Request) rest.Response {
+	got := r.send(q)
+	switch {
+	case feature == "" || got.OK():
+	case got.Refused() || got.Status == http.StatusNotImplemented:
+		r.skipf("the server does not support %s (%d)", feature, got.Status)
+	default:
+		r.end(runner.FailAt(quality, "the server need not support %s, but should then respond with 4xx: %v", feature, got))
+	}
+	return r.expectSuccess(q, got)
+}
+
+// refusal is an error response that the spec documents.
+type refusal struct {
+	status int
+	// types contains the correct error types. Optional.
+	types []string
+	// typeLevel is should if the spec's text names the type, and quality if only an example has it.
+	typeLevel runner.Level
+}
+
+var (
+	badRequest    = refusal{status: http.StatusBadRequest}
+	noNamespace   = refusal{http.StatusNotFound, []string{"NoSuchNamespaceException"}, quality}
+	alreadyExists = refusal{http.StatusConflict, []string{"AlreadyExistsException"}, quality}
+	notEmpty      = refusal{http.StatusConflict, []string{"NamespaceNotEmptyException"}, quality}
+	commitFailed  = refusal{http.StatusConflict, []string{"CommitFailedException"}, should}
+)
+
+// notFound returns the refusal for a missing resource. Each name, such as "Table", allows an error type.
+func notFound(names ...string) refusal {
+	want := refusal{status: http.StatusNotFound, typeLevel: should}
+	for _, name := range names {
+		want.types = append(want.types, "NoSuch"+name+"Exception")
+	}
+	return want
+}
+
+// refuse sends a request that the server must refuse. The objects must stay unchanged.
+func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
+	findChange := r.watch(unchanged...)
+	got := r.send(q)
+	operation := q.Operation().ID
+	if !got.OK() {
+		r.expectNoChange(got, findChange())
+	}
+	errorType := cmp.Or(got.Field("error", "type"), got.Field("type"))
+	switch {
+	case got.Status == http.StatusForbidden:
+		r.skipf("the server responds with 403, which it may do before any other check")
+	case got.Status != want.status:
+		r.failf("%s gets %v; want %d", operation, got, want.status)
+	case want.types != nil && q.Method != http.MethodHead && !slices.Contains(want.types, errorType):
+		r.notef(want.typeLevel, "%s gets the error type %q; want %s", operation, errorType, strings.Join(want.types, " or "))
+	}
+}
+
+// refuseInvalid sends a request that would make the metadata of an object invalid. The spec names no status for this,
+// so only a change of the objects fails at the level of the case.
+func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
+	findChange := r.watch(unchanged...)
+	got := r.send(q)
+	switch change := findChange(); {
+	case got.OK() && change != "":
+		r.failf("%s accepts the invalid request: %s", q.Operation().ID, change)
+	case change != "":
+		r.expectNoChange(got, change)
+	case !got.Refused():
+		r.notef(quality, "the invalid request changes nothing, but gets %v; want 4xx", got)
+	}
+}
+
+func (r *caseRun) expectNoChange(got rest.Response, change string) {
+	if change != "" {
+		r.failf("the request gets %v, but has an effect: %s", got, change)
+	}
+}
+
+// expectContent fails the case unless a JSON value contains the pattern. The label names the value in the finding.
+func (r *caseRun) expectContent(label string, value any, pattern string) {
+	if r.Err != nil || pattern == "" {
+		return
+	}
+	if d := findMismatch("", parse(pattern), value); d != "" {
+		r.failf("%s: %s", label, d)
+	}
+}
+
+// expectNames fails the case unless two lists have the same names, in any order.
+func (r *caseRun) expectNames(label string, got []string, want ...string) {
+	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+		r.failf("%s has %s; want %s", label, show(append([]string{}, got...)), show(append([]string{}, want...)))
+	}
+}

@@ -1,0 +1,87 @@
+package catalog
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+const maxValue = 200 // bytes of a JSON value in a finding
+
+// members is a JSON object.
+type members = map[string]any
+
+// parse decodes JSON text of a case.
+func parse(text string) any {
+	value := rest.DecodeJSON([]byte(text))
+	if value == nil {
+		panic("invalid JSON in a case: " + text) // values of the server are inserted only as valid JSON
+	}
+	return value
+}
+
+func encode(value any) string { return string(rest.EncodeJSON(value)) }
+
+// show formats a JSON value for a finding.
+func show(value any) string {
+	if value == nil {
+		return "missing"
+	}
+	return rest.Truncate(encode(value), maxValue)
+}
+
+// bodyOf returns the JSON object in a response, or nil.
+func bodyOf(got rest.Response) members { return asObject(rest.DecodeJSON(got.Body)) }
+
+func asObject(value any) members {
+	object, _ := value.(members)
+	return object
+}
+
+func asList(value any) []any {
+	list, _ := value.([]any)
+	return list
+}
+
+func asStrings(value any) (texts []string) {
+	for _, element := range asList(value) {
+		texts = append(texts, fmt.Sprint(element))
+	}
+	return texts
+}
+
+// asInt returns the value of a JSON integer, or 0.
+func asInt(value any) int64 {
+	number, _ := value.(json.Number)
+	n, _ := number.Int64()
+	return n
+}
+
+// findMismatch describes the first part of a pattern that a JSON value lacks, or returns "". The value can have more
+// members and more elements, in any order. In the pattern, null means that the member is missing or null.
+func findMismatch(pointer string, pattern, value any) string {
+	switch want := pattern.(type) {
+	case members:
+		for _, name := range slices.Sorted(maps.Keys(want)) {
+			if d := findMismatch(pointer+"/"+name, want[name], asObject(value)[name]); d != "" {
+				return d
+			}
+		}
+	case []any:
+		for _, element := range want {
+			if !slices.ContainsFunc(asList(value), func(v any) bool { return findMismatch("", element, v) == "" }) {
+				return fmt.Sprintf("%s has no element with %s; it is %s", pointer, show(element), show(value))
+			}
+		}
+	default:
+		// Servers write the type decimal(9,2) with or without a space.
+		if strings.ReplaceAll(encode(value), ", ", ",") != strings.ReplaceAll(encode(want), ", ", ",") {
+			return fmt.Sprintf("%s is %s; want %s", pointer, show(value), show(want))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,183 @@
+package catalog
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+var namespaceCases = []definition{
+	newCase("createNamespace/create", must, "", "a namespace is created without the optional properties", func(r *caseRun) {
+		name := r.NewNamespaceName()
+		r.expectNamespace(r.succeed(rest.CreateNamespaceRequest(name, nil)), name)
+		r.succeed(get(rest.NamespacePath(name)))
+	}),
+	newCase("createNamespace/exists", must, "response 409", "an existing namespace gets 409", func(r *caseRun) {
+		name := r.newNamespace()
+		r.refuse(rest.CreateNamespaceRequest(name, map[string]string{"conform.new": "1"}), alreadyExists)
+		r.expectProperties(name, `{"conform.new":null}`)
+	}),
+	newCase("createNamespace/nested", must, "parameter namespace", "a nested namespace is loaded with the separator %1F", func(r *caseRun) {
+		child := r.newChild(r.newNamespace(), "child")
+		r.expectNamespace(r.succeed(get(rest.NamespacePath(child))), child)
+	}),
+	newCase("createNamespace/invalid-json", should, "response 400", "invalid JSON gets 400", func(r *caseRun) {
+		r.refuse(post("/namespaces", rest.RawBody(`{"namespace":[`)), badRequest)
+	}),
+	newCase("createNamespace/no-name", should, "response 400", "a request without the namespace gets 400", func(r *caseRun) {
+		r.refuse(post("/namespaces", members{"properties": members{}}), badRequest)
+	}),
+	newCase("loadNamespaceMetadata/load", must, "", "the response has the name of the namespace", func(r *caseRun) {
+		name := r.newNamespace()
+		r.expectNamespace(r.succeed(get(rest.NamespacePath(name))), name)
+	}),
+	newCase("loadNamespaceMetadata/separator", must, "parameter namespace", "the advertised separator works", func(r *caseRun) {
+		separator := r.Client.Config.Property("namespace-separator")
+		if separator == "" || strings.Contains(separator, "/") {
+			r.skipf("the server advertises no namespace-separator")
+			return
+		}
+		child := r.newChild(r.newNamespace(), "child")
+		r.expectNamespace(r.succeed(get(strings.ReplaceAll(rest.NamespacePath(child), "%1F", separator))), child)
+	}),
+	newCase("namespaceExists/exists", must, "response 204", "HEAD finds an existing namespace", func(r *caseRun) {
+		r.succeed(head(rest.NamespacePath(r.newNamespace())))
+	}),
+	newCase("listNamespaces/list", must, "", "the list has a new namespace", func(r *caseRun) {
+		r.expectListed(r.newNamespace(), listChildren(r.Client.Target.ParentNamespace))
+	}),
+	newCase("listNamespaces/empty-parent", should, "", "an empty parent selects the top level", func(r *caseRun) {
+		r.expectListed(rest.SplitNamespace(r.newNamespace())[0], withQuery(listChildren(""), "parent="))
+	}),
+	newCase("listNamespaces/top-level", must, "", "without a parent, the list has no nested namespaces", func(r *caseRun) {
+		child := r.newChild(r.newNamespace(), "child")
+		if slices.Contains(r.listAll(listChildren("")), child) {
+			r.failf("the list of the top level has %s", child)
+		}
+	}),
+	newCase("listNamespaces/parent", must, "", "the list has the direct children of the parent, with full names", func(r *caseRun) {
+		parent := r.newNamespace()
+		a, b := r.newChild(parent, "a"), r.newChild(parent, "ab")
+		grandchild := r.newChild(a, "c")
+		r.expectNames("the list of "+parent, r.listAll(listChildren(parent)), a, b)
+		r.expectNames("the list of "+a, r.listAll(listChildren(a)), grandchild)
+	}),
+	newCase("listNamespaces/no-children", must, "", "a parent without children has an empty list", func(r *caseRun) {
+		r.expectNames("the list", r.listAll(listChildren(r.newNamespace())))
+	}),
+	newCase("dropNamespace/drop", must, "", "a dropped namespace is gone, and its name is free", func(r *caseRun) {
+		name := r.newNamespace()
+		r.succeed(rest.DeleteRequest(rest.NamespacePath(name)))
+		r.expectAbsent(rest.NamespacePath(name), "after its drop")
+		r.succeed(rest.CreateNamespaceRequest(name, nil))
+	}),
+	// The spec does not say whether a namespace with only namespaces is empty.
+	newCase("dropNamespace/has-namespace", quality, "response 409", "a namespace with a nested namespace gets 409", func(r *caseRun) {
+		parent := r.newNamespace()
+		child := r.newChild(parent, "child")
+		r.refuse(rest.DeleteRequest(rest.NamespacePath(parent)), notEmpty)
+		r.succeed(get(rest.NamespacePath(child)))
+	}),
+}
+
+var propertyCases = []definition{
+	newCase("createNamespace/properties", must, "response 200", "the properties in the response are stored", func(r *caseRun) {
+		name := r.NewNamespaceName()
+		properties := map[string]string{"conform.old": "1", "conform.text": `ü 雪 "a" \`}
+		got := r.tryFeature(namespaceProperties, rest.CreateNamespaceRequest(name, properties))
+		if asObject(bodyOf(got)["properties"])["conform.old"] == nil {
+			r.skipf("the server does not store %s", namespaceProperties)
+		}
+		r.expectProperties(name, encode(properties))
+	}),
+	newCase("updateProperties/set", must, "", "updates add and replace properties, and keep the others", func(r *caseRun) {
+		got := r.updateProperties(`{"updates":{"conform.old":"2","conform.new":"1"}}`, `{"conform.old":"2","conform.new":"1","conform.kept":"1"}`)
+		r.expectContent("the response", got, `{"updated":["conform.old","conform.new"]}`)
+	}),
+	newCase("updateProperties/remove", must, "", "removals remove properties, and keep the others", func(r *caseRun) {
+		got := r.updateProperties(`{"removals":["conform.old"]}`, `{"conform.old":null,"conform.kept":"1"}`)
+		r.expectNames("/removed of the response", asStrings(got["removed"]), "conform.old")
+	}),
+	newCase("updateProperties/set-and-remove", must, "", "one request sets and removes properties", func(r *caseRun) {
+		r.updateProperties(`{"removals":["conform.old"],"updates":{"conform.new":"1"}}`, `{"conform.old":null,"conform.new":"1"}`)
+	}),
+	newCase("updateProperties/missing-list", must, "schema UpdateNamespacePropertiesResponse", "missing has only removals that were not found",
+		func(r *caseRun) {
+			got := r.updateProperties(`{"removals":["conform.absent"],"updates":{"conform.new":"1"}}`, `{"conform.new":"1"}`)
+			if missing := asStrings(got["missing"]); len(missing) > 0 { // the list is optional
+				r.expectNames("/missing of the response", missing, "conform.absent")
+			}
+		}),
+	newCase("updateProperties/same-key", must, "response 422", "a key in both updates and removals gets 422", func(r *caseRun) {
+		name := r.newNamespaceWithProperties()
+		r.refuse(propertiesRequest(name, `{"removals":["conform.old"],"updates":{"conform.old":"2","conform.new":"1"}}`),
+			refusal{status: http.StatusUnprocessableEntity})
+		r.expectProperties(name, `{"conform.old":"1","conform.new":null}`)
+	}),
+}
+
+const namespaceProperties = "namespace properties"
+
+// newChild creates a nested namespace and returns its full name.
+func (r *caseRun) newChild(parent, level string) string {
+	name := r.TrackNamespace(parent + "." + level)
+	r.tryFeature("nested namespaces", rest.CreateNamespaceRequest(name, nil))
+	return name
+}
+
+// listChildren returns the request for the namespaces in a parent, or for the top level if the parent is "".
+func listChildren(parent string) rest.Request {
+	if parent == "" {
+		return get("/namespaces")
+	}
+	return withQuery(get("/namespaces"), "parent="+strings.TrimPrefix(rest.NamespacePath(parent), "/namespaces/"))
+}
+
+// expectListed fails the case unless the list has the namespace. It reads the list several times if necessary, because
+// other cases drop namespaces, which can move entries between pages.
+func (r *caseRun) expectListed(name string, list rest.Request) {
+	for range 3 {
+		if slices.Contains(r.listAll(list), name) {
+			return
+		}
+	}
+	r.failf("the list lacks the namespace %s", name)
+}
+
+func (r *caseRun) expectNamespace(got rest.Response, name string) {
+	if levels := bodyOf(got)["namespace"]; !slices.Equal(asStrings(levels), rest.SplitNamespace(name)) {
+		r.failf("/namespace of the response is %s; want %s", show(levels), show(rest.SplitNamespace(name)))
+	}
+}
+
+func (r *caseRun) loadProperties(namespace string) members {
+	return asObject(bodyOf(r.prepare(get(rest.NamespacePath(namespace))))["properties"])
+}
+
+func (r *caseRun) expectProperties(namespace, pattern string) {
+	r.expectContent("the properties of the loaded namespace", r.loadProperties(namespace), pattern)
+}
+
+func propertiesRequest(namespace, body string) rest.Request {
+	return post(rest.NamespacePath(namespace)+"/properties", parse(body))
+}
+
+// newNamespaceWithProperties creates a namespace with conform.old and conform.kept. Servers need not store properties.
+func (r *caseRun) newNamespaceWithProperties() string {
+	name := r.NewNamespaceName()
+	r.tryFeature(namespaceProperties, rest.CreateNamespaceRequest(name, map[string]string{"conform.old": "1", "conform.kept": "1"}))
+	if r.loadProperties(name)["conform.old"] == nil {
+		r.skipf("the server does not store %s", namespaceProperties)
+	}
+	return name
+}
+
+// updateProperties changes a new namespace, compares its properties with the pattern, and returns the response.
+func (r *caseRun) updateProperties(body, pattern string) members {
+	name := r.newNamespaceWithProperties()
+	got := r.succeed(propertiesRequest(name, body))
+	r.expectProperties(name, pattern)
+	return bodyOf(got)
+}

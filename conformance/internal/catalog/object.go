@@ -1,0 +1,223 @@
+package catalog
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// columns are the columns of new tables and views.
+const columns = `{"id":1,"name":"id","type":"long","required":true},{"id":2,"name":"text","type":"string","required":false},` +
+	`{"id":3,"name":"n","type":"int","required":false}`
+
+const defaultFormat = 2
+
+// object is a table or a view. It need not exist.
+type object struct {
+	kind            rest.Kind
+	namespace, name string
+	// first and metadata are the metadata in the first and in the last response that update has read.
+	first, metadata members
+	file            string // the last metadata-location
+}
+
+func get(path string) rest.Request { return rest.Request{Method: http.MethodGet, Path: path} }
+
+func head(path string) rest.Request { return rest.Request{Method: http.MethodHead, Path: path} }
+
+func post(path string, body any) rest.Request {
+	return rest.Request{Method: http.MethodPost, Path: path, Body: body}
+}
+
+func withQuery(q rest.Request, query string) rest.Request {
+	q.Query = query
+	return q
+}
+
+// kindName returns "Table" or "View", as in operationIds and error types.
+func kindName(k rest.Kind) string { return strings.ToUpper(string(k[:1])) + string(k[1:]) }
+
+func otherKind(k rest.Kind) rest.Kind {
+	if k == rest.Tables {
+		return rest.Views
+	}
+	return rest.Tables
+}
+
+func commitOperation(k rest.Kind) string {
+	if k == rest.Tables {
+		return "updateTable"
+	}
+	return "replaceView"
+}
+
+func (o *object) path() string { return o.kind.Path(o.namespace) + "/" + rest.EscapeName(o.name) }
+
+func (o *object) identifier() members {
+	return members{"namespace": rest.SplitNamespace(o.namespace), "name": o.name}
+}
+
+// sibling returns another name in the namespace of o.
+func (o *object) sibling(k rest.Kind, name string) *object {
+	return &object{kind: k, namespace: o.namespace, name: name}
+}
+
+// identity returns a pattern for metadata with the UUID of o.
+func (o *object) identity() string {
+	return o.expand(fmt.Sprintf(`{"%s-uuid":"${%[1]s-uuid}"}`, o.kind))
+}
+
+// createRequest returns the request that creates o. The JSON members in changes replace those of the usual request,
+// and null removes a member.
+func (o *object) createRequest(changes string) rest.Request {
+	body := members{"name": o.name, "schema": parse(`{"type":"struct","schema-id":0,"fields":[` + columns + `]}`)}
+	if o.kind == rest.Views {
+		body["view-version"], body["properties"] = rest.ViewVersion(1, o.namespace, "select 1"), members{"conform.old": "1"}
+	} else {
+		body["stage-create"], body["properties"] = false, members{"conform.old": "1", "format-version": strconv.Itoa(defaultFormat)}
+	}
+	maps.Copy(body, asObject(parse("{"+changes+"}")))
+	maps.DeleteFunc(body, func(_ string, value any) bool { return value == nil })
+	return post(o.kind.Path(o.namespace), body)
+}
+
+func (o *object) dropRequest() rest.Request {
+	return o.kind.DropRequest(o.namespace, rest.EscapeName(o.name))
+}
+
+func (o *object) renameRequest(to *object) rest.Request {
+	return post("/"+string(o.kind)+"s/rename", members{"source": o.identifier(), "destination": to.identifier()})
+}
+
+func (o *object) registerRequest(file string) rest.Request {
+	return rest.RegisterRequest(o.kind, o.namespace, o.name, file)
+}
+
+// commitBody returns a commit. The arguments are elements of JSON arrays, with the variables of expand.
+func (o *object) commitBody(requirements, updates string) members {
+	return members{
+		"identifier": o.identifier(), "requirements": parse(o.expand("[" + requirements + "]")), "updates": parse(o.expand("[" + updates + "]")),
+	}
+}
+
+func (o *object) commitRequest(requirements, updates string) rest.Request {
+	return post(o.path(), o.commitBody(requirements, updates))
+}
+
+// expand replaces the variables in JSON text, because the server chooses IDs and locations. ${NAME} is a member of
+// the last metadata, and ${first:NAME} of the first. ${now} is a time by the server's clock, if the metadata has one.
+func (o *object) expand(text string) string {
+	return os.Expand(text, func(variable string) string {
+		name, isFirst := strings.CutPrefix(variable, "first:")
+		value := o.metadata[name]
+		if isFirst {
+			value = o.first[name]
+		}
+		switch name {
+		case "now":
+			return fmt.Sprint(cmp.Or(asInt(o.metadata["last-updated-ms"]), time.Now().UnixMilli()) + 1)
+		case "location", "table-uuid", "view-uuid":
+			quoted := encode(strings.TrimRight(fmt.Sprint(value), "/"))
+			return quoted[1 : len(quoted)-1]
+		}
+		return fmt.Sprint(asInt(value))
+	})
+}
+
+// update reads the metadata in a response, and returns it. It adds members such as current-schema, so that patterns
+// need not know the IDs that the server has chosen.
+func (o *object) update(got rest.Response) members {
+	m := members{}
+	maps.Copy(m, asObject(bodyOf(got)["metadata"]))
+	resolve := func(name, list, idMember string, id any) {
+		for _, element := range asList(m[list]) {
+			if id != nil && encode(asObject(element)[idMember]) == encode(id) {
+				m[name] = element
+			}
+		}
+	}
+	resolve("current-schema", "schemas", "schema-id", m["current-schema-id"])
+	resolve("default-spec", "partition-specs", "spec-id", m["default-spec-id"])
+	resolve("default-sort-order", "sort-orders", "order-id", m["default-sort-order-id"])
+	resolve("current-version", "versions", "version-id", m["current-version-id"])
+	resolve("current-schema", "schemas", "schema-id", asObject(m["current-version"])["schema-id"])
+	if o.first == nil {
+		o.first = m
+	}
+	o.metadata, o.file = m, got.Field("metadata-location")
+	return m
+}
+
+// newNamespace creates a namespace and returns its name.
+func (r *caseRun) newNamespace() string {
+	name := r.NewNamespaceName()
+	r.prepare(rest.CreateNamespaceRequest(name, nil))
+	return name
+}
+
+// newName returns a table or view that does not exist, in a new namespace.
+func (r *caseRun) newName(k rest.Kind) *object {
+	return &object{kind: k, namespace: r.newNamespace(), name: "one"}
+}
+
+// create creates o and returns it.
+func (r *caseRun) create(o *object) *object {
+	o.update(r.prepare(o.createRequest("")))
+	return o
+}
+
+// newObject creates a table or view in a new namespace.
+func (r *caseRun) newObject(k rest.Kind) *object { return r.create(r.newName(k)) }
+
+// load returns the metadata of an object that must exist.
+func (r *caseRun) load(o *object) members { return o.update(r.succeed(get(o.path()))) }
+
+// expectStored fails the case unless the object exists, and its metadata contains the pattern.
+func (r *caseRun) expectStored(o *object, pattern string) {
+	r.expectContent("the metadata of the loaded "+string(o.kind), r.load(o), pattern)
+}
+
+// expectApplied fails the case unless both the response and the stored metadata contain the pattern.
+func (r *caseRun) expectApplied(o *object, got rest.Response, pattern string) {
+	r.expectContent("the metadata in the response", o.update(got), pattern)
+	r.expectStored(o, pattern)
+}
+
+// expectAbsent fails the case if the resource at a path can be loaded. Other cases test the status of the refusal.
+func (r *caseRun) expectAbsent(path, when string) {
+	if r.send(get(path)).OK() {
+		r.failf("%s exists %s", path, when)
+	}
+}
+
+// watch reads objects. It returns a function that describes their first change since then, or returns "".
+func (r *caseRun) watch(objects ...*object) func() string {
+	read := func() members {
+		state := members{}
+		for _, o := range objects {
+			if got := r.send(get(o.path())); got.OK() {
+				state[o.name] = stableMembers(asObject(bodyOf(got)["metadata"]))
+			} else if !got.Refused() {
+				state[o.name] = fmt.Sprintf("unreadable (%d)", got.Status)
+			}
+		}
+		return state
+	}
+	before := read()
+	return func() string { return strings.TrimPrefix(rest.JSONDifference("", before, read()), "/") }
+}
+
+// stableMembers removes the parts of metadata that a server may change without a request to do so.
+func stableMembers(metadata members) members {
+	delete(metadata, "last-updated-ms")
+	delete(metadata, "metadata-log")
+	maps.DeleteFunc(asObject(metadata["properties"]), func(name string, _ any) bool { return !strings.HasPrefix(name, "conform.") })
+	return metadata
+}

@@ -1,0 +1,109 @@
+package catalog
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+const (
+	listSize = 5 // entries in the lists of the pagination cases
+	pageSize = 2
+	maxPages = 1000
+)
+
+func pageCases() (cases []definition) {
+	for operation, fill := range map[string]func(*caseRun) (rest.Request, []string){
+		"listNamespaces": (*caseRun).newNamespaceList,
+		"listTables":     func(r *caseRun) (rest.Request, []string) { return r.newObjectList(rest.Tables) },
+		"listViews":      func(r *caseRun) (rest.Request, []string) { return r.newObjectList(rest.Views) },
+	} {
+		cases = append(cases,
+			newCase(operation+"/pages", must, "schema PageToken", "the pages have each entry once, and at most pageSize entries",
+				func(r *caseRun) { r.testPages(fill(r)) }),
+			newCase(operation+"/no-page-token", must, "schema PageToken", "without pageToken, one response has all entries",
+				func(r *caseRun) { r.testWithoutPageToken(fill(r)) }))
+	}
+	return cases
+}
+
+// newNamespaceList creates nested namespaces. It returns the request that lists them, and their names.
+func (r *caseRun) newNamespaceList() (list rest.Request, names []string) {
+	parent := r.newNamespace()
+	for i := range listSize {
+		names = append(names, r.newChild(parent, fmt.Sprint("n", i)))
+	}
+	return listChildren(parent), names
+}
+
+// newObjectList creates tables or views. It returns the request that lists them, and their full names.
+func (r *caseRun) newObjectList(k rest.Kind) (list rest.Request, names []string) {
+	o := r.newName(k)
+	for i := range listSize {
+		names = append(names, r.create(o.sibling(k, fmt.Sprint("n", i))).fullName())
+	}
+	return o.listRequest(), names
+}
+
+func (o *object) fullName() string { return o.namespace + "." + o.name }
+
+func (o *object) listRequest() rest.Request { return get(o.kind.Path(o.namespace)) }
+
+func (r *caseRun) testPages(list rest.Request, want []string) {
+	pages := r.listPages(addQuery(list, fmt.Sprint("pageSize=", pageSize)), "pageToken=")
+	r.expectNames("the sum of the pages", slices.Concat(pages...), want...)
+	if len(pages) == 1 {
+		r.end(runner.Passf("the server does not paginate, which the spec allows"))
+	}
+	for i, page := range pages {
+		if len(page) > pageSize {
+			r.failf("page %d has %d entries, although pageSize is %d", i+1, len(page), pageSize)
+		}
+	}
+}
+
+// testWithoutPageToken sends no pageSize, because the spec then has two rules that contradict each other.
+func (r *caseRun) testWithoutPageToken(list rest.Request, want []string) {
+	names, token := r.listPage(list)
+	if token != nil {
+		r.failf("the response has the next-page-token %s; want null or no token", show(token))
+	}
+	r.expectNames("the response", names, want...)
+}
+
+func addQuery(q rest.Request, parameter string) rest.Request {
+	return withQuery(q, strings.Trim(q.Query+"&"+parameter, "&"))
+}
+
+// listAll returns the full names in all pages of a list.
+func (r *caseRun) listAll(list rest.Request) []string { return slices.Concat(r.listPages(list, "")...) }
+
+// listPages returns the full names in each page. parameter is the pageToken parameter of the first request, or "".
+func (r *caseRun) listPages(list rest.Request, parameter string) (pages [][]string) {
+	testsPages := parameter != ""
+	for seen := map[string]bool{}; !seen[parameter] && len(pages) < maxPages; {
+		seen[parameter] = true
+		names, token := r.listPage(addQuery(list, parameter))
+		if pages = append(pages, names); token == nil || token == "" && !testsPages {
+			return pages
+		}
+		parameter = "pageToken=" + url.QueryEscape(fmt.Sprint(token))
+	}
+	r.failf("the list does not end: page %d leads to %s", len(pages), rest.Truncate(parameter, maxValue))
+	return pages
+}
+
+func (r *caseRun) listPage(q rest.Request) (names []string, token any) {
+	body := bodyOf(r.succeed(q))
+	for _, levels := range asList(body["namespaces"]) {
+		names = append(names, strings.Join(asStrings(levels), "."))
+	}
+	for _, id := range asList(body["identifiers"]) {
+		names = append(names, fmt.Sprintf("%s.%v", strings.Join(asStrings(asObject(id)["namespace"]), "."), asObject(id)["name"]))
+	}
+	return names, body["next-page-token"]
+}

@@ -1,0 +1,45 @@
+package catalog
+
+import "github.com/onceberg/onceberg/conformance/internal/rest"
+
+// repeatCases send a commit twice without a key, as some engines do after a lost response. The spec allows 409, but the
+// engine then deletes the files of a commit that was applied.
+var repeatCases = []definition{
+	newCase("updateTable/repeat-first-append", quality, "response 409", "a repeated first append gets no 4xx", func(r *caseRun) {
+		o := r.newTableWithSnapshots(0)
+		r.repeat(o, o.appendRequest(1), 0)
+	}),
+	newCase("updateTable/repeat-append", quality, "response 409", "a repeated second append gets no 4xx", func(r *caseRun) {
+		o := r.newTableWithSnapshots(1)
+		r.repeat(o, o.appendRequest(2), 0)
+	}),
+	newCase("updateTable/repeat-overtaken", quality, "response 409", "a repeated append gets no 4xx after another client's append", func(r *caseRun) {
+		o := r.newTableWithSnapshots(0)
+		r.repeat(o, o.appendRequest(1), 2)
+	}),
+	newCase("updateTable/repeat-staged", quality, "response 409", "the repeated commit of a staged table gets no 4xx", func(r *caseRun) {
+		o := r.stage(r.newTableWithSnapshots(0).sibling(rest.Tables, "two"))
+		r.repeat(o, o.stagedCommit(appendSnapshot(1)), 0)
+	}),
+	newCase("commitTransaction/repeat-append", quality, "response 409", "a repeated transaction gets no 4xx", func(r *caseRun) {
+		a, b := r.newTablePair()
+		r.repeat(a, transaction(a.appendRequest(1).Body, b.appendRequest(1).Body), 0)
+	}),
+}
+
+// repeat sends a commit twice. If nextSnapshot is not 0, it appends that snapshot in between.
+func (r *caseRun) repeat(o *object, commit rest.Request, nextSnapshot int64) {
+	r.prepare(commit)
+	if nextSnapshot != 0 {
+		r.load(o)
+		r.prepare(o.appendRequest(nextSnapshot))
+	}
+	findChange := r.watch(o)
+	got := r.send(commit)
+	if change := findChange(); change != "" {
+		r.failf("the repeated commit gets %d and changes the table again: %s", got.Status, change)
+	}
+	if got.Refused() {
+		r.failf("the commit was applied, but its repetition gets %v. Engines then delete files that the table uses", got)
+	}
+}

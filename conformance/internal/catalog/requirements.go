@@ -1,0 +1,71 @@
+package catalog
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// requirementCases returns a case in which each requirement is met, and one in which it is not. The cases of
+// assert-create are in stagedCases.
+func requirementCases() []definition {
+	var tables []commitCase
+	for _, r := range []struct{ name, schema, member, change string }{
+		{"last-assigned-field-id", "AssertLastAssignedFieldId", "last-column-id", evolveSchema},
+		{"current-schema-id", "AssertCurrentSchemaId", "current-schema-id", evolveSchema},
+		{"last-assigned-partition-id", "AssertLastAssignedPartitionId", "last-partition-id", evolveSpec},
+		{"default-spec-id", "AssertDefaultSpecId", "default-spec-id", evolveSpec},
+		{"default-sort-order-id", "AssertDefaultSortOrderId", "default-sort-order-id", evolveOrder},
+	} {
+		const format = `{"type":"assert-%s",%[1]q:${%s}}`
+		tables = append(tables, metAndUnmet(commitCase{covers: "assert-" + r.name, source: "schema " + r.schema, before: r.change},
+			fmt.Sprintf(format, r.name, r.member), fmt.Sprintf(format, r.name, "first:"+r.member))...)
+	}
+	return slices.Concat(
+		defineCommits(rest.Tables, commonRequirements(rest.Tables), tables, refRequirements()),
+		defineCommits(rest.Views, commonRequirements(rest.Views)))
+}
+
+// metAndUnmet returns two variants of a case, with a requirement that is met and one that is not.
+func metAndUnmet(c commitCase, met, unmet string) []commitCase {
+	id, subject := cmp.Or(c.id, c.covers), cmp.Or(c.title, c.covers)
+	c.updates = setProperty
+	a, b := c, c
+	a.id, a.title, a.requirements, a.want = id+"-met", subject+" is met: the commit is applied", met, hasProperty
+	b.id, b.title, b.requirements, b.refusal = id+"-unmet", subject+" is not met: 409, and no change", unmet, &commitFailed
+	return []commitCase{a, b}
+}
+
+func assertUUID(k rest.Kind, id string) string {
+	return fmt.Sprintf(`{"type":"assert-%s-uuid","uuid":%q}`, k, id)
+}
+
+func commonRequirements(k rest.Kind) []commitCase {
+	c := commitCase{covers: "assert-" + string(k) + "-uuid", source: "schema Assert" + kindName(k) + "UUID"}
+	return metAndUnmet(c, assertUUID(k, "${"+string(k)+"-uuid}"), assertUUID(k, otherUUID))
+}
+
+func refRequirements() []commitCase {
+	const name, source = "assert-ref-snapshot-id", "schema AssertRefSnapshotId"
+	return slices.Concat(
+		metAndUnmet(commitCase{covers: name, source: source, snapshots: 2}, assertRef("main", 2), assertRef("main", 1)),
+		[]commitCase{
+			{id: "assert-ref-null-met", title: "a null snapshot ID is met by a missing branch", covers: name, source: source,
+				requirements: assertRef("main", 0), updates: setProperty, want: hasProperty},
+			{id: "assert-ref-null-unmet", title: "a null snapshot ID gets 409 if the branch exists", covers: name, source: source, snapshots: 1,
+				requirements: assertRef("main", 0), updates: join(addSnapshot(2, 0, 2), setMain(2)), refusal: &commitFailed},
+			{id: "assert-ref-missing-unmet", title: "a snapshot ID gets 409 if the branch is missing", covers: name, source: source,
+				requirements: assertRef("main", 1), updates: setProperty, refusal: &commitFailed},
+			{id: "second-requirement-unmet", title: "a commit gets 409 if only its first requirement is met", source: "response 409",
+				requirements: join(assertUUID(rest.Tables, "${table-uuid}"), unmetRequirement), updates: setProperty, refusal: &commitFailed},
+		})
+}
+
+const (
+	unmetRequirement   = `{"type":"assert-current-schema-id","current-schema-id":99}`
+	unknownRequirement = `{"type":"assert-conform-unknown"}`
+	unknownUpdate      = `{"action":"conform-unknown"}`
+	invalidUpdate      = `{"action":"set-current-schema","schema-id":99}`
+)

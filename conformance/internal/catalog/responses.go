@@ -1,0 +1,102 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/conformance/internal/schema"
+	"github.com/onceberg/onceberg/generated"
+)
+
+// SchemaCase is the ID of the cases that compare all responses of an operation with the spec's schemas. A wrong member
+// thus fails one case, and not each case that loads a table.
+const SchemaCase = "schema"
+
+const maxViolations = 8 // in a finding
+
+// responseLog collects the violations of the spec's schemas during a run.
+type responseLog struct {
+	started sync.Map // the runner.Description of each case that has started
+
+	mu         sync.Mutex
+	operations map[string]*operationLog // by operationId
+}
+
+// operationLog contains an example for each violation of an operation, by the text of the violation.
+type operationLog struct{ serious, minor map[string]rest.Exchange }
+
+// check compares a response with the spec.
+func (l *responseLog) check(q rest.Request, got rest.Response, e rest.Exchange) {
+	declared, err := schema.Load() // the schema cases report the error
+	op := q.Operation()
+	if err != nil || op == nil || got.Err != nil {
+		return
+	}
+	violations := declared.Check(op, got)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.operations[op.ID] == nil {
+		l.operations[op.ID] = &operationLog{map[string]rest.Exchange{}, map[string]rest.Exchange{}}
+	}
+	for _, v := range violations {
+		examples := l.operations[op.ID].serious
+		if v.Minor {
+			examples = l.operations[op.ID].minor
+		}
+		examples[rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue)] = e
+	}
+}
+
+func schemaCases() (cases []definition) {
+	for _, op := range generated.Operations {
+		if Untested[op.ID] == "" {
+			cases = append(cases, newCase(op.ID+"/"+SchemaCase, must, "", "all responses match the spec's schemas",
+				func(r *caseRun) { r.testSchema(op.ID) }))
+		}
+	}
+	return cases
+}
+
+// testSchema reports the violations of an operation. To get responses, it runs the cases of the operation that were
+// not selected.
+func (r *caseRun) testSchema(operation string) {
+	if _, err := schema.Load(); err != nil {
+		r.end(err)
+		return
+	}
+	for i, d := range definitions() {
+		if _, started := r.log.started.Load(d.Description); d.Operation == operation && !started && r.Ctx.Err() == nil {
+			r.WithChild(strconv.Itoa(i), func(child *runner.Session) { _ = d.runIn(child, r.log) })
+		}
+	}
+	r.log.mu.Lock()
+	defer r.log.mu.Unlock()
+	switch log := r.log.operations[operation]; {
+	case log == nil:
+		r.skipf("the run has no response of the operation")
+	case len(log.serious) > 0:
+		r.reportViolations(must, log.serious)
+	case len(log.minor) > 0:
+		r.reportViolations(quality, log.minor)
+	}
+}
+
+func (r *caseRun) reportViolations(level runner.Level, examples map[string]rest.Exchange) {
+	texts := slices.Sorted(maps.Keys(examples))
+	more := ""
+	if len(texts) > maxViolations {
+		texts, more = texts[:maxViolations], fmt.Sprintf("; and %d more", len(texts)-maxViolations)
+	}
+	for _, text := range texts {
+		if !slices.Contains(r.Exchanges, examples[text]) {
+			r.Exchanges = append(r.Exchanges, examples[text])
+		}
+	}
+	r.end(runner.FailAt(level, "%s%s", strings.Join(texts, "; "), more))
+}

@@ -1,0 +1,95 @@
+package catalog
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+const (
+	scanReport = `{"report-type":"scan-report","table-name":"one","snapshot-id":1,"filter":true,"schema-id":0,` +
+		`"projected-field-ids":[1],"projected-field-names":["id"],"metrics":{"result-data-files":{"unit":"count","value":1}}}`
+	commitReport = `{"report-type":"commit-report","table-name":"one","snapshot-id":1,"sequence-number":1,"operation":"append",` +
+		`"metrics":{"total-duration":{"time-unit":"nanoseconds","count":1,"total-duration":5}}}`
+)
+
+// scanCases test the operations of readers: scan planning, credentials, metrics and functions. The tables have no data
+// files, because the suite has no access to the storage.
+var scanCases = []definition{
+	newCase("planTableScan/empty-table", should, "", "the plan of an empty table has no files", func(r *caseRun) {
+		r.expectEmptyPlan(r.planEmptyTable(r.newObject(rest.Tables)))
+	}),
+	newCase("planTableScan/two-kinds", should, "", "a scan of both one snapshot and a range gets 400", func(r *caseRun) {
+		r.refuse(post(r.newTableWithSnapshots(2).path()+"/plan", members{"snapshot-id": 2, "start-snapshot-id": 1, "end-snapshot-id": 2}), badRequest)
+	}),
+	newCase("fetchPlanningResult/fetch", must, "", "the result of a plan can be fetched", func(r *caseRun) {
+		r.expectEmptyPlan(r.sendForNewPlan(get))
+	}),
+	newCase("fetchPlanningResult/missing-plan", must, "response 404", "an unknown plan gets 404", func(r *caseRun) {
+		r.refuseUnknownID(get(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
+	}),
+	newCase("cancelPlanning/cancel", must, "", "a plan can be cancelled", func(r *caseRun) { r.sendForNewPlan(rest.DeleteRequest) }),
+	// A server without a record of its plans has nothing to release.
+	newCase("cancelPlanning/missing-plan", quality, "response 404", "an unknown plan gets 404", func(r *caseRun) {
+		r.refuseUnknownID(rest.DeleteRequest(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
+	}),
+	newCase("fetchScanTasks/missing-task", must, "response 404", "an unknown task gets 404", func(r *caseRun) {
+		r.refuseUnknownID(post(r.newObject(rest.Tables).path()+"/tasks", members{"plan-task": otherUUID}), "PlanTask")
+	}),
+	newCase("loadCredentials/load", must, "", "the response has a list of credentials, or is a refusal", func(r *caseRun) {
+		got := r.tryFeature("credentials for this storage", get(r.newObject(rest.Tables).path()+"/credentials"))
+		if bodyOf(got)["storage-credentials"] == nil {
+			r.failf("/storage-credentials is missing")
+		}
+	}),
+	newCase("reportMetrics/scan", must, "schema ScanReport", "a report about a scan is accepted", func(r *caseRun) {
+		r.succeed(post(r.newTableWithSnapshots(1).path()+"/metrics", parse(scanReport)))
+	}),
+	newCase("reportMetrics/commit", must, "schema CommitReport", "a report about a commit is accepted", func(r *caseRun) {
+		r.succeed(post(r.newTableWithSnapshots(1).path()+"/metrics", parse(commitReport)))
+	}),
+	// A server may process reports later, or discard them.
+	newCase("reportMetrics/missing-table", quality, "response 404", "a missing table gets 404", func(r *caseRun) {
+		r.refuse(post(r.newName(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table"))
+	}),
+	newCase("listFunctions/empty", must, "", "an empty namespace has an empty list", func(r *caseRun) {
+		r.expectNames("the list", r.listAll(get(rest.NamespacePath(r.newNamespace())+"/functions")))
+	}),
+}
+
+// planEmptyTable plans a scan. The spec does not define the scan of a table without a snapshot, so a server may refuse it.
+func (r *caseRun) planEmptyTable(o *object) rest.Response {
+	return r.tryFeature("plans for a table without snapshots", post(o.path()+"/plan", members{}))
+}
+
+func (r *caseRun) expectEmptyPlan(got rest.Response) {
+	if status := got.Field("status"); !slices.Contains([]string{"completed", "submitted", "failed"}, status) {
+		r.failf("the new plan has the status %q", status)
+	}
+	if tasks := asList(bodyOf(got)["file-scan-tasks"]); len(tasks) > 0 {
+		r.failf("the plan of an empty table has %d files", len(tasks))
+	}
+}
+
+// sendForNewPlan plans a scan, and sends a request for the path of the plan.
+func (r *caseRun) sendForNewPlan(newRequest func(path string) rest.Request) rest.Response {
+	o := r.newObject(rest.Tables)
+	plan := r.planEmptyTable(o)
+	if plan.Field("plan-id") == "" {
+		r.skipf("the plan has no plan-id")
+	}
+	q := newRequest(o.path() + "/plan/" + rest.EscapeName(plan.Field("plan-id")))
+	got := r.send(q)
+	if plan.Field("status") != "submitted" && got.Refused() {
+		r.skipf("the server keeps no state for a finished plan")
+	}
+	return r.expectSuccess(q, got)
+}
+
+// refuseUnknownID sends a request with an invented ID. IDs are opaque, so the server may also find it malformed.
+func (r *caseRun) refuseUnknownID(q rest.Request, resource string) {
+	if r.send(q).Status != http.StatusBadRequest {
+		r.refuse(q, notFound(resource))
+	}
+}

@@ -1,0 +1,71 @@
+package catalog
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+const assertCreate = `{"type":"assert-create"}`
+
+var stagedCases = []definition{
+	newCase("createTable/staged", must, "", "a staged table has metadata, but does not exist", func(r *caseRun) {
+		o := r.newName(rest.Tables)
+		r.expectContent("the metadata in the response", o.update(r.succeed(o.stageRequest())), hasColumns)
+		r.expectAbsent(o.path(), "although it is only staged")
+	}),
+	// A server may also find the conflict only at the commit.
+	newCase("createTable/staged-exists", quality, "response 409", "staging the name of an existing table gets 409", func(r *caseRun) {
+		o := r.newObject(rest.Tables)
+		r.refuse(o.stageRequest(), alreadyExists, o)
+	}),
+	newCase("updateTable/assert-create-met", must, "schema AssertCreate", "a commit creates a staged table", func(r *caseRun) {
+		o := r.stage(r.newName(rest.Tables))
+		r.expectApplied(o, r.succeed(o.stagedCommit(setProperty)), hasProperty)
+		r.expectStored(o, hasColumns)
+	}).covering("assert-create"),
+	newCase("updateTable/assert-create-unmet", must, "schema AssertCreate", "a staged commit gets 409 if the table exists", func(r *caseRun) {
+		o := r.stage(r.newName(rest.Tables))
+		r.tryFeature("a new table with the name of a staged one", o.createRequest(""))
+		r.refuse(o.stagedCommit(setProperty), refusal{http.StatusConflict, slices.Concat(commitFailed.types, alreadyExists.types), should}, o)
+	}).covering("assert-create"),
+	newCase("updateTable/assign-uuid", must, "schema AssignUUIDUpdate", "a staged table gets the UUID of its commit", func(r *caseRun) {
+		o := r.stage(r.newName(rest.Tables))
+		r.expectApplied(o, r.prepare(o.stagedCommit(setProperty)), o.identity())
+	}).covering("assign-uuid"),
+	newCase("updateTable/staged-snapshot", must, "", "one commit creates a staged table and its first snapshot", func(r *caseRun) {
+		o := r.stage(r.newTableWithSnapshots(1).sibling(rest.Tables, "two"))
+		r.expectApplied(o, r.succeed(o.stagedCommit(appendSnapshot(1))), isAtSnapshot(1))
+	}),
+}
+
+func (o *object) stageRequest() rest.Request { return o.createRequest(`"stage-create":true`) }
+
+// stage starts the creation of a table, and returns o.
+func (r *caseRun) stage(o *object) *object {
+	o.update(r.prepare(o.stageRequest()))
+	return o
+}
+
+// stagedCommit returns the commit that creates a staged table, with further updates.
+func (o *object) stagedCommit(updates string) rest.Request {
+	body := o.commitBody(assertCreate, updates)
+	m := o.metadata
+	properties := members{"conform.old": "1"}
+	maps.Copy(properties, asObject(m["properties"]))
+	body["updates"] = append([]any{
+		members{"action": "assign-uuid", "uuid": m["table-uuid"]},
+		members{"action": "upgrade-format-version", "format-version": m["format-version"]},
+		members{"action": "add-schema", "schema": m["current-schema"], "last-column-id": m["last-column-id"]},
+		parse(useLastSchema),
+		members{"action": "add-spec", "spec": members{"spec-id": 0, "fields": []any{}}},
+		parse(useLastSpec),
+		members{"action": "add-sort-order", "sort-order": members{"order-id": 0, "fields": []any{}}},
+		parse(useLastOrder),
+		members{"action": "set-location", "location": m["location"]},
+		members{"action": "set-properties", "updates": properties},
+	}, asList(body["updates"])...)
+	return post(o.path(), body)
+}

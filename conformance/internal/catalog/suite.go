@@ -1,0 +1,104 @@
+// Package catalog contains the cases for the operations of Iceberg's REST spec. They send no idempotency keys.
+//
+// A case prepares objects, sends the request under test, and states its expectations. The first problem ends the case:
+// later requests are not sent, and later expectations are ignored. A problem of the preparation makes the case
+// inconclusive, because another case tests that request.
+package catalog
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/generated"
+)
+
+// Documents in the sources of cases. A source without one of them is a part of the REST spec.
+const (
+	restSpec  = "rest-catalog-open-api.yaml, "
+	tableSpec = "Iceberg table spec, "
+	viewSpec  = "Iceberg view spec, "
+)
+
+const (
+	must    = runner.Must
+	should  = runner.Should
+	quality = runner.Quality
+)
+
+// Untested contains the reason for each operation, update or requirement that has no case.
+var Untested = map[string]string{
+	"getToken":    "it is deprecated; a run with --credential uses it, and ends if it fails",
+	"signRequest": "only a request to the object store could show that a signature is right",
+}
+
+// definition is a case with its test function.
+type definition struct {
+	runner.Description
+	run func(*caseRun)
+}
+
+// newCase returns the case with the name OPERATION/CASE. The source is a part of the operation such as "response 404",
+// a component such as "schema PageToken", or a section of another document. Without it, the operation is the source.
+func newCase(name string, level runner.Level, source, title string, run func(*caseRun)) definition {
+	operation, id, _ := strings.Cut(name, "/")
+	switch {
+	case source == "":
+		source = restSpec + "operation " + operation
+	case strings.HasPrefix(source, "response "):
+		source = restSpec + "operation " + operation + ", " + source
+	case !strings.HasPrefix(source, tableSpec) && !strings.HasPrefix(source, viewSpec):
+		source = restSpec + source
+	}
+	return definition{runner.Description{Operation: operation, ID: id, Title: title, Level: level, Source: source}, run}
+}
+
+// definitions returns all cases except the schema cases, in the order of the spec's operations.
+var definitions = sync.OnceValue(func() (sorted []definition) {
+	all := slices.Concat(
+		configCases, namespaceCases, propertyCases,
+		objectCases(rest.Tables), objectCases(rest.Views), renameCases(rest.Tables), renameCases(rest.Views),
+		createTableCases(), stagedCases, createViewCases, loadCases, registerCases(rest.Tables), registerCases(rest.Views), fileCases,
+		requirementCases(), updateCases(), transactionCases, scanCases,
+		missingCases(), pageCases(), nameCases(), concurrencyCases, repeatCases,
+	)
+	for _, op := range generated.Operations {
+		for _, d := range all {
+			if d.Operation == op.ID {
+				sorted = append(sorted, d)
+			}
+		}
+	}
+	return sorted
+})
+
+// Descriptions describes all cases, in the order of the report.
+func Descriptions() (all []runner.Description) {
+	for _, d := range slices.Concat(definitions(), schemaCases()) {
+		all = append(all, d.Description)
+	}
+	return all
+}
+
+// Cases returns all cases for one run.
+func Cases() (cases []runner.Case) {
+	log := &responseLog{operations: map[string]*operationLog{}}
+	for _, d := range slices.Concat(definitions(), schemaCases()) {
+		cases = append(cases, runner.Case{
+			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: d.ID == SchemaCase,
+			Run: func(s *runner.Session) error { return d.runIn(s, log) },
+		})
+	}
+	return cases
+}
+
+func (d definition) runIn(s *runner.Session, log *responseLog) error {
+	log.started.Store(d.Description, true)
+	s.OnResponse = log.check
+	r := &caseRun{Session: s, log: log}
+	d.run(r)
+	return cmp.Or(r.Err, r.minorProblem)
+}

@@ -1,0 +1,72 @@
+package catalog
+
+import (
+	"fmt"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+var transactionCases = []definition{
+	newCase("commitTransaction/two-tables", must, "", "each table gets its own updates", func(r *caseRun) {
+		a, b := r.newTablePair()
+		met := assertUUID(rest.Tables, "${table-uuid}")
+		r.succeed(transaction(a.commitBody(met, setProperty), b.commitBody(met, setNumbered(1))))
+		r.expectStored(a, `{"properties":{"conform.new":"1","conform.1":null}}`)
+		r.expectStored(b, `{"properties":{"conform.new":null,"conform.1":"1"}}`)
+	}),
+	newCase("commitTransaction/two-namespaces", must, "", "a transaction appends to tables of two namespaces", func(r *caseRun) {
+		a, b := r.newTableWithSnapshots(1), r.newTableWithSnapshots(0)
+		r.succeed(transaction(a.appendRequest(2).Body, b.appendRequest(1).Body))
+		r.expectStored(a, isAtSnapshot(2))
+		r.expectStored(b, isAtSnapshot(1))
+	}),
+	newCase("commitTransaction/requirement-unmet", must, "response 409", "a requirement that is not met gets 409, and no table changes",
+		func(r *caseRun) { r.refuseTransaction(unmetRequirement, setProperty, commitFailed) }),
+	newCase("commitTransaction/unknown-update", must, "", "an unknown update gets 400, and no table changes",
+		func(r *caseRun) { r.refuseTransaction("", unknownUpdate, badRequest) }),
+	newCase("commitTransaction/unknown-requirement", must, "", "an unknown requirement gets 400, and no table changes",
+		func(r *caseRun) { r.refuseTransaction(unknownRequirement, setProperty, badRequest) }),
+	newCase("commitTransaction/invalid-update", should, "", "an invalid update of the last table changes no table", func(r *caseRun) {
+		a, b := r.newTransactionTables()
+		r.refuseInvalid(transaction(a.commitBody("", setProperty), b.commitBody("", invalidUpdate)), a, b)
+	}),
+	newCase("commitTransaction/missing-table", must, "response 404", "a missing table gets 404, and no table changes", func(r *caseRun) {
+		a, _ := r.newTransactionTables()
+		r.refuse(transaction(a.commitBody("", setProperty), a.sibling(rest.Tables, "unknown").commitBody("", setProperty)), notFound("Table"), a)
+	}),
+	newCase("commitTransaction/no-identifier", should, "schema CommitTransactionRequest", "a change without an identifier gets 400", func(r *caseRun) {
+		a, b := r.newTransactionTables()
+		nameless := b.commitBody("", setProperty)
+		delete(nameless, "identifier")
+		r.refuse(transaction(a.commitBody("", setProperty), nameless), badRequest, a, b)
+	}),
+}
+
+func transaction(changes ...any) rest.Request {
+	return post("/transactions/commit", members{"table-changes": changes})
+}
+
+// setNumbered returns an update that sets the property conform.N.
+func setNumbered(n int) string {
+	return fmt.Sprintf(`{"action":"set-properties","updates":{"conform.%d":"1"}}`, n)
+}
+
+func (r *caseRun) newTablePair() (a, b *object) {
+	a = r.newTableInFormat(defaultFormat)
+	return a, r.create(a.sibling(rest.Tables, "two"))
+}
+
+// newTransactionTables creates two tables, and makes sure that a correct transaction on them succeeds.
+func (r *caseRun) newTransactionTables() (a, b *object) {
+	a, b = r.newTablePair()
+	r.prepare(transaction(a.commitBody("", setNumbered(0)), b.commitBody("", setNumbered(0))))
+	return a, b
+}
+
+// refuseTransaction sends transactions with one correct change and one that the server must refuse. Each table gets
+// the wrong change once, because a server may process the tables in any order.
+func (r *caseRun) refuseTransaction(requirements, updates string, want refusal) {
+	a, b := r.newTransactionTables()
+	r.refuse(transaction(a.commitBody("", setProperty), b.commitBody(requirements, updates)), want, a, b)
+	r.refuse(transaction(a.commitBody(requirements, updates), b.commitBody("", setProperty)), want, a, b)
+}
