@@ -1,6 +1,6 @@
 // Package migration creates and upgrades the tables of the store and of the catalog. It extends the
 // migrations of bun: several nodes can migrate a database at the same time, and an administrator
-// can print the SQL and run it by hand.
+// can print the SQL and run it.
 package migration
 
 import (
@@ -126,7 +126,7 @@ func checkNewerRelease(ctx context.Context, m *migrate.Migrator) error {
 	return nil
 }
 
-// Print writes the SQL of all migrations, for an administrator who runs it by hand on an empty
+// Print writes the SQL of all migrations, for an administrator who runs it on an empty
 // database. After that, Migrate has no effect. The database is "postgres", "mysql" (also for
 // MariaDB) or "sqlite".
 func (s *Set) Print(w io.Writer, database string) error {

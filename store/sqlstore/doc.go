@@ -1,5 +1,5 @@
 // Package sqlstore keeps idempotency records in PostgreSQL, MySQL, MariaDB or SQLite. It implements
-// store.Store and store.Transactional.
+// store.Store and store.Exclusive.
 //
 // [Open] returns a store with its own connection pool. A backend that keeps its catalog in the same
 // database opens it with [OpenDB], which sets the options that the store needs, and passes it to
@@ -8,15 +8,15 @@
 // # Transactions
 //
 // With [Store.Transact], the backend's writes and the record share a transaction. The backend gets it
-// from the context, with [DB] or [Tx]:
+// from the context, with [DB], [Tx] or package pgxtx:
 //
 //	record, err := s.Transact(ctx, claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 //		_, err := sqlstore.DB(ctx, db).NewInsert().Model(&table).Exec(ctx)
 //		...
 //	})
 //
-// The transaction can be rolled back after the mutation has succeeded, because another request holds
-// the key or because of a deadlock. [OnRollback] registers functions that then undo changes outside of
+// The transaction can be rolled back after the mutation has succeeded, for example because of a
+// deadlock. [OnRollback] registers functions that then undo changes outside of
 // the database.
 //
 // # Time
@@ -29,8 +29,7 @@
 // # Databases
 //
 // On PostgreSQL, sessions prepare the most frequent statements. Behind a pooler that changes sessions
-// between transactions, the store continues without prepared statements. The SQL is also suitable for
-// CockroachDB and YugabyteDB.
+// between transactions, the store continues without prepared statements.
 //
 // MySQL and MariaDB need a max_allowed_packet of twice the largest stored response, because it is sent
 // as a hexadecimal literal. [OpenDB] logs a warning if it is below 34 MiB, the size for responses of

@@ -51,7 +51,7 @@ func (s *Store) reserve(ctx context.Context, claim store.Claim, readFirst bool) 
 				return store.Reservation{Existing: existing}, err
 			}
 		}
-		result, err := s.putUnlessHeld(ctx, s.base, reservationRow(claim))
+		result, err := s.putUnlessHeld(ctx, reservationRow(claim))
 		if err != nil || result != held {
 			return store.Reservation{Acquired: err == nil, TakenOver: result == takenOver}, err
 		}
@@ -170,7 +170,7 @@ func (s *Store) purge(ctx context.Context, limit int) (found, deleted int, err e
 	var keys []string
 	err = sqldialect.Retry(ctx, s.isRetryable, func() error {
 		keys = nil
-		return s.db.NewRaw(purgeableKeysSQL, limit).Conn(s.base).Scan(ctx, &keys)
+		return s.db.NewRaw(purgeableKeysSQL, limit).Conn(s.conn).Scan(ctx, &keys)
 	})
 	if err != nil || len(keys) == 0 {
 		return 0, 0, err

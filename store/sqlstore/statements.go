@@ -34,6 +34,8 @@ type arguments struct {
 	Principal       string
 	Request         string
 	Owner           string
+	NewOwner        string
+	OldLeaseEnd     int64
 	Lease           *int64 // nil for a final record
 	Status          *int64 // nil for a reservation
 	Header          *string
@@ -115,8 +117,12 @@ const (
 	// than a day ahead, it is wrong and is ignored.
 	expiry = `CASE WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time ELSE ?now END + ?retain`
 
+	// setOutcome makes a reservation final.
+	setOutcome = `http_status = ?status, response_headers = ?header, response_encoding = ?encoding,
+		response_summary = ?payload, lease_expires_at = NULL, finalized_at = ?now, expires_at = ` + expiry
+
 	// purgeable selects the records that may be deleted. A running lease protects its record
-	// even if expires_at was edited by hand.
+	// even if expires_at was edited.
 	purgeable = `expires_at <= ?now AND (http_status IS NOT NULL OR lease_expires_at <= ?now)`
 
 	purgeableKeysSQL = `SELECT idempotency_key FROM ` + table + ` WHERE ` + purgeable + ` ORDER BY expires_at LIMIT ?`
@@ -146,10 +152,7 @@ var (
 		audit_info, created_at, finalized_at, expires_at, ?now AS read_at
 		FROM `+table+` WHERE idempotency_key = ?key`)
 
-	finalizeRow = newPreparedStatement("finalize", `UPDATE `+table+` SET
-		http_status = ?status, response_headers = ?header, response_encoding = ?encoding,
-		response_summary = ?payload, lease_expires_at = NULL, finalized_at = ?now, expires_at = `+expiry+`
-		WHERE `+ownReservation)
+	finalizeRow = newPreparedStatement("finalize", `UPDATE `+table+` SET `+setOutcome+` WHERE `+ownReservation)
 
 	releaseRow = &statement{text: `DELETE FROM ` + table + ` WHERE ` + ownReservation}
 
@@ -233,12 +236,12 @@ const (
 )
 
 // putUnlessHeld writes a row unless another record holds the key.
-func (s *Store) putUnlessHeld(ctx context.Context, conn bun.IConn, a *arguments) (putResult, error) {
+func (s *Store) putUnlessHeld(ctx context.Context, a *arguments) (putResult, error) {
 	if s.dialect == sqldialect.MySQL {
-		return s.putUnlessHeldMySQL(ctx, conn, a)
+		return s.putUnlessHeldMySQL(ctx, a)
 	}
 	var attempt int
-	switch err := s.newQuery(putRow, a).Conn(conn).Scan(ctx, &attempt); {
+	switch err := s.newQuery(putRow, a).Conn(s.conn).Scan(ctx, &attempt); {
 	case errors.Is(err, sql.ErrNoRows):
 		return held, nil
 	case err != nil:
@@ -249,13 +252,13 @@ func (s *Store) putUnlessHeld(ctx context.Context, conn bun.IConn, a *arguments)
 	return acquired, nil
 }
 
-func (s *Store) putUnlessHeldMySQL(ctx context.Context, conn bun.IConn, a *arguments) (putResult, error) {
-	id, err := lastInsertID(s.newQuery(insertRowMySQL, a).Conn(conn).Exec(ctx))
+func (s *Store) putUnlessHeldMySQL(ctx context.Context, a *arguments) (putResult, error) {
+	id, err := lastInsertID(s.newQuery(insertRowMySQL, a).Conn(s.conn).Exec(ctx))
 	if err == nil && id == mysqlHeld {
 		var owner string
-		err = s.db.NewRaw("SELECT owner FROM "+table+" WHERE idempotency_key = ?", a.Key).Conn(conn).Scan(ctx, &owner)
+		err = s.db.NewRaw("SELECT owner FROM "+table+" WHERE idempotency_key = ?", a.Key).Conn(s.conn).Scan(ctx, &owner)
 		if err == nil && owner != a.Owner || errors.Is(err, sql.ErrNoRows) {
-			id, err = lastInsertID(s.newQuery(replaceRowMySQL, a).Conn(conn).Exec(ctx))
+			id, err = lastInsertID(s.newQuery(replaceRowMySQL, a).Conn(s.conn).Exec(ctx))
 		}
 	}
 	switch {
@@ -277,7 +280,11 @@ func lastInsertID(result sql.Result, err error) (int64, error) {
 // find returns the row of a key, expired or not. It returns nil if the key has no row.
 func (s *Store) find(ctx context.Context, key string) (*row, error) {
 	r := new(row)
-	err := s.newQuery(findRow, &arguments{Key: key}).Scan(withReadOnly(ctx), r)
+	query := s.newQuery(findRow, &arguments{Key: key})
+	if s.dialect != sqldialect.SQLite { // the resolver of another database could choose a replica
+		query.Conn(s.conn)
+	}
+	err := query.Scan(withReadOnly(ctx), r)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, nil
 	}

@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"database/sql"
 	"embed"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/internal/migration"
@@ -48,15 +51,16 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Store keeps records in a table of a SQL database. It implements store.Transactional.
+// Store keeps records in a table of a SQL database. It implements store.Exclusive.
 type Store struct {
-	base    *bun.DB // as passed to New
-	db      *bun.DB // base that replaces ?now in statements
-	txdb    *bun.DB // base that reports conflicts to the transaction
-	dialect *sqldialect.Dialect
-	logger  *slog.Logger
-	owned   bool // Close closes the database
-	closed  atomic.Bool
+	base       *bun.DB   // as passed to New
+	db         *bun.DB   // base that replaces ?now in statements
+	conn       bun.IConn // runs the queries of the store outside of transactions
+	statements *reservationStatements
+	dialect    *sqldialect.Dialect
+	logger     *slog.Logger
+	owned      bool // Close closes the database
+	closed     atomic.Bool
 
 	// prepared is true while PostgreSQL runs prepared statements.
 	prepared atomic.Bool
@@ -65,7 +69,7 @@ type Store struct {
 	resolveTimeout time.Duration
 }
 
-var _ store.Transactional = (*Store)(nil)
+var _ store.Exclusive = (*Store)(nil)
 
 // Open connects to a database with [OpenDB] and returns a store on it. Close closes the
 // connections.
@@ -83,7 +87,8 @@ func Open(ctx context.Context, dsn string, options Options) (*Store, error) {
 	return s, nil
 }
 
-// New returns a store on a database that the caller has opened, preferably with [OpenDB].
+// New returns a store on a database that the caller has opened, with [OpenDB] or otherwise. For
+// PostgreSQL the driver can be pgdriver, pgx or lib/pq.
 // The caller can use the database, too, and share transactions with [Store.Transact].
 // Close does not close it. New uses only Options.Logger.
 func New(db *bun.DB, options Options) (*Store, error) {
@@ -94,13 +99,26 @@ func New(db *bun.DB, options Options) (*Store, error) {
 	s := &Store{
 		base:           db,
 		db:             db.WithNamedArg("now", bun.Safe(nowSQL[d])),
-		txdb:           db.WithQueryHook(&conflictHook{d}),
+		conn:           db,
+		statements:     statementsByDialect[d],
 		dialect:        d,
 		logger:         options.withDefaults().Logger,
 		resolveTimeout: 10 * time.Second, // enough for a restart of the database
 	}
 	s.prepared.Store(d == sqldialect.Postgres)
+	if _, ok := db.Driver().(*stdlib.Driver); ok {
+		s.conn = uncachedPgx{db.DB}
+	}
 	return s, nil
+}
+
+// uncachedPgx sends queries past the statement cache of pgx. Their texts contain their arguments,
+// so each would cost a second round trip and displace a statement of the pool's owner.
+type uncachedPgx struct{ *sql.DB }
+
+// QueryContext implements bun.IConn.
+func (db uncachedPgx) QueryContext(ctx context.Context, query string, _ ...any) (*sql.Rows, error) {
+	return db.DB.QueryContext(ctx, query, pgx.QueryExecModeExec)
 }
 
 // Close makes all later calls fail with store.ErrClosed.
@@ -133,7 +151,7 @@ func CheckMigrations(ctx context.Context, db *bun.DB) error {
 	return migrations.CheckMigrations(ctx, db)
 }
 
-// PrintMigrations writes the SQL of all migrations, for an administrator who runs it by hand on an
+// PrintMigrations writes the SQL of all migrations, for an administrator who runs it on an
 // empty database. After that, [Migrate] has no effect. The database is "postgres", "mysql" (also
 // for MariaDB) or "sqlite".
 func PrintMigrations(w io.Writer, database string) error { return migrations.Print(w, database) }

@@ -27,16 +27,16 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/google/uuid"
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqltx"
 )
 
 var (
-	// ErrUnknownOutcome means that the response to a commit was lost. The transaction may or may not have
+	// ErrUnknownOutcome means that the database did not confirm a commit. The transaction may or may not have
 	// been applied.
 	ErrUnknownOutcome = errors.New("catalog: outcome of the commit is unknown")
 	// ErrBusy means that the database rolled back all attempts because of conflicts.
@@ -155,84 +155,50 @@ func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, a
 // and writes files. Earlier reads are not part of the transaction.
 type Tx struct {
 	Reader
-	undo             []func()
+	onRollback       func(undo func())
 	schedulesDeletes bool
 }
 
 // OnRollback registers a function that undoes an effect outside of the database. The functions run in reverse
 // order if the transaction is rolled back. They do not run if the outcome of the commit is unknown.
-func (tx *Tx) OnRollback(undo func()) { tx.undo = append(tx.undo, undo) }
-
-func (tx *Tx) undoEffects() {
-	for _, f := range slices.Backward(tx.undo) {
-		f()
-	}
-	tx.undo = nil
-}
+func (tx *Tx) OnRollback(undo func()) { tx.onRollback(undo) }
 
 // Write runs do in the transaction in ctx. Without one, Write begins a transaction, commits it, and runs do
 // again after a conflict. If do returns an error, the transaction is rolled back, and Write returns the error.
 // Write can also return ErrUnknownOutcome, ErrBusy and ErrUnreachable.
 func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 	tx := &Tx{Reader: *d.Read()}
-	if d.config.OnRollback != nil && d.config.OnRollback(ctx, tx.undoEffects) {
+	var err error
+	if d.config.OnRollback != nil && d.config.OnRollback(ctx, func() {}) { // ctx has a transaction
 		tx.begin = func() (bun.IDB, error) { return d.config.Tx(ctx, nil), nil }
-		err := do(tx)
-		if err == nil && tx.schedulesDeletes {
-			d.signalScheduled()
-		}
-		return err
+		tx.onRollback = func(undo func()) { d.config.OnRollback(ctx, undo) }
+		err = do(tx)
+	} else {
+		err = d.runTransaction(ctx, func(ctx context.Context) error {
+			t := sqltx.From(ctx)
+			tx = &Tx{Reader: *d.Read(), onRollback: t.OnRollback}
+			tx.begin = func() (bun.IDB, error) { return t.Begin() }
+			return do(tx)
+		})
 	}
-	err := sqldialect.Retry(ctx, d.dialect.IsTransient, func() error { return d.writeOnce(ctx, do) })
-	if d.dialect.IsTransient(err) {
-		return fmt.Errorf("%w: %w", ErrBusy, err)
+	if err == nil && tx.schedulesDeletes {
+		d.signalScheduled()
 	}
 	return err
 }
 
-// writeOnce runs do in a new transaction.
-func (d *DB) writeOnce(ctx context.Context, do func(tx *Tx) error) error {
-	var bunTx *bun.Tx
-	tx := &Tx{Reader: *d.Read()}
-	tx.begin = func() (bun.IDB, error) {
-		begun, err := d.config.DB.BeginTx(ctx, nil)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
-		}
-		bunTx = &begun
-		return begun, nil
-	}
-	mayBeApplied := false
-	defer func() { // also after a panic
-		if mayBeApplied {
-			return
-		}
-		if bunTx != nil {
-			_ = bunTx.Rollback() // after an error, the connection is closed, and the database rolls back
-		}
-		tx.undoEffects()
-	}()
-	if err := do(tx); err != nil || bunTx == nil {
-		return err
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	err := bunTx.Commit()
-	if d.dialect.IsRolledBack(err) {
-		if done := ctx.Err(); done != nil { // then the error of Commit does not contain the cause
-			err = fmt.Errorf("%w: %w", done, err)
-		}
-		return fmt.Errorf("commit: %w", err)
-	}
-	mayBeApplied = true
-	if err != nil {
+// runTransaction runs do in a new transaction, and converts the result to an error of this package.
+func (d *DB) runTransaction(ctx context.Context, do func(context.Context) error) error {
+	result, err := sqltx.Run(ctx, d.config.DB, d.dialect, sqltx.Work{Do: do, ReturnsAllErrors: true})
+	switch {
+	case result == sqltx.Unknown:
 		return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
+	case errors.Is(err, sqltx.ErrConflict), d.dialect.IsTransient(err):
+		return fmt.Errorf("%w: %w", ErrBusy, err)
+	case errors.Is(err, sqltx.ErrBegin):
+		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
-	if tx.schedulesDeletes {
-		d.signalScheduled()
-	}
-	return nil
+	return err
 }
 
 // hasChangedRow reports whether a statement changed a row.

@@ -73,6 +73,6 @@ func columnsOfTables(ctx context.Context, db *bun.DB) ([]string, error) {
 	return columns, errors.Join(err, rows.Err())
 }
 
-// PrintMigrations writes the SQL of all migrations, for an administrator who runs it by hand on an empty database.
+// PrintMigrations writes the SQL of all migrations, for an administrator who runs it on an empty database.
 // The database is "postgres", "mysql" (also for MariaDB) or "sqlite". Afterwards, [Migrate] has no table to change.
 func PrintMigrations(w io.Writer, database string) error { return migrations.Print(w, database) }

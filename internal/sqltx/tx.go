@@ -1,0 +1,220 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/schema"
+
+	"github.com/onceberg/onceberg/internal/sqldialect"
+)
+
+// Tx is the transaction of a single run of Work.Do. It is safe for concurrent use.
+type Tx struct {
+	ctx     context.Context // of Run
+	db      *bun.DB
+	dialect *sqldialect.Dialect
+
+	// Only the goroutine of Run uses these fields.
+	result    Result
+	mayRepeat bool // another run can succeed
+	discard   bool // the transaction may still be open, so its connection must not be used again
+
+	// conflict is true if the database has refused a statement because of a deadlock or a similar
+	// conflict. The transaction is not committed then, even if Work.Do ignores the error.
+	conflict atomic.Bool
+
+	mu       sync.Mutex
+	conn     bun.Conn
+	pgx      *pgx.Conn // the same connection; nil for other drivers
+	tx       bun.Tx
+	errBegin error
+	ended    bool // Work.Do has returned
+	undo     []func()
+	// abort rolls back and frees the connection. It runs when ctx ends, unless stopWatch was called.
+	abort     func()
+	stopWatch func() bool
+	usesPgx   bool // Pgx has called stopWatch
+	failing   *bun.DB
+}
+
+type txKey struct{}
+
+// From returns the transaction in the context of Work.Do. For other contexts it returns nil.
+func From(ctx context.Context) *Tx {
+	t, _ := ctx.Value(txKey{}).(*Tx)
+	return t
+}
+
+// Begin returns the database transaction. The first call begins it.
+func (t *Tx) Begin() (bun.Tx, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended {
+		return bun.Tx{}, sql.ErrTxDone
+	}
+	if t.tx.Tx == nil && t.errBegin == nil {
+		retryable := func(err error) bool { return t.dialect.IsTransient(err) || t.dialect.IsConnectionLost(err) }
+		if err := sqldialect.Retry(t.ctx, retryable, t.tryBegin); err != nil {
+			t.errBegin = fmt.Errorf("%w: %w", ErrBegin, err)
+		}
+		t.conflict.Store(false) // a failed BEGIN has set it
+	}
+	return t.tx, t.errBegin
+}
+
+func (t *Tx) tryBegin() error {
+	t.conflict.Store(false)
+	conn, err := t.db.WithQueryHook(conflictHook{t}).Conn(t.ctx)
+	if err != nil {
+		return err
+	}
+	_ = conn.Raw(func(driverConn any) error {
+		if c, ok := driverConn.(interface{ Conn() *pgx.Conn }); ok {
+			t.pgx = c.Conn()
+		}
+		return nil
+	})
+	// The transaction has its own context, so that Pgx can postpone the rollback.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(t.ctx))
+	abort := func() {
+		cancel()
+		conn.Close()
+	}
+	stop := context.AfterFunc(t.ctx, cancel)
+	tx, err := conn.BeginTx(ctx, nil)
+	if !stop() || err != nil {
+		abort()
+		return errors.Join(t.ctx.Err(), err)
+	}
+	t.conn, t.tx, t.abort, t.stopWatch = conn, tx, abort, context.AfterFunc(t.ctx, abort)
+	return nil
+}
+
+// DB is like Begin. After an error, it returns a database whose statements fail.
+func (t *Tx) DB() bun.IDB {
+	tx, err := t.Begin()
+	if err == nil {
+		return tx
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failing == nil {
+		t.failing = bun.NewDB(sql.OpenDB(failingConnector{err}), initializedDialect{t.db.Dialect()})
+	}
+	if t.ended {
+		t.failing.Close()
+	}
+	return t.failing
+}
+
+// Pgx begins the transaction and returns its connection, which is valid until Work.Do returns.
+// The transaction then stays open when its context ends, because database/sql would roll it back
+// while the caller uses the connection.
+func (t *Tx) Pgx() (*pgx.Conn, error) {
+	if _, err := t.Begin(); err != nil {
+		return nil, err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.ended:
+		return nil, sql.ErrTxDone
+	case t.pgx == nil:
+		return nil, errors.New("the store's database does not use pgx; open it with stdlib.OpenDBFromPool")
+	}
+	t.usesPgx = t.usesPgx || t.stopWatch()
+	return t.pgx, t.ctx.Err()
+}
+
+// OnRollback registers a function that undoes an effect outside of the database. The functions run
+// in reverse order if the result is RolledBack.
+func (t *Tx) OnRollback(undo func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.undo = append(t.undo, undo)
+}
+
+func (t *Tx) undoEffects() {
+	t.mu.Lock()
+	undo := t.undo
+	t.mu.Unlock()
+	for _, f := range slices.Backward(undo) {
+		f()
+	}
+}
+
+// endUse makes later calls of Begin fail. It may be called more than once.
+func (t *Tx) endUse() (begun bool, errBegin error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ended = true
+	if t.usesPgx {
+		t.usesPgx, t.stopWatch = false, context.AfterFunc(t.ctx, t.abort)
+	}
+	if t.failing != nil {
+		t.failing.Close()
+	}
+	return t.tx.Tx != nil, t.errBegin
+}
+
+// close rolls back unless COMMIT was sent, and frees the connection. It may be called more than once.
+func (t *Tx) close() {
+	if begun, _ := t.endUse(); !begun {
+		return
+	}
+	if t.result == RolledBack && !t.discard {
+		err := t.tx.Rollback()
+		t.discard = err != nil && !errors.Is(err, sql.ErrTxDone)
+	}
+	// SQLite's driver ends the transaction itself, and a database in memory ends with its connection.
+	if t.stopWatch() && t.discard && t.dialect != sqldialect.SQLite {
+		_ = t.conn.Raw(func(any) error { return driver.ErrBadConn })
+	}
+	t.abort()
+}
+
+// conflictHook marks the transaction when the database refuses a statement because of a conflict.
+type conflictHook struct{ t *Tx }
+
+// BeforeQuery makes the statements after a conflict fail. MySQL has rolled the transaction back,
+// and would commit each of them separately.
+func (h conflictHook) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context {
+	if !h.t.conflict.Load() {
+		return ctx
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	return ctx
+}
+
+// AfterQuery implements bun.QueryHook.
+func (h conflictHook) AfterQuery(_ context.Context, event *bun.QueryEvent) {
+	if event.Err != nil && h.t.dialect.IsTransient(event.Err) {
+		h.t.conflict.Store(true)
+	}
+}
+
+// failingConnector opens no connection and returns an error instead.
+type failingConnector struct{ err error }
+
+// Connect implements driver.Connector.
+func (c failingConnector) Connect(context.Context) (driver.Conn, error) { return nil, c.err }
+
+// Driver implements driver.Connector.
+func (c failingConnector) Driver() driver.Driver { return nil }
+
+// initializedDialect prevents a second Init of a dialect, which would query the
+// version of a MySQL server again.
+type initializedDialect struct{ schema.Dialect }
+
+// Init has no effect.
+func (initializedDialect) Init(*sql.DB) {}

@@ -1,0 +1,103 @@
+// Package pgxtx lets queries that use pgx directly, such as sqlc's output for pgx, join the
+// transaction of a request. The store must use pgx too:
+//
+//	db := bun.NewDB(stdlib.OpenDBFromPool(pool), pgdialect.New())
+//	records, err := sqlstore.New(db, sqlstore.Options{})
+package pgxtx
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/onceberg/onceberg/internal/sqltx"
+)
+
+// Querier runs statements. *pgxpool.Pool implements it, and sqlc's interface DBTX is a part of it.
+type Querier interface {
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
+	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error)
+}
+
+// DB returns the same transaction as sqlstore.DB. If ctx has no transaction, it returns fallback.
+// The transaction begins with the first statement. Statements fail after the handler has returned.
+//
+// Like a pgx.Tx, the result is not safe for concurrent use, and rows must be closed before the next
+// statement. Return the errors of statements, so that the handler runs again after a deadlock.
+func DB(ctx context.Context, fallback Querier) Querier {
+	if t := sqltx.From(ctx); t != nil {
+		return querier{t}
+	}
+	return fallback
+}
+
+type querier struct{ t *sqltx.Tx }
+
+func (q querier) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	conn, err := q.t.Pgx()
+	if err != nil {
+		return pgconn.CommandTag{}, err
+	}
+	return conn.Exec(ctx, sql, args...)
+}
+
+func (q querier) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	conn, err := q.t.Pgx()
+	if err != nil {
+		return failedRows{err: err}, err
+	}
+	return conn.Query(ctx, sql, args...) //nolint:sqlclosecheck // the caller closes the rows
+}
+
+func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	conn, err := q.t.Pgx()
+	if err != nil {
+		return failedRows{err: err}
+	}
+	return conn.QueryRow(ctx, sql, args...)
+}
+
+func (q querier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
+	conn, err := q.t.Pgx()
+	if err != nil {
+		return failedBatch{err}
+	}
+	return conn.SendBatch(ctx, batch)
+}
+
+func (q querier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
+	conn, err := q.t.Pgx()
+	if err != nil {
+		return 0, err
+	}
+	return conn.CopyFrom(ctx, table, columns, rows)
+}
+
+// failedRows is the result of a query that was not sent. Callers of pgx may ignore the error of
+// Query and get it from the rows.
+type failedRows struct {
+	pgx.Rows // nil; pgx adds methods to this interface in minor releases
+	err      error
+}
+
+func (failedRows) Close()                                       {}
+func (r failedRows) Err() error                                 { return r.err }
+func (failedRows) CommandTag() pgconn.CommandTag                { return pgconn.CommandTag{} }
+func (failedRows) FieldDescriptions() []pgconn.FieldDescription { return nil }
+func (failedRows) Next() bool                                   { return false }
+func (r failedRows) Scan(...any) error                          { return r.err }
+func (r failedRows) Values() ([]any, error)                     { return nil, r.err }
+func (failedRows) RawValues() [][]byte                          { return nil }
+func (failedRows) Conn() *pgx.Conn                              { return nil }
+
+// failedBatch is the result of a batch that was not sent.
+type failedBatch struct{ err error }
+
+func (b failedBatch) Exec() (pgconn.CommandTag, error) { return pgconn.CommandTag{}, b.err }
+func (b failedBatch) Query() (pgx.Rows, error)         { return failedRows{err: b.err}, b.err }
+func (b failedBatch) QueryRow() pgx.Row                { return failedRows{err: b.err} }
+func (b failedBatch) Close() error                     { return b.err }
