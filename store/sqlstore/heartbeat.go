@@ -31,27 +31,28 @@ func heartbeatKey(owner string) string {
 func (r *reservation) startHeartbeats(ctx context.Context) (held context.Context, stop func()) {
 	held, cancelHeld := context.WithCancelCause(ctx)
 	ctx = context.WithoutCancel(ctx)
-	stopping, stopped := make(chan struct{}), make(chan struct{})
+	running, stopRunning := context.WithCancel(ctx)
+	stopped := make(chan struct{})
 	first := time.AfterFunc(heartbeatPeriod, func() {
 		defer close(stopped)
 		tick := time.NewTicker(heartbeatPeriod)
 		defer tick.Stop()
-		for {
+		for running.Err() == nil {
+			// A call is not cancelled by stop, because that would close its connection.
 			call, cancel := context.WithTimeout(ctx, heartbeatTimeout)
 			if r.sendHeartbeat(call) == nil && errors.Is(r.checkHeld(call), store.ErrLeaseLost) {
 				cancelHeld(store.ErrLeaseLost)
 			}
 			cancel()
 			select {
-			case <-stopping:
-				return
+			case <-running.Done():
 			case <-tick.C:
 			}
 		}
 	})
 	return held, func() {
 		defer cancelHeld(nil)
-		if close(stopping); !first.Stop() {
+		if stopRunning(); !first.Stop() {
 			<-stopped
 		}
 		if r.heartbeat {

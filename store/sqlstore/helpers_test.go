@@ -3,6 +3,7 @@ package sqlstore_test
 import (
 	"context"
 	"crypto/sha256"
+	"database/sql"
 	"log/slog"
 	"net"
 	"net/http"
@@ -32,6 +33,8 @@ type database struct {
 	server func(tb testing.TB) *testdb.Server
 	// block blocks the statements of other sessions on the table until unblock.
 	block, unblock string
+	// connect opens a pool of a team. If it is nil, the store opens its own pool.
+	connect func(tb testing.TB, dsn string) *sql.DB
 }
 
 var databases = []database{

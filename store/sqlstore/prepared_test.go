@@ -65,7 +65,7 @@ func TestPreparedStatements(t *testing.T) {
 						runs++
 						return successOutcome(), store.Commit, nil
 					})
-					if rec != nil || err != nil || (runs == 1) != c.works {
+					if rec != nil || err != nil || runs != 1 {
 						t.Errorf("Transact: %v, %v after %d runs", rec, err, runs)
 					}
 				},
@@ -151,7 +151,7 @@ func TestPreparationNames(t *testing.T) {
 			t.Errorf("an argument of %s has no number: %q", name, preparation)
 		}
 	}
-	if len(sqlstore.Preparations) != 3 {
-		t.Errorf("%d statements are prepared, want 3", len(sqlstore.Preparations))
+	if len(sqlstore.Preparations) != 4 {
+		t.Errorf("%d statements are prepared, want 4", len(sqlstore.Preparations))
 	}
 }

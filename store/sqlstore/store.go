@@ -118,7 +118,7 @@ type uncachedPgx struct{ *sql.DB }
 
 // QueryContext implements bun.IConn.
 func (db uncachedPgx) QueryContext(ctx context.Context, query string, _ ...any) (*sql.Rows, error) {
-	return db.DB.QueryContext(ctx, query, pgx.QueryExecModeExec)
+	return db.DB.QueryContext(ctx, query, pgx.QueryExecModeSimpleProtocol)
 }
 
 // Close makes all later calls fail with store.ErrClosed.

@@ -33,7 +33,7 @@ func (d database) instance(tb testing.TB) storetest.Instance {
 	if d.server != nil {
 		proxy, proxyDSN = d.server(tb).Proxy(tb, dsn)
 	}
-	s := open(tb, proxyDSN)
+	s := d.open(tb, proxyDSN)
 	mustMigrate(tb, s)
 	mustExec(tb, s.Base(), "CREATE TABLE rows_of_backend (name VARCHAR(100) NOT NULL)")
 
@@ -42,7 +42,7 @@ func (d database) instance(tb testing.TB) storetest.Instance {
 	instance := storetest.Instance{
 		Store: s,
 		Reopen: func(tb testing.TB) store.Store {
-			other := open(tb, proxyDSN)
+			other := d.open(tb, proxyDSN)
 			other.SetSkew(skew)
 			handles = append(handles, other)
 			return other

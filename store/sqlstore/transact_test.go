@@ -67,13 +67,12 @@ func TestOnRollback(t *testing.T) {
 			panics   bool
 			undone   bool
 		}{
-			"commit":                {claim: newClaim(), decision: store.Commit},
-			"commit of a lost race": {claim: newAttempt(taken), decision: store.Commit, undone: true},
-			"reject":                {claim: newClaim(), decision: store.Reject, undone: true},
-			"reject of a lost race": {claim: newAttempt(taken), decision: store.Reject, undone: true},
-			"abort":                 {claim: newClaim(), decision: store.Abort, undone: true},
-			"error":                 {claim: newClaim(), decision: store.Commit, err: failure, undone: true},
-			"panic":                 {claim: newClaim(), panics: true, undone: true},
+			"commit": {claim: newClaim(), decision: store.Commit},
+			"retry":  {claim: newAttempt(taken), decision: store.Commit},
+			"reject": {claim: newClaim(), decision: store.Reject, undone: true},
+			"abort":  {claim: newClaim(), decision: store.Abort, undone: true},
+			"error":  {claim: newClaim(), decision: store.Commit, err: failure, undone: true},
+			"panic":  {claim: newClaim(), panics: true, undone: true},
 		} {
 			var undone []string
 			func() {
@@ -186,8 +185,8 @@ func TestPermanentConflict(t *testing.T) {
 	}
 }
 
-// At this isolation level, a transaction does not see what others committed after it
-// began. It still gets the record of the other request.
+// At this isolation level, a transaction cannot change a row that was changed after it began.
+// Heartbeats must not prevent its commit.
 func TestRepeatableRead(t *testing.T) {
 	t.Parallel()
 	for _, d := range databases[:2] {
@@ -203,21 +202,16 @@ func TestRepeatableRead(t *testing.T) {
 			mustMigrate(t, s)
 			createAccounts(t, s)
 			first := newClaim()
-			rec, err := s.Transact(t.Context(), newAttempt(first), func(ctx context.Context) (store.Outcome, store.Decision, error) {
-				// The snapshot is taken by the first read; the other request commits after it.
+			rec, err := s.Transact(t.Context(), first, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+				sqlstore.OnRollback(ctx, func() { t.Error("the transaction was rolled back") })
 				if err := deposit(ctx, sqlstore.DB(ctx, s.Base()), "a"); err != nil {
 					return store.Outcome{}, store.Abort, err
 				}
-				if rec, err := s.Transact(context.WithoutCancel(t.Context()), first, emptyMutation); err != nil {
-					t.Errorf("the other request: %v, %v", rec, err)
-				}
+				eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, s) == 2 })
 				return successOutcome(), store.Commit, nil
 			})
-			if err != nil || rec == nil || rec.Token != first.Token {
-				t.Errorf("Transact: record %+v, error %v, want that of the other request", rec, err)
-			}
-			if n := balance(t, s, "a"); n != 0 {
-				t.Errorf("the write that was rolled back is there %d times", n)
+			if err != nil || rec != nil || balance(t, s, "a") != 1 {
+				t.Errorf("Transact: record %+v, error %v, want one deposit", rec, err)
 			}
 
 			concurrently(16, func(i int) {

@@ -54,7 +54,7 @@ func TestTransactionBeginsWithFirstUse(t *testing.T) {
 	})
 }
 
-// If the transaction cannot begin, there is no record, even if the mutation ignores the error.
+// If the transaction cannot begin, no outcome is stored, even if the mutation ignores the error.
 func TestFailedBegin(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		for _, decision := range []store.Decision{store.Commit, store.Reject, store.Abort} {
@@ -73,14 +73,14 @@ func TestFailedBegin(t *testing.T) {
 			if rec != nil || err == nil || undone != 1 {
 				t.Errorf("Transact: record %v, error %v, %d functions of OnRollback called", rec, err, undone)
 			}
-			if rec, err := open(t, dsn).Load(t.Context(), claim.Key); !errors.Is(err, store.ErrNotFound) {
-				t.Errorf("Load: %+v, %v; want %v", rec, err, store.ErrNotFound)
+			if rec, err := open(t, dsn).Load(t.Context(), claim.Key); err != nil || rec.Final() {
+				t.Errorf("Load: %+v, %v; want only the reservation", rec, err)
 			}
 		}
 	})
 }
 
-// If the first attempt to begin a transaction fails, the store runs the mutation again.
+// If the first attempt to begin a transaction fails, the store tries again within the same run.
 func TestBeginFailsForAMoment(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s, dsn := d.openMigrated(t)
@@ -104,8 +104,8 @@ func TestBeginFailsForAMoment(t *testing.T) {
 			runs++
 			return successOutcome(), store.Commit, deposit(ctx, sqlstore.DB(ctx, nil), "a")
 		})
-		if rec != nil || err != nil || runs != 2 {
-			t.Errorf("Transact: record %v, error %v, %d runs; want 2 runs", rec, err, runs)
+		if rec != nil || err != nil || runs != 1 {
+			t.Errorf("Transact: record %v, error %v, %d runs; want 1 run", rec, err, runs)
 		}
 		if n := balance(t, s, "a"); n != 1 {
 			t.Errorf("the balance is %d, want 1", n)

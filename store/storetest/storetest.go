@@ -108,7 +108,8 @@ func Run(t *testing.T, factory Factory) {
 	}
 }
 
-// RunTransactional tests an implementation of store.Transactional. It does not repeat the tests of Run.
+// RunTransactional tests an implementation of store.Transactional or store.Exclusive. It does not
+// repeat the tests of Run.
 func RunTransactional(t *testing.T, factory Factory) {
 	t.Helper()
 	instance := factory(t)
@@ -118,6 +119,9 @@ func RunTransactional(t *testing.T, factory Factory) {
 	runAll(t, factory, "Transact", transactTests)
 	runAll(t, factory, "Existing", existingTests)
 	runAll(t, factory, "Failure", failureTests)
+	if _, ok := instance.Store.(store.Exclusive); ok {
+		runAll(t, factory, "Exclusive", exclusiveTests)
+	}
 }
 
 // test is a test that runs on a new store.

@@ -120,7 +120,8 @@ var transactTests = []test{
 					continue
 				}
 				t.wantRows(claims[i], 0)
-				if i != applied {
+				// An Exclusive store returns the reservation while the first attempt runs.
+				if i != applied && (records[i].Final() || records[i].Token != claims[applied].Token) {
 					t.checkFinal(claims[applied], outcome, records[i])
 				}
 			}
@@ -216,20 +217,16 @@ var existingTests = []test{
 		t.takeOver(newAttempt(lost))
 	}},
 	{"a probable retry runs only without a record", func(t *tester) {
-		mustNotRun := func(context.Context) (store.Outcome, store.Decision, error) {
-			t.Error("the mutation runs although a record holds the key")
-			return conflictOutcome(), store.Reject, nil
-		}
 		final := newClaim()
 		final.Retry = true
 		t.apply(final, t.mutationWithRow(final, successOutcome(), store.Commit))
 		t.wantRows(final, 1)
-		t.checkFinal(final, successOutcome(), t.transact(newAttempt(final), mustNotRun))
+		t.checkFinal(final, successOutcome(), t.transact(newAttempt(final), t.forbiddenMutation))
 
 		reserved := newClaim()
 		reserved.Retry = true
 		t.acquire(reserved)
-		t.checkReservation(reserved, t.transact(newAttempt(reserved), mustNotRun))
+		t.checkReservation(reserved, t.transact(newAttempt(reserved), t.forbiddenMutation))
 
 		retry := newAttempt(t.claimWithExpiredLease())
 		retry.Retry = true

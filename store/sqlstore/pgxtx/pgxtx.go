@@ -64,7 +64,7 @@ func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 func (q querier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
 	conn, err := q.t.Pgx()
 	if err != nil {
-		return failedBatch{err}
+		return failedBatch{err: err}
 	}
 	return conn.SendBatch(ctx, batch)
 }
@@ -95,9 +95,13 @@ func (failedRows) RawValues() [][]byte                          { return nil }
 func (failedRows) Conn() *pgx.Conn                              { return nil }
 
 // failedBatch is the result of a batch that was not sent.
-type failedBatch struct{ err error }
+type failedBatch struct {
+	pgx.BatchResults // nil, as in failedRows
+	err              error
+}
 
 func (b failedBatch) Exec() (pgconn.CommandTag, error) { return pgconn.CommandTag{}, b.err }
 func (b failedBatch) Query() (pgx.Rows, error)         { return failedRows{err: b.err}, b.err }
 func (b failedBatch) QueryRow() pgx.Row                { return failedRows{err: b.err} }
 func (b failedBatch) Close() error                     { return b.err }
+func (failedBatch) Tx() pgx.Tx                         { return nil }

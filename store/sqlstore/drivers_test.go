@@ -1,0 +1,117 @@
+package sqlstore_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"flag"
+	"log/slog"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	_ "github.com/lib/pq"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/pgdialect"
+
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/sqlstore"
+	"github.com/onceberg/onceberg/store/storetest"
+)
+
+var allDriverTests = flag.Bool("drivers", false, "also run package storetest on each PostgreSQL driver")
+
+// postgresDrivers returns the ways in which teams connect to PostgreSQL.
+func postgresDrivers() (drivers []database) {
+	add := func(name string, connect func(testing.TB, string) *sql.DB) {
+		d := databases[0]
+		d.name, d.connect = name, connect
+		drivers = append(drivers, d)
+	}
+	for name, driver := range map[string]string{"pgdriver": "pg", "pq": "postgres", "pgx": "pgx"} {
+		add(name, func(tb testing.TB, dsn string) *sql.DB {
+			db, err := sql.Open(driver, dsn)
+			if err != nil {
+				tb.Fatal(err)
+			}
+			db.SetMaxOpenConns(4)
+			db.SetMaxIdleConns(4)
+			return db
+		})
+	}
+	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
+		add("pgxpool-"+mode, func(tb testing.TB, dsn string) *sql.DB {
+			pool, err := pgxpool.New(context.Background(), dsn+"&default_query_exec_mode="+mode)
+			if err != nil {
+				tb.Fatal(err)
+			}
+			tb.Cleanup(pool.Close)
+			return stdlib.OpenDBFromPool(pool)
+		})
+	}
+	return drivers
+}
+
+// open opens a store with the driver of d until the end of the test.
+func (d database) open(tb testing.TB, dsn string) *sqlstore.Store {
+	tb.Helper()
+	if d.connect == nil {
+		return open(tb, dsn)
+	}
+	db := bun.NewDB(d.connect(tb, dsn), pgdialect.New())
+	tb.Cleanup(func() { db.Close() })
+	s, err := sqlstore.New(db, sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return s
+}
+
+func TestDrivers(t *testing.T) {
+	t.Parallel()
+	for _, d := range postgresDrivers() {
+		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
+			s := d.open(t, d.newDSN(t))
+			if err := s.CheckMigrations(t.Context()); !errors.Is(err, sqlstore.ErrNotMigrated) {
+				t.Errorf("CheckMigrations: %v", err)
+			}
+			mustMigrate(t, s)
+			runStatements(t, s)
+			checkFailedStatements(t, s)
+			if *allDriverTests {
+				storetest.Run(t, d.instance)
+				storetest.RunTransactional(t, d.instance)
+			}
+		})
+	}
+}
+
+// checkFailedStatements checks that the store understands the errors of a driver.
+func checkFailedStatements(t *testing.T, s *sqlstore.Store) {
+	mustExec(t, s.Base(), "CREATE TABLE deferred (n INT UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+	for name, test := range map[string]struct {
+		statement         string
+		ignored, repeated bool
+	}{
+		"deadlock":      {statement: `DO $$ BEGIN RAISE EXCEPTION USING ERRCODE = '40P01'; END $$`, repeated: true},
+		"ignored error": {statement: "SELECT 1/0", ignored: true},
+		"failed commit": {statement: "INSERT INTO deferred VALUES (1), (1)"},
+	} {
+		undone := 0
+		err := s.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			sqlstore.OnRollback(ctx, func() { undone++ })
+			tx, err := sqlstore.Tx(ctx)
+			if err == nil && undone == 0 {
+				_, err = tx.ExecContext(ctx, test.statement)
+			}
+			if test.ignored {
+				return nil
+			}
+			return err
+		})
+		if (err == nil) != test.repeated || errors.Is(err, store.ErrUnknownOutcome) || undone != 1 {
+			t.Errorf("%s: error %v, %d rollbacks", name, err, undone)
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package pgxtx_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/pgdialect"
+
+	catalog "github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store/sqlstore"
+	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
+)
+
+type server struct{ pool *pgxpool.Pool }
+
+// openRecords returns a store on the pool of the server.
+func openRecords(ctx context.Context, pool *pgxpool.Pool) (*sqlstore.Store, error) {
+	db := bun.NewDB(stdlib.OpenDBFromPool(pool), pgdialect.New())
+	if err := sqlstore.Migrate(ctx, db); err != nil {
+		return nil, err
+	}
+	return sqlstore.New(db, sqlstore.Options{})
+}
+
+// createNamespace uses pgx. With sqlc, pass db to the generated function New.
+func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
+	db := pgxtx.DB(ctx, s.pool)
+	if _, err := db.Exec(ctx, "INSERT INTO namespaces (name) VALUES ($1)", strings.Join(in.Body.Namespace, "\x1f")); err != nil {
+		return nil, err
+	}
+	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace}, nil
+}
+
+func newHandler(ctx context.Context, pool *pgxpool.Pool) (http.Handler, error) {
+	records, err := openRecords(ctx, pool)
+	if err != nil {
+		return nil, err
+	}
+	guard, err := runtime.NewGuard(records, runtime.Config{Mode: runtime.ModeTransactional})
+	if err != nil {
+		return nil, err
+	}
+	return catalog.Handler(catalog.API{CreateNamespace: (&server{pool}).createNamespace}, guard), nil
+}
+
+func Example() {
+	ctx := context.Background()
+	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer pool.Close()
+	handler, err := newHandler(ctx, pool)
+	if err == nil {
+		err = http.ListenAndServe("127.0.0.1:8181", handler)
+	}
+	fmt.Println(err)
+}

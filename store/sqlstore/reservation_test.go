@@ -1,0 +1,126 @@
+package sqlstore_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+func rowsOfStore(t *testing.T, s *sqlstore.Store) (n int) {
+	t.Helper()
+	if err := s.Base().NewSelect().Table("iceberg_idempotency_key_meta").ColumnExpr("count(*)").Scan(t.Context(), &n); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+func depositMutation(ctx context.Context) (store.Outcome, store.Decision, error) {
+	return successOutcome(), store.Commit, deposit(ctx, sqlstore.DB(ctx, nil), "a")
+}
+
+// A slow attempt keeps its key, also if its transaction uses the only connection of its pool.
+func TestSlowAttemptKeepsKey(t *testing.T) {
+	t.Parallel()
+	pooler := database{name: "pgbouncer", newDSN: func(tb testing.TB) string { return testdb.PgBouncer(tb, databases[0].newDSN(tb)) }}
+	for _, d := range append([]database{pooler}, databases...) {
+		for name, begins := range map[string]bool{"heartbeats": false, "full pool": true} {
+			t.Run(d.name+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				s, dsn := d.openMigrated(t)
+				s.Base().SetMaxOpenConns(1)
+				other, claim := open(t, dsn), newClaim()
+				rec, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+					if begins {
+						sqlstore.DB(ctx, nil)
+						other.SetSkew(time.Minute)
+					} else {
+						eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, other) == 2 })
+						mustExec(t, other.Base(), "UPDATE iceberg_idempotency_key_meta SET created_at = 0")
+					}
+					if rec, err := other.Transact(t.Context(), newAttempt(claim), emptyMutation); err != nil || rec == nil || rec.LeaseExpired {
+						t.Errorf("the duplicate: record %+v, error %v, want a held reservation", rec, err)
+					}
+					return successOutcome(), store.Commit, nil
+				})
+				if rec != nil || err != nil {
+					t.Errorf("Transact: record %v, error %v", rec, err)
+				}
+			})
+		}
+	}
+}
+
+// A retry takes the key from a silent node and runs like a first request. If the node continues,
+// it is rolled back.
+func TestSilentNodeLosesKey(t *testing.T) {
+	onEach(t, func(t *testing.T, d database) {
+		for _, killed := range []bool{true, false} {
+			s, dsn := d.openMigrated(t)
+			createAccounts(t, s)
+			other, claim, undone := open(t, dsn), newClaim(), 0
+			claim.Lease = time.Minute
+			_, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+				sqlstore.OnRollback(ctx, func() { undone++ })
+				other.SetSkew(2 * time.Minute)
+				if killed {
+					s.Base().Close()
+					other.SetSkew(4 * time.Second)
+				}
+				retry := newAttempt(claim)
+				retry.NoTakeover = true
+				start := time.Now()
+				eventually(t, "the retry", func() bool {
+					rec, err := other.Transact(t.Context(), retry, depositMutation)
+					return rec == nil && err == nil
+				})
+				if time.Since(start) > claim.Lease/2 {
+					t.Error("the retry has waited for the end of the lease")
+				}
+				return depositMutation(ctx)
+			})
+			if err == nil || !killed && !errors.Is(err, store.ErrLeaseLost) || undone != 1 || balance(t, other, "a") != 1 {
+				t.Errorf("killed: %t: error %v, %d rollbacks, balance %d", killed, err, undone, balance(t, other, "a"))
+			}
+		}
+	})
+}
+
+// If the context ends during COMMIT, nothing is undone.
+func TestCancelDuringCommit(t *testing.T) {
+	t.Parallel()
+	for _, d := range postgresDrivers()[:3] {
+		dsn := d.newDSN(t)
+		s, watcher := d.open(t, dsn), open(t, dsn)
+		mustExec(t, s.Base(), `CREATE TABLE slow (n INT);
+			CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(21); RETURN NULL; END';
+			CREATE CONSTRAINT TRIGGER wait AFTER INSERT ON slow INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION wait()`)
+		lock, err := watcher.Base().BeginTx(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mustExec(t, lock, "SELECT pg_advisory_xact_lock(21)")
+		ctx, cancel := context.WithCancel(t.Context())
+		result := make(chan error)
+		go func() {
+			result <- s.RunInTransaction(ctx, func(ctx context.Context) error {
+				sqlstore.OnRollback(ctx, func() { t.Errorf("%s: undone without proof", d.name) })
+				_, err := sqlstore.DB(ctx, nil).ExecContext(ctx, "INSERT INTO slow VALUES (1)")
+				return err
+			})
+		}()
+		eventually(t, "the commit", func() bool {
+			waits, _ := watcher.Base().NewSelect().Table("pg_locks").Where("objid = 21 AND NOT granted").Exists(t.Context())
+			return waits
+		})
+		cancel()
+		lock.Rollback()
+		if err := <-result; err != nil && !errors.Is(err, store.ErrUnknownOutcome) {
+			t.Errorf("%s: error %v, want a commit or an unknown outcome", d.name, err)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package storetest
+
+import (
+	"context"
+	"errors"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// forbiddenMutation is a mutation that must not run.
+func (t *tester) forbiddenMutation(context.Context) (store.Outcome, store.Decision, error) {
+	t.Error("the mutation runs although a record holds the key")
+	return store.Outcome{}, store.Abort, nil
+}
+
+var exclusiveTests = []test{
+	{"no other mutation runs during or after an attempt", func(t *tester) {
+		claim, stores := newClaim(), t.stores()
+		wantHeld := func(final bool) {
+			for _, s := range stores {
+				for _, other := range []store.Claim{newAttempt(claim), claimOfOtherRequest(claim)} {
+					record, err := s.(store.Transactional).Transact(t.ctx, other, t.forbiddenMutation)
+					if err != nil || record == nil || record.Token != claim.Token || record.Final() != final {
+						t.Errorf("Transact: record %+v, error %v, want the record of the first attempt", record, err)
+					}
+				}
+			}
+		}
+		t.apply(claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+			wantHeld(false)
+			return t.mutationWithRow(claim, successOutcome(), store.Commit)(ctx)
+		})
+		wantHeld(true)
+	}},
+	{"a mutation without a key has a transaction", func(t *tester) {
+		for rows, failure := range []error{errBackend, nil} {
+			claim := newClaim()
+			err := t.Store.(store.Exclusive).RunInTransaction(t.ctx, func(ctx context.Context) error {
+				return errors.Join(t.Counter.Add(ctx, string(claim.Token)), failure)
+			})
+			if !errors.Is(err, failure) {
+				t.Errorf("RunInTransaction: error %v, want %v", err, failure)
+			}
+			t.wantRows(claim, rows)
+		}
+	}},
+}
