@@ -73,7 +73,7 @@ type responseState struct {
 	status     int
 	summary    []byte
 	summarized bool
-	cause      error  // the error of the handler, also if its router has written the response
+	cause      error // the error of the handler, also if its router has written the response
 }
 
 type requestStateKey struct{}

@@ -122,12 +122,20 @@ func (s *Store) showsActivity(ctx context.Context, reserved *row) bool {
 	return busy || err != nil
 }
 
+// busySessionSQL looks for a transaction of a PostgreSQL session. Behind a pooler, the node may have
+// moved to another session. So a long transaction of the same client counts too.
+const busySessionSQL = `SELECT count(*) > 0 FROM pg_stat_activity AS own JOIN pg_stat_activity AS other
+	ON (other.datid, other.usesysid, other.client_addr) IS NOT DISTINCT FROM (own.datid, own.usesysid, own.client_addr)
+	WHERE own.pid = ? AND other.pid <> pg_backend_pid() AND (
+		other.pid = own.pid AND other.state IS DISTINCT FROM 'idle'
+		OR other.xact_start < clock_timestamp() - ? * interval '1 millisecond')`
+
 // isSessionBusy reports whether the session that wrote a row may be in a transaction.
 func (s *Store) isSessionBusy(ctx context.Context, written *row) (busy bool, err error) {
 	id, _ := written.session()
 	switch s.dialect {
-	case sqldialect.Postgres: // every transaction holds a lock on its own ID
-		err = s.db.NewRaw("SELECT count(*) > 0 FROM pg_locks WHERE pid = ? AND pid <> pg_backend_pid()", id).Conn(s.conn).Scan(ctx, &busy)
+	case sqldialect.Postgres:
+		err = s.db.NewRaw(busySessionSQL, id, (heartbeatTimeout/2).Milliseconds()).Conn(s.conn).Scan(ctx, &busy)
 		return busy, err
 	case sqldialect.MySQL: // only privileged users see transactions, so every open session counts
 		err = s.db.NewRaw("SELECT count(*) > 0 FROM information_schema.PROCESSLIST WHERE ID = ? AND ID <> CONNECTION_ID()", id).Conn(s.conn).Scan(ctx, &busy)

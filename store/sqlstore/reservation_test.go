@@ -37,7 +37,7 @@ func TestSlowAttemptKeepsKey(t *testing.T) {
 				rec, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 					if begins {
 						sqlstore.DB(ctx, nil)
-						other.SetSkew(time.Minute)
+						<-time.After(3100 * time.Millisecond) // until the heartbeat is overdue
 					} else {
 						eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, other) == 2 })
 						mustExec(t, other.Base(), "UPDATE iceberg_idempotency_key_meta SET created_at = 0")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/labstack/echo/v4"
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/pgdialect"
 
@@ -47,7 +48,9 @@ func newHandler(ctx context.Context, pool *pgxpool.Pool) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	return catalog.Handler(catalog.API{CreateNamespace: (&server{pool}).createNamespace}, guard), nil
+	e := echo.New()
+	catalog.Register(e, catalog.API{CreateNamespace: (&server{pool}).createNamespace}, guard)
+	return e, nil
 }
 
 func Example() {

@@ -46,6 +46,7 @@ func TestExample(t *testing.T) {
 	handler := must(newHandler(t.Context(), pool))
 	for range 2 {
 		r, w := httptest.NewRequest("POST", "/v1/namespaces", strings.NewReader(`{"namespace":["a"]}`)), httptest.NewRecorder()
+		r.Header.Set("Content-Type", "application/json")
 		r.Header.Set("Idempotency-Key", "01890a5d-ac96-774b-bcce-b302099a8057")
 		if handler.ServeHTTP(w, r); w.Code != 200 {
 			t.Errorf("got %d %s", w.Code, w.Body)
