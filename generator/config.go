@@ -34,6 +34,8 @@ type Config struct {
 
 	// ValidateRequests makes the handlers enforce enum, const, pattern, lengths, ranges and formats.
 	ValidateRequests bool `yaml:"validate"`
+	// GoNames applies each x-go-name of the spec. Otherwise x-go-name only names properties that would collide.
+	GoNames bool `yaml:"go-names"`
 
 	// Renames maps names of component schemas to their Go names.
 	//

@@ -4,7 +4,7 @@
 // It works in four stages, each in a package of its own:
 //
 //	document  parses the spec into a tree and checks it
-//	repair    changes the tree so that the generated code compiles and keeps all data, or refuses the spec
+//	repair    changes the tree so that the generated code compiles and keeps all data
 //	plan      lists the operations: which accept a key, which statuses are final, which fields are secret
 //	emit      writes the Go files
 //
@@ -12,7 +12,6 @@
 package generator
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +25,7 @@ import (
 	"github.com/onceberg/onceberg/generator/emit"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
+	"github.com/onceberg/onceberg/internal/textfile"
 )
 
 // Analysis is the result of the stages before emit.
@@ -34,6 +34,7 @@ type Analysis struct {
 	Repaired *document.Document
 	Repairs  []repair.Repair
 	Plan     *plan.Plan
+	Warnings []string // problems that do not stop the generator, each in one line
 
 	config Config
 }
@@ -50,48 +51,86 @@ func ReadSpec(path string, stdin io.Reader) ([]byte, error) {
 	return text, nil
 }
 
-// ParseSpec parses and checks a spec. file is its name in error messages.
+// ParseSpec parses and checks a spec. file is its name in error messages. A $ref to another file is relative to it.
 func ParseSpec(file string, spec []byte) (*document.Document, error) {
-	d, err := document.Parse(file, spec)
+	d, _, err := document.Load(file, spec)
 	if err != nil {
 		return nil, err
 	}
 	return d, d.Check()
 }
 
-// Analyze runs all stages before emit. An error in the spec is a *document.Error.
-func Analyze(spec []byte, c Config) (*Analysis, error) {
-	read, err := ParseSpec(c.Spec, spec)
+// Analyze runs all stages before emit. The error has a line for each problem. A problem in the spec is a *document.Error.
+func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c, false) }
+
+// AnalyzeForComparison is like Analyze, for one of two versions of a spec. It uses only the settings that select operations and
+// Go types, and the header. The version need not have all operations in c.Only.
+func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
+	a, err := analyze(spec, Config{Spec: c.Spec, Header: c.Header, Only: c.Only, Raw: c.Raw, Optional: c.Optional}, true)
+	if err == nil && len(c.Only) > 0 {
+		a.Read.RemoveUnusedComponents()
+	}
+	return a, err
+}
+
+func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
+	read, renamed, err := document.Load(c.Spec, spec)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(c.removeUnlistedOperations(read), c.replaceDescriptions(read)); err != nil {
+	a := &Analysis{Read: read, config: c}
+	a.removeStaleEntries()
+	missing := a.removeUnlistedOperations()
+	if allowMissing {
+		missing = nil
+	}
+	a.warn(slices.DeleteFunc(renamed, func(e *document.Error) bool { return read.Lookup(e.Pointer) == nil })...)
+	if err := c.replaceDescriptions(read); err != nil {
 		return nil, err
 	}
-	repaired := read.Clone()
-	repairs, err := repair.Apply(repaired, repair.Options{Raw: c.Raw, Optional: c.Optional, Renames: c.Renames})
+	if err = a.check(); missing != nil {
+		err = errors.Join(missing, err)
+	}
 	if err != nil {
 		return nil, err
 	}
-	p, err := plan.Build(read, repaired, plan.Options{
+	c = a.config
+	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames})
+	if err != nil {
+		return nil, err
+	}
+	a.Plan, err = plan.Build(read, a.Repaired, plan.Options{
 		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
 		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Analysis{Read: read, Repaired: repaired, Repairs: repairs, Plan: p, config: c}, nil
+	a.warnAboutRawSchemas()
+	a.warn(a.Plan.Warnings...)
+	return a, nil
 }
 
-// Render returns the generated files.
+// Render returns the generated files. If the Go type of a schema would not compile, Render makes the schema raw JSON, and
+// adds the repair and a warning to a.
 func (a *Analysis) Render() ([]emit.File, error) {
-	files, err := emit.Render(a.Repaired, a.Plan, emit.Options{
-		Package: a.config.Package, RuntimeImport: a.config.Runtime, Router: a.config.Router,
-	})
-	if err != nil {
-		return nil, a.locateDuplicateType(err)
+	for {
+		files, err := emit.Render(a.Repaired, a.Plan, emit.Options{
+			Package: a.config.Package, RuntimeImport: a.config.Runtime, Router: a.config.Router,
+		})
+		if err == nil {
+			err = checkTypes(files)
+		}
+		if err == nil {
+			return files, nil
+		}
+		at, reason := locateError(a.Repaired, err)
+		if at == "" {
+			return nil, a.Repaired.Errorf("", "%v", err)
+		}
+		a.Repairs = append(a.Repairs, repair.KeepRaw(a.Repaired, at, reason))
+		a.warn(rawWarning(a.Repaired, at))
 	}
-	return files, a.checkTypes(files)
 }
 
 // Render checks the configuration, analyses the spec and returns the generated files.
@@ -123,27 +162,6 @@ func Check(spec []byte, c Config) ([]emit.StaleFile, error) {
 		return nil, err
 	}
 	return emit.FindStale(c.Out, files)
-}
-
-// removeUnlistedOperations removes the operations that Config.Only does not list. An empty list keeps all.
-func (c Config) removeUnlistedOperations(d *document.Document) error {
-	if len(c.Only) == 0 {
-		return nil
-	}
-	missing := slices.Clone(c.Only)
-	for _, item := range d.PathItems() {
-		for _, method := range document.Methods {
-			id := item.At(method, "operationId").Str()
-			if !slices.Contains(c.Only, id) {
-				item.Delete(method)
-			}
-			missing = slices.DeleteFunc(missing, func(name string) bool { return name == id })
-		}
-	}
-	if len(missing) > 0 {
-		return fmt.Errorf("only: the spec has no operation %s", strings.Join(missing, ", "))
-	}
-	return nil
 }
 
 // replaceDescriptions replaces the descriptions in the spec by the texts that Config.DocComments selects. oapi-codegen
@@ -178,11 +196,11 @@ func (c Config) replaceDescriptions(d *document.Document) error {
 
 // readYAML reads a YAML file into a struct. It returns an error if the struct has no field for a key.
 func readYAML(path string, into any) error {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return err
 	}
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	decoder := yaml.NewDecoder(strings.NewReader(strings.ToValidUTF8(text, "\ufffd"))) // a comment may have another encoding
 	decoder.KnownFields(true)
 	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("%s: %w", path, err)

@@ -16,8 +16,8 @@ import (
 )
 
 // checkTypes returns an error if the types in the generated code would not compile, for example because two
-// properties have the same Go name, or because a schema contains itself.
-func (a *Analysis) checkTypes(files []emit.File) error {
+// lists contain each other.
+func checkTypes(files []emit.File) error {
 	positions := token.NewFileSet()
 	var parsed []*ast.File
 	for _, file := range files {
@@ -46,27 +46,33 @@ func (a *Analysis) checkTypes(files []emit.File) error {
 		return nil
 	}
 	problem, _, _ := strings.Cut(first.Msg, "\n")
-	return a.typeError(typeAt(parsed, first.Pos), problem)
+	return &typeError{typeAt(parsed, first.Pos), problem}
 }
 
-var duplicateType = regexp.MustCompile(`duplicate typename '(\w+)'`)
+// typeError is an error in the declaration of a generated type.
+type typeError struct{ goName, problem string }
 
-// locateDuplicateType adds the schema's position in the spec to oapi-codegen's error about two types with the
-// same name. It returns other errors unchanged.
-func (a *Analysis) locateDuplicateType(err error) error {
-	if name := duplicateType.FindStringSubmatch(err.Error()); name != nil {
-		return a.typeError(name[1], "two types have the name "+name[1])
-	}
-	return err
-}
+func (e *typeError) Error() string { return "the generated code would not compile: " + e.problem }
 
-// typeError returns an error about a Go type, with the position of its schema in the spec.
-func (a *Analysis) typeError(goName, problem string) error {
-	d, at := a.Read, schemaOf(a.Read, goName)
-	if at == "" { // a repair has moved the schema to the components
-		d, at = a.Repaired, schemaOf(a.Repaired, goName)
+// These match the errors of oapi-codegen that name a type or a schema.
+var (
+	duplicateType = regexp.MustCompile(`duplicate typename '(\w+)'`)
+	failedSchema  = regexp.MustCompile(`error converting Schema (.+?) to Go type: (.*)`)
+)
+
+// locateError returns the component schema that caused an error of package emit or of checkTypes, and the reason. It returns an empty
+// pointer if it finds no such schema.
+func locateError(d *document.Document, err error) (at document.Pointer, reason string) {
+	if e, ok := errors.AsType[*typeError](err); ok {
+		return schemaOf(d, e.goName), "its Go type would not compile: " + e.problem
 	}
-	return d.Errorf(at, "the generated code would not compile: %s; rename the property or the schema, or list the schema under raw", problem)
+	if match := duplicateType.FindStringSubmatch(err.Error()); match != nil {
+		return schemaOf(d, match[1]), "two Go types would have the name " + match[1]
+	}
+	if match := failedSchema.FindStringSubmatch(err.Error()); match != nil {
+		return schemaOf(d, oapi.TypeName(match[1])), "oapi-codegen cannot convert it: " + match[2]
+	}
+	return "", ""
 }
 
 // nullableImporter gives the package nullable to the type checker, and no other package. A type may contain itself
@@ -94,7 +100,7 @@ func (i nullableImporter) Import(path string) (*types.Package, error) {
 	return nil, errors.New("not imported")
 }
 
-// typeAt returns the name of the type that is declared at a position of the generated code, or "".
+// typeAt returns the name of the type whose declaration, method or constant is at a position of the generated code, or "".
 func typeAt(files []*ast.File, pos token.Pos) string {
 	declared := ""
 	for _, file := range files {
@@ -102,18 +108,24 @@ func typeAt(files []*ast.File, pos token.Pos) string {
 			if spec, ok := n.(*ast.TypeSpec); ok && spec.Pos() <= pos && pos <= spec.End() {
 				declared = spec.Name.Name
 			}
+			if method, ok := n.(*ast.FuncDecl); ok && method.Recv != nil && method.Pos() <= pos && pos <= method.End() {
+				declared = strings.TrimPrefix(types.ExprString(method.Recv.List[0].Type), "*")
+			}
+			if constant, ok := n.(*ast.ValueSpec); ok && constant.Type != nil && constant.Pos() <= pos && pos <= constant.End() {
+				declared = types.ExprString(constant.Type)
+			}
 			return true
 		})
 	}
 	return declared
 }
 
-// schemaOf returns the pointer to the component schema from which a Go type was generated, or "".
+// schemaOf returns the pointer to the component schema from which a Go type was generated, or "". It ignores raw JSON.
 func schemaOf(d *document.Document, goType string) document.Pointer {
 	longest, p := "", document.Pointer("")
-	for name := range d.Root.At("components", "schemas").Members() {
-		if goName := oapi.TypeName(name); strings.HasPrefix(goType, goName) && len(goName) > len(longest) {
-			longest, p = goName, document.Pointer("/components/schemas").To(name)
+	for name, schema := range d.Root.At("components", "schemas").Members() {
+		if goName := oapi.TypeName(name); strings.HasPrefix(goType, goName) && len(goName) > len(longest) && !schema.IsRawJSON() {
+			longest, p = goName, document.SchemaPointer(name)
 		}
 	}
 	return p

@@ -38,7 +38,7 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/textfile", [][]string{iceberg, clouds, databases, routers}},
 		{"cmd/gen", "internal/starter internal/version internal/textfile spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"html"
 	"io"
@@ -42,6 +43,7 @@ func newGenerateCommand(c *config) *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s; written to %s\n", report.Describe(a), settings.Out)
+			printWarnings(cmd, a)
 			warnAboutKeys(cmd.ErrOrStderr(), a.Plan, settings)
 			return nil
 		},
@@ -60,7 +62,12 @@ func newCheckCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			stale, err := generator.Check(spec, settings)
+			a, files, err := generator.Render(spec, settings)
+			if err != nil {
+				return err
+			}
+			printWarnings(cmd, a)
+			stale, err := emit.FindStale(settings.Out, files)
 			if err != nil {
 				return err
 			}
@@ -97,6 +104,7 @@ func newReportCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			printWarnings(cmd, a)
 			warnAboutKeys(cmd.ErrOrStderr(), a.Plan, settings)
 			return writeResult(cmd, format, report.New(a))
 		},
@@ -114,7 +122,7 @@ func newDiffCommand(c *config) *cobra.Command {
 		Long: "diff lists the operations, keys, parameters, statuses and schema fields that were\n" +
 			"added, removed or changed, and whether a change may break clients or servers that use\n" +
 			"the other spec. It ignores descriptions, examples and the order of fields.\n" +
-			"Of the configuration it uses header, also and except.",
+			"Of the configuration it uses header, only, raw, optional, also and except.",
 		Example: "  gen diff rest-catalog-1.10.yaml rest-catalog-1.11.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -122,16 +130,11 @@ func newDiffCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var specs [2]*generator.Analysis
-			for i, file := range files {
-				text, err := generator.ReadSpec(file, cmd.InOrStdin())
-				if err != nil {
-					return err
-				}
-				if specs[i], err = generator.Analyze(text, generator.Config{Spec: file, Header: settings.Header}); err != nil {
-					return err
-				}
+			specs, err := analyzeVersions(cmd, files, settings)
+			if err != nil {
+				return err
 			}
+			printWarnings(cmd, specs[1])
 			warnAboutNewMutations(cmd.ErrOrStderr(), specs[0].Plan, specs[1].Plan, settings)
 			diff := report.Compare(specs[0], specs[1])
 			if err := writeResult(cmd, format, diff); err != nil {
@@ -146,6 +149,34 @@ func newDiffCommand(c *config) *cobra.Command {
 	cmd.Flags().StringVar(&format, "format", "text", "text or json")
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 1 if the specs differ")
 	return cmd
+}
+
+// analyzeVersions analyses the old and the new spec of the command diff.
+func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Config) (specs [2]*generator.Analysis, err error) {
+	var problems [2]error
+	for i, file := range files {
+		var text []byte
+		if text, problems[i] = generator.ReadSpec(file, cmd.InOrStdin()); problems[i] == nil {
+			settings.Spec = file
+			specs[i], problems[i] = generator.AnalyzeForComparison(text, settings)
+		}
+	}
+	if err := errors.Join(problems[:]...); err != nil {
+		return specs, err
+	}
+	for _, id := range settings.Only {
+		if _, found := specs[1].Plan.Find(id); !found {
+			specs[1].Warnings = append(specs[1].Warnings, "only: the new spec has no operation "+id)
+		}
+	}
+	return specs, nil
+}
+
+// printWarnings prints the warnings of an analysis to standard error.
+func printWarnings(cmd *cobra.Command, a *generator.Analysis) {
+	for _, warning := range a.Warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "gen: warning:", warning)
+	}
 }
 
 // writeResult writes the result of a command as text or JSON.

@@ -89,6 +89,7 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.StringSliceVar(&c.flags.Raw, "raw", nil, "schemas that become raw JSON in Go; '' empties the list")
 	f.StringSliceVar(&c.flags.Optional, "optional", nil, "properties (Schema.property) that are optional although the spec requires them")
 	f.BoolVar(&c.flags.ValidateRequests, "validate", false, "handlers enforce enum, const, pattern, lengths, ranges and formats")
+	f.BoolVar(&c.flags.GoNames, "go-names", false, "use the x-go-name of schemas, properties and parameters")
 	f.StringVar((*string)(&c.flags.DocComments), "doc-comments", "", "source of doc comments: spec, summaries or none (default spec)")
 	f.StringVar(&c.flags.Summaries, "summaries", "", "YAML file with one-line summaries, for --doc-comments summaries; its keys operations and schemas map names to text")
 	f.StringToStringVar(&c.flags.Renames, "renames", nil, "other Go names for schemas: Old=New") //nolint:staticcheck // the flag of the deprecated setting

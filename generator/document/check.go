@@ -1,23 +1,75 @@
 package document
 
 import (
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-var supportedVersion = regexp.MustCompile(`^3\.[01](\.[0-9]+(-[0-9A-Za-z.-]+)?)?$`)
+var (
+	supportedVersion = regexp.MustCompile(`^3(\.[012](\.[0-9]+(-[0-9A-Za-z.-]+)?)?)?$`)
+	statusKey        = regexp.MustCompile(`^(default|[1-5]XX|[1-9][0-9][0-9])$`)
+)
 
 // OpenAPIVersion returns the version of OpenAPI that the spec uses.
 func (d *Document) OpenAPIVersion() string { return d.Root.Get("openapi").Str() }
 
-// Is31 reports whether the spec uses OpenAPI 3.1.
-func (d *Document) Is31() bool { return strings.HasPrefix(d.OpenAPIVersion(), "3.1") }
+// Is31 reports whether the spec uses the schemas of OpenAPI 3.1. OpenAPI 3.2 has the same schemas.
+func (d *Document) Is31() bool { return d.OpenAPIVersion() >= "3.1" }
 
-// Check reports the first error in the spec: an unsupported version of OpenAPI, a value of the wrong type, a broken
-// $ref, a duplicate operationId, or no operations at all. Every error is an *Error.
+// Check returns the result of Problems as one error, or nil. It also refuses a spec without operations.
 func (d *Document) Check() error {
+	if problems := d.Problems(); len(problems) > 0 {
+		return Join(problems)
+	}
+	return d.RequireOperations()
+}
+
+// RequireOperations returns an *Error if the spec has no operations.
+func (d *Document) RequireOperations() error {
+	for range d.Operations() {
+		return nil
+	}
+	return d.Errorf("/paths", "the spec has no operations")
+}
+
+// Problems returns all errors in the spec, such as an unsupported version of OpenAPI, a value of the wrong type, or a broken $ref.
+func (d *Document) Problems() []*Error {
+	if err := d.checkVersion(); err != nil {
+		return []*Error{err}
+	}
+	c := &checker{Document: d}
+	c.checkSubtree("spec", d.Root, "")
+	c.checkOperationIDs()
+	return c.problems
+}
+
+// Distinct removes repeated errors. An error is found several times if several references or aliases lead to its line.
+func Distinct(problems []*Error) []*Error {
+	seen := map[Error]bool{}
+	return slices.DeleteFunc(slices.Clone(problems), func(e *Error) bool {
+		key := Error{File: e.File, Line: e.Line, Column: e.Column, Problem: e.Problem}
+		repeated := seen[key]
+		seen[key] = true
+		return repeated
+	})
+}
+
+// Join returns an error with a line for each distinct problem, or nil. A single problem is returned as it is.
+func Join(problems []*Error) error {
+	var all []error
+	for _, problem := range Distinct(problems) {
+		all = append(all, problem)
+	}
+	if len(all) == 1 {
+		return all[0]
+	}
+	return errors.Join(all...)
+}
+
+func (d *Document) checkVersion() *Error {
 	version := d.Root.Get("openapi")
 	switch {
 	case version == nil && d.Root.Has("swagger"):
@@ -28,70 +80,158 @@ func (d *Document) Check() error {
 		version.Kind = String // an unquoted 3.1
 	}
 	if !supportedVersion.MatchString(version.Text) {
-		return d.Errorf("/openapi", "OpenAPI version %q is not supported; use 3.0 or 3.1", version.Text)
+		return d.Errorf("/openapi", "OpenAPI version %q is not supported; use 3.0, 3.1 or 3.2", version.Text)
 	}
-	if err := d.checkSubtree("spec", d.Root, ""); err != nil {
-		return err
+	return nil
+}
+
+// checker collects the errors in a spec.
+type checker struct {
+	*Document
+	problems []*Error
+}
+
+func (c *checker) fail(p Pointer, format string, args ...any) {
+	c.problems = append(c.problems, c.Errorf(p, format, args...))
+}
+
+func (c *checker) addFaults(faults ...*Error) {
+	for _, fault := range faults {
+		fault.Operation = c.operationUsing(fault.Pointer)
+		c.problems = append(c.problems, fault)
 	}
-	if err := d.checkOperations(); err != nil {
-		return err
-	}
-	return d.checkRefs()
 }
 
 // checkSubtree checks that a node, and each node below it, has the type that OpenAPI requires. valueType is the
-// required type of the first node, as in the table objects. Extensions, examples and default values may have
-// any type.
-func (d *Document) checkSubtree(valueType string, n *Node, p Pointer) error {
-	if valueType == "schema" && n.Kind == Bool {
-		return nil
+// required type of the first node, as in the table objects. It ignores extensions, examples and descriptions.
+func (c *checker) checkSubtree(valueType string, n *Node, p Pointer) {
+	if valueType == "" || valueType == "schema" && n.Kind == Bool {
+		return
 	}
-	element, isCollection := elementType(valueType)
-	want := kindOf(valueType)
-	if want != 0 && n.Kind != want {
-		hint := ""
-		if want == String && (n.Kind == Number || n.Kind == Bool) {
-			hint = "; put it in quotes"
+	_, isCollection := elementType(valueType)
+	switch want := kindOf(valueType); {
+	case n.fault != nil && n.Kind != Object:
+		c.addFaults(n.fault.at(p))
+	case want == String && (n.Kind == Number || n.Kind == Bool):
+		c.fail(p, "expected a string, got %s; put it in quotes", n.Kind.WithArticle())
+	case want != 0 && n.Kind != want:
+		c.fail(p, "expected %s, got %s", want.WithArticle(), n.Kind.WithArticle())
+	case !isCollection && objects[valueType] == nil:
+		c.checkValue(valueType, n, p)
+	default:
+		if n.fault != nil {
+			c.addFaults(n.fault.at(p))
 		}
-		return d.Errorf(p, "expected %s, got %s%s", want.WithArticle(), n.Kind.WithArticle(), hint)
+		if !isCollection {
+			c.checkObject(valueType, n, p)
+		}
+		for name, value := range n.Members() {
+			c.checkSubtree(childType(valueType, name), value, p.To(name))
+		}
+		for i, item := range n.Items {
+			c.checkSubtree(childType(valueType, ""), item, p.Index(i))
+		}
 	}
+}
+
+// checkValue checks a value that contains no objects of OpenAPI.
+func (c *checker) checkValue(valueType string, n *Node, p Pointer) {
+	c.addFaults(findFaults(n, p)...)
 	switch valueType {
 	case "count":
 		if _, err := strconv.ParseUint(n.Text, 10, 64); err != nil {
-			return d.Errorf(p, "expected an integer of at least 0, got %s", n.Text)
+			c.fail(p, "expected an integer of at least 0, got %s", n.Text)
 		}
 	case "type":
 		types := []string{"array", "boolean", "integer", "null", "number", "object", "string"}
 		names := n.Strings()
 		if len(names) != max(1, len(n.Items)) || slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(types, name) }) {
-			return d.Errorf(p, "%s is not a type; types are %s", n.JSON(), strings.Join(types, ", "))
+			c.fail(p, "%s is not a type; types are %s", n.JSON(), strings.Join(types, ", "))
 		}
 	}
-	for _, name := range strings.Fields(requiredFields[valueType]) {
+}
+
+// checkObject checks which fields an object has, and its references.
+func (c *checker) checkObject(object string, n *Node, p Pointer) {
+	for _, name := range strings.Fields(requiredFields[object]) {
 		if !n.Has(name) && !n.Has("$ref") {
-			return d.Errorf(p, "the %s has no %s", valueType, name)
+			c.fail(p, "the %s has no %s", object, name)
 		}
 	}
-	if !isCollection && objects[valueType] == nil {
-		return nil
+	for _, name := range strings.Fields(unsupportedFields[object]) {
+		if n.Has(name) && c.OpenAPIVersion() >= "3.2" {
+			c.fail(p.To(name), "%s is new in OpenAPI 3.2, and not supported", name)
+		}
 	}
-	for name, value := range n.Members() {
-		if !isCollection {
-			element = fieldType(valueType, name)
-			if element == "" && (name == "description" || name == "summary") {
-				element = "string"
+	if hasRef(n) && n.Get("$ref").fault == nil {
+		c.checkRef(object, n, p.To("$ref"))
+	}
+	switch object {
+	case "parameter":
+		if in := n.Get("in").Str(); in != "" && !slices.Contains([]string{"path", "query", "header", "cookie"}, in) {
+			c.fail(p.To("in"), "a parameter in %q is not supported; use path, query, header or cookie", in)
+		}
+	case "responses":
+		for status := range n.Members() {
+			if strings.HasPrefix(status, "2") && !statusKey.MatchString(status) {
+				c.fail(p.To(status), "%q is not a status, such as 200 or 2XX", status)
 			}
 		}
-		if err := d.checkSubtree(element, value, p.To(name)); err != nil {
-			return err
+	case "discriminator":
+		for value, target := range n.Get("mapping").Members() {
+			if target.Kind == String && target.fault == nil && c.Lookup(SchemaPointer(SchemaName(target.Text))) == nil {
+				c.fail(p.To("mapping", value), "the discriminator value %q maps to %q, which is not a schema", value, target.Text)
+			}
 		}
 	}
-	for i, item := range n.Elements() {
-		if err := d.checkSubtree(element, item, p.Index(i)); err != nil {
-			return err
+}
+
+// checkRef checks that the $ref of an object leads to a component of the right section.
+func (c *checker) checkRef(object string, n *Node, at Pointer) {
+	ref := n.Get("$ref").Str()
+	target, local := n.Ref()
+	tokens := target.Tokens()
+	switch {
+	case !local && !strings.HasPrefix(ref, "#"): // only after Parse
+		c.fail(at, "$ref %q leads to another file; bundle the spec into one file first", ref)
+	case len(tokens) != 3 || tokens[0] != "components" || !canRefer(object, tokens[1]):
+		c.fail(at, "$ref %q does not lead to a %s in #/components", ref, object)
+	case c.Lookup(target) == nil:
+		c.fail(at, "$ref %q refers to a missing component", ref)
+	case c.leadsToItself(n):
+		c.fail(at, "circular $ref %q", ref)
+	case object == "header" && tokens[1] == "parameters" && c.Resolve(n).Get("in").Str() != "header":
+		c.fail(at, "%s is not a header", ref)
+	}
+}
+
+// leadsToItself reports whether a chain of $ref leads back to its first node, or is too long to follow.
+func (c *checker) leadsToItself(start *Node) bool {
+	chain := []*Node{start}
+	for len(chain) < maxRefs {
+		target, ok := chain[len(chain)-1].Ref()
+		next := c.Lookup(target)
+		if !ok || slices.Contains(chain, next) {
+			return next == start
+		}
+		chain = append(chain, next)
+	}
+	return true
+}
+
+// checkOperationIDs checks that each operation has a unique operationId. Load adds them, but Parse does not.
+func (c *checker) checkOperationIDs() {
+	seen := map[string]Pointer{}
+	for at, op := range c.Operations() {
+		switch id := op.Get("operationId").Str(); {
+		case id == "":
+			c.fail(at, "the operation has no operationId")
+		case seen[id] != "":
+			c.fail(at.To("operationId"), "duplicate operationId %q, first at %s", id, seen[id].Ref())
+		default:
+			seen[id] = at
 		}
 	}
-	return nil
 }
 
 // kindOf returns the JSON type of the values of a type in the table objects, or 0 if they can have several JSON
@@ -110,70 +250,6 @@ func kindOf(valueType string) Kind {
 		return Array
 	}
 	return Object
-}
-
-// checkOperations returns an error if the spec has no operations, or if an operation has no operationId or a
-// duplicate one.
-func (d *Document) checkOperations() error {
-	seen := map[string]Pointer{}
-	for path, item := range d.PathItems() {
-		for _, method := range Methods {
-			op := item.Get(method)
-			if op == nil {
-				continue
-			}
-			at := Pointer("/paths").To(path, method)
-			id := op.Get("operationId").Str()
-			if id == "" {
-				return d.Errorf(at, "the operation has no operationId")
-			}
-			if first, found := seen[id]; found {
-				return d.Errorf(at.To("operationId"), "duplicate operationId %q, first at %s", id, first.Ref())
-			}
-			seen[id] = at
-		}
-	}
-	if len(seen) == 0 {
-		return d.Errorf("/paths", "the spec has no operations")
-	}
-	return nil
-}
-
-// checkRefs returns an error if a $ref does not refer to a component of the right section, or if a value of a
-// discriminator's mapping does not refer to a schema.
-func (d *Document) checkRefs() error {
-	var first error
-	fail := func(p Pointer, format string, args ...any) {
-		if first == nil {
-			first = d.Errorf(p, format, args...)
-		}
-	}
-	walkObjects("spec", "", d.Root, func(object string, p Pointer, n *Node) {
-		for value, target := range n.At("discriminator", "mapping").Members() {
-			if !d.Root.At("components", "schemas").Has(SchemaName(target.Str())) {
-				fail(p.To("discriminator", "mapping", value), "the discriminator value %q maps to %q, which is not a schema", value, target.Str())
-			}
-		}
-		if !n.Has("$ref") {
-			return
-		}
-		ref, at := n.Get("$ref").Str(), p.To("$ref")
-		target, local := n.Ref()
-		tokens := target.Tokens()
-		switch {
-		case !local && !strings.HasPrefix(ref, "#"):
-			fail(at, "$ref %q leads to another file; bundle the spec into one file first", ref)
-		case len(tokens) != 3 || tokens[0] != "components" || !canRefer(object, tokens[1]):
-			fail(at, "$ref %q does not lead to a %s in #/components", ref, object)
-		case d.Lookup(target) == nil:
-			fail(at, "$ref %q refers to a missing component", ref)
-		case d.Resolve(n) == nil:
-			fail(at, "circular $ref %q", ref)
-		case object != "schema" && d.Lookup(target).Has("$ref"):
-			fail(at, "$ref %q leads to another $ref", ref)
-		}
-	})
-	return first
 }
 
 // canRefer reports whether a $ref in an object, such as a response, may refer to a section of #/components. A

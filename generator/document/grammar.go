@@ -72,6 +72,9 @@ var objects = map[string]map[string]string{
 // requiredFields are the fields that an object must have, unless it is a $ref.
 var requiredFields = map[string]string{"parameter": "name in", "discriminator": "propertyName"}
 
+// unsupportedFields are the fields of OpenAPI 3.2 that would change the generated code.
+var unsupportedFields = map[string]string{"path item": "query additionalOperations", "discriminator": "defaultMapping"}
+
 // fieldTypes has the data of objects in another form: the type of each field, by object and field name.
 var fieldTypes = func() map[string]map[string]string {
 	index := map[string]map[string]string{}
@@ -100,6 +103,42 @@ func elementType(valueType string) (element string, ok bool) {
 		return "", false
 	}
 	return valueType[1 : len(valueType)-1], true
+}
+
+// childType returns the type of a field or an element in a value of a type.
+func childType(valueType, token string) string {
+	if element, isCollection := elementType(valueType); isCollection {
+		return element
+	}
+	return fieldType(valueType, token)
+}
+
+// isProse reports whether a field of an object has text for people.
+func isProse(field string) bool {
+	return field == "description" || field == "summary" || field == "title" || field == "example"
+}
+
+// Operations iterates over the operations in the paths of the spec.
+func (d *Document) Operations() iter.Seq2[Pointer, *Node] {
+	return func(yield func(Pointer, *Node) bool) {
+		for path, item := range d.PathItems() {
+			for _, method := range Methods {
+				if op := item.Get(method); op != nil && !yield(Pointer("/paths").To(path, method), op) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// WalkSchemas calls visit for a schema and for each schema in it, parents first. p is the pointer to the schema. It does not
+// follow a $ref.
+func (n *Node) WalkSchemas(p Pointer, visit func(Pointer, *Node)) {
+	walkObjects("schema", p, n, func(object string, p Pointer, n *Node) {
+		if object == "schema" && n.Kind == Object {
+			visit(p, n)
+		}
+	})
 }
 
 // PathItems iterates over the paths of the spec and their path items.
@@ -151,10 +190,10 @@ func walkObjects(valueType string, p Pointer, n *Node, visit func(object string,
 	}
 }
 
-// RemoveProse removes descriptions, summaries, examples and extensions. What remains defines the interface.
+// RemoveProse removes descriptions, summaries, examples, and extensions except x-go-name. What remains defines the interface.
 func (d *Document) RemoveProse() {
 	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
-		n.Fields = slices.DeleteFunc(n.Fields, func(f Field) bool { return fieldType(object, f.Name) == "" })
+		n.Fields = slices.DeleteFunc(n.Fields, func(f Field) bool { return fieldType(object, f.Name) == "" && f.Name != "x-go-name" })
 		if object == "response" && !n.Has("$ref") {
 			n.Set("description", NewString("")) // OpenAPI requires one
 		}

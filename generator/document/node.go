@@ -3,6 +3,7 @@ package document
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -46,6 +47,11 @@ type Node struct {
 	Text   string  // a string's value; the digits of a number; true or false
 	Line   int     // starts at 1; 0 if a repair added the node
 	Column int
+	File   string // the file that contains the node; empty if a repair added the node
+	// RawReason is set on a schema that a repair made raw JSON although the spec describes its values.
+	RawReason string
+
+	fault *Error // why the node could not be read; Check reports it, unless the node is in an example
 }
 
 // Field is a field of an object.
@@ -152,6 +158,21 @@ func (n *Node) Strings() []string {
 		}
 	}
 	return texts
+}
+
+// setFault records why a node could not be read. It keeps an earlier fault.
+func (n *Node) setFault(format string, args ...any) {
+	if n.fault == nil {
+		n.fault = &Error{File: n.File, Line: n.Line, Column: n.Column, Problem: fmt.Sprintf(format, args...)}
+	}
+}
+
+// object returns the object in a field. It adds an empty object if the field is missing or null.
+func (n *Node) object(name string) *Node {
+	if value := n.Get(name); value == nil || value.Kind == Null {
+		n.Set(name, NewObject())
+	}
+	return n.Get(name)
 }
 
 // Clone returns a deep copy.

@@ -11,13 +11,12 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf8"
+	"unicode"
 
 	"go.yaml.in/yaml/v3"
-)
 
-// maxDepth limits how deeply the values of a spec are nested.
-const maxDepth = 250
+	"github.com/onceberg/onceberg/internal/textfile"
+)
 
 // Document is an OpenAPI spec.
 type Document struct {
@@ -26,23 +25,60 @@ type Document struct {
 	Root   *Node
 }
 
-// Parse reads a spec in YAML or JSON. It refuses duplicate keys, YAML aliases, and values that JSON cannot express.
+// Parse reads a single file in YAML or JSON. It refuses duplicate keys, and values that JSON cannot express.
 // Every error is an *Error.
 func Parse(file string, data []byte) (*Document, error) {
+	d, err := parseDocument(file, data)
+	if err != nil {
+		return nil, err
+	}
+	if faults := findFaults(d.Root, ""); len(faults) > 0 {
+		return nil, faults[0]
+	}
+	return d, nil
+}
+
+// Load reads a spec, with the local files that it refers to, and gives it the form that the generator expects:
+// each $ref leads to a component, and each operation has a unique operationId.
+//
+// It returns an error only if data is no OpenAPI 3 spec at all. Check reports all other errors, so that a caller can first
+// remove the parts that it does not need.
+func Load(file string, data []byte) (d *Document, warnings []*Error, err error) {
+	if d, err = parseDocument(file, data); err != nil {
+		return nil, nil, err
+	}
+	if err := d.checkVersion(); err != nil {
+		return nil, nil, err
+	}
+	d.bundle()
+	d.normalize()
+	d.completeMappings()
+	return d, d.nameOperations(), nil
+}
+
+// parseDocument parses the main file of a spec. Its nodes may have faults.
+func parseDocument(file string, data []byte) (*Document, error) {
+	root, err := parseFile(file, data)
+	if err != nil {
+		return nil, err
+	}
 	sum := sha256.Sum256(data)
-	d := &Document{File: file, SHA256: hex.EncodeToString(sum[:])}
+	d := &Document{File: file, SHA256: hex.EncodeToString(sum[:]), Root: root}
+	if root.Kind != Object {
+		return nil, d.Errorf("", "not an OpenAPI spec: expected an object, got %s", root.Kind.WithArticle())
+	}
+	return d, nil
+}
+
+// parseFile parses a file of a spec. Its nodes may have faults.
+func parseFile(file string, data []byte) (*Node, *Error) {
 	source, err := parseYAML(data)
-	if err == nil {
-		d.Root, err = convertNode(source, "")
-	}
-	if err == nil && d.Root.Kind != Object {
-		err = errorAt(source, "", "not an OpenAPI spec: expected an object, got %s", d.Root.Kind.WithArticle())
-	}
 	if err != nil {
 		err.File = file
 		return nil, err
 	}
-	return d, nil
+	c := converter{file: file, open: map[*yaml.Node]bool{}}
+	return c.convert(source, 0), nil
 }
 
 // Clone returns a deep copy of the spec.
@@ -61,10 +97,11 @@ func parseYAML(data []byte) (root *yaml.Node, fault *Error) {
 			root, fault = nil, &Error{Problem: fmt.Sprintf("invalid YAML: %v", p)}
 		}
 	}()
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	if !utf8.Valid(data) {
-		return nil, &Error{Problem: "the spec is not UTF-8"}
+	decoded, err := textfile.Decode(data)
+	if err != nil {
+		return nil, &Error{Problem: err.Error()}
 	}
+	data = []byte(strings.ToValidUTF8(decoded, string(unreadable)))
 	if json.Valid(data) {
 		// YAML lacks two escapes of JSON: \/ and pairs of \u. Writing the strings again replaces them.
 		data = jsonString.ReplaceAllFunc(data, func(quoted []byte) []byte {
@@ -72,9 +109,26 @@ func parseYAML(data []byte) (root *yaml.Node, fault *Error) {
 			if json.Unmarshal(quoted, &text) != nil {
 				return quoted
 			}
-			return appendJSONString(nil, text)
+			return []byte(strconv.Quote(text))
 		})
 	}
+	data = bytes.Map(replaceControl, data)
+	if root, fault = decodeYAML(data); fault != nil {
+		if spaced, err := decodeYAML(tightKey.ReplaceAll(data, []byte("${1}"+spacedColon+"${2}"))); err == nil {
+			return spaced, nil
+		}
+	}
+	return root, fault
+}
+
+// tightKey matches a key as in {a:[1]}. YAML 1.2 allows it, but the library requires a space after the colon.
+var tightKey = regexp.MustCompile(`(?m)((?:^|[{,]) *[\w$-]+):([\[{])`)
+
+// spacedColon replaces the colon of a tightKey. Its white space is unusual, so that it can be removed from strings again.
+const spacedColon = ": \t \t "
+
+// decodeYAML returns the only document in a YAML text.
+func decodeYAML(data []byte) (*yaml.Node, *Error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var first, second yaml.Node
 	if err := decoder.Decode(&first); errors.Is(err, io.EOF) {
@@ -82,12 +136,16 @@ func parseYAML(data []byte) (root *yaml.Node, fault *Error) {
 	} else if err != nil {
 		return nil, yamlError(err)
 	}
-	if err := decoder.Decode(&second); err == nil {
-		return nil, errorAt(&second, "", "the file holds more than one YAML document")
-	} else if !errors.Is(err, io.EOF) {
-		return nil, yamlError(err)
+	for {
+		switch err := decoder.Decode(&second); {
+		case errors.Is(err, io.EOF):
+			return first.Content[0], nil
+		case err != nil:
+			return nil, yamlError(err)
+		case second.Content[0].ShortTag() != "!!null": // a file may end with "---"
+			return nil, &Error{Line: second.Line, Column: second.Column, Problem: "the file holds more than one YAML document"}
+		}
 	}
-	return first.Content[0], nil
 }
 
 var yamlErrorLine = regexp.MustCompile(`^line (\d+): `)
@@ -104,66 +162,14 @@ func yamlError(err error) *Error {
 	return fault
 }
 
-func errorAt(y *yaml.Node, p Pointer, format string, args ...any) *Error {
-	return &Error{Line: y.Line, Column: y.Column, Pointer: p, Problem: fmt.Sprintf(format, args...)}
-}
+// unreadable replaces the characters at which the YAML library would stop. They are errors only outside of comments,
+// descriptions and examples. Unicode reserves this code point for the internal use of programs.
+const unreadable = '\ufdd0'
 
-// convertNode converts a YAML node to a Node. p is the pointer to the node, for errors.
-func convertNode(y *yaml.Node, p Pointer) (*Node, *Error) {
-	if strings.Count(string(p), "/") > maxDepth {
-		return nil, errorAt(y, p, "the spec is nested deeper than %d levels", maxDepth)
+// replaceControl replaces a control character that YAML does not allow.
+func replaceControl(r rune) rune {
+	if unicode.IsControl(r) && r != '\n' && r != '\t' && r != '\u0085' || r == 0xfffe || r == 0xffff {
+		return unreadable
 	}
-	n := &Node{Line: y.Line, Column: y.Column}
-	switch tag := y.ShortTag(); {
-	case y.Kind == yaml.AliasNode:
-		return nil, errorAt(y, p, "YAML aliases are not supported; write the value of *%s here", y.Value)
-	case y.Kind == yaml.MappingNode && tag == "!!map":
-		return n, n.addFields(y, p)
-	case y.Kind == yaml.SequenceNode && tag == "!!seq":
-		n.Kind = Array
-		for i, item := range y.Content {
-			child, err := convertNode(item, p.Index(i))
-			if err != nil {
-				return nil, err
-			}
-			n.Items = append(n.Items, child)
-		}
-	case tag == "!!str" || tag == "!!timestamp" || tag == "!!merge": // OpenAPI has no dates: an unquoted date is a string
-		n.Kind, n.Text = String, y.Value
-	case tag == "!!null":
-		n.Kind = Null
-	case tag == "!!bool":
-		n.Kind, n.Text = Bool, strings.ToLower(y.Value)
-	case tag == "!!int" || tag == "!!float":
-		n.Kind, n.Text = Number, y.Value
-	default:
-		return nil, errorAt(y, p, "the YAML tag %s is not supported", tag)
-	}
-	if (n.Kind == Bool || n.Kind == Number) && !json.Valid([]byte(n.Text)) {
-		return nil, errorAt(y, p, "%q is not a %s in JSON", y.Value, n.Kind)
-	}
-	return n, nil
-}
-
-// addFields makes n an object with the fields of a YAML mapping.
-func (n *Node) addFields(y *yaml.Node, p Pointer) *Error {
-	n.Kind = Object
-	lines := map[string]int{}
-	for i := 0; i < len(y.Content); i += 2 {
-		key := y.Content[i]
-		if key.Kind != yaml.ScalarNode || key.ShortTag() == "!!null" || key.ShortTag() == "!!merge" {
-			return errorAt(key, p, "a key must be a string")
-		}
-		name := key.Value // status codes may be numbers: 200 and '200' are the same key
-		if line := lines[name]; line > 0 {
-			return errorAt(key, p, "duplicate key %q, first on line %d", name, line)
-		}
-		lines[name] = key.Line
-		value, err := convertNode(y.Content[i+1], p.To(name))
-		if err != nil {
-			return err
-		}
-		n.Fields = append(n.Fields, Field{Name: name, Value: value})
-	}
-	return nil
+	return r
 }

@@ -1,6 +1,7 @@
 package document
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -105,11 +106,27 @@ func (d *Document) IsHeader(parameter *Node, name string) bool {
 }
 
 // SchemaName returns the name of the component schema in a $ref, or in a value of a discriminator's mapping.
-func SchemaName(ref string) string { return strings.TrimPrefix(ref, "#/components/schemas/") }
+func SchemaName(ref string) string {
+	if name, ok := strings.CutPrefix(ref, "#/components/schemas/"); ok {
+		return unescape.Replace(name)
+	}
+	return ref
+}
+
+// SchemaPointer returns the pointer to a component schema.
+func SchemaPointer(name string) Pointer { return Pointer("/components/schemas").To(name) }
+
+// Component returns the pointer to the component that contains the node at p, or "".
+func (p Pointer) Component() Pointer {
+	if tokens := p.Tokens(); len(tokens) >= 3 && tokens[0] == "components" {
+		return Pointer("").To(tokens[:3]...)
+	}
+	return ""
+}
 
 // Error is an error in a spec, with its position.
 type Error struct {
-	File    string // the argument of Parse
+	File    string // the main file of the spec, or a file that it refers to
 	Line    int    // starts at 1; 0 if unknown
 	Column  int    // starts at 1; 0 if unknown
 	Pointer Pointer
@@ -138,6 +155,13 @@ func (e *Error) Error() string {
 	return text
 }
 
+// at returns a copy of the error with another pointer.
+func (e *Error) at(p Pointer) *Error {
+	c := *e
+	c.Pointer = p
+	return &c
+}
+
 // Errorf returns an error for the node at a pointer, with its line and column. A node that a repair added has
 // no line. The error then has the line of the nearest parent with a line.
 func (d *Document) Errorf(p Pointer, format string, args ...any) *Error {
@@ -147,7 +171,7 @@ func (d *Document) Errorf(p Pointer, format string, args ...any) *Error {
 	n := d.Root
 	for _, token := range p.Tokens() {
 		if n = n.child(token); n != nil && n.Line > 0 {
-			e.Line, e.Column = n.Line, n.Column
+			e.File, e.Line, e.Column = cmp.Or(n.File, d.File), n.Line, n.Column
 		}
 	}
 	return e
@@ -164,9 +188,10 @@ func (d *Document) operationUsing(p Pointer) string {
 	if tokens[0] == "paths" {
 		return d.Lookup(component).Get("operationId").Str()
 	}
+	seen := map[Pointer]bool{}
 	for _, item := range d.PathItems() {
 		for _, method := range Methods {
-			if d.refersTo(item.Get(method), component, map[Pointer]bool{}) {
+			if d.refersTo(item.Get(method), component, seen) {
 				return item.Get(method).Get("operationId").Str()
 			}
 		}

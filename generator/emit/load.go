@@ -1,6 +1,8 @@
 package emit
 
 import (
+	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,26 +16,46 @@ import (
 // types: the parameter with the idempotency key, error responses, response headers, webhooks and callbacks.
 func ConvertForCodegen(d *document.Document, keyHeader string) (*openapi3.T, error) {
 	spec := d.Clone()
+	spec.RemoveUnusedFields()
 	for _, item := range spec.PathItems() {
 		simplifyParameters(spec, item, keyHeader)
 		for _, method := range document.Methods {
 			if op := item.Get(method); op != nil {
-				op.Delete("callbacks")
 				simplifyParameters(spec, op, keyHeader)
 				pruneBodiesAndResponses(spec, op)
 			}
 		}
 	}
-	spec.Root.Delete("webhooks")
-	for _, section := range []string{"parameters", "requestBodies", "responses", "headers"} {
-		spec.Root.Get("components").Delete(section)
-	}
+	spec.RemoveUnusedComponents()
+	spec.WalkSchemas(func(_ document.Pointer, n *document.Node) { keepTypeKeywords(n) })
 	addDeprecationReasons(spec)
 	loaded, err := openapi3.NewLoader().LoadFromData(spec.Root.JSON())
 	if err != nil {
 		return nil, &document.Error{File: d.File, Problem: "kin-openapi cannot read the spec: " + err.Error()}
 	}
 	return loaded, nil
+}
+
+// typeKeywords are the keywords of a schema that have an effect on its Go type or on its doc comment.
+var typeKeywords = strings.Fields(`$ref type format enum const properties required additionalProperties items allOf anyOf oneOf
+	discriminator readOnly writeOnly deprecated title description example examples`)
+
+// unprintable matches the characters that Go does not allow in a comment, as JSON writes them.
+var unprintable = regexp.MustCompile(`\\u00[01]|\x{feff}`)
+
+// keepTypeKeywords removes the other keywords of a schema, because kin-openapi refuses some of their values. It also removes
+// examples that cannot become doc comments.
+func keepTypeKeywords(schema *document.Node) {
+	schema.Fields = slices.DeleteFunc(schema.Fields, func(f document.Field) bool {
+		switch f.Name {
+		case "example", "examples":
+			text := f.Value.JSON()
+			return f.Name == "examples" && f.Value.Kind != document.Array || json.Unmarshal(text, new(any)) != nil || unprintable.Match(text)
+		case "format":
+			return strings.ContainsAny(f.Value.Text, "\"`\n\t")
+		}
+		return !slices.Contains(typeKeywords, f.Name) && !strings.HasPrefix(f.Name, "x-") // the repairs add extensions
+	})
 }
 
 // simplifyParameters changes the parameters of an operation or a path item, so that each has a simple Go type,
@@ -59,15 +81,11 @@ func simplifyParameters(spec *document.Document, holder *document.Node, keyHeade
 }
 
 // pruneBodiesAndResponses replaces the $ref of a request body or a response by a copy. It removes the error responses,
-// and the schemas of request bodies that are neither JSON nor forms.
+// and the schemas of bodies that are neither JSON nor forms.
 func pruneBodiesAndResponses(spec *document.Document, op *document.Node) {
 	if body := op.Get("requestBody"); body != nil {
 		body = spec.Resolve(body).Clone()
-		for mediaType, media := range body.Get("content").Members() {
-			if !plan.IsJSON(mediaType) && mediaType != plan.FormType {
-				media.Delete("schema")
-			}
-		}
+		pruneContent(body)
 		op.Set("requestBody", body)
 	}
 	responses := document.NewObject()
@@ -75,11 +93,20 @@ func pruneBodiesAndResponses(spec *document.Document, op *document.Node) {
 		if strings.HasPrefix(status, "2") || status == "default" {
 			response = spec.Resolve(response).Clone()
 			response.Delete("headers")
-			response.Delete("links")
+			pruneContent(response)
 			responses.Set(status, response)
 		}
 	}
 	op.Set("responses", responses)
+}
+
+// pruneContent removes the schemas of a request body or a response that are neither JSON nor forms.
+func pruneContent(holder *document.Node) {
+	for mediaType, media := range holder.Get("content").Members() {
+		if !plan.IsJSON(mediaType) && mediaType != plan.FormType {
+			media.Delete("schema", "encoding")
+		}
+	}
 }
 
 // addDeprecationReasons adds a reason to each deprecated part of the spec. Without a reason, the doc comment that

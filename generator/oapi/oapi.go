@@ -7,6 +7,7 @@ package oapi
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"text/template"
 
@@ -21,6 +22,13 @@ func TypeName(name string) string {
 	lock.RLock()
 	defer lock.RUnlock()
 	return codegen.SchemaNameToTypeName(name)
+}
+
+// PathName returns the Go name of an inline schema: "Order_LineItem" for "order" and "line-item".
+func PathName(path []string) string {
+	lock.RLock()
+	defer lock.RUnlock()
+	return codegen.PathToTypeName(slices.Clone(path))
 }
 
 // Generate returns the Go types for the schemas of a spec, and calls visit for each operation. Templates may

@@ -1,54 +1,60 @@
 package plan
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// pathPattern replaces each parameter in a path by {}, because routers ignore the names of parameters.
-func pathPattern(path string) string {
-	segments := strings.Split(path, "/")
-	for i, s := range segments {
-		if strings.HasPrefix(s, "{") {
-			segments[i] = "{}"
-		}
-	}
-	return strings.Join(segments, "/")
-}
+var pathParameter = regexp.MustCompile(`\{[^{}/]+\}`)
 
-// checkDuplicateRoutes returns an error if two paths differ only in the names of their parameters. OpenAPI forbids them,
-// and a router would send all requests to the same operation.
-func (b *builder) checkDuplicateRoutes(p *Plan) error {
+// RouteProblems returns an error for each path of a spec that routers cannot match.
+func RouteProblems(d *document.Document) []*document.Error {
+	var problems []*document.Error
 	first := map[string]string{}
-	for _, op := range p.Operations {
-		route := op.Method + " " + pathPattern(op.Path)
-		if other, taken := first[route]; taken {
-			return b.doc.Errorf(document.Pointer("/paths").To(op.Path),
-				"the paths %s and %s differ only in the names of their parameters, and a %s request matches both", other, op.Path, op.Method)
+	for p := range d.Operations() {
+		path, method := p.Tokens()[1], strings.ToUpper(p.Last())
+		at, route := document.Pointer("/paths").To(path), method+" "+pathParameter.ReplaceAllString(path, "{}")
+		if problem := pathProblem(path); problem != "" {
+			problems = append(problems, d.Errorf(at, "%s", problem))
+		} else if other, taken := first[route]; taken { // OpenAPI forbids this
+			problems = append(problems, d.Errorf(at,
+				"the paths %s and %s differ only in the names of their parameters, and a %s request matches both", other, path, method))
 		}
-		first[route] = op.Path
+		first[route] = path
 	}
-	return nil
+	return problems
 }
 
-// checkPath returns an error if routers cannot match a path.
-func (b *builder) checkPath(at document.Pointer) error {
-	var names []string
-	for _, segment := range strings.Split(at.Last(), "/") {
-		open, end := strings.Count(segment, "{"), strings.Count(segment, "}")
-		whole := strings.HasPrefix(segment, "{") && strings.HasSuffix(segment, "}") && open == 1 && end == 1
+// pathProblem returns the reason why routers cannot match a path, or "".
+func pathProblem(path string) string {
+	for _, segment := range strings.Split(path, "/") {
 		switch {
-		case open+end > 0 && !whole:
-			return b.doc.Errorf(at, "path segment %q mixes a parameter with text, which routers cannot match", segment)
+		case strings.ContainsAny(segment, "{}") && pathParameter.FindString(segment) != segment:
+			return fmt.Sprintf("path segment %q mixes a parameter with text, which routers cannot match", segment)
 		case strings.Contains(segment, "*"):
-			return b.doc.Errorf(at, "path segment %q contains a *, which Echo treats as a wildcard", segment)
-		case slices.Contains(names, segment):
-			return b.doc.Errorf(at, "the path has the parameter %s twice", segment)
-		case whole:
-			names = append(names, segment)
+			return fmt.Sprintf("path segment %q contains a *, which Echo treats as a wildcard", segment)
 		}
+	}
+	names := pathParameter.FindAllString(path, -1)
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			return "the path has the parameter " + name + " twice"
+		}
+	}
+	return ""
+}
+
+func (b *builder) checkDuplicateRoutes(*Plan) error {
+	return document.Join(slices.DeleteFunc(RouteProblems(b.doc), func(e *document.Error) bool { return pathProblem(e.Pointer.Last()) != "" }))
+}
+
+func (b *builder) checkPath(at document.Pointer) error {
+	if problem := pathProblem(at.Last()); problem != "" {
+		return b.doc.Errorf(at, "%s", problem)
 	}
 	return nil
 }

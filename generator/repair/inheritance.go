@@ -3,6 +3,7 @@ package repair
 import (
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
 )
@@ -21,7 +22,14 @@ func isNull(n *document.Node) bool { return n.Get("type").Str() == "null" }
 // description to a $ref.
 func isWrappedRef(n *document.Node) bool {
 	all := n.Get("allOf").Elements()
-	return len(all) == 1 && all[0].Has("$ref") && !n.Has("properties") && !n.Has("required") && !slices.Contains(n.Get("type").Strings(), "null")
+	return len(all) == 1 && all[0].Has("$ref") && !n.Has("properties") && !n.Has("required") && !n.Has("items") && !isUnion(n) &&
+		!allowsMoreProperties(n) && !slices.Contains(n.Get("type").Strings(), "null")
+}
+
+// allowsMoreProperties reports whether a schema has additionalProperties other than false.
+func allowsMoreProperties(n *document.Node) bool {
+	extra := n.Get("additionalProperties")
+	return extra.True() || extra != nil && extra.Kind == document.Object
 }
 
 // replaceBaseSchemas replaces each base schema by the union of its subtypes. A base schema has a discriminator
@@ -30,41 +38,36 @@ func isWrappedRef(n *document.Node) bool {
 // which the subtypes extend.
 func (r *repairer) replaceBaseSchemas() {
 	fields := map[string]string{} // $ref of each base to the $ref of its fields
+	var bases []*document.Node
 	for _, component := range r.listSchemas() {
 		name, base := component.Name, component.Value
-		discriminator := base.Get("discriminator")
-		if discriminator == nil || isUnion(base) {
+		if !isBase(base) {
 			continue
 		}
-		own := base.Clone()
+		own, ownName := base.Clone(), uniqueName(name+"Base", r.schemas().Has)
 		own.Delete("discriminator")
-		ownName := name + "Base"
-		if r.schemas().Has(ownName) {
-			r.fail(schemaPointer(name), "rename the schema %s: the generator needs this name for the fields of %s", ownName, name)
-		}
 		r.schemas().Set(ownName, own)
-		fields[schemaPointer(name).Ref()] = schemaPointer(ownName).Ref()
-
-		union, mapping := document.NewArray(), document.NewObject()
-		for value, target := range discriminator.Get("mapping").Members() {
-			ref := schemaPointer(document.SchemaName(target.Str())).Ref()
-			if !slices.ContainsFunc(union.Items, func(variant *document.Node) bool { return variant.Get("$ref").Str() == ref }) {
-				union.Items = append(union.Items, document.NewObject("$ref", ref))
-			}
-			mapping.Set(value, document.NewString(ref))
-		}
-		base.Fields = slices.DeleteFunc(base.Fields, func(f document.Field) bool { return f.Name != "description" })
-		base.Set("oneOf", union)
-		base.Set("discriminator", document.NewObject("propertyName", discriminator.Get("propertyName"), "mapping", mapping))
-		r.report("base", schemaPointer(name), "it is the union of its %d subtypes now; %s has its own fields", len(union.Items), ownName)
+		fields[document.SchemaPointer(name).Ref()] = document.SchemaPointer(ownName).Ref()
+		base.Fields = slices.DeleteFunc(base.Fields, func(f document.Field) bool { return f.Name != "description" && f.Name != "discriminator" })
+		bases = append(bases, base)
 	}
+	subtypes := map[*document.Node]bool{}
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
-		if n.Has("discriminator") && (len(variants(n)) == 0 || slices.ContainsFunc(variants(n), func(variant *document.Node) bool {
-			return fields[variant.Get("$ref").Str()] != "" || !variant.Has("$ref")
-		})) {
-			r.fail(p, "a discriminator requires a mapping or a oneOf to component schemas without a discriminator of their own")
+		if !isBase(n) {
+			return
 		}
-		if isWrappedRef(n) {
+		r.addUnionOfSubtypes(n, fields)
+		for _, variant := range variants(n) {
+			subtypes[r.Resolve(variant)] = true
+		}
+		if slices.Contains(bases, n) {
+			own := document.SchemaName(fields[p.Ref()])
+			subtypes[r.schemas().Get(own)] = true
+			r.report("base", p, "it is the union of its %d subtypes now; %s has its own fields", len(variants(n)), own)
+		}
+	})
+	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		if isWrappedRef(n) && !subtypes[n] {
 			return
 		}
 		for _, member := range n.Get("allOf").Elements() {
@@ -73,6 +76,56 @@ func (r *repairer) replaceBaseSchemas() {
 			}
 		}
 	})
+}
+
+func isBase(n *document.Node) bool { return n.Get("discriminator").Has("mapping") && !isUnion(n) }
+
+// addUnionOfSubtypes adds a oneOf with the targets of its mapping to a base schema. fields is as in replaceBaseSchemas.
+func (r *repairer) addUnionOfSubtypes(base *document.Node, fields map[string]string) {
+	discriminator, union := base.Get("discriminator"), document.NewArray()
+	for _, target := range discriminator.Get("mapping").Members() {
+		p := document.SchemaPointer(document.SchemaName(target.Text))
+		target.Text = p.Ref()
+		// If the target is a base schema with the same discriminator, the value selects none of its subtypes.
+		if own := fields[p.Ref()]; own != "" && r.Lookup(p).At("discriminator", "propertyName").Str() == discriminator.Get("propertyName").Str() {
+			target.Text = own
+		}
+		if !slices.ContainsFunc(union.Items, func(variant *document.Node) bool { return variant.Get("$ref").Str() == target.Text }) {
+			union.Items = append(union.Items, document.NewObject("$ref", target.Text))
+		}
+	}
+	base.Delete("discriminator")
+	base.Set("oneOf", union)
+	base.Set("discriminator", discriminator)
+}
+
+// removeUnsupportedDiscriminators removes the discriminators that oapi-codegen refuses. The Go type of the union still keeps all
+// data, but lacks the methods that use the discriminator.
+func (r *repairer) removeUnsupportedDiscriminators() {
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		if !n.Has("discriminator") {
+			return
+		}
+		if reason := discriminatorProblem(n); reason != "" {
+			n.Delete("discriminator")
+			r.report("discriminator", p, "%s; the Go type has no discriminator", reason)
+		}
+	})
+}
+
+// discriminatorProblem returns the reason why oapi-codegen refuses the discriminator of a schema, or "".
+func discriminatorProblem(n *document.Node) string {
+	if len(variants(n)) == 0 || slices.ContainsFunc(variants(n), func(variant *document.Node) bool { return !variant.Has("$ref") }) {
+		return "its variants are not all component schemas"
+	}
+	names := n.At("discriminator", "propertyName").Str()
+	for value := range n.At("discriminator", "mapping").Members() {
+		names += value
+	}
+	if strings.ContainsAny(names, "\"`\\") || strings.ContainsFunc(names, unicode.IsControl) {
+		return "the discriminator has a quote, a backslash or a control character"
+	}
+	return ""
 }
 
 // addDiscriminators adds a discriminator to each union of subtypes of the same base schema. It also adds
@@ -130,88 +183,5 @@ func (r *repairer) addMissingSubtypes(p document.Pointer, union, base, mapping *
 		list.Items = append(list.Items, document.NewObject("$ref", target))
 		mapping.Set(value, target)
 		r.report("subtype", p, "the discriminator maps %s to %s, which was in no union; this union contains it now", value, document.SchemaName(target.Str()))
-	}
-}
-
-// Limits of mergeAllOf. They stop it if a schema contains itself by an allOf.
-const maxMerges, maxDepth = 50_000, 200
-
-// mergeAllOf replaces each allOf by one schema with the fields of all its members. oapi-codegen also merges
-// them, but it drops a property that two members describe.
-func (r *repairer) mergeAllOf() {
-	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
-		if !n.Has("allOf") || r.err != nil {
-			return
-		}
-		if isWrappedRef(n) {
-			n.Delete("type")
-			target := n
-			for depth := 0; isWrappedRef(target); depth++ {
-				if depth > maxDepth {
-					r.fail(p, "an allOf contains itself")
-					return
-				}
-				target = r.Resolve(target.Get("allOf").Elements()[0])
-			}
-			return
-		}
-		if r.merges++; r.merges > maxMerges || strings.Count(string(p), "/") > maxDepth {
-			r.fail(p, "an allOf contains itself")
-			return
-		}
-		merged := document.NewObject()
-		r.mergeSchema(merged, n, p, 0)
-		n.Fields = merged.Fields
-	})
-}
-
-// typeKeywords are the keywords that determine the Go type. mergeAllOf returns an error if two schemas have
-// different values of such a keyword. Other keywords, such as maxLength, only reduce the valid values, so it
-// keeps the first value.
-var typeKeywords = []string{"type", "format", "items", "additionalProperties", "oneOf", "anyOf", "discriminator"}
-
-// mergeSchema adds the fields of the schema n, and of all schemas in its allOf, to the schema into.
-func (r *repairer) mergeSchema(into, n *document.Node, p document.Pointer, depth int) {
-	if depth > maxDepth {
-		r.fail(p, "an allOf contains itself")
-	}
-	if n.IsRawJSON() {
-		r.fail(p, "an allOf contains a schema that is raw JSON; list this schema under raw, too")
-	}
-	if r.err != nil {
-		return
-	}
-	for _, member := range n.Get("allOf").Elements() {
-		r.mergeSchema(into, r.Resolve(member), p, depth+1)
-		into.Delete("description", "title", "example", "examples", "deprecated", "default") // of the member
-	}
-	for name, value := range n.Members() {
-		old := into.Get(name)
-		switch {
-		case name == "allOf":
-		case old == nil || slices.Contains(allowedWithRef, name) && name != "$ref":
-			into.Set(name, value.Clone())
-		case name == "properties":
-			for property, schema := range value.Members() {
-				first := old.Get(property)
-				switch {
-				case first == nil:
-					old.Set(property, schema.Clone())
-				case string(first.JSON()) == string(schema.JSON()):
-				case first.Has("$ref") || schema.Has("$ref"):
-					r.fail(p, "the schemas of an allOf have different schemas of the property %s", property)
-				default:
-					r.mergeSchema(first, schema, p.To(name, property), depth+1)
-				}
-			}
-		case name == "required":
-			for _, item := range value.Elements() {
-				if !slices.Contains(old.Strings(), item.Text) {
-					old.Items = append(old.Items, item)
-				}
-			}
-		case string(old.JSON()) != string(value.JSON()) && slices.Contains(typeKeywords, name):
-			r.fail(p, "the schemas of an allOf have different values of %s", name)
-		}
 	}
 }

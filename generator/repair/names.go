@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/oapi"
@@ -44,28 +45,15 @@ func (r *repairer) moveToComponents(holder *document.Node, name string) {
 		name = ref.Last()
 	}
 	for mediaType, media := range r.Resolve(holder).Get("content").Members() {
-		schema, tag := media.Get("schema"), goNameSuffix(mediaType)
+		schema := media.Get("schema")
 		hasType := typeOf(schema) == "object" || typeOf(schema) == "array" || isUnion(schema) || schema.Has("allOf")
-		if !hasType || schema.Has("x-go-type") || tag != "Formdata" && !strings.HasSuffix(strings.ToLower(tag), "json") {
-			continue
+		if hasType && !schema.Has("x-go-type") && hasSchemaType(mediaType) {
+			r.moveToComponent(schema, name)
 		}
-		if r.schemas() == nil {
-			if !r.Root.Has("components") {
-				r.Root.Set("components", document.NewObject())
-			}
-			r.Root.Get("components").Set("schemas", document.NewObject())
-		}
-		unique := name
-		for n := 2; r.schemas().Has(unique); n++ {
-			unique = fmt.Sprint(name, n)
-		}
-		moved := *schema
-		r.schemas().Set(unique, &moved)
-		schema.Fields = []document.Field{{Name: "$ref", Value: document.NewString(schemaPointer(unique).Ref())}}
 	}
 }
 
-// renameConflictingSchemas renames a component schema if another schema, an operation or the generated code
+// renameConflictingSchemas renames a component schema if it has no Go name, or if another schema, an operation or the generated code
 // already uses its Go name.
 func (r *repairer) renameConflictingSchemas() {
 	taken := r.operationGoNames()
@@ -73,20 +61,47 @@ func (r *repairer) renameConflictingSchemas() {
 		taken[name] = true
 	}
 	for _, schema := range r.listSchemas() {
-		unique := schema.Name
-		for n := 1; taken[oapi.TypeName(unique)]; n++ {
-			unique = schema.Name + "Schema"
-			if n > 1 {
-				unique += fmt.Sprint(n)
-			}
+		name, goName := schema.Name, oapi.TypeName(schema.Name)
+		if strings.ContainsAny(name, "/~%#?\"`\\") || strings.ContainsFunc(name, unicode.IsControl) { // oapi-codegen cannot follow the $ref
+			name = goName
 		}
-		taken[oapi.TypeName(unique)] = true
-		if unique != schema.Name {
-			r.report("name", schemaPointer(schema.Name), "the Go name %s is taken; its Go name is %s",
-				oapi.TypeName(schema.Name), oapi.TypeName(unique))
-			r.renameSchema(schema.Name, unique)
+		if !token.IsExported(goName) {
+			name = ""
+		}
+		if name == "" || taken[goName] || name != schema.Name && r.schemas().Has(name) {
+			name = uniqueName(name+"Schema", func(name string) bool { return taken[oapi.TypeName(name)] || r.schemas().Has(name) })
+			problem := "the Go name " + goName + " is taken"
+			if !token.IsExported(goName) {
+				problem = "its name is no Go name"
+			}
+			r.report("name", document.SchemaPointer(schema.Name), "%s; its Go name is %s", problem, oapi.TypeName(name))
+		}
+		taken[oapi.TypeName(name)] = true
+		if name != schema.Name {
+			r.renameSchema(schema.Name, name)
 		}
 	}
+}
+
+// applySchemaGoNames gives component schemas the names in their x-go-name, if the configuration asks for it.
+func (r *repairer) applySchemaGoNames() {
+	done := map[position]bool{} // the fields of a base schema have the position of the base schema
+	for _, schema := range r.listSchemas() {
+		if name := r.goNameOf(schema.Value); r.useGoNames && name != "" && name != schema.Name && !done[positionOf(schema.Value)] {
+			name = uniqueName(name, r.schemas().Has)
+			r.report("name", document.SchemaPointer(schema.Name), "its Go name is %s, by x-go-name", name)
+			r.renameSchema(schema.Name, name)
+		}
+		done[positionOf(schema.Value)] = true
+	}
+}
+
+// goNameOf returns the x-go-name of a schema or a parameter as an exported name, or "".
+func (r *repairer) goNameOf(n *document.Node) string {
+	if name := r.goNames[positionOf(n)]; name != "" && token.IsExported(oapi.TypeName(name)) {
+		return oapi.TypeName(name)
+	}
+	return ""
 }
 
 // operationGoNames returns the names of the Go types that oapi-codegen and the templates declare for operations.
@@ -127,8 +142,9 @@ func goNameSuffix(mediaType string) string {
 // renameSchema renames a component schema and all references to it.
 func (r *repairer) renameSchema(from, to string) {
 	r.schemas().Rename(from, to)
-	oldRef, newRef := schemaPointer(from).Ref(), document.NewString(schemaPointer(to).Ref())
+	oldRef, newRef := document.SchemaPointer(from).Ref(), document.NewString(document.SchemaPointer(to).Ref())
 	r.WalkStructure(func(_ document.Pointer, n *document.Node) {
+		keepDiscriminatorValue(n, from)
 		if n.Get("$ref").Str() == oldRef {
 			n.Set("$ref", newRef)
 		}
@@ -138,6 +154,24 @@ func (r *repairer) renameSchema(from, to string) {
 			}
 		}
 	})
+}
+
+// keepDiscriminatorValue adds a variant to the mapping of a union, if it is missing there. Otherwise a new name of the variant
+// would change its value of the discriminator.
+func keepDiscriminatorValue(union *document.Node, variant string) {
+	discriminator, ref := union.Get("discriminator"), document.SchemaPointer(variant).Ref()
+	if discriminator == nil || !slices.ContainsFunc(variants(union), func(n *document.Node) bool { return n.Get("$ref").Str() == ref }) {
+		return
+	}
+	for value, target := range discriminator.Get("mapping").Members() {
+		if value == variant || target.Str() == ref {
+			return
+		}
+	}
+	if !discriminator.Has("mapping") {
+		discriminator.Set("mapping", document.NewObject())
+	}
+	discriminator.Get("mapping").Set(variant, document.NewString(ref))
 }
 
 // applyRenames gives component schemas the Go names that the configuration lists.
@@ -151,7 +185,7 @@ func (r *repairer) applyRenames(renames map[string]string) {
 		case r.schemas().Has(to):
 			r.err = fmt.Errorf("renames: %s: the spec already has a schema %s", from, to)
 		default:
-			r.report("name", schemaPointer(from), "its Go name is %s, by configuration", to)
+			r.report("name", document.SchemaPointer(from), "its Go name is %s, by configuration", to)
 			r.renameSchema(from, to)
 		}
 	}

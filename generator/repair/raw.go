@@ -18,6 +18,59 @@ func makeRawJSON(n *document.Node) {
 	n.Set("x-go-type-skip-optional-pointer", document.NewBool(true))
 }
 
+// noType is the reason for a schema that allows any value. Raw JSON is its exact Go type, so it needs no warning.
+const noType = "it has no type"
+
+// keepRaw makes a schema raw JSON because it has no good Go type.
+func (r *repairer) keepRaw(p document.Pointer, n *document.Node, reason string) {
+	makeRawJSON(n)
+	if reason != noType {
+		n.RawReason = reason
+	}
+	r.report("raw", p, "%s; it is raw JSON now", reason)
+}
+
+// KeepRaw makes the schema at a pointer of a repaired spec raw JSON.
+func KeepRaw(d *document.Document, p document.Pointer, reason string) Repair {
+	r := &repairer{Document: d}
+	r.keepRaw(p, d.Lookup(p), reason)
+	return r.repairs[0]
+}
+
+// WalkTyped calls visit for each schema of a repaired spec that has a Go type in the generated code. These are the schemas
+// of parameters, and those of JSON and forms in requests and in success responses.
+func WalkTyped(d *document.Document, visit func(document.Pointer, *document.Node)) {
+	used := d.UsedComponents(hasNoGoType)
+	d.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		if component := p.Component(); (component == "" || used[component]) && !hasNoGoType(p) && p.UnusedField() == "" {
+			visit(p, n)
+		}
+	})
+}
+
+// hasNoGoType reports whether a pointer leads into an error response, a response header, or a body that is text or bytes.
+func hasNoGoType(p document.Pointer) bool {
+	tokens := p.Tokens()
+	if len(tokens) < 3 || tokens[1] == "schemas" {
+		return false
+	}
+	for i := 3; i < len(tokens)-1 && tokens[i] != "schema"; i++ {
+		switch next := tokens[i+1]; {
+		case tokens[i] == "headers",
+			tokens[i] == "responses" && !strings.HasPrefix(next, "2") && next != "default",
+			tokens[i] == "content" && !hasSchemaType(next):
+			return true
+		}
+	}
+	return false
+}
+
+// hasSchemaType reports whether the schema of a body with this media type determines its Go type.
+func hasSchemaType(mediaType string) bool {
+	base, _, _ := strings.Cut(strings.ToLower(mediaType), ";")
+	return strings.HasSuffix(strings.TrimSpace(base), "json") || base == "application/x-www-form-urlencoded"
+}
+
 // applyRawOption makes the schemas with the given names raw JSON, and the schemas that extend them by an allOf.
 func (r *repairer) applyRawOption(names []string) {
 	reasons := map[string]string{} // by $ref
@@ -26,12 +79,12 @@ func (r *repairer) applyRawOption(names []string) {
 			r.err = fmt.Errorf("raw: the spec has no schema %s", name)
 			return
 		}
-		reasons[schemaPointer(name).Ref()] = "it is raw JSON, by configuration"
+		reasons[document.SchemaPointer(name).Ref()] = "it is raw JSON, by configuration"
 	}
 	for before := -1; before < len(reasons); {
 		before = len(reasons)
 		for _, schema := range r.listSchemas() {
-			ref := schemaPointer(schema.Name).Ref()
+			ref := document.SchemaPointer(schema.Name).Ref()
 			for _, member := range schema.Value.Get("allOf").Elements() {
 				if reasons[ref] == "" && reasons[member.Get("$ref").Str()] != "" {
 					reasons[ref] = "it is raw JSON because it extends " + document.SchemaName(member.Get("$ref").Str())
@@ -40,9 +93,9 @@ func (r *repairer) applyRawOption(names []string) {
 		}
 	}
 	for _, schema := range r.listSchemas() {
-		if reason := reasons[schemaPointer(schema.Name).Ref()]; reason != "" {
+		if reason := reasons[document.SchemaPointer(schema.Name).Ref()]; reason != "" {
 			makeRawJSON(schema.Value)
-			r.report("raw", schemaPointer(schema.Name), "%s", reason)
+			r.report("raw", document.SchemaPointer(schema.Name), "%s", reason)
 		}
 	}
 }
@@ -56,8 +109,7 @@ func (r *repairer) keepUntypedAsRaw() {
 			return
 		}
 		if reason := reasons[n]; reason != "" {
-			makeRawJSON(n)
-			r.report("raw", p, "%s; it is raw JSON now", reason)
+			r.keepRaw(p, n, reason)
 			return
 		}
 		removeUnsupportedEnum(n)
@@ -110,17 +162,31 @@ func (r *repairer) reasonForRawJSON(p document.Pointer, n *document.Node) string
 	case n.Has("$ref") || isNull(n) && (parent == "oneOf" || parent == "anyOf"):
 		return ""
 	case len(types) == 0 && !n.Has("allOf") && !isUnion(n):
-		return "it has no type"
+		return noType
+	case isNull(n):
+		return "its only value is null"
 	case len(types) > 0 && typeOf(n) == "":
 		return "it has the types " + strings.Join(types, " and ")
 	case n.Has("oneOf") && n.Has("anyOf"):
 		return "it has a oneOf and an anyOf"
-	case isUnion(n) && (len(variants(n)) == 0 || slices.ContainsFunc(variants(n), func(variant *document.Node) bool { return r.allowsNull(variant, 0) })):
+	case isUnion(n) && len(variants(n)) == 0:
+		return "its union has no variant other than null"
+	case slices.ContainsFunc(variants(n), r.isUntyped):
+		if len(variants(n)) == 1 && !n.Has("type") && !n.Has("properties") {
+			return noType
+		}
+		return "a variant of its union has no type"
+	case slices.ContainsFunc(variants(n), func(variant *document.Node) bool { return r.allowsNull(variant, 0) }):
 		return "a member of its union may be null"
 	case tokens[len(tokens)-3] == "content" && r.allowsNull(n, 0):
 		return "the body may be null"
 	}
 	return ""
+}
+
+// isUntyped reports whether a schema allows all JSON types.
+func (r *repairer) isUntyped(n *document.Node) bool {
+	return !slices.ContainsFunc([]string{"type", "allOf", "anyOf", "oneOf", "x-go-type"}, r.Resolve(n).Has)
 }
 
 // fitsIntegerFormat reports whether the Go type of an integer format, such as uint8, can hold a value. The default is int64.
@@ -181,7 +247,7 @@ func removeUnsupportedEnum(n *document.Node) {
 		enum.Items = slices.DeleteFunc(enum.Items, func(v *document.Node) bool { return v.Kind == document.Null })
 	}
 	for _, value := range append(enum.Elements(), n.Get("const")) {
-		if value != nil && (value.Kind != document.String || oapi.TypeName(value.Text) == "") {
+		if value != nil && (value.Kind != document.String || oapi.TypeName(value.Text) == "" || strings.ContainsFunc(value.Text, unicode.IsControl)) {
 			n.Delete("enum", "const")
 		}
 	}

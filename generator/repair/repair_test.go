@@ -1,7 +1,6 @@
 package repair_test
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -174,27 +173,6 @@ func TestUnionGetsMissingSubtype(t *testing.T) {
 	}
 	if !slices.ContainsFunc(repairs, func(r repair.Repair) bool { return r.Name == "subtype" && r.Pointer == "/components/schemas/Most" }) {
 		t.Errorf("the repair is not reported: %v", repairs)
-	}
-}
-
-func TestUnsupportedSpecs(t *testing.T) {
-	t.Parallel()
-	for source, want := range map[string]string{
-		withSchemas("3.1.0", "A: {allOf: [{$ref: '#/components/schemas/B'}]}", "B: {allOf: [{$ref: '#/components/schemas/A'}]}"):                                                  "api.yaml:11:8: an allOf contains itself",
-		withSchemas("3.1.0", "A: {allOf: [{$ref: '#/components/schemas/B'}, {type: object}]}", "B: {allOf: [{$ref: '#/components/schemas/A'}, {type: object}]}"):                  "api.yaml:11:8: an allOf contains itself",
-		withSchemas("3.1.0", "A: {type: object, properties: {a: {allOf: [{$ref: '#/components/schemas/A'}], properties: {b: {type: string}}}}}"):                                  "api.yaml:11:39: an allOf contains itself",
-		withSchemas("3.1.0", "A: {allOf: [{type: string}, {type: object}]}"):                                                                                                      "api.yaml:11:8: the schemas of an allOf have different values of type",
-		withSchemas("3.1.0", "A: {allOf: [{properties: {a: {$ref: '#/components/schemas/B'}}}, {properties: {a: {type: object}}}]}", "B: {type: object}"):                         "different schemas of the property a",
-		withSchemas("3.1.0", "A: {type: object, properties: {a: {$ref: '#/components/schemas/B', nullable: true}}}", "B: {type: string}"):                                         "api.yaml:11:39: nullable next to a $ref is not supported",
-		withSchemas("3.1.0", "A: {type: object, properties: {a-b: {type: string}, a_b: {type: string}}}"):                                                                         "api.yaml:11:62: the properties a-b and a_b have the same Go name AB",
-		withSchemas("3.1.0", "A: {type: object, discriminator: {propertyName: t}, properties: {t: {type: string}}}"):                                                              "api.yaml:11:8: a discriminator requires",
-		withSchemas("3.1.0", "A: {oneOf: [{type: object, properties: {t: {type: string}}}], discriminator: {propertyName: t}}"):                                                   "api.yaml:11:8: a discriminator requires",
-		withOperation("responses: {'200': {description: d, headers: {q: {$ref: '#/components/parameters/q'}}}}", "parameters: {q: {name: q, in: query, schema: {type: string}}}"): "#/components/parameters/q is not a header",
-	} {
-		_, err := repair.Apply(parse(t, source), repair.Options{})
-		if fault, ok := errors.AsType[*document.Error](err); !ok || !strings.Contains(fault.Error(), want) || fault.Line == 0 || fault.Pointer == "" {
-			t.Errorf("%s\nerror %v, want %q", source, err, want)
-		}
 	}
 }
 

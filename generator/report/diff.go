@@ -30,7 +30,7 @@ type Change struct {
 }
 
 // Compare lists the differences between the interfaces that two specs define. It ignores descriptions,
-// examples, extensions, and the order of fields, parameters and values.
+// examples, extensions, and the order of fields, parameters and values. It also lists the schemas that become raw JSON in Go.
 func Compare(old, new *generator.Analysis) Diff {
 	d := Diff{Old: Describe(old), New: Describe(new), Changes: []Change{}}
 	oldInterface, newInterface := operationsAndComponents(old), operationsAndComponents(new)
@@ -38,6 +38,7 @@ func Compare(old, new *generator.Analysis) Diff {
 	d.addUsages(oldInterface)
 	d.addUsages(newInterface)
 	d.addChanges("", "", oldInterface, newInterface)
+	d.addRawChanges(old, new)
 	return d
 }
 
@@ -72,6 +73,7 @@ func operationsAndComponents(a *generator.Analysis) *document.Node {
 // them. It removes false booleans, replaces an enum with one value by a const, and adds the required properties
 // of the schemas in an allOf.
 func normalizeKeywords(spec *document.Document, n *document.Node) {
+	n.Delete("x-go-name")
 	for _, name := range []string{"required", "nullable", "deprecated"} {
 		if value := n.Get(name); value != nil && value.Kind == document.Bool && !value.True() {
 			n.Delete(name)

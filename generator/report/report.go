@@ -20,6 +20,7 @@ type Report struct {
 	Spec       Spec            `json:"spec"`
 	Operations []Operation     `json:"operations"`
 	Repairs    []repair.Repair `json:"repairs"`
+	Warnings   []string        `json:"warnings"`
 }
 
 // Spec describes a spec as a whole.
@@ -50,7 +51,7 @@ type Operation struct {
 
 // New returns the report on an analysed spec.
 func New(a *generator.Analysis) Report {
-	r := Report{Spec: Describe(a), Operations: []Operation{}, Repairs: a.Repairs}
+	r := Report{Spec: Describe(a), Operations: []Operation{}, Repairs: a.Repairs, Warnings: append([]string{}, a.Warnings...)}
 	for _, op := range a.Plan.Operations {
 		secrets := []string{}
 		for _, secret := range op.Secrets {

@@ -221,5 +221,8 @@ func repairLines(a *generator.Analysis) []byte {
 	for _, r := range a.Repairs {
 		fmt.Fprintf(&out, "%s %s\n    %s\n", r.Name, r.Pointer, r.Reason)
 	}
+	for _, warning := range a.Warnings {
+		fmt.Fprintf(&out, "warning: %s\n", warning)
+	}
 	return out.Bytes()
 }

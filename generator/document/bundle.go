@@ -1,0 +1,251 @@
+package document
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// sections has the section of #/components for each type of object that can be a component.
+var sections = map[string]string{
+	"schema": "schemas", "parameter": "parameters", "header": "headers", "request body": "requestBodies", "response": "responses",
+	"link": "links", "callback": "callbacks", "security scheme": "securitySchemes",
+}
+
+// maxRefs limits the length of a chain of $ref.
+const maxRefs = 100
+
+// bundler copies the targets of references into the spec. It records an error in the node with the reference, and continues.
+type bundler struct {
+	*files
+	spec       *Document
+	components map[componentKey]Pointer // the component for each target
+	added      []addedComponent
+	taken      map[Pointer]bool // the names of the components
+	inlined    int              // number of references that were replaced by their targets
+}
+
+// componentKey identifies a target of references, by its node in files.
+type componentKey struct {
+	valueType string
+	target    *Node
+}
+
+// addedComponent is a copy of a target that is no component of the main file.
+type addedComponent struct {
+	valueType, name string
+	node            *Node
+}
+
+// bundle changes the spec so that each $ref leads to one of its components. Other targets, in the same file or in other
+// files, become components. Targets that cannot be components, such as path items, replace their $ref.
+func (d *Document) bundle() {
+	b := &bundler{files: newFiles(d), spec: d, components: map[componentKey]Pointer{}, taken: map[Pointer]bool{}}
+	b.registerComponents()
+	b.rewrite("spec", d.Root, 0)
+	for i := 0; i < len(b.added); i++ { // rewrite adds further components
+		c := b.added[i]
+		b.rewrite(c.valueType, c.node, 0)
+		d.Root.object("components").object(sections[c.valueType]).Set(c.name, c.node)
+	}
+}
+
+// registerComponents records the components of the main file. If a component is only a $ref to another file, the target
+// takes its place and so gets its name.
+func (b *bundler) registerComponents() {
+	b.inline(b.spec.Root.Get("components"))
+	for valueType, section := range sections {
+		components := b.spec.Root.At("components", section)
+		b.inline(components)
+		for name, n := range components.Members() {
+			p := Pointer("/components").To(section, name)
+			b.taken[p] = true
+			original, _ := b.find(b.spec.File, p, 0)
+			b.components[componentKey{valueType, original}] = p
+			if len(n.Fields) != 1 || !hasRef(n) {
+				continue
+			}
+			target, _ := b.resolve(n.Get("$ref"), 0)
+			if key := (componentKey{valueType, target}); target != nil && target.File != n.File && target.File != b.spec.File && b.components[key] == "" {
+				b.components[key] = p
+				*n = *target.Clone()
+			}
+		}
+	}
+}
+
+func hasRef(n *Node) bool { return n.Has("$ref") && n.Get("$ref").Kind == String }
+
+// rewrite changes the references in a node and below it.
+func (b *bundler) rewrite(valueType string, n *Node, depth int) {
+	if _, isCollection := elementType(valueType); !isCollection && objects[valueType] == nil {
+		return
+	}
+	if depth > maxDepth { // a callback contains its own path item
+		n.Fields, n.Items = nil, nil
+		n.setFault("the spec is nested deeper than %d levels", maxDepth)
+	}
+	if sections[valueType] == "" {
+		b.inline(n)
+	} else if hasRef(n) {
+		b.rewriteRef(valueType, n.Get("$ref"))
+	}
+	if valueType == "schema" && n.Has("discriminator") {
+		b.rewriteMapping(n)
+	}
+	for name, value := range n.Members() {
+		b.rewrite(childType(valueType, name), value, depth+1)
+	}
+	for _, item := range n.Items {
+		b.rewrite(childType(valueType, ""), item, depth+1)
+	}
+}
+
+// inline replaces the $ref of a node by the content of its target. Fields beside the $ref remain.
+func (b *bundler) inline(n *Node) {
+	const maxInlined = 20_000
+	for hops := 0; hasRef(n); hops++ {
+		ref := n.Get("$ref")
+		n.Delete("$ref")
+		target, _ := b.resolve(ref, 0)
+		if b.inlined++; hops == maxRefs || b.inlined > maxInlined {
+			ref.setFault("circular $ref %q", ref.Text)
+		}
+		switch {
+		case ref.fault != nil:
+			n.fault = ref.fault
+		case len(n.Fields) == 0 && n.fault == nil:
+			*n = *target.Clone()
+		default:
+			n.addMissingFields(target.Clone())
+		}
+	}
+}
+
+// rewriteRef makes a reference lead to a component.
+func (b *bundler) rewriteRef(valueType string, ref *Node) {
+	target, at := b.resolve(ref, 0)
+	// Only schemas keep their chains of $ref, because each has a Go name.
+	for hops := 0; valueType != "schema" && hasRef(target); hops++ {
+		next := target.Get("$ref")
+		if target, at = b.resolve(next, 0); target == nil {
+			ref.fault = next.fault
+		} else if hops == maxRefs {
+			ref.setFault("circular $ref %q", ref.Text)
+			return
+		}
+	}
+	if target == nil {
+		return
+	}
+	found := typeAt(at)
+	switch {
+	case valueType == "header" && found == "parameter": // Iceberg's spec has this; package repair corrects it
+		valueType = found
+	case valueType == "schema" && slices.ContainsFunc([]string{"type", "properties", "allOf", "oneOf", "anyOf"}, target.Has):
+		// Gravitino's spec has schemas in the section for responses.
+	case target.Has("openapi") || at != "" && found != "" && found != valueType:
+		ref.setFault("$ref %q does not lead to a %s", ref.Text, valueType)
+		return
+	}
+	ref.Text = b.componentFor(valueType, target, at).Ref()
+}
+
+// typeAt returns the type that OpenAPI requires at a pointer into a spec, or "".
+func typeAt(p Pointer) string {
+	valueType := "spec"
+	for _, token := range p.Tokens() {
+		valueType = childType(valueType, token)
+	}
+	return valueType
+}
+
+// componentFor returns the component for a target, and adds it if necessary. at is the pointer to the target in its file.
+func (b *bundler) componentFor(valueType string, target *Node, at Pointer) Pointer {
+	key := componentKey{valueType, target}
+	if p := b.components[key]; p != "" {
+		return p
+	}
+	section, name := Pointer("/components").To(sections[valueType]), nameFor(target, at)
+	if b.taken[section.To(name)] && at != "" && target.File != b.spec.File {
+		name = nameFor(target, "") + "_" + name
+	}
+	p := section.To(name)
+	for n := 2; b.taken[p]; n++ {
+		p = section.To(fmt.Sprint(name, n))
+	}
+	b.components[key], b.taken[p] = p, true
+	b.added = append(b.added, addedComponent{valueType, p.Last(), target.Clone()})
+	if valueType == "schema" && target.Has("discriminator") && !target.Get("discriminator").Has("mapping") {
+		b.addSubtypes(target)
+	}
+	return p
+}
+
+// addSubtypes adds the schemas that extend a base schema in its file. Without a mapping, no reference leads to them.
+func (b *bundler) addSubtypes(base *Node) {
+	schemas, _ := b.find(base.File, "/components/schemas", 0)
+	for name, schema := range schemas.Members() {
+		for _, member := range schema.Get("allOf").Elements() {
+			if !hasRef(member) {
+				continue
+			}
+			if target, _ := b.resolve(member.Get("$ref"), 0); target == base {
+				b.componentFor("schema", schema, SchemaPointer(name))
+			}
+		}
+	}
+}
+
+// nameFor returns a name for the component of a target: the name of its file if it is the whole file, its own name if it is
+// a definition, and otherwise the names on its path.
+func nameFor(target *Node, at Pointer) string {
+	tokens := at.Tokens()
+	if at.Component() != "" {
+		tokens = tokens[2:]
+	}
+	var words []string
+	for i, token := range tokens {
+		switch isLast := i == len(tokens)-1; {
+		case !isLast && (token == "$defs" || token == "definitions" || token == "schemas"):
+			words = nil
+		case isLast || !slices.Contains([]string{"paths", "properties", "content", "application/json", "schema"}, token):
+			words = append(words, token)
+		}
+	}
+	file := strings.TrimSuffix(filepath.Base(target.File), filepath.Ext(target.File))
+	words = strings.FieldsFunc(cmp.Or(strings.Join(words, "_"), file), func(r rune) bool { return strings.ContainsRune("/{}", r) })
+	return strings.Join(words, "_")
+}
+
+// rewriteMapping makes the values of a discriminator's mapping lead to components. If a variant without a mapping gets
+// another name, the mapping keeps its original name, because clients send it.
+func (b *bundler) rewriteMapping(schema *Node) {
+	discriminator := schema.Get("discriminator")
+	mapped := map[string]bool{}
+	for _, target := range discriminator.Get("mapping").Members() {
+		if target.Kind != String {
+			continue
+		}
+		if named, _ := b.find(target.File, SchemaPointer(target.Text), 0); named != nil {
+			target.Text = b.componentFor("schema", named, SchemaPointer(target.Text)).Ref()
+		} else if b.taken[SchemaPointer(target.Text)] {
+			target.Text = SchemaPointer(target.Text).Ref()
+		} else if strings.ContainsAny(target.Text, "#./") {
+			b.rewriteRef("schema", target)
+		}
+		mapped[target.Text] = true
+	}
+	for _, variant := range schema.variants() {
+		if !hasRef(variant) {
+			continue
+		}
+		if target, at := b.resolve(variant.Get("$ref"), 0); target != nil && at != "" {
+			if p := b.componentFor("schema", target, at); !mapped[p.Ref()] && p.Last() != at.Last() && !discriminator.Get("mapping").Has(at.Last()) {
+				discriminator.object("mapping").Set(at.Last(), NewString(p.Ref()))
+			}
+		}
+	}
+}

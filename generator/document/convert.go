@@ -1,0 +1,151 @@
+package document
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const (
+	// maxDepth limits how deeply the values of a spec are nested.
+	maxDepth = 250
+	// maxCopies limits the number of values that the YAML aliases of a file stand for. Without a limit, a few
+	// lines of nested aliases would fill the memory. A long string counts as several values.
+	maxCopies     = 200_000
+	bytesPerValue = 100
+)
+
+// converter converts the nodes of a YAML file. It records an error in the node, and continues.
+type converter struct {
+	file    string
+	open    map[*yaml.Node]bool // the anchors that contain the current node
+	aliases int                 // number of aliases that contain the current node
+	copies  int                 // see maxCopies
+}
+
+func (c *converter) convert(y *yaml.Node, depth int) *Node {
+	n := &Node{Kind: Null, File: c.file, Line: y.Line, Column: y.Column}
+	if y.Anchor != "" {
+		c.open[y] = true
+		defer delete(c.open, y)
+	}
+	if c.aliases > 0 {
+		c.copies += 1 + len(y.Value)/bytesPerValue
+	}
+	switch tag := y.ShortTag(); {
+	case depth > maxDepth:
+		n.setFault("the spec is nested deeper than %d levels", maxDepth)
+	case y.Kind == yaml.AliasNode:
+		c.expandAlias(n, y, depth)
+	case y.Kind == yaml.MappingNode && tag == "!!map":
+		c.addFields(n, y, depth)
+	case y.Kind == yaml.SequenceNode && tag == "!!seq":
+		n.Kind = Array
+		for _, item := range y.Content {
+			n.Items = append(n.Items, c.convert(item, depth+1))
+		}
+	case tag == "!!null":
+	case tag == "!!bool" && (strings.EqualFold(y.Value, "true") || strings.EqualFold(y.Value, "false")):
+		n.Kind, n.Text = Bool, strings.ToLower(y.Value)
+	case (tag == "!!int" || tag == "!!float") && isJSONNumber(y.Value):
+		n.Kind, n.Text = Number, y.Value
+	case tag == "!!str" || tag == "!!timestamp" || tag == "!!merge" || tag == "!!int" || tag == "!!float":
+		// JSON has no dates, and no numbers such as 089. normalize converts them where OpenAPI requires a number.
+		n.Kind, n.Text = String, strings.ReplaceAll(y.Value, string(unreadable), "\ufffd")
+		if n.Text != y.Value {
+			n.setFault("the text is not UTF-8, or has a control character")
+		}
+		n.Text = strings.ReplaceAll(n.Text, spacedColon, ":")
+	default:
+		n.setFault("the YAML tag %s is not supported", tag)
+	}
+	return n
+}
+
+func isJSONNumber(text string) bool {
+	return strings.IndexAny(text, "-0123456789") == 0 && json.Valid([]byte(text))
+}
+
+// expandAlias makes n a copy of the value of an alias. n keeps the position of the alias.
+func (c *converter) expandAlias(n *Node, alias *yaml.Node, depth int) {
+	if c.open[alias.Alias] {
+		n.setFault("the YAML alias *%s contains itself; use a $ref", alias.Value)
+		return
+	}
+	var value *Node
+	if c.copies <= maxCopies {
+		c.aliases++
+		value = c.convert(alias.Alias, depth)
+		c.aliases--
+	}
+	if c.copies > maxCopies {
+		n.setFault("the YAML aliases of the file stand for more than %d values; use a $ref", maxCopies)
+		return
+	}
+	*n = *value
+	n.Line, n.Column = alias.Line, alias.Column
+}
+
+// addFields makes n an object with the fields of a YAML mapping, and of the mappings under its merge key "<<".
+func (c *converter) addFields(n *Node, y *yaml.Node, depth int) {
+	n.Kind = Object
+	lines := map[string]int{}
+	var merged []*Node
+	for i := 0; i < len(y.Content); i += 2 {
+		// Status codes may be numbers: 200 and '200' are the same key.
+		key, value := c.convert(y.Content[i], depth), c.convert(y.Content[i+1], depth+1)
+		if key.Kind == Bool && y.Content[i].Kind == yaml.ScalarNode {
+			key.Text = y.Content[i].Value // keeps the letter case
+		}
+		switch isMerge := y.Content[i].ShortTag() == "!!merge"; {
+		case isMerge && value.Kind == Array:
+			merged = append(merged, value.Items...)
+		case isMerge:
+			merged = append(merged, value)
+		case key.Kind == Null || key.Kind == Object || key.Kind == Array:
+			key.setFault("a key must be a string")
+		case lines[key.Text] > 0:
+			key.setFault("duplicate key %q, first on line %d", key.Text, lines[key.Text])
+			if isProse(key.Text) && value.Kind == String {
+				key.fault = nil
+			}
+		default:
+			lines[key.Text] = key.Line
+			n.Fields = append(n.Fields, Field{Name: key.Text, Value: value})
+		}
+		n.fault = cmp.Or(n.fault, key.fault)
+	}
+	for _, other := range merged {
+		if other.Kind != Object {
+			other.setFault("the merge key << requires an object, got %s", other.Kind.WithArticle())
+		}
+		n.addMissingFields(other)
+	}
+}
+
+// addMissingFields adds the fields of another object that n does not have, and its fault.
+func (n *Node) addMissingFields(other *Node) {
+	n.fault = cmp.Or(n.fault, other.fault)
+	for _, f := range other.Fields {
+		if !n.Has(f.Name) {
+			n.Fields = append(n.Fields, f)
+		}
+	}
+}
+
+// findFaults returns the faults of a node and of all nodes in it.
+func findFaults(n *Node, p Pointer) []*Error {
+	var faults []*Error
+	if n.fault != nil {
+		faults = append(faults, n.fault.at(p))
+	}
+	for name, value := range n.Members() {
+		faults = append(faults, findFaults(value, p.To(name))...)
+	}
+	for i, item := range n.Items {
+		faults = append(faults, findFaults(item, p.Index(i))...)
+	}
+	return faults
+}

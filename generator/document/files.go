@@ -1,0 +1,143 @@
+package document
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// files reads the files of a spec, each only once, and finds the targets of references. Their nodes are never changed, except
+// for their faults.
+type files struct {
+	main   string                // path of the main file
+	byName map[string]parsedFile // by the paths in references, and by real paths
+}
+
+type parsedFile struct {
+	root *Node
+	err  error
+}
+
+func newFiles(main *Document) *files {
+	file := parsedFile{root: main.Root.Clone()}
+	return &files{main: main.File, byName: map[string]parsedFile{main.File: file, realPath(main.File): file}}
+}
+
+// realPath returns the same path for all names of a file.
+func realPath(path string) string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	return path
+}
+
+// read returns the content of a file.
+func (f *files) read(path string) (*Node, error) {
+	file, known := f.byName[path]
+	if !known {
+		if file, known = f.byName[realPath(path)]; !known {
+			file.root, file.err = readFile(path)
+		}
+		f.byName[path], f.byName[realPath(path)] = file, file
+	}
+	return file.root, file.err
+}
+
+func readFile(path string) (*Node, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a device or a pipe may never end
+		return nil, fmt.Errorf("%s is not a regular file", path)
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	root, fault := parseFile(path, data)
+	if fault != nil {
+		return nil, fault
+	}
+	return root, nil
+}
+
+var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]+:|[/\\]{2})`)
+
+// resolve returns the target of a reference, and the pointer to the target in its file. If there is no target, it records
+// the reason in ref and returns nil. hops counts the references that led to ref.
+func (f *files) resolve(ref *Node, hops int) (*Node, Pointer) {
+	if ref.fault != nil {
+		return nil, ""
+	}
+	path, fragment, _ := strings.Cut(ref.Text, "#")
+	switch path = decodePercent(path); {
+	case urlStart.MatchString(path):
+		ref.setFault("$ref to a URL is not supported; download the file, and refer to it by its path")
+		return nil, ""
+	case path == "":
+		path = ref.File
+	case !filepath.IsAbs(path):
+		path = filepath.Join(filepath.Dir(ref.File), filepath.FromSlash(path))
+	}
+	at := Pointer(decodePercent(fragment))
+	if root, _ := f.read(path); root != nil && at != "" && at[0] != '/' {
+		// Some specs omit the first slash of a pointer.
+		at = cmp.Or(findAnchor(root, "", string(at)), "/"+at)
+	}
+	target, err := f.find(path, at, hops)
+	if fault, ok := errors.AsType[*Error](err); ok {
+		ref.fault = fault
+	} else if err != nil {
+		ref.setFault("$ref %q: %v", ref.Text, err)
+	} else if target == nil {
+		ref.setFault("$ref %q refers to a missing component", ref.Text)
+	}
+	return target, at
+}
+
+// decodePercent decodes the escapes of a URL. It returns text with an invalid escape unchanged.
+func decodePercent(text string) string {
+	if decoded, err := url.PathUnescape(text); err == nil {
+		return decoded
+	}
+	return text
+}
+
+// find returns the node at a pointer in a file, or nil. The pointer may lead through a $ref.
+func (f *files) find(path string, p Pointer, hops int) (*Node, error) {
+	n, err := f.read(path)
+	for _, token := range p.Tokens() {
+		if n.child(token) == nil && hasRef(n) && hops < maxRefs {
+			n, _ = f.resolve(n.Get("$ref"), hops+1)
+		}
+		// A duplicate key makes the pointer ambiguous. Check finds those of the main file.
+		if n != nil && n.fault != nil && n.File != f.main {
+			return nil, n.fault
+		}
+		n = n.child(token)
+	}
+	return n, err
+}
+
+// findAnchor returns the pointer to the schema with a $anchor, or "".
+func findAnchor(n *Node, p Pointer, anchor string) Pointer {
+	if n.Get("$anchor").Str() == anchor {
+		return p
+	}
+	for name, value := range n.Members() {
+		if found := findAnchor(value, p.To(name), anchor); found != "" {
+			return found
+		}
+	}
+	for i, item := range n.Items {
+		if found := findAnchor(item, p.Index(i), anchor); found != "" {
+			return found
+		}
+	}
+	return ""
+}

@@ -1,0 +1,98 @@
+package document
+
+import (
+	"cmp"
+	"slices"
+)
+
+// variants returns the schemas in oneOf and anyOf.
+func (n *Node) variants() []*Node {
+	return slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements())
+}
+
+// isBase reports whether a schema has a discriminator for the schemas that extend it, and not for a oneOf or an anyOf.
+func (n *Node) isBase() bool {
+	return n.Get("discriminator").Has("propertyName") && !n.Has("oneOf") && !n.Has("anyOf")
+}
+
+// completeMappings gives each base schema a mapping with all its subtypes. A base schema without subtypes loses its discriminator.
+func (d *Document) completeMappings() {
+	schemas := d.Root.At("components", "schemas")
+	subtypes := map[string][]string{} // by the name of the schema that they extend
+	for name, schema := range schemas.Members() {
+		for _, member := range schema.Get("allOf").Elements() {
+			if ref, ok := member.Ref(); ok {
+				subtypes[ref.Last()] = append(subtypes[ref.Last()], name)
+			} else if member.isBase() && !schema.Has("discriminator") {
+				schema.Set("discriminator", member.Get("discriminator"))
+				member.Delete("discriminator")
+			}
+		}
+	}
+	for name, schema := range schemas.Members() {
+		if schema.isBase() && !schema.hasMapping() && len(subtypes[name]) > 0 {
+			d.addImplicitMapping(name, subtypes)
+		}
+	}
+	d.WalkSchemas(func(_ Pointer, n *Node) {
+		if n.isBase() && !n.hasMapping() {
+			n.Delete("discriminator")
+		}
+	})
+	d.WalkSchemas(func(_ Pointer, n *Node) { d.joinNestedMappings(n) })
+}
+
+func (n *Node) hasMapping() bool {
+	mapping := n.At("discriminator", "mapping")
+	return mapping != nil && (len(mapping.Fields) > 0 || mapping.Kind != Object) // Check reports the wrong type
+}
+
+// addImplicitMapping adds a base schema, and all schemas that extend it, to its mapping. The value for a schema is its name,
+// unless the schema states another value.
+func (d *Document) addImplicitMapping(base string, subtypes map[string][]string) {
+	discriminator := d.Lookup(SchemaPointer(base)).Get("discriminator")
+	family := []string{base}
+	for i := 0; i < len(family); i++ {
+		name := family[i]
+		value := cmp.Or(statedValue(d.Lookup(SchemaPointer(name)), discriminator.Get("propertyName").Str()), name)
+		discriminator.object("mapping").Set(value, NewString(SchemaPointer(name).Ref()))
+		for _, subtype := range subtypes[name] {
+			if !slices.Contains(family, subtype) {
+				family = append(family, subtype)
+			}
+		}
+	}
+}
+
+// statedValue returns the value of the discriminator that a schema states by a constant or a common extension, or "".
+func statedValue(schema *Node, property string) string {
+	value := cmp.Or(schema.Get("x-discriminator-value").Str(), schema.Get("x-ms-discriminator-value").Str())
+	for _, part := range slices.Concat([]*Node{schema}, schema.Get("allOf").Elements()) {
+		value = cmp.Or(value, part.At("properties", property, "const").Str())
+		if enum := part.At("properties", property, "enum").Strings(); len(enum) == 1 {
+			value = cmp.Or(value, enum[0])
+		}
+	}
+	return value
+}
+
+// joinNestedMappings completes the mappings where a variant of a schema is a base schema with the same discriminator. A value
+// must then be in both mappings.
+func (d *Document) joinNestedMappings(outer *Node) {
+	mapping, property := outer.At("discriminator", "mapping"), outer.At("discriminator", "propertyName").Str()
+	for i := 0; mapping != nil && i < len(mapping.Fields); i++ { // the loop appends fields
+		entry := mapping.Fields[i]
+		inner := d.Lookup(SchemaPointer(SchemaName(entry.Value.Str())))
+		if inner == outer || !inner.isBase() || inner.At("discriminator", "propertyName").Str() != property {
+			continue
+		}
+		nested := inner.At("discriminator", "mapping")
+		nested.addMissingFields(NewObject(entry.Name, entry.Value.Clone()))
+		for value, target := range nested.Members() {
+			if !outer.isBase() {
+				target = entry.Value // the mapping of a union leads only to its variants
+			}
+			mapping.addMissingFields(NewObject(value, target.Clone()))
+		}
+	}
+}

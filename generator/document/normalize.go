@@ -1,0 +1,123 @@
+package document
+
+import (
+	"cmp"
+	"math/big"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// structureKeywords are the keywords that describe the parts of a value.
+var structureKeywords = []string{
+	"properties", "required", "additionalProperties", "patternProperties", "items", "prefixItems", "allOf", "anyOf", "oneOf",
+	"if", "then", "else", "dependentSchemas", "unevaluatedItems",
+}
+
+// HasStructure reports whether a schema has keywords that describe the parts of a value, such as properties or oneOf.
+func (n *Node) HasStructure() bool { return slices.ContainsFunc(structureKeywords, n.Has) }
+
+// normalize corrects spellings that have only one possible meaning, such as a version without quotes.
+func (d *Document) normalize() {
+	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
+		n.Fields = slices.DeleteFunc(n.Fields, func(f Field) bool {
+			valueType := fieldType(object, f.Name)
+			if isProse(f.Name) && f.Name != "example" && (valueType == "" || valueType == "string") {
+				*f.Value = Node{Kind: String, Text: strings.Map(printable, f.Value.Text)}
+			}
+			normalizeValue(valueType, f.Value)
+			// A key without a value, such as "properties:", is the same as a missing key.
+			return f.Value.Kind == Null && f.Value.fault == nil && kindOf(valueType) != 0 && f.Name != "$ref"
+		})
+		switch object {
+		case "schema":
+			normalizeSchema(n)
+		case "parameter":
+			if n.Has("in") && !n.Has("schema") && !n.Has("content") {
+				n.Set("schema", NewObject("type", "string"))
+			}
+		case "responses":
+			for status := range n.Members() {
+				if upper := strings.ToUpper(status); statusKey.MatchString(upper) && !n.Has(upper) {
+					n.Rename(status, upper)
+				}
+			}
+		}
+	})
+}
+
+// printable removes a character that Go does not allow in a comment.
+func printable(r rune) rune {
+	if r == '\ufeff' || unicode.IsControl(r) && !unicode.IsSpace(r) {
+		return -1
+	}
+	return r
+}
+
+// normalizeValue converts a value to the JSON type that OpenAPI requires, if YAML gave it another type.
+func normalizeValue(valueType string, n *Node) {
+	switch {
+	case valueType == "string" && (n.Kind == Number || n.Kind == Bool):
+		n.Kind = String
+	case valueType == "number" || valueType == "count":
+		convertToNumber(n)
+		if valueType == "count" {
+			n.Text = strings.TrimSuffix(n.Text, ".0")
+		}
+	case n.Kind == Null && valueType == "type":
+		n.Kind, n.Text = String, "null"
+	case n.Kind == Null && slices.Contains([]string{"schema", "media type", "response"}, valueType):
+		n.Kind = Object
+	case valueType == "type":
+		for _, item := range n.Items {
+			normalizeValue(valueType, item)
+		}
+	}
+	if element, isCollection := elementType(valueType); isCollection {
+		for _, value := range n.Members() {
+			normalizeValue(element, value)
+		}
+		for _, item := range n.Items {
+			normalizeValue(element, item)
+		}
+	}
+}
+
+// decimal matches the sign, the whole part, the fraction and the exponent of a number in YAML.
+var decimal = regexp.MustCompile(`^(?:\+|(-))?0*([0-9]*)(?:(\.[0-9]+)|\.)?([eE][+-]?[0-9]{1,2})?$`)
+
+// convertToNumber converts a string such as 089, .5 or 0x1F to a number of JSON. As in YAML 1.2, a leading zero does not mean octal.
+func convertToNumber(n *Node) {
+	text := strings.ReplaceAll(n.Str(), "_", "")
+	if parts := decimal.FindStringSubmatch(text); parts != nil && strings.ContainsAny(strings.TrimSuffix(text, parts[4]), "0123456789") {
+		n.Kind, n.Text = Number, parts[1]+cmp.Or(parts[2], "0")+parts[3]+parts[4]
+	} else if integer, ok := new(big.Int).SetString(text, 0); ok {
+		n.Kind, n.Text = Number, integer.String()
+	}
+}
+
+func normalizeSchema(n *Node) {
+	if types := n.Get("type").Strings(); !slices.Contains(types, "string") && (slices.Contains(types, "integer") || slices.Contains(types, "number")) {
+		for _, value := range slices.Concat(n.Get("enum").Elements(), []*Node{n.Get("const"), n.Get("exclusiveMinimum"), n.Get("exclusiveMaximum")}) {
+			convertToNumber(value)
+		}
+	}
+	if strings.EqualFold(n.Get("maximum").Str(), ".inf") {
+		n.Delete("maximum")
+	}
+	if strings.EqualFold(n.Get("minimum").Str(), "-.inf") {
+		n.Delete("minimum")
+	}
+	if items := n.Get("items"); items != nil && items.Kind == Array && !n.Has("prefixItems") { // a tuple in older JSON Schema
+		n.Rename("items", "prefixItems")
+	}
+	// Resolve skips the keywords beside a $ref, so further properties need an allOf.
+	if ref := n.Get("$ref"); ref != nil && n.HasStructure() {
+		n.Delete("$ref")
+		if !n.Has("allOf") {
+			n.Set("allOf", NewArray())
+		}
+		n.Get("allOf").Items = slices.Insert(n.Get("allOf").Items, 0, NewObject("$ref", ref))
+	}
+}

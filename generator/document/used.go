@@ -1,0 +1,81 @@
+package document
+
+import "slices"
+
+// unusedFields are the fields for which the generator writes no code, by the type of their object.
+var unusedFields = map[string][]string{
+	"spec":       {"jsonSchemaDialect", "servers", "security", "tags", "webhooks"},
+	"info":       {"license"},
+	"path item":  {"servers"},
+	"operation":  {"tags", "callbacks", "security", "servers"},
+	"response":   {"links"},
+	"components": {"links", "callbacks", "pathItems", "securitySchemes"},
+	"schema":     {"$defs", "definitions", "default", "xml"}, // Load copies the definitions that a $ref leads to
+}
+
+// UnusedField returns the pointer to the field that contains the node at p, if the generator writes no code for this field.
+// Examples are webhooks and servers. Otherwise it returns "".
+func (p Pointer) UnusedField() Pointer {
+	valueType, field := "spec", Pointer("")
+	for _, token := range p.Tokens() {
+		if field = field.To(token); slices.Contains(unusedFields[valueType], token) {
+			return field
+		}
+		valueType = childType(valueType, token)
+	}
+	return ""
+}
+
+// RemoveUnusedFields removes the fields for which the generator writes no code. It also removes examples and unknown fields,
+// except in schemas.
+func (d *Document) RemoveUnusedFields() {
+	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
+		n.Delete(unusedFields[object]...)
+		n.Fields = slices.DeleteFunc(n.Fields, func(f Field) bool {
+			return fieldType(object, f.Name) == "" && f.Name != "description" && f.Name != "summary" && f.Name != "x-go-name" && object != "schema"
+		})
+	})
+}
+
+// UsedComponents returns the components that the paths refer to, directly or through other components. It ignores the
+// references in the objects for which skip returns true. skip is optional.
+func (d *Document) UsedComponents(skip func(Pointer) bool) map[Pointer]bool {
+	used, queue := map[Pointer]bool{}, []Pointer{"/paths"}
+	add := func(from, to Pointer) {
+		if !used[to] && to != "" && to == to.Component() && from.UnusedField() == "" && (skip == nil || !skip(from)) {
+			used[to], queue = true, append(queue, to)
+		}
+	}
+	for i := 0; i < len(queue); i++ {
+		start := d.Lookup(queue[i])
+		if start == nil {
+			continue
+		}
+		walkObjects(typeAt(queue[i]), queue[i], start, func(_ string, p Pointer, n *Node) {
+			if target, ok := n.Ref(); ok {
+				add(p, target)
+			}
+			for _, target := range n.At("discriminator", "mapping").Members() {
+				add(p, SchemaPointer(SchemaName(target.Str())))
+			}
+		})
+	}
+	return used
+}
+
+// RemoveUnusedComponents removes the components that the paths do not refer to. It keeps security schemes, which need no $ref.
+func (d *Document) RemoveUnusedComponents() {
+	used := d.UsedComponents(nil)
+	for name, section := range d.Root.Get("components").Members() {
+		section.Fields = slices.DeleteFunc(section.Fields, func(f Field) bool {
+			return name != "securitySchemes" && !used[Pointer("/components").To(name, f.Name)]
+		})
+	}
+}
+
+// Remove removes the field at a pointer.
+func (d *Document) Remove(p Pointer) {
+	if tokens := p.Tokens(); len(tokens) > 0 {
+		d.Lookup(Pointer("").To(tokens[:len(tokens)-1]...)).Delete(p.Last())
+	}
+}

@@ -1,0 +1,143 @@
+package generator
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/generator/repair"
+)
+
+// warn adds warnings about the spec.
+func (a *Analysis) warn(problems ...*document.Error) {
+	for _, problem := range document.Distinct(problems) {
+		a.Warnings = append(a.Warnings, problem.Error())
+	}
+}
+
+// removeStaleEntries removes the entries of the configuration that the spec does not have, each with a warning. A new version of
+// a spec may have removed them.
+func (a *Analysis) removeStaleEntries() {
+	var operations, schemas []string
+	for _, op := range a.Read.Operations() {
+		operations = append(operations, op.Get("operationId").Str())
+	}
+	for name := range a.Read.Root.At("components", "schemas").Members() {
+		schemas = append(schemas, name)
+	}
+	c := &a.config
+	c.Also = a.keepEntries(c.Also, requireName("also", "operation", operations))
+	c.Except = a.keepEntries(c.Except, requireName("except", "operation", operations))
+	c.Raw = a.keepEntries(c.Raw, requireName("raw", "schema", schemas))
+	c.Optional = a.keepEntries(c.Optional, func(entry string) error { return repair.CheckOptional(a.Read, entry) })
+}
+
+// keepEntries returns the distinct entries that pass a check. The errors of the others become warnings.
+func (a *Analysis) keepEntries(entries []string, check func(string) error) []string {
+	var kept []string
+	for _, entry := range entries {
+		if err := check(entry); err != nil {
+			a.Warnings = append(a.Warnings, err.Error())
+		} else if !slices.Contains(kept, entry) {
+			kept = append(kept, entry)
+		}
+	}
+	return kept
+}
+
+// requireName returns a check that an entry of a setting is the name of an operation or a schema.
+func requireName(setting, kind string, names []string) func(string) error {
+	return func(entry string) error {
+		if slices.Contains(names, entry) {
+			return nil
+		}
+		hint := "the entry has no effect"
+		if i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, entry) }); i >= 0 {
+			hint = fmt.Sprintf("did you mean %q?", names[i])
+		}
+		return fmt.Errorf("%s: the spec has no %s %q; %s", setting, kind, entry, hint)
+	}
+}
+
+// removeUnlistedOperations removes the operations that Config.Only does not list, from the spec and from the other settings. An
+// empty list keeps all. It returns an error if the spec lacks a listed operation.
+func (a *Analysis) removeUnlistedOperations() error {
+	c := &a.config
+	if len(c.Only) == 0 {
+		return nil
+	}
+	isUnlisted := func(id string) bool { return !slices.Contains(c.Only, id) }
+	c.Also, c.Except = slices.DeleteFunc(c.Also, isUnlisted), slices.DeleteFunc(c.Except, isUnlisted)
+	missing := slices.Clone(c.Only)
+	for p, op := range a.Read.Operations() {
+		id := op.Get("operationId").Str()
+		if isUnlisted(id) {
+			a.Read.Remove(p)
+		}
+		missing = slices.DeleteFunc(missing, func(name string) bool { return name == id })
+	}
+	var unused []string
+	for path, item := range a.Read.PathItems() {
+		item.Delete("query", "additionalOperations") // operations of OpenAPI 3.2
+		if !slices.ContainsFunc(document.Methods, item.Has) {
+			item.Fields, unused = nil, append(unused, path)
+		}
+	}
+	if len(missing) > 0 { // the empty path items remain, because a broken $ref of one may be the cause
+		return fmt.Errorf("only: the spec has no operation %s", strings.Join(missing, ", "))
+	}
+	a.Read.Root.Get("paths").Delete(unused...)
+	return nil
+}
+
+// check returns the errors in the parts of the spec that the generated code needs. It sets a.Repaired to a copy of the spec
+// without the other invalid parts.
+func (a *Analysis) check() error {
+	a.Repaired = a.Read.Clone()
+	isRaw := func(p document.Pointer) bool {
+		return slices.ContainsFunc(a.config.Raw, func(name string) bool { return p.Component() == document.SchemaPointer(name) })
+	}
+	used, typed := a.Read.UsedComponents(nil), a.Read.UsedComponents(isRaw)
+	var fatal, ignored []*document.Error
+	for _, problem := range a.Read.Problems() {
+		component := problem.Pointer.Component()
+		switch field := problem.Pointer.UnusedField(); {
+		case field != "":
+			a.Repaired.Remove(field)
+		case component != "" && (!typed[component] || isRaw(component)):
+			if n := a.Repaired.Lookup(component); n != nil {
+				*n = *document.NewObject() // other components may refer to it
+			}
+		default:
+			fatal = append(fatal, problem)
+			continue
+		}
+		if len(a.config.Only) == 0 || used[component] {
+			problem.Problem += "; ignored, because this part needs no Go type"
+			ignored = append(ignored, problem)
+		}
+	}
+	a.warn(ignored...)
+	a.config.Optional = slices.DeleteFunc(a.config.Optional, func(entry string) bool { return repair.CheckOptional(a.Repaired, entry) != nil })
+	if fatal = append(fatal, plan.RouteProblems(a.Read)...); len(fatal) > 0 || len(a.config.Only) > 0 {
+		return document.Join(fatal)
+	}
+	return a.Read.RequireOperations()
+}
+
+// warnAboutRawSchemas warns about each schema of the generated code that is raw JSON because it has no good Go type.
+func (a *Analysis) warnAboutRawSchemas() {
+	var warnings []*document.Error
+	repair.WalkTyped(a.Repaired, func(p document.Pointer, n *document.Node) {
+		if n.RawReason != "" {
+			warnings = append(warnings, rawWarning(a.Repaired, p))
+		}
+	})
+	a.warn(warnings...)
+}
+
+func rawWarning(d *document.Document, p document.Pointer) *document.Error {
+	return d.Errorf(p, "the schema is raw JSON in Go, because %s", d.Lookup(p).RawReason)
+}

@@ -1,0 +1,110 @@
+package generator_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator"
+)
+
+// expectErrors fails the test unless the generator refuses a spec, with a line for each wanted text.
+func expectErrors(t *testing.T, spec string, c generator.Config, want ...string) {
+	t.Helper()
+	_, err := generator.Analyze([]byte(spec), c)
+	if err == nil {
+		t.Fatal("no error")
+	}
+	expectLines(t, strings.Split(err.Error(), "\n"), want)
+}
+
+func TestOnlyAndRawApplyBeforeChecks(t *testing.T) {
+	t.Parallel()
+	spec := specWith("A: {properties: {b: {@B}, c: {@Missing}}}", "B: {type: text, format: a, format: b}")
+	problems := []string{"refers to a missing component", `api.yaml:9:32: duplicate key "format"`, `api.yaml:9:15: "text" is not a type`}
+	c := defaultConfig()
+	expectErrors(t, spec, c, problems...)
+	c.Raw = []string{"A"}
+	expectCode(t, spec, c, "type A = json.RawMessage", problems...)
+	c.Raw, c.Only, c.Except = nil, []string{"ping"}, []string{"send"}
+	expectCode(t, strings.Replace(spec, "paths:\n", "paths:\n  /b: {$ref: none.yaml}\n  /*: {get: {}}\n", 1), c, "Ping func")
+}
+
+func TestStaleEntriesAreWarnings(t *testing.T) {
+	t.Parallel()
+	c := defaultConfig()
+	c.Also, c.Except, c.Raw, c.Optional = []string{"Send"}, []string{"getToken"}, []string{"B"}, []string{"A.b"}
+	expectCode(t, specWith("A: {type: string}"), c, "type A = string",
+		`also: the spec has no operation "Send"; did you mean "send"?`, `except: the spec has no operation "getToken"`,
+		`raw: the spec has no schema "B"`, `optional: "A.b" is not a required property`)
+}
+
+func TestReplayWithoutRequiredProperty(t *testing.T) {
+	t.Parallel()
+	spec := specWith("A: {items: {allOf: [{@B}], required: [token]}}", "B: {properties: {token: {type: string}, password: {type: string}}}")
+	c := defaultConfig()
+	expectCode(t, spec, c, `"/*/token"`)
+	c.Also = []string{"send"}
+	expectCode(t, spec, c, `"/*/token"`, "a replay omits /*/token, which the spec requires")
+	c.StoredFields = []string{"token"}
+	expectCode(t, spec, c, `"/*/password"`)
+}
+
+// writeFiles writes the files of a spec, and returns the configuration for the main file api.yaml.
+func writeFiles(t *testing.T, files map[string]string) generator.Config {
+	t.Helper()
+	folder := t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(folder, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := defaultConfig()
+	c.Spec = filepath.Join(folder, c.Spec)
+	return c
+}
+
+func TestSeveralFiles(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{
+		"api.yaml": `openapi: 3.0.3
+paths: {'/a/{id}': {$ref: 'parts/my%20paths.yaml#/paths/~1a~1%7Bid%7D'}}
+components:
+  parameters: {key: {name: Idempotency-Key, in: header}}
+  schemas: {Tree: {$ref: node.json}, Cat: {type: string}}`,
+		"parts/my paths.yaml": expandRefs(`paths:
+  /a/{id}: {post: {parameters: [{$ref: '#/key'}], requestBody: {content: {application/json: {schema: {@Pet}}}}}}
+key: {$ref: '../api.yaml#/components/parameters/key'}
+components:
+  schemas:
+    Pet: {oneOf: [{@Cat}, {$ref: ../node.json}], discriminator: {propertyName: t, mapping: {tree: ../node.json}}}
+    Cat: {properties: {age: {type: [string, integer]}}}
+    Unused: {type: wrong}`),
+		"node.json": `{"properties": {"parent": {"$ref": "#"}, "cat": {"$ref": "api.yaml#/components/schemas/Cat"}}}`,
+	}
+	expectCode(t, files["api.yaml"], writeFiles(t, files), `Idempotent: true|Parent *Tree|Cat *Cat|case "Cat"|case "tree"|AsMyPathsCat`,
+		"my paths.yaml:7:29: the schema is raw JSON")
+}
+
+func TestErrorsInOtherFiles(t *testing.T) {
+	t.Parallel()
+	c := writeFiles(t, map[string]string{
+		"a.yaml": `allOf:
+  - $ref: none.yaml
+  - $ref: https://example.invalid/b.yaml
+  - $ref: '#/none'
+  - $ref: broken.yaml
+  - $ref: .
+  - type: text`,
+		"broken.yaml": "a: b\nc: d: e\n",
+		"loop.yaml":   "$ref: loop.yaml",
+	})
+	spec := strings.Replace(specWith("A: {$ref: a.yaml}"), "paths:\n", "paths:\n  /b: {$ref: loop.yaml}\n", 1)
+	expectErrors(t, spec, c, "loop.yaml:1:7: circular $ref", `a.yaml:2:11: $ref "none.yaml": open `, "a.yaml:3:11: $ref to a URL is not supported",
+		`a.yaml:4:11: $ref "#/none" refers to a missing`, "broken.yaml:2: invalid YAML", "is not a regular file", `a.yaml:7:11: "text" is not a type`)
+}

@@ -1,0 +1,99 @@
+package repair
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// reachable returns the schemas that one or more steps lead to. It contains start only if start is in a cycle.
+func reachable(start *document.Node, step func(*document.Node) []*document.Node) map[*document.Node]bool {
+	seen := map[*document.Node]bool{}
+	for queue := slices.Clone(step(start)); len(queue) > 0; queue = queue[1:] {
+		if n := queue[0]; n != nil && !seen[n] {
+			seen[n] = true
+			queue = append(queue, step(n)...)
+		}
+	}
+	return seen
+}
+
+// allOfMembers returns the schemas in an allOf, and follows their $ref.
+func (r *repairer) allOfMembers(n *document.Node) []*document.Node {
+	var members []*document.Node
+	for _, member := range n.Get("allOf").Elements() {
+		members = append(members, r.Resolve(member))
+	}
+	return members
+}
+
+// parts returns the schemas of the properties, elements and variants of a schema. Some may be nil.
+func parts(n *document.Node) []*document.Node {
+	list := append(variants(n), n.Get("items"), n.Get("additionalProperties"))
+	for _, property := range n.Get("properties").Members() {
+		list = append(list, property)
+	}
+	return list
+}
+
+// isRecursive reports whether a schema, or a schema in it, contains itself.
+func (r *repairer) isRecursive(schema *document.Node) bool {
+	open := map[*document.Node]bool{} // false after the search has left the schema
+	var search func(*document.Node) bool
+	search = func(n *document.Node) bool {
+		n = r.Resolve(n)
+		if isOpen, seen := open[n]; seen || n == nil {
+			return isOpen
+		}
+		open[n] = true
+		defer func() { open[n] = false }()
+		return slices.ContainsFunc(append(parts(n), r.allOfMembers(n)...), search)
+	}
+	return search(schema)
+}
+
+// breakAllOfCycles changes the schemas that mergeAllOf would copy without an end. A schema that extends itself becomes raw
+// JSON. An inline schema that extends the schema around it becomes a component.
+func (r *repairer) breakAllOfCycles() {
+	copied := func(n *document.Node) []*document.Node {
+		list := slices.DeleteFunc(parts(n), isWrappedRef)
+		return append(list, r.allOfMembers(n)...)
+	}
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		tokens := p.Tokens()
+		switch {
+		case !n.Has("allOf"):
+		case reachable(n, r.allOfMembers)[n]:
+			r.keepRaw(p, n, "its allOf contains the schema itself")
+		case p != p.Component() && tokens[len(tokens)-2] != "allOf" && reachable(n, copied)[n]:
+			words := slices.DeleteFunc(tokens[2:], func(token string) bool { return token == "properties" })
+			r.report("name", p, "it contains itself; it is the schema %s now", r.moveToComponent(n, strings.Join(words, "_")).Name)
+		}
+	})
+}
+
+// breakEndlessValues makes a required property raw JSON if each of its values must contain the property again. A Go struct cannot
+// contain itself.
+func (r *repairer) breakEndlessValues() {
+	embedded := func(n *document.Node) []*document.Node {
+		if n.Has("$ref") {
+			return []*document.Node{r.Resolve(n)}
+		}
+		list := r.allOfMembers(n)
+		for _, name := range n.Get("required").Strings() {
+			property := n.At("properties", name)
+			if schema := r.Resolve(property); schema != nil && !schema.Get("readOnly").True() && !schema.Get("writeOnly").True() && !r.allowsNull(schema, 0) {
+				list = append(list, property) // the other fields are pointers or maps
+			}
+		}
+		return list
+	}
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		for _, name := range n.Get("required").Strings() {
+			if property := n.At("properties", name); (property.Has("$ref") || property.Has("allOf")) && reachable(property, embedded)[property] {
+				r.keepRaw(p.To("properties", name), property, "it is required and contains itself, which a Go struct cannot do")
+			}
+		}
+	})
+}

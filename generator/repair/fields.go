@@ -1,0 +1,81 @@
+package repair
+
+import (
+	"go/token"
+	"slices"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+// field is a property or a parameter that becomes a field of a Go struct.
+type field struct {
+	name string
+	node *document.Node
+	at   document.Pointer
+}
+
+// nameFields gives each property a Go name that no other field or method of its struct has.
+func (r *repairer) nameFields() {
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		var fields []field
+		for name, property := range n.Get("properties").Members() {
+			fields = append(fields, field{name, property, p.To("properties", name)})
+		}
+		r.assignGoNames(fields, reservedFieldNames(n))
+	})
+}
+
+// reservedFieldNames returns the names of the methods and fields that the generator adds to the struct of a schema.
+func reservedFieldNames(n *document.Node) []string {
+	var names []string
+	if allowsMoreProperties(n) {
+		names = append(names, "AdditionalProperties", "MarshalJSON", "UnmarshalJSON")
+	}
+	if n.Has("discriminator") {
+		names = append(names, "Discriminator", "ValueByDiscriminator")
+	}
+	for _, variant := range variants(n) {
+		ref, _ := variant.Ref()
+		names = append(names, "As"+oapi.TypeName(ref.Last()), "From"+oapi.TypeName(ref.Last()), "MarshalJSON", "UnmarshalJSON")
+	}
+	return names
+}
+
+// nameParameters gives a Go name to each parameter that has none, and applies x-go-name. Package emit resolves collisions.
+func (r *repairer) nameParameters() {
+	r.WalkStructure(func(p document.Pointer, n *document.Node) {
+		if n.Has("in") && (n.Has("schema") || n.Has("content")) {
+			r.assignGoNames([]field{{n.Get("name").Str(), n, p}}, nil)
+		}
+	})
+}
+
+// assignGoNames sets x-go-name on the fields of a struct that cannot have their usual Go names. If fields collide, they get the
+// x-go-name of the spec. Without it, the first field keeps its name and the others get a number.
+func (r *repairer) assignGoNames(fields []field, reserved []string) {
+	count, taken := map[string]int{}, map[string]bool{}
+	for _, name := range reserved {
+		count[name], taken[name] = 1, true
+	}
+	wanted := make([]string, len(fields))
+	for i, f := range fields {
+		wanted[i] = oapi.TypeName(f.name)
+		count[wanted[i]]++
+	}
+	for i, f := range fields {
+		if name := r.goNameOf(f.node); name != "" && (r.useGoNames || count[wanted[i]] > 1 || !token.IsExported(wanted[i])) {
+			wanted[i] = name
+		} else if !token.IsExported(wanted[i]) {
+			wanted[i] = "Field" + wanted[i]
+		}
+	}
+	for i, f := range fields {
+		name := uniqueName(wanted[i], func(name string) bool { return taken[name] || name != wanted[i] && slices.Contains(wanted, name) })
+		taken[name] = true
+		if name != oapi.TypeName(f.name) {
+			f.node.Set("x-go-name", document.NewString(name))
+			r.report("name", f.at, "its Go name is %s", name)
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package repair
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+// typeNamer follows the rules by which oapi-codegen names the types of inline schemas, to find collisions before it does. For
+// example, the enum in the property status of Order has the same name as the component OrderStatus.
+type typeNamer struct {
+	*repairer
+	owners  map[string]*document.Node // the schema of each Go type and constant
+	pending []document.Field          // components that are not yet searched
+	enums   []field                   // each with the name of its Go type
+}
+
+// nameConflictingTypes resolves collisions between the Go names of components, inline schemas and constants. They keep their
+// names in this order.
+func (r *repairer) nameConflictingTypes() {
+	t := &typeNamer{repairer: r, owners: map[string]*document.Node{}}
+	for _, name := range declaredNames {
+		t.owners[name] = document.NewObject()
+	}
+	for _, op := range r.Operations() {
+		id := oapi.TypeName(op.Get("operationId").Str())
+		t.owners["Operation"+id], t.owners[id+"Input"] = op, op
+	}
+	// The types of parameters are copies without a name, unless they are JSON.
+	used := r.UsedComponents(func(p document.Pointer) bool { return hasNoGoType(p) || isTextParameter(p) })
+	for _, schema := range r.listSchemas() {
+		if used[document.SchemaPointer(schema.Name)] {
+			t.owners[oapi.TypeName(schema.Name)] = schema.Value
+			t.pending = append(t.pending, schema)
+		}
+	}
+	for i := 0; i < len(t.pending); i++ { // claim adds components
+		name, schema := t.pending[i].Name, t.pending[i].Value
+		if isEnum(schema) {
+			t.enums = append(t.enums, field{oapi.TypeName(name), schema, document.SchemaPointer(name)})
+		}
+		t.searchParts(document.SchemaPointer(name), schema, []string{name}, false)
+	}
+	for _, enum := range t.enums {
+		t.nameConstants(enum)
+	}
+}
+
+// isTextParameter reports whether a pointer leads into the schema of a parameter, and not into its content.
+func isTextParameter(p document.Pointer) bool {
+	tokens := p.Tokens()
+	i := slices.Index(tokens, "parameters")
+	return i >= 1 && i <= 3 && tokens[1] != "schemas" && len(tokens) > i+2 && tokens[i+2] == "schema"
+}
+
+func isEnum(n *document.Node) bool { return typeOf(n) == "string" && len(enumValues(n)) > 0 }
+
+func enumValues(n *document.Node) []string {
+	if values := n.Get("enum").Strings(); len(values) > 0 {
+		return values
+	}
+	return n.Get("const").Strings()
+}
+
+// isNullableVariant reports whether a schema is a union of null and one variant. It has the Go type of the variant.
+func isNullableVariant(n *document.Node) bool {
+	return len(variants(n)) == 1 && len(n.Get("oneOf").Elements())+len(n.Get("anyOf").Elements()) > 1 && !n.Has("discriminator")
+}
+
+// searchParts claims the names of the inline schemas in a schema. path has the words of the schema's name. inVariant is true
+// if a variant of a union has this name.
+func (t *typeNamer) searchParts(p document.Pointer, n *document.Node, path []string, inVariant bool) {
+	with := func(word string) []string { return slices.Concat(path, []string{word}) }
+	for name, property := range n.Get("properties").Members() {
+		t.search(p.To("properties", name), property, with(name), with(name), false)
+	}
+	t.search(p.To("items"), n.Get("items"), path, with("Item"), inVariant)
+	t.search(p.To("additionalProperties"), n.Get("additionalProperties"), path, with("AdditionalProperties"), inVariant)
+	for _, keyword := range []string{"oneOf", "anyOf"} {
+		for i, variant := range n.Get(keyword).Elements() {
+			at, numbered := p.To(keyword).Index(i), with(strconv.Itoa(i))
+			switch {
+			case variant.Has("$ref") || isNull(variant):
+			case isNullableVariant(n):
+				t.search(at, variant, path, path, false)
+			case t.claim(at, variant, oapi.TypeName(oapi.PathName(numbered))):
+				t.searchParts(at, variant, numbered, true)
+			}
+		}
+	}
+}
+
+// search claims the names of an inline schema and its parts. Elements share path with their array, but have a longer ownPath.
+func (t *typeNamer) search(p document.Pointer, n *document.Node, path, ownPath []string, inVariant bool) {
+	hasMethods := isUnion(n) && !isNullableVariant(n) || hasProperties(n) && allowsMoreProperties(n)
+	switch {
+	case n == nil:
+	case isEnum(n) && inVariant:
+		t.claim(p, n, oapi.TypeName(oapi.PathName(ownPath)))
+	case isEnum(n) && len(path) > 1:
+		t.claim(p, n, oapi.TypeName(oapi.PathName(path)))
+	case !hasMethods || t.claim(p, n, oapi.PathName(ownPath)):
+		t.searchParts(p, n, path, inVariant)
+	}
+}
+
+// claim reports whether an inline schema can have a Go name. If not, it moves the schema to a component with another name.
+func (t *typeNamer) claim(p document.Pointer, n *document.Node, name string) bool {
+	owner := t.owners[name]
+	if owner == nil {
+		t.owners[name] = n
+		if isEnum(n) {
+			t.enums = append(t.enums, field{name, n, p})
+		}
+		return true
+	}
+	if bytes.Equal(owner.JSON(), n.JSON()) { // oapi-codegen declares one type for both
+		return true
+	}
+	component := t.moveToComponent(n, uniqueName(oapi.TypeName(name)+"Inline", t.isTaken))
+	t.owners[component.Name] = component.Value
+	t.pending = append(t.pending, component)
+	t.report("name", p, "the Go name %s is taken; its Go name is %s", name, component.Name)
+	return false
+}
+
+func (t *typeNamer) isTaken(name string) bool { return t.owners[name] != nil }
+
+// nameConstants adds the suffix Value to the constants of an enum whose names are taken.
+func (t *typeNamer) nameConstants(enum field) {
+	names, changed := document.NewArray(), false
+	for _, value := range enumValues(enum.node) {
+		name := enum.name + oapi.TypeName(value)
+		if t.isTaken(name) && t.owners[name] != enum.node { // oapi-codegen numbers the constants of one enum
+			unique := uniqueName(name+"Value", t.isTaken)
+			t.report("name", enum.at, "the Go name %s is taken; the constant for %q is %s", name, value, unique)
+			name, value, changed = unique, unique[len(enum.name):], true
+		}
+		t.owners[name] = enum.node
+		names.Items = append(names.Items, document.NewString(value))
+	}
+	if changed {
+		enum.node.Set("x-enum-varnames", names)
+	}
+}

@@ -1,0 +1,206 @@
+package repair
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// removeExtensions removes all extensions, after it has recorded the values of x-go-name. It also replaces the schemas true and
+// false by empty schemas.
+func (r *repairer) removeExtensions() {
+	r.goNames = map[position]string{}
+	r.WalkStructure(func(p document.Pointer, n *document.Node) {
+		if name := n.Get("x-go-name").Str(); name != "" {
+			r.goNames[positionOf(n)] = name
+		}
+		n.Fields = slices.DeleteFunc(n.Fields, func(f document.Field) bool { return strings.HasPrefix(f.Name, "x-") })
+		if n.Kind == document.Bool && p.Last() != "additionalProperties" {
+			n.Kind = document.Object
+		}
+	})
+}
+
+// unusedKeywords are the schema keywords that have no effect on the Go type. They only reduce the valid values. The checks of
+// requests come from the spec before its repairs.
+var unusedKeywords = []string{"not", "contains", "propertyNames", "dependentRequired", "unevaluatedProperties"}
+
+// removeUnusedKeywords removes the keywords that have no effect on the Go type. Beside a $ref, these are all keywords except
+// those that allow null: document.Load has put each $ref with further properties into an allOf.
+func (r *repairer) removeUnusedKeywords() {
+	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		n.Delete(unusedKeywords...)
+		if !n.Has("$ref") {
+			return
+		}
+		addsNull := declaresNull(n) && !declaresNull(r.Resolve(n))
+		n.Fields = document.NewObject("$ref", n.Get("$ref")).Fields
+		if addsNull {
+			addNull(n)
+		}
+	})
+}
+
+// declaresNull reports whether the keywords of a schema allow null, in the form of OpenAPI 3.0 or 3.1.
+func declaresNull(n *document.Node) bool {
+	return n.Get("nullable").True() || slices.Contains(n.Get("type").Strings(), "null") ||
+		slices.ContainsFunc(slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements()), isNull)
+}
+
+// removeRequiredUnions removes each oneOf and anyOf whose variants only list required properties. The object has one Go type, in
+// which these properties are optional.
+func (r *repairer) removeRequiredUnions() {
+	type union struct {
+		at       document.Pointer
+		schema   *document.Node
+		required []string
+	}
+	var unions []union // found before the first change, because a union can be a variant of another one
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		for _, keyword := range []string{"oneOf", "anyOf"} {
+			list := n.Get(keyword).Elements()
+			// If all variants have a type, each has a Go type that programs may use.
+			untyped := slices.ContainsFunc(list, func(variant *document.Node) bool { return !r.Resolve(variant).Has("type") })
+			if required, ok := r.onlyRequired(list, map[*document.Node]bool{}); ok && untyped && len(required) > 0 {
+				unions = append(unions, union{p.To(keyword), n, required})
+			}
+		}
+	})
+	for _, u := range unions {
+		u.schema.Delete(u.at.Last())
+		r.report("required", u.at, "its variants only list required properties; the object has a single Go type")
+		if extra := u.schema.Get("additionalProperties"); extra != nil && extra.Kind == document.Object || isUnion(u.schema) {
+			continue // the Go type keeps undeclared properties
+		}
+		if !u.schema.Has("properties") && !u.schema.Has("allOf") && !strings.Contains(string(u.at), "/allOf/") {
+			continue // the object has no declared properties, so it becomes a map
+		}
+		for _, name := range u.required {
+			if !u.schema.Has("properties") {
+				u.schema.Set("properties", document.NewObject())
+			}
+			if properties := u.schema.Get("properties"); !properties.Has(name) {
+				properties.Set(name, document.NewObject()) // another schema of an allOf may add the type
+			}
+		}
+	}
+}
+
+// onlyRequired returns the properties that schemas require. ok is false if a schema also describes values.
+func (r *repairer) onlyRequired(schemas []*document.Node, seen map[*document.Node]bool) (required []string, ok bool) {
+	for _, schema := range schemas {
+		if schema = r.Resolve(schema); seen[schema] {
+			continue
+		}
+		seen[schema] = true
+		for keyword, value := range schema.Members() {
+			switch {
+			case keyword == "required":
+				required = append(required, value.Strings()...)
+			case keyword == "allOf" || keyword == "anyOf" || keyword == "oneOf":
+				nested, ok := r.onlyRequired(value.Items, seen)
+				if !ok {
+					return nil, false
+				}
+				required = append(required, nested...)
+			case keyword == "type" && value.Str() == "object", slices.Contains(annotations, keyword), slices.Contains(unusedKeywords, keyword):
+			default:
+				return nil, false
+			}
+		}
+	}
+	return required, true
+}
+
+// addImpliedTypes adds the missing type of a schema if other keywords imply it: properties imply an object, for
+// example.
+func (r *repairer) addImpliedTypes() {
+	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		switch types := valueTypes(n); {
+		case n.Has("type") || n.Has("$ref"):
+		case len(types) > 0:
+			n.Set("type", newTypeNode(types))
+		case n.Has("allOf") || isUnion(n):
+		case n.Has("properties") || n.Get("additionalProperties") != nil && n.Get("additionalProperties").Kind == document.Object:
+			n.Set("type", document.NewString("object"))
+		case n.Has("items"):
+			n.Set("type", document.NewString("array"))
+		}
+	})
+}
+
+// valueTypes returns the types of the values in const or enum. null is the last type.
+func valueTypes(n *document.Node) []string {
+	var types []string
+	null := false
+	for _, value := range append(n.Get("enum").Elements(), n.Get("const")) {
+		if value == nil {
+			continue
+		}
+		name := value.Kind.String()
+		if value.Kind == document.Number && !strings.ContainsAny(value.Text, ".eE") {
+			name = "integer"
+		}
+		if value.Kind == document.Null {
+			null = true
+		} else if !slices.Contains(types, name) {
+			types = append(types, name)
+		}
+	}
+	if null {
+		types = append(types, "null")
+	}
+	return types
+}
+
+// newTypeNode returns a value for the keyword type: a string for a single type, and otherwise an array.
+func newTypeNode(types []string) *document.Node {
+	if len(types) == 1 {
+		return document.NewString(types[0])
+	}
+	n := document.NewArray()
+	for _, name := range types {
+		n.Items = append(n.Items, document.NewString(name))
+	}
+	return n
+}
+
+// convertNullable replaces nullable, a keyword of OpenAPI 3.0, by the type null of OpenAPI 3.1.
+func (r *repairer) convertNullable() {
+	is31 := r.Is31()
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		nullable := n.Get("nullable")
+		n.Delete("nullable")
+		if nullable.True() {
+			addNull(n)
+			if is31 {
+				r.report("nullable", p, "OpenAPI 3.1 has no keyword nullable; the schema has the type null now")
+			}
+		}
+		// A union of null and one inline schema is that schema with the type null. oapi-codegen supports only a $ref there.
+		if list := variants(n); len(list) == 1 && len(n.Fields) == 1 && r.allowsNull(n, 0) && !list[0].Has("$ref") && !list[0].Has("allOf") {
+			n.Fields = list[0].Fields
+			addNull(n)
+		}
+	})
+	r.Root.Set("openapi", document.NewString("3.1.0"))
+}
+
+// addNull makes null a valid value of a schema.
+func addNull(n *document.Node) {
+	null := document.NewObject("type", "null")
+	types := n.Get("type").Strings()
+	switch {
+	case slices.Contains(types, "null"):
+	case n.Has("oneOf"):
+		n.Get("oneOf").Items = append(n.Get("oneOf").Items, null)
+	case n.Has("anyOf"):
+		n.Get("anyOf").Items = append(n.Get("anyOf").Items, null)
+	case len(types) > 0 && !n.Has("allOf"):
+		n.Set("type", newTypeNode(append(types, "null")))
+	default:
+		variant := &document.Node{Kind: document.Object, Fields: n.Fields}
+		n.Fields = []document.Field{{Name: "oneOf", Value: document.NewArray(variant, null)}}
+	}
+}

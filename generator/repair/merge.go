@@ -1,0 +1,205 @@
+package repair
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// annotations are the keywords that describe a schema to people. A schema does not inherit them by an allOf.
+var annotations = []string{"description", "summary", "title", "example", "examples", "deprecated", "default", "$comment"}
+
+// Limits of mergeAllOf. Nested allOf can double the size of a schema at each level.
+const maxMerges, maxPointerLength = 100_000, 2000
+
+// merger merges the schemas of each allOf.
+type merger struct {
+	*repairer
+	extends map[*document.Node][]*document.Node // the schemas in each allOf, before the first change
+	merges  int
+}
+
+// mergeAllOf replaces each allOf by one schema with the fields of all its members. oapi-codegen also merges
+// them, but it drops a property that two members describe. Where members contradict each other, the schema becomes raw JSON.
+func (r *repairer) mergeAllOf() {
+	r.breakAllOfCycles()
+	m := &merger{repairer: r, extends: map[*document.Node][]*document.Node{}}
+	r.WalkSchemas(func(_ document.Pointer, n *document.Node) { m.extends[n] = r.allOfMembers(n) })
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		if isWrappedRef(n) {
+			n.Delete("type")
+		} else if n.Has("allOf") {
+			merged := document.NewObject()
+			if err := m.merge(merged, n, p); err != nil {
+				r.keepRaw(p, n, err.Error())
+				return
+			}
+			n.Fields = merged.Fields
+		}
+	})
+}
+
+// merge adds the fields of the schema n, and of all schemas in its allOf, to the schema into. The error is the reason
+// why no Go type fits both.
+func (m *merger) merge(into, n *document.Node, p document.Pointer) error {
+	if m.merges++; m.merges > maxMerges || len(p) > maxPointerLength {
+		return errors.New("the spec has too many nested allOf")
+	}
+	if n.IsRawJSON() {
+		return errors.New("it extends a schema that is raw JSON")
+	}
+	for _, member := range m.allOfMembers(n) {
+		if err := m.merge(into, member, p); err != nil {
+			return err
+		}
+		into.Delete(annotations...)
+	}
+	for keyword, value := range n.Members() {
+		switch old := into.Get(keyword); {
+		case keyword == "allOf":
+		case old == nil || slices.Contains(annotations, keyword):
+			into.Set(keyword, value.Clone())
+		case !bytes.Equal(old.JSON(), value.JSON()):
+			if err := m.mergeKeyword(into, keyword, value, p.To(keyword)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// mergeKeyword combines a keyword of the schema into with another value. It ignores keywords without an effect on the Go
+// type, such as maxLength.
+func (m *merger) mergeKeyword(into *document.Node, keyword string, value *document.Node, p document.Pointer) error {
+	old := into.Get(keyword)
+	switch keyword {
+	case "const", "enum", "readOnly", "writeOnly":
+		into.Set(keyword, value.Clone())
+	case "type":
+		types := commonTypes(old.Strings(), value.Strings())
+		if len(types) == 0 {
+			return typeConflict(old, value)
+		}
+		into.Set(keyword, newTypeNode(types))
+	case "format":
+		into.Delete(keyword) // without a format, a number has the widest Go type
+	case "required":
+		for _, item := range value.Items {
+			if !slices.Contains(old.Strings(), item.Text) {
+				old.Items = append(old.Items, item)
+			}
+		}
+	case "properties":
+		for name, schema := range value.Members() {
+			if old.Has(name) {
+				m.narrow(old.Get(name), schema, p.To(name))
+			} else {
+				old.Set(name, schema.Clone())
+			}
+		}
+	case "items", "additionalProperties":
+		if old.Kind == document.Object && value.Kind == document.Object {
+			m.narrow(old, value, p)
+		} else if old.Kind == document.Bool && (value.Kind == document.Object || value.True()) {
+			into.Set(keyword, value.Clone())
+		}
+	case "oneOf", "anyOf", "discriminator":
+		return errors.New("an allOf combines several unions")
+	}
+	return nil
+}
+
+// typeConflict returns the error for two values of the keyword type that have no type in common.
+func typeConflict(first, second *document.Node) error {
+	return fmt.Errorf("the schemas of an allOf require the types %s and %s at once", strings.Join(first.Strings(), " or "), strings.Join(second.Strings(), " or "))
+}
+
+// commonTypes returns the types that a base schema and its subtype both allow. The subtype alone decides about null, because
+// specs use subtypes to make a property nullable.
+func commonTypes(base, subtype []string) []string {
+	var types []string
+	for _, name := range subtype {
+		switch {
+		case name == "null":
+		case slices.Contains(base, name), name == "integer" && slices.Contains(base, "number"):
+			types = append(types, name)
+		case name == "number" && slices.Contains(base, "integer"):
+			types = append(types, "integer")
+		}
+	}
+	if slices.Contains(subtype, "null") && (len(types) > 0 || slices.Contains(base, "null")) {
+		types = append(types, "null")
+	}
+	return types
+}
+
+// narrow combines the schema of a property or an element with the schema that a subtype has for the same value.
+func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
+	if into.IsRawJSON() || bytes.Equal(into.JSON(), other.JSON()) {
+		return
+	}
+	var err error
+	first, _ := unwrap(into)
+	second, nullable := unwrap(other)
+	switch {
+	case !into.Has("$ref") && !other.Has("$ref") && !(first.Has("$ref") && second.Has("$ref")):
+		err = m.merge(into, other, p)
+	case !second.Has("$ref") && !second.Has("type") && !second.HasStructure() && !nullable: // such as a description
+	default:
+		var chosen *document.Node
+		if chosen, err = m.narrowRef(first, second); err == nil {
+			into.Fields = chosen.Clone().Fields
+			if (nullable || declaresNull(second)) && !m.allowsNull(into, 0) {
+				addNull(into)
+			}
+		}
+	}
+	if err != nil {
+		into.File, into.Line, into.Column = other.File, other.Line, other.Column // for the warning
+		m.keepRaw(p, into, err.Error())
+	}
+}
+
+// unwrap returns the only schema in an allOf or in a union with null. It returns other schemas as they are.
+func unwrap(n *document.Node) (schema *document.Node, nullable bool) {
+	if list := variants(n); len(list) == 1 && declaresNull(n) && !n.Has("properties") {
+		n, nullable = list[0], true
+	}
+	if isWrappedRef(n) {
+		n = n.Get("allOf").Items[0]
+	}
+	return n, nullable
+}
+
+// narrowRef returns a schema for the values that match two schemas, of which at least one is a $ref. If possible it returns the
+// $ref, because its Go type has a name.
+func (m *merger) narrowRef(first, second *document.Node) (*document.Node, error) {
+	a, b := m.Resolve(first), m.Resolve(second)
+	switch {
+	case a == b || a.IsRawJSON():
+		return first, nil
+	case b.IsRawJSON() || m.isSubtype(b, a):
+		return second, nil
+	case a.Has("type") && b.Has("type") && len(commonTypes(a.Get("type").Strings(), b.Get("type").Strings())) == 0:
+		return nil, typeConflict(a.Get("type"), b.Get("type"))
+	case second.Has("$ref") && !a.HasStructure() && (b.Has("type") || b.HasStructure()):
+		return second, nil
+	case !b.HasStructure() && (a.Has("type") || a.HasStructure()), m.isSubtype(a, b), isUnion(a): // a union keeps all data
+		return first, nil
+	case isUnion(b):
+		return second, nil
+	case m.isRecursive(a) && m.isRecursive(b): // the merged schema would never end
+		return nil, errors.New("an allOf combines two schemas that contain themselves")
+	}
+	return document.NewObject("allOf", document.NewArray(first, second)), nil
+}
+
+// isSubtype reports whether a schema extends another one, or is a variant of it.
+func (m *merger) isSubtype(schema, base *document.Node) bool {
+	return slices.ContainsFunc(variants(base), func(variant *document.Node) bool { return m.Resolve(variant) == schema }) ||
+		reachable(schema, func(n *document.Node) []*document.Node { return m.extends[n] })[base]
+}

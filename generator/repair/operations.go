@@ -1,0 +1,135 @@
+package repair
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// convertHeaderParameters replaces each response header that is a $ref to a parameter by a header with the name and the
+// schema of the parameter.
+func (r *repairer) convertHeaderParameters() {
+	r.WalkStructure(func(p document.Pointer, n *document.Node) {
+		headers := n.Get("headers")
+		for key, header := range headers.Members() {
+			ref, _ := header.Ref()
+			if !strings.HasPrefix(string(ref), "/components/parameters/") {
+				continue
+			}
+			converted := r.Resolve(header).Clone()
+			name := converted.Get("name").Str()
+			converted.Delete("name", "in", "allowEmptyValue", "allowReserved")
+			headers.Set(key, converted)
+			headers.Rename(key, name)
+			r.report("header", p.To("headers", key), "a response header cannot refer to a parameter; it is the header %s now", name)
+		}
+	})
+}
+
+// addTextTypes adds "type: string" to the schemas of plain-text bodies, and to those of parameters and headers that
+// have several types or none.
+func (r *repairer) addTextTypes() {
+	r.WalkStructure(func(p document.Pointer, n *document.Node) {
+		schema := r.Resolve(n.Get("schema"))
+		items := r.Resolve(schema.Get("items"))
+		tokens := p.Tokens()
+		isParameter := n.Has("in") || len(tokens) > 1 && tokens[len(tokens)-2] == "headers"
+		text := document.NewObject("type", "string")
+		switch {
+		case schema == nil:
+			return
+		case isParameter && (items.IsRawJSON() || isUnion(items)):
+			n.Set("schema", document.NewObject("type", "array", "items", text))
+		case isParameter && (schema.IsRawJSON() || isUnion(schema)), p.Last() == "text/plain" && typeOf(schema) != "string":
+			n.Set("schema", text)
+		default:
+			return
+		}
+		r.report("text", p, "its schema has no single type; it is text now")
+	})
+}
+
+// removeDefaultErrors removes the content of each default response that describes errors, so that it does not become the result
+// of the operation's function. This is the case if the operation has a success response, or if other error responses of the spec have the
+// same schema.
+func (r *repairer) removeDefaultErrors() {
+	schemaRef := func(response *document.Node) string {
+		for _, media := range r.Resolve(response).Get("content").Members() {
+			return media.At("schema", "$ref").Str()
+		}
+		return ""
+	}
+	inErrors, inResults := map[string]bool{}, map[string]bool{"": true} // by $ref
+	for _, op := range r.Operations() {
+		for status, response := range op.Get("responses").Members() {
+			if isSuccess(status) {
+				inResults[schemaRef(response)] = true
+			} else if status != "default" || declaresSuccess(op) {
+				inErrors[schemaRef(response)] = true
+			}
+		}
+	}
+	for _, op := range r.Operations() {
+		response := r.Resolve(op.At("responses", "default")).Clone()
+		if ref := schemaRef(response); response.Has("content") && (declaresSuccess(op) || inErrors[ref] && !inResults[ref]) {
+			response.Delete("content")
+			op.Get("responses").Set("default", response)
+		}
+	}
+}
+
+// isSuccess reports whether a status is a success or a redirect. 304 only accompanies another success response.
+func isSuccess(status string) bool { return status >= "2" && status < "4" && status != "304" }
+
+func declaresSuccess(op *document.Node) bool {
+	for status := range op.Get("responses").Members() {
+		if isSuccess(status) {
+			return true
+		}
+	}
+	return false
+}
+
+var pathParameter = regexp.MustCompile(`\{([^{}]+)\}`)
+
+// matchParameters makes the parameters of each operation agree with its path. It adds undeclared path parameters as strings. It
+// removes repeated parameters, and path parameters that the path does not have.
+func (r *repairer) matchParameters() {
+	for p, op := range r.Operations() {
+		path := p.Tokens()[1]
+		declared := slices.Concat(r.removeNeedlessParameters(document.Pointer("/paths").To(path), path), r.removeNeedlessParameters(p, path))
+		for _, match := range pathParameter.FindAllStringSubmatch(path, -1) {
+			if slices.Contains(declared, "path "+match[1]) {
+				continue
+			}
+			parameter := document.NewObject("name", match[1], "in", "path", "required", document.NewBool(true), "schema", document.NewObject("type", "string"))
+			op.Set("parameters", &document.Node{Kind: document.Array, Items: append(op.Get("parameters").Elements(), parameter)})
+			r.report("parameter", p, "it does not declare the path parameter %s; it is a string now", match[1])
+		}
+	}
+}
+
+// removeNeedlessParameters is the part of matchParameters for the list of an operation or a path item. It returns the remaining
+// parameters in the form "query limit".
+func (r *repairer) removeNeedlessParameters(holder document.Pointer, path string) (kept []string) {
+	list := r.Lookup(holder.To("parameters"))
+	if list == nil {
+		return nil
+	}
+	list.Items = slices.DeleteFunc(list.Items, func(parameter *document.Node) bool {
+		in, name := r.Resolve(parameter).Get("in").Str(), r.Resolve(parameter).Get("name").Str()
+		switch {
+		case slices.Contains(kept, in+" "+name):
+			r.report("parameter", holder, "it declares the parameter %s twice; the first declaration is used", name)
+		case in == "path" && !strings.Contains(path, "{"+name+"}"):
+			r.report("parameter", holder, "the path has no parameter %s; its declaration is ignored", name)
+		default:
+			kept = append(kept, in+" "+name)
+			return false
+		}
+		return true
+	})
+	return kept
+}

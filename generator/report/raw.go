@@ -1,0 +1,36 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/repair"
+)
+
+// addRawChanges adds a change for each schema that has a Go type with one spec, and is raw JSON with the other. The JSON may
+// be the same, but the code of a server no longer compiles.
+func (d *Diff) addRawChanges(old, new *generator.Analysis) {
+	describe := map[bool]string{false: `"a Go type"`, true: `"raw JSON"`}
+	repair.WalkTyped(new.Repaired, func(p document.Pointer, after *document.Node) {
+		before := old.Repaired.Lookup(p)
+		if before == nil || before.Kind != document.Object || after.Has("$ref") && before.Get("$ref").Str() == after.Get("$ref").Str() {
+			return
+		}
+		wasRaw, isRaw := old.Repaired.Resolve(before).IsRawJSON(), new.Repaired.Resolve(after).IsRawJSON()
+		if wasRaw == isRaw {
+			return
+		}
+		operation, tokens := new.Repaired.Errorf(p, "").Operation, p.Tokens()[1:]
+		if p.Component() == "" && operation != "" {
+			tokens = slices.Concat([]string{"operations", operation}, tokens[2:])
+		}
+		place := strings.ReplaceAll(strings.Join(tokens, "."), ".properties.", ".")
+		operations := d.usageOf(place).operations
+		if len(operations) == 0 && operation != "" { // a repair has moved the schema to the components
+			operations = []string{operation}
+		}
+		d.Changes = append(d.Changes, Change{place, describe[wasRaw], describe[isRaw], []string{Servers}, operations})
+	})
+}

@@ -1,0 +1,162 @@
+package generator_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator"
+)
+
+var shortRef = regexp.MustCompile(`@([\pL\w/$%]+)`)
+
+// specWith returns a spec whose operation send takes and returns the schema A. The schemas are lines of YAML from line 8 on, in
+// which @B stands for a $ref to B.
+func specWith(schemas ...string) string {
+	return expandRefs(`openapi: 3.1.0
+info: {title: T, version: 1.0}
+paths:
+  /ping: {get: {operationId: ping}}
+  /a: {post: {operationId: send, requestBody: &body {content: {application/json: {schema: {@A}}}}, responses: {200: *body}}}
+components:
+  schemas:
+    ` + strings.Join(schemas, "\n    ") + "\n")
+}
+
+func expandRefs(text string) string {
+	return shortRef.ReplaceAllString(text, "$$ref: '#/components/schemas/$1'")
+}
+
+func defaultConfig() generator.Config {
+	c := generator.DefaultConfig()
+	c.Spec = "api.yaml"
+	return c
+}
+
+// expectCode generates code. It must contain each part of want, which "|" separates, apart from white space. Each warning must
+// contain the corresponding text.
+func expectCode(t *testing.T, spec string, c generator.Config, want string, warnings ...string) {
+	t.Helper()
+	a, files, err := generator.Render([]byte(spec), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var code string
+	for _, f := range files {
+		code += strings.Join(strings.Fields(string(f.Text)), " ") + "\n"
+	}
+	for part := range strings.SplitSeq(want, "|") {
+		if !strings.Contains(code, part) {
+			t.Errorf("the code lacks %q:\n%s", part, code)
+		}
+	}
+	expectLines(t, a.Warnings, warnings)
+}
+
+func expectLines(t *testing.T, got, want []string) {
+	t.Helper()
+	if len(got) != len(want) {
+		t.Fatalf("got %q, want %q", got, want)
+	}
+	for i := range want {
+		if !strings.Contains(got[i], want[i]) {
+			t.Errorf("got %q, want %q", got[i], want[i])
+		}
+	}
+}
+
+func TestSchemasWithGoTypes(t *testing.T) {
+	t.Parallel()
+	const text, object = "S: {type: string}", "O: {properties: {x: {type: string}}}"
+	const pet = "{discriminator: {propertyName: t}, properties: {t: {type: string}}}"
+	for name, c := range map[string][]string{ // the wanted code, then the schemas
+		"limits beside a $ref":             {"P *S", "A: {properties: {p: {@S, type: string, maxLength: 3}}}", text},
+		"nullable beside a $ref":           {"P nullable.Nullable[O]", "A: {properties: {p: {@O, nullable: true}}}", object},
+		"properties beside a $ref":         {`X *string|Token *string|Pointer: "/token"`, "A: {@O, properties: {token: {type: string}}}", object},
+		"a $ref into a schema":             {"P *OX|Q *D", "A: {properties: {p: {@O/properties/x}, q: {$ref: '#d'}}, $defs: {D: {$anchor: d, type: string}}}", object},
+		"a constant narrows a $ref":        {"P *S", "A: {allOf: [{properties: {p: {@S}}}], properties: {p: {type: string, const: a}}}", text},
+		"a subtype narrows a $ref":         {"P *Sub", "A: {allOf: [{properties: {p: {@O}}}], properties: {p: {@Sub}}}", "Sub: {allOf: [{@O}], required: [x]}", object},
+		"properties narrow a $ref":         {"P *struct { X *string|Y *bool", "A: {allOf: [{properties: {p: {@O}}}], properties: {p: {properties: {y: {type: boolean}}}}}", object},
+		"narrower elements":                {"type A = []O", "A: {allOf: [{items: {type: object}}, {items: {@O}}]}", object},
+		"a narrower number":                {"type A = int64", "A: {allOf: [{type: number}, {type: integer}]}"},
+		"a union of required":              {"X *string|Y json.RawMessage", "A: {allOf: [{@O}, {oneOf: [{required: [x]}, {required: [y]}]}]}", object},
+		"a union of required in a subtype": {"P *O|Q *S", "A: {allOf: [{properties: {p: {@O}, q: {@S}}}], anyOf: [{required: [p]}, {required: [q]}]}", object, text},
+		"an allOf of its parent":           {"type AP struct { P *AP|Q *bool", "A: {properties: {p: {allOf: [{@A}], properties: {q: {type: boolean}}}}}"},
+		"a base without a mapping":         {`case "Cat"|case "dog"|AsABase|type Cat = ABase`, "A: " + pet, "Cat: {allOf: [{@A}]}", "Dog: {allOf: [{@A}], properties: {t: {const: dog}}}"},
+		"a base without subtypes":          {"type A struct { T *string", "A: " + pet},
+		"nested bases":                     {"(t A) AsDogBase|(t A) AsPug", "A: " + pet, "Dog: {allOf: [{@A}, " + pet + "]}", "Pug: {allOf: [{@Dog}, {@O}]}", object},
+		"inline variants":                  {"AsA0|AsO", "A: {discriminator: {propertyName: x}, oneOf: [{properties: {x: {const: a}}}, {@O}]}", object},
+		"a renamed variant":                {`case "API"|AsAPISchema`, "A: {discriminator: {propertyName: x}, oneOf: [{@API}, {@O}]}", "API: {type: object}", object},
+		"colliding properties":             {"AB *S|AB3 *O|AB2 *bool", "A: {properties: {a_b: {@S}, aB: {@O}, aB2: {type: boolean}}}", object, text},
+		"colliding enums":                  {"AB *AAB|AB2 *AABInline", "A: {properties: {a_b: {enum: [x]}, aB: {enum: [y]}}}"},
+		"x-go-name in a collision":         {"Old *S|AB *O|C *S", "A: {properties: {a_b: {@S, x-go-name: Old}, aB: {@O}, c: {@S, x-go-name: D}}}", object, text},
+		"a reserved property":              {"AdditionalProperties2 *S", "A: {additionalProperties: true, properties: {additionalProperties: {@S}}}", text},
+		"names without capitals":           {"Field *Schema `json:\"名", "A: {properties: {名: {@型}}}", "型: {type: string}"},
+		"a name with a space":              {"type A = MyText", "A: {@my%20text}", "my text: {type: string}"},
+		"an enum and a component":          {"P *APInline|Q *AP", "A: {properties: {p: {enum: [x]}, q: {@AP}}}", "AP: {type: integer}"},
+		"a constant and a component":       {`APXValue AP = "x"|APY AP = "y"`, "A: {properties: {p: {enum: [x, y]}, q: {@APX}}}", "APX: {type: integer}"},
+		"values without quotes":            {`N1 nullable.Nullable[int64]|= "089"`, "A: {required: [1], properties: {1: {type: [integer, null], maximum: 0x1F}, p: {enum: [089]}}}"},
+		"examples and descriptions": {
+			"type A struct", "A: {description: {$ref: none.md}, example: {a: 1, a: !!binary AA==, ~: 1e999}, examples: {$ref: 'http://example.invalid'}, properties: {p: {@S}}}",
+			"S: {type: string, title: [1], description: \"\xe9 \x07 \\0 \\ufeff\", example: \"\\0\", externalDocs: 1}",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			expectCode(t, specWith(c[1:]...), defaultConfig(), c[0])
+		})
+	}
+}
+
+func TestSchemasThatBecomeRaw(t *testing.T) {
+	t.Parallel()
+	const raw = ": the schema is raw JSON in Go, because "
+	for name, c := range map[string][]string{ // the wanted code and warning, then the schemas
+		"contradictory properties": {
+			"P json.RawMessage|Q *bool", "api.yaml:8:68" + raw + "the schemas of an allOf require the types string and integer",
+			"A: {allOf: [{@B}], properties: {p: {type: integer}}}", "B: {properties: {p: {type: string}, q: {type: boolean}}}",
+		},
+		"several types":       {"type A = []json.RawMessage", "8:16" + raw + "it has the types string and integer", "A: {items: {type: [string, integer]}}", "Unused: {type: [string, integer]}"},
+		"an untyped variant":  {"type A = json.RawMessage", "8:8" + raw + "a variant of its union has no type", "A: {oneOf: [{type: string}, {minimum: 1}]}"},
+		"an allOf of itself":  {"type A = json.RawMessage", "8:8" + raw + "its allOf contains the schema itself", "A: {allOf: [{@B}]}", "B: {allOf: [{@A}]}"},
+		"an endless value":    {"P json.RawMessage", raw + "it is required and contains itself", "A: {required: [p], properties: {p: {@A}}}"},
+		"lists of each other": {"= json.RawMessage", raw + "its Go type would not compile", "A: {items: {@B}}", "B: {items: {@A}}"},
+		"two recursive schemas": {
+			"P json.RawMessage", raw + "an allOf combines two schemas that contain themselves",
+			"A: {allOf: [{@B}, {@C}]}", "B: {properties: {p: {@B}}}", "C: {properties: {p: {@C}}}",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			expectCode(t, specWith(c[2:]...), defaultConfig(), c[0], c[1])
+		})
+	}
+}
+
+func TestGoNamesNeedTheSetting(t *testing.T) {
+	t.Parallel()
+	spec := specWith("A: {x-go-name: Loan, properties: {id: {type: string, x-go-name: ID}, next: {@A}}}")
+	spec = strings.Replace(spec, "operationId: ping", "parameters: [{name: url, in: query, x-go-name: URL}]", 1)
+	c := defaultConfig()
+	expectCode(t, spec, c, "type A struct { Id *string|Url *string")
+	c.GoNames, c.DocComments = true, generator.NoComments
+	expectCode(t, spec, c, "type Loan struct { ID *string|Next *Loan|URL *string")
+}
+
+func TestOperations(t *testing.T) {
+	t.Parallel()
+	spec := expandRefs(`openapi: 3.2.0
+paths:
+  /pets/{pet-id}:
+    get: {responses: {2xx: &pet {content: {application/json: {schema: {@Pet}}}}, default: &problem {content: {application/json: {schema: {@Problem}}}}}}
+    put: {operationId: store, responses: {204: {}, default: *problem, 5XX: *problem}}
+    post: {operationId: store, responses: {default: *pet}}
+    delete: {operationId: Store, responses: {default: *problem}}
+components: {schemas: {Pet: {properties: {token: {type: string}}}, Problem: {type: object}}}
+`)
+	expectCode(t, spec, defaultConfig(),
+		"GetPetsByPetIdInput) (*Pet, error)|StoreInput) error|PostPetsByPetIdInput) (*Pet, error)|DeletePetsByPetIdInput) error|PetId string|"+
+			`"POST", Path: "/pets/{pet-id}", Status: 200, Secrets:`,
+		`api.yaml:6:25: the operationId "store" has the same Go name as that of PUT /pets/{pet-id}`, "call this operation deletePetsByPetId")
+	expectErrors(t, strings.Replace(spec, "put:", "query:", 1), defaultConfig(), "api.yaml:5:12: query is new in OpenAPI 3.2")
+}

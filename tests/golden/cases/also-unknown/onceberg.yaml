@@ -1,1 +1,0 @@
-also: [createViews]
