@@ -52,10 +52,13 @@ func (c *Catalog) authorizeReadingFile(ctx context.Context, r *database.Reader, 
 //
 // The catalog puts new tables and views directly in defaultFolder. There, only an identical location
 // is refused. Otherwise, a table with the location defaultFolder would prevent other principals from
-// creating tables.
+// creating tables. With credentials, the stricter rules of authorizeIsolatedFolders apply.
 func (c *Catalog) authorizeAndSetFolders(ctx context.Context, r *database.Reader, e *database.Entry, defaultFolder, location string) error {
 	if err := c.setFolders(e, location); err != nil || c.authorizer == nil {
 		return err
+	}
+	if c.isolates(location) || e.MetadataLocation != "" && c.isolates(e.MetadataLocation) {
+		return c.authorizeIsolatedFolders(ctx, r, e)
 	}
 	own := e.Folders.Location
 	folders, below := []string{own}, ""
@@ -106,6 +109,9 @@ func (c *Catalog) manifestIO(ctx context.Context, location string) iceio.IO {
 	own, err := c.files.Resolve(location)
 	if c.authorizer == nil || err != nil {
 		return storage
+	}
+	if c.isolates(location) { // a principal with credentials may have changed the location in the file
+		own = ""
 	}
 	return &authorizedIO{IO: storage, ctx: ctx, catalog: c, own: own}
 }

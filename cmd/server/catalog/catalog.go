@@ -44,6 +44,7 @@ import (
 	"strings"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
@@ -72,7 +73,9 @@ type Config struct {
 	// CacheSize limits the memory for cached metadata, in bytes. Zero means DefaultCacheSize, and
 	// a negative size disables the cache.
 	CacheSize int64
-	// Credentials issues storage credentials to clients. Optional.
+	// Credentials issues storage credentials to clients; package vending has an implementation
+	// for S3. With an Authorizer, locations in object stores may then overlap only for principals
+	// that may write all affected tables. Optional.
 	Credentials Credentials
 	// Warehouses are the warehouse names that clients may request. All are names of this catalog.
 	// If the list is empty, every name is accepted.
@@ -101,6 +104,8 @@ type Catalog struct {
 	cache      *metadataCache
 	// unusedObjects has the locations of unused metadata files, for RunDeletions.
 	unusedObjects chan string
+	// soleOwners has the time at which no other entry overlapped with a location.
+	soleOwners *lru.Cache[soleOwner, time.Time]
 }
 
 // New returns a catalog. Call RunDeletions too, or files are never deleted.
@@ -128,8 +133,9 @@ func New(config Config) (*Catalog, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
+	soleOwners, _ := lru.New[soleOwner, time.Time](maxSoleOwners) // the count is valid
 	return &Catalog{
-		config: config, separator: s, db: db, files: store,
+		config: config, separator: s, db: db, files: store, soleOwners: soleOwners,
 		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
 		unusedObjects: make(chan string, maxUnusedObjects),
 	}, nil

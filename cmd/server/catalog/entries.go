@@ -126,6 +126,8 @@ func (c *Catalog) writeAndSwap(ctx context.Context, tx *database.Tx, e *database
 		err = c.authorizeAndSetFolders(ctx, &tx.Reader, next, "", file.location)
 	case path.Dir(e.MetadataLocation) == path.Dir(file.metadataLocation):
 		err = c.checkLocation(file.location) // the folders are unchanged
+	case c.isolates(file.location), c.isolates(file.metadataLocation):
+		err = c.authorizeAndSetFolders(ctx, &tx.Reader, next, "", file.location)
 	default:
 		err = c.setFolders(next, file.location)
 	}

@@ -16,12 +16,22 @@ func (c *Catalog) chooseLocation(requested string, id identifier, n *database.Na
 	if requested != "" {
 		return requested
 	}
+	if namespaceLocation(n) == "" && c.isolates(c.config.Warehouse) {
+		// A principal could get credentials for the folder of a namespace before it has tables.
+		// The name is short, because STS limits the size of a policy.
+		name := folderName(id.String())
+		return c.config.Warehouse + "/" + name[:min(len(name), 100)] + "-" + uuid.NewString()
+	}
 	return c.defaultFolder(id.namespace, n) + "/" + folderName(id.name) + "-" + uuid.NewString()
+}
+
+func namespaceLocation(n *database.Namespace) string {
+	return strings.TrimRight(n.Properties["location"], "/")
 }
 
 // defaultFolder returns the folder for tables and views that are created without a location.
 func (c *Catalog) defaultFolder(name levels, n *database.Namespace) string {
-	if folder := strings.TrimRight(n.Properties["location"], "/"); folder != "" {
+	if folder := namespaceLocation(n); folder != "" {
 		return folder
 	}
 	folder := c.config.Warehouse

@@ -79,7 +79,7 @@ func setReplaySummary(ctx context.Context, id identifier, s replaySummary, err e
 }
 
 // Replay is the hook for runtime.Config.Replay. It builds the response from the metadata file,
-// with new credentials.
+// with valid credentials.
 func (c *Catalog) Replay(ctx context.Context, req *runtime.Request, text []byte) (any, error) {
 	var s replaySummary
 	if err := json.Unmarshal(text, &s); err != nil {
@@ -119,7 +119,7 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 		return c.replayPlan(ctx, operation, s, t, credentials)
 	case "createTable", "registerTable":
 		setETag(ctx, t)
-		return c.tableResult(ctx, s.id(), t, credentials)
+		return c.tableResult(ctx, c.db.Read(), s.id(), t, credentials)
 	}
 	return nil, fmt.Errorf("operation %s has no summaries", operation)
 }

@@ -1,0 +1,48 @@
+package database
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/uptrace/bun"
+)
+
+// EntriesAround returns the tables and views that may share files with a folder: their location or metadata folder is the
+// folder or is below it, or their location is one of its parents. The result also has all entries without a known location,
+// which the first release has created; their Location is empty. It reads the whole table iceberg_folders.
+func (r *Reader) EntriesAround(ctx context.Context, folder string, parents []string) ([]*LocatedEntry, error) {
+	below := strings.TrimSuffix(folder, "/") + "/"
+	var entries []*LocatedEntry
+	err := r.db.NewSelect().TableExpr("iceberg_tables AS e").
+		Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").Join("LEFT JOIN iceberg_folders AS f ON f.entry_id = e.id").
+		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
+		Where("f.location IS NULL OR f.location IN (?) OR f.metadata_folder = ?", bun.List(append([]string{folder}, parents...)), folder).
+		WhereOr("substr(f.location, 1, ?0) = ?1 OR substr(f.metadata_folder, 1, ?0) = ?1", utf8.RuneCountInString(below), below).
+		Scan(ctx, &entries)
+	if err != nil {
+		return nil, r.wrapError("look for the tables and views around a folder", err)
+	}
+	return entries, nil
+}
+
+// NamespaceLocations returns the property "location" of all namespaces that have it.
+func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
+	var rows []namespaceRow
+	if err := r.db.NewSelect().Model(&rows).Where("properties LIKE ?", `%"location"%`).Scan(ctx); err != nil {
+		return nil, r.wrapError("read the locations of namespaces", err)
+	}
+	var locations []string
+	for _, row := range rows {
+		var properties map[string]string
+		if err := json.Unmarshal([]byte(row.Properties), &properties); err != nil {
+			return nil, fmt.Errorf("decode the properties of namespace %s: %w", row.ID, err)
+		}
+		if location := properties["location"]; location != "" {
+			locations = append(locations, location)
+		}
+	}
+	return locations, nil
+}

@@ -1,0 +1,144 @@
+// Package vending issues temporary S3 credentials that are limited to the location of one table. It gets them from STS, the
+// token service of AWS and of compatible object stores such as MinIO.
+package vending
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	iceio "github.com/apache/iceberg-go/io"
+	ices3 "github.com/apache/iceberg-go/io/gocloud/s3"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// The lifetimes that STS accepts.
+const (
+	MinLifetime = 15 * time.Minute
+	MaxLifetime = 12 * time.Hour
+)
+
+// Config configures an S3. Only Role is required.
+type Config struct {
+	// Role is the ARN of the role that the server assumes. It must have access to the locations of all tables.
+	Role string
+	// ExternalID is the external ID that the trust policy of the role requires.
+	ExternalID string
+	// Lifetime is the time for which new credentials are valid. The default is one hour.
+	Lifetime time.Duration
+	// STSEndpoint is the URL of STS. The default is the endpoint of the object store, or the STS of AWS.
+	STSEndpoint string
+	// ClientEndpoint is the URL of the object store for clients. The default is the server's endpoint.
+	ClientEndpoint string
+	// Now defaults to time.Now.
+	Now func() time.Time
+}
+
+// S3 implements catalog.Credentials for tables in S3. It is safe for concurrent use.
+type S3 struct {
+	config   Config
+	sts      *sts.Client
+	dialect  policyDialect
+	sessions *lru.Cache[sessionKey, session]
+	// settings tell clients how to reach the object store.
+	settings map[string]string
+}
+
+// awsEndpoint matches the URLs of AWS itself.
+var awsEndpoint = regexp.MustCompile(`^https?://[^/]+\.(amazonaws\.com(\.cn)?|api\.aws)(:\d+)?(/|$)`)
+
+// NewS3 returns an S3 that calls STS with the server's own credentials. fileIO is catalog.Config.FileIO.
+func NewS3(ctx context.Context, config Config, fileIO map[string]string) (*S3, error) {
+	role, err := arn.Parse(config.Role)
+	if err != nil {
+		return nil, fmt.Errorf("the role must be an ARN such as arn:aws:iam::123456789012:role/tables, not %q", config.Role)
+	}
+	if config.Lifetime = cmp.Or(config.Lifetime, time.Hour); config.Lifetime < MinLifetime || config.Lifetime > MaxLifetime {
+		return nil, fmt.Errorf("the lifetime must be from %v to %v, not %v", MinLifetime, MaxLifetime, config.Lifetime)
+	}
+	if config.Now == nil {
+		config.Now = time.Now
+	}
+	sdk, err := ices3.ParseAWSConfig(ctx, fileIO)
+	if err != nil {
+		return nil, fmt.Errorf("read the properties of S3: %w", err)
+	}
+	if sdk.Region == "" {
+		return nil, errors.New("the region is unknown: set the property s3.region or the variable AWS_REGION")
+	}
+	endpoint := cmp.Or(fileIO[iceio.S3EndpointURL], os.Getenv("AWS_S3_ENDPOINT"), os.Getenv("AWS_ENDPOINT_URL_S3"), aws.ToString(sdk.BaseEndpoint))
+	s := &S3{config: config, dialect: policyDialect{partition: "aws"}}
+	if endpoint == "" || awsEndpoint.MatchString(endpoint) {
+		s.dialect = policyDialect{partition: role.Partition, isAWS: true}
+	}
+	s.sts = sts.NewFromConfig(*sdk, func(o *sts.Options) {
+		if config.STSEndpoint != "" {
+			o.BaseEndpoint = &config.STSEndpoint
+		} else if !s.dialect.isAWS && os.Getenv("AWS_ENDPOINT_URL_STS") == "" {
+			o.BaseEndpoint = &endpoint
+		}
+	})
+	s.sessions, _ = lru.New[sessionKey, session](maxSessions) // the count is valid
+	s.settings = clientSettings(sdk.Region, cmp.Or(config.ClientEndpoint, endpoint), fileIO)
+	return s, nil
+}
+
+// clientSettings returns the region and the endpoint under the names of all clients.
+func clientSettings(region, endpoint string, fileIO map[string]string) map[string]string {
+	settings := map[string]string{iceio.S3Region: region, iceio.S3ClientRegion: region}
+	if endpoint != "" {
+		virtual, _ := strconv.ParseBool(fileIO[iceio.S3ForceVirtualAddressing]) // false by default
+		settings[iceio.S3EndpointURL] = endpoint
+		settings[iceio.S3ForceVirtualAddressing] = strconv.FormatBool(virtual)
+		settings["s3.path-style-access"] = strconv.FormatBool(!virtual)
+	}
+	return settings
+}
+
+var s3Location = regexp.MustCompile(`(?s)^(?i:s3[an]?)://([^/]*)/?(.*)$`)
+
+// Vend returns credentials for the location of a table, or none if it is not in S3.
+func (s *S3) Vend(ctx context.Context, storage catalog.Storage) ([]generated.StorageCredential, error) {
+	location := strings.TrimRight(storage.Location, "/")
+	match := s3Location.FindStringSubmatch(location)
+	if match == nil {
+		return nil, nil
+	}
+	policy, err := s.dialect.policy(match[1], match[2], storage.Writable)
+	if err != nil {
+		return nil, refusal(location, err)
+	}
+	issued, err := s.session(ctx, sessionKey{runtime.Principal(ctx), policy})
+	if err != nil {
+		return nil, stsError(location, err)
+	}
+	config := map[string]string{
+		iceio.S3AccessKeyID: issued.accessKey, iceio.S3SecretAccessKey: issued.secretKey, iceio.S3SessionToken: issued.token,
+		"s3.session-token-expires-at-ms":      strconv.FormatInt(issued.expires.UnixMilli(), 10),
+		"client.refresh-credentials-endpoint": refreshPath(storage),
+	}
+	maps.Copy(config, s.settings)
+	return []generated.StorageCredential{{Prefix: location, Config: config}}, nil
+}
+
+// refreshPath returns the path of loadCredentials, relative to the URL of the catalog.
+func refreshPath(storage catalog.Storage) string {
+	// The meaning of "+" in a path depends on the client, so the path has none.
+	escape := func(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
+	return "v1/namespaces/" + escape(strings.Join(storage.Namespace, "\x1f")) + "/tables/" + escape(storage.Name) + "/credentials"
+}

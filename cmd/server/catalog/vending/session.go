@@ -1,0 +1,90 @@
+package vending
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+)
+
+const (
+	// maxSessions limits the sessions in memory. Each needs a few KiB.
+	maxSessions = 4096
+	stsTimeout  = 10 * time.Second
+)
+
+type sessionKey struct{ principal, policy string }
+
+// session has temporary credentials.
+type session struct {
+	accessKey, secretKey, token string
+	expires, reuseUntil         time.Time
+}
+
+// session returns credentials with at least three quarters of their lifetime left. It reuses them, because STS limits the
+// rate of requests. Java's client asks for new credentials in the last five minutes, and then always gets new ones.
+func (s *S3) session(ctx context.Context, key sessionKey) (session, error) {
+	now := s.config.Now()
+	if cached, ok := s.sessions.Get(key); ok && now.Before(cached.reuseUntil) {
+		return cached, nil
+	}
+	in := &sts.AssumeRoleInput{
+		RoleArn: &s.config.Role, RoleSessionName: aws.String(sessionName(key.principal)), Policy: &key.policy,
+		DurationSeconds: aws.Int32(int32(s.config.Lifetime / time.Second)),
+	}
+	if s.config.ExternalID != "" {
+		in.ExternalId = &s.config.ExternalID
+	}
+	ctx, cancel := context.WithTimeout(ctx, stsTimeout)
+	defer cancel()
+	out, err := s.sts.AssumeRole(ctx, in)
+	if err != nil {
+		return session{}, fmt.Errorf("assume the role %s: %w", s.config.Role, err)
+	}
+	c := out.Credentials
+	if c == nil || c.AccessKeyId == nil || c.SecretAccessKey == nil || c.SessionToken == nil || c.Expiration == nil {
+		return session{}, errors.New("the response of STS has no complete credentials")
+	}
+	issued := session{*c.AccessKeyId, *c.SecretAccessKey, *c.SessionToken, *c.Expiration, now.Add(c.Expiration.Sub(now) / 4)}
+	s.sessions.Add(key, issued)
+	return issued, nil
+}
+
+var notInSessionName = regexp.MustCompile(`[^\w+=,.@-]`)
+
+// sessionName returns the name of a principal in the audit log of the object store.
+func sessionName(principal string) string {
+	name := "onceberg-" + notInSessionName.ReplaceAllString(principal, "_")
+	return name[:min(len(name), 64)]
+}
+
+// refusal returns the error for a location that no policy can describe.
+func refusal(location string, reason error) error {
+	return fault.New(fault.Forbidden, "Cannot issue credentials for %s: %w", location, reason)
+}
+
+// stsError adds a fault.Kind to an error of STS. Only the log contains the original error.
+func stsError(location string, err error) error {
+	code := ""
+	var coded interface{ ErrorCode() string }
+	if errors.As(err, &coded) {
+		code = coded.ErrorCode()
+	}
+	switch code {
+	case "PackedPolicyTooLarge":
+		return refusal(location, errTooLong)
+	case "AccessDenied", "InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "RegionDisabledException",
+		"ValidationError", "InvalidParameterValue", "MalformedPolicyDocument":
+		return fault.Wrap(err, fault.Denied, "Cannot issue credentials for %s: the token service refuses this server (%s)", location, code)
+	}
+	if errors.Is(err, context.Canceled) {
+		return err
+	}
+	return fault.Wrap(err, fault.Unavailable, "Cannot issue credentials for %s: the token service is unavailable", location)
+}
