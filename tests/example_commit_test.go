@@ -1,0 +1,68 @@
+package tests
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+)
+
+const oneColumn = `"schema": {"type": "struct", "fields": [{"id": 1, "name": "a", "type": "int", "required": false}]}`
+
+// checkRepeatedCommit repeats a commit without a key, while the table's history grows and expires. The commit must never
+// get a 4xx, because DuckDB would delete its files.
+func checkRepeatedCommit(t *testing.T, url string) {
+	t.Helper()
+	url += "/v1/namespaces/team/tables"
+	appendSnapshot := func(id, sequence int, parent string) string {
+		return fmt.Sprintf(`{"requirements": [{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": %[3]s}], "updates": [
+			{"action": "add-snapshot", "snapshot": {"snapshot-id": %[1]d, "parent-snapshot-id": %[3]s, "sequence-number": %[2]d,
+				"timestamp-ms": 1, "manifest-list": "%[1]d.avro", "summary": {"operation": "append"}}},
+			{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": %[1]d}]}`, id, sequence, parent)
+	}
+	const expire = `{"requirements": [], "updates": [{"action": "remove-snapshots", "snapshot-ids": [%d]}]}`
+	first := appendSnapshot(1, 1, "null")
+	send(t, http.MethodPost, url, "", `{"name": "repeated", `+oneColumn+`}`)
+	for _, step := range []struct {
+		name, body string
+		want       int
+	}{
+		{"first commit", first, 200},
+		{"repeat", first, 200},
+		{"another client's commit", appendSnapshot(9, 1, "null"), 409},
+		{"second commit", appendSnapshot(2, 2, "1"), 200},
+		{"third commit", appendSnapshot(3, 3, "2"), 200},
+		{"expiry of the first", fmt.Sprintf(expire, 1), 200},
+		{"repeat of a parent", first, 200},
+		{"expiry of the second", fmt.Sprintf(expire, 2), 200},
+		{"repeat without a trace", first, 500},
+	} {
+		if got := send(t, http.MethodPost, url+"/repeated", "", step.body); got.status != step.want {
+			t.Errorf("%s: %+v, want %d", step.name, got, step.want)
+		}
+	}
+}
+
+// checkLocations checks that a client cannot make the server write outside of its folder.
+func checkLocations(t *testing.T, url string) {
+	t.Helper()
+	url += "/v1/namespaces/team/tables"
+	_, inside, _ := strings.Cut(send(t, http.MethodPost, url, "", `{"name": "moved", `+oneColumn+`}`).body, `"location":"`)
+	inside, _, _ = strings.Cut(inside, `"`)
+	outside := t.TempDir()
+	for _, location := range []string{outside, "file://" + outside, inside + "/../../other", inside + "/../catalog.db-journal"} {
+		for body, path := range map[string]string{
+			`{"name": "new", "location": %q, ` + oneColumn + `}`:                            "",
+			`{"name": "new", "stage-create": true, "location": %q, ` + oneColumn + `}`:      "",
+			`{"requirements": [], "updates": [{"action": "set-location", "location": %q}]}`: "/moved",
+		} {
+			if got := send(t, http.MethodPost, url+path, "", fmt.Sprintf(body, location)); got.status != 400 || !strings.Contains(got.body, "must be below") {
+				t.Errorf("%s with %s: %+v", body, location, got)
+			}
+		}
+	}
+	if written, _ := os.ReadDir(outside); len(written) > 0 {
+		t.Errorf("the server wrote %v", written)
+	}
+}

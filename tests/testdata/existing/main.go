@@ -1,0 +1,51 @@
+// Command existing is a team's Echo server from plain oapi-codegen, without onceberg.
+// TestExistingServer applies the diff in docs/middleware.md to a copy of it.
+package main
+
+//go:generate go run github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen -generate types,echo-server,strict-server -package main -o api.gen.go openapi.yaml
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+	"github.com/labstack/echo/v4/middleware"
+)
+
+func main() {
+	if err := run(context.Background()); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context) error {
+	e := echo.New()
+	e.HTTPErrorHandler = writeError
+	e.Use(authenticate)
+	e.Use(middleware.Gzip())
+	RegisterHandlersWithBaseURL(e, NewStrictHandler(&handlers{}, nil), "/iceberg")
+
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(os.Stdout, "http://%s/iceberg\n", listener.Addr())
+	return http.Serve(listener, e)
+}
+
+func authenticate(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c echo.Context) error {
+		r := c.Request()
+		user, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer token-of-")
+		if !ok {
+			return echo.NewHTTPError(http.StatusUnauthorized, "NotAuthorizedException")
+		}
+		c.Set("user", user)
+		return next(c)
+	}
+}
