@@ -17,7 +17,7 @@ func TestDocumentedCode(t *testing.T) {
 		source.WriteString(withoutIndent(text))
 	}
 	pages := readFiles(t, ".md")
-	for _, page := range []string{"docs/handlers.md", "docs/stores.md", "docs/transactions.md", "docs/iceberg-go.md", "docs/client.md"} {
+	for _, page := range []string{"docs/handlers.md", "docs/stores.md", "docs/transactions.md", "docs/iceberg-go.md", "docs/middleware.md", "docs/new-server.md", "docs/client.md"} {
 		blocks := strings.Split(pages[page], "```go\n")[1:]
 		if len(blocks) == 0 {
 			t.Errorf("%s has no code", page)

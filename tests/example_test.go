@@ -30,19 +30,21 @@ func TestInit(t *testing.T) {
 		t.Run(router, func(t *testing.T) {
 			t.Parallel()
 			folder := filepath.Join(t.TempDir(), "team", "server")
-			execute(t, "..", "go", "run", "./cmd/gen", "init", "--dir", folder, "--router", router, "--spec", "spec/rest-catalog-open-api.yaml")
+			execute(t, "..", "go", "run", "./cmd/gen", "init", "--dir", folder, "--router", router)
 			for _, dependency := range dependencies(t, folder, "./...") {
 				if slices.ContainsFunc(slices.Concat(iceberg, clouds, generators), func(name string) bool { return includes(name, dependency) }) {
 					t.Errorf("the server of a team must not depend on %s", dependency)
 				}
 			}
 			binary := filepath.Join(folder, "catalog-server")
-			execute(t, folder, "go", "build", "-o", binary, ".")
+			execute(t, folder, "go", "build", "-ldflags=-s", "-o", binary, ".")
 			url := startServer(t, binary)
 			checkConfig(t, url)
 			checkRetries(t, url)
 			checkInvalidRequests(t, url)
 			checkClient(t, url)
+			checkRepeatedCommit(t, url)
+			checkLocations(t, url)
 			conformance.Test(t, conformance.Target{URL: url})
 		})
 	}
@@ -201,8 +203,8 @@ func send(t *testing.T, method, url, key, body string) response {
 	}
 	if key != "" {
 		request.Header.Set("Idempotency-Key", key)
-		request.Header.Set("Content-Type", "application/json")
 	}
+	request.Header.Set("Content-Type", "application/json")
 	resp, err := http.DefaultClient.Do(request)
 	if err != nil {
 		t.Fatal(err)

@@ -70,7 +70,7 @@ func (s *server) api() catalog.API {
 
 // handler returns the handler for all requests.
 func (s *server) handler() http.Handler {
-	return authenticate(catalog.Handler(s.api(), s.guard))
+	return s.authenticate(catalog.Handler(s.api(), s.guard))
 }
 
 // users maps bearer tokens to the names of their users. While it is empty, the server accepts
@@ -79,11 +79,13 @@ var users = map[string]string{}
 
 // authenticate stores the user of each request as its principal. An idempotency key belongs to the
 // principal that used it first.
-func authenticate(next http.Handler) http.Handler {
+func (s *server) authenticate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, known := users[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")]
 		if !known && len(users) > 0 {
-			runtime.WriteError(w, r, runtime.Errorf(http.StatusUnauthorized, "", "Unknown token"))
+			refusal := runtime.Errorf(http.StatusUnauthorized, "", "Unknown token")
+			// Refuse changes the status for the retry of an applied commit, so that the client keeps its files.
+			runtime.WriteError(w, r, s.guard.Refuse(r, catalog.OperationUpdateTable, refusal))
 			return
 		}
 		next.ServeHTTP(w, r.WithContext(runtime.WithPrincipal(r.Context(), user)))

@@ -32,6 +32,7 @@ func TestConformance(t *testing.T) {
 		break
 	}
 	t.Run("keys", func(t *testing.T) { conformance.Test(t, target) })
+	t.Run("catalog", func(t *testing.T) { conformance.TestCatalog(t, target) })
 }
 
 // TestStagedTable calls handlers without HTTP.

@@ -6,24 +6,16 @@
 package starter
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"github.com/onceberg/onceberg/generator"
-	"github.com/onceberg/onceberg/spec"
 )
 
-const (
-	onceberg      = "github.com/onceberg/onceberg"
-	specFile      = "rest-catalog-open-api.yaml"
-	summariesFile = "rest-catalog-summaries.yaml"
-)
+const onceberg = "github.com/onceberg/onceberg"
 
 // Options has the flags of "gen init".
 type Options struct {
@@ -72,14 +64,14 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if v.ImportPath, err = p.module.importPath(folder); err != nil {
 		return nil, err
 	}
-	if err := p.addSpec(o.Spec, config.Spec, &v); err != nil {
-		return nil, err
+	if exists(p.ConfigFile) {
+		err = p.addConfiguredSpec(o.Spec, config.Spec)
+	} else {
+		err = p.addSpecAndConfig(o.Spec, v)
 	}
-	text, err := render(generator.ConfigFile, v)
 	if err != nil {
 		return nil, err
 	}
-	p.addIfMissing(generator.ConfigFile, text)
 	return p, p.addServer(v, code)
 }
 
@@ -90,9 +82,7 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 		for exists(filepath.Join(p.folder, name)) && !isGenerated(filepath.Join(p.folder, name)) { // the team's own package
 			name += "api"
 		}
-		return generator.Config{
-			Spec: filepath.Join(p.folder, specFile), Out: filepath.Join(p.folder, name), Package: name, Router: cmp.Or(router, code.router()),
-		}, nil
+		return generator.Config{Out: filepath.Join(p.folder, name), Package: name, Router: cmp.Or(router, code.router())}, nil
 	}
 	config, err := generator.ReadConfig(p.ConfigFile)
 	if err != nil {
@@ -112,38 +102,6 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 		return config, fmt.Errorf("%s: %w", p.ConfigFile, err)
 	}
 	return config, nil
-}
-
-var referenceToFile = regexp.MustCompile(`\$ref["']?\s*:\s*["']?[\w./]`)
-
-// addSpec copies the spec in source to target, and sets the paths in v. If source is empty, it keeps
-// an existing target, and otherwise uses the embedded spec.
-func (p *Project) addSpec(source, target string, v *values) (err error) {
-	text := spec.Document()
-	if source != "" || exists(target) {
-		if text, err = generator.ReadSpec(cmp.Or(source, target), os.Stdin); err != nil {
-			return err
-		}
-		if _, err := generator.ParseSpec(cmp.Or(source, target), text); err != nil {
-			return err
-		}
-	}
-	v.Spec = specFile
-	if bytes.Equal(text, spec.Document()) && !exists(p.ConfigFile) {
-		v.Summaries = summariesFile
-		p.addIfMissing(summariesFile, spec.Summaries())
-	}
-	current, missing := os.ReadFile(target)
-	switch {
-	case bytes.Equal(text, current):
-	case referenceToFile.Match(text) && !exists(p.ConfigFile): // a copy would not find the other files
-		v.Spec, err = relativePath(p.folder, source)
-	case missing == nil && target != filepath.Join(p.folder, specFile):
-		return fmt.Errorf("--spec does not replace %s; change spec in %s", target, p.ConfigFile)
-	default:
-		p.files[target] = text
-	}
-	return err
 }
 
 // addServer adds the source files of a server if the folder has no code, and sets NextSteps.

@@ -62,6 +62,18 @@ func TestPlan(t *testing.T) {
 			files: files{"go.mod": goMod, "catalog/routes.go": "package catalog\nimport \"github.com/labstack/echo/v5\""},
 			want:  files{"main.go": "", "onceberg.yaml": "out: catalogapi", next: "echov5.Middleware(guard, catalogapi.Operations)"},
 		},
+		"existing server with a spec from before the keys": {
+			files: files{"go.mod": goMod, "app.go": program, specFile: "openapi: 3.0.3"},
+			want:  files{specFile: "", "onceberg-" + specFile: "Idempotency-Key", "onceberg.yaml": "spec: onceberg-" + specFile},
+		},
+		"spec in several files": {
+			files: files{"api/main.yaml": "paths: {$ref: './paths.yaml'}"}, spec: "api/main.yaml",
+			want: files{specFile: "", "onceberg.yaml": "spec: api/main.yaml"},
+		},
+		"new spec replaces the copy": {
+			files: files{"onceberg.yaml": "spec: " + specFile, specFile: "old", "new.yaml": "new"}, spec: "new.yaml",
+			want: files{specFile: "new"},
+		},
 		"second run": {
 			files: files{"go.mod": goMod, "a.go": "package main\nimport \"acme/lake/generated\"", "onceberg.yaml": "spec: s.yaml", "s.yaml": string(spec.Document())},
 			want:  files{"main.go": "", "s.yaml": "", next: "unchanged"},

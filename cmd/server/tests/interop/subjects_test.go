@@ -147,20 +147,3 @@ func startApache(t *testing.T, r run) server {
 	p.waitUntil(t, "does not respond to GET /v1/config", s.Ready)
 	return server{url: s.URL(), hold: sqliteLocker(s.Database)}
 }
-
-// TestExample runs PyIceberg with the server in examples/catalog.
-func TestExample(t *testing.T) {
-	runSuite(t, subject{name: "example", start: startExample},
-		suite{name: "pyiceberg", atLeast: 2, run: pyiceberg("-k=append")})
-}
-
-func startExample(t *testing.T, r run) server {
-	t.Helper()
-	binary := filepath.Join(t.TempDir(), "catalog-server")
-	build := command(t.Context(), root, "go", "build", "-o", binary, "./examples/catalog")
-	if err := runToFile(build, filepath.Join(r.dir, "build.log")); err != nil {
-		t.Fatal(err)
-	}
-	p := launch(t, r.dir, "server", nil, binary, "-listen", "127.0.0.1:0", "-folder", t.TempDir())
-	return server{url: specwatch.Proxy(t, p.awaitLog(t, regexp.MustCompile(`(http://\S+)`)))}
-}

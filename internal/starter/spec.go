@@ -1,0 +1,83 @@
+package starter
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/spec"
+)
+
+const (
+	specFile      = "rest-catalog-open-api.yaml"
+	summariesFile = "rest-catalog-summaries.yaml"
+)
+
+var referenceToFile = regexp.MustCompile(`\$ref["']?\s*:\s*["']?[\w./]`)
+
+// addSpecAndConfig adds a spec and a new configuration. source is the flag --spec. Without it, the
+// project keeps its own spec if that has keys, and otherwise gets the embedded spec.
+func (p *Project) addSpecAndConfig(source string, v values) error {
+	own, _ := os.ReadFile(filepath.Join(p.folder, specFile)) // it is optional
+	text, err := readSpec(source)
+	if err != nil {
+		return err
+	}
+	if source == "" && declaresKeys(own) {
+		text = own
+	}
+	switch v.Spec = specFile; {
+	case source != "" && referenceToFile.Match(text): // a copy would not find the other files
+		if v.Spec, err = relativePath(p.folder, source); err != nil {
+			return err
+		}
+	case !declaresKeys(text): // the server would invite retries, and apply them twice
+		return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later", source)
+	case !bytes.Equal(text, own):
+		for exists(filepath.Join(p.folder, v.Spec)) {
+			v.Spec = "onceberg-" + v.Spec
+		}
+		p.addIfMissing(v.Spec, text)
+	}
+	if bytes.Equal(text, spec.Document()) {
+		v.Summaries = summariesFile
+		p.addIfMissing(summariesFile, spec.Summaries())
+	}
+	p.files[p.ConfigFile], err = render(generator.ConfigFile, v)
+	return err
+}
+
+// addConfiguredSpec adds the spec that an existing configuration names, if that file is missing.
+// source is the flag --spec. It replaces a copy that init has made, and no other file.
+func (p *Project) addConfiguredSpec(source, target string) error {
+	text, err := readSpec(source)
+	if err != nil {
+		return err
+	}
+	isCopy := filepath.Dir(target) == p.folder && strings.HasSuffix(target, specFile)
+	switch current, missing := os.ReadFile(target); {
+	case missing != nil || source != "" && isCopy:
+		p.files[target] = text
+	case source != "" && !bytes.Equal(text, current):
+		return fmt.Errorf("--spec does not replace %s; change spec in %s", target, p.ConfigFile)
+	}
+	return nil
+}
+
+// readSpec reads a file. An empty name means the embedded spec.
+func readSpec(file string) ([]byte, error) {
+	if file == "" {
+		return spec.Document(), nil
+	}
+	text, err := textfile.Read(file)
+	return []byte(text), err
+}
+
+func declaresKeys(text []byte) bool {
+	return bytes.Contains(bytes.ToLower(text), []byte("idempotency-key"))
+}
