@@ -8,6 +8,7 @@ import (
 
 	"github.com/oapi-codegen/nullable"
 	openapi_runtime "github.com/oapi-codegen/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -902,10 +903,10 @@ type ViewMetadata = json.RawMessage
 // ViewVersion is a version of the definition of a view.
 type ViewVersion = json.RawMessage
 
-// AsApplyFunction0 decodes the union as a ApplyFunction0.
+// AsApplyFunction0 decodes the union as a ApplyFunction0. It returns an error for another variant.
 func (t Apply_Function) AsApplyFunction0() (value ApplyFunction0, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ApplyFunction0](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromApplyFunction0 sets the union to value.
@@ -914,10 +915,10 @@ func (t *Apply_Function) FromApplyFunction0(value ApplyFunction0) (err error) {
 	return err
 }
 
-// AsCatalogObjectIdentifier decodes the union as a CatalogObjectIdentifier.
+// AsCatalogObjectIdentifier decodes the union as a CatalogObjectIdentifier. It returns an error for another variant.
 func (t Apply_Function) AsCatalogObjectIdentifier() (value CatalogObjectIdentifier, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CatalogObjectIdentifier](t.union,
+		codec.Variant{Types: codec.JSONArray})
 }
 
 // FromCatalogObjectIdentifier sets the union to value.
@@ -926,10 +927,10 @@ func (t *Apply_Function) FromCatalogObjectIdentifier(value CatalogObjectIdentifi
 	return err
 }
 
-// AsApplyFunction2 decodes the union as a ApplyFunction2.
+// AsApplyFunction2 decodes the union as a ApplyFunction2. It returns an error for another variant.
 func (t Apply_Function) AsApplyFunction2() (value ApplyFunction2, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ApplyFunction2](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"identifier"}})
 }
 
 // FromApplyFunction2 sets the union to value.
@@ -938,16 +939,38 @@ func (t *Apply_Function) FromApplyFunction2(value ApplyFunction2) (err error) {
 	return err
 }
 
+// Apply_FunctionVisitor has a method for each variant of Apply_Function. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type Apply_FunctionVisitor interface {
+	VisitApplyFunction0(ApplyFunction0) error
+	VisitCatalogObjectIdentifier(CatalogObjectIdentifier) error
+	VisitApplyFunction2(ApplyFunction2) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Apply_Function) Visit(visitor Apply_FunctionVisitor) error {
+	if value, err := t.AsApplyFunction0(); err == nil {
+		return visitor.VisitApplyFunction0(value)
+	}
+	if value, err := t.AsCatalogObjectIdentifier(); err == nil {
+		return visitor.VisitCatalogObjectIdentifier(value)
+	}
+	if value, err := t.AsApplyFunction2(); err == nil {
+		return visitor.VisitApplyFunction2(value)
+	}
+	return errors.New("no variant of Apply_Function fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Apply_Function) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Apply_Function) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsPositionDeleteFile decodes the union as a PositionDeleteFile.
+// AsPositionDeleteFile decodes the union as a PositionDeleteFile. It returns an error for another variant.
 func (t DeleteFile) AsPositionDeleteFile() (value PositionDeleteFile, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[PositionDeleteFile](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"position-deletes"}, Required: []string{"content"}})
 }
 
 // FromPositionDeleteFile sets the union to value, with the discriminator position-deletes.
@@ -958,10 +981,10 @@ func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) (err error
 	return err
 }
 
-// AsEqualityDeleteFile decodes the union as a EqualityDeleteFile.
+// AsEqualityDeleteFile decodes the union as a EqualityDeleteFile. It returns an error for another variant.
 func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[EqualityDeleteFile](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"equality-deletes"}, Required: []string{"content"}})
 }
 
 // FromEqualityDeleteFile sets the union to value, with the discriminator equality-deletes.
@@ -974,11 +997,7 @@ func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) (err error
 
 // Discriminator returns the value of content, which names the type of the union.
 func (t DeleteFile) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"content"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "content")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -996,16 +1015,38 @@ func (t DeleteFile) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// DeleteFileVisitor has a method for each variant of DeleteFile. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type DeleteFileVisitor interface {
+	VisitPositionDeleteFile(PositionDeleteFile) error
+	VisitEqualityDeleteFile(EqualityDeleteFile) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t DeleteFile) Visit(visitor DeleteFileVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "equality-deletes":
+		return codec.Visit(t.AsEqualityDeleteFile, visitor.VisitEqualityDeleteFile)
+	case "position-deletes":
+		return codec.Visit(t.AsPositionDeleteFile, visitor.VisitPositionDeleteFile)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t DeleteFile) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *DeleteFile) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsCompletedPlanningResult decodes the union as a CompletedPlanningResult.
+// AsCompletedPlanningResult decodes the union as a CompletedPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsCompletedPlanningResult() (value CompletedPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CompletedPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
 }
 
 // FromCompletedPlanningResult sets the union to value.
@@ -1014,10 +1055,10 @@ func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlannin
 	return err
 }
 
-// AsFailedPlanningResult decodes the union as a FailedPlanningResult.
+// AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FailedPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
 }
 
 // FromFailedPlanningResult sets the union to value.
@@ -1026,10 +1067,10 @@ func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResul
 	return err
 }
 
-// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult.
+// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[EmptyPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled", "submitted"}, Required: []string{"status"}})
 }
 
 // FromEmptyPlanningResult sets the union to value.
@@ -1040,11 +1081,7 @@ func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult)
 
 // Discriminator returns the value of status, which names the type of the union.
 func (t FetchPlanningResult) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"status"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "status")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -1066,16 +1103,49 @@ func (t FetchPlanningResult) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// FetchPlanningResultVisitor has a method for each variant of FetchPlanningResult. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type FetchPlanningResultVisitor interface {
+	VisitCompletedPlanningResult(CompletedPlanningResult) error
+	VisitFailedPlanningResult(FailedPlanningResult) error
+	VisitEmptyPlanningResult(EmptyPlanningResult) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t FetchPlanningResult) Visit(visitor FetchPlanningResultVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "cancelled":
+		return codec.Visit(t.AsEmptyPlanningResult, visitor.VisitEmptyPlanningResult)
+	case "completed":
+		return codec.Visit(t.AsCompletedPlanningResult, visitor.VisitCompletedPlanningResult)
+	case "failed":
+		return codec.Visit(t.AsFailedPlanningResult, visitor.VisitFailedPlanningResult)
+	case "submitted":
+		return codec.Visit(t.AsEmptyPlanningResult, visitor.VisitEmptyPlanningResult)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FetchPlanningResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsValueExpression decodes the union as a ValueExpression.
+// AsValueExpression decodes the union as a ValueExpression. It returns an error for another variant.
 func (t FunctionArgument) AsValueExpression() (value ValueExpression, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ValueExpression](t.union,
+		codec.Variant{Types: codec.JSONBoolean},
+		codec.Variant{Types: codec.JSONInteger},
+		codec.Variant{Types: codec.JSONNumber},
+		codec.Variant{Types: codec.JSONString},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"apply"}, Required: []string{"type"}})
 }
 
 // FromValueExpression sets the union to value.
@@ -1084,10 +1154,17 @@ func (t *FunctionArgument) FromValueExpression(value ValueExpression) (err error
 	return err
 }
 
-// AsPredicate decodes the union as a Predicate.
+// AsPredicate decodes the union as a Predicate. It returns an error for another variant.
 func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Predicate](t.union,
+		codec.Variant{Types: codec.JSONBoolean},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"false"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"and", "or"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"not"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"is-nan", "is-null", "not-nan", "not-null"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"eq", "gt", "gt-eq", "lt", "lt-eq", "not-eq", "not-starts-with", "starts-with"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"in", "not-in"}, Required: []string{"type"}})
 }
 
 // FromPredicate sets the union to value.
@@ -1096,16 +1173,34 @@ func (t *FunctionArgument) FromPredicate(value Predicate) (err error) {
 	return err
 }
 
+// FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type FunctionArgumentVisitor interface {
+	VisitValueExpression(ValueExpression) error
+	VisitPredicate(Predicate) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t FunctionArgument) Visit(visitor FunctionArgumentVisitor) error {
+	if value, err := t.AsValueExpression(); err == nil {
+		return visitor.VisitValueExpression(value)
+	}
+	if value, err := t.AsPredicate(); err == nil {
+		return visitor.VisitPredicate(value)
+	}
+	return errors.New("no variant of FunctionArgument fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionArgument) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionArgument) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsFunctionDataType0 decodes the union as a FunctionDataType0.
+// AsFunctionDataType0 decodes the union as a FunctionDataType0. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionDataType0() (value FunctionDataType0, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionDataType0](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromFunctionDataType0 sets the union to value.
@@ -1114,10 +1209,10 @@ func (t *FunctionDataType) FromFunctionDataType0(value FunctionDataType0) (err e
 	return err
 }
 
-// AsFunctionListType decodes the union as a FunctionListType.
+// AsFunctionListType decodes the union as a FunctionListType. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionListType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
 }
 
 // FromFunctionListType sets the union to value.
@@ -1126,10 +1221,10 @@ func (t *FunctionDataType) FromFunctionListType(value FunctionListType) (err err
 	return err
 }
 
-// AsFunctionMapType decodes the union as a FunctionMapType.
+// AsFunctionMapType decodes the union as a FunctionMapType. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionMapType() (value FunctionMapType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionMapType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
 }
 
 // FromFunctionMapType sets the union to value.
@@ -1138,10 +1233,10 @@ func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) (err error
 	return err
 }
 
-// AsFunctionStructType decodes the union as a FunctionStructType.
+// AsFunctionStructType decodes the union as a FunctionStructType. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionStructType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
 }
 
 // FromFunctionStructType sets the union to value.
@@ -1150,16 +1245,42 @@ func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) (err
 	return err
 }
 
+// FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type FunctionDataTypeVisitor interface {
+	VisitFunctionDataType0(FunctionDataType0) error
+	VisitFunctionListType(FunctionListType) error
+	VisitFunctionMapType(FunctionMapType) error
+	VisitFunctionStructType(FunctionStructType) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
+	if value, err := t.AsFunctionDataType0(); err == nil {
+		return visitor.VisitFunctionDataType0(value)
+	}
+	if value, err := t.AsFunctionListType(); err == nil {
+		return visitor.VisitFunctionListType(value)
+	}
+	if value, err := t.AsFunctionMapType(); err == nil {
+		return visitor.VisitFunctionMapType(value)
+	}
+	if value, err := t.AsFunctionStructType(); err == nil {
+		return visitor.VisitFunctionStructType(value)
+	}
+	return errors.New("no variant of FunctionDataType fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionDataType) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionDataType) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsFunctionSQLRepresentation decodes the union as a FunctionSQLRepresentation.
+// AsFunctionSQLRepresentation decodes the union as a FunctionSQLRepresentation. It returns an error for another variant.
 func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQLRepresentation, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionSQLRepresentation](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"sql"}, Required: []string{"type"}})
 }
 
 // FromFunctionSQLRepresentation sets the union to value.
@@ -1168,16 +1289,33 @@ func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQL
 	return err
 }
 
+// FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type FunctionRepresentationVisitor interface {
+	VisitFunctionSQLRepresentation(FunctionSQLRepresentation) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) error {
+	if value, err := t.AsFunctionSQLRepresentation(); err == nil {
+		return visitor.VisitFunctionSQLRepresentation(value)
+	}
+	return errors.New("no variant of FunctionRepresentation fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsPrimitiveTypeValue decodes the union as a PrimitiveTypeValue.
+// AsPrimitiveTypeValue decodes the union as a PrimitiveTypeValue. It returns an error for another variant.
 func (t Literal) AsPrimitiveTypeValue() (value PrimitiveTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[PrimitiveTypeValue](t.union,
+		codec.Variant{Types: codec.JSONBoolean},
+		codec.Variant{Types: codec.JSONInteger},
+		codec.Variant{Types: codec.JSONNumber},
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromPrimitiveTypeValue sets the union to value.
@@ -1186,10 +1324,10 @@ func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) (err error) {
 	return err
 }
 
-// AsLiteral1 decodes the union as a Literal1.
+// AsLiteral1 decodes the union as a Literal1. It returns an error for another variant.
 func (t Literal) AsLiteral1() (value Literal1, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Literal1](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}})
 }
 
 // FromLiteral1 sets the union to value.
@@ -1198,16 +1336,34 @@ func (t *Literal) FromLiteral1(value Literal1) (err error) {
 	return err
 }
 
+// LiteralVisitor has a method for each variant of Literal. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type LiteralVisitor interface {
+	VisitPrimitiveTypeValue(PrimitiveTypeValue) error
+	VisitLiteral1(Literal1) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Literal) Visit(visitor LiteralVisitor) error {
+	if value, err := t.AsPrimitiveTypeValue(); err == nil {
+		return visitor.VisitPrimitiveTypeValue(value)
+	}
+	if value, err := t.AsLiteral1(); err == nil {
+		return visitor.VisitLiteral1(value)
+	}
+	return errors.New("no variant of Literal fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Literal) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Literal) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsLiterals0 decodes the union as a Literals0.
+// AsLiterals0 decodes the union as a Literals0. It returns an error for another variant.
 func (t Literals) AsLiterals0() (value Literals0, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Literals0](t.union,
+		codec.Variant{Types: codec.JSONArray})
 }
 
 // FromLiterals0 sets the union to value.
@@ -1216,10 +1372,10 @@ func (t *Literals) FromLiterals0(value Literals0) (err error) {
 	return err
 }
 
-// AsLiterals1 decodes the union as a Literals1.
+// AsLiterals1 decodes the union as a Literals1. It returns an error for another variant.
 func (t Literals) AsLiterals1() (value Literals1, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Literals1](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literals"}, Required: []string{"type"}})
 }
 
 // FromLiterals1 sets the union to value.
@@ -1228,16 +1384,34 @@ func (t *Literals) FromLiterals1(value Literals1) (err error) {
 	return err
 }
 
+// LiteralsVisitor has a method for each variant of Literals. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type LiteralsVisitor interface {
+	VisitLiterals0(Literals0) error
+	VisitLiterals1(Literals1) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Literals) Visit(visitor LiteralsVisitor) error {
+	if value, err := t.AsLiterals0(); err == nil {
+		return visitor.VisitLiterals0(value)
+	}
+	if value, err := t.AsLiterals1(); err == nil {
+		return visitor.VisitLiterals1(value)
+	}
+	return errors.New("no variant of Literals fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Literals) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Literals) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsCounterResult decodes the union as a CounterResult.
+// AsCounterResult decodes the union as a CounterResult. It returns an error for another variant.
 func (t MetricResult) AsCounterResult() (value CounterResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CounterResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"unit", "value"}})
 }
 
 // FromCounterResult sets the union to value.
@@ -1246,10 +1420,10 @@ func (t *MetricResult) FromCounterResult(value CounterResult) (err error) {
 	return err
 }
 
-// AsTimerResult decodes the union as a TimerResult.
+// AsTimerResult decodes the union as a TimerResult. It returns an error for another variant.
 func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimerResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"time-unit", "count", "total-duration"}})
 }
 
 // FromTimerResult sets the union to value.
@@ -1258,16 +1432,34 @@ func (t *MetricResult) FromTimerResult(value TimerResult) (err error) {
 	return err
 }
 
+// MetricResultVisitor has a method for each variant of MetricResult. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type MetricResultVisitor interface {
+	VisitCounterResult(CounterResult) error
+	VisitTimerResult(TimerResult) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t MetricResult) Visit(visitor MetricResultVisitor) error {
+	if value, err := t.AsCounterResult(); err == nil {
+		return visitor.VisitCounterResult(value)
+	}
+	if value, err := t.AsTimerResult(); err == nil {
+		return visitor.VisitTimerResult(value)
+	}
+	return errors.New("no variant of MetricResult fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t MetricResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *MetricResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsOAuthClientCredentialsRequest decodes the union as a OAuthClientCredentialsRequest.
+// AsOAuthClientCredentialsRequest decodes the union as a OAuthClientCredentialsRequest. It returns an error for another variant.
 func (t OAuthTokenRequest) AsOAuthClientCredentialsRequest() (value OAuthClientCredentialsRequest, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[OAuthClientCredentialsRequest](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"client_credentials"}, Required: []string{"grant_type"}})
 }
 
 // FromOAuthClientCredentialsRequest sets the union to value.
@@ -1276,10 +1468,10 @@ func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientC
 	return err
 }
 
-// AsOAuthTokenExchangeRequest decodes the union as a OAuthTokenExchangeRequest.
+// AsOAuthTokenExchangeRequest decodes the union as a OAuthTokenExchangeRequest. It returns an error for another variant.
 func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchangeRequest, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[OAuthTokenExchangeRequest](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"urn:ietf:params:oauth:grant-type:token-exchange"}, Required: []string{"grant_type"}})
 }
 
 // FromOAuthTokenExchangeRequest sets the union to value.
@@ -1288,16 +1480,34 @@ func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchan
 	return err
 }
 
+// OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type OAuthTokenRequestVisitor interface {
+	VisitOAuthClientCredentialsRequest(OAuthClientCredentialsRequest) error
+	VisitOAuthTokenExchangeRequest(OAuthTokenExchangeRequest) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
+	if value, err := t.AsOAuthClientCredentialsRequest(); err == nil {
+		return visitor.VisitOAuthClientCredentialsRequest(value)
+	}
+	if value, err := t.AsOAuthTokenExchangeRequest(); err == nil {
+		return visitor.VisitOAuthTokenExchangeRequest(value)
+	}
+	return errors.New("no variant of OAuthTokenRequest fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t OAuthTokenRequest) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsCompletedPlanningWithIDResult decodes the union as a CompletedPlanningWithIDResult.
+// AsCompletedPlanningWithIDResult decodes the union as a CompletedPlanningWithIDResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsCompletedPlanningWithIDResult() (value CompletedPlanningWithIDResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CompletedPlanningWithIDResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
 }
 
 // FromCompletedPlanningWithIDResult sets the union to value, with the discriminator completed.
@@ -1308,10 +1518,10 @@ func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedP
 	return err
 }
 
-// AsFailedPlanningResult decodes the union as a FailedPlanningResult.
+// AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FailedPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
 }
 
 // FromFailedPlanningResult sets the union to value, with the discriminator failed.
@@ -1322,10 +1532,10 @@ func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResul
 	return err
 }
 
-// AsAsyncPlanningResult decodes the union as a AsyncPlanningResult.
+// AsAsyncPlanningResult decodes the union as a AsyncPlanningResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsAsyncPlanningResult() (value AsyncPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AsyncPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted"}, Required: []string{"status"}})
 }
 
 // FromAsyncPlanningResult sets the union to value, with the discriminator submitted.
@@ -1336,10 +1546,10 @@ func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult)
 	return err
 }
 
-// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult.
+// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[EmptyPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled"}, Required: []string{"status"}})
 }
 
 // FromEmptyPlanningResult sets the union to value, with the discriminator cancelled.
@@ -1352,11 +1562,7 @@ func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult)
 
 // Discriminator returns the value of status, which names the type of the union.
 func (t PlanTableScanResult) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"status"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "status")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -1378,16 +1584,44 @@ func (t PlanTableScanResult) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// PlanTableScanResultVisitor has a method for each variant of PlanTableScanResult. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type PlanTableScanResultVisitor interface {
+	VisitCompletedPlanningWithIDResult(CompletedPlanningWithIDResult) error
+	VisitFailedPlanningResult(FailedPlanningResult) error
+	VisitAsyncPlanningResult(AsyncPlanningResult) error
+	VisitEmptyPlanningResult(EmptyPlanningResult) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t PlanTableScanResult) Visit(visitor PlanTableScanResultVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "cancelled":
+		return codec.Visit(t.AsEmptyPlanningResult, visitor.VisitEmptyPlanningResult)
+	case "completed":
+		return codec.Visit(t.AsCompletedPlanningWithIDResult, visitor.VisitCompletedPlanningWithIDResult)
+	case "failed":
+		return codec.Visit(t.AsFailedPlanningResult, visitor.VisitFailedPlanningResult)
+	case "submitted":
+		return codec.Visit(t.AsAsyncPlanningResult, visitor.VisitAsyncPlanningResult)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t PlanTableScanResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsPredicate0 decodes the union as a Predicate0.
+// AsPredicate0 decodes the union as a Predicate0. It returns an error for another variant.
 func (t Predicate) AsPredicate0() (value Predicate0, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Predicate0](t.union,
+		codec.Variant{Types: codec.JSONBoolean})
 }
 
 // FromPredicate0 sets the union to value.
@@ -1396,10 +1630,10 @@ func (t *Predicate) FromPredicate0(value Predicate0) (err error) {
 	return err
 }
 
-// AsTrueExpression decodes the union as a TrueExpression.
+// AsTrueExpression decodes the union as a TrueExpression. It returns an error for another variant.
 func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TrueExpression](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}})
 }
 
 // FromTrueExpression sets the union to value.
@@ -1408,10 +1642,10 @@ func (t *Predicate) FromTrueExpression(value TrueExpression) (err error) {
 	return err
 }
 
-// AsFalseExpression decodes the union as a FalseExpression.
+// AsFalseExpression decodes the union as a FalseExpression. It returns an error for another variant.
 func (t Predicate) AsFalseExpression() (value FalseExpression, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FalseExpression](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"false"}, Required: []string{"type"}})
 }
 
 // FromFalseExpression sets the union to value.
@@ -1420,10 +1654,10 @@ func (t *Predicate) FromFalseExpression(value FalseExpression) (err error) {
 	return err
 }
 
-// AsAndOrPredicate decodes the union as a AndOrPredicate.
+// AsAndOrPredicate decodes the union as a AndOrPredicate. It returns an error for another variant.
 func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AndOrPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"and", "or"}, Required: []string{"type"}})
 }
 
 // FromAndOrPredicate sets the union to value.
@@ -1432,10 +1666,10 @@ func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) (err error) {
 	return err
 }
 
-// AsNotPredicate decodes the union as a NotPredicate.
+// AsNotPredicate decodes the union as a NotPredicate. It returns an error for another variant.
 func (t Predicate) AsNotPredicate() (value NotPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[NotPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"not"}, Required: []string{"type"}})
 }
 
 // FromNotPredicate sets the union to value.
@@ -1444,10 +1678,10 @@ func (t *Predicate) FromNotPredicate(value NotPredicate) (err error) {
 	return err
 }
 
-// AsUnaryPredicate decodes the union as a UnaryPredicate.
+// AsUnaryPredicate decodes the union as a UnaryPredicate. It returns an error for another variant.
 func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[UnaryPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"is-nan", "is-null", "not-nan", "not-null"}, Required: []string{"type"}})
 }
 
 // FromUnaryPredicate sets the union to value.
@@ -1456,10 +1690,10 @@ func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) (err error) {
 	return err
 }
 
-// AsComparisonPredicate decodes the union as a ComparisonPredicate.
+// AsComparisonPredicate decodes the union as a ComparisonPredicate. It returns an error for another variant.
 func (t Predicate) AsComparisonPredicate() (value ComparisonPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ComparisonPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"eq", "gt", "gt-eq", "lt", "lt-eq", "not-eq", "not-starts-with", "starts-with"}, Required: []string{"type"}})
 }
 
 // FromComparisonPredicate sets the union to value.
@@ -1468,10 +1702,10 @@ func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) (err erro
 	return err
 }
 
-// AsSetPredicate decodes the union as a SetPredicate.
+// AsSetPredicate decodes the union as a SetPredicate. It returns an error for another variant.
 func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"in", "not-in"}, Required: []string{"type"}})
 }
 
 // FromSetPredicate sets the union to value.
@@ -1480,16 +1714,58 @@ func (t *Predicate) FromSetPredicate(value SetPredicate) (err error) {
 	return err
 }
 
+// PredicateVisitor has a method for each variant of Predicate. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type PredicateVisitor interface {
+	VisitPredicate0(Predicate0) error
+	VisitTrueExpression(TrueExpression) error
+	VisitFalseExpression(FalseExpression) error
+	VisitAndOrPredicate(AndOrPredicate) error
+	VisitNotPredicate(NotPredicate) error
+	VisitUnaryPredicate(UnaryPredicate) error
+	VisitComparisonPredicate(ComparisonPredicate) error
+	VisitSetPredicate(SetPredicate) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Predicate) Visit(visitor PredicateVisitor) error {
+	if value, err := t.AsPredicate0(); err == nil {
+		return visitor.VisitPredicate0(value)
+	}
+	if value, err := t.AsTrueExpression(); err == nil {
+		return visitor.VisitTrueExpression(value)
+	}
+	if value, err := t.AsFalseExpression(); err == nil {
+		return visitor.VisitFalseExpression(value)
+	}
+	if value, err := t.AsAndOrPredicate(); err == nil {
+		return visitor.VisitAndOrPredicate(value)
+	}
+	if value, err := t.AsNotPredicate(); err == nil {
+		return visitor.VisitNotPredicate(value)
+	}
+	if value, err := t.AsUnaryPredicate(); err == nil {
+		return visitor.VisitUnaryPredicate(value)
+	}
+	if value, err := t.AsComparisonPredicate(); err == nil {
+		return visitor.VisitComparisonPredicate(value)
+	}
+	if value, err := t.AsSetPredicate(); err == nil {
+		return visitor.VisitSetPredicate(value)
+	}
+	return errors.New("no variant of Predicate fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Predicate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Predicate) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsBooleanTypeValue decodes the union as a BooleanTypeValue.
+// AsBooleanTypeValue decodes the union as a BooleanTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsBooleanTypeValue() (value BooleanTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[BooleanTypeValue](t.union,
+		codec.Variant{Types: codec.JSONBoolean})
 }
 
 // FromBooleanTypeValue sets the union to value.
@@ -1498,10 +1774,10 @@ func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) (err e
 	return err
 }
 
-// AsIntegerTypeValue decodes the union as a IntegerTypeValue.
+// AsIntegerTypeValue decodes the union as a IntegerTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[IntegerTypeValue](t.union,
+		codec.Variant{Types: codec.JSONInteger})
 }
 
 // FromIntegerTypeValue sets the union to value.
@@ -1510,10 +1786,10 @@ func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) (err e
 	return err
 }
 
-// AsLongTypeValue decodes the union as a LongTypeValue.
+// AsLongTypeValue decodes the union as a LongTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsLongTypeValue() (value LongTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[LongTypeValue](t.union,
+		codec.Variant{Types: codec.JSONInteger})
 }
 
 // FromLongTypeValue sets the union to value.
@@ -1522,10 +1798,10 @@ func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) (err error) 
 	return err
 }
 
-// AsFloatTypeValue decodes the union as a FloatTypeValue.
+// AsFloatTypeValue decodes the union as a FloatTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FloatTypeValue](t.union,
+		codec.Variant{Types: codec.JSONNumber})
 }
 
 // FromFloatTypeValue sets the union to value.
@@ -1534,10 +1810,10 @@ func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) (err error
 	return err
 }
 
-// AsDoubleTypeValue decodes the union as a DoubleTypeValue.
+// AsDoubleTypeValue decodes the union as a DoubleTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDoubleTypeValue() (value DoubleTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[DoubleTypeValue](t.union,
+		codec.Variant{Types: codec.JSONNumber})
 }
 
 // FromDoubleTypeValue sets the union to value.
@@ -1546,10 +1822,10 @@ func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) (err err
 	return err
 }
 
-// AsDecimalTypeValue decodes the union as a DecimalTypeValue.
+// AsDecimalTypeValue decodes the union as a DecimalTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[DecimalTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromDecimalTypeValue sets the union to value.
@@ -1558,10 +1834,10 @@ func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) (err e
 	return err
 }
 
-// AsStringTypeValue decodes the union as a StringTypeValue.
+// AsStringTypeValue decodes the union as a StringTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsStringTypeValue() (value StringTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[StringTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromStringTypeValue sets the union to value.
@@ -1570,10 +1846,10 @@ func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) (err err
 	return err
 }
 
-// AsUUIDTypeValue decodes the union as a UUIDTypeValue.
+// AsUUIDTypeValue decodes the union as a UUIDTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[UUIDTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromUUIDTypeValue sets the union to value.
@@ -1582,10 +1858,10 @@ func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) (err error) 
 	return err
 }
 
-// AsDateTypeValue decodes the union as a DateTypeValue.
+// AsDateTypeValue decodes the union as a DateTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDateTypeValue() (value DateTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[DateTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromDateTypeValue sets the union to value.
@@ -1594,10 +1870,10 @@ func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) (err error) 
 	return err
 }
 
-// AsTimeTypeValue decodes the union as a TimeTypeValue.
+// AsTimeTypeValue decodes the union as a TimeTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimeTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimeTypeValue sets the union to value.
@@ -1606,10 +1882,10 @@ func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) (err error) 
 	return err
 }
 
-// AsTimestampTypeValue decodes the union as a TimestampTypeValue.
+// AsTimestampTypeValue decodes the union as a TimestampTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTypeValue() (value TimestampTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimestampTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTypeValue sets the union to value.
@@ -1618,10 +1894,10 @@ func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) (e
 	return err
 }
 
-// AsTimestampTzTypeValue decodes the union as a TimestampTzTypeValue.
+// AsTimestampTzTypeValue decodes the union as a TimestampTzTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimestampTzTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTzTypeValue sets the union to value.
@@ -1630,10 +1906,10 @@ func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue
 	return err
 }
 
-// AsTimestampNanoTypeValue decodes the union as a TimestampNanoTypeValue.
+// AsTimestampNanoTypeValue decodes the union as a TimestampNanoTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampNanoTypeValue() (value TimestampNanoTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimestampNanoTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampNanoTypeValue sets the union to value.
@@ -1642,10 +1918,10 @@ func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeV
 	return err
 }
 
-// AsTimestampTzNanoTypeValue decodes the union as a TimestampTzNanoTypeValue.
+// AsTimestampTzNanoTypeValue decodes the union as a TimestampTzNanoTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimestampTzNanoTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTzNanoTypeValue sets the union to value.
@@ -1654,10 +1930,10 @@ func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoT
 	return err
 }
 
-// AsFixedTypeValue decodes the union as a FixedTypeValue.
+// AsFixedTypeValue decodes the union as a FixedTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsFixedTypeValue() (value FixedTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FixedTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromFixedTypeValue sets the union to value.
@@ -1666,10 +1942,10 @@ func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) (err error
 	return err
 }
 
-// AsBinaryTypeValue decodes the union as a BinaryTypeValue.
+// AsBinaryTypeValue decodes the union as a BinaryTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[BinaryTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromBinaryTypeValue sets the union to value.
@@ -1678,16 +1954,90 @@ func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) (err err
 	return err
 }
 
+// PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type PrimitiveTypeValueVisitor interface {
+	VisitBooleanTypeValue(BooleanTypeValue) error
+	VisitIntegerTypeValue(IntegerTypeValue) error
+	VisitLongTypeValue(LongTypeValue) error
+	VisitFloatTypeValue(FloatTypeValue) error
+	VisitDoubleTypeValue(DoubleTypeValue) error
+	VisitDecimalTypeValue(DecimalTypeValue) error
+	VisitStringTypeValue(StringTypeValue) error
+	VisitUUIDTypeValue(UUIDTypeValue) error
+	VisitDateTypeValue(DateTypeValue) error
+	VisitTimeTypeValue(TimeTypeValue) error
+	VisitTimestampTypeValue(TimestampTypeValue) error
+	VisitTimestampTzTypeValue(TimestampTzTypeValue) error
+	VisitTimestampNanoTypeValue(TimestampNanoTypeValue) error
+	VisitTimestampTzNanoTypeValue(TimestampTzNanoTypeValue) error
+	VisitFixedTypeValue(FixedTypeValue) error
+	VisitBinaryTypeValue(BinaryTypeValue) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t PrimitiveTypeValue) Visit(visitor PrimitiveTypeValueVisitor) error {
+	if value, err := t.AsBooleanTypeValue(); err == nil {
+		return visitor.VisitBooleanTypeValue(value)
+	}
+	if value, err := t.AsIntegerTypeValue(); err == nil {
+		return visitor.VisitIntegerTypeValue(value)
+	}
+	if value, err := t.AsLongTypeValue(); err == nil {
+		return visitor.VisitLongTypeValue(value)
+	}
+	if value, err := t.AsFloatTypeValue(); err == nil {
+		return visitor.VisitFloatTypeValue(value)
+	}
+	if value, err := t.AsDoubleTypeValue(); err == nil {
+		return visitor.VisitDoubleTypeValue(value)
+	}
+	if value, err := t.AsDecimalTypeValue(); err == nil {
+		return visitor.VisitDecimalTypeValue(value)
+	}
+	if value, err := t.AsStringTypeValue(); err == nil {
+		return visitor.VisitStringTypeValue(value)
+	}
+	if value, err := t.AsUUIDTypeValue(); err == nil {
+		return visitor.VisitUUIDTypeValue(value)
+	}
+	if value, err := t.AsDateTypeValue(); err == nil {
+		return visitor.VisitDateTypeValue(value)
+	}
+	if value, err := t.AsTimeTypeValue(); err == nil {
+		return visitor.VisitTimeTypeValue(value)
+	}
+	if value, err := t.AsTimestampTypeValue(); err == nil {
+		return visitor.VisitTimestampTypeValue(value)
+	}
+	if value, err := t.AsTimestampTzTypeValue(); err == nil {
+		return visitor.VisitTimestampTzTypeValue(value)
+	}
+	if value, err := t.AsTimestampNanoTypeValue(); err == nil {
+		return visitor.VisitTimestampNanoTypeValue(value)
+	}
+	if value, err := t.AsTimestampTzNanoTypeValue(); err == nil {
+		return visitor.VisitTimestampTzNanoTypeValue(value)
+	}
+	if value, err := t.AsFixedTypeValue(); err == nil {
+		return visitor.VisitFixedTypeValue(value)
+	}
+	if value, err := t.AsBinaryTypeValue(); err == nil {
+		return visitor.VisitBinaryTypeValue(value)
+	}
+	return errors.New("no variant of PrimitiveTypeValue fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t PrimitiveTypeValue) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsIdReference decodes the union as a IdReference.
+// AsIdReference decodes the union as a IdReference. It returns an error for another variant.
 func (t Reference) AsIdReference() (value IdReference, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[IdReference](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type", "id"}, Forbidden: []string{"name"}})
 }
 
 // FromIdReference sets the union to value.
@@ -1696,10 +2046,10 @@ func (t *Reference) FromIdReference(value IdReference) (err error) {
 	return err
 }
 
-// AsNamedReference decodes the union as a NamedReference.
+// AsNamedReference decodes the union as a NamedReference. It returns an error for another variant.
 func (t Reference) AsNamedReference() (value NamedReference, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[NamedReference](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type", "name"}, Forbidden: []string{"id"}})
 }
 
 // FromNamedReference sets the union to value.
@@ -1708,16 +2058,34 @@ func (t *Reference) FromNamedReference(value NamedReference) (err error) {
 	return err
 }
 
+// ReferenceVisitor has a method for each variant of Reference. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ReferenceVisitor interface {
+	VisitIdReference(IdReference) error
+	VisitNamedReference(NamedReference) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Reference) Visit(visitor ReferenceVisitor) error {
+	if value, err := t.AsIdReference(); err == nil {
+		return visitor.VisitIdReference(value)
+	}
+	if value, err := t.AsNamedReference(); err == nil {
+		return visitor.VisitNamedReference(value)
+	}
+	return errors.New("no variant of Reference fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Reference) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Reference) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsScanReport decodes the union as a ScanReport.
+// AsScanReport decodes the union as a ScanReport. It returns an error for another variant.
 func (t ReportMetricsRequest) AsScanReport() (value ScanReport, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ScanReport](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"}})
 }
 
 // FromScanReport sets the union to value.
@@ -1726,16 +2094,34 @@ func (t *ReportMetricsRequest) FromScanReport(value ScanReport) (err error) {
 	return err
 }
 
-// AsCommitReport decodes the union as a CommitReport.
+// AsCommitReport decodes the union as a CommitReport. It returns an error for another variant.
 func (t ReportMetricsRequest) AsCommitReport() (value CommitReport, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CommitReport](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"table-name", "snapshot-id", "sequence-number", "operation", "metrics"}})
 }
 
 // FromCommitReport sets the union to value.
 func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) (err error) {
 	t.union, err = jsoncodec.Marshal(value)
 	return err
+}
+
+// ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ReportMetricsRequestVisitor interface {
+	VisitScanReport(ScanReport) error
+	VisitCommitReport(CommitReport) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t ReportMetricsRequest) Visit(visitor ReportMetricsRequestVisitor) error {
+	if value, err := t.AsScanReport(); err == nil {
+		return visitor.VisitScanReport(value)
+	}
+	if value, err := t.AsCommitReport(); err == nil {
+		return visitor.VisitCommitReport(value)
+	}
+	return errors.New("no variant of ReportMetricsRequest fits the value")
 }
 
 // MarshalJSON writes the members of the union and the other fields as one object.
@@ -1764,7 +2150,7 @@ func (t *ReportMetricsRequest) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	if member, ok := object["report-type"]; ok {
-		if err := json.Unmarshal(member, &t.ReportType); err != nil {
+		if err := codec.Unmarshal(member, &t.ReportType); err != nil {
 			return err
 		}
 		delete(object, "report-type")
@@ -1772,10 +2158,10 @@ func (t *ReportMetricsRequest) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsTermReference decodes the union as a TermReference.
+// AsTermReference decodes the union as a TermReference. It returns an error for another variant.
 func (t Term) AsTermReference() (value TermReference, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TermReference](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTermReference sets the union to value.
@@ -1784,10 +2170,10 @@ func (t *Term) FromTermReference(value TermReference) (err error) {
 	return err
 }
 
-// AsTransformTerm decodes the union as a TransformTerm.
+// AsTransformTerm decodes the union as a TransformTerm. It returns an error for another variant.
 func (t Term) AsTransformTerm() (value TransformTerm, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TransformTerm](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"transform"}, Required: []string{"type"}})
 }
 
 // FromTransformTerm sets the union to value.
@@ -1796,16 +2182,38 @@ func (t *Term) FromTransformTerm(value TransformTerm) (err error) {
 	return err
 }
 
+// TermVisitor has a method for each variant of Term. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type TermVisitor interface {
+	VisitTermReference(TermReference) error
+	VisitTransformTerm(TransformTerm) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Term) Visit(visitor TermVisitor) error {
+	if value, err := t.AsTermReference(); err == nil {
+		return visitor.VisitTermReference(value)
+	}
+	if value, err := t.AsTransformTerm(); err == nil {
+		return visitor.VisitTransformTerm(value)
+	}
+	return errors.New("no variant of Term fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Term) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Term) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsLiteral decodes the union as a Literal.
+// AsLiteral decodes the union as a Literal. It returns an error for another variant.
 func (t ValueExpression) AsLiteral() (value Literal, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Literal](t.union,
+		codec.Variant{Types: codec.JSONBoolean},
+		codec.Variant{Types: codec.JSONInteger},
+		codec.Variant{Types: codec.JSONNumber},
+		codec.Variant{Types: codec.JSONString},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}})
 }
 
 // FromLiteral sets the union to value.
@@ -1814,10 +2222,10 @@ func (t *ValueExpression) FromLiteral(value Literal) (err error) {
 	return err
 }
 
-// AsReference decodes the union as a Reference.
+// AsReference decodes the union as a Reference. It returns an error for another variant.
 func (t ValueExpression) AsReference() (value Reference, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Reference](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type"}})
 }
 
 // FromReference sets the union to value.
@@ -1826,16 +2234,38 @@ func (t *ValueExpression) FromReference(value Reference) (err error) {
 	return err
 }
 
-// AsApply decodes the union as a Apply.
+// AsApply decodes the union as a Apply. It returns an error for another variant.
 func (t ValueExpression) AsApply() (value Apply, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Apply](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"apply"}, Required: []string{"type"}})
 }
 
 // FromApply sets the union to value.
 func (t *ValueExpression) FromApply(value Apply) (err error) {
 	t.union, err = jsoncodec.Marshal(value)
 	return err
+}
+
+// ValueExpressionVisitor has a method for each variant of ValueExpression. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ValueExpressionVisitor interface {
+	VisitLiteral(Literal) error
+	VisitReference(Reference) error
+	VisitApply(Apply) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
+	if value, err := t.AsLiteral(); err == nil {
+		return visitor.VisitLiteral(value)
+	}
+	if value, err := t.AsReference(); err == nil {
+		return visitor.VisitReference(value)
+	}
+	if value, err := t.AsApply(); err == nil {
+		return visitor.VisitApply(value)
+	}
+	return errors.New("no variant of ValueExpression fits the value")
 }
 
 // MarshalJSON implements json.Marshaler.

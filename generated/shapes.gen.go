@@ -6,11 +6,15 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-// shapes describe the request bodies. Package codec checks each body before it decodes
-// it, because a Go type cannot distinguish a missing field from a zero value.
+// shapeChecker checks requests against the shapes.
+var shapeChecker = codec.NewChecker(shapes)
+
+// shapes describe the valid bodies and parameters. Handlers need them because a Go type
+// cannot distinguish a missing field from a zero value.
 var shapes = codec.Shapes{
 	"/components/schemas/Apply/properties/function": {
 		Types: codec.JSONString | codec.JSONArray | codec.JSONObject,
+		AnyOf: []string{"=string", "CatalogObjectIdentifier", "/components/schemas/Apply/properties/function/oneOf/2"},
 	},
 	"/components/schemas/Apply/properties/function/oneOf/2": {
 		Types:    codec.JSONObject,
@@ -28,6 +32,10 @@ var shapes = codec.Shapes{
 			"type":      "=string",
 			"value":     "PrimitiveTypeValue",
 		},
+	},
+	"/components/schemas/Literals/oneOf/0": {
+		Types: codec.JSONArray,
+		Items: "Literal",
 	},
 	"/components/schemas/Literals/oneOf/1": {
 		Types:    codec.JSONObject,
@@ -74,11 +82,12 @@ var shapes = codec.Shapes{
 	},
 	"CommitReport": {
 		Types:    codec.JSONObject,
-		Required: []string{"table-name", "snapshot-id", "sequence-number", "operation", "metrics"},
+		Required: []string{"report-type", "table-name", "snapshot-id", "sequence-number", "operation", "metrics"},
 		Members: map[string]string{
 			"metadata":        "{}=string",
 			"metrics":         "Metrics",
 			"operation":       "=string",
+			"report-type":     "=string",
 			"sequence-number": "=integer",
 			"snapshot-id":     "=integer",
 			"table-name":      "=string",
@@ -90,7 +99,7 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"left":  "ValueExpression",
 			"right": "ValueExpression",
-			"term":  "Term",
+			"term":  "",
 			"type":  "=string",
 			"value": "Literal",
 		},
@@ -149,7 +158,35 @@ var shapes = codec.Shapes{
 			"plan-task": "=string",
 		},
 	},
-	"FunctionArgument": {},
+	"FunctionArgument": {
+		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"ValueExpression", "Predicate"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"and":             {"Predicate"},
+			"apply":           {"ValueExpression"},
+			"eq":              {"Predicate"},
+			"false":           {"Predicate"},
+			"gt":              {"Predicate"},
+			"gt-eq":           {"Predicate"},
+			"in":              {"Predicate"},
+			"is-nan":          {"Predicate"},
+			"is-null":         {"Predicate"},
+			"literal":         {"ValueExpression"},
+			"lt":              {"Predicate"},
+			"lt-eq":           {"Predicate"},
+			"not":             {"Predicate"},
+			"not-eq":          {"Predicate"},
+			"not-in":          {"Predicate"},
+			"not-nan":         {"Predicate"},
+			"not-null":        {"Predicate"},
+			"not-starts-with": {"Predicate"},
+			"or":              {"Predicate"},
+			"reference":       {"ValueExpression"},
+			"starts-with":     {"Predicate"},
+			"true":            {"Predicate"},
+		},
+	},
 	"IdReference": {
 		Types:    codec.JSONObject,
 		Required: []string{"type", "id"},
@@ -160,12 +197,23 @@ var shapes = codec.Shapes{
 	},
 	"Literal": {
 		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"PrimitiveTypeValue", "/components/schemas/Literal/oneOf/1"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"literal": {"/components/schemas/Literal/oneOf/1"},
+		},
 	},
 	"Literals": {
 		Types: codec.JSONArray | codec.JSONObject,
+		AnyOf: []string{"/components/schemas/Literals/oneOf/0", "/components/schemas/Literals/oneOf/1"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"literals": {"/components/schemas/Literals/oneOf/1"},
+		},
 	},
 	"MetricResult": {
 		Types: codec.JSONObject,
+		AnyOf: []string{"CounterResult", "TimerResult"},
 	},
 	"Metrics": {
 		Types:  codec.JSONObject,
@@ -197,32 +245,6 @@ var shapes = codec.Shapes{
 			"type":  "=string",
 		},
 	},
-	"OAuthClientCredentialsRequest": {
-		Types:    codec.JSONObject,
-		Required: []string{"grant_type", "client_id", "client_secret"},
-		Members: map[string]string{
-			"client_id":     "=string",
-			"client_secret": "=string",
-			"grant_type":    "=string",
-			"scope":         "=string",
-		},
-	},
-	"OAuthTokenExchangeRequest": {
-		Types:    codec.JSONObject,
-		Required: []string{"grant_type", "subject_token", "subject_token_type"},
-		Members: map[string]string{
-			"actor_token":          "=string",
-			"actor_token_type":     "=string",
-			"grant_type":           "=string",
-			"requested_token_type": "=string",
-			"scope":                "=string",
-			"subject_token":        "=string",
-			"subject_token_type":   "=string",
-		},
-	},
-	"OAuthTokenRequest": {
-		Types: codec.JSONObject,
-	},
 	"PlanTableScanRequest": {
 		Types: codec.JSONObject,
 		Members: map[string]string{
@@ -239,12 +261,41 @@ var shapes = codec.Shapes{
 	},
 	"Predicate": {
 		Types: codec.JSONBoolean | codec.JSONObject,
+		AnyOf: []string{"=boolean", "TrueExpression", "FalseExpression", "AndOrPredicate", "NotPredicate", "UnaryPredicate", "ComparisonPredicate", "SetPredicate"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"and":             {"AndOrPredicate"},
+			"eq":              {"ComparisonPredicate"},
+			"false":           {"FalseExpression"},
+			"gt":              {"ComparisonPredicate"},
+			"gt-eq":           {"ComparisonPredicate"},
+			"in":              {"SetPredicate"},
+			"is-nan":          {"UnaryPredicate"},
+			"is-null":         {"UnaryPredicate"},
+			"lt":              {"ComparisonPredicate"},
+			"lt-eq":           {"ComparisonPredicate"},
+			"not":             {"NotPredicate"},
+			"not-eq":          {"ComparisonPredicate"},
+			"not-in":          {"SetPredicate"},
+			"not-nan":         {"UnaryPredicate"},
+			"not-null":        {"UnaryPredicate"},
+			"not-starts-with": {"ComparisonPredicate"},
+			"or":              {"AndOrPredicate"},
+			"starts-with":     {"ComparisonPredicate"},
+			"true":            {"TrueExpression"},
+		},
 	},
 	"PrimitiveTypeValue": {
 		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString,
+		AnyOf: []string{"=boolean", "=integer", "=number", "=string"},
 	},
 	"Reference": {
 		Types: codec.JSONObject,
+		AnyOf: []string{"IdReference", "NamedReference"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"reference": {"IdReference", "NamedReference"},
+		},
 	},
 	"RegisterTableRequest": {
 		Types:    codec.JSONObject,
@@ -285,21 +336,19 @@ var shapes = codec.Shapes{
 		},
 	},
 	"ReportMetricsRequest": {
-		Types:    codec.JSONObject,
-		Required: []string{"report-type"},
-		Members: map[string]string{
-			"report-type": "=string",
-		},
+		Types: codec.JSONObject,
+		AnyOf: []string{"ScanReport", "CommitReport"},
 	},
 	"ScanReport": {
 		Types:    codec.JSONObject,
-		Required: []string{"table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"},
+		Required: []string{"report-type", "table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"},
 		Members: map[string]string{
 			"filter":                "Predicate",
 			"metadata":              "{}=string",
 			"metrics":               "Metrics",
 			"projected-field-ids":   "[]=integer",
 			"projected-field-names": "[]=string",
+			"report-type":           "=string",
 			"schema-id":             "=integer",
 			"snapshot-id":           "=integer",
 			"table-name":            "=string",
@@ -310,7 +359,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "values"},
 		Members: map[string]string{
 			"child":  "ValueExpression",
-			"term":   "Term",
+			"term":   "",
 			"type":   "=string",
 			"values": "Literals",
 		},
@@ -323,9 +372,6 @@ var shapes = codec.Shapes{
 			"namespace": "Namespace",
 		},
 	},
-	"Term": {
-		Types: codec.JSONString | codec.JSONObject,
-	},
 	"TimerResult": {
 		Types:    codec.JSONObject,
 		Required: []string{"time-unit", "count", "total-duration"},
@@ -333,15 +379,6 @@ var shapes = codec.Shapes{
 			"count":          "=integer",
 			"time-unit":      "=string",
 			"total-duration": "=integer",
-		},
-	},
-	"TransformTerm": {
-		Types:    codec.JSONObject,
-		Required: []string{"type", "transform", "term"},
-		Members: map[string]string{
-			"term":      "=string",
-			"transform": "=string",
-			"type":      "=string",
 		},
 	},
 	"TrueExpression": {
@@ -356,7 +393,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type"},
 		Members: map[string]string{
 			"child": "ValueExpression",
-			"term":  "Term",
+			"term":  "",
 			"type":  "=string",
 		},
 	},
@@ -369,6 +406,13 @@ var shapes = codec.Shapes{
 	},
 	"ValueExpression": {
 		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"Literal", "Reference", "Apply"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"apply":     {"Apply"},
+			"literal":   {"Literal"},
+			"reference": {"Reference"},
+		},
 	},
 	"[]=integer": {
 		Types: codec.JSONArray,
@@ -381,10 +425,6 @@ var shapes = codec.Shapes{
 	"[]FunctionArgument": {
 		Types: codec.JSONArray,
 		Items: "FunctionArgument",
-	},
-	"[]Literal": {
-		Types: codec.JSONArray,
-		Items: "Literal",
 	},
 	"[]PrimitiveTypeValue": {
 		Types: codec.JSONArray,

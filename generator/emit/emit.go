@@ -36,10 +36,10 @@ func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 		return nil, err
 	}
 	data := templateData{Plan: p, Operations: operations, Options: opts}
-	// The models must be in the first file. Otherwise the compiler of Go 1.26 panics on some
+	// The models must be in the first file that declares types. Otherwise the compiler of Go 1.26 panics on some
 	// schemas that contain themselves.
 	texts := map[string]string{}
-	for _, name := range []string{"server", "operations", "shapes"} {
+	for _, name := range []string{"server", "handlers", "operations", "shapes"} {
 		if texts[name+".gen.go"], err = executeTemplate(name+".tmpl", data); err != nil {
 			return nil, fmt.Errorf("rendering %s.gen.go: %w", name, err)
 		}
@@ -69,13 +69,29 @@ func executeTemplate(name string, data templateData) (string, error) {
 
 // functions are the functions that the templates can call.
 var functions = template.FuncMap{
-	"quote": strconv.Quote,
-	"types": func(list []string) string {
-		names := make([]string, len(list))
-		for i, s := range list {
-			names[i] = "codec.JSON" + strings.ToUpper(s[:1]) + s[1:]
-		}
-		return strings.Join(names, " | ")
-	},
-	"strings": func(list []string) string { return fmt.Sprintf("%#v", list) },
+	"quote":     strconv.Quote,
+	"types":     typesExpression,
+	"strings":   func(list []string) string { return fmt.Sprintf("%#v", list) },
+	"list":      quoteList,
+	"backquote": func(text string) string { return fmt.Sprintf("%#q", text) },
+}
+
+// typesExpression returns the Go expression for a set of JSON types.
+func typesExpression(types []string) string {
+	names := make([]string, len(types))
+	for i, name := range types {
+		names[i] = "codec.JSON" + capitalize(name)
+	}
+	return strings.Join(names, " | ")
+}
+
+func capitalize(word string) string { return strings.ToUpper(word[:1]) + word[1:] }
+
+// quoteList returns Go strings with commas between them.
+func quoteList(texts []string) string {
+	quoted := make([]string, len(texts))
+	for i, text := range texts {
+		quoted[i] = strconv.Quote(text)
+	}
+	return strings.Join(quoted, ", ")
 }

@@ -14,6 +14,9 @@ import (
 
 // renderModels returns the code of the Go types of all schemas, and the operations in the order of the plan.
 func renderModels(d *document.Document, p *plan.Plan) (code string, operations []operation, err error) {
+	d = d.Clone()
+	unions := markUnions(d, p)
+	removeUntypedInputs(d, p)
 	spec, err := ConvertForCodegen(d, p.KeyHeader)
 	if err != nil {
 		return "", nil, err
@@ -23,7 +26,8 @@ func renderModels(d *document.Document, p *plan.Plan) (code string, operations [
 		index[oapi.TypeName(op.ID)] = i
 	}
 	operations = make([]operation, len(p.Operations))
-	code, err = oapi.Generate(spec, template.FuncMap{"entryType": additionalPropertiesType}, codegenConfiguration(), func(op codegen.OperationDefinition) {
+	helpers := template.FuncMap{"entryType": additionalPropertiesType, "variant": unions.describe, "visitor": unions.visitorNames}
+	code, err = oapi.Generate(spec, helpers, codegenConfiguration(), func(op codegen.OperationDefinition) {
 		i := index[op.OperationId]
 		operations[i] = newOperation(p.Operations[i], op)
 	})

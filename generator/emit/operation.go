@@ -23,14 +23,13 @@ type operation struct {
 	Summary, Deprecation string
 	// Input has the fields of the input struct: parameters and request bodies.
 	Input []field
+	// ContentTypes are the media types of the request body, if they have several Go types.
+	ContentTypes []string
 	// Results are the Go types of the bodies of success responses.
 	Results []string
 	// MediaTypes are the media types of the success responses.
 	MediaTypes []string
 }
-
-// field is a field of an input struct. Package codec reads the tag.
-type field struct{ Name, Type, Tag string }
 
 // newOperation adds the names and types of the Go code to an operation of the plan. op is the same operation,
 // as oapi-codegen describes it.
@@ -41,9 +40,15 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition) operation {
 		Summary:     strings.Join(strings.Fields(cmp.Or(op.Summary, description)), " "),
 		Deprecation: strings.TrimPrefix(op.DeprecationComment(), "// "),
 	}
-	bodies := bodyFields(p, op)
+	groups := groupBodies(p, op)
+	if len(groups) > 1 {
+		for _, g := range groups {
+			o.ContentTypes = append(o.ContentTypes, g.mediaTypes...)
+		}
+	}
+	bodies := bodyFields(groups, p.BodyRequired)
 	for _, parameter := range slices.Concat(op.PathParams, op.QueryParams, op.HeaderParams, op.CookieParams) {
-		f := parameterField(parameter)
+		f := parameterField(parameter, p.Parameters[parameter.In+" "+parameter.ParamName])
 		for slices.ContainsFunc(slices.Concat(o.Input, bodies), func(other field) bool { return other.Name == f.Name }) {
 			f.Name += strings.ToUpper(parameter.In[:1]) + parameter.In[1:] // such as IdQuery, if the path has an id too
 		}
@@ -77,71 +82,6 @@ func bodyType(mediaType string, schema codegen.Schema) string {
 	return "[]byte"
 }
 
-// parameterField returns the field of the input struct for a parameter. Its tag names the parameter, and has an
-// option for each difference from OpenAPI's defaults.
-func parameterField(p codegen.ParameterDefinition) field {
-	tag, goType := p.ParamName, p.TypeDef()
-	isList := strings.HasPrefix(goType, "[]")
-	switch {
-	case !p.Required && !isList:
-		goType = "*" + goType
-	case p.Required && isList && p.In != "path":
-		tag += ",required"
-	}
-	if p.IsJson() {
-		tag += ",json"
-	} else if explode := p.Spec.Explode; isList && p.In == "query" && explode != nil && !*explode {
-		tag += ",joined"
-	}
-	return field{p.GoName(), goType, fmt.Sprintf("%s:%q", p.In, tag)}
-}
-
-// bodyFields returns the fields of the input struct for the request body: one for each Go type that the body
-// can have. Package codec chooses the field by the media type of the request. Without a media type in its tag,
-// a field is for application/json.
-func bodyFields(p plan.Operation, op codegen.OperationDefinition) []field {
-	type group struct {
-		name, goType, shape string
-		mediaTypes          []string
-	}
-	var groups []*group
-	for _, body := range op.Bodies {
-		goType, shape := bodyType(body.ContentType, body.Schema), p.Shapes[body.ContentType]
-		i := slices.IndexFunc(groups, func(g *group) bool { return g.goType == goType && g.shape == shape })
-		if i < 0 {
-			i = len(groups)
-			groups = append(groups, &group{name: body.NameTag + "Body", goType: goType, shape: shape})
-		}
-		groups[i].mediaTypes = append(groups[i].mediaTypes, body.ContentType)
-	}
-	var fields []field
-	needsType := false // the function cannot know the media type from the field, or needs its parameters
-	for _, g := range groups {
-		f := field{Name: g.name, Type: g.goType}
-		if len(groups) == 1 {
-			f.Name = "Body"
-		}
-		if len(groups) > 1 || !p.BodyRequired {
-			f.Type = "*" + f.Type
-		}
-		mediaTypes := strings.Join(g.mediaTypes, " ")
-		var tags []string
-		if mediaTypes != "application/json" {
-			tags = append(tags, fmt.Sprintf("body:%q", mediaTypes))
-		}
-		if g.shape != "" {
-			tags = append(tags, fmt.Sprintf("shape:%q", g.shape))
-		}
-		f.Tag = strings.Join(tags, " ")
-		fields = append(fields, f)
-		needsType = needsType || len(g.mediaTypes) > 1 || strings.Contains(mediaTypes, "*") || strings.Contains(mediaTypes, "multipart/")
-	}
-	if needsType {
-		fields = append(fields, field{"ContentType", "*string", `header:"Content-Type"`})
-	}
-	return fields
-}
-
 // ResultType returns the Go type of the first result of the operation's function. It returns "" if no success
 // response has a body, because the function then returns only an error.
 func (o operation) ResultType() string {
@@ -154,6 +94,11 @@ func (o operation) ResultType() string {
 		return o.Results[0]
 	}
 	return "*" + o.Results[0]
+}
+
+// IsConfig reports whether the operation may be Iceberg's GET /v1/config.
+func (o operation) IsConfig() bool {
+	return o.ID == "getConfig" && strings.HasPrefix(o.ResultType(), "*")
 }
 
 // StructTag returns the struct tag of the operation's field in API. The tag lists the media types of the success

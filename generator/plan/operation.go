@@ -46,11 +46,12 @@ type Operation struct {
 	// Status is the default status of success responses: the lowest declared one.
 	Status int
 	// Shapes has the name of the request body's shape for each media type that is
-	// JSON or a form.
+	// JSON, a form, or text with limits.
 	Shapes map[string]string
-	// ParameterShapes has the names of the shapes of parameters, by keys such as "query pageSize". A
-	// parameter has no shape if its Go type is enough to check it.
-	ParameterShapes map[string]string
+	// Parameters has the parameters except the idempotency key, by keys such as "query pageSize".
+	Parameters map[string]Parameter
+	// FormAsValues is true if the function gets a form as url.Values, because no struct can hold its values.
+	FormAsValues bool
 	// BodyRequired is false if the request body may be left out.
 	BodyRequired bool
 }
@@ -79,12 +80,12 @@ func (o Operation) DeclaresKey() bool {
 }
 
 type builder struct {
-	read, doc    *document.Document
-	opts         Options
-	header       string
-	shapesByName map[string]Shape
-	index        *secretIndex
-	warnings     []*document.Error
+	read, doc *document.Document
+	opts      Options
+	header    string
+	shapes    *shapeBuilder
+	index     *secretIndex
+	warnings  []*document.Error
 }
 
 func (b *builder) newOperation(path, method string, item *document.Node) (Operation, error) {
@@ -98,7 +99,7 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	if err := b.checkPath(at); err != nil {
 		return Operation{}, err
 	}
-	if err := b.checkParameters(at, method); err != nil {
+	if err := b.setParameters(&op, at, method); err != nil {
 		return Operation{}, err
 	}
 	parameter := b.findKeyParameter(at, method)
@@ -116,10 +117,9 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	}
 	b.setStatuses(&op, node)
 	op.OAuthErrors = b.hasOAuthErrors(node)
-	err := b.setBodyShapes(&op, at.To(method))
-	if err == nil {
-		op.Secrets, err = b.findSecrets(at.To(method))
-	}
+	b.setBody(&op, at.To(method))
+	var err error
+	op.Secrets, err = b.findSecrets(at.To(method))
 	return op, err
 }
 

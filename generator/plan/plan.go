@@ -25,6 +25,9 @@ type Plan struct {
 	Operations []Operation
 	// Shapes are the shapes of request bodies, sorted by name.
 	Shapes []Shape
+	// Unions describes the variants of each union without a discriminator, by its pointer in the repaired
+	// spec. A variant has several descriptions if it is a union itself.
+	Unions map[document.Pointer][][]Variant
 	// Warnings are the problems that do not stop the generator.
 	Warnings []*document.Error
 }
@@ -55,6 +58,7 @@ const DefaultHeader = "Idempotency-Key"
 // operation or a property that the spec does not have, or if a router cannot match a path.
 func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	b := &builder{read: original, doc: repaired, opts: opts, header: cmp.Or(opts.Header, DefaultHeader), index: newSecretIndex(original, opts)}
+	b.shapes = b.newShapeBuilder()
 	p := &Plan{
 		Title:     repaired.Root.At("info", "title").Str(),
 		Version:   repaired.Root.At("info", "version").Str(),
@@ -83,7 +87,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	}
 	b.warnAboutRequiredSecrets(p)
 	p.Warnings = b.warnings
-	p.Shapes = b.sortedShapes()
+	p.Shapes, p.Unions = b.shapes.sorted(), b.shapes.plainUnions()
 	return p, nil
 }
 

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -33,194 +34,240 @@ type Shape struct {
 	// Discriminator is the name of the member that selects a shape from Variants.
 	Discriminator string
 	Variants      []Member
+	// AnyOf has the variants of a union without a discriminator. If the member Tag has a value that is in
+	// Tagged, only the variants for that value are possible.
+	AnyOf  []string
+	Tag    string
+	Tagged map[string][]string
+	// Closed is true if undeclared members are refused. Closed and Limits need Options.Validate.
+	Closed bool
+	Limits []Limit
 }
 
 // Member is the name and the shape of a member of an object. In Variants, the name is a value of the
 // discriminator.
 type Member struct{ Name, Shape string }
 
-// jsonTypes are the types of JSON Schema.
-var jsonTypes = []string{"null", "boolean", "integer", "number", "string", "array", "object"}
+// maxShapes limits the size of the generated code. Each combination of variants needs a shape if several
+// unions apply to one value.
+const maxShapes = 30_000
 
-// setBodyShapes adds the shapes of the request bodies to the plan, and their names to op.Shapes. Only JSON and
-// forms have shapes.
-func (b *builder) setBodyShapes(op *Operation, at document.Pointer) error {
-	declaredAt, declared := b.read.ResolveAt(at.To("requestBody"))
-	if form := declared.At("content", FormType); form != nil {
-		if err := b.checkForm(declaredAt.To("content", FormType), form); err != nil {
-			return err
-		}
+// shapeBuilder builds shapes from the original spec. The repairs remove keywords that have no effect on a
+// Go type, but shapes need these keywords.
+type shapeBuilder struct {
+	*flattener         // of the original spec
+	repaired           *flattener
+	originals, repairs schemaIndex
+
+	byName map[string]Shape
+	names  map[string]string // by flatSchema.key
+	warn   func(at document.Pointer, format string, args ...any)
+	warned map[document.Pointer]bool
+}
+
+func (b *builder) newShapeBuilder() *shapeBuilder {
+	s := &shapeBuilder{
+		repaired:  &flattener{doc: b.doc, discriminated: declaredDiscriminator},
+		originals: newSchemaIndex(b.read), repairs: newSchemaIndex(b.doc),
+		byName: map[string]Shape{}, names: map[string]string{}, warn: b.warn, warned: map[document.Pointer]bool{},
 	}
-	at, body := b.doc.ResolveAt(at.To("requestBody"))
+	s.flattener = &flattener{doc: b.read, opts: b.opts, discriminated: s.repairedDiscriminator}
+	return s
+}
+
+// setBody sets the fields of an operation that describe its request body.
+func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
+	at, body := b.read.ResolveAt(operationAt.To("requestBody"))
+	_, repaired := b.doc.ResolveAt(operationAt.To("requestBody"))
 	op.BodyRequired = body.Get("required").True()
+	op.FormAsValues = !b.isFlatForm(body.At("content", FormType))
 	op.Shapes = map[string]string{}
 	for mediaType := range body.Get("content").Members() {
-		if IsJSON(mediaType) || mediaType == FormType {
-			op.Shapes[mediaType] = b.addShapeOf(at.To("content", mediaType, "schema"))
+		schema := b.shapes.flatten(at.To("content", mediaType, "schema"))
+		if named, ok := repaired.At("content", mediaType, "schema").Ref(); ok && componentName(schema.at) == "" {
+			schema.at = named
+		}
+		// In RFC 6749, a client may send its credentials in a header instead, and an unknown grant has an
+		// error code of its own. So the function checks the variants of a token request.
+		if op.OAuthErrors && mediaType == FormType {
+			schema.unions = slices.DeleteFunc(schema.unions, func(u union) bool { return u.discriminator == "" })
+		}
+		if IsJSON(mediaType) || mediaType == FormType || mediaType == TextType && b.shapes.limits(schema) != nil {
+			op.Shapes[mediaType] = b.shapes.addShape(schema)
 		}
 	}
-	return nil
 }
 
-// addShapeOf adds the shape of the schema at a pointer to the plan, with the shapes of the schemas in it. It
-// returns the name of the shape, or "" if the schema allows any value.
-func (b *builder) addShapeOf(at document.Pointer) string {
-	if b.shapesByName == nil {
-		b.shapesByName = map[string]Shape{}
+// shapeKeywords are the keywords that affect a shape, besides those of unions.
+var shapeKeywords = slices.Concat(numericKeywords, unenforcedKeywords, []string{
+	"type", "properties", "required", "items", "additionalProperties", "enum", "const", "pattern", "format", "uniqueItems",
+})
+
+// key returns a text that is equal for schemas with the same shape. It is empty if any value is allowed.
+func (s flatSchema) key() string {
+	var key []string
+	for _, part := range s.parts {
+		if slices.ContainsFunc(shapeKeywords, part.Has) {
+			key = append(key, string(part.at))
+		}
 	}
-	at, schema := b.doc.ResolveAt(at)
-	if schema == nil || schema.IsRawJSON() {
+	for _, u := range s.unions {
+		key = append(key, string(u.owner.at.To(u.keyword)))
+	}
+	if s.unchecked || key == nil {
 		return ""
 	}
-	if members := schema.Get("allOf").Elements(); len(members) == 1 { // a $ref with other keywords
-		return b.addShapeOf(at.To("allOf").Index(0))
-	}
-	name := b.shapeName(at, schema)
-	if _, made := b.shapesByName[name]; made {
-		return name
-	}
-	b.shapesByName[name] = Shape{} // because the schema may contain itself
-	s := Shape{Name: name, Types: shapeTypes(schema)}
-	b.setMembers(&s, at, schema)
-	if schema.Has("items") {
-		s.Items = b.addShapeOf(at.To("items"))
-	}
-	b.setUnion(&s, at, schema)
-	b.shapesByName[name] = s
-	return name
+	slices.Sort(key)
+	return fmt.Sprintf("%t %q", s.null, key)
 }
 
-// shapeName returns the name of the shape of a schema. This is the name of the component, or the JSON pointer
-// of an inline schema. Simple schemas share a shape: "=string" is a string, "?[]=string" is null or an array of
-// strings, and "{}Thing" is a map of Things.
-func (b *builder) shapeName(at document.Pointer, schema *document.Node) string {
-	types, null := shapeTypes(schema), ""
+// addShape adds the shape of a schema, with the shapes of the schemas in it. It returns the name of the shape,
+// or "" if the schema allows any value.
+func (b *shapeBuilder) addShape(schema flatSchema) string {
+	key := schema.key()
+	if name, known := b.names[key]; known || key == "" || b.isIncompleteInIceberg(schema) {
+		return name
+	}
+	if len(b.byName) > maxShapes || b.count > maxFlattened {
+		b.warnOnce(schemasPointer, "the unions have too many combinations, so handlers do not check all schemas")
+		return ""
+	}
+	s := Shape{Types: b.types(schema)}
+	if len(schema.unions) == 0 {
+		s.Limits = b.limits(schema)
+	}
+	if s.Name = b.sharedName(s, schema); s.Name == "" {
+		s.Name = b.ownName(schema)
+	}
+	b.names[key], b.byName[s.Name] = s.Name, s // first, because the schema may contain itself
+	switch {
+	case isNullableObject(s, schema) && strings.HasPrefix(s.Name, "?"):
+		s.Types, s.Limits, s.NullOr = nil, nil, strings.TrimPrefix(s.Name, "?")
+	case len(schema.unions) > 0:
+		b.setUnion(&s, schema)
+	default:
+		b.setMembers(&s, schema)
+		if allows(s.Types, "array") && !schema.has("prefixItems") {
+			s.Items = b.addShape(b.child(schema, "items"))
+		}
+	}
+	b.byName[s.Name] = s
+	return s.Name
+}
+
+// isIncompleteInIceberg reports whether a schema is one of two unions in Iceberg's spec that lack variants
+// of Iceberg's Java library. Up to release 1.11, Expression lacks the filter true. Term lacks a reference
+// in the form of an object.
+func (b *shapeBuilder) isIncompleteInIceberg(schema flatSchema) bool {
+	name := componentName(schema.at)
+	return (name == "Expression" || name == "Term") && b.doc.Lookup(schemasPointer.To("TransformTerm")) != nil
+}
+
+func isNullableObject(s Shape, schema flatSchema) bool {
+	return schema.null && slices.Equal(s.Types, []string{"null", "object"})
+}
+
+// sharedName returns the name of a simple shape, which many schemas share, or "". "=string" is a string,
+// "?[]=string" is null or an array of strings, and "{}Thing" is a map of Things.
+func (b *shapeBuilder) sharedName(s Shape, schema flatSchema) string {
+	if isNullableObject(s, schema) {
+		schema.null = false
+		if slices.Contains(b.types(schema), "null") { // a variant allows it
+			return ""
+		}
+		return "?" + b.addShape(schema)
+	}
+	types, null := s.Types, ""
 	if len(types) > 1 && types[0] == "null" {
 		types, null = types[1:], "?"
 	}
-	extra := schema.Get("additionalProperties")
-	tokens := at.Tokens()
-	component := len(tokens) == 3 && tokens[1] == "schemas"
 	switch {
-	case component && (schema.Has("items") || extra != nil): // may contain itself
-	case len(types) != 1 || schema.Has("oneOf") || schema.Has("anyOf"):
+	case len(types) != 1 || len(schema.unions) > 0:
+	case !isComposite(types[0]):
+		name := null + "=" + types[0]
+		for _, limit := range s.Limits {
+			name += " " + limit.Keyword + " " + limit.Value
+		}
+		if !schema.has("enum", "const", "pattern") || s.Limits == nil {
+			return name
+		}
+	case componentName(schema.at) != "" || schema.has("$ref"): // may contain itself
+	case s.Limits != nil || schema.isClosed() || schema.has("prefixItems", "patternProperties", "properties", "required"):
 	case types[0] == "array":
-		return null + "[]" + b.addShapeOf(at.To("items"))
-	case types[0] != "object":
-		return null + "=" + types[0]
-	case extra != nil && extra.Kind == document.Object && !schema.Has("properties") && !schema.Has("required"):
-		return null + "{}" + b.addShapeOf(at.To("additionalProperties"))
+		return null + "[]" + b.addShape(b.child(schema, "items"))
+	default:
+		return "{}" + b.addShape(b.child(schema, "additionalProperties"))
 	}
-	if component {
-		return tokens[2]
-	}
-	return string(at)
+	return ""
 }
 
-// shapeTypes returns the types of a schema, in the order of jsonTypes. Unsigned integers count as numbers, because
-// they can exceed the range that is checked for integers.
-func shapeTypes(schema *document.Node) []string {
-	types := schema.Get("type").Strings()
-	if i := slices.Index(types, "integer"); i >= 0 && strings.HasPrefix(schema.Get("format").Str(), "uint") {
-		types[i] = "number"
-	}
-	slices.SortFunc(types, func(a, b string) int { return cmp.Compare(slices.Index(jsonTypes, a), slices.Index(jsonTypes, b)) })
-	return types
-}
-
-// setMembers sets the fields of a shape that describe the members of an object. A member that is readOnly is
-// not required, because it occurs only in responses.
-func (b *builder) setMembers(s *Shape, at document.Pointer, schema *document.Node) {
-	properties := schema.Get("properties")
-	for _, name := range schema.Get("required").Strings() {
-		if !b.doc.Resolve(properties.Get(name)).Get("readOnly").True() && !properties.Get(name).Get("readOnly").True() {
-			s.Required = append(s.Required, name)
+// ownName returns the name of a schema's component, or its JSON pointer. If further keywords apply to a
+// component, the name includes their place, such as "Circle in Figure".
+func (b *shapeBuilder) ownName(schema flatSchema) string {
+	nameAt := func(at document.Pointer) string { return cmp.Or(componentName(at), string(at)) }
+	first := schema.parts[0].at
+	own := nameAt(cmp.Or(schema.at, first))
+	if componentName(schema.at) != "" && schema.at != first {
+		if alone := b.flatten(schema.at).key(); alone != "" && alone != schema.key() {
+			own += " in " + nameAt(first)
 		}
 	}
-	for name := range properties.Members() {
-		s.Members = append(s.Members, Member{name, b.addShapeOf(at.To("properties", name))})
+	name := own
+	for n := 2; b.byName[name].Name != ""; n++ {
+		name = fmt.Sprint(own, " ", n)
 	}
-	slices.SortFunc(s.Members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
-	if extra := schema.Get("additionalProperties"); extra != nil && extra.Kind == document.Object {
-		s.Open = true
-		s.Values = b.addShapeOf(at.To("additionalProperties"))
-	}
+	return name
 }
 
-// setUnion sets the fields of a shape for a schema with a oneOf or an anyOf. With a discriminator, each of its
-// values gets a shape. A union of null and one other schema sets NullOr. For other unions, only the JSON type
-// of the value is checked.
-func (b *builder) setUnion(s *Shape, at document.Pointer, schema *document.Node) {
-	keyword := "oneOf"
-	if !schema.Has(keyword) {
-		keyword = "anyOf"
-	}
-	var names []string
-	null := false
-	for i, member := range schema.Get(keyword).Elements() {
-		if types := shapeTypes(member); len(types) == 1 && types[0] == "null" {
-			null = true
-			continue
-		}
-		names = append(names, b.addShapeOf(at.To(keyword).Index(i)))
-	}
-	switch {
-	case len(names) == 0:
-	case null && len(names) == 1 && len(s.Members) == 0:
-		s.NullOr, s.Types = names[0], nil
+// setMembers sets the fields of a shape that describe the members of an object.
+func (b *shapeBuilder) setMembers(s *Shape, schema flatSchema) {
+	if !allows(s.Types, "object") {
 		return
-	case schema.Has("discriminator"):
-		b.setVariants(s, schema, keyword)
-		s.Types = []string{"object"}
-	case len(s.Types) == 0:
-		s.Types = b.unionTypes(names)
 	}
-	if null && len(s.Types) > 0 && s.Types[0] != "null" {
-		s.Types = append([]string{"null"}, s.Types...)
+	s.Required = b.required(schema)
+	for _, name := range schema.propertyNames() {
+		s.Members = append(s.Members, Member{name, b.addShape(b.child(schema, "properties", name))})
 	}
-}
-
-// setVariants sets the discriminator, and the shape for each of its values. If the mapping does not contain a
-// schema, the value for the schema is its name.
-func (b *builder) setVariants(s *Shape, schema *document.Node, keyword string) {
-	s.Discriminator = schema.At("discriminator", "propertyName").Str()
-	mapped := map[string]bool{}
-	add := func(value, target string) {
-		mapped[target] = true
-		s.Variants = append(s.Variants, Member{value, b.addShapeOf(document.Pointer("/components/schemas").To(target))})
-	}
-	for value, target := range schema.At("discriminator", "mapping").Members() {
-		add(value, document.SchemaName(target.Str()))
-	}
-	for _, member := range schema.Get(keyword).Elements() {
-		if target := document.SchemaName(member.Get("$ref").Str()); target != "" && !mapped[target] {
-			add(target, target)
-		}
+	s.Closed = b.opts.Validate && schema.isClosed()
+	s.Open = s.Members == nil || schema.has("additionalProperties", "patternProperties") && !schema.isClosed()
+	if s.Open && !schema.has("patternProperties") {
+		s.Values = b.addShape(b.child(schema, "additionalProperties"))
 	}
 }
 
-// unionTypes returns the JSON types that a union of the named shapes allows. It returns nil if a shape allows
-// all types, or if a shape contains the union.
-func (b *builder) unionTypes(names []string) []string {
-	var types []string
-	for _, name := range names {
-		allowed := b.shapesByName[name].Types
-		if len(allowed) == 0 {
-			return nil
+// setUnion sets the variants of a shape. Each variant includes the keywords next to the union.
+func (b *shapeBuilder) setUnion(s *Shape, schema flatSchema) {
+	u := schema.unions[0]
+	s.Discriminator = u.discriminator
+	var outlines [][]outline
+	for i, at := range u.variants {
+		variant := b.choose(schema, at)
+		if name := b.addShape(variant); u.discriminator != "" {
+			s.Variants = append(s.Variants, Member{u.values[i], name})
+		} else if !slices.Contains(s.AnyOf, name) {
+			s.AnyOf, outlines = append(s.AnyOf, name), append(outlines, b.outlines(variant))
 		}
-		for _, t := range allowed {
-			if !slices.Contains(types, t) {
-				types = append(types, t)
+	}
+	all := slices.Concat(outlines...)
+	if s.Tag = findTag(all); s.Tag == "" {
+		return
+	}
+	s.Tagged = map[string][]string{}
+	for _, tagged := range all {
+		for _, value := range tagged.memberStrings[s.Tag] {
+			s.Tagged[value] = nil
+		}
+	}
+	for value := range s.Tagged {
+		for i, name := range s.AnyOf {
+			if slices.ContainsFunc(outlines[i], func(o outline) bool { return o.admits(s.Tag, value) }) {
+				s.Tagged[value] = append(s.Tagged[value], name)
 			}
 		}
 	}
-	slices.SortFunc(types, func(a, b string) int { return cmp.Compare(slices.Index(jsonTypes, a), slices.Index(jsonTypes, b)) })
-	return types
 }
 
-// sortedShapes returns all shapes, sorted by name.
-func (b *builder) sortedShapes() []Shape {
-	out := slices.Collect(maps.Values(b.shapesByName))
-	slices.SortFunc(out, func(a, b Shape) int { return cmp.Compare(a.Name, b.Name) })
-	return out
+// sorted returns all shapes, sorted by name.
+func (b *shapeBuilder) sorted() []Shape {
+	return slices.SortedFunc(maps.Values(b.byName), func(a, b Shape) int { return cmp.Compare(a.Name, b.Name) })
 }

@@ -43,13 +43,13 @@ components:
 `
 	p := mustBuild(t, source, plan.Options{})
 	want := []plan.Shape{
-		{Name: "/components/schemas/Body/properties/either", Types: []string{"boolean", "string"}},
-		{Name: "/components/schemas/Body/properties/maybe", NullOr: "Body"},
+		{Name: "/components/schemas/Body/properties/either", Types: []string{"boolean", "string"}, AnyOf: []string{"=string", "=boolean"}},
 		{Name: "=boolean", Types: []string{"boolean"}},
 		{Name: "=integer", Types: []string{"integer"}},
 		{Name: "=number", Types: []string{"number"}},
 		{Name: "=string", Types: []string{"string"}},
 		{Name: "?=string", Types: []string{"null", "string"}},
+		{Name: "?Body", NullOr: "Body"},
 		{Name: "BRequest", Types: []string{"array"}, Items: "=integer"},
 		{Name: "Body", Types: []string{"object"}, Required: []string{"id", "union"}, Members: []plan.Member{
 			{Name: "anything"},
@@ -57,7 +57,7 @@ components:
 			{Name: "either", Shape: "/components/schemas/Body/properties/either"},
 			{Name: "id", Shape: "=integer"},
 			{Name: "map", Shape: "{}=string"},
-			{Name: "maybe", Shape: "/components/schemas/Body/properties/maybe"},
+			{Name: "maybe", Shape: "?Body"},
 			{Name: "names", Shape: "[]?=string"},
 			{Name: "server", Shape: "=string"},
 			{Name: "union", Shape: "Union"},

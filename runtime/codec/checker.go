@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -49,6 +50,9 @@ func (s *linkedShape) orAny() *linkedShape {
 	}
 	return s
 }
+
+// notNull returns the shape of the values other than null.
+func (s *linkedShape) notNull() *linkedShape { return cmp.Or(s.orAny().nullOr, s.orAny()) }
 
 // memberIndex returns the index of a member, or -1.
 func (s *linkedShape) memberIndex(name []byte) int {

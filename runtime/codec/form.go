@@ -13,6 +13,9 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/jsonread"
 )
 
+// maxFormUnions is the number of nested unions in which the type of a field is found.
+const maxFormUnions = 4
+
 // decodeForm decodes an application/x-www-form-urlencoded body into dest. Unless dest is url.Values, it
 // converts the body to a JSON object and decodes that.
 func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
@@ -20,26 +23,34 @@ func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 	if text, _ := url.QueryUnescape(string(body)); err != nil || !utf8.ValidString(text) {
 		return badRequest(err, "Request body is not a valid form in UTF-8")
 	}
-	if shape = shape.orAny(); shape.nullOr != nil {
-		shape = shape.nullOr
-	}
+	shape = shape.notNull()
 	if values, ok := dest.Addr().Interface().(*url.Values); ok {
 		*values = form
 		return invalidBody(checkValues(form, shape, func(member string) string { return member }))
 	}
 	var members [][]byte
 	for _, name := range slices.Sorted(maps.Keys(form)) {
-		members = append(members, slices.Concat(quote(name), []byte(":"), textsToJSON(form[name], shape.fieldShape(name))))
+		members = append(members, slices.Concat(quote(name), []byte(":"), textsToJSON(form[name], shape.fieldShape(name, maxFormUnions))))
 	}
 	return invalidBody(decode(joinJSON('{', members, '}'), shape, dest))
 }
 
-// fieldShape returns the shape of a field of a form, or nil. The fields that a union declares itself are
-// in each of its variants.
-func (s *linkedShape) fieldShape(name string) *linkedShape {
-	for _, shape := range slices.Concat(append(slices.Collect(maps.Values(s.tagged)), s.anyOf, []*linkedShape{s})...) {
-		if i := shape.memberIndex([]byte(name)); i >= 0 {
-			return shape.members[i].shape
+// fieldShape returns the shape of a field of a form, or nil. It searches the variants of unions down to
+// a depth, because the fields next to a union are in its variants.
+func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
+	if i := s.memberIndex([]byte(name)); i >= 0 {
+		return s.members[i].shape
+	}
+	if depth == 0 || s.anyOf == nil && s.tag == "" {
+		return nil
+	}
+	variants := s.anyOf
+	if variants == nil {
+		variants = slices.Concat(slices.Collect(maps.Values(s.tagged))...)
+	}
+	for _, variant := range variants {
+		if shape := variant.notNull().fieldShape(name, depth-1); shape != nil {
+			return shape
 		}
 	}
 	return nil
@@ -129,7 +140,7 @@ func Values(p Parameter) url.Values {
 	if len(values) == 0 {
 		return nil
 	}
-	shape := p.shape.orAny()
+	shape := p.shape.notNull()
 	if p.exploded && !slices.ContainsFunc(shape.members, func(m linkedMember) bool { return values.Has(m.name) }) {
 		return values // the entries may be unknown parameters
 	}

@@ -6,13 +6,20 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 )
 
-// formatCheck returns the check for a format of strings. An unknown format allows all strings.
+// formatCheck returns the check for a format. An unknown format allows all values.
 func formatCheck(name string) limitCheck {
+	if name == "int32" {
+		return newCheck(JSONInteger, "is out of range", func(v limitedValue) bool {
+			_, err := strconv.ParseInt(string(v.json), 10, 32)
+			return err == nil
+		})
+	}
 	isValid := formats[name]
 	return newCheck(JSONString, "must have the format "+name, func(v limitedValue) bool {
 		return isValid == nil || isValid(string(v.text))

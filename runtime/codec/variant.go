@@ -40,6 +40,15 @@ func As[T any](union []byte, descriptions ...Variant) (value T, err error) {
 	return value, err
 }
 
+// Visit decodes a variant and passes it to the method of a visitor.
+func Visit[T any](as func() (T, error), method func(T) error) error {
+	value, err := as()
+	if err != nil {
+		return err
+	}
+	return method(value)
+}
+
 // Discriminator returns the string in a member of a union. It is empty if the member is missing.
 func Discriminator(union []byte, member string) (string, error) {
 	r := jsonread.New(union)

@@ -59,7 +59,7 @@ func (in instances) draw(t *rapid.T, n *document.Node, depth int) any {
 	if depth > maxDepth {
 		t.Fatalf("the schema has no finite value")
 	}
-	if in.nullable(n, 0) && (depth > optionalDepth || rapid.IntRange(0, 5).Draw(t, "null") == 0) {
+	if in.nullable(n, 0) && (onlyNull(n) || depth > optionalDepth || rapid.IntRange(0, 5).Draw(t, "null") == 0) {
 		return nil // this also ends a recursion
 	}
 	parts := in.schemaParts(t, n, false, depth)

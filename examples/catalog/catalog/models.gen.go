@@ -8,6 +8,7 @@ import (
 
 	"github.com/oapi-codegen/nullable"
 	openapi_runtime "github.com/oapi-codegen/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -1662,7 +1663,7 @@ func (t *Snapshot_Summary) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	if member, ok := object["operation"]; ok {
-		if err := json.Unmarshal(member, &t.Operation); err != nil {
+		if err := codec.Unmarshal(member, &t.Operation); err != nil {
 			return err
 		}
 		delete(object, "operation")
@@ -1672,7 +1673,7 @@ func (t *Snapshot_Summary) UnmarshalJSON(text []byte) error {
 	}
 	for name, text := range object {
 		var member string
-		if err := json.Unmarshal(text, &member); err != nil {
+		if err := codec.Unmarshal(text, &member); err != nil {
 			return err
 		}
 		t.AdditionalProperties[name] = member
@@ -1680,10 +1681,10 @@ func (t *Snapshot_Summary) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// AsApplyFunction0 decodes the union as a ApplyFunction0.
+// AsApplyFunction0 decodes the union as a ApplyFunction0. It returns an error for another variant.
 func (t Apply_Function) AsApplyFunction0() (value ApplyFunction0, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ApplyFunction0](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromApplyFunction0 sets the union to value.
@@ -1692,10 +1693,10 @@ func (t *Apply_Function) FromApplyFunction0(value ApplyFunction0) (err error) {
 	return err
 }
 
-// AsCatalogObjectIdentifier decodes the union as a CatalogObjectIdentifier.
+// AsCatalogObjectIdentifier decodes the union as a CatalogObjectIdentifier. It returns an error for another variant.
 func (t Apply_Function) AsCatalogObjectIdentifier() (value CatalogObjectIdentifier, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CatalogObjectIdentifier](t.union,
+		codec.Variant{Types: codec.JSONArray})
 }
 
 // FromCatalogObjectIdentifier sets the union to value.
@@ -1704,10 +1705,10 @@ func (t *Apply_Function) FromCatalogObjectIdentifier(value CatalogObjectIdentifi
 	return err
 }
 
-// AsApplyFunction2 decodes the union as a ApplyFunction2.
+// AsApplyFunction2 decodes the union as a ApplyFunction2. It returns an error for another variant.
 func (t Apply_Function) AsApplyFunction2() (value ApplyFunction2, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ApplyFunction2](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"identifier"}})
 }
 
 // FromApplyFunction2 sets the union to value.
@@ -1716,16 +1717,38 @@ func (t *Apply_Function) FromApplyFunction2(value ApplyFunction2) (err error) {
 	return err
 }
 
+// Apply_FunctionVisitor has a method for each variant of Apply_Function. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type Apply_FunctionVisitor interface {
+	VisitApplyFunction0(ApplyFunction0) error
+	VisitCatalogObjectIdentifier(CatalogObjectIdentifier) error
+	VisitApplyFunction2(ApplyFunction2) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Apply_Function) Visit(visitor Apply_FunctionVisitor) error {
+	if value, err := t.AsApplyFunction0(); err == nil {
+		return visitor.VisitApplyFunction0(value)
+	}
+	if value, err := t.AsCatalogObjectIdentifier(); err == nil {
+		return visitor.VisitCatalogObjectIdentifier(value)
+	}
+	if value, err := t.AsApplyFunction2(); err == nil {
+		return visitor.VisitApplyFunction2(value)
+	}
+	return errors.New("no variant of Apply_Function fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Apply_Function) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Apply_Function) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsPositionDeleteFile decodes the union as a PositionDeleteFile.
+// AsPositionDeleteFile decodes the union as a PositionDeleteFile. It returns an error for another variant.
 func (t DeleteFile) AsPositionDeleteFile() (value PositionDeleteFile, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[PositionDeleteFile](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"position-deletes"}, Required: []string{"content"}})
 }
 
 // FromPositionDeleteFile sets the union to value, with the discriminator position-deletes.
@@ -1736,10 +1759,10 @@ func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) (err error
 	return err
 }
 
-// AsEqualityDeleteFile decodes the union as a EqualityDeleteFile.
+// AsEqualityDeleteFile decodes the union as a EqualityDeleteFile. It returns an error for another variant.
 func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[EqualityDeleteFile](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"equality-deletes"}, Required: []string{"content"}})
 }
 
 // FromEqualityDeleteFile sets the union to value, with the discriminator equality-deletes.
@@ -1752,11 +1775,7 @@ func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) (err error
 
 // Discriminator returns the value of content, which names the type of the union.
 func (t DeleteFile) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"content"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "content")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -1774,16 +1793,38 @@ func (t DeleteFile) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// DeleteFileVisitor has a method for each variant of DeleteFile. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type DeleteFileVisitor interface {
+	VisitPositionDeleteFile(PositionDeleteFile) error
+	VisitEqualityDeleteFile(EqualityDeleteFile) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t DeleteFile) Visit(visitor DeleteFileVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "equality-deletes":
+		return codec.Visit(t.AsEqualityDeleteFile, visitor.VisitEqualityDeleteFile)
+	case "position-deletes":
+		return codec.Visit(t.AsPositionDeleteFile, visitor.VisitPositionDeleteFile)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t DeleteFile) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *DeleteFile) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsCompletedPlanningResult decodes the union as a CompletedPlanningResult.
+// AsCompletedPlanningResult decodes the union as a CompletedPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsCompletedPlanningResult() (value CompletedPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CompletedPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
 }
 
 // FromCompletedPlanningResult sets the union to value.
@@ -1792,10 +1833,10 @@ func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlannin
 	return err
 }
 
-// AsFailedPlanningResult decodes the union as a FailedPlanningResult.
+// AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FailedPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
 }
 
 // FromFailedPlanningResult sets the union to value.
@@ -1804,10 +1845,10 @@ func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResul
 	return err
 }
 
-// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult.
+// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[EmptyPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled", "submitted"}, Required: []string{"status"}})
 }
 
 // FromEmptyPlanningResult sets the union to value.
@@ -1818,11 +1859,7 @@ func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult)
 
 // Discriminator returns the value of status, which names the type of the union.
 func (t FetchPlanningResult) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"status"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "status")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -1844,16 +1881,49 @@ func (t FetchPlanningResult) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// FetchPlanningResultVisitor has a method for each variant of FetchPlanningResult. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type FetchPlanningResultVisitor interface {
+	VisitCompletedPlanningResult(CompletedPlanningResult) error
+	VisitFailedPlanningResult(FailedPlanningResult) error
+	VisitEmptyPlanningResult(EmptyPlanningResult) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t FetchPlanningResult) Visit(visitor FetchPlanningResultVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "cancelled":
+		return codec.Visit(t.AsEmptyPlanningResult, visitor.VisitEmptyPlanningResult)
+	case "completed":
+		return codec.Visit(t.AsCompletedPlanningResult, visitor.VisitCompletedPlanningResult)
+	case "failed":
+		return codec.Visit(t.AsFailedPlanningResult, visitor.VisitFailedPlanningResult)
+	case "submitted":
+		return codec.Visit(t.AsEmptyPlanningResult, visitor.VisitEmptyPlanningResult)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FetchPlanningResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsValueExpression decodes the union as a ValueExpression.
+// AsValueExpression decodes the union as a ValueExpression. It returns an error for another variant.
 func (t FunctionArgument) AsValueExpression() (value ValueExpression, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ValueExpression](t.union,
+		codec.Variant{Types: codec.JSONBoolean},
+		codec.Variant{Types: codec.JSONInteger},
+		codec.Variant{Types: codec.JSONNumber},
+		codec.Variant{Types: codec.JSONString},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"apply"}, Required: []string{"type"}})
 }
 
 // FromValueExpression sets the union to value.
@@ -1862,10 +1932,17 @@ func (t *FunctionArgument) FromValueExpression(value ValueExpression) (err error
 	return err
 }
 
-// AsPredicate decodes the union as a Predicate.
+// AsPredicate decodes the union as a Predicate. It returns an error for another variant.
 func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Predicate](t.union,
+		codec.Variant{Types: codec.JSONBoolean},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"false"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"and", "or"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"not"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"is-nan", "is-null", "not-nan", "not-null"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"eq", "gt", "gt-eq", "lt", "lt-eq", "not-eq", "not-starts-with", "starts-with"}, Required: []string{"type"}},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"in", "not-in"}, Required: []string{"type"}})
 }
 
 // FromPredicate sets the union to value.
@@ -1874,16 +1951,34 @@ func (t *FunctionArgument) FromPredicate(value Predicate) (err error) {
 	return err
 }
 
+// FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type FunctionArgumentVisitor interface {
+	VisitValueExpression(ValueExpression) error
+	VisitPredicate(Predicate) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t FunctionArgument) Visit(visitor FunctionArgumentVisitor) error {
+	if value, err := t.AsValueExpression(); err == nil {
+		return visitor.VisitValueExpression(value)
+	}
+	if value, err := t.AsPredicate(); err == nil {
+		return visitor.VisitPredicate(value)
+	}
+	return errors.New("no variant of FunctionArgument fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionArgument) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionArgument) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsFunctionDataType0 decodes the union as a FunctionDataType0.
+// AsFunctionDataType0 decodes the union as a FunctionDataType0. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionDataType0() (value FunctionDataType0, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionDataType0](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromFunctionDataType0 sets the union to value.
@@ -1892,10 +1987,10 @@ func (t *FunctionDataType) FromFunctionDataType0(value FunctionDataType0) (err e
 	return err
 }
 
-// AsFunctionListType decodes the union as a FunctionListType.
+// AsFunctionListType decodes the union as a FunctionListType. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionListType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
 }
 
 // FromFunctionListType sets the union to value.
@@ -1904,10 +1999,10 @@ func (t *FunctionDataType) FromFunctionListType(value FunctionListType) (err err
 	return err
 }
 
-// AsFunctionMapType decodes the union as a FunctionMapType.
+// AsFunctionMapType decodes the union as a FunctionMapType. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionMapType() (value FunctionMapType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionMapType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
 }
 
 // FromFunctionMapType sets the union to value.
@@ -1916,10 +2011,10 @@ func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) (err error
 	return err
 }
 
-// AsFunctionStructType decodes the union as a FunctionStructType.
+// AsFunctionStructType decodes the union as a FunctionStructType. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionStructType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
 }
 
 // FromFunctionStructType sets the union to value.
@@ -1928,16 +2023,42 @@ func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) (err
 	return err
 }
 
+// FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type FunctionDataTypeVisitor interface {
+	VisitFunctionDataType0(FunctionDataType0) error
+	VisitFunctionListType(FunctionListType) error
+	VisitFunctionMapType(FunctionMapType) error
+	VisitFunctionStructType(FunctionStructType) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
+	if value, err := t.AsFunctionDataType0(); err == nil {
+		return visitor.VisitFunctionDataType0(value)
+	}
+	if value, err := t.AsFunctionListType(); err == nil {
+		return visitor.VisitFunctionListType(value)
+	}
+	if value, err := t.AsFunctionMapType(); err == nil {
+		return visitor.VisitFunctionMapType(value)
+	}
+	if value, err := t.AsFunctionStructType(); err == nil {
+		return visitor.VisitFunctionStructType(value)
+	}
+	return errors.New("no variant of FunctionDataType fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionDataType) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionDataType) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsFunctionSQLRepresentation decodes the union as a FunctionSQLRepresentation.
+// AsFunctionSQLRepresentation decodes the union as a FunctionSQLRepresentation. It returns an error for another variant.
 func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQLRepresentation, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FunctionSQLRepresentation](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"sql"}, Required: []string{"type"}})
 }
 
 // FromFunctionSQLRepresentation sets the union to value.
@@ -1946,16 +2067,33 @@ func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQL
 	return err
 }
 
+// FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type FunctionRepresentationVisitor interface {
+	VisitFunctionSQLRepresentation(FunctionSQLRepresentation) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) error {
+	if value, err := t.AsFunctionSQLRepresentation(); err == nil {
+		return visitor.VisitFunctionSQLRepresentation(value)
+	}
+	return errors.New("no variant of FunctionRepresentation fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsPrimitiveTypeValue decodes the union as a PrimitiveTypeValue.
+// AsPrimitiveTypeValue decodes the union as a PrimitiveTypeValue. It returns an error for another variant.
 func (t Literal) AsPrimitiveTypeValue() (value PrimitiveTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[PrimitiveTypeValue](t.union,
+		codec.Variant{Types: codec.JSONBoolean},
+		codec.Variant{Types: codec.JSONInteger},
+		codec.Variant{Types: codec.JSONNumber},
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromPrimitiveTypeValue sets the union to value.
@@ -1964,10 +2102,10 @@ func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) (err error) {
 	return err
 }
 
-// AsLiteral1 decodes the union as a Literal1.
+// AsLiteral1 decodes the union as a Literal1. It returns an error for another variant.
 func (t Literal) AsLiteral1() (value Literal1, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Literal1](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}})
 }
 
 // FromLiteral1 sets the union to value.
@@ -1976,16 +2114,34 @@ func (t *Literal) FromLiteral1(value Literal1) (err error) {
 	return err
 }
 
+// LiteralVisitor has a method for each variant of Literal. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type LiteralVisitor interface {
+	VisitPrimitiveTypeValue(PrimitiveTypeValue) error
+	VisitLiteral1(Literal1) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Literal) Visit(visitor LiteralVisitor) error {
+	if value, err := t.AsPrimitiveTypeValue(); err == nil {
+		return visitor.VisitPrimitiveTypeValue(value)
+	}
+	if value, err := t.AsLiteral1(); err == nil {
+		return visitor.VisitLiteral1(value)
+	}
+	return errors.New("no variant of Literal fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Literal) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Literal) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsLiterals0 decodes the union as a Literals0.
+// AsLiterals0 decodes the union as a Literals0. It returns an error for another variant.
 func (t Literals) AsLiterals0() (value Literals0, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Literals0](t.union,
+		codec.Variant{Types: codec.JSONArray})
 }
 
 // FromLiterals0 sets the union to value.
@@ -1994,10 +2150,10 @@ func (t *Literals) FromLiterals0(value Literals0) (err error) {
 	return err
 }
 
-// AsLiterals1 decodes the union as a Literals1.
+// AsLiterals1 decodes the union as a Literals1. It returns an error for another variant.
 func (t Literals) AsLiterals1() (value Literals1, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Literals1](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literals"}, Required: []string{"type"}})
 }
 
 // FromLiterals1 sets the union to value.
@@ -2006,16 +2162,34 @@ func (t *Literals) FromLiterals1(value Literals1) (err error) {
 	return err
 }
 
+// LiteralsVisitor has a method for each variant of Literals. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type LiteralsVisitor interface {
+	VisitLiterals0(Literals0) error
+	VisitLiterals1(Literals1) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Literals) Visit(visitor LiteralsVisitor) error {
+	if value, err := t.AsLiterals0(); err == nil {
+		return visitor.VisitLiterals0(value)
+	}
+	if value, err := t.AsLiterals1(); err == nil {
+		return visitor.VisitLiterals1(value)
+	}
+	return errors.New("no variant of Literals fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Literals) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Literals) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsCounterResult decodes the union as a CounterResult.
+// AsCounterResult decodes the union as a CounterResult. It returns an error for another variant.
 func (t MetricResult) AsCounterResult() (value CounterResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CounterResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"unit", "value"}})
 }
 
 // FromCounterResult sets the union to value.
@@ -2024,10 +2198,10 @@ func (t *MetricResult) FromCounterResult(value CounterResult) (err error) {
 	return err
 }
 
-// AsTimerResult decodes the union as a TimerResult.
+// AsTimerResult decodes the union as a TimerResult. It returns an error for another variant.
 func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimerResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"time-unit", "count", "total-duration"}})
 }
 
 // FromTimerResult sets the union to value.
@@ -2036,16 +2210,34 @@ func (t *MetricResult) FromTimerResult(value TimerResult) (err error) {
 	return err
 }
 
+// MetricResultVisitor has a method for each variant of MetricResult. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type MetricResultVisitor interface {
+	VisitCounterResult(CounterResult) error
+	VisitTimerResult(TimerResult) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t MetricResult) Visit(visitor MetricResultVisitor) error {
+	if value, err := t.AsCounterResult(); err == nil {
+		return visitor.VisitCounterResult(value)
+	}
+	if value, err := t.AsTimerResult(); err == nil {
+		return visitor.VisitTimerResult(value)
+	}
+	return errors.New("no variant of MetricResult fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t MetricResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *MetricResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsOAuthClientCredentialsRequest decodes the union as a OAuthClientCredentialsRequest.
+// AsOAuthClientCredentialsRequest decodes the union as a OAuthClientCredentialsRequest. It returns an error for another variant.
 func (t OAuthTokenRequest) AsOAuthClientCredentialsRequest() (value OAuthClientCredentialsRequest, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[OAuthClientCredentialsRequest](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"client_credentials"}, Required: []string{"grant_type"}})
 }
 
 // FromOAuthClientCredentialsRequest sets the union to value.
@@ -2054,10 +2246,10 @@ func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientC
 	return err
 }
 
-// AsOAuthTokenExchangeRequest decodes the union as a OAuthTokenExchangeRequest.
+// AsOAuthTokenExchangeRequest decodes the union as a OAuthTokenExchangeRequest. It returns an error for another variant.
 func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchangeRequest, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[OAuthTokenExchangeRequest](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"urn:ietf:params:oauth:grant-type:token-exchange"}, Required: []string{"grant_type"}})
 }
 
 // FromOAuthTokenExchangeRequest sets the union to value.
@@ -2066,16 +2258,34 @@ func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchan
 	return err
 }
 
+// OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type OAuthTokenRequestVisitor interface {
+	VisitOAuthClientCredentialsRequest(OAuthClientCredentialsRequest) error
+	VisitOAuthTokenExchangeRequest(OAuthTokenExchangeRequest) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
+	if value, err := t.AsOAuthClientCredentialsRequest(); err == nil {
+		return visitor.VisitOAuthClientCredentialsRequest(value)
+	}
+	if value, err := t.AsOAuthTokenExchangeRequest(); err == nil {
+		return visitor.VisitOAuthTokenExchangeRequest(value)
+	}
+	return errors.New("no variant of OAuthTokenRequest fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t OAuthTokenRequest) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsCompletedPlanningWithIDResult decodes the union as a CompletedPlanningWithIDResult.
+// AsCompletedPlanningWithIDResult decodes the union as a CompletedPlanningWithIDResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsCompletedPlanningWithIDResult() (value CompletedPlanningWithIDResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CompletedPlanningWithIDResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
 }
 
 // FromCompletedPlanningWithIDResult sets the union to value, with the discriminator completed.
@@ -2086,10 +2296,10 @@ func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedP
 	return err
 }
 
-// AsFailedPlanningResult decodes the union as a FailedPlanningResult.
+// AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FailedPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
 }
 
 // FromFailedPlanningResult sets the union to value, with the discriminator failed.
@@ -2100,10 +2310,10 @@ func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResul
 	return err
 }
 
-// AsAsyncPlanningResult decodes the union as a AsyncPlanningResult.
+// AsAsyncPlanningResult decodes the union as a AsyncPlanningResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsAsyncPlanningResult() (value AsyncPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AsyncPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted"}, Required: []string{"status"}})
 }
 
 // FromAsyncPlanningResult sets the union to value, with the discriminator submitted.
@@ -2114,10 +2324,10 @@ func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult)
 	return err
 }
 
-// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult.
+// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[EmptyPlanningResult](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled"}, Required: []string{"status"}})
 }
 
 // FromEmptyPlanningResult sets the union to value, with the discriminator cancelled.
@@ -2130,11 +2340,7 @@ func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult)
 
 // Discriminator returns the value of status, which names the type of the union.
 func (t PlanTableScanResult) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"status"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "status")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -2156,16 +2362,44 @@ func (t PlanTableScanResult) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// PlanTableScanResultVisitor has a method for each variant of PlanTableScanResult. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type PlanTableScanResultVisitor interface {
+	VisitCompletedPlanningWithIDResult(CompletedPlanningWithIDResult) error
+	VisitFailedPlanningResult(FailedPlanningResult) error
+	VisitAsyncPlanningResult(AsyncPlanningResult) error
+	VisitEmptyPlanningResult(EmptyPlanningResult) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t PlanTableScanResult) Visit(visitor PlanTableScanResultVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "cancelled":
+		return codec.Visit(t.AsEmptyPlanningResult, visitor.VisitEmptyPlanningResult)
+	case "completed":
+		return codec.Visit(t.AsCompletedPlanningWithIDResult, visitor.VisitCompletedPlanningWithIDResult)
+	case "failed":
+		return codec.Visit(t.AsFailedPlanningResult, visitor.VisitFailedPlanningResult)
+	case "submitted":
+		return codec.Visit(t.AsAsyncPlanningResult, visitor.VisitAsyncPlanningResult)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t PlanTableScanResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsPredicate0 decodes the union as a Predicate0.
+// AsPredicate0 decodes the union as a Predicate0. It returns an error for another variant.
 func (t Predicate) AsPredicate0() (value Predicate0, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Predicate0](t.union,
+		codec.Variant{Types: codec.JSONBoolean})
 }
 
 // FromPredicate0 sets the union to value.
@@ -2174,10 +2408,10 @@ func (t *Predicate) FromPredicate0(value Predicate0) (err error) {
 	return err
 }
 
-// AsTrueExpression decodes the union as a TrueExpression.
+// AsTrueExpression decodes the union as a TrueExpression. It returns an error for another variant.
 func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TrueExpression](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}})
 }
 
 // FromTrueExpression sets the union to value.
@@ -2186,10 +2420,10 @@ func (t *Predicate) FromTrueExpression(value TrueExpression) (err error) {
 	return err
 }
 
-// AsFalseExpression decodes the union as a FalseExpression.
+// AsFalseExpression decodes the union as a FalseExpression. It returns an error for another variant.
 func (t Predicate) AsFalseExpression() (value FalseExpression, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FalseExpression](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"false"}, Required: []string{"type"}})
 }
 
 // FromFalseExpression sets the union to value.
@@ -2198,10 +2432,10 @@ func (t *Predicate) FromFalseExpression(value FalseExpression) (err error) {
 	return err
 }
 
-// AsAndOrPredicate decodes the union as a AndOrPredicate.
+// AsAndOrPredicate decodes the union as a AndOrPredicate. It returns an error for another variant.
 func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AndOrPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"and", "or"}, Required: []string{"type"}})
 }
 
 // FromAndOrPredicate sets the union to value.
@@ -2210,10 +2444,10 @@ func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) (err error) {
 	return err
 }
 
-// AsNotPredicate decodes the union as a NotPredicate.
+// AsNotPredicate decodes the union as a NotPredicate. It returns an error for another variant.
 func (t Predicate) AsNotPredicate() (value NotPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[NotPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"not"}, Required: []string{"type"}})
 }
 
 // FromNotPredicate sets the union to value.
@@ -2222,10 +2456,10 @@ func (t *Predicate) FromNotPredicate(value NotPredicate) (err error) {
 	return err
 }
 
-// AsUnaryPredicate decodes the union as a UnaryPredicate.
+// AsUnaryPredicate decodes the union as a UnaryPredicate. It returns an error for another variant.
 func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[UnaryPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"is-nan", "is-null", "not-nan", "not-null"}, Required: []string{"type"}})
 }
 
 // FromUnaryPredicate sets the union to value.
@@ -2234,10 +2468,10 @@ func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) (err error) {
 	return err
 }
 
-// AsComparisonPredicate decodes the union as a ComparisonPredicate.
+// AsComparisonPredicate decodes the union as a ComparisonPredicate. It returns an error for another variant.
 func (t Predicate) AsComparisonPredicate() (value ComparisonPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ComparisonPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"eq", "gt", "gt-eq", "lt", "lt-eq", "not-eq", "not-starts-with", "starts-with"}, Required: []string{"type"}})
 }
 
 // FromComparisonPredicate sets the union to value.
@@ -2246,10 +2480,10 @@ func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) (err erro
 	return err
 }
 
-// AsSetPredicate decodes the union as a SetPredicate.
+// AsSetPredicate decodes the union as a SetPredicate. It returns an error for another variant.
 func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetPredicate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"in", "not-in"}, Required: []string{"type"}})
 }
 
 // FromSetPredicate sets the union to value.
@@ -2258,16 +2492,58 @@ func (t *Predicate) FromSetPredicate(value SetPredicate) (err error) {
 	return err
 }
 
+// PredicateVisitor has a method for each variant of Predicate. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type PredicateVisitor interface {
+	VisitPredicate0(Predicate0) error
+	VisitTrueExpression(TrueExpression) error
+	VisitFalseExpression(FalseExpression) error
+	VisitAndOrPredicate(AndOrPredicate) error
+	VisitNotPredicate(NotPredicate) error
+	VisitUnaryPredicate(UnaryPredicate) error
+	VisitComparisonPredicate(ComparisonPredicate) error
+	VisitSetPredicate(SetPredicate) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Predicate) Visit(visitor PredicateVisitor) error {
+	if value, err := t.AsPredicate0(); err == nil {
+		return visitor.VisitPredicate0(value)
+	}
+	if value, err := t.AsTrueExpression(); err == nil {
+		return visitor.VisitTrueExpression(value)
+	}
+	if value, err := t.AsFalseExpression(); err == nil {
+		return visitor.VisitFalseExpression(value)
+	}
+	if value, err := t.AsAndOrPredicate(); err == nil {
+		return visitor.VisitAndOrPredicate(value)
+	}
+	if value, err := t.AsNotPredicate(); err == nil {
+		return visitor.VisitNotPredicate(value)
+	}
+	if value, err := t.AsUnaryPredicate(); err == nil {
+		return visitor.VisitUnaryPredicate(value)
+	}
+	if value, err := t.AsComparisonPredicate(); err == nil {
+		return visitor.VisitComparisonPredicate(value)
+	}
+	if value, err := t.AsSetPredicate(); err == nil {
+		return visitor.VisitSetPredicate(value)
+	}
+	return errors.New("no variant of Predicate fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Predicate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Predicate) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsBooleanTypeValue decodes the union as a BooleanTypeValue.
+// AsBooleanTypeValue decodes the union as a BooleanTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsBooleanTypeValue() (value BooleanTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[BooleanTypeValue](t.union,
+		codec.Variant{Types: codec.JSONBoolean})
 }
 
 // FromBooleanTypeValue sets the union to value.
@@ -2276,10 +2552,10 @@ func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) (err e
 	return err
 }
 
-// AsIntegerTypeValue decodes the union as a IntegerTypeValue.
+// AsIntegerTypeValue decodes the union as a IntegerTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[IntegerTypeValue](t.union,
+		codec.Variant{Types: codec.JSONInteger})
 }
 
 // FromIntegerTypeValue sets the union to value.
@@ -2288,10 +2564,10 @@ func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) (err e
 	return err
 }
 
-// AsLongTypeValue decodes the union as a LongTypeValue.
+// AsLongTypeValue decodes the union as a LongTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsLongTypeValue() (value LongTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[LongTypeValue](t.union,
+		codec.Variant{Types: codec.JSONInteger})
 }
 
 // FromLongTypeValue sets the union to value.
@@ -2300,10 +2576,10 @@ func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) (err error) 
 	return err
 }
 
-// AsFloatTypeValue decodes the union as a FloatTypeValue.
+// AsFloatTypeValue decodes the union as a FloatTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FloatTypeValue](t.union,
+		codec.Variant{Types: codec.JSONNumber})
 }
 
 // FromFloatTypeValue sets the union to value.
@@ -2312,10 +2588,10 @@ func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) (err error
 	return err
 }
 
-// AsDoubleTypeValue decodes the union as a DoubleTypeValue.
+// AsDoubleTypeValue decodes the union as a DoubleTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDoubleTypeValue() (value DoubleTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[DoubleTypeValue](t.union,
+		codec.Variant{Types: codec.JSONNumber})
 }
 
 // FromDoubleTypeValue sets the union to value.
@@ -2324,10 +2600,10 @@ func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) (err err
 	return err
 }
 
-// AsDecimalTypeValue decodes the union as a DecimalTypeValue.
+// AsDecimalTypeValue decodes the union as a DecimalTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[DecimalTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromDecimalTypeValue sets the union to value.
@@ -2336,10 +2612,10 @@ func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) (err e
 	return err
 }
 
-// AsStringTypeValue decodes the union as a StringTypeValue.
+// AsStringTypeValue decodes the union as a StringTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsStringTypeValue() (value StringTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[StringTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromStringTypeValue sets the union to value.
@@ -2348,10 +2624,10 @@ func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) (err err
 	return err
 }
 
-// AsUUIDTypeValue decodes the union as a UUIDTypeValue.
+// AsUUIDTypeValue decodes the union as a UUIDTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[UUIDTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromUUIDTypeValue sets the union to value.
@@ -2360,10 +2636,10 @@ func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) (err error) 
 	return err
 }
 
-// AsDateTypeValue decodes the union as a DateTypeValue.
+// AsDateTypeValue decodes the union as a DateTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDateTypeValue() (value DateTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[DateTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromDateTypeValue sets the union to value.
@@ -2372,10 +2648,10 @@ func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) (err error) 
 	return err
 }
 
-// AsTimeTypeValue decodes the union as a TimeTypeValue.
+// AsTimeTypeValue decodes the union as a TimeTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimeTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimeTypeValue sets the union to value.
@@ -2384,10 +2660,10 @@ func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) (err error) 
 	return err
 }
 
-// AsTimestampTypeValue decodes the union as a TimestampTypeValue.
+// AsTimestampTypeValue decodes the union as a TimestampTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTypeValue() (value TimestampTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimestampTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTypeValue sets the union to value.
@@ -2396,10 +2672,10 @@ func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) (e
 	return err
 }
 
-// AsTimestampTzTypeValue decodes the union as a TimestampTzTypeValue.
+// AsTimestampTzTypeValue decodes the union as a TimestampTzTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimestampTzTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTzTypeValue sets the union to value.
@@ -2408,10 +2684,10 @@ func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue
 	return err
 }
 
-// AsTimestampNanoTypeValue decodes the union as a TimestampNanoTypeValue.
+// AsTimestampNanoTypeValue decodes the union as a TimestampNanoTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampNanoTypeValue() (value TimestampNanoTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimestampNanoTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampNanoTypeValue sets the union to value.
@@ -2420,10 +2696,10 @@ func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeV
 	return err
 }
 
-// AsTimestampTzNanoTypeValue decodes the union as a TimestampTzNanoTypeValue.
+// AsTimestampTzNanoTypeValue decodes the union as a TimestampTzNanoTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TimestampTzNanoTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTzNanoTypeValue sets the union to value.
@@ -2432,10 +2708,10 @@ func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoT
 	return err
 }
 
-// AsFixedTypeValue decodes the union as a FixedTypeValue.
+// AsFixedTypeValue decodes the union as a FixedTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsFixedTypeValue() (value FixedTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[FixedTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromFixedTypeValue sets the union to value.
@@ -2444,10 +2720,10 @@ func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) (err error
 	return err
 }
 
-// AsBinaryTypeValue decodes the union as a BinaryTypeValue.
+// AsBinaryTypeValue decodes the union as a BinaryTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[BinaryTypeValue](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromBinaryTypeValue sets the union to value.
@@ -2456,16 +2732,90 @@ func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) (err err
 	return err
 }
 
+// PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type PrimitiveTypeValueVisitor interface {
+	VisitBooleanTypeValue(BooleanTypeValue) error
+	VisitIntegerTypeValue(IntegerTypeValue) error
+	VisitLongTypeValue(LongTypeValue) error
+	VisitFloatTypeValue(FloatTypeValue) error
+	VisitDoubleTypeValue(DoubleTypeValue) error
+	VisitDecimalTypeValue(DecimalTypeValue) error
+	VisitStringTypeValue(StringTypeValue) error
+	VisitUUIDTypeValue(UUIDTypeValue) error
+	VisitDateTypeValue(DateTypeValue) error
+	VisitTimeTypeValue(TimeTypeValue) error
+	VisitTimestampTypeValue(TimestampTypeValue) error
+	VisitTimestampTzTypeValue(TimestampTzTypeValue) error
+	VisitTimestampNanoTypeValue(TimestampNanoTypeValue) error
+	VisitTimestampTzNanoTypeValue(TimestampTzNanoTypeValue) error
+	VisitFixedTypeValue(FixedTypeValue) error
+	VisitBinaryTypeValue(BinaryTypeValue) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t PrimitiveTypeValue) Visit(visitor PrimitiveTypeValueVisitor) error {
+	if value, err := t.AsBooleanTypeValue(); err == nil {
+		return visitor.VisitBooleanTypeValue(value)
+	}
+	if value, err := t.AsIntegerTypeValue(); err == nil {
+		return visitor.VisitIntegerTypeValue(value)
+	}
+	if value, err := t.AsLongTypeValue(); err == nil {
+		return visitor.VisitLongTypeValue(value)
+	}
+	if value, err := t.AsFloatTypeValue(); err == nil {
+		return visitor.VisitFloatTypeValue(value)
+	}
+	if value, err := t.AsDoubleTypeValue(); err == nil {
+		return visitor.VisitDoubleTypeValue(value)
+	}
+	if value, err := t.AsDecimalTypeValue(); err == nil {
+		return visitor.VisitDecimalTypeValue(value)
+	}
+	if value, err := t.AsStringTypeValue(); err == nil {
+		return visitor.VisitStringTypeValue(value)
+	}
+	if value, err := t.AsUUIDTypeValue(); err == nil {
+		return visitor.VisitUUIDTypeValue(value)
+	}
+	if value, err := t.AsDateTypeValue(); err == nil {
+		return visitor.VisitDateTypeValue(value)
+	}
+	if value, err := t.AsTimeTypeValue(); err == nil {
+		return visitor.VisitTimeTypeValue(value)
+	}
+	if value, err := t.AsTimestampTypeValue(); err == nil {
+		return visitor.VisitTimestampTypeValue(value)
+	}
+	if value, err := t.AsTimestampTzTypeValue(); err == nil {
+		return visitor.VisitTimestampTzTypeValue(value)
+	}
+	if value, err := t.AsTimestampNanoTypeValue(); err == nil {
+		return visitor.VisitTimestampNanoTypeValue(value)
+	}
+	if value, err := t.AsTimestampTzNanoTypeValue(); err == nil {
+		return visitor.VisitTimestampTzNanoTypeValue(value)
+	}
+	if value, err := t.AsFixedTypeValue(); err == nil {
+		return visitor.VisitFixedTypeValue(value)
+	}
+	if value, err := t.AsBinaryTypeValue(); err == nil {
+		return visitor.VisitBinaryTypeValue(value)
+	}
+	return errors.New("no variant of PrimitiveTypeValue fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t PrimitiveTypeValue) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsIdReference decodes the union as a IdReference.
+// AsIdReference decodes the union as a IdReference. It returns an error for another variant.
 func (t Reference) AsIdReference() (value IdReference, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[IdReference](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type", "id"}, Forbidden: []string{"name"}})
 }
 
 // FromIdReference sets the union to value.
@@ -2474,10 +2824,10 @@ func (t *Reference) FromIdReference(value IdReference) (err error) {
 	return err
 }
 
-// AsNamedReference decodes the union as a NamedReference.
+// AsNamedReference decodes the union as a NamedReference. It returns an error for another variant.
 func (t Reference) AsNamedReference() (value NamedReference, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[NamedReference](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type", "name"}, Forbidden: []string{"id"}})
 }
 
 // FromNamedReference sets the union to value.
@@ -2486,16 +2836,34 @@ func (t *Reference) FromNamedReference(value NamedReference) (err error) {
 	return err
 }
 
+// ReferenceVisitor has a method for each variant of Reference. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ReferenceVisitor interface {
+	VisitIdReference(IdReference) error
+	VisitNamedReference(NamedReference) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Reference) Visit(visitor ReferenceVisitor) error {
+	if value, err := t.AsIdReference(); err == nil {
+		return visitor.VisitIdReference(value)
+	}
+	if value, err := t.AsNamedReference(); err == nil {
+		return visitor.VisitNamedReference(value)
+	}
+	return errors.New("no variant of Reference fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Reference) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Reference) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsScanReport decodes the union as a ScanReport.
+// AsScanReport decodes the union as a ScanReport. It returns an error for another variant.
 func (t ReportMetricsRequest) AsScanReport() (value ScanReport, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ScanReport](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"}})
 }
 
 // FromScanReport sets the union to value.
@@ -2504,16 +2872,34 @@ func (t *ReportMetricsRequest) FromScanReport(value ScanReport) (err error) {
 	return err
 }
 
-// AsCommitReport decodes the union as a CommitReport.
+// AsCommitReport decodes the union as a CommitReport. It returns an error for another variant.
 func (t ReportMetricsRequest) AsCommitReport() (value CommitReport, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[CommitReport](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"table-name", "snapshot-id", "sequence-number", "operation", "metrics"}})
 }
 
 // FromCommitReport sets the union to value.
 func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) (err error) {
 	t.union, err = jsoncodec.Marshal(value)
 	return err
+}
+
+// ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ReportMetricsRequestVisitor interface {
+	VisitScanReport(ScanReport) error
+	VisitCommitReport(CommitReport) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t ReportMetricsRequest) Visit(visitor ReportMetricsRequestVisitor) error {
+	if value, err := t.AsScanReport(); err == nil {
+		return visitor.VisitScanReport(value)
+	}
+	if value, err := t.AsCommitReport(); err == nil {
+		return visitor.VisitCommitReport(value)
+	}
+	return errors.New("no variant of ReportMetricsRequest fits the value")
 }
 
 // MarshalJSON writes the members of the union and the other fields as one object.
@@ -2542,7 +2928,7 @@ func (t *ReportMetricsRequest) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	if member, ok := object["report-type"]; ok {
-		if err := json.Unmarshal(member, &t.ReportType); err != nil {
+		if err := codec.Unmarshal(member, &t.ReportType); err != nil {
 			return err
 		}
 		delete(object, "report-type")
@@ -2550,10 +2936,10 @@ func (t *ReportMetricsRequest) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsAssertCreate decodes the union as a AssertCreate.
+// AsAssertCreate decodes the union as a AssertCreate. It returns an error for another variant.
 func (t TableRequirement) AsAssertCreate() (value AssertCreate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertCreate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-create"}, Required: []string{"type"}})
 }
 
 // FromAssertCreate sets the union to value, with the discriminator assert-create.
@@ -2564,10 +2950,10 @@ func (t *TableRequirement) FromAssertCreate(value AssertCreate) (err error) {
 	return err
 }
 
-// AsAssertTableUUID decodes the union as a AssertTableUUID.
+// AsAssertTableUUID decodes the union as a AssertTableUUID. It returns an error for another variant.
 func (t TableRequirement) AsAssertTableUUID() (value AssertTableUUID, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertTableUUID](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-table-uuid"}, Required: []string{"type"}})
 }
 
 // FromAssertTableUUID sets the union to value, with the discriminator assert-table-uuid.
@@ -2578,10 +2964,10 @@ func (t *TableRequirement) FromAssertTableUUID(value AssertTableUUID) (err error
 	return err
 }
 
-// AsAssertRefSnapshotId decodes the union as a AssertRefSnapshotId.
+// AsAssertRefSnapshotId decodes the union as a AssertRefSnapshotId. It returns an error for another variant.
 func (t TableRequirement) AsAssertRefSnapshotId() (value AssertRefSnapshotId, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertRefSnapshotId](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-ref-snapshot-id"}, Required: []string{"type"}})
 }
 
 // FromAssertRefSnapshotId sets the union to value, with the discriminator assert-ref-snapshot-id.
@@ -2592,10 +2978,10 @@ func (t *TableRequirement) FromAssertRefSnapshotId(value AssertRefSnapshotId) (e
 	return err
 }
 
-// AsAssertLastAssignedFieldId decodes the union as a AssertLastAssignedFieldId.
+// AsAssertLastAssignedFieldId decodes the union as a AssertLastAssignedFieldId. It returns an error for another variant.
 func (t TableRequirement) AsAssertLastAssignedFieldId() (value AssertLastAssignedFieldId, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertLastAssignedFieldId](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-last-assigned-field-id"}, Required: []string{"type"}})
 }
 
 // FromAssertLastAssignedFieldId sets the union to value, with the discriminator assert-last-assigned-field-id.
@@ -2606,10 +2992,10 @@ func (t *TableRequirement) FromAssertLastAssignedFieldId(value AssertLastAssigne
 	return err
 }
 
-// AsAssertCurrentSchemaId decodes the union as a AssertCurrentSchemaId.
+// AsAssertCurrentSchemaId decodes the union as a AssertCurrentSchemaId. It returns an error for another variant.
 func (t TableRequirement) AsAssertCurrentSchemaId() (value AssertCurrentSchemaId, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertCurrentSchemaId](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-current-schema-id"}, Required: []string{"type"}})
 }
 
 // FromAssertCurrentSchemaId sets the union to value, with the discriminator assert-current-schema-id.
@@ -2620,10 +3006,10 @@ func (t *TableRequirement) FromAssertCurrentSchemaId(value AssertCurrentSchemaId
 	return err
 }
 
-// AsAssertLastAssignedPartitionId decodes the union as a AssertLastAssignedPartitionId.
+// AsAssertLastAssignedPartitionId decodes the union as a AssertLastAssignedPartitionId. It returns an error for another variant.
 func (t TableRequirement) AsAssertLastAssignedPartitionId() (value AssertLastAssignedPartitionId, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertLastAssignedPartitionId](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-last-assigned-partition-id"}, Required: []string{"type"}})
 }
 
 // FromAssertLastAssignedPartitionId sets the union to value, with the discriminator assert-last-assigned-partition-id.
@@ -2634,10 +3020,10 @@ func (t *TableRequirement) FromAssertLastAssignedPartitionId(value AssertLastAss
 	return err
 }
 
-// AsAssertDefaultSpecId decodes the union as a AssertDefaultSpecId.
+// AsAssertDefaultSpecId decodes the union as a AssertDefaultSpecId. It returns an error for another variant.
 func (t TableRequirement) AsAssertDefaultSpecId() (value AssertDefaultSpecId, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertDefaultSpecId](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-default-spec-id"}, Required: []string{"type"}})
 }
 
 // FromAssertDefaultSpecId sets the union to value, with the discriminator assert-default-spec-id.
@@ -2648,10 +3034,10 @@ func (t *TableRequirement) FromAssertDefaultSpecId(value AssertDefaultSpecId) (e
 	return err
 }
 
-// AsAssertDefaultSortOrderId decodes the union as a AssertDefaultSortOrderId.
+// AsAssertDefaultSortOrderId decodes the union as a AssertDefaultSortOrderId. It returns an error for another variant.
 func (t TableRequirement) AsAssertDefaultSortOrderId() (value AssertDefaultSortOrderId, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertDefaultSortOrderId](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-default-sort-order-id"}, Required: []string{"type"}})
 }
 
 // FromAssertDefaultSortOrderId sets the union to value, with the discriminator assert-default-sort-order-id.
@@ -2664,11 +3050,7 @@ func (t *TableRequirement) FromAssertDefaultSortOrderId(value AssertDefaultSortO
 
 // Discriminator returns the value of type, which names the type of the union.
 func (t TableRequirement) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"type"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "type")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -2698,16 +3080,56 @@ func (t TableRequirement) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// TableRequirementVisitor has a method for each variant of TableRequirement. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type TableRequirementVisitor interface {
+	VisitAssertCreate(AssertCreate) error
+	VisitAssertTableUUID(AssertTableUUID) error
+	VisitAssertRefSnapshotId(AssertRefSnapshotId) error
+	VisitAssertLastAssignedFieldId(AssertLastAssignedFieldId) error
+	VisitAssertCurrentSchemaId(AssertCurrentSchemaId) error
+	VisitAssertLastAssignedPartitionId(AssertLastAssignedPartitionId) error
+	VisitAssertDefaultSpecId(AssertDefaultSpecId) error
+	VisitAssertDefaultSortOrderId(AssertDefaultSortOrderId) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t TableRequirement) Visit(visitor TableRequirementVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "assert-create":
+		return codec.Visit(t.AsAssertCreate, visitor.VisitAssertCreate)
+	case "assert-current-schema-id":
+		return codec.Visit(t.AsAssertCurrentSchemaId, visitor.VisitAssertCurrentSchemaId)
+	case "assert-default-sort-order-id":
+		return codec.Visit(t.AsAssertDefaultSortOrderId, visitor.VisitAssertDefaultSortOrderId)
+	case "assert-default-spec-id":
+		return codec.Visit(t.AsAssertDefaultSpecId, visitor.VisitAssertDefaultSpecId)
+	case "assert-last-assigned-field-id":
+		return codec.Visit(t.AsAssertLastAssignedFieldId, visitor.VisitAssertLastAssignedFieldId)
+	case "assert-last-assigned-partition-id":
+		return codec.Visit(t.AsAssertLastAssignedPartitionId, visitor.VisitAssertLastAssignedPartitionId)
+	case "assert-ref-snapshot-id":
+		return codec.Visit(t.AsAssertRefSnapshotId, visitor.VisitAssertRefSnapshotId)
+	case "assert-table-uuid":
+		return codec.Visit(t.AsAssertTableUUID, visitor.VisitAssertTableUUID)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t TableRequirement) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *TableRequirement) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsAssignUUIDUpdate decodes the union as a AssignUUIDUpdate.
+// AsAssignUUIDUpdate decodes the union as a AssignUUIDUpdate. It returns an error for another variant.
 func (t TableUpdate) AsAssignUUIDUpdate() (value AssignUUIDUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssignUUIDUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"assign-uuid"}, Required: []string{"action"}})
 }
 
 // FromAssignUUIDUpdate sets the union to value, with the discriminator assign-uuid.
@@ -2718,10 +3140,10 @@ func (t *TableUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) (err error) {
 	return err
 }
 
-// AsUpgradeFormatVersionUpdate decodes the union as a UpgradeFormatVersionUpdate.
+// AsUpgradeFormatVersionUpdate decodes the union as a UpgradeFormatVersionUpdate. It returns an error for another variant.
 func (t TableUpdate) AsUpgradeFormatVersionUpdate() (value UpgradeFormatVersionUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[UpgradeFormatVersionUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"upgrade-format-version"}, Required: []string{"action"}})
 }
 
 // FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator upgrade-format-version.
@@ -2732,10 +3154,10 @@ func (t *TableUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionU
 	return err
 }
 
-// AsAddSchemaUpdate decodes the union as a AddSchemaUpdate.
+// AsAddSchemaUpdate decodes the union as a AddSchemaUpdate. It returns an error for another variant.
 func (t TableUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AddSchemaUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-schema"}, Required: []string{"action"}})
 }
 
 // FromAddSchemaUpdate sets the union to value, with the discriminator add-schema.
@@ -2746,10 +3168,10 @@ func (t *TableUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) (err error) {
 	return err
 }
 
-// AsSetCurrentSchemaUpdate decodes the union as a SetCurrentSchemaUpdate.
+// AsSetCurrentSchemaUpdate decodes the union as a SetCurrentSchemaUpdate. It returns an error for another variant.
 func (t TableUpdate) AsSetCurrentSchemaUpdate() (value SetCurrentSchemaUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetCurrentSchemaUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-current-schema"}, Required: []string{"action"}})
 }
 
 // FromSetCurrentSchemaUpdate sets the union to value, with the discriminator set-current-schema.
@@ -2760,10 +3182,10 @@ func (t *TableUpdate) FromSetCurrentSchemaUpdate(value SetCurrentSchemaUpdate) (
 	return err
 }
 
-// AsAddPartitionSpecUpdate decodes the union as a AddPartitionSpecUpdate.
+// AsAddPartitionSpecUpdate decodes the union as a AddPartitionSpecUpdate. It returns an error for another variant.
 func (t TableUpdate) AsAddPartitionSpecUpdate() (value AddPartitionSpecUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AddPartitionSpecUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-spec"}, Required: []string{"action"}})
 }
 
 // FromAddPartitionSpecUpdate sets the union to value, with the discriminator add-spec.
@@ -2774,10 +3196,10 @@ func (t *TableUpdate) FromAddPartitionSpecUpdate(value AddPartitionSpecUpdate) (
 	return err
 }
 
-// AsSetDefaultSpecUpdate decodes the union as a SetDefaultSpecUpdate.
+// AsSetDefaultSpecUpdate decodes the union as a SetDefaultSpecUpdate. It returns an error for another variant.
 func (t TableUpdate) AsSetDefaultSpecUpdate() (value SetDefaultSpecUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetDefaultSpecUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-default-spec"}, Required: []string{"action"}})
 }
 
 // FromSetDefaultSpecUpdate sets the union to value, with the discriminator set-default-spec.
@@ -2788,10 +3210,10 @@ func (t *TableUpdate) FromSetDefaultSpecUpdate(value SetDefaultSpecUpdate) (err 
 	return err
 }
 
-// AsAddSortOrderUpdate decodes the union as a AddSortOrderUpdate.
+// AsAddSortOrderUpdate decodes the union as a AddSortOrderUpdate. It returns an error for another variant.
 func (t TableUpdate) AsAddSortOrderUpdate() (value AddSortOrderUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AddSortOrderUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-sort-order"}, Required: []string{"action"}})
 }
 
 // FromAddSortOrderUpdate sets the union to value, with the discriminator add-sort-order.
@@ -2802,10 +3224,10 @@ func (t *TableUpdate) FromAddSortOrderUpdate(value AddSortOrderUpdate) (err erro
 	return err
 }
 
-// AsSetDefaultSortOrderUpdate decodes the union as a SetDefaultSortOrderUpdate.
+// AsSetDefaultSortOrderUpdate decodes the union as a SetDefaultSortOrderUpdate. It returns an error for another variant.
 func (t TableUpdate) AsSetDefaultSortOrderUpdate() (value SetDefaultSortOrderUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetDefaultSortOrderUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-default-sort-order"}, Required: []string{"action"}})
 }
 
 // FromSetDefaultSortOrderUpdate sets the union to value, with the discriminator set-default-sort-order.
@@ -2816,10 +3238,10 @@ func (t *TableUpdate) FromSetDefaultSortOrderUpdate(value SetDefaultSortOrderUpd
 	return err
 }
 
-// AsAddSnapshotUpdate decodes the union as a AddSnapshotUpdate.
+// AsAddSnapshotUpdate decodes the union as a AddSnapshotUpdate. It returns an error for another variant.
 func (t TableUpdate) AsAddSnapshotUpdate() (value AddSnapshotUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AddSnapshotUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-snapshot"}, Required: []string{"action"}})
 }
 
 // FromAddSnapshotUpdate sets the union to value, with the discriminator add-snapshot.
@@ -2830,10 +3252,10 @@ func (t *TableUpdate) FromAddSnapshotUpdate(value AddSnapshotUpdate) (err error)
 	return err
 }
 
-// AsSetSnapshotRefUpdate decodes the union as a SetSnapshotRefUpdate.
+// AsSetSnapshotRefUpdate decodes the union as a SetSnapshotRefUpdate. It returns an error for another variant.
 func (t TableUpdate) AsSetSnapshotRefUpdate() (value SetSnapshotRefUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetSnapshotRefUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-snapshot-ref"}, Required: []string{"action"}})
 }
 
 // FromSetSnapshotRefUpdate sets the union to value, with the discriminator set-snapshot-ref.
@@ -2844,10 +3266,10 @@ func (t *TableUpdate) FromSetSnapshotRefUpdate(value SetSnapshotRefUpdate) (err 
 	return err
 }
 
-// AsRemoveSnapshotsUpdate decodes the union as a RemoveSnapshotsUpdate.
+// AsRemoveSnapshotsUpdate decodes the union as a RemoveSnapshotsUpdate. It returns an error for another variant.
 func (t TableUpdate) AsRemoveSnapshotsUpdate() (value RemoveSnapshotsUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemoveSnapshotsUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-snapshots"}, Required: []string{"action"}})
 }
 
 // FromRemoveSnapshotsUpdate sets the union to value, with the discriminator remove-snapshots.
@@ -2858,10 +3280,10 @@ func (t *TableUpdate) FromRemoveSnapshotsUpdate(value RemoveSnapshotsUpdate) (er
 	return err
 }
 
-// AsRemoveSnapshotRefUpdate decodes the union as a RemoveSnapshotRefUpdate.
+// AsRemoveSnapshotRefUpdate decodes the union as a RemoveSnapshotRefUpdate. It returns an error for another variant.
 func (t TableUpdate) AsRemoveSnapshotRefUpdate() (value RemoveSnapshotRefUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemoveSnapshotRefUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-snapshot-ref"}, Required: []string{"action"}})
 }
 
 // FromRemoveSnapshotRefUpdate sets the union to value, with the discriminator remove-snapshot-ref.
@@ -2872,10 +3294,10 @@ func (t *TableUpdate) FromRemoveSnapshotRefUpdate(value RemoveSnapshotRefUpdate)
 	return err
 }
 
-// AsSetLocationUpdate decodes the union as a SetLocationUpdate.
+// AsSetLocationUpdate decodes the union as a SetLocationUpdate. It returns an error for another variant.
 func (t TableUpdate) AsSetLocationUpdate() (value SetLocationUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetLocationUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-location"}, Required: []string{"action"}})
 }
 
 // FromSetLocationUpdate sets the union to value, with the discriminator set-location.
@@ -2886,10 +3308,10 @@ func (t *TableUpdate) FromSetLocationUpdate(value SetLocationUpdate) (err error)
 	return err
 }
 
-// AsSetPropertiesUpdate decodes the union as a SetPropertiesUpdate.
+// AsSetPropertiesUpdate decodes the union as a SetPropertiesUpdate. It returns an error for another variant.
 func (t TableUpdate) AsSetPropertiesUpdate() (value SetPropertiesUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetPropertiesUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-properties"}, Required: []string{"action"}})
 }
 
 // FromSetPropertiesUpdate sets the union to value, with the discriminator set-properties.
@@ -2900,10 +3322,10 @@ func (t *TableUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) (err er
 	return err
 }
 
-// AsRemovePropertiesUpdate decodes the union as a RemovePropertiesUpdate.
+// AsRemovePropertiesUpdate decodes the union as a RemovePropertiesUpdate. It returns an error for another variant.
 func (t TableUpdate) AsRemovePropertiesUpdate() (value RemovePropertiesUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemovePropertiesUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-properties"}, Required: []string{"action"}})
 }
 
 // FromRemovePropertiesUpdate sets the union to value, with the discriminator remove-properties.
@@ -2914,10 +3336,10 @@ func (t *TableUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) (
 	return err
 }
 
-// AsSetStatisticsUpdate decodes the union as a SetStatisticsUpdate.
+// AsSetStatisticsUpdate decodes the union as a SetStatisticsUpdate. It returns an error for another variant.
 func (t TableUpdate) AsSetStatisticsUpdate() (value SetStatisticsUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetStatisticsUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-statistics"}, Required: []string{"action"}})
 }
 
 // FromSetStatisticsUpdate sets the union to value, with the discriminator set-statistics.
@@ -2928,10 +3350,10 @@ func (t *TableUpdate) FromSetStatisticsUpdate(value SetStatisticsUpdate) (err er
 	return err
 }
 
-// AsRemoveStatisticsUpdate decodes the union as a RemoveStatisticsUpdate.
+// AsRemoveStatisticsUpdate decodes the union as a RemoveStatisticsUpdate. It returns an error for another variant.
 func (t TableUpdate) AsRemoveStatisticsUpdate() (value RemoveStatisticsUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemoveStatisticsUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-statistics"}, Required: []string{"action"}})
 }
 
 // FromRemoveStatisticsUpdate sets the union to value, with the discriminator remove-statistics.
@@ -2942,10 +3364,10 @@ func (t *TableUpdate) FromRemoveStatisticsUpdate(value RemoveStatisticsUpdate) (
 	return err
 }
 
-// AsSetPartitionStatisticsUpdate decodes the union as a SetPartitionStatisticsUpdate.
+// AsSetPartitionStatisticsUpdate decodes the union as a SetPartitionStatisticsUpdate. It returns an error for another variant.
 func (t TableUpdate) AsSetPartitionStatisticsUpdate() (value SetPartitionStatisticsUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetPartitionStatisticsUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-partition-statistics"}, Required: []string{"action"}})
 }
 
 // FromSetPartitionStatisticsUpdate sets the union to value, with the discriminator set-partition-statistics.
@@ -2956,10 +3378,10 @@ func (t *TableUpdate) FromSetPartitionStatisticsUpdate(value SetPartitionStatist
 	return err
 }
 
-// AsRemovePartitionStatisticsUpdate decodes the union as a RemovePartitionStatisticsUpdate.
+// AsRemovePartitionStatisticsUpdate decodes the union as a RemovePartitionStatisticsUpdate. It returns an error for another variant.
 func (t TableUpdate) AsRemovePartitionStatisticsUpdate() (value RemovePartitionStatisticsUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemovePartitionStatisticsUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-partition-statistics"}, Required: []string{"action"}})
 }
 
 // FromRemovePartitionStatisticsUpdate sets the union to value, with the discriminator remove-partition-statistics.
@@ -2970,10 +3392,10 @@ func (t *TableUpdate) FromRemovePartitionStatisticsUpdate(value RemovePartitionS
 	return err
 }
 
-// AsRemovePartitionSpecsUpdate decodes the union as a RemovePartitionSpecsUpdate.
+// AsRemovePartitionSpecsUpdate decodes the union as a RemovePartitionSpecsUpdate. It returns an error for another variant.
 func (t TableUpdate) AsRemovePartitionSpecsUpdate() (value RemovePartitionSpecsUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemovePartitionSpecsUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-partition-specs"}, Required: []string{"action"}})
 }
 
 // FromRemovePartitionSpecsUpdate sets the union to value, with the discriminator remove-partition-specs.
@@ -2984,10 +3406,10 @@ func (t *TableUpdate) FromRemovePartitionSpecsUpdate(value RemovePartitionSpecsU
 	return err
 }
 
-// AsRemoveSchemasUpdate decodes the union as a RemoveSchemasUpdate.
+// AsRemoveSchemasUpdate decodes the union as a RemoveSchemasUpdate. It returns an error for another variant.
 func (t TableUpdate) AsRemoveSchemasUpdate() (value RemoveSchemasUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemoveSchemasUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-schemas"}, Required: []string{"action"}})
 }
 
 // FromRemoveSchemasUpdate sets the union to value, with the discriminator remove-schemas.
@@ -2998,10 +3420,10 @@ func (t *TableUpdate) FromRemoveSchemasUpdate(value RemoveSchemasUpdate) (err er
 	return err
 }
 
-// AsAddEncryptionKeyUpdate decodes the union as a AddEncryptionKeyUpdate.
+// AsAddEncryptionKeyUpdate decodes the union as a AddEncryptionKeyUpdate. It returns an error for another variant.
 func (t TableUpdate) AsAddEncryptionKeyUpdate() (value AddEncryptionKeyUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AddEncryptionKeyUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-encryption-key"}, Required: []string{"action"}})
 }
 
 // FromAddEncryptionKeyUpdate sets the union to value, with the discriminator add-encryption-key.
@@ -3012,10 +3434,10 @@ func (t *TableUpdate) FromAddEncryptionKeyUpdate(value AddEncryptionKeyUpdate) (
 	return err
 }
 
-// AsRemoveEncryptionKeyUpdate decodes the union as a RemoveEncryptionKeyUpdate.
+// AsRemoveEncryptionKeyUpdate decodes the union as a RemoveEncryptionKeyUpdate. It returns an error for another variant.
 func (t TableUpdate) AsRemoveEncryptionKeyUpdate() (value RemoveEncryptionKeyUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemoveEncryptionKeyUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-encryption-key"}, Required: []string{"action"}})
 }
 
 // FromRemoveEncryptionKeyUpdate sets the union to value, with the discriminator remove-encryption-key.
@@ -3028,11 +3450,7 @@ func (t *TableUpdate) FromRemoveEncryptionKeyUpdate(value RemoveEncryptionKeyUpd
 
 // Discriminator returns the value of action, which names the type of the union.
 func (t TableUpdate) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"action"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "action")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -3092,16 +3510,101 @@ func (t TableUpdate) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// TableUpdateVisitor has a method for each variant of TableUpdate. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type TableUpdateVisitor interface {
+	VisitAssignUUIDUpdate(AssignUUIDUpdate) error
+	VisitUpgradeFormatVersionUpdate(UpgradeFormatVersionUpdate) error
+	VisitAddSchemaUpdate(AddSchemaUpdate) error
+	VisitSetCurrentSchemaUpdate(SetCurrentSchemaUpdate) error
+	VisitAddPartitionSpecUpdate(AddPartitionSpecUpdate) error
+	VisitSetDefaultSpecUpdate(SetDefaultSpecUpdate) error
+	VisitAddSortOrderUpdate(AddSortOrderUpdate) error
+	VisitSetDefaultSortOrderUpdate(SetDefaultSortOrderUpdate) error
+	VisitAddSnapshotUpdate(AddSnapshotUpdate) error
+	VisitSetSnapshotRefUpdate(SetSnapshotRefUpdate) error
+	VisitRemoveSnapshotsUpdate(RemoveSnapshotsUpdate) error
+	VisitRemoveSnapshotRefUpdate(RemoveSnapshotRefUpdate) error
+	VisitSetLocationUpdate(SetLocationUpdate) error
+	VisitSetPropertiesUpdate(SetPropertiesUpdate) error
+	VisitRemovePropertiesUpdate(RemovePropertiesUpdate) error
+	VisitSetStatisticsUpdate(SetStatisticsUpdate) error
+	VisitRemoveStatisticsUpdate(RemoveStatisticsUpdate) error
+	VisitSetPartitionStatisticsUpdate(SetPartitionStatisticsUpdate) error
+	VisitRemovePartitionStatisticsUpdate(RemovePartitionStatisticsUpdate) error
+	VisitRemovePartitionSpecsUpdate(RemovePartitionSpecsUpdate) error
+	VisitRemoveSchemasUpdate(RemoveSchemasUpdate) error
+	VisitAddEncryptionKeyUpdate(AddEncryptionKeyUpdate) error
+	VisitRemoveEncryptionKeyUpdate(RemoveEncryptionKeyUpdate) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t TableUpdate) Visit(visitor TableUpdateVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "add-encryption-key":
+		return codec.Visit(t.AsAddEncryptionKeyUpdate, visitor.VisitAddEncryptionKeyUpdate)
+	case "add-schema":
+		return codec.Visit(t.AsAddSchemaUpdate, visitor.VisitAddSchemaUpdate)
+	case "add-snapshot":
+		return codec.Visit(t.AsAddSnapshotUpdate, visitor.VisitAddSnapshotUpdate)
+	case "add-sort-order":
+		return codec.Visit(t.AsAddSortOrderUpdate, visitor.VisitAddSortOrderUpdate)
+	case "add-spec":
+		return codec.Visit(t.AsAddPartitionSpecUpdate, visitor.VisitAddPartitionSpecUpdate)
+	case "assign-uuid":
+		return codec.Visit(t.AsAssignUUIDUpdate, visitor.VisitAssignUUIDUpdate)
+	case "remove-encryption-key":
+		return codec.Visit(t.AsRemoveEncryptionKeyUpdate, visitor.VisitRemoveEncryptionKeyUpdate)
+	case "remove-partition-specs":
+		return codec.Visit(t.AsRemovePartitionSpecsUpdate, visitor.VisitRemovePartitionSpecsUpdate)
+	case "remove-partition-statistics":
+		return codec.Visit(t.AsRemovePartitionStatisticsUpdate, visitor.VisitRemovePartitionStatisticsUpdate)
+	case "remove-properties":
+		return codec.Visit(t.AsRemovePropertiesUpdate, visitor.VisitRemovePropertiesUpdate)
+	case "remove-schemas":
+		return codec.Visit(t.AsRemoveSchemasUpdate, visitor.VisitRemoveSchemasUpdate)
+	case "remove-snapshot-ref":
+		return codec.Visit(t.AsRemoveSnapshotRefUpdate, visitor.VisitRemoveSnapshotRefUpdate)
+	case "remove-snapshots":
+		return codec.Visit(t.AsRemoveSnapshotsUpdate, visitor.VisitRemoveSnapshotsUpdate)
+	case "remove-statistics":
+		return codec.Visit(t.AsRemoveStatisticsUpdate, visitor.VisitRemoveStatisticsUpdate)
+	case "set-current-schema":
+		return codec.Visit(t.AsSetCurrentSchemaUpdate, visitor.VisitSetCurrentSchemaUpdate)
+	case "set-default-sort-order":
+		return codec.Visit(t.AsSetDefaultSortOrderUpdate, visitor.VisitSetDefaultSortOrderUpdate)
+	case "set-default-spec":
+		return codec.Visit(t.AsSetDefaultSpecUpdate, visitor.VisitSetDefaultSpecUpdate)
+	case "set-location":
+		return codec.Visit(t.AsSetLocationUpdate, visitor.VisitSetLocationUpdate)
+	case "set-partition-statistics":
+		return codec.Visit(t.AsSetPartitionStatisticsUpdate, visitor.VisitSetPartitionStatisticsUpdate)
+	case "set-properties":
+		return codec.Visit(t.AsSetPropertiesUpdate, visitor.VisitSetPropertiesUpdate)
+	case "set-snapshot-ref":
+		return codec.Visit(t.AsSetSnapshotRefUpdate, visitor.VisitSetSnapshotRefUpdate)
+	case "set-statistics":
+		return codec.Visit(t.AsSetStatisticsUpdate, visitor.VisitSetStatisticsUpdate)
+	case "upgrade-format-version":
+		return codec.Visit(t.AsUpgradeFormatVersionUpdate, visitor.VisitUpgradeFormatVersionUpdate)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t TableUpdate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *TableUpdate) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsTermReference decodes the union as a TermReference.
+// AsTermReference decodes the union as a TermReference. It returns an error for another variant.
 func (t Term) AsTermReference() (value TermReference, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TermReference](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTermReference sets the union to value.
@@ -3110,10 +3613,10 @@ func (t *Term) FromTermReference(value TermReference) (err error) {
 	return err
 }
 
-// AsTransformTerm decodes the union as a TransformTerm.
+// AsTransformTerm decodes the union as a TransformTerm. It returns an error for another variant.
 func (t Term) AsTransformTerm() (value TransformTerm, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[TransformTerm](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"transform"}, Required: []string{"type"}})
 }
 
 // FromTransformTerm sets the union to value.
@@ -3122,16 +3625,34 @@ func (t *Term) FromTransformTerm(value TransformTerm) (err error) {
 	return err
 }
 
+// TermVisitor has a method for each variant of Term. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type TermVisitor interface {
+	VisitTermReference(TermReference) error
+	VisitTransformTerm(TransformTerm) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Term) Visit(visitor TermVisitor) error {
+	if value, err := t.AsTermReference(); err == nil {
+		return visitor.VisitTermReference(value)
+	}
+	if value, err := t.AsTransformTerm(); err == nil {
+		return visitor.VisitTransformTerm(value)
+	}
+	return errors.New("no variant of Term fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Term) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Term) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsVariantType decodes the union as a VariantType.
+// AsVariantType decodes the union as a VariantType. It returns an error for another variant.
 func (t Type) AsVariantType() (value VariantType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[VariantType](t.union,
+		codec.Variant{Types: codec.JSONString, Values: []string{"variant"}})
 }
 
 // FromVariantType sets the union to value.
@@ -3140,10 +3661,10 @@ func (t *Type) FromVariantType(value VariantType) (err error) {
 	return err
 }
 
-// AsPrimitiveType decodes the union as a PrimitiveType.
+// AsPrimitiveType decodes the union as a PrimitiveType. It returns an error for another variant.
 func (t Type) AsPrimitiveType() (value PrimitiveType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[PrimitiveType](t.union,
+		codec.Variant{Types: codec.JSONString})
 }
 
 // FromPrimitiveType sets the union to value.
@@ -3152,10 +3673,10 @@ func (t *Type) FromPrimitiveType(value PrimitiveType) (err error) {
 	return err
 }
 
-// AsStructType decodes the union as a StructType.
+// AsStructType decodes the union as a StructType. It returns an error for another variant.
 func (t Type) AsStructType() (value StructType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[StructType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
 }
 
 // FromStructType sets the union to value.
@@ -3164,10 +3685,10 @@ func (t *Type) FromStructType(value StructType) (err error) {
 	return err
 }
 
-// AsListType decodes the union as a ListType.
+// AsListType decodes the union as a ListType. It returns an error for another variant.
 func (t Type) AsListType() (value ListType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[ListType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
 }
 
 // FromListType sets the union to value.
@@ -3176,10 +3697,10 @@ func (t *Type) FromListType(value ListType) (err error) {
 	return err
 }
 
-// AsMapType decodes the union as a MapType.
+// AsMapType decodes the union as a MapType. It returns an error for another variant.
 func (t Type) AsMapType() (value MapType, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[MapType](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
 }
 
 // FromMapType sets the union to value.
@@ -3188,16 +3709,50 @@ func (t *Type) FromMapType(value MapType) (err error) {
 	return err
 }
 
+// TypeVisitor has a method for each variant of Type. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type TypeVisitor interface {
+	VisitVariantType(VariantType) error
+	VisitPrimitiveType(PrimitiveType) error
+	VisitStructType(StructType) error
+	VisitListType(ListType) error
+	VisitMapType(MapType) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t Type) Visit(visitor TypeVisitor) error {
+	if value, err := t.AsVariantType(); err == nil {
+		return visitor.VisitVariantType(value)
+	}
+	if value, err := t.AsPrimitiveType(); err == nil {
+		return visitor.VisitPrimitiveType(value)
+	}
+	if value, err := t.AsStructType(); err == nil {
+		return visitor.VisitStructType(value)
+	}
+	if value, err := t.AsListType(); err == nil {
+		return visitor.VisitListType(value)
+	}
+	if value, err := t.AsMapType(); err == nil {
+		return visitor.VisitMapType(value)
+	}
+	return errors.New("no variant of Type fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Type) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Type) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsLiteral decodes the union as a Literal.
+// AsLiteral decodes the union as a Literal. It returns an error for another variant.
 func (t ValueExpression) AsLiteral() (value Literal, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Literal](t.union,
+		codec.Variant{Types: codec.JSONBoolean},
+		codec.Variant{Types: codec.JSONInteger},
+		codec.Variant{Types: codec.JSONNumber},
+		codec.Variant{Types: codec.JSONString},
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}})
 }
 
 // FromLiteral sets the union to value.
@@ -3206,10 +3761,10 @@ func (t *ValueExpression) FromLiteral(value Literal) (err error) {
 	return err
 }
 
-// AsReference decodes the union as a Reference.
+// AsReference decodes the union as a Reference. It returns an error for another variant.
 func (t ValueExpression) AsReference() (value Reference, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Reference](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type"}})
 }
 
 // FromReference sets the union to value.
@@ -3218,10 +3773,10 @@ func (t *ValueExpression) FromReference(value Reference) (err error) {
 	return err
 }
 
-// AsApply decodes the union as a Apply.
+// AsApply decodes the union as a Apply. It returns an error for another variant.
 func (t ValueExpression) AsApply() (value Apply, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[Apply](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"apply"}, Required: []string{"type"}})
 }
 
 // FromApply sets the union to value.
@@ -3230,16 +3785,38 @@ func (t *ValueExpression) FromApply(value Apply) (err error) {
 	return err
 }
 
+// ValueExpressionVisitor has a method for each variant of ValueExpression. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ValueExpressionVisitor interface {
+	VisitLiteral(Literal) error
+	VisitReference(Reference) error
+	VisitApply(Apply) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
+	if value, err := t.AsLiteral(); err == nil {
+		return visitor.VisitLiteral(value)
+	}
+	if value, err := t.AsReference(); err == nil {
+		return visitor.VisitReference(value)
+	}
+	if value, err := t.AsApply(); err == nil {
+		return visitor.VisitApply(value)
+	}
+	return errors.New("no variant of ValueExpression fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t ValueExpression) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ValueExpression) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsSQLViewRepresentation decodes the union as a SQLViewRepresentation.
+// AsSQLViewRepresentation decodes the union as a SQLViewRepresentation. It returns an error for another variant.
 func (t ViewRepresentation) AsSQLViewRepresentation() (value SQLViewRepresentation, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SQLViewRepresentation](t.union,
+		codec.Variant{Types: codec.JSONObject, Required: []string{"type", "sql", "dialect"}})
 }
 
 // FromSQLViewRepresentation sets the union to value.
@@ -3248,16 +3825,30 @@ func (t *ViewRepresentation) FromSQLViewRepresentation(value SQLViewRepresentati
 	return err
 }
 
+// ViewRepresentationVisitor has a method for each variant of ViewRepresentation. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ViewRepresentationVisitor interface {
+	VisitSQLViewRepresentation(SQLViewRepresentation) error
+}
+
+// Visit calls the visitor's method for the first variant that fits, and returns its error.
+func (t ViewRepresentation) Visit(visitor ViewRepresentationVisitor) error {
+	if value, err := t.AsSQLViewRepresentation(); err == nil {
+		return visitor.VisitSQLViewRepresentation(value)
+	}
+	return errors.New("no variant of ViewRepresentation fits the value")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t ViewRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ViewRepresentation) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsAssertViewUUID decodes the union as a AssertViewUUID.
+// AsAssertViewUUID decodes the union as a AssertViewUUID. It returns an error for another variant.
 func (t ViewRequirement) AsAssertViewUUID() (value AssertViewUUID, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssertViewUUID](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-view-uuid"}, Required: []string{"type"}})
 }
 
 // FromAssertViewUUID sets the union to value, with the discriminator assert-view-uuid.
@@ -3270,11 +3861,7 @@ func (t *ViewRequirement) FromAssertViewUUID(value AssertViewUUID) (err error) {
 
 // Discriminator returns the value of type, which names the type of the union.
 func (t ViewRequirement) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"type"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "type")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -3290,16 +3877,35 @@ func (t ViewRequirement) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
+// ViewRequirementVisitor has a method for each variant of ViewRequirement. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ViewRequirementVisitor interface {
+	VisitAssertViewUUID(AssertViewUUID) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t ViewRequirement) Visit(visitor ViewRequirementVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "assert-view-uuid":
+		return codec.Visit(t.AsAssertViewUUID, visitor.VisitAssertViewUUID)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t ViewRequirement) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ViewRequirement) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
 
-// AsAssignUUIDUpdate decodes the union as a AssignUUIDUpdate.
+// AsAssignUUIDUpdate decodes the union as a AssignUUIDUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsAssignUUIDUpdate() (value AssignUUIDUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AssignUUIDUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"assign-uuid"}, Required: []string{"action"}})
 }
 
 // FromAssignUUIDUpdate sets the union to value, with the discriminator assign-uuid.
@@ -3310,10 +3916,10 @@ func (t *ViewUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) (err error) {
 	return err
 }
 
-// AsUpgradeFormatVersionUpdate decodes the union as a UpgradeFormatVersionUpdate.
+// AsUpgradeFormatVersionUpdate decodes the union as a UpgradeFormatVersionUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsUpgradeFormatVersionUpdate() (value UpgradeFormatVersionUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[UpgradeFormatVersionUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"upgrade-format-version"}, Required: []string{"action"}})
 }
 
 // FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator upgrade-format-version.
@@ -3324,10 +3930,10 @@ func (t *ViewUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionUp
 	return err
 }
 
-// AsAddSchemaUpdate decodes the union as a AddSchemaUpdate.
+// AsAddSchemaUpdate decodes the union as a AddSchemaUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AddSchemaUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-schema"}, Required: []string{"action"}})
 }
 
 // FromAddSchemaUpdate sets the union to value, with the discriminator add-schema.
@@ -3338,10 +3944,10 @@ func (t *ViewUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) (err error) {
 	return err
 }
 
-// AsSetLocationUpdate decodes the union as a SetLocationUpdate.
+// AsSetLocationUpdate decodes the union as a SetLocationUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsSetLocationUpdate() (value SetLocationUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetLocationUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-location"}, Required: []string{"action"}})
 }
 
 // FromSetLocationUpdate sets the union to value, with the discriminator set-location.
@@ -3352,10 +3958,10 @@ func (t *ViewUpdate) FromSetLocationUpdate(value SetLocationUpdate) (err error) 
 	return err
 }
 
-// AsSetPropertiesUpdate decodes the union as a SetPropertiesUpdate.
+// AsSetPropertiesUpdate decodes the union as a SetPropertiesUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsSetPropertiesUpdate() (value SetPropertiesUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetPropertiesUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-properties"}, Required: []string{"action"}})
 }
 
 // FromSetPropertiesUpdate sets the union to value, with the discriminator set-properties.
@@ -3366,10 +3972,10 @@ func (t *ViewUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) (err err
 	return err
 }
 
-// AsRemovePropertiesUpdate decodes the union as a RemovePropertiesUpdate.
+// AsRemovePropertiesUpdate decodes the union as a RemovePropertiesUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsRemovePropertiesUpdate() (value RemovePropertiesUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[RemovePropertiesUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-properties"}, Required: []string{"action"}})
 }
 
 // FromRemovePropertiesUpdate sets the union to value, with the discriminator remove-properties.
@@ -3380,10 +3986,10 @@ func (t *ViewUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) (e
 	return err
 }
 
-// AsAddViewVersionUpdate decodes the union as a AddViewVersionUpdate.
+// AsAddViewVersionUpdate decodes the union as a AddViewVersionUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsAddViewVersionUpdate() (value AddViewVersionUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[AddViewVersionUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-view-version"}, Required: []string{"action"}})
 }
 
 // FromAddViewVersionUpdate sets the union to value, with the discriminator add-view-version.
@@ -3394,10 +4000,10 @@ func (t *ViewUpdate) FromAddViewVersionUpdate(value AddViewVersionUpdate) (err e
 	return err
 }
 
-// AsSetCurrentViewVersionUpdate decodes the union as a SetCurrentViewVersionUpdate.
+// AsSetCurrentViewVersionUpdate decodes the union as a SetCurrentViewVersionUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsSetCurrentViewVersionUpdate() (value SetCurrentViewVersionUpdate, err error) {
-	err = json.Unmarshal(t.union, &value)
-	return value, err
+	return codec.As[SetCurrentViewVersionUpdate](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-current-view-version"}, Required: []string{"action"}})
 }
 
 // FromSetCurrentViewVersionUpdate sets the union to value, with the discriminator set-current-view-version.
@@ -3410,11 +4016,7 @@ func (t *ViewUpdate) FromSetCurrentViewVersionUpdate(value SetCurrentViewVersion
 
 // Discriminator returns the value of action, which names the type of the union.
 func (t ViewUpdate) Discriminator() (string, error) {
-	var object struct {
-		Value string `json:"action"`
-	}
-	err := json.Unmarshal(t.union, &object)
-	return object.Value, err
+	return codec.Discriminator(t.union, "action")
 }
 
 // ValueByDiscriminator decodes the union as the type that its discriminator names.
@@ -3442,6 +4044,46 @@ func (t ViewUpdate) ValueByDiscriminator() (any, error) {
 		return t.AsUpgradeFormatVersionUpdate()
 	}
 	return nil, errors.New("unknown discriminator value: " + value)
+}
+
+// ViewUpdateVisitor has a method for each variant of ViewUpdate. If a new spec adds a
+// variant, the compiler reports each implementation that lacks its method.
+type ViewUpdateVisitor interface {
+	VisitAssignUUIDUpdate(AssignUUIDUpdate) error
+	VisitUpgradeFormatVersionUpdate(UpgradeFormatVersionUpdate) error
+	VisitAddSchemaUpdate(AddSchemaUpdate) error
+	VisitSetLocationUpdate(SetLocationUpdate) error
+	VisitSetPropertiesUpdate(SetPropertiesUpdate) error
+	VisitRemovePropertiesUpdate(RemovePropertiesUpdate) error
+	VisitAddViewVersionUpdate(AddViewVersionUpdate) error
+	VisitSetCurrentViewVersionUpdate(SetCurrentViewVersionUpdate) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+func (t ViewUpdate) Visit(visitor ViewUpdateVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "add-schema":
+		return codec.Visit(t.AsAddSchemaUpdate, visitor.VisitAddSchemaUpdate)
+	case "add-view-version":
+		return codec.Visit(t.AsAddViewVersionUpdate, visitor.VisitAddViewVersionUpdate)
+	case "assign-uuid":
+		return codec.Visit(t.AsAssignUUIDUpdate, visitor.VisitAssignUUIDUpdate)
+	case "remove-properties":
+		return codec.Visit(t.AsRemovePropertiesUpdate, visitor.VisitRemovePropertiesUpdate)
+	case "set-current-view-version":
+		return codec.Visit(t.AsSetCurrentViewVersionUpdate, visitor.VisitSetCurrentViewVersionUpdate)
+	case "set-location":
+		return codec.Visit(t.AsSetLocationUpdate, visitor.VisitSetLocationUpdate)
+	case "set-properties":
+		return codec.Visit(t.AsSetPropertiesUpdate, visitor.VisitSetPropertiesUpdate)
+	case "upgrade-format-version":
+		return codec.Visit(t.AsUpgradeFormatVersionUpdate, visitor.VisitUpgradeFormatVersionUpdate)
+	}
+	return errors.New("unknown discriminator value: " + value)
 }
 
 // MarshalJSON implements json.Marshaler.

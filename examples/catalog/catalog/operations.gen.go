@@ -134,9 +134,87 @@ func FindOperation(id string) *runtime.Operation {
 }
 
 // Routes returns the routes of all operations. Use it if your server adds them to its
-// router itself.
+// router itself. The guard authorizes each request before the handler runs.
 func Routes(api API, guard *runtime.Guard) []codec.Route {
-	return codec.Routes(api, Operations, shapes, guard)
+	api.GetConfig = codec.WithConfigDefaults(api.GetConfig, api.endpoints(), guard)
+	table := codec.NewRouteTable(Operations)
+	table.Add(OperationGetConfig, guard, api.handleGetConfig)
+	table.Add(OperationGetToken, guard, api.handleGetToken)
+	table.Add(OperationListNamespaces, guard, api.handleListNamespaces)
+	table.Add(OperationCreateNamespace, guard, api.handleCreateNamespace) // once for each key
+	table.Add(OperationLoadNamespaceMetadata, guard, api.handleLoadNamespaceMetadata)
+	table.Add(OperationDropNamespace, guard, api.handleDropNamespace) // once for each key
+	table.Add(OperationNamespaceExists, guard, api.handleNamespaceExists)
+	table.Add(OperationUpdateProperties, guard, api.handleUpdateProperties) // once for each key
+	table.Add(OperationListTables, guard, api.handleListTables)
+	table.Add(OperationCreateTable, guard, api.handleCreateTable) // once for each key
+	table.Add(OperationListFunctions, guard, api.handleListFunctions)
+	table.Add(OperationLoadFunction, guard, api.handleLoadFunction)
+	table.Add(OperationPlanTableScan, guard, api.handlePlanTableScan) // once for each key
+	table.Add(OperationFetchPlanningResult, guard, api.handleFetchPlanningResult)
+	table.Add(OperationCancelPlanning, guard, api.handleCancelPlanning) // once for each key
+	table.Add(OperationFetchScanTasks, guard, api.handleFetchScanTasks) // once for each key
+	table.Add(OperationRegisterTable, guard, api.handleRegisterTable)   // once for each key
+	table.Add(OperationLoadTable, guard, api.handleLoadTable)
+	table.Add(OperationUpdateTable, guard, api.handleUpdateTable) // once for each key
+	table.Add(OperationDropTable, guard, api.handleDropTable)     // once for each key
+	table.Add(OperationTableExists, guard, api.handleTableExists)
+	table.Add(OperationUnregisterTable, guard, api.handleUnregisterTable) // once for each key
+	table.Add(OperationLoadCredentials, guard, api.handleLoadCredentials)
+	table.Add(OperationSignRequest, guard, api.handleSignRequest)
+	table.Add(OperationRenameTable, guard, api.handleRenameTable) // once for each key
+	table.Add(OperationReportMetrics, guard, api.handleReportMetrics)
+	table.Add(OperationCommitTransaction, guard, api.handleCommitTransaction) // once for each key
+	table.Add(OperationListViews, guard, api.handleListViews)
+	table.Add(OperationCreateView, guard, api.handleCreateView) // once for each key
+	table.Add(OperationLoadView, guard, api.handleLoadView)
+	table.Add(OperationReplaceView, guard, api.handleReplaceView) // once for each key
+	table.Add(OperationDropView, guard, api.handleDropView)       // once for each key
+	table.Add(OperationViewExists, guard, api.handleViewExists)
+	table.Add(OperationRenameView, guard, api.handleRenameView)     // once for each key
+	table.Add(OperationRegisterView, guard, api.handleRegisterView) // once for each key
+	return table.Routes()
+}
+
+// endpoints returns the endpoints of the operations that have a function.
+func (api *API) endpoints() []string {
+	return codec.Endpoints(Operations, map[*runtime.Operation]bool{
+		OperationGetConfig:             api.GetConfig != nil,
+		OperationGetToken:              api.GetToken != nil,
+		OperationListNamespaces:        api.ListNamespaces != nil,
+		OperationCreateNamespace:       api.CreateNamespace != nil,
+		OperationLoadNamespaceMetadata: api.LoadNamespaceMetadata != nil,
+		OperationDropNamespace:         api.DropNamespace != nil,
+		OperationNamespaceExists:       api.NamespaceExists != nil,
+		OperationUpdateProperties:      api.UpdateProperties != nil,
+		OperationListTables:            api.ListTables != nil,
+		OperationCreateTable:           api.CreateTable != nil,
+		OperationListFunctions:         api.ListFunctions != nil,
+		OperationLoadFunction:          api.LoadFunction != nil,
+		OperationPlanTableScan:         api.PlanTableScan != nil,
+		OperationFetchPlanningResult:   api.FetchPlanningResult != nil,
+		OperationCancelPlanning:        api.CancelPlanning != nil,
+		OperationFetchScanTasks:        api.FetchScanTasks != nil,
+		OperationRegisterTable:         api.RegisterTable != nil,
+		OperationLoadTable:             api.LoadTable != nil,
+		OperationUpdateTable:           api.UpdateTable != nil,
+		OperationDropTable:             api.DropTable != nil,
+		OperationTableExists:           api.TableExists != nil,
+		OperationUnregisterTable:       api.UnregisterTable != nil,
+		OperationLoadCredentials:       api.LoadCredentials != nil,
+		OperationSignRequest:           api.SignRequest != nil,
+		OperationRenameTable:           api.RenameTable != nil,
+		OperationReportMetrics:         api.ReportMetrics != nil,
+		OperationCommitTransaction:     api.CommitTransaction != nil,
+		OperationListViews:             api.ListViews != nil,
+		OperationCreateView:            api.CreateView != nil,
+		OperationLoadView:              api.LoadView != nil,
+		OperationReplaceView:           api.ReplaceView != nil,
+		OperationDropView:              api.DropView != nil,
+		OperationViewExists:            api.ViewExists != nil,
+		OperationRenameView:            api.RenameView != nil,
+		OperationRegisterView:          api.RegisterView != nil,
+	})
 }
 
 // Handler serves all operations. A nil guard ignores idempotency keys.

@@ -125,7 +125,7 @@ type GetConfigInput struct {
 
 // GetTokenInput is the input of GetToken.
 type GetTokenInput struct {
-	Body OAuthTokenRequest `body:"application/x-www-form-urlencoded" shape:"OAuthTokenRequest"`
+	Body OAuthTokenRequest `body:"application/x-www-form-urlencoded"`
 }
 
 // ListNamespacesInput is the input of ListNamespaces.

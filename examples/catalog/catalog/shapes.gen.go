@@ -6,11 +6,21 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-// shapes describe the request bodies. Package codec checks each body before it decodes
-// it, because a Go type cannot distinguish a missing field from a zero value.
+// shapeChecker checks requests against the shapes.
+var shapeChecker = codec.NewChecker(shapes)
+
+// shapes describe the valid bodies and parameters. Handlers need them because a Go type
+// cannot distinguish a missing field from a zero value.
 var shapes = codec.Shapes{
+	"/components/parameters/data-access/schema/items": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["vended-credentials","remote-signing"]`},
+		},
+	},
 	"/components/schemas/Apply/properties/function": {
 		Types: codec.JSONString | codec.JSONArray | codec.JSONObject,
+		AnyOf: []string{"=string minLength 1", "CatalogObjectIdentifier", "/components/schemas/Apply/properties/function/oneOf/2"},
 	},
 	"/components/schemas/Apply/properties/function/oneOf/2": {
 		Types:    codec.JSONObject,
@@ -19,33 +29,323 @@ var shapes = codec.Shapes{
 			"catalog":    "=string",
 			"identifier": "CatalogObjectIdentifier",
 		},
+		Closed: true,
+	},
+	"/components/schemas/Apply/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["apply"]`},
+		},
+	},
+	"/components/schemas/AssertCreate/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-create"]`},
+		},
+	},
+	"/components/schemas/AssertCurrentSchemaId/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-current-schema-id"]`},
+		},
+	},
+	"/components/schemas/AssertDefaultSortOrderId/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-default-sort-order-id"]`},
+		},
+	},
+	"/components/schemas/AssertDefaultSpecId/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-default-spec-id"]`},
+		},
+	},
+	"/components/schemas/AssertLastAssignedFieldId/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-last-assigned-field-id"]`},
+		},
+	},
+	"/components/schemas/AssertLastAssignedPartitionId/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-last-assigned-partition-id"]`},
+		},
+	},
+	"/components/schemas/AssertRefSnapshotId/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-ref-snapshot-id"]`},
+		},
+	},
+	"/components/schemas/AssertTableUUID/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-table-uuid"]`},
+		},
+	},
+	"/components/schemas/AssertViewUUID/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assert-view-uuid"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["assign-uuid"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 10": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-snapshot-ref"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 11": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["remove-snapshots"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 12": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["remove-snapshot-ref"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 13": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-location"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 14": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-properties"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 15": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["remove-properties"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 16": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-statistics"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 17": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["remove-statistics"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 18": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-partition-statistics"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 19": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["remove-partition-statistics"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 2": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["upgrade-format-version"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 20": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["remove-partition-specs"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 21": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["remove-schemas"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 22": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["add-encryption-key"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 23": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["remove-encryption-key"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 24": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["add-view-version"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 25": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-current-view-version"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 3": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["add-schema"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 4": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-current-schema"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 5": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["add-spec"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 6": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-default-spec"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 7": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["add-sort-order"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 8": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["set-default-sort-order"]`},
+		},
+	},
+	"/components/schemas/BaseUpdate/properties/action 9": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["add-snapshot"]`},
+		},
+	},
+	"/components/schemas/IdReference/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["reference"]`},
+		},
+	},
+	"/components/schemas/ListType/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["list"]`},
+		},
 	},
 	"/components/schemas/Literal/oneOf/1": {
 		Types:    codec.JSONObject,
 		Required: []string{"type", "value"},
 		Members: map[string]string{
 			"data-type": "=string",
-			"type":      "=string",
+			"type":      "/components/schemas/Literal/oneOf/1/properties/type",
 			"value":     "PrimitiveTypeValue",
 		},
+		Closed: true,
+	},
+	"/components/schemas/Literal/oneOf/1/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["literal"]`},
+		},
+	},
+	"/components/schemas/Literals/oneOf/0": {
+		Types: codec.JSONArray,
+		Items: "Literal",
 	},
 	"/components/schemas/Literals/oneOf/1": {
 		Types:    codec.JSONObject,
 		Required: []string{"type", "values", "data-type"},
 		Members: map[string]string{
 			"data-type": "=string",
-			"type":      "=string",
+			"type":      "/components/schemas/Literals/oneOf/1/properties/type",
 			"values":    "[]PrimitiveTypeValue",
+		},
+		Closed: true,
+	},
+	"/components/schemas/Literals/oneOf/1/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["literals"]`},
+		},
+	},
+	"/components/schemas/MapType/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["map"]`},
+		},
+	},
+	"/components/schemas/NamedReference/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["reference"]`},
+		},
+	},
+	"/components/schemas/RemoteSignRequest/properties/method": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["PUT","GET","HEAD","POST","DELETE","PATCH","OPTIONS"]`},
 		},
 	},
 	"/components/schemas/Snapshot/properties/summary": {
 		Types:    codec.JSONObject,
 		Required: []string{"operation"},
 		Members: map[string]string{
-			"operation": "=string",
+			"operation": "/components/schemas/Snapshot/properties/summary/properties/operation",
 		},
 		Values: "=string",
 		Open:   true,
+	},
+	"/components/schemas/Snapshot/properties/summary/properties/operation": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["append","replace","overwrite","delete"]`},
+		},
+	},
+	"/components/schemas/SnapshotReference/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["tag","branch"]`},
+		},
+	},
+	"/components/schemas/StructType/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["struct"]`},
+		},
+	},
+	"/components/schemas/UpdateNamespacePropertiesRequest/properties/removals": {
+		Types: codec.JSONArray,
+		Items: "=string",
+		Limits: []codec.Limit{
+			{Keyword: "uniqueItems"},
+		},
+	},
+	"/paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}/get/parameters/2/schema": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["all","refs"]`},
+		},
 	},
 	"=boolean": {
 		Types: codec.JSONBoolean,
@@ -53,11 +353,35 @@ var shapes = codec.Shapes{
 	"=integer": {
 		Types: codec.JSONInteger,
 	},
+	"=integer minimum 1": {
+		Types: codec.JSONInteger,
+		Limits: []codec.Limit{
+			{Keyword: "minimum", Value: `1`},
+		},
+	},
 	"=number": {
 		Types: codec.JSONNumber,
 	},
 	"=string": {
 		Types: codec.JSONString,
+	},
+	"=string format byte": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "format", Value: `byte`},
+		},
+	},
+	"=string format date": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "format", Value: `date`},
+		},
+	},
+	"=string minLength 1": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "minLength", Value: `1`},
+		},
 	},
 	"?=integer": {
 		Types: codec.JSONNull | codec.JSONInteger,
@@ -66,7 +390,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "encryption-key"},
 		Members: map[string]string{
-			"action":         "=string",
+			"action":         "/components/schemas/BaseUpdate/properties/action 22",
 			"encryption-key": "EncryptedKey",
 		},
 	},
@@ -74,7 +398,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "spec"},
 		Members: map[string]string{
-			"action": "=string",
+			"action": "/components/schemas/BaseUpdate/properties/action 5",
 			"spec":   "PartitionSpec",
 		},
 	},
@@ -82,7 +406,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "schema"},
 		Members: map[string]string{
-			"action":         "=string",
+			"action":         "/components/schemas/BaseUpdate/properties/action 3",
 			"last-column-id": "=integer",
 			"schema":         "Schema",
 		},
@@ -91,7 +415,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "snapshot"},
 		Members: map[string]string{
-			"action":   "=string",
+			"action":   "/components/schemas/BaseUpdate/properties/action 9",
 			"snapshot": "Snapshot",
 		},
 	},
@@ -99,7 +423,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "sort-order"},
 		Members: map[string]string{
-			"action":     "=string",
+			"action":     "/components/schemas/BaseUpdate/properties/action 7",
 			"sort-order": "SortOrder",
 		},
 	},
@@ -107,7 +431,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "view-version"},
 		Members: map[string]string{
-			"action":       "=string",
+			"action":       "/components/schemas/BaseUpdate/properties/action 24",
 			"view-version": "ViewVersion",
 		},
 	},
@@ -117,7 +441,7 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"left":  "Predicate",
 			"right": "Predicate",
-			"type":  "=string",
+			"type":  "ExpressionType 3",
 		},
 	},
 	"Apply": {
@@ -126,14 +450,15 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"arguments": "[]FunctionArgument",
 			"function":  "/components/schemas/Apply/properties/function",
-			"type":      "=string",
+			"type":      "/components/schemas/Apply/properties/type",
 		},
+		Closed: true,
 	},
 	"AssertCreate": {
 		Types:    codec.JSONObject,
 		Required: []string{"type"},
 		Members: map[string]string{
-			"type": "=string",
+			"type": "/components/schemas/AssertCreate/properties/type",
 		},
 	},
 	"AssertCurrentSchemaId": {
@@ -141,7 +466,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "current-schema-id"},
 		Members: map[string]string{
 			"current-schema-id": "=integer",
-			"type":              "=string",
+			"type":              "/components/schemas/AssertCurrentSchemaId/properties/type",
 		},
 	},
 	"AssertDefaultSortOrderId": {
@@ -149,7 +474,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "default-sort-order-id"},
 		Members: map[string]string{
 			"default-sort-order-id": "=integer",
-			"type":                  "=string",
+			"type":                  "/components/schemas/AssertDefaultSortOrderId/properties/type",
 		},
 	},
 	"AssertDefaultSpecId": {
@@ -157,7 +482,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "default-spec-id"},
 		Members: map[string]string{
 			"default-spec-id": "=integer",
-			"type":            "=string",
+			"type":            "/components/schemas/AssertDefaultSpecId/properties/type",
 		},
 	},
 	"AssertLastAssignedFieldId": {
@@ -165,7 +490,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "last-assigned-field-id"},
 		Members: map[string]string{
 			"last-assigned-field-id": "=integer",
-			"type":                   "=string",
+			"type":                   "/components/schemas/AssertLastAssignedFieldId/properties/type",
 		},
 	},
 	"AssertLastAssignedPartitionId": {
@@ -173,7 +498,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "last-assigned-partition-id"},
 		Members: map[string]string{
 			"last-assigned-partition-id": "=integer",
-			"type":                       "=string",
+			"type":                       "/components/schemas/AssertLastAssignedPartitionId/properties/type",
 		},
 	},
 	"AssertRefSnapshotId": {
@@ -182,14 +507,14 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"ref":         "=string",
 			"snapshot-id": "?=integer",
-			"type":        "=string",
+			"type":        "/components/schemas/AssertRefSnapshotId/properties/type",
 		},
 	},
 	"AssertTableUUID": {
 		Types:    codec.JSONObject,
 		Required: []string{"type", "uuid"},
 		Members: map[string]string{
-			"type": "=string",
+			"type": "/components/schemas/AssertTableUUID/properties/type",
 			"uuid": "=string",
 		},
 	},
@@ -197,7 +522,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"type", "uuid"},
 		Members: map[string]string{
-			"type": "=string",
+			"type": "/components/schemas/AssertViewUUID/properties/type",
 			"uuid": "=string",
 		},
 	},
@@ -205,7 +530,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "uuid"},
 		Members: map[string]string{
-			"action": "=string",
+			"action": "/components/schemas/BaseUpdate/properties/action",
 			"uuid":   "=string",
 		},
 	},
@@ -226,11 +551,12 @@ var shapes = codec.Shapes{
 	},
 	"CommitReport": {
 		Types:    codec.JSONObject,
-		Required: []string{"table-name", "snapshot-id", "sequence-number", "operation", "metrics"},
+		Required: []string{"report-type", "table-name", "snapshot-id", "sequence-number", "operation", "metrics"},
 		Members: map[string]string{
 			"metadata":        "{}=string",
 			"metrics":         "Metrics",
 			"operation":       "=string",
+			"report-type":     "=string",
 			"sequence-number": "=integer",
 			"snapshot-id":     "=integer",
 			"table-name":      "=string",
@@ -267,10 +593,11 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"left":  "ValueExpression",
 			"right": "ValueExpression",
-			"term":  "Term",
-			"type":  "=string",
+			"term":  "",
+			"type":  "ExpressionType 6",
 			"value": "Literal",
 		},
+		Closed: true,
 	},
 	"CounterResult": {
 		Types:    codec.JSONObject,
@@ -317,16 +644,58 @@ var shapes = codec.Shapes{
 		Required: []string{"key-id", "encrypted-key-metadata"},
 		Members: map[string]string{
 			"encrypted-by-id":        "=string",
-			"encrypted-key-metadata": "=string",
+			"encrypted-key-metadata": "=string format byte",
 			"key-id":                 "=string",
 			"properties":             "{}=string",
+		},
+	},
+	"ExpressionType": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["true"]`},
+		},
+	},
+	"ExpressionType 2": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["false"]`},
+		},
+	},
+	"ExpressionType 3": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["and","or"]`},
+		},
+	},
+	"ExpressionType 4": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["not"]`},
+		},
+	},
+	"ExpressionType 5": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["is-null","not-null","is-nan","not-nan"]`},
+		},
+	},
+	"ExpressionType 6": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["lt","lt-eq","gt","gt-eq","eq","not-eq","starts-with","not-starts-with"]`},
+		},
+	},
+	"ExpressionType 7": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["in","not-in"]`},
 		},
 	},
 	"FalseExpression": {
 		Types:    codec.JSONObject,
 		Required: []string{"type"},
 		Members: map[string]string{
-			"type": "=string",
+			"type": "ExpressionType 2",
 		},
 	},
 	"FetchScanTasksRequest": {
@@ -336,14 +705,43 @@ var shapes = codec.Shapes{
 			"plan-task": "=string",
 		},
 	},
-	"FunctionArgument": {},
+	"FunctionArgument": {
+		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"ValueExpression", "Predicate"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"and":             {"Predicate"},
+			"apply":           {"ValueExpression"},
+			"eq":              {"Predicate"},
+			"false":           {"Predicate"},
+			"gt":              {"Predicate"},
+			"gt-eq":           {"Predicate"},
+			"in":              {"Predicate"},
+			"is-nan":          {"Predicate"},
+			"is-null":         {"Predicate"},
+			"literal":         {"ValueExpression"},
+			"lt":              {"Predicate"},
+			"lt-eq":           {"Predicate"},
+			"not":             {"Predicate"},
+			"not-eq":          {"Predicate"},
+			"not-in":          {"Predicate"},
+			"not-nan":         {"Predicate"},
+			"not-null":        {"Predicate"},
+			"not-starts-with": {"Predicate"},
+			"or":              {"Predicate"},
+			"reference":       {"ValueExpression"},
+			"starts-with":     {"Predicate"},
+			"true":            {"Predicate"},
+		},
+	},
 	"IdReference": {
 		Types:    codec.JSONObject,
 		Required: []string{"type", "id"},
 		Members: map[string]string{
 			"id":   "=integer",
-			"type": "=string",
+			"type": "/components/schemas/IdReference/properties/type",
 		},
+		Closed: true,
 	},
 	"ListType": {
 		Types:    codec.JSONObject,
@@ -352,14 +750,24 @@ var shapes = codec.Shapes{
 			"element":          "Type",
 			"element-id":       "=integer",
 			"element-required": "=boolean",
-			"type":             "=string",
+			"type":             "/components/schemas/ListType/properties/type",
 		},
 	},
 	"Literal": {
 		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"PrimitiveTypeValue", "/components/schemas/Literal/oneOf/1"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"literal": {"/components/schemas/Literal/oneOf/1"},
+		},
 	},
 	"Literals": {
 		Types: codec.JSONArray | codec.JSONObject,
+		AnyOf: []string{"/components/schemas/Literals/oneOf/0", "/components/schemas/Literals/oneOf/1"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"literals": {"/components/schemas/Literals/oneOf/1"},
+		},
 	},
 	"MapType": {
 		Types:    codec.JSONObject,
@@ -367,7 +775,7 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"key":            "Type",
 			"key-id":         "=integer",
-			"type":           "=string",
+			"type":           "/components/schemas/MapType/properties/type",
 			"value":          "Type",
 			"value-id":       "=integer",
 			"value-required": "=boolean",
@@ -375,6 +783,7 @@ var shapes = codec.Shapes{
 	},
 	"MetricResult": {
 		Types: codec.JSONObject,
+		AnyOf: []string{"CounterResult", "TimerResult"},
 	},
 	"Metrics": {
 		Types:  codec.JSONObject,
@@ -391,8 +800,9 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "name"},
 		Members: map[string]string{
 			"name": "=string",
-			"type": "=string",
+			"type": "/components/schemas/NamedReference/properties/type",
 		},
+		Closed: true,
 	},
 	"Namespace": {
 		Types: codec.JSONArray,
@@ -403,34 +813,14 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "child"},
 		Members: map[string]string{
 			"child": "Predicate",
-			"type":  "=string",
+			"type":  "ExpressionType 4",
 		},
 	},
-	"OAuthClientCredentialsRequest": {
-		Types:    codec.JSONObject,
-		Required: []string{"grant_type", "client_id", "client_secret"},
-		Members: map[string]string{
-			"client_id":     "=string",
-			"client_secret": "=string",
-			"grant_type":    "=string",
-			"scope":         "=string",
+	"NullOrder": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["nulls-first","nulls-last"]`},
 		},
-	},
-	"OAuthTokenExchangeRequest": {
-		Types:    codec.JSONObject,
-		Required: []string{"grant_type", "subject_token", "subject_token_type"},
-		Members: map[string]string{
-			"actor_token":          "=string",
-			"actor_token_type":     "=string",
-			"grant_type":           "=string",
-			"requested_token_type": "=string",
-			"scope":                "=string",
-			"subject_token":        "=string",
-			"subject_token_type":   "=string",
-		},
-	},
-	"OAuthTokenRequest": {
-		Types: codec.JSONObject,
 	},
 	"PartitionField": {
 		Types:    codec.JSONObject,
@@ -475,12 +865,41 @@ var shapes = codec.Shapes{
 	},
 	"Predicate": {
 		Types: codec.JSONBoolean | codec.JSONObject,
+		AnyOf: []string{"=boolean", "TrueExpression", "FalseExpression", "AndOrPredicate", "NotPredicate", "UnaryPredicate", "ComparisonPredicate", "SetPredicate"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"and":             {"AndOrPredicate"},
+			"eq":              {"ComparisonPredicate"},
+			"false":           {"FalseExpression"},
+			"gt":              {"ComparisonPredicate"},
+			"gt-eq":           {"ComparisonPredicate"},
+			"in":              {"SetPredicate"},
+			"is-nan":          {"UnaryPredicate"},
+			"is-null":         {"UnaryPredicate"},
+			"lt":              {"ComparisonPredicate"},
+			"lt-eq":           {"ComparisonPredicate"},
+			"not":             {"NotPredicate"},
+			"not-eq":          {"ComparisonPredicate"},
+			"not-in":          {"SetPredicate"},
+			"not-nan":         {"UnaryPredicate"},
+			"not-null":        {"UnaryPredicate"},
+			"not-starts-with": {"ComparisonPredicate"},
+			"or":              {"AndOrPredicate"},
+			"starts-with":     {"ComparisonPredicate"},
+			"true":            {"TrueExpression"},
+		},
 	},
 	"PrimitiveTypeValue": {
 		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString,
+		AnyOf: []string{"=boolean", "=integer", "=number", "=string", "UUIDTypeValue", "=string format date"},
 	},
 	"Reference": {
 		Types: codec.JSONObject,
+		AnyOf: []string{"IdReference", "NamedReference"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"reference": {"IdReference", "NamedReference"},
+		},
 	},
 	"RegisterTableRequest": {
 		Types:    codec.JSONObject,
@@ -505,7 +924,7 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"body":       "=string",
 			"headers":    "MultiValuedMap",
-			"method":     "=string",
+			"method":     "/components/schemas/RemoteSignRequest/properties/method",
 			"properties": "{}=string",
 			"provider":   "=string",
 			"region":     "=string",
@@ -516,7 +935,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "key-id"},
 		Members: map[string]string{
-			"action": "=string",
+			"action": "/components/schemas/BaseUpdate/properties/action 23",
 			"key-id": "=string",
 		},
 	},
@@ -524,7 +943,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "spec-ids"},
 		Members: map[string]string{
-			"action":   "=string",
+			"action":   "/components/schemas/BaseUpdate/properties/action 20",
 			"spec-ids": "[]=integer",
 		},
 	},
@@ -532,7 +951,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "snapshot-id"},
 		Members: map[string]string{
-			"action":      "=string",
+			"action":      "/components/schemas/BaseUpdate/properties/action 19",
 			"snapshot-id": "=integer",
 		},
 	},
@@ -540,7 +959,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "removals"},
 		Members: map[string]string{
-			"action":   "=string",
+			"action":   "/components/schemas/BaseUpdate/properties/action 15",
 			"removals": "[]=string",
 		},
 	},
@@ -548,7 +967,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "schema-ids"},
 		Members: map[string]string{
-			"action":     "=string",
+			"action":     "/components/schemas/BaseUpdate/properties/action 21",
 			"schema-ids": "[]=integer",
 		},
 	},
@@ -556,7 +975,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "ref-name"},
 		Members: map[string]string{
-			"action":   "=string",
+			"action":   "/components/schemas/BaseUpdate/properties/action 12",
 			"ref-name": "=string",
 		},
 	},
@@ -564,7 +983,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "snapshot-ids"},
 		Members: map[string]string{
-			"action":       "=string",
+			"action":       "/components/schemas/BaseUpdate/properties/action 11",
 			"snapshot-ids": "[]=integer",
 		},
 	},
@@ -572,7 +991,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "snapshot-id"},
 		Members: map[string]string{
-			"action":      "=string",
+			"action":      "/components/schemas/BaseUpdate/properties/action 17",
 			"snapshot-id": "=integer",
 		},
 	},
@@ -585,11 +1004,8 @@ var shapes = codec.Shapes{
 		},
 	},
 	"ReportMetricsRequest": {
-		Types:    codec.JSONObject,
-		Required: []string{"report-type"},
-		Members: map[string]string{
-			"report-type": "=string",
-		},
+		Types: codec.JSONObject,
+		AnyOf: []string{"ScanReport", "CommitReport"},
 	},
 	"SQLViewRepresentation": {
 		Types:    codec.JSONObject,
@@ -602,13 +1018,14 @@ var shapes = codec.Shapes{
 	},
 	"ScanReport": {
 		Types:    codec.JSONObject,
-		Required: []string{"table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"},
+		Required: []string{"report-type", "table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"},
 		Members: map[string]string{
 			"filter":                "Predicate",
 			"metadata":              "{}=string",
 			"metrics":               "Metrics",
 			"projected-field-ids":   "[]=integer",
 			"projected-field-names": "[]=string",
+			"report-type":           "=string",
 			"schema-id":             "=integer",
 			"snapshot-id":           "=integer",
 			"table-name":            "=string",
@@ -621,14 +1038,14 @@ var shapes = codec.Shapes{
 			"fields":               "[]StructField",
 			"identifier-field-ids": "[]=integer",
 			"schema-id":            "=integer",
-			"type":                 "=string",
+			"type":                 "/components/schemas/StructType/properties/type",
 		},
 	},
 	"SetCurrentSchemaUpdate": {
 		Types:    codec.JSONObject,
 		Required: []string{"action", "schema-id"},
 		Members: map[string]string{
-			"action":    "=string",
+			"action":    "/components/schemas/BaseUpdate/properties/action 4",
 			"schema-id": "=integer",
 		},
 	},
@@ -636,7 +1053,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "view-version-id"},
 		Members: map[string]string{
-			"action":          "=string",
+			"action":          "/components/schemas/BaseUpdate/properties/action 25",
 			"view-version-id": "=integer",
 		},
 	},
@@ -644,7 +1061,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "sort-order-id"},
 		Members: map[string]string{
-			"action":        "=string",
+			"action":        "/components/schemas/BaseUpdate/properties/action 8",
 			"sort-order-id": "=integer",
 		},
 	},
@@ -652,7 +1069,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "spec-id"},
 		Members: map[string]string{
-			"action":  "=string",
+			"action":  "/components/schemas/BaseUpdate/properties/action 6",
 			"spec-id": "=integer",
 		},
 	},
@@ -660,7 +1077,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "location"},
 		Members: map[string]string{
-			"action":   "=string",
+			"action":   "/components/schemas/BaseUpdate/properties/action 13",
 			"location": "=string",
 		},
 	},
@@ -668,7 +1085,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "partition-statistics"},
 		Members: map[string]string{
-			"action":               "=string",
+			"action":               "/components/schemas/BaseUpdate/properties/action 18",
 			"partition-statistics": "PartitionStatisticsFile",
 		},
 	},
@@ -677,37 +1094,38 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "values"},
 		Members: map[string]string{
 			"child":  "ValueExpression",
-			"term":   "Term",
-			"type":   "=string",
+			"term":   "",
+			"type":   "ExpressionType 7",
 			"values": "Literals",
 		},
+		Closed: true,
 	},
 	"SetPropertiesUpdate": {
 		Types:    codec.JSONObject,
 		Required: []string{"action", "updates"},
 		Members: map[string]string{
-			"action":  "=string",
+			"action":  "/components/schemas/BaseUpdate/properties/action 14",
 			"updates": "{}=string",
 		},
 	},
 	"SetSnapshotRefUpdate": {
 		Types:    codec.JSONObject,
-		Required: []string{"action", "type", "snapshot-id", "ref-name"},
+		Required: []string{"action", "ref-name", "type", "snapshot-id"},
 		Members: map[string]string{
-			"action":                "=string",
+			"action":                "/components/schemas/BaseUpdate/properties/action 10",
 			"max-ref-age-ms":        "=integer",
 			"max-snapshot-age-ms":   "=integer",
 			"min-snapshots-to-keep": "=integer",
 			"ref-name":              "=string",
 			"snapshot-id":           "=integer",
-			"type":                  "=string",
+			"type":                  "/components/schemas/SnapshotReference/properties/type",
 		},
 	},
 	"SetStatisticsUpdate": {
 		Types:    codec.JSONObject,
 		Required: []string{"action", "statistics"},
 		Members: map[string]string{
-			"action":      "=string",
+			"action":      "/components/schemas/BaseUpdate/properties/action 16",
 			"snapshot-id": "=integer",
 			"statistics":  "StatisticsFile",
 		},
@@ -727,12 +1145,18 @@ var shapes = codec.Shapes{
 			"timestamp-ms":       "=integer",
 		},
 	},
+	"SortDirection": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["asc","desc"]`},
+		},
+	},
 	"SortField": {
 		Types:    codec.JSONObject,
 		Required: []string{"source-id", "transform", "direction", "null-order"},
 		Members: map[string]string{
-			"direction":  "=string",
-			"null-order": "=string",
+			"direction":  "SortDirection",
+			"null-order": "NullOrder",
 			"source-id":  "=integer",
 			"transform":  "=string",
 		},
@@ -774,7 +1198,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "fields"},
 		Members: map[string]string{
 			"fields": "[]StructField",
-			"type":   "=string",
+			"type":   "/components/schemas/StructType/properties/type",
 		},
 	},
 	"TableIdentifier": {
@@ -828,9 +1252,6 @@ var shapes = codec.Shapes{
 			"remove-encryption-key":       "RemoveEncryptionKeyUpdate",
 		},
 	},
-	"Term": {
-		Types: codec.JSONString | codec.JSONObject,
-	},
 	"TimerResult": {
 		Types:    codec.JSONObject,
 		Required: []string{"time-unit", "count", "total-duration"},
@@ -840,38 +1261,46 @@ var shapes = codec.Shapes{
 			"total-duration": "=integer",
 		},
 	},
-	"TransformTerm": {
-		Types:    codec.JSONObject,
-		Required: []string{"type", "transform", "term"},
-		Members: map[string]string{
-			"term":      "=string",
-			"transform": "=string",
-			"type":      "=string",
-		},
-	},
 	"TrueExpression": {
 		Types:    codec.JSONObject,
 		Required: []string{"type"},
 		Members: map[string]string{
-			"type": "=string",
+			"type": "ExpressionType",
 		},
 	},
 	"Type": {
 		Types: codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"VariantType", "=string", "StructType", "ListType", "MapType"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"list":   {"ListType"},
+			"map":    {"MapType"},
+			"struct": {"StructType"},
+		},
+	},
+	"UUIDTypeValue": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "format", Value: `uuid`},
+			{Keyword: "pattern", Value: `^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$`},
+			{Keyword: "maxLength", Value: `36`},
+			{Keyword: "minLength", Value: `36`},
+		},
 	},
 	"UnaryPredicate": {
 		Types:    codec.JSONObject,
 		Required: []string{"type"},
 		Members: map[string]string{
 			"child": "ValueExpression",
-			"term":  "Term",
-			"type":  "=string",
+			"term":  "",
+			"type":  "ExpressionType 5",
 		},
+		Closed: true,
 	},
 	"UpdateNamespacePropertiesRequest": {
 		Types: codec.JSONObject,
 		Members: map[string]string{
-			"removals": "[]=string",
+			"removals": "/components/schemas/UpdateNamespacePropertiesRequest/properties/removals",
 			"updates":  "{}=string",
 		},
 	},
@@ -879,15 +1308,25 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"action", "format-version"},
 		Members: map[string]string{
-			"action":         "=string",
+			"action":         "/components/schemas/BaseUpdate/properties/action 2",
 			"format-version": "=integer",
 		},
 	},
 	"ValueExpression": {
 		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"Literal", "Reference", "Apply"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"apply":     {"Apply"},
+			"literal":   {"Literal"},
+			"reference": {"Reference"},
+		},
 	},
-	"ViewRepresentation": {
-		Types: codec.JSONObject,
+	"VariantType": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["variant"]`},
+		},
 	},
 	"ViewRequirement": {
 		Types:         codec.JSONObject,
@@ -916,12 +1355,16 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"default-catalog":   "=string",
 			"default-namespace": "Namespace",
-			"representations":   "[]ViewRepresentation",
+			"representations":   "[]SQLViewRepresentation",
 			"schema-id":         "=integer",
 			"summary":           "{}=string",
 			"timestamp-ms":      "=integer",
 			"version-id":        "=integer",
 		},
+	},
+	"[]/components/parameters/data-access/schema/items": {
+		Types: codec.JSONArray,
+		Items: "/components/parameters/data-access/schema/items",
 	},
 	"[]=integer": {
 		Types: codec.JSONArray,
@@ -943,10 +1386,6 @@ var shapes = codec.Shapes{
 		Types: codec.JSONArray,
 		Items: "FunctionArgument",
 	},
-	"[]Literal": {
-		Types: codec.JSONArray,
-		Items: "Literal",
-	},
 	"[]PartitionField": {
 		Types: codec.JSONArray,
 		Items: "PartitionField",
@@ -954,6 +1393,10 @@ var shapes = codec.Shapes{
 	"[]PrimitiveTypeValue": {
 		Types: codec.JSONArray,
 		Items: "PrimitiveTypeValue",
+	},
+	"[]SQLViewRepresentation": {
+		Types: codec.JSONArray,
+		Items: "SQLViewRepresentation",
 	},
 	"[]SortField": {
 		Types: codec.JSONArray,
@@ -970,10 +1413,6 @@ var shapes = codec.Shapes{
 	"[]TableUpdate": {
 		Types: codec.JSONArray,
 		Items: "TableUpdate",
-	},
-	"[]ViewRepresentation": {
-		Types: codec.JSONArray,
-		Items: "ViewRepresentation",
 	},
 	"[]ViewRequirement": {
 		Types: codec.JSONArray,

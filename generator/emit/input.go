@@ -1,0 +1,166 @@
+package emit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/plan"
+)
+
+// field is a field of an input struct.
+type field struct {
+	Name, Type string
+	// Tag and Comment show where the value comes from.
+	Tag, Comment string
+	// Read is the Go expression with which the handler reads the value.
+	Read string
+}
+
+// removeUntypedInputs replaces the schemas of the parameters and forms whose Go type does not depend on
+// their schema, so that oapi-codegen declares no types for them.
+func removeUntypedInputs(d *document.Document, p *plan.Plan) {
+	for _, op := range p.Operations {
+		item := d.Root.At("paths", op.Path)
+		node := item.Get(strings.ToLower(op.Method))
+		if op.FormAsValues {
+			d.Resolve(node.Get("requestBody")).At("content", plan.FormType).Delete("schema", "encoding")
+		}
+		parameters := map[string]*document.Node{} // those of the operation replace those of the path
+		for _, parameter := range slices.Concat(item.Get("parameters").Elements(), node.Get("parameters").Elements()) {
+			parameter = d.Resolve(parameter)
+			parameters[parameter.Get("in").Str()+" "+parameter.Get("name").Str()] = parameter
+		}
+		for key, parameter := range parameters {
+			if op.Parameters[key].Type != plan.AsSchema {
+				parameter.Delete("content", "style")
+				parameter.Set("schema", document.NewObject("type", "string"))
+			}
+		}
+	}
+}
+
+// parameterField returns the field of the input struct for a parameter. Its tag names the parameter, and has an
+// option for each difference from OpenAPI's defaults.
+func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
+	f := field{Name: p.GoName(), Type: p.TypeDef()}
+	tag, source := p.ParamName, parameterSource(p, style)
+	switch {
+	case style.Type == plan.AsStrings:
+		f.Type = "[]string"
+	case style.Type == plan.AsString && style.Exploded:
+		f.Comment, source = "all cookies, because each member is a cookie", `request.Header("Cookie")`
+	case style.Type == plan.AsString && (p.In == "path" || p.In == "cookie"):
+		f.Comment, source = "as sent, with percent-encoding", source+".Encoded()"
+	}
+	var function string
+	switch element, isList := strings.CutPrefix(f.Type, "[]"); {
+	case style.Type == plan.AsValues && p.Required:
+		f.Type, function = "url.Values", "RequiredValues"
+	case style.Type == plan.AsValues:
+		f.Type, function = "url.Values", "Values"
+	case p.Required:
+		if function = "Required[" + f.Type + "]"; isList && p.In != "path" {
+			tag += ",required"
+		}
+	case isList:
+		function = "OptionalList[" + element + "]"
+	default:
+		f.Type, function = "*"+f.Type, "Optional["+f.Type+"]"
+	}
+	if p.IsJson() {
+		tag += ",json"
+	} else if style.Separator != "" {
+		tag += ",joined"
+	}
+	f.Tag, f.Read = fmt.Sprintf("%s:%q", p.In, tag), fmt.Sprintf("codec.%s(%s)", function, source)
+	return f
+}
+
+// parameterSource returns the Go expression for a codec.Parameter.
+func parameterSource(p codegen.ParameterDefinition, style plan.Parameter) string {
+	source := fmt.Sprintf("request.%s(%q)", capitalize(p.In), p.ParamName)
+	if p.IsJson() {
+		source += ".JSON()"
+	}
+	if style.Separator != "" {
+		source += fmt.Sprintf(".Split(%q)", style.Separator)
+	}
+	if style.Exploded {
+		source += ".Exploded(" + quoteList(style.Others) + ")"
+	}
+	if style.AllowReserved {
+		source += ".AllowReserved()"
+	}
+	if style.Shape != "" {
+		source += fmt.Sprintf(".Check(%q)", style.Shape)
+	}
+	return source
+}
+
+// bodyGroup has the media types of a request body that share a field of the input struct.
+type bodyGroup struct {
+	name, goType, shape string
+	isText              bool
+	mediaTypes          []string
+}
+
+// groupBodies returns a group for each Go type that the request body can have. Plain text and a JSON string
+// are different groups.
+func groupBodies(p plan.Operation, op codegen.OperationDefinition) []*bodyGroup {
+	var groups []*bodyGroup
+	for _, body := range op.Bodies {
+		goType, shape, isText := bodyType(body.ContentType, body.Schema), p.Shapes[body.ContentType], body.ContentType == plan.TextType
+		if body.ContentType == plan.FormType && p.FormAsValues {
+			goType = "url.Values"
+		}
+		i := slices.IndexFunc(groups, func(g *bodyGroup) bool { return g.goType == goType && g.isText == isText })
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, &bodyGroup{name: body.NameTag + "Body", goType: goType, shape: shape, isText: isText})
+		}
+		if groups[i].shape != shape { // different schemas have the same Go type, such as raw JSON
+			groups[i].shape = ""
+		}
+		groups[i].mediaTypes = append(groups[i].mediaTypes, body.ContentType)
+	}
+	return groups
+}
+
+// bodyFields returns the fields of the input struct for the request body. The handler sets the field for the
+// media type of the request.
+func bodyFields(groups []*bodyGroup, required bool) []field {
+	var fields []field
+	needsType := false // the function cannot know the media type from the field, or needs its parameters
+	for _, g := range groups {
+		mediaTypes, arguments := strings.Join(g.mediaTypes, " "), []string{g.shape}
+		var tags []string
+		if mediaTypes != "application/json" {
+			tags = append(tags, fmt.Sprintf("body:%q", mediaTypes))
+		}
+		if g.shape != "" {
+			tags = append(tags, fmt.Sprintf("shape:%q", g.shape))
+		}
+		if mediaTypes != "application/json" || len(groups) > 1 {
+			arguments = append(arguments, g.mediaTypes...)
+		}
+		f, call := field{Name: "Body", Type: "*" + g.goType, Tag: strings.Join(tags, " ")}, "codec.OptionalBody[%s](request, %s)"
+		if len(groups) > 1 {
+			f.Name, call = g.name, "codec.BodyAs[%s](content, %s)"
+		} else if required {
+			f.Type, call = g.goType, "codec.Body[%s](request, %s)"
+		}
+		f.Read = fmt.Sprintf(call, g.goType, quoteList(arguments))
+		fields = append(fields, f)
+		needsType = needsType || len(g.mediaTypes) > 1 || strings.Contains(mediaTypes, "*") || strings.Contains(mediaTypes, "multipart/")
+	}
+	if needsType {
+		fields = append(fields, field{
+			Name: "ContentType", Type: "*string", Tag: `header:"Content-Type"`, Read: `codec.Optional[string](request.Header("Content-Type"))`,
+		})
+	}
+	return fields
+}

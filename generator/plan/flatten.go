@@ -1,0 +1,231 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// flatSchema has all schemas that apply to one value, with each $ref and allOf resolved.
+type flatSchema struct {
+	parts  []schemaAt // the value must fit each part
+	unions []union    // the value must fit a variant of each union
+	// at is the schema that names the shape.
+	at document.Pointer
+	// null is true if a part allows null. JSON Schema needs all parts to allow it, but specs commonly
+	// add nullable next to a $ref.
+	null bool
+	// unchecked is true if any value is allowed, because a part is raw JSON.
+	unchecked bool
+}
+
+// schemaAt is a schema with its pointer.
+type schemaAt struct {
+	*document.Node
+	at document.Pointer
+}
+
+// union is a oneOf, an anyOf, or the subtypes of a schema with a discriminator.
+type union struct {
+	owner    schemaAt
+	keyword  string
+	variants []document.Pointer // without the type null
+	// values has the value of the discriminator for each variant.
+	discriminator string
+	values        []string
+}
+
+// maxFlattened limits the work for unions that multiply each other.
+const maxFlattened = 1_000_000
+
+// flattener flattens the schemas of a spec.
+type flattener struct {
+	doc  *document.Document
+	opts Options
+	// discriminated returns the union that a schema's discriminator describes.
+	discriminated func(schemaAt) (union, bool)
+	count         int
+}
+
+// flatten returns the combination of the schemas.
+func (f *flattener) flatten(schemas ...document.Pointer) flatSchema {
+	var flat flatSchema
+	for _, at := range schemas {
+		flat.at = ""
+		f.add(&flat, at, false)
+	}
+	return f.simplify(flat)
+}
+
+// choose returns the schema for a variant of the first union.
+func (f *flattener) choose(flat flatSchema, variant document.Pointer) flatSchema {
+	chosen := flatSchema{parts: slices.Clone(flat.parts), unions: slices.Clone(flat.unions[1:])}
+	f.add(&chosen, variant, false)
+	if chosen.at == "" {
+		chosen.at = variant
+	}
+	return f.simplify(chosen)
+}
+
+// simplify removes the unions whose variant is known: a subtype that extends its union, and the only
+// variant of a union.
+func (f *flattener) simplify(flat flatSchema) flatSchema {
+	flat.unions = slices.DeleteFunc(flat.unions, func(u union) bool {
+		return slices.ContainsFunc(u.variants, func(variant document.Pointer) bool {
+			_, node := f.doc.ResolveAt(variant)
+			isSubtype := u.discriminator != "" || f.extends(node, u.owner.Node, 0)
+			return node != u.owner.Node && flat.includes(node) && isSubtype
+		})
+	})
+	if len(flat.unions) == 0 || len(flat.unions[0].variants) > 1 || flat.unions[0].discriminator != "" {
+		return flat
+	}
+	chosen := f.choose(flat, flat.unions[0].variants[0])
+	chosen.null, chosen.unchecked = chosen.null || flat.null, chosen.unchecked || flat.unchecked
+	return chosen
+}
+
+// extends reports whether a schema includes base through allOf.
+func (f *flattener) extends(schema, base *document.Node, depth int) bool {
+	return depth < maxDepth && slices.ContainsFunc(schema.Get("allOf").Elements(), func(member *document.Node) bool {
+		member = f.doc.Resolve(member)
+		return member == base || f.extends(member, base, depth+1)
+	})
+}
+
+func (s flatSchema) includes(n *document.Node) bool {
+	return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return part.Node == n })
+}
+
+// add adds a schema. asBase is true if a subtype extends the schema, so that its other subtypes do not apply.
+func (f *flattener) add(flat *flatSchema, at document.Pointer, asBase bool) {
+	s := schemaAt{f.doc.Lookup(at), at}
+	if s.Node == nil || flat.includes(s.Node) {
+		return
+	}
+	if f.count++; f.count > maxFlattened || s.IsRawJSON() || slices.Contains(f.opts.Raw, componentName(at)) {
+		flat.unchecked = true
+		return
+	}
+	flat.parts = append(flat.parts, s)
+	flat.null = flat.null || s.Get("nullable").True() || slices.Contains(s.Get("type").Strings(), "null")
+	members := s.Get("allOf").Elements()
+	extends := s.Has("properties") || s.Has("required") || countFunc(members, hasStructure) > 1
+	ref, isRef := s.Ref()
+	if flat.at == "" && (extends || !isRef && len(members) == 0) {
+		flat.at = at
+	}
+	if isRef {
+		f.add(flat, ref, asBase)
+	}
+	for i := range members {
+		f.add(flat, at.To("allOf").Index(i), asBase || extends)
+	}
+	f.addUnions(flat, s, asBase)
+}
+
+// hasStructure reports whether a member of an allOf does more than describe or limit the other members.
+func hasStructure(n *document.Node) bool {
+	return slices.ContainsFunc([]string{"$ref", "type", "properties", "required", "allOf", "oneOf", "anyOf"}, n.Has)
+}
+
+func (f *flattener) addUnions(flat *flatSchema, s schemaAt, asBase bool) {
+	var unions []union
+	for _, keyword := range []string{"oneOf", "anyOf"} {
+		u := union{owner: s, keyword: keyword}
+		for i, variant := range s.Get(keyword).Elements() {
+			if isNull(variant) {
+				flat.null = true
+			} else {
+				u.variants = append(u.variants, s.at.To(keyword).Index(i))
+			}
+		}
+		if len(u.variants) > 0 {
+			unions = append(unions, u)
+		}
+	}
+	if len(unions) > 0 || s.Has("discriminator") && !asBase {
+		if u, ok := f.discriminated(s); ok {
+			unions = []union{u}
+		}
+	}
+	flat.unions = append(flat.unions, unions...)
+}
+
+func isNull(n *document.Node) bool { return slices.Equal(n.Get("type").Strings(), []string{"null"}) }
+
+func countFunc[T any](list []T, matches func(T) bool) int {
+	count := 0
+	for _, element := range list {
+		if matches(element) {
+			count++
+		}
+	}
+	return count
+}
+
+const schemasPointer document.Pointer = "/components/schemas"
+
+// componentName returns the name of the component schema at a pointer, or "" for other pointers.
+func componentName(at document.Pointer) string {
+	if name, ok := strings.CutPrefix(string(at), string(schemasPointer)+"/"); !ok || strings.Contains(name, "/") {
+		return ""
+	}
+	return at.Last()
+}
+
+// has reports whether a part has one of the keywords.
+func (s flatSchema) has(keywords ...string) bool {
+	return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return slices.ContainsFunc(keywords, part.Has) })
+}
+
+// isTrue reports whether a part has a keyword with the value true.
+func (s flatSchema) isTrue(keyword string) bool {
+	return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return part.Get(keyword).True() })
+}
+
+// child returns the combination of the schemas at a path within the parts, such as "properties", "name".
+func (f *flattener) child(s flatSchema, path ...string) flatSchema {
+	var children []document.Pointer
+	for _, part := range s.parts {
+		if part.At(path...) != nil {
+			children = append(children, part.at.To(path...))
+		}
+	}
+	return f.flatten(children...)
+}
+
+// propertyNames returns the sorted names of the declared properties.
+func (s flatSchema) propertyNames() []string {
+	var names []string
+	for _, part := range s.parts {
+		for name := range part.Get("properties").Members() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// required returns the properties that a request must have. A property that is readOnly occurs only in responses.
+func (f *flattener) required(s flatSchema) []string {
+	var names []string
+	for _, part := range s.parts {
+		for _, name := range part.Get("required").Strings() {
+			optional := slices.Contains(f.opts.Optional, componentName(part.at)+"."+name)
+			if !optional && !slices.Contains(names, name) && !f.child(s, "properties", name).isTrue("readOnly") {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// isClosed reports whether a schema forbids undeclared properties.
+func (s flatSchema) isClosed() bool {
+	return !s.has("patternProperties") && slices.ContainsFunc(s.parts, func(part schemaAt) bool {
+		extra := part.Get("additionalProperties")
+		return extra != nil && extra.Kind == document.Bool && !extra.True()
+	})
+}

@@ -1,0 +1,101 @@
+package plan
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// Limit is a keyword that restricts the values of a schema, such as maxLength. It has the fields of codec.Limit.
+type Limit struct{ Keyword, Value string }
+
+// numericKeywords are the limits whose value is a number.
+var numericKeywords = []string{
+	"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf",
+	"minLength", "maxLength", "minItems", "maxItems", "minProperties", "maxProperties",
+}
+
+// exclusiveKeywords has the boolean keywords with which OpenAPI 3.0 makes a limit exclusive.
+var exclusiveKeywords = map[string]string{"minimum": "exclusiveMinimum", "maximum": "exclusiveMaximum"}
+
+// unenforcedKeywords restrict values, but have no Limit.
+var unenforcedKeywords = []string{
+	"not", "if", "contains", "prefixItems", "propertyNames", "patternProperties", "dependentRequired", "dependentSchemas",
+	"unevaluatedProperties", "unevaluatedItems",
+}
+
+// limits returns the limits of all parts of a schema. Without Options.Validate, there are none.
+func (b *shapeBuilder) limits(s flatSchema) []Limit {
+	if !b.opts.Validate {
+		return nil
+	}
+	var limits []Limit
+	for _, part := range s.parts {
+		for keyword := range part.Members() {
+			if limit, ok := b.limit(s, part, keyword); ok && !slices.Contains(limits, limit) {
+				limits = append(limits, limit)
+			}
+		}
+	}
+	return limits
+}
+
+// limit returns the limit for a keyword in a part of s. It returns false if the keyword is not a limit.
+func (b *shapeBuilder) limit(s flatSchema, part schemaAt, keyword string) (Limit, bool) {
+	switch value := part.Get(keyword); {
+	case keyword == "enum" || keyword == "const":
+		values := document.NewArray()
+		for _, allowed := range allowedValues(part.Node) {
+			values.Items = append(values.Items, s.asDeclared(allowed))
+		}
+		return Limit{"enum", string(values.JSON())}, len(values.Items) > 0
+	case keyword == "pattern":
+		pattern := goPattern(value.Text)
+		if _, err := regexp.Compile(pattern); err != nil {
+			b.warnOnce(part.at.To(keyword), "validate does not enforce this pattern, because Go does not support it: "+err.Error())
+			break
+		}
+		return Limit{keyword, pattern}, true
+	case keyword == "format":
+		return Limit{keyword, value.Text}, value.Text == "int32" || allows(s.declaredTypes(), "string")
+	case keyword == "uniqueItems":
+		return Limit{Keyword: keyword}, value.True()
+	case slices.Contains(numericKeywords, keyword) && value.Kind != document.Bool:
+		number, err := strconv.ParseFloat(value.Text, 64)
+		if value.Kind != document.Number || err != nil || keyword == "multipleOf" && number <= 0 {
+			b.warnOnce(part.at.To(keyword), "validate does not enforce "+keyword+", because its value is invalid")
+			break
+		}
+		if exclusive := exclusiveKeywords[keyword]; part.Get(exclusive).True() {
+			keyword = exclusive
+		}
+		if number == 0 {
+			return Limit{keyword, "0"}, true
+		}
+		return Limit{keyword, value.Text}, true
+	case slices.Contains(unenforcedKeywords, keyword):
+		b.warnOnce(part.at.To(keyword), "validate does not enforce the keyword "+keyword)
+	}
+	return Limit{}, false
+}
+
+func (b *shapeBuilder) warnOnce(at document.Pointer, text string) {
+	if !b.warned[at] {
+		b.warned[at] = true
+		b.warn(at, "%s", text)
+	}
+}
+
+var patternEscape = regexp.MustCompile(`\\(u[[:xdigit:]]{4}|.)`)
+
+// goPattern converts the escapes \uXXXX in a regular expression of ECMAScript to Go's syntax.
+func goPattern(pattern string) string {
+	return patternEscape.ReplaceAllStringFunc(pattern, func(escape string) string {
+		if len(escape) == len(`\u0000`) {
+			return `\x{` + escape[2:] + "}"
+		}
+		return escape
+	})
+}

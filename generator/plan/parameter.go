@@ -1,0 +1,210 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// ParameterType selects the Go type of a parameter.
+type ParameterType int
+
+// The Go types of parameters.
+const (
+	AsSchema  ParameterType = iota // the type of the schema
+	AsString                       // string, which the function parses
+	AsStrings                      // []string
+	AsValues                       // url.Values
+)
+
+// Parameter describes how a handler reads a parameter.
+type Parameter struct {
+	Type ParameterType
+	// Shape is empty if the Go type is enough to check the value.
+	Shape string
+	// Separator is between the elements in a single entry of the query.
+	Separator string
+	// Exploded is true if each element or member is a cookie, or if each member is an entry of the query.
+	// Others are then the names of the entries that belong to other parameters.
+	Exploded bool
+	Others   []string
+	// AllowReserved is true if "+" in the query is not a space.
+	AllowReserved bool
+}
+
+// setParameters sets op.Parameters. It looks at the spec before its repairs, because some repairs remove types.
+func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method string) error {
+	declared := map[string]schemaAt{}
+	var inQuery []string
+	for _, list := range []document.Pointer{itemAt.To("parameters"), itemAt.To(method, "parameters")} {
+		for i := range b.read.Lookup(list).Elements() {
+			at, p := b.read.ResolveAt(list.Index(i))
+			name, in := p.Get("name").Str(), p.Get("in").Str()
+			switch {
+			case strings.ContainsAny(name, "\"`") || strings.ContainsFunc(name, unicode.IsControl):
+				return b.read.Errorf(list.Index(i), "the parameter %s has a name that cannot be written into Go code", name)
+			case !slices.Contains([]string{"path", "query", "header", "cookie"}, in):
+				return b.read.Errorf(list.Index(i), "the parameter %s is not in the path, the query, a header or a cookie", name)
+			case b.read.IsHeader(p, b.header):
+				continue
+			case in == "query":
+				inQuery = append(inQuery, name)
+			}
+			declared[in+" "+name] = schemaAt{p, at}
+		}
+	}
+	op.Parameters = map[string]Parameter{}
+	for _, key := range slices.Sorted(maps.Keys(declared)) {
+		node := declared[key]
+		p := b.newParameter(node.Node)
+		p.Shape = b.parameterShape(node, p.Type)
+		if p.Type == AsValues && p.Exploded {
+			own := append(b.shapes.flatten(node.at.To("schema")).propertyNames(), node.Get("name").Str())
+			p.Others = slices.DeleteFunc(slices.Clone(inQuery), func(name string) bool { return slices.Contains(own, name) })
+		}
+		op.Parameters[key] = p
+	}
+	return nil
+}
+
+var separators = map[string]string{"spaceDelimited": " ", "pipeDelimited": "|"}
+
+func (b *builder) newParameter(node *document.Node) Parameter {
+	in, style, schema := node.Get("in").Str(), cmp.Or(node.Get("style").Str(), "form"), node.Get("schema")
+	p := Parameter{AllowReserved: in == "query" && node.Get("allowReserved").True()}
+	for mediaType := range node.Get("content").Members() {
+		if !IsJSON(mediaType) {
+			p.Type = AsString
+		}
+	}
+	types := b.possibleTypes(schema, 0)
+	isObject, isArray := slices.Contains(types, "object"), slices.Contains(types, "array")
+	isNested := isObject || b.hasCompositeItems(schema, 0)
+	explode := node.Get("explode").True() || !node.Has("explode") && style == "form"
+	separator := cmp.Or(separators[style], ",")
+	switch {
+	case in != "query" && (isNested || style == "label" || style == "matrix"):
+		p.Type, p.Exploded = AsString, in == "cookie" && explode
+	case b.hasCompositeItems(schema, 0), in == "query" && (isObject || isArray) && style == "deepObject", isObject && explode:
+		p.Type, p.Exploded = AsValues, isObject && explode && style != "deepObject"
+	case isObject && len(types) == 1:
+		p.Type, p.Separator = AsValues, separator
+	case isArray || isObject:
+		if p.Exploded = in == "cookie" && explode; in == "query" && !explode {
+			p.Separator = separator
+		}
+		if !b.isList(schema) {
+			p.Type = AsStrings
+		}
+	}
+	return p
+}
+
+// parameterShape adds the shape of a parameter and returns its name. It returns "" if the handler needs no shape.
+func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
+	if !b.opts.Validate || goType == AsString {
+		return ""
+	}
+	for mediaType := range p.Get("content").Members() {
+		return b.shapes.addShape(b.shapes.flatten(p.at.To("content", mediaType, "schema")))
+	}
+	schema := b.shapes.flatten(p.at.To("schema"))
+	isRestricted := func(s flatSchema) bool { return b.shapes.limits(s) != nil || s.has("oneOf", "anyOf") }
+	switch {
+	case goType == AsStrings && (len(schema.unions) > 0 || len(schema.declaredTypes()) != 1): // a list with one element and a single value look the same
+	case p.Get("name").Str() == "X-Iceberg-Access-Delegation" && !schema.has("items"): // a list, but not in older specs
+	case goType != AsSchema || isRestricted(schema) || isRestricted(b.shapes.child(schema, "items")):
+		return b.shapes.addShape(schema)
+	}
+	return ""
+}
+
+// isFlatForm reports whether a struct can hold all values of a form: its fields are strings, numbers, booleans,
+// and lists of them, in the default encoding.
+func (b *builder) isFlatForm(media *document.Node) bool {
+	for _, encoding := range media.Get("encoding").Members() {
+		for keyword, value := range encoding.Members() {
+			isDefault := keyword == "explode" && value.True() || keyword == "style" && value.Str() == "form" ||
+				keyword == "contentType" && value.Str() == TextType
+			if !isDefault && !strings.HasPrefix(keyword, "x-") {
+				return false
+			}
+		}
+	}
+	return b.hasFlatFields(media.Get("schema"), false, 0)
+}
+
+// hasFlatFields is isFlatForm for a schema of the form. In a union, all fields must be strings, because the
+// handler does not know which variant describes a field.
+func (b *builder) hasFlatFields(schema *document.Node, inUnion bool, depth int) bool {
+	schema = b.read.Resolve(schema)
+	extra, types := schema.Get("additionalProperties"), b.possibleTypes(schema, 0)
+	switch {
+	case schema == nil || depth > maxDepth:
+		return true
+	case extra != nil && (extra.Kind != document.Bool || extra.True()), len(types) > 0 && !slices.Equal(types, []string{"object"}):
+		return false
+	}
+	for _, field := range schema.Get("properties").Members() {
+		types = b.possibleTypes(field, 0)
+		if slices.ContainsFunc(types, isComposite) && (!b.isList(field) || b.hasCompositeItems(field, 0)) ||
+			inUnion && !slices.Equal(types, []string{"string"}) {
+			return false
+		}
+	}
+	for _, keyword := range []string{"allOf", "anyOf", "oneOf"} {
+		for _, member := range schema.Get(keyword).Elements() {
+			if !b.hasFlatFields(member, inUnion || keyword != "allOf", depth+1) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// hasCompositeItems reports whether a value of a schema can be a list of lists or objects.
+func (b *builder) hasCompositeItems(schema *document.Node, depth int) bool {
+	schema = b.read.Resolve(schema)
+	members := slices.Concat(schema.Get("allOf").Elements(), schema.Get("anyOf").Elements(), schema.Get("oneOf").Elements())
+	return slices.ContainsFunc(b.possibleTypes(schema.Get("items"), 0), isComposite) ||
+		depth < maxDepth && slices.ContainsFunc(members, func(member *document.Node) bool { return b.hasCompositeItems(member, depth+1) })
+}
+
+func isComposite(name string) bool { return name == "array" || name == "object" }
+
+// isList reports whether a schema is an array, and not a union or an allOf.
+func (b *builder) isList(schema *document.Node) bool {
+	schema = b.read.Resolve(schema)
+	return slices.Equal(b.possibleTypes(schema, 0), []string{"array"}) && !schema.Has("allOf") && !schema.Has("oneOf") && !schema.Has("anyOf")
+}
+
+// possibleTypes returns the JSON types that a schema allows, except null. It derives missing types from the values of
+// enum and const, and from keywords such as properties.
+func (b *builder) possibleTypes(schema *document.Node, depth int) []string {
+	schema = b.read.Resolve(schema)
+	types := schema.Get("type").Strings()
+	for _, value := range append(schema.Get("enum").Elements(), schema.Get("const")) {
+		if value != nil {
+			types = append(types, value.Kind.String())
+		}
+	}
+	if schema.Has("properties") || schema.Has("additionalProperties") {
+		types = append(types, "object")
+	}
+	if schema.Has("items") {
+		types = append(types, "array")
+	}
+	for _, keyword := range []string{"allOf", "anyOf", "oneOf"} {
+		for _, member := range schema.Get(keyword).Elements() {
+			if depth < maxDepth {
+				types = append(types, b.possibleTypes(member, depth+1)...)
+			}
+		}
+	}
+	slices.Sort(types)
+	return slices.DeleteFunc(slices.Compact(types), func(name string) bool { return name == "null" })
+}

@@ -1,0 +1,151 @@
+package plan
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// jsonTypes are the types of JSON Schema.
+var jsonTypes = []string{"null", "boolean", "integer", "number", "string", "array", "object"}
+
+// types returns the JSON types that a schema allows, in the order of jsonTypes. It returns nil if the schema
+// allows all types.
+func (f *flattener) types(s flatSchema) []string {
+	if s.unchecked {
+		return nil
+	}
+	types := s.declaredTypes()
+	if len(s.unions) > 0 {
+		if ofVariants := f.variantTypes(s); types == nil {
+			types = ofVariants
+		} else if slices.Contains(ofVariants, "null") {
+			s.null = true
+		}
+	} else if types == nil {
+		types = s.impliedTypes()
+	}
+	if types == nil {
+		return nil
+	}
+	if i := slices.Index(types, "integer"); i >= 0 && s.exceedsInt64() {
+		types[i] = "number"
+	}
+	return slices.DeleteFunc(slices.Clone(jsonTypes), func(name string) bool {
+		return !slices.Contains(types, name) && (name != "null" || !s.null)
+	})
+}
+
+// declaredTypes returns the types that all parts allow. If the parts contradict each other, it returns the
+// types of each.
+func (s flatSchema) declaredTypes() []string {
+	var all []string
+	for _, part := range s.parts {
+		all = append(all, part.Get("type").Strings()...)
+	}
+	slices.Sort(all)
+	all = slices.DeleteFunc(slices.Compact(all), func(name string) bool { return name == "null" || !slices.Contains(jsonTypes, name) })
+	common := slices.DeleteFunc(slices.Clone(all), func(name string) bool {
+		return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return !allows(part.Get("type").Strings(), name) })
+	})
+	switch {
+	case len(common) > 0:
+		return common
+	case len(all) > 0:
+		return all
+	case s.null && s.has("type"):
+		return []string{"null"}
+	}
+	return nil
+}
+
+// allows reports whether a list of types allows a type. An empty list allows all.
+func allows(types []string, name string) bool {
+	return len(types) == 0 || slices.Contains(types, name) || name == "integer" && slices.Contains(types, "number")
+}
+
+// variantTypes returns the types of all variants of the first union, or nil if a variant allows all.
+func (f *flattener) variantTypes(s flatSchema) []string {
+	if s.unions = s.unions[:1]; s.unions[0].discriminator != "" {
+		return []string{"object"}
+	}
+	var types []string
+	for _, variant := range s.unions[0].variants {
+		own := f.types(f.choose(s, variant))
+		if own == nil {
+			return nil
+		}
+		types = append(types, own...)
+	}
+	return types
+}
+
+// impliedTypes returns the types of a schema without the keyword type, as the Go type has them.
+func (s flatSchema) impliedTypes() []string {
+	var types []string
+	for _, part := range s.parts {
+		for _, value := range allowedValues(part.Node) {
+			types = append(types, value.Kind.String())
+		}
+	}
+	switch {
+	case types != nil:
+		return types
+	case s.has("properties"):
+		return []string{"object"}
+	case s.has("items"):
+		return []string{"array"}
+	}
+	return nil
+}
+
+// exceedsInt64 reports whether a schema allows integers outside the range that handlers check for integers.
+func (s flatSchema) exceedsInt64() bool {
+	return slices.ContainsFunc(s.parts, func(part schemaAt) bool {
+		return strings.HasPrefix(part.Get("format").Str(), "uint") ||
+			slices.ContainsFunc(allowedValues(part.Node), func(value *document.Node) bool {
+				_, err := strconv.ParseInt(value.Text, 10, 64)
+				return value.Kind == document.Number && err != nil
+			})
+	})
+}
+
+// allowedValues returns the const or the enum of a schema.
+func allowedValues(n *document.Node) []*document.Node {
+	if value := n.Get("const"); value != nil {
+		return []*document.Node{value}
+	}
+	return n.Get("enum").Elements()
+}
+
+// allowedStrings returns the sorted strings in the shortest const or enum of the parts. It returns nil if
+// there is no such list, or if it has values other than strings and null.
+func (s flatSchema) allowedStrings() []string {
+	var shortest []*document.Node
+	for _, part := range s.parts {
+		if values := allowedValues(part.Node); len(values) > 0 && (shortest == nil || len(values) < len(shortest)) {
+			shortest = values
+		}
+	}
+	var texts []string
+	for _, value := range shortest {
+		if value = s.asDeclared(value); value.Kind == document.String {
+			texts = append(texts, value.Text)
+		} else if value.Kind != document.Null {
+			return nil
+		}
+	}
+	slices.Sort(texts)
+	return slices.Compact(texts)
+}
+
+// asDeclared converts a number or a boolean in the enum of a string to a string. The author has forgotten
+// the quotes in YAML.
+func (s flatSchema) asDeclared(value *document.Node) *document.Node {
+	if (value.Kind == document.Number || value.Kind == document.Bool) && slices.Equal(s.declaredTypes(), []string{"string"}) {
+		return document.NewString(value.Text)
+	}
+	return value
+}

@@ -1,0 +1,221 @@
+package plan
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// Variant distinguishes a variant of a union from the other variants. It has the fields of codec.Variant.
+type Variant struct {
+	Types                       []string
+	Tag                         string
+	Values, Required, Forbidden []string
+}
+
+// position identifies a schema in the original and in the repaired spec, even if a repair has moved it.
+type position struct {
+	file         string
+	line, column int
+}
+
+func positionOf(n *document.Node) position { return position{"", n.Line, n.Column} }
+
+// schemaIndex finds the schemas of a spec by their position.
+type schemaIndex map[position][]schemaAt
+
+func newSchemaIndex(d *document.Document) schemaIndex {
+	index := schemaIndex{}
+	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
+		if n.Line > 0 {
+			index[positionOf(n)] = append(index[positionOf(n)], schemaAt{n, at})
+		}
+	})
+	return index
+}
+
+// originalOf returns the pointer in the original spec for a pointer in the repaired spec.
+func (b *shapeBuilder) originalOf(at document.Pointer) (document.Pointer, bool) {
+	at, n := b.repaired.doc.ResolveAt(at)
+	if n == nil || len(b.originals[positionOf(n)]) == 0 {
+		return "", false
+	}
+	found := b.originals[positionOf(n)] // several if YAML aliases have copied the schema
+	return found[max(0, slices.IndexFunc(found, func(s schemaAt) bool { return s.at == at }))].at, true
+}
+
+// declaredDiscriminator returns the union of a repaired schema with a discriminator. If the mapping does not
+// contain a variant, the value for the variant is its name.
+func declaredDiscriminator(s schemaAt) (union, bool) {
+	u := union{owner: s, discriminator: s.At("discriminator", "propertyName").Str()}
+	for value, target := range s.At("discriminator", "mapping").Members() {
+		u.values, u.variants = append(u.values, value), append(u.variants, schemasPointer.To(document.SchemaName(target.Str())))
+	}
+	for _, variant := range slices.Concat(s.Get("oneOf").Elements(), s.Get("anyOf").Elements()) {
+		if target, ok := variant.Ref(); ok && !slices.Contains(u.variants, target) {
+			u.values, u.variants = append(u.values, target.Last()), append(u.variants, target)
+		}
+	}
+	return u, u.discriminator != "" && len(u.variants) > 0
+}
+
+// repairedDiscriminator returns the union of an original schema that has a discriminator after the repairs.
+// So the shape has the same variants as the Go type.
+func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
+	for _, repaired := range b.repairs[positionOf(s.Node)] {
+		u, ok := declaredDiscriminator(repaired)
+		for i := 0; ok && i < len(u.variants); i++ {
+			u.variants[i], ok = b.originalOf(u.variants[i])
+		}
+		if u.owner = s; ok {
+			return u, true
+		}
+	}
+	return union{}, false
+}
+
+// outline has the facts that distinguish the variants of a union without a discriminator.
+type outline struct {
+	types, strings       []string
+	properties, required []string
+	memberStrings        map[string][]string // the allowed strings of members
+	closed               bool
+}
+
+// outlines returns the outline of a schema. For a union, it returns the outline of each variant.
+func (f *flattener) outlines(s flatSchema) []outline {
+	if s.unchecked {
+		return []outline{{}}
+	}
+	if len(s.unions) == 0 {
+		return []outline{f.outline(s)}
+	}
+	s.unions = s.unions[:1]
+	u := s.unions[0]
+	if u.discriminator != "" {
+		values := map[string][]string{u.discriminator: u.values}
+		return []outline{{types: []string{"object"}, required: []string{u.discriminator}, memberStrings: values}}
+	}
+	var outlines []outline
+	for _, variant := range u.variants {
+		outlines = append(outlines, f.outlines(f.choose(s, variant))...)
+	}
+	return outlines
+}
+
+func (f *flattener) outline(s flatSchema) outline {
+	o := outline{f.types(s), s.allowedStrings(), s.propertyNames(), f.required(s), map[string][]string{}, s.isClosed()}
+	for _, name := range o.properties {
+		member := f.child(s, "properties", name)
+		if values := member.allowedStrings(); values != nil {
+			o.memberStrings[name] = values
+		}
+		if member.isTrue("writeOnly") { // a response lacks it
+			o.required = slices.DeleteFunc(o.required, func(required string) bool { return required == name })
+		}
+	}
+	return o
+}
+
+// admits reports whether the variant may be an object in which the member tag has a value.
+func (o outline) admits(tag, value string) bool {
+	return allows(o.types, "object") && (o.memberStrings[tag] == nil || slices.Contains(o.memberStrings[tag], value))
+}
+
+// findTag returns the member that acts as a discriminator, such as "type" in Iceberg's column types, or "".
+// It is the member with the most different lists of allowed strings, or else a member with a constant.
+func findTag(outlines []outline) string {
+	lists := map[string]map[string]bool{}
+	tag := ""
+	for _, o := range outlines {
+		for name, values := range o.memberStrings {
+			if lists[name] == nil {
+				lists[name] = map[string]bool{}
+			}
+			lists[name][strings.Join(values, "\x00")] = true
+		}
+	}
+	for _, o := range outlines {
+		for name, values := range o.memberStrings {
+			count, best := len(lists[name]), len(lists[tag])
+			if (count > 1 || len(values) == 1) && (count > best || count == best && name < tag) {
+				tag = name
+			}
+		}
+	}
+	return tag
+}
+
+// plainUnions returns the value of Plan.Unions.
+func (b *shapeBuilder) plainUnions() map[document.Pointer][][]Variant {
+	unions := map[document.Pointer][][]Variant{}
+	b.repaired.doc.WalkSchemas(func(at document.Pointer, n *document.Node) {
+		if n.Has("discriminator") {
+			return
+		}
+		variants := b.variantOutlines(schemaAt{n, at})
+		tag := findTag(slices.Concat(variants...))
+		for i, outlines := range variants {
+			others := slices.Concat(slices.Concat(variants[:i], variants[i+1:])...)
+			var descriptions []Variant
+			for _, o := range outlines {
+				v := o.distinguish(others, tag)
+				if !slices.ContainsFunc(descriptions, func(other Variant) bool { return reflect.DeepEqual(v, other) }) {
+					descriptions = append(descriptions, v)
+				}
+			}
+			unions[at] = append(unions[at], descriptions)
+		}
+	})
+	return unions
+}
+
+// variantOutlines returns the outlines of each Go type in a repaired union. It prefers the original schemas,
+// because the repairs remove some constants.
+func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
+	var variants [][]outline
+	seen := map[string]bool{}
+	for _, keyword := range []string{"anyOf", "oneOf"} {
+		for i, variant := range s.Get(keyword).Elements() {
+			ref := variant.Get("$ref").Str()
+			if isNull(variant) || seen[ref] {
+				continue
+			}
+			seen[ref] = ref != ""
+			f, at := b.repaired, s.at.To(keyword).Index(i)
+			if original, ok := b.originalOf(at); ok {
+				f, at = b.flattener, original
+			}
+			variants = append(variants, f.outlines(f.flatten(at)))
+		}
+	}
+	return variants
+}
+
+// distinguish returns the facts that distinguish a variant from the others. If the tag is enough, the
+// other required members are left out.
+func (o outline) distinguish(others []outline, tag string) Variant {
+	v := Variant{Types: o.types, Required: o.required}
+	if values := o.memberStrings[tag]; tag != "" && values != nil {
+		v.Tag, v.Values = tag, values
+		shared := slices.ContainsFunc(others, func(other outline) bool {
+			return slices.ContainsFunc(values, func(value string) bool { return other.admits(tag, value) })
+		})
+		if !shared && slices.Contains(o.required, tag) {
+			v.Required = []string{tag}
+			return v
+		}
+	} else if slices.ContainsFunc(others, func(other outline) bool { return allows(other.types, "string") }) {
+		v.Values = o.strings
+	}
+	for _, other := range others {
+		for _, name := range other.properties {
+			if o.closed && !slices.Contains(o.properties, name) && !slices.Contains(v.Forbidden, name) {
+				v.Forbidden = append(v.Forbidden, name)
+			}
+		}
+	}
+	return v
+}
