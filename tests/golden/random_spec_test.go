@@ -36,8 +36,8 @@ func (w specWriter) spec() (path string, item, schemas members) {
 		schemas[fmt.Sprintf("S%dx%d", w.id, i)] = w.schema(2, schemas)
 	}
 	path = "/" + operationID(w.id)
-	operation := members{"operationId": operationID(w.id), "responses": members{"204": members{"description": "done"}}}
-	item = members{"post": operation}
+	operation := members{"operationId": operationID(w.id), "responses": w.responses(schemas)}
+	item = members{"post": operation, "parameters": []any{members{"name": keyHeader, "in": "header", "schema": members{"type": "string"}}}}
 	taken := map[string]bool{}
 	for range w.IntN(4) {
 		p := w.parameter(schemas)
@@ -45,7 +45,10 @@ func (w specWriter) spec() (path string, item, schemas members) {
 		if taken[in+name] {
 			continue
 		}
-		taken[in+name] = true
+		if taken[in] && (in == "query" || in == "cookie") && p["schema"] != nil { // the members of two objects would mix
+			p["schema"] = w.scalarSchema()
+		}
+		taken[in], taken[in+name] = true, true
 		if in == "path" {
 			path += "/{" + name + "}"
 		}
@@ -64,9 +67,27 @@ func (w specWriter) spec() (path string, item, schemas members) {
 	return path, item, schemas
 }
 
+// responses generates a success response with up to three headers.
+func (w specWriter) responses(schemas members) members {
+	headers := members{}
+	for range w.IntN(4) {
+		headers[pick(w, "ETag", "Location", "x-rate", "X-Next-Page")] = members{"schema": w.scalarSchema()}
+	}
+	response := members{"description": "done", "headers": headers}
+	switch mediaType := pick(w, "", "application/json", "application/json", "application/vnd.a+json", "text/plain", "image/png"); mediaType {
+	case "":
+		return members{"204": response}
+	case "text/plain", "image/png":
+		response["content"] = members{mediaType: members{"schema": members{"type": "string"}}}
+	default:
+		response["content"] = members{mediaType: members{"schema": w.schema(2, schemas)}}
+	}
+	return members{pick(w, "200", "201", "202"): response}
+}
+
 func (w specWriter) parameter(schemas members) members {
 	in := pick(w, "path", "query", "query", "query", "header", "cookie")
-	p := members{"name": pick(w, "a", "b-c", "d"), "in": in, "required": in == "path" || w.oneIn(3)}
+	p := members{"name": pick(w, "p", "q-r", "s"), "in": in, "required": in == "path" || w.oneIn(3)}
 	if w.oneIn(6) {
 		p["content"] = members{pick(w, "application/json", "application/json", "text/plain"): members{"schema": w.schema(2, schemas)}}
 		return p

@@ -1,7 +1,6 @@
 package golden
 
 import (
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
 	"github.com/onceberg/onceberg/generator"
@@ -21,7 +21,8 @@ var (
 )
 
 // TestRandomSpecs generates code from small random specs, and sends requests with random values. The
-// operation's function must receive exactly these values, unless the generator has refused the spec.
+// operation's function must receive exactly these values, unless the generator has refused the spec. The
+// client must receive exactly the random result and headers, in the response and in its replay.
 func TestRandomSpecs(t *testing.T) {
 	t.Parallel()
 	const batch = 100 // specs that are compiled together
@@ -45,8 +46,8 @@ func TestRandomSpecs(t *testing.T) {
 		}
 	}
 	t.Logf("%d specs: %d generated, %d refused, %d lossy", *randomSpecs, generated, refused, lossy)
-	if generated < *randomSpecs/5 {
-		t.Error("the generator refuses almost all specs")
+	if generated < *randomSpecs*9/10 {
+		t.Error("the generator refuses more than a tenth of the specs")
 	}
 }
 
@@ -64,16 +65,22 @@ func isRefused(t *testing.T, spec []byte) bool {
 	return err != nil
 }
 
-// checkRequests sends requests to all operations of a spec. It returns the number of operations that lose data.
-func checkRequests(t *testing.T, spec []byte) int {
+// startServer generates the handlers for a spec, and starts a program that serves them.
+func startServer(t *testing.T, spec []byte, validate bool) (*generator.Analysis, *harness) {
 	t.Helper()
 	m := newModule(t)
 	c := specConfig("api.json")
-	c.Router = "http"
+	c.Router, c.ValidateRequests = "http", validate
 	a := m.generate(t, "specs", spec, c)
 	m.write(t, "main.go", read(t, "testdata/requests/main.go"))
-	m.runGo(t, "build", "-o", "requests.bin", ".")
-	h := startHarness(t, m.path("requests.bin"), "")
+	m.runGo(t, "build", "-ldflags=-s", "-o", "requests.bin", ".")
+	return a, startHarness(t, m.path("requests.bin"), "")
+}
+
+// checkRequests sends requests to all operations of a spec. It returns the number of operations that lose data.
+func checkRequests(t *testing.T, spec []byte) int {
+	t.Helper()
+	a, h := startServer(t, spec, false)
 	lossy := 0
 	for path, item := range a.Read.Root.Get("paths").Members() {
 		operation := item.Get("post")
@@ -83,7 +90,7 @@ func checkRequests(t *testing.T, spec []byte) int {
 				if !w.write(path, item) {
 					return
 				}
-				if problem := h.send(w); problem != "" {
+				if problem := h.send(w, drawResponse(t, w.values, operation)); problem != "" {
 					t.Fatalf("%s\n%s %v %q\n%s", problem, w.Target, w.Header, w.Body, item.JSON())
 				}
 			})
@@ -97,17 +104,18 @@ func checkRequests(t *testing.T, spec []byte) int {
 
 // send sends a request to the program, and compares the values that the operation's function received with
 // the values in the request. It describes the first difference, or returns an empty string.
-func (h *harness) send(w *requestWriter) string {
-	var result struct {
-		Status   int
-		Error    string
-		Received map[string]json.RawMessage
-	}
-	if err := h.exchange(members{"Target": w.Target, "Header": w.Header, "Body": w.Body}, &result); err != nil {
+// It also compares the response and its replay with want.
+func (h *harness) send(w *requestWriter, want drawnResponse) string {
+	var result served
+	w.Header.Set(keyHeader, uuid.Must(uuid.NewV7()).String())
+	if err := h.exchange(members{"Target": w.Target, "Header": w.Header, "Body": w.Body, "Result": want}, &result); err != nil {
 		return err.Error()
 	}
-	if result.Error != "" {
-		return fmt.Sprintf("%d %s", result.Status, result.Error)
+	if problem := want.compare(result.Response); problem != "" {
+		return "response: " + problem
+	}
+	if problem := want.compare(result.Replay); problem != "" || result.Calls != 1 {
+		return fmt.Sprintf("replay after %d calls: %s", result.Calls, problem)
 	}
 	for name, check := range w.checks {
 		received, ok := result.Received[name]
@@ -119,7 +127,7 @@ func (h *harness) send(w *requestWriter) string {
 		}
 	}
 	for name, value := range result.Received {
-		if w.checks[name] == nil && name != "header Content-Type" {
+		if w.checks[name] == nil && name != "header Content-Type" && newTextCheck(w.Header.Get("Cookie"))(value) != "" {
 			return fmt.Sprintf("%s was not sent: %s", name, value)
 		}
 	}

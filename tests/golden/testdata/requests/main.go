@@ -1,9 +1,11 @@
 // Command requests serves the generated package specs. It reads a request from each line of its input. Then
-// it writes a line with the status of the response, and with the values that the operation's function received.
+// it writes a line with the response, its replay, and with the values that the operation's function received.
 package main
 
 import (
 	"bufio"
+	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -14,59 +16,99 @@ import (
 
 	"golden.test/specs"
 
+	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
+	"github.com/onceberg/onceberg/store/memory"
 )
 
 type request struct {
 	Target string
 	Header http.Header
 	Body   []byte
+	Result struct { // of the operation's function
+		JSON    json.RawMessage
+		Headers map[string]string
+	}
 }
 
-type result struct {
-	Status   int
-	Error    string                     // the body of an error response
-	Received map[string]json.RawMessage // such as "query a" or "body"
+type response struct {
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
+type served struct {
+	Response, Replay response
+	Calls            int
+	Received         map[string]json.RawMessage // such as "query a" or "body"
 }
 
 func main() {
-	var input reflect.Value // of the last call
+	var r request
+	var s served
 	var api specs.API
-	functions := reflect.ValueOf(&api).Elem()
-	for _, function := range functions.Fields() {
+	for _, function := range reflect.ValueOf(&api).Elem().Fields() {
 		function.Set(reflect.MakeFunc(function.Type(), func(args []reflect.Value) []reflect.Value {
-			input = args[1]
-			return []reflect.Value{reflect.Zero(reflect.TypeFor[error]())}
+			s.Received, s.Calls = fields(args[1]), s.Calls+1
+			return r.results(args[0].Interface().(context.Context), function.Type())
 		}))
 	}
-	handler := specs.Handler(api, nil)
+	records, err := memory.New(memory.Options{})
+	check(err)
+	guard, err := runtime.NewGuard(records, runtime.Config{Volatile: true})
+	check(err)
+	handler := specs.Handler(api, guard)
 	in, out := json.NewDecoder(bufio.NewReader(os.Stdin)), json.NewEncoder(os.Stdout)
 	for {
-		var r request
-		if err := in.Decode(&r); err == io.EOF {
+		r, s = request{}, served{}
+		if err = in.Decode(&r); err == io.EOF {
 			return
-		} else if err != nil {
-			panic(err)
 		}
-		sent := httptest.NewRequest(http.MethodPost, r.Target, strings.NewReader(string(r.Body)))
-		sent.Header = r.Header
-		response := httptest.NewRecorder()
-		handler.ServeHTTP(response, sent)
-		written := result{Status: response.Code, Error: response.Body.String()}
-		if response.Code == http.StatusNoContent {
-			written.Received = fields(input)
+		check(err)
+		if s.Response = r.send(handler); r.Header.Get(specs.KeyHeader) != "" {
+			s.Replay = r.send(handler)
 		}
-		if err := out.Encode(written); err != nil {
-			panic(err)
-		}
+		check(out.Encode(s))
 	}
 }
 
-// fields returns the fields of an input struct by the tags that package codec reads. It omits nil fields.
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func (r request) send(handler http.Handler) response {
+	sent, w := httptest.NewRequest(http.MethodPost, r.Target, bytes.NewReader(r.Body)), httptest.NewRecorder()
+	sent.Header = r.Header
+	handler.ServeHTTP(w, sent)
+	return response{w.Code, w.Header(), w.Body.Bytes()}
+}
+
+// results sets the headers of the response, and returns the results of a function.
+func (r request) results(ctx context.Context, function reflect.Type) []reflect.Value {
+	for name, value := range r.Result.Headers {
+		runtime.SetHeader(ctx, name, value)
+	}
+	noError := reflect.Zero(reflect.TypeFor[error]())
+	if function.NumOut() == 1 {
+		return []reflect.Value{noError}
+	}
+	if t := function.Out(0); t.Kind() == reflect.Pointer { // not nil, even for null
+		result := reflect.New(t.Elem())
+		check(json.Unmarshal(r.Result.JSON, result.Interface()))
+		return []reflect.Value{result, noError}
+	}
+	result := reflect.New(function.Out(0))
+	check(json.Unmarshal(r.Result.JSON, result.Interface()))
+	return []reflect.Value{result.Elem(), noError}
+}
+
+// fields returns the fields of an input struct by their tags. It omits nil fields.
 func fields(input reflect.Value) map[string]json.RawMessage {
 	all := map[string]json.RawMessage{}
 	for field, value := range input.Fields() {
-		if kind := value.Kind(); (kind == reflect.Pointer || kind == reflect.Slice) && value.IsNil() {
+		if kind := value.Kind(); (kind == reflect.Pointer || kind == reflect.Slice || field.Type.String() == "url.Values" && field.Tag.Get("query") != "") && value.IsNil() {
 			continue
 		}
 		name := "body"
