@@ -80,7 +80,7 @@ var shapes = codec.Shapes{
 		Types: codec.JSONArray,
 		Items: "=string",
 	},
-	"CommitReport": {
+	"CommitReport in /paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}~1metrics/post/requestBody/content/application~1json/schema": {
 		Types:    codec.JSONObject,
 		Required: []string{"report-type", "table-name", "snapshot-id", "sequence-number", "operation", "metrics"},
 		Members: map[string]string{
@@ -337,9 +337,9 @@ var shapes = codec.Shapes{
 	},
 	"ReportMetricsRequest": {
 		Types: codec.JSONObject,
-		AnyOf: []string{"ScanReport", "CommitReport"},
+		AnyOf: []string{"ScanReport in /paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}~1metrics/post/requestBody/content/application~1json/schema", "CommitReport in /paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}~1metrics/post/requestBody/content/application~1json/schema"},
 	},
-	"ScanReport": {
+	"ScanReport in /paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}~1metrics/post/requestBody/content/application~1json/schema": {
 		Types:    codec.JSONObject,
 		Required: []string{"report-type", "table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"},
 		Members: map[string]string{

@@ -54,6 +54,8 @@ type Operation struct {
 	FormAsValues bool
 	// BodyRequired is false if the request body may be left out.
 	BodyRequired bool
+	// NullResult is true if the JSON body of the response with Status may be null.
+	NullResult bool
 }
 
 // Secret is a response field that must not be stored.
@@ -117,6 +119,7 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	}
 	b.setStatuses(&op, node)
 	op.OAuthErrors = b.hasOAuthErrors(node)
+	op.NullResult = b.allowsNullBody(at.To(method, "responses", strconv.Itoa(op.Status)))
 	b.setBody(&op, at.To(method))
 	var err error
 	op.Secrets, err = b.findSecrets(at.To(method))
@@ -212,6 +215,17 @@ func (b *builder) hasOAuthErrors(node *document.Node) bool {
 	schema := b.jsonBodySchema(node.At("responses", "400"))
 	properties := schema.Get("properties")
 	return properties.Has("error_description") && b.doc.Resolve(properties.Get("error")).Get("type").Str() == "string"
+}
+
+// allowsNullBody reports whether the schema of a JSON response names null as a value.
+func (b *builder) allowsNullBody(at document.Pointer) bool {
+	at, response := b.read.ResolveAt(at)
+	for mediaType := range response.Get("content").Members() {
+		if IsJSON(mediaType) {
+			return slices.Contains(b.shapes.types(b.shapes.flatten(at.To("content", mediaType, "schema"))), "null")
+		}
+	}
+	return false
 }
 
 // jsonBodySchema returns the schema of a JSON body, or nil.

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"reflect"
@@ -39,6 +40,15 @@ func Respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, resu
 		_, _ = w.Write(part) // fails only if the client has disconnected
 	}
 	return nil
+}
+
+// RespondNullable is like Respond for an operation whose response may be null. It sends a nil result
+// as null.
+func RespondNullable(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, mediaTypes ...string) error {
+	if isNil(result) && runtime.ResponseStatus(r.Context()) == op.Status {
+		result = json.RawMessage("null")
+	}
+	return Respond(w, r, op, result, mediaTypes...)
 }
 
 // RespondEmpty writes a success response without a body.

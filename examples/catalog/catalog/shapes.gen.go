@@ -441,7 +441,7 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"left":  "Predicate",
 			"right": "Predicate",
-			"type":  "ExpressionType 3",
+			"type":  "ExpressionType in /components/schemas/AndOrPredicate/properties/type",
 		},
 	},
 	"Apply": {
@@ -518,7 +518,7 @@ var shapes = codec.Shapes{
 			"uuid": "=string",
 		},
 	},
-	"AssertViewUUID": {
+	"AssertViewUUID in /components/schemas/CommitViewRequest/properties/requirements/items": {
 		Types:    codec.JSONObject,
 		Required: []string{"type", "uuid"},
 		Members: map[string]string{
@@ -549,7 +549,7 @@ var shapes = codec.Shapes{
 		Types: codec.JSONArray,
 		Items: "=string",
 	},
-	"CommitReport": {
+	"CommitReport in /paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}~1metrics/post/requestBody/content/application~1json/schema": {
 		Types:    codec.JSONObject,
 		Required: []string{"report-type", "table-name", "snapshot-id", "sequence-number", "operation", "metrics"},
 		Members: map[string]string{
@@ -594,7 +594,7 @@ var shapes = codec.Shapes{
 			"left":  "ValueExpression",
 			"right": "ValueExpression",
 			"term":  "",
-			"type":  "ExpressionType 6",
+			"type":  "ExpressionType in /components/schemas/ComparisonPredicate/properties/type",
 			"value": "Literal",
 		},
 		Closed: true,
@@ -649,53 +649,53 @@ var shapes = codec.Shapes{
 			"properties":             "{}=string",
 		},
 	},
-	"ExpressionType": {
-		Types: codec.JSONString,
-		Limits: []codec.Limit{
-			{Keyword: "enum", Value: `["true"]`},
-		},
-	},
-	"ExpressionType 2": {
-		Types: codec.JSONString,
-		Limits: []codec.Limit{
-			{Keyword: "enum", Value: `["false"]`},
-		},
-	},
-	"ExpressionType 3": {
+	"ExpressionType in /components/schemas/AndOrPredicate/properties/type": {
 		Types: codec.JSONString,
 		Limits: []codec.Limit{
 			{Keyword: "enum", Value: `["and","or"]`},
 		},
 	},
-	"ExpressionType 4": {
-		Types: codec.JSONString,
-		Limits: []codec.Limit{
-			{Keyword: "enum", Value: `["not"]`},
-		},
-	},
-	"ExpressionType 5": {
-		Types: codec.JSONString,
-		Limits: []codec.Limit{
-			{Keyword: "enum", Value: `["is-null","not-null","is-nan","not-nan"]`},
-		},
-	},
-	"ExpressionType 6": {
+	"ExpressionType in /components/schemas/ComparisonPredicate/properties/type": {
 		Types: codec.JSONString,
 		Limits: []codec.Limit{
 			{Keyword: "enum", Value: `["lt","lt-eq","gt","gt-eq","eq","not-eq","starts-with","not-starts-with"]`},
 		},
 	},
-	"ExpressionType 7": {
+	"ExpressionType in /components/schemas/FalseExpression/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["false"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/NotPredicate/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["not"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/SetPredicate/properties/type": {
 		Types: codec.JSONString,
 		Limits: []codec.Limit{
 			{Keyword: "enum", Value: `["in","not-in"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/TrueExpression/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["true"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/UnaryPredicate/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["is-null","not-null","is-nan","not-nan"]`},
 		},
 	},
 	"FalseExpression": {
 		Types:    codec.JSONObject,
 		Required: []string{"type"},
 		Members: map[string]string{
-			"type": "ExpressionType 2",
+			"type": "ExpressionType in /components/schemas/FalseExpression/properties/type",
 		},
 	},
 	"FetchScanTasksRequest": {
@@ -813,7 +813,7 @@ var shapes = codec.Shapes{
 		Required: []string{"type", "child"},
 		Members: map[string]string{
 			"child": "Predicate",
-			"type":  "ExpressionType 4",
+			"type":  "ExpressionType in /components/schemas/NotPredicate/properties/type",
 		},
 	},
 	"NullOrder": {
@@ -1005,7 +1005,7 @@ var shapes = codec.Shapes{
 	},
 	"ReportMetricsRequest": {
 		Types: codec.JSONObject,
-		AnyOf: []string{"ScanReport", "CommitReport"},
+		AnyOf: []string{"ScanReport in /paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}~1metrics/post/requestBody/content/application~1json/schema", "CommitReport in /paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}~1metrics/post/requestBody/content/application~1json/schema"},
 	},
 	"SQLViewRepresentation": {
 		Types:    codec.JSONObject,
@@ -1016,7 +1016,7 @@ var shapes = codec.Shapes{
 			"type":    "=string",
 		},
 	},
-	"ScanReport": {
+	"ScanReport in /paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}~1metrics/post/requestBody/content/application~1json/schema": {
 		Types:    codec.JSONObject,
 		Required: []string{"report-type", "table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"},
 		Members: map[string]string{
@@ -1095,7 +1095,7 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"child":  "ValueExpression",
 			"term":   "",
-			"type":   "ExpressionType 7",
+			"type":   "ExpressionType in /components/schemas/SetPredicate/properties/type",
 			"values": "Literals",
 		},
 		Closed: true,
@@ -1265,7 +1265,7 @@ var shapes = codec.Shapes{
 		Types:    codec.JSONObject,
 		Required: []string{"type"},
 		Members: map[string]string{
-			"type": "ExpressionType",
+			"type": "ExpressionType in /components/schemas/TrueExpression/properties/type",
 		},
 	},
 	"Type": {
@@ -1293,7 +1293,7 @@ var shapes = codec.Shapes{
 		Members: map[string]string{
 			"child": "ValueExpression",
 			"term":  "",
-			"type":  "ExpressionType 5",
+			"type":  "ExpressionType in /components/schemas/UnaryPredicate/properties/type",
 		},
 		Closed: true,
 	},
@@ -1332,7 +1332,7 @@ var shapes = codec.Shapes{
 		Types:         codec.JSONObject,
 		Discriminator: "type",
 		Variants: map[string]string{
-			"assert-view-uuid": "AssertViewUUID",
+			"assert-view-uuid": "AssertViewUUID in /components/schemas/CommitViewRequest/properties/requirements/items",
 		},
 	},
 	"ViewUpdate": {

@@ -94,11 +94,6 @@ func (r request) results(ctx context.Context, function reflect.Type) []reflect.V
 	if function.NumOut() == 1 {
 		return []reflect.Value{noError}
 	}
-	if t := function.Out(0); t.Kind() == reflect.Pointer { // not nil, even for null
-		result := reflect.New(t.Elem())
-		check(json.Unmarshal(r.Result.JSON, result.Interface()))
-		return []reflect.Value{result, noError}
-	}
 	result := reflect.New(function.Out(0))
 	check(json.Unmarshal(r.Result.JSON, result.Interface()))
 	return []reflect.Value{result.Elem(), noError}
