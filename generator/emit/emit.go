@@ -44,7 +44,13 @@ func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 			return nil, fmt.Errorf("rendering %s.gen.go: %w", name, err)
 		}
 	}
-	if texts["models.gen.go"], err = removeUnusedTypes(models, texts["server.gen.go"]); err != nil {
+	api := texts["server.gen.go"]
+	for _, op := range operations {
+		if len(op.Results) > 1 { // the function returns any, so API does not name these types
+			api += "\nvar _ func(" + strings.Join(op.Results, ", ") + ")"
+		}
+	}
+	if texts["models.gen.go"], err = removeUnusedTypes(models, api); err != nil {
 		return nil, err
 	}
 	return buildFiles(texts, data)

@@ -83,13 +83,13 @@ func (b *builder) newParameter(node *document.Node) Parameter {
 	}
 	types := b.possibleTypes(schema, 0)
 	isObject, isArray := slices.Contains(types, "object"), slices.Contains(types, "array")
-	isNested := isObject || b.hasCompositeItems(schema, 0)
+	isNested := isObject || isArray && b.hasCompositeItems(schema, 0)
 	explode := node.Get("explode").True() || !node.Has("explode") && style == "form"
 	separator := cmp.Or(separators[style], ",")
 	switch {
 	case in != "query" && (isNested || style == "label" || style == "matrix"):
 		p.Type, p.Exploded = AsString, in == "cookie" && explode
-	case b.hasCompositeItems(schema, 0), in == "query" && (isObject || isArray) && style == "deepObject", isObject && explode:
+	case isArray && b.hasCompositeItems(schema, 0), in == "query" && (isObject || isArray) && style == "deepObject", isObject && explode:
 		p.Type, p.Exploded = AsValues, isObject && explode && style != "deepObject"
 	case isObject && len(types) == 1:
 		p.Type, p.Separator = AsValues, separator
@@ -192,10 +192,10 @@ func (b *builder) possibleTypes(schema *document.Node, depth int) []string {
 			types = append(types, value.Kind.String())
 		}
 	}
-	if schema.Has("properties") || schema.Has("additionalProperties") {
+	if !schema.Has("type") && (schema.Has("properties") || schema.Has("additionalProperties")) {
 		types = append(types, "object")
 	}
-	if schema.Has("items") {
+	if !schema.Has("type") && schema.Has("items") {
 		types = append(types, "array")
 	}
 	for _, keyword := range []string{"allOf", "anyOf", "oneOf"} {

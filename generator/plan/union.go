@@ -21,7 +21,7 @@ type position struct {
 	line, column int
 }
 
-func positionOf(n *document.Node) position { return position{"", n.Line, n.Column} }
+func positionOf(n *document.Node) position { return position{n.File, n.Line, n.Column} }
 
 // schemaIndex finds the schemas of a spec by their position.
 type schemaIndex map[position][]schemaAt

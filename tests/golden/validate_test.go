@@ -31,7 +31,9 @@ func TestValidate(t *testing.T) {
 			}}
 		}
 		spec := specText(version, paths, w.components)
-		reference, err := openapi3.NewLoader().LoadFromData(spec)
+		// kin-openapi's own validator ignores const.
+		withoutConst := regexp.MustCompile(`"const":("\w+"|\d)`).ReplaceAll(spec, []byte(`"allOf":[{"enum":[$1]}]`))
+		reference, err := openapi3.NewLoader().LoadFromData(withoutConst)
 		if err != nil {
 			t.Fatal(err)
 		}
