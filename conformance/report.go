@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"slices"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/render"
@@ -140,23 +141,25 @@ const (
 // is incomplete, if such a case is inconclusive, or if all of the most important selected cases
 // were skipped. Problems of the baseline do not count.
 func (r *Report) ExitCode() int {
-	selected, ran, known := 0, 0, false
-	incomplete := r.Interrupted || r.Unreachable != ""
-	for _, result := range r.Results {
-		if result.FailsRun() {
-			return ExitFail
-		}
-		selected = max(selected, r.importance(result))
-		known = known || result.Known
-		if result.Status == Pass || result.Status == Fail {
-			ran = max(ran, r.importance(result))
-		}
-		incomplete = incomplete || result.preventsPass()
-	}
-	if incomplete || !known && (ran == 0 || ran < selected) {
+	switch {
+	case slices.ContainsFunc(r.Results, Result.FailsRun):
+		return ExitFail
+	case r.Interrupted, r.Unreachable != "", slices.ContainsFunc(r.Results, Result.preventsPass), r.Summary().Known == 0 && r.skipsMainCases():
 		return ExitInconclusive
 	}
 	return ExitPass
+}
+
+// skipsMainCases reports whether none of the most important selected cases has run.
+func (r *Report) skipsMainCases() bool {
+	selected, ran := 0, 0
+	for _, result := range r.Results {
+		selected = max(selected, r.importance(result))
+		if result.hasRun() {
+			ran = max(ran, r.importance(result))
+		}
+	}
+	return ran == 0 || ran < selected
 }
 
 // importance returns the rank of a result for ExitCode: 3 for a Must case of an operation, 2 for

@@ -89,7 +89,7 @@ func (r *Report) grade(name, meaning string, includes func(Result) bool) Grade {
 	} else {
 		g.Coverage = r.keyCoverage(includes)
 	}
-	inconclusive := r.Interrupted || r.Unreachable != ""
+	inconclusive := r.Interrupted || r.Unreachable != "" || r.skipsMainCases()
 	for _, result := range r.Results {
 		if result.Level == Quality || !includes(result) {
 			continue

@@ -10,7 +10,7 @@ import (
 var loadCases = []definition{
 	newCase("loadTable/snapshots-all", must, "", "all snapshots are the default", func(r *caseRun) {
 		o := r.newTableWithSnapshots(2)
-		want := snapshotIDs(o.metadata)
+		want := snapshotIDs(o.metadata) // of the last commit
 		r.expectNames("the list of snapshots by default", snapshotIDs(r.load(o)), want...)
 		r.expectNames("the list with snapshots=all", snapshotIDs(o.update(r.succeed(o.snapshotsRequest("all")))), want...)
 	}),

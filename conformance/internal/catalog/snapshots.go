@@ -1,5 +1,7 @@
 package catalog
 
+import "strings"
+
 const (
 	// largeID changes if a server reads it as a floating-point number.
 	largeID        = 1<<63 - 25
@@ -47,7 +49,7 @@ var snapshotUpdates = []commitCase{
 		updates: `{"action":"remove-snapshots","snapshot-ids":[1]}`, want: isAtSnapshot(2), gone: `{"snapshots":[{"snapshot-id":1}]}`},
 	{id: "invalid-ref", title: "a branch cannot point to a missing snapshot", source: metadataSource, snapshots: 1, updates: setMain(99)},
 	{id: "invalid-snapshot-id", title: "a second snapshot with a used ID is refused", source: tableSpec + "Snapshots", snapshots: 1,
-		updates: join(addSnapshot(1, 0, 2), setMain(1))},
+		updates: join(strings.Replace(addSnapshot(1, 0, 2), "snap-", "other-", 1), setMain(1))},
 	{id: "invalid-sequence-number", title: "a snapshot with a used sequence number is refused", source: tableSpec + "Sequence Numbers", snapshots: 2,
 		updates: join(addSnapshot(3, 2, 1), setMain(3))},
 	{id: "invalid-row-ids", title: "a snapshot with used row IDs is refused", source: tableSpec + "Row Lineage", format: 3,

@@ -1,0 +1,132 @@
+package faulty
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+// newFullCatalog returns a correct catalog that also advertises functions, of which it has none.
+func newFullCatalog(t *testing.T) http.Handler {
+	t.Helper()
+	catalog := newCatalog(t, t.TempDir())
+	const functions = "GET /v1/{prefix}/namespaces/{namespace}/functions"
+	mux := http.NewServeMux()
+	mux.Handle("/", catalog)
+	mux.HandleFunc("/v1/config", func(w http.ResponseWriter, r *http.Request) {
+		a := serve(catalog, r)
+		a.body = bytes.Replace(a.body, []byte(`"endpoints":[`), fmt.Appendf(nil, `"endpoints":[%q,%q,`, functions, functions+"/{function}"), 1)
+		a.send(w)
+	})
+	mux.HandleFunc("/v1/namespaces/{namespace}/functions", func(w http.ResponseWriter, r *http.Request) {
+		catalog.ServeHTTP(w, httptest.NewRequest("GET", strings.TrimSuffix(r.URL.Path, "functions")+"views", nil))
+	})
+	mux.HandleFunc("/v1/namespaces/{namespace}/functions/{function}", func(w http.ResponseWriter, _ *http.Request) {
+		errorResponse(404, "NoSuchFunctionException", "No such function").send(w)
+	})
+	return mux
+}
+
+func runCatalog(t *testing.T, url string, options conformance.Options) *conformance.Report {
+	t.Helper()
+	report, err := conformance.RunCatalog(t.Context(), conformance.Target{URL: url, Token: Token}, options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return report
+}
+
+// failingCases returns the names of the cases that must find the fault.
+func (f catalogFault) failingCases() (names []string) {
+	pattern := regexp.MustCompile("^(" + f.fails + ")$")
+	for _, c := range conformance.CatalogCases() {
+		if name := c.Operation + "/" + c.ID; pattern.MatchString(name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Each fault fails its cases, and each case finds at least one fault.
+func TestCatalogFaults(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	var covered []string
+	for _, fault := range catalogFaults() {
+		only := fault.failingCases()
+		covered = append(covered, only...)
+		t.Run(fault.name, func(t *testing.T) {
+			if len(only) == 0 {
+				t.Fatalf("%s matches no case", fault.fails)
+			}
+			for _, r := range runCatalog(t, startCatalog(t, catalog, fault.behaviour), conformance.Options{Only: only, Keep: true}).Results {
+				if r.Status != conformance.Fail {
+					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+				}
+			}
+		})
+	}
+	for _, c := range conformance.CatalogCases() {
+		if !slices.Contains(covered, c.Operation+"/"+c.ID) {
+			t.Errorf("the case %s/%s finds no fault", c.Operation, c.ID)
+		}
+	}
+}
+
+// minimalCatalog lacks the features that the spec makes optional, and uses the forms of errors that the spec also allows.
+var minimalCatalog = firstOf(
+	on("createNamespace", firstOf(ignoreMembers("properties"), containing(`"namespace":\["\w*(",|[^\w"])`, respond(400)))),
+	on("updateProperties|planTableScan", respond(406)),
+	on("listTables|listViews", setQuery("")),
+	on("rename.*", when(func(c *call) bool {
+		return encode(object(c.body["source"])["namespace"]) != encode(object(c.body["destination"])["namespace"])
+	}, respond(406))),
+	containing(`"format-version":"?[13]|statistics|remove-schemas|"tag"|"overwrite"|/moved|-chosen|"name":"\w*[^\w"]`, func(*call) *response {
+		return &response{400, http.Header{"Content-Type": {"text/plain"}}, []byte("Bad request")}
+	}),
+	containing(`"conform\.[357]"`, respond(409)), // concurrent commits
+	on("loadView|replaceView", insteadOf(404, rewriteResponse(`^\{"error":(.*)\}`, "$1"))),
+	on("loadTable", func(c *call) *response {
+		a := rewriteResponse(`"conform.old"`, `"last-read":"`+time.Now().String()+`","conform.old"`)(c)
+		a.header = http.Header{"Content-Type": {"application/json;charset=utf-8"}} // no ETag
+		return a
+	}),
+)
+
+// Correct catalogs pass, and the run removes its namespaces.
+func TestCorrectCatalogs(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		behaviour behaviour
+		passes    int
+		coverage  string
+	}{
+		"complete": {firstOf(), 325, "33 of 35 operations, 25 of 25 updates, 9 of 9 requirements"},
+		"minimal":  {minimalCatalog, 230, "31 of 35 operations, 17 of 25 updates, 9 of 9 requirements"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			catalog := newFullCatalog(t)
+			report := runCatalog(t, startCatalog(t, catalog, test.behaviour), conformance.Options{})
+			for _, r := range report.Results {
+				if r.FailsRun() || r.Status == conformance.Inconclusive {
+					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+				}
+			}
+			if grade := report.Grades()[0]; report.Summary().Pass < test.passes || !strings.Contains(grade.Coverage, test.coverage) {
+				t.Errorf("%+v, %v; want %d passes and %s", report.Summary(), grade, test.passes, test.coverage)
+			}
+			if left := serve(catalog, httptest.NewRequest("GET", "/v1/namespaces", nil)).body; bytes.Contains(left, []byte("conform")) || report.Leftovers != nil {
+				t.Errorf("namespaces: %s, leftovers: %q", left, report.Leftovers)
+			}
+		})
+	}
+}
