@@ -27,9 +27,9 @@ type Server struct {
 	Temp string
 }
 
-// Command returns the command that starts the server.
+// Command returns the command that starts the server on 127.0.0.1. LoopbackServer is a class of the Maven project.
 func (s Server) Command() *exec.Cmd {
-	cmd := exec.Command("java", "-Xmx1g", "-cp", s.ClassPath, "org.apache.iceberg.rest.RESTCatalogServer")
+	cmd := exec.Command("java", "-Xmx1g", "-cp", s.ClassPath, "org.apache.iceberg.rest.LoopbackServer")
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + s.Temp, "LC_ALL=C.UTF-8",
 		"CATALOG_REST_PORT=" + strconv.Itoa(s.Port),
