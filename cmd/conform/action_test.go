@@ -66,6 +66,11 @@ func TestAction(t *testing.T) {
 		t.Errorf("the job summary is %q, %v", text, err)
 	}
 
+	output, err = run("export SUITE=catalog CONFORM_ONLY=getConfig/schema\n" + steps[1].Run)
+	if err == nil || !strings.Contains(output, "::error title=conform getConfig/schema::response 200, /defaults") {
+		t.Errorf("the catalog suite: %v: %s", err, output)
+	}
+
 	program := filepath.Join(release, "conform_"+runtime.GOOS+"_"+runtime.GOARCH)
 	if err := os.WriteFile(program, []byte("changed"), 0o600); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-# Tests the Idempotency-Key support of an Iceberg REST server:
+# Tests the Idempotency-Key support or the catalog of an Iceberg REST server:
 #
 #   - uses: onceberg/onceberg/deploy/conform@main
 #     with:
@@ -8,12 +8,15 @@
 #       CONFORM_BASELINE: known-problems.txt
 #
 # Each option of conform is an environment variable; see docs/conformance.md.
-name: Iceberg REST idempotency conformance
-description: Tests whether an Iceberg REST server applies each request with an Idempotency-Key once
+name: Iceberg REST conformance
+description: Tests whether an Iceberg REST server follows the specification
 inputs:
   url:
     description: URL of the server that clients are configured with, without /v1
     required: true
+  suite:
+    description: keys for the Idempotency-Key header, or catalog for the other parts of the specification
+    default: keys
   version:
     description: Release of conform, such as v1.2.3
     default: latest
@@ -30,6 +33,11 @@ runs:
       run: |
         export CONFORM_ANNOTATIONS=true CONFORM_MARKDOWN="$GITHUB_STEP_SUMMARY"
         export CONFORM_WAIT_READY="${CONFORM_WAIT_READY:-1m}"
-        "$RUNNER_TEMP/conform"
+        case "${SUITE:-keys}" in
+          keys) "$RUNNER_TEMP/conform" ;;
+          catalog) "$RUNNER_TEMP/conform" catalog ;;
+          *) echo "the input suite must be keys or catalog" >&2; exit 2 ;;
+        esac
       env:
+        SUITE: ${{ inputs.suite }}
         CONFORM_URL: ${{ inputs.url }}
