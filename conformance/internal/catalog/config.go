@@ -1,13 +1,16 @@
 package catalog
 
 import (
-	"fmt"
+	"bytes"
+	"cmp"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/generated"
 )
 
@@ -56,21 +59,55 @@ func testEndpointFormat(r *caseRun) {
 			r.failf("the endpoint %q is not a method, one space and a path", endpoint)
 		}
 		for _, op := range generated.Operations {
-			if simplify(endpoint) == simplify(op.Endpoint()) && !slices.Contains(endpoints, op.Endpoint()) {
+			if strings.Contains(op.Path, "{prefix}") && simplify(endpoint) == simplify(op.Endpoint()) && !slices.Contains(endpoints, op.Endpoint()) {
 				r.failf("clients do not recognize the endpoint %q; want %q", endpoint, op.Endpoint())
 			}
 		}
 	}
 }
 
-// testEndpointsExist calls each advertised operation for a missing namespace, or with an incomplete body.
 func testEndpointsExist(r *caseRun) {
-	var missing []string
-	namespace := rest.NamespacePath(r.NewNamespaceName())
-	r.OnResponse = nil // the responses of a router belong to no operation
+	missing := slices.DeleteFunc(slices.Clone(r.missingOperations()), func(id string) bool { return !r.Client.Advertises(generated.FindOperation(id)) })
+	r.end(r.routes.err)
+	switch {
+	case len(missing) == 0:
+	case r.Client.Config.Endpoints == nil:
+		r.failf("the configuration has no endpoints, so clients expect these operations, which the server lacks: %s", strings.Join(missing, ", "))
+	default:
+		r.failf("the server advertises operations that it lacks: %s", strings.Join(missing, ", "))
+	}
+}
+
+// routeProbe contains the operations for which the server has no handler.
+type routeProbe struct {
+	once    sync.Once
+	missing []string
+	err     error // of the first request without a response
+}
+
+// missingOperations returns the operations that the run may call, but the server lacks. The first call of a run sends
+// a request to each operation, for a missing namespace or with an incomplete body.
+func (r *caseRun) missingOperations() []string {
+	r.routes.once.Do(func() { r.WithChild("routes", r.routes.probe) })
+	return r.routes.missing
+}
+
+func (p *routeProbe) probe(s *runner.Session) {
+	send := func(q rest.Request) rest.Response {
+		got := s.Send(q, rest.SendOptions{})
+		p.err = cmp.Or(p.err, got.Err)
+		return got
+	}
+	namespace := rest.NamespacePath(s.NewNamespaceName())
+	// A 404 proves a missing handler only if the server has different responses for unknown paths and missing resources.
+	unknownPath := send(get(namespace + "/conform-unknown"))
+	isLikeUnknownPath := func(got rest.Response) bool {
+		return got.Status == http.StatusNotFound && got.Status == unknownPath.Status && bytes.Equal(got.Body, unknownPath.Body)
+	}
+	isDistinct := !isLikeUnknownPath(send(get(namespace)))
 	for _, op := range generated.Operations {
 		template, hasPrefix := strings.CutPrefix(op.Path, "/v1/{prefix}")
-		if !hasPrefix || !r.Client.Advertises(op) {
+		if !hasPrefix || s.RequireAdvertised(op.ID) != nil {
 			continue
 		}
 		template = strings.Replace(template, "/namespaces/{namespace}", namespace, 1)
@@ -78,12 +115,9 @@ func testEndpointsExist(r *caseRun) {
 		if op.Method == http.MethodPost {
 			q.Body = members{}
 		}
-		got := r.Send(q, rest.SendOptions{})
-		if r.end(got.Err); isMissingRoute(op, got) {
-			missing = append(missing, fmt.Sprintf("%s (%d)", op.ID, got.Status))
+		if got := send(q); got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented ||
+			isDistinct && op.Method != http.MethodHead && isLikeUnknownPath(got) {
+			p.missing = append(p.missing, op.ID)
 		}
-	}
-	if len(missing) > 0 {
-		r.failf("by the configuration, clients expect operations that the server lacks: %s", strings.Join(missing, ", "))
 	}
 }

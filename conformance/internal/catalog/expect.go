@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"net/http"
@@ -9,13 +10,12 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/runtime"
 )
 
 // caseRun is the execution of a case.
 type caseRun struct {
 	*runner.Session
-	log *responseLog
+	*sharedState
 	// minorProblem is the result of the case if it finds no other problem.
 	minorProblem error
 }
@@ -46,18 +46,17 @@ func (r *caseRun) send(q rest.Request) rest.Response {
 	switch {
 	case got.Status == http.StatusNotAcceptable && slices.Contains(mayBeUnsupported, op.ID):
 		r.skipf("the server does not support this use of %s (406)", op.ID)
-	case !r.Client.Advertises(op) && isMissingRoute(op, got):
-		r.skipf("the server neither advertises nor implements %s", op.ID)
+	case got.Status >= http.StatusNotFound && slices.Contains(r.missingOperations(), op.ID):
+		r.skipMissing(op.ID)
 	case got.Err != nil, got.Status == http.StatusServiceUnavailable, got.IsCallerSpecific() && got.Status != http.StatusForbidden:
 		r.end(fmt.Errorf("%s gets no final response: %v", op.ID, got))
 	}
 	return got
 }
 
-// isMissingRoute reports whether the response shows that the server has no handler for the operation.
-func isMissingRoute(op *runtime.Operation, got rest.Response) bool {
-	return got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented ||
-		got.Status == http.StatusNotFound && op.Method != http.MethodHead && rest.DecodeJSON(got.Body) == nil
+// skipMissing skips a case that needs an operation without a handler, so that this fault fails only one case.
+func (r *caseRun) skipMissing(operation string) {
+	r.skipf("the server lacks %s; see getConfig/endpoints-exist", operation)
 }
 
 // prepare sends a request that is not under test. If it fails, the case is inconclusive.
@@ -150,6 +149,8 @@ func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
 		r.failf("%s accepts the invalid request: %s", q.Operation().ID, change)
 	case change != "":
 		r.expectNoChange(got, change)
+	case got.Field("error", "type") == "CommitStateUnknownException" && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")):
+	// The request could be the retry of an applied commit, whose files the client would delete after a 4xx.
 	case !got.Refused():
 		r.notef(quality, "the invalid request changes nothing, but gets %v; want 4xx", got)
 	}

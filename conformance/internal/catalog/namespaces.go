@@ -19,7 +19,7 @@ var namespaceCases = []definition{
 		r.refuse(rest.CreateNamespaceRequest(name, map[string]string{"conform.new": "1"}), alreadyExists)
 		r.expectProperties(name, `{"conform.new":null}`)
 	}),
-	newCase("createNamespace/nested", must, "parameter namespace", "a nested namespace is loaded with the separator %1F", func(r *caseRun) {
+	newCase("createNamespace/nested", must, "parameter namespace", "a nested namespace is loaded with the advertised separator", func(r *caseRun) {
 		child := r.newChild(r.newNamespace(), "child")
 		r.expectNamespace(r.succeed(get(rest.NamespacePath(child))), child)
 	}),
@@ -33,14 +33,11 @@ var namespaceCases = []definition{
 		name := r.newNamespace()
 		r.expectNamespace(r.succeed(get(rest.NamespacePath(name))), name)
 	}),
-	newCase("loadNamespaceMetadata/separator", must, "parameter namespace", "the advertised separator works", func(r *caseRun) {
-		separator := r.Client.Config.Property("namespace-separator")
-		if separator == "" || strings.Contains(separator, "/") {
-			r.skipf("the server advertises no namespace-separator")
-			return
-		}
+	newCase("loadNamespaceMetadata/separator", must, "parameter namespace", "%1F works besides the advertised separator", func(r *caseRun) {
 		child := r.newChild(r.newNamespace(), "child")
-		r.expectNamespace(r.succeed(get(strings.ReplaceAll(rest.NamespacePath(child), "%1F", separator))), child)
+		q := get(rest.NamespacePath(child))
+		q.UnitSeparator = true
+		r.expectNamespace(r.succeed(q), child)
 	}),
 	newCase("namespaceExists/exists", must, "response 204", "HEAD finds an existing namespace", func(r *caseRun) {
 		r.succeed(head(rest.NamespacePath(r.newNamespace())))

@@ -211,7 +211,22 @@ func (r *caseRun) watch(objects ...*object) func() string {
 		return state
 	}
 	before := read()
-	return func() string { return strings.TrimPrefix(rest.JSONDifference("", before, read()), "/") }
+	return func() string {
+		after := read()
+		for _, o := range objects {
+			label := fmt.Sprintf("%s %q", o.kind, o.name)
+			switch d := rest.JSONDifference("/metadata", before[o.name], after[o.name]); {
+			case d == "":
+			case before[o.name] == nil:
+				return label + " now exists"
+			case after[o.name] == nil:
+				return label + " can no longer be loaded"
+			default:
+				return label + ", " + d
+			}
+		}
+		return ""
+	}
 }
 
 // stableMembers removes the parts of metadata that a server may change without a request to do so.

@@ -22,8 +22,6 @@ const maxViolations = 8 // in a finding
 
 // responseLog collects the violations of the spec's schemas during a run.
 type responseLog struct {
-	started sync.Map // the runner.Description of each case that has started
-
 	mu         sync.Mutex
 	operations map[string]*operationLog // by operationId
 }
@@ -70,9 +68,13 @@ func (r *caseRun) testSchema(operation string) {
 		r.end(err)
 		return
 	}
+	if slices.Contains(r.missingOperations(), operation) {
+		r.skipMissing(operation)
+		return
+	}
 	for i, d := range definitions() {
-		if _, started := r.log.started.Load(d.Description); d.Operation == operation && !started && r.Ctx.Err() == nil {
-			r.WithChild(strconv.Itoa(i), func(child *runner.Session) { _ = d.runIn(child, r.log) })
+		if _, started := r.started.Load(d.Description); d.Operation == operation && !started && r.Ctx.Err() == nil {
+			r.WithChild(strconv.Itoa(i), func(child *runner.Session) { _ = d.runIn(child, r.sharedState) })
 		}
 	}
 	r.log.mu.Lock()

@@ -23,18 +23,21 @@ var stagedCases = []definition{
 	}),
 	newCase("updateTable/assert-create-met", must, "schema AssertCreate", "a commit creates a staged table", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
-		r.expectApplied(o, r.succeed(o.stagedCommit(setProperty)), hasProperty)
-		r.expectStored(o, hasColumns)
+		r.expectApplied(o, r.succeed(o.stagedCommit("")), hasColumns)
 	}).covering("assert-create"),
 	newCase("updateTable/assert-create-unmet", must, "schema AssertCreate", "a staged commit gets 409 if the table exists", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
 		r.tryFeature("a new table with the name of a staged one", o.createRequest(""))
-		r.refuse(o.stagedCommit(setProperty), refusal{http.StatusConflict, slices.Concat(commitFailed.types, alreadyExists.types), should}, o)
+		r.refuse(o.stagedCommit(""), refusal{http.StatusConflict, slices.Concat(commitFailed.types, alreadyExists.types), should}, o)
 	}).covering("assert-create"),
 	newCase("updateTable/assign-uuid", must, "schema AssignUUIDUpdate", "a staged table gets the UUID of its commit", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
-		r.expectApplied(o, r.prepare(o.stagedCommit(setProperty)), o.identity())
+		r.expectApplied(o, r.prepare(o.stagedCommit("")), o.identity())
 	}).covering("assign-uuid"),
+	newCase("updateTable/staged-properties", must, "", "one commit creates a staged table and changes its properties", func(r *caseRun) {
+		o := r.stage(r.newName(rest.Tables))
+		r.expectApplied(o, r.succeed(o.stagedCommit(setProperty)), hasProperty)
+	}),
 	newCase("updateTable/staged-snapshot", must, "", "one commit creates a staged table and its first snapshot", func(r *caseRun) {
 		o := r.stage(r.newTableWithSnapshots(1).sibling(rest.Tables, "two"))
 		r.expectApplied(o, r.succeed(o.stagedCommit(appendSnapshot(1))), isAtSnapshot(1))

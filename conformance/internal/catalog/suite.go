@@ -83,22 +83,29 @@ func Descriptions() (all []runner.Description) {
 	return all
 }
 
+// sharedState is the state that the cases of one run share.
+type sharedState struct {
+	started sync.Map // the runner.Description of each case that has started
+	log     responseLog
+	routes  routeProbe
+}
+
 // Cases returns all cases for one run.
 func Cases() (cases []runner.Case) {
-	log := &responseLog{operations: map[string]*operationLog{}}
+	shared := &sharedState{log: responseLog{operations: map[string]*operationLog{}}}
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
 			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: d.ID == SchemaCase,
-			Run: func(s *runner.Session) error { return d.runIn(s, log) },
+			Run: func(s *runner.Session) error { return d.runIn(s, shared) },
 		})
 	}
 	return cases
 }
 
-func (d definition) runIn(s *runner.Session, log *responseLog) error {
-	log.started.Store(d.Description, true)
-	s.OnResponse = log.check
-	r := &caseRun{Session: s, log: log}
+func (d definition) runIn(s *runner.Session, shared *sharedState) error {
+	shared.started.Store(d.Description, true)
+	s.OnResponse = shared.log.check
+	r := &caseRun{Session: s, sharedState: shared}
 	d.run(r)
 	return cmp.Or(r.Err, r.minorProblem)
 }

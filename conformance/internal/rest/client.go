@@ -13,6 +13,7 @@ import (
 	"net/http/httptrace"
 	"path"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/generated"
@@ -62,6 +63,7 @@ type Request struct {
 	Body                any
 	NoPrefix            bool   // the operation has no prefix in its path
 	IfNoneMatch         string // an ETag; optional
+	UnitSeparator       bool   // keep %1F between the levels of a namespace, even if the server advertises another separator
 }
 
 // RawBody is a Request.Body that is sent without encoding.
@@ -117,6 +119,9 @@ func (s *Client) Path(r Request) string {
 	text += r.Path
 	if r.Query != "" {
 		text += "?" + r.Query
+	}
+	if separator := s.Config.Property("namespace-separator"); separator != "" && !r.UnitSeparator {
+		return strings.ReplaceAll(text, "%1F", separator)
 	}
 	return text
 }

@@ -19,7 +19,7 @@ func NamespacePath(name string) string {
 	for _, level := range SplitNamespace(name) {
 		escaped = append(escaped, EscapeName(level))
 	}
-	return "/namespaces/" + strings.Join(escaped, "%1F") // all servers must accept this separator
+	return "/namespaces/" + strings.Join(escaped, "%1F") // Client.Path inserts the server's separator
 }
 
 // CreateNamespaceRequest returns a request that creates a namespace. The properties are optional.

@@ -57,6 +57,10 @@ func (s *Spec) Check(op *runtime.Operation, got rest.Response) []Violation {
 	if code, ok := member(body, "error")["code"].(json.Number); ok && !got.OK() && code.String() != strconv.Itoa(got.Status) {
 		violations = append(violations, Violation{"/error/code", "it differs from the status", false})
 	}
+	for i := range violations {
+		// The error page of a web server is no second fault, besides the 5xx that a case reports.
+		violations[i].Minor = violations[i].Minor || got.Status >= http.StatusInternalServerError
+	}
 	return violations
 }
 
@@ -87,6 +91,9 @@ func (s *Spec) validate(ref string, body any) (violations []Violation) {
 		pointer := ""
 		for _, name := range cause.InstanceLocation {
 			pointer += "/" + pointerEscaper.Replace(name)
+		}
+		if additional, ok := cause.ErrorKind.(*kind.AdditionalProperties); ok {
+			slices.Sort(additional.Properties) // equal violations need equal texts
 		}
 		if required, ok := cause.ErrorKind.(*kind.Required); ok {
 			for _, name := range required.Missing {

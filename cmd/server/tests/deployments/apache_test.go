@@ -3,6 +3,7 @@
 package deployments
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"errors"
@@ -68,6 +69,20 @@ func TestApache(t *testing.T) {
 	for pattern := range passing {
 		t.Errorf("%s is a known failure, but passes", pattern)
 	}
+}
+
+// TestApacheCatalog guards the catalog suite against false reports: Apache's server may fail only the cases of a baseline,
+// whose entries were compared with the specification.
+func TestApacheCatalog(t *testing.T) {
+	text, err := os.ReadFile("testdata/apache-catalog.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	baseline, err := conformance.ReadBaseline(bytes.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	conformance.TestCatalog(t, conformance.Target{URL: startApache(t, 30*time.Second).URL()}, conformance.Options{Baseline: baseline})
 }
 
 func writeHTML(t *testing.T, report *conformance.Report) {

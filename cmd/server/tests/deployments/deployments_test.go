@@ -72,6 +72,33 @@ func TestDeployments(t *testing.T) {
 	}
 }
 
+// TestCatalog runs the catalog suite on each database. With three servers, concurrent requests reach different servers.
+func TestCatalog(t *testing.T) {
+	t.Parallel()
+	for name, d := range map[string]deployment{
+		"sqlite": {sqlite, transactional, 1}, "postgres": {postgres, transactional, 3}, "mariadb": {mariadb, twoPhase, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			report, err := conformance.RunCatalog(t.Context(), conformance.Target{URL: d.start(t), Token: token}, conformance.Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Logf("%+v in %v: %v", report.Summary(), report.Duration, report.Grades())
+			for _, r := range report.Results {
+				// The server has no functions, and reads no table for a metrics report.
+				excused := strings.Contains(r.Operation, "Function") || r.Operation == "reportMetrics" && r.Level == conformance.Quality
+				if r.Status != conformance.Pass && !excused {
+					t.Error(describe(r))
+				}
+			}
+			if len(report.Leftovers) > 0 {
+				t.Errorf("leftovers: %q", report.Leftovers)
+			}
+		})
+	}
+}
+
 // skipped contains the operations for which the suite skips a case, by case. It skips all cases of
 // fetchScanTasks.
 var skipped = map[string][]string{

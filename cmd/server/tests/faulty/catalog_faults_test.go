@@ -31,6 +31,7 @@ var protocolFaults = []catalogFault{
 	{"writes IDs as strings", "loadTable/schema", on("loadTable", rewriteResponse(`"id":(\d+)`, `"id":"$1"`))},
 	{"advertises endpoints without the prefix", "getConfig/endpoint-format", on("getConfig", rewriteResponse(`/\{prefix\}`, ""))},
 	{"advertises an operation without a handler", "getConfig/endpoints-exist", on("renameView", respond(501))},
+	{"responds to an advertised operation as to an unknown path", "getConfig/endpoints-exist", on("renameView", func(*call) *response { return unknownPath() })},
 	{"fails on an invalid token", "listNamespaces/invalid-token",
 		when(func(c *call) bool { return principals[c.Header.Get("Authorization")] == "" }, respond(500))},
 	{"fails on an unknown warehouse", "getConfig/missing-warehouse", when(func(c *call) bool { return c.URL.Query().Has("warehouse") }, respond(500))},
@@ -57,7 +58,8 @@ var namespaceFaults = []catalogFault{
 	{"needs the properties of a namespace", "createNamespace/create", on("createNamespace", needs("properties"))},
 	{"returns only the last level of a namespace", "createNamespace/nested|listNamespaces/parent", rewriteResponse(`\["conform_\w+",`, "[")},
 	{"returns no name of a namespace", "loadNamespaceMetadata/load", on("loadNamespaceMetadata", rewriteResponse(`"conform_\w+"`, ""))},
-	{"advertises a separator that it does not accept", ".*/separator",
+	{"refuses %1F in paths", ".*/separator", when(func(c *call) bool { return strings.Contains(c.URL.Path, "\x1f") }, respond(400))},
+	{"advertises a separator that it does not accept", "createNamespace/nested",
 		on("getConfig", func(*call) *response {
 			return jsonResponse(`{"defaults":{},"overrides":{"namespace-separator":"%2E"}}`)
 		})},
@@ -88,7 +90,7 @@ var objectFaults = []catalogFault{
 	{"creates a table for an invalid request", "createTable/invalid-.*", on("createTable", insteadOf(400, editRequest(func(c *call) {
 		c.body = members{"name": c.body["name"], "schema": members{"type": "struct", "fields": []any{}}}
 	})))},
-	{"ignores stage-create", "createTable/staged|.*/assert-create-met|.*/staged-snapshot", ignoreMembers("stage-create")},
+	{"ignores stage-create", "createTable/staged|.*/staged-(snapshot|properties)", ignoreMembers("stage-create")},
 	{"cannot register", "registerTable/register|registerView/register", on("register.*", respond(500))},
 	{"registers objects as read-only", "register.*/commit-afterwards", on(commits, containing(`"registered"`, respond(400)))},
 	{"registers another file than the requested one", ".*/invalid-file", rewrite(`\.missing\.metadata\.json`, "")},
@@ -104,7 +106,7 @@ var objectFaults = []catalogFault{
 
 func commitFaults() []catalogFault {
 	faults := []catalogFault{
-		{"finds each requirement unmet", ".*-met", containing(`"requirements":\[\{.*"conform.new"`, respond(409))},
+		{"finds each requirement unmet", ".*-met", containing(`"requirements":\[\{.*"set-properties"`, respond(409))},
 		{"ignores a null snapshot ID", ".*/assert-ref-null-unmet", containing(`"snapshot-id":null`, ignore("assert-ref-snapshot-id"))},
 		{"checks only the first requirement", ".*/second-requirement-unmet", rewrite(`("requirements":\[\{[^}]*\})[^]]*`, "$1")},
 		{"ignores unknown updates and requirements", "(" + commits + ")/unknown-.*", ignore("conform-unknown", "assert-conform-unknown")},

@@ -48,10 +48,13 @@ func startCatalog(t *testing.T, catalog http.Handler, b behaviour) string {
 			a.send(w)
 		})
 	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { unknownPath().send(w) })
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	return server.URL
 }
+
+func unknownPath() *response { return errorResponse(404, "NotFound", "Unknown path") }
 
 func decode(text string) (object members) {
 	decoder := json.NewDecoder(strings.NewReader(text))
