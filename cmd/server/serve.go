@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/signal"
-	"runtime"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -24,11 +23,11 @@ func newServeCommand(file *string) *cobra.Command {
 		Example: "  server serve --listen 127.0.0.1:0 --idempotency.enabled",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			defer runtime.KeepAlive(enlargeHeap())
 			s, err := loadSettings(cmd, *file)
 			if err != nil {
 				return err
 			}
+			configureGC(s)
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			log := newLogger(s, cmd.ErrOrStderr())
@@ -53,11 +52,6 @@ func newServeCommand(file *string) *cobra.Command {
 		},
 	}
 }
-
-// enlargeHeap returns memory that the caller must keep but not use. Go collects garbage when the heap has doubled. Without
-// this memory, the heap has only about 5 MB, so small commits would cause several collections per second. The operating
-// system provides memory at the first use, so the returned memory itself needs none.
-func enlargeHeap() []byte { return make([]byte, 32<<20) }
 
 // run serves requests until ctx is done, and then stops the server. Before it stops the server, it
 // calls stopSignals, so that a second signal ends the process at once.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/auth"
 	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/work"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
@@ -142,12 +143,16 @@ func newHandler(s *settings.Settings, sv *server) (http.Handler, error) {
 	e := newRouter(sv.log)
 	sv.health.addRoutes(e)
 	e.GET("/metrics", echo.WrapHandler(sv.telemetry.metricsHandler()))
+	limit := work.NewLimit(s.MaxWork)
 	for _, route := range generated.Routes(sv.api(s), sv.guard) {
 		id := route.Operation.ID
-		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(route.Handler),
+		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(limit.Handler(route.Handler, s.Limits.MaxBody(id))),
 			metrics.measure(id), refuseWebPages(s), sv.authenticate(id))
 	}
-	return e, nil
+	if !s.CompressResponses {
+		return e, nil
+	}
+	return compressResponses(e)
 }
 
 // serve handles requests until stop is called. Then it returns nil.

@@ -53,6 +53,7 @@ func (s *Settings) serverKeys() []Key {
 			durationValue{&s.ShutdownTimeout, time.Millisecond, day},
 			"how long running requests may take to finish when the server stops",
 		},
+		{"compress-responses", "true", boolValue{&s.CompressResponses}, "whether large responses are compressed with gzip for clients that accept it"},
 		{"tls.cert", "", stringValue{&s.TLS.Cert, "file"}, "PEM file with the certificate chain; with tls.key, serves HTTPS"},
 		{"tls.key", "", stringValue{&s.TLS.Key, "file"}, "PEM file with the certificate's private key"},
 		{"log.level", "info", choiceValue{&s.Log.Level, []string{"debug", "info", "warn", "error"}}, "lowest level that is logged"},
@@ -79,6 +80,11 @@ func (s *Settings) serverKeys() []Key {
 			"limits.large-body", "16 MiB",
 			sizeValue{&s.Limits.LargeBody, 1 << 30},
 			"largest body of requests that create or change tables or views, or plan scans",
+		},
+		{
+			"limits.work", "128 MiB",
+			sizeValue{&s.MaxWork, 1 << 40},
+			"largest total size of the request bodies and metadata in progress; further large requests wait briefly and then get 503",
 		},
 	}
 }

@@ -19,16 +19,18 @@ import (
 // Settings is the configuration of a server. Load sets every field and makes the paths of
 // files and folders absolute. [Keys] describes the fields.
 type Settings struct {
-	Listen          string
-	AllowedHosts    []string
-	ShutdownTimeout time.Duration
-	Limits          limits.Limits
-	TLS             struct{ Cert, Key string }
-	Auth            Auth
-	Log             struct{ Level, Format string }
-	Tracing         struct{ Endpoint string }
-	DataFolder      string
-	Catalog         struct {
+	Listen            string
+	AllowedHosts      []string
+	ShutdownTimeout   time.Duration
+	Limits            limits.Limits
+	MaxWork           int64
+	CompressResponses bool
+	TLS               struct{ Cert, Key string }
+	Auth              Auth
+	Log               struct{ Level, Format string }
+	Tracing           struct{ Endpoint string }
+	DataFolder        string
+	Catalog           struct {
 		SQL                SQL
 		Warehouse          string
 		IO                 map[string]string

@@ -1,0 +1,85 @@
+package work_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/work"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+const megabyte = 1 << 20
+
+// request describes the work of a request.
+type request struct {
+	body, metadata int64
+	chunked        bool
+	slowReader     bool // the client waits while it reads the response; otherwise the handler waits
+}
+
+// serve returns the error of the handler. The request ends when done is closed.
+func (q request) serve(t *testing.T, limit *work.Limit, done <-chan struct{}) (err error) {
+	body := bytes.NewReader(make([]byte, q.body))
+	r := httptest.NewRequest(http.MethodPost, "/", body)
+	if q.chunked {
+		r.ContentLength = -1
+	}
+	limit.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, err = io.ReadAll(r.Body); err == nil {
+			err = work.Reserve(r.Context(), q.metadata)
+		}
+		if q.slowReader {
+			io.WriteString(w, "{")
+		}
+		<-done
+	}), megabyte).ServeHTTP(recorder{httptest.NewRecorder()}, r)
+	if body.Len() > 0 {
+		t.Errorf("%+v: the client could not send its whole body", q)
+	}
+	return err
+}
+
+type recorder struct{ http.ResponseWriter }
+
+func (recorder) SetReadDeadline(time.Time) error { return nil }
+
+func TestLimit(t *testing.T) {
+	t.Parallel()
+	for _, large := range []request{
+		{body: megabyte},
+		{body: 5 * megabyte},
+		{body: 100_000, chunked: true},
+		{metadata: megabyte},
+		{body: megabyte, metadata: megabyte, slowReader: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			limit, later, atOnce := work.NewLimit(4*megabyte), make(chan struct{}), make(chan struct{})
+			close(atOnce)
+			for range 2 {
+				go func() {
+					if err := large.serve(t, limit, later); err != nil {
+						t.Errorf("%+v within the limit: %v", large, err)
+					}
+				}()
+			}
+			synctest.Wait()
+			if err := (request{body: 1000, metadata: 1000, chunked: true}).serve(t, limit, atOnce); err != nil {
+				t.Errorf("a small request: %v", err)
+			}
+			refusal, refused := errors.AsType[*runtime.Error](large.serve(t, limit, atOnce))
+			if refused == large.slowReader || refused && (refusal.Status != 503 || refusal.RetryAfter == 0) {
+				t.Errorf("%+v beyond the limit: %v", large, refusal)
+			}
+			time.AfterFunc(time.Second, func() { close(later) })
+			if err := large.serve(t, limit, later); err != nil {
+				t.Errorf("%+v does not wait: %v", large, err)
+			}
+		})
+	}
+}
