@@ -48,6 +48,7 @@ func WithArgument[S, T any](
 // each type of requirement and each action of an update. The noun is "table" or "view".
 func ParseCommit[S any](noun string, body []byte, requirements, updates map[string]StepParser[S]) (*Commit[S], error) {
 	r := ReadRequest("commit request", body)
+	r.checkJavaLimits()
 	commit := &Commit[S]{
 		Requirements: readSteps(r, "requirements", "type", "Unknown requirement type for a "+noun, requirements),
 		Updates:      readSteps(r, "updates", "action", "Unknown update action for a "+noun, updates),
@@ -106,6 +107,7 @@ type CreateRequest struct {
 
 // ReadCreateRequest reads the common part of a request.
 func ReadCreateRequest(r *Reader) CreateRequest {
+	r.checkJavaLimits()
 	request := CreateRequest{
 		Name:       r.String("name"),
 		Location:   ReadOr(r, "location", rawjson.AsString, ""),

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
@@ -146,6 +147,26 @@ func (l *List[ID]) WriteTo(object *rawjson.Object, name string) {
 	}
 }
 
+// Check returns the first error of check for the text of an item. The name describes the list in the error.
+func (l *List[ID]) Check(name string, check func(rawjson.Value) error) error {
+	for i, item := range l.Items() {
+		if err := check(item.Text); err != nil {
+			return fmt.Errorf("%s[%d]: %w", name, i, err)
+		}
+	}
+	return nil
+}
+
+// CheckUnique returns an error if two items have the same ID. The name describes the list in the error.
+func (l *List[ID]) CheckUnique(name string) error {
+	for _, item := range l.Items() {
+		if len(l.positionsOf(item.ID)) > 1 {
+			return fmt.Errorf("%s: duplicate ID %v", name, item.ID)
+		}
+	}
+	return nil
+}
+
 // Elements visits the texts of the items, for [rawjson.Object.Pack].
 func (l *List[ID]) Elements(yield func(*rawjson.Value) bool) {
 	for i := range l.Items() {
@@ -214,7 +235,9 @@ func (l *NumberedList) AssignID(
 	}
 	id, known := l.ids[key]
 	if !known || !l.Has(id) {
-		id = max(l.next, minimum)
+		if id = max(l.next, minimum); id > math.MaxInt32 {
+			return 0, false, fault.New(fault.Invalid, "Cannot assign an ID after %d", math.MaxInt32)
+		}
 		l.ids[key], l.next, isNew = id, id+1, true
 	}
 	l.Last = &id

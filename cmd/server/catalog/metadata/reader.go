@@ -46,6 +46,25 @@ func (r *Reader) Fail(format string, args ...any) {
 // Has reports whether a member exists and is not null.
 func (r *Reader) Has(name string) bool { return r.Object.Get(name) != nil }
 
+// RefuseNull records an error if one of the members is null. Java reads some optional members only if they are absent
+// or have a value.
+func (r *Reader) RefuseNull(names ...string) {
+	for _, name := range names {
+		if r.Object.Has(name) && !r.Has(name) {
+			r.Fail("field %s: must not be null", name)
+		}
+	}
+}
+
+// checkJavaLimits records an error if Java could not parse metadata with a part of the object.
+func (r *Reader) checkJavaLimits() {
+	for name, value := range r.Object.All() {
+		if err := rawjson.CheckJavaLimits(value); err != nil {
+			r.Fail("field %s: %w", name, err)
+		}
+	}
+}
+
 // Read reads a required member with a function such as [rawjson.AsInt64].
 func Read[T any](r *Reader, name string, read func(rawjson.Value) (T, error)) T {
 	if !r.Has(name) {

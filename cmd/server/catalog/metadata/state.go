@@ -12,6 +12,8 @@
 package metadata
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -45,8 +47,27 @@ func ReadState(r *Reader, uuidName string) State {
 		UUID:       ReadOr(r, uuidName, rawjson.AsString, ""),
 		Location:   r.String("location"),
 		Properties: ReadOr(r, "properties", rawjson.SplitObject, &rawjson.Object{}),
-		Schemas:    ReadNumberedList(r, "schemas", "schema-id"),
+		Schemas:    &NumberedList{List: *ReadList(r, "schemas", "schema-id", readSchemaID)},
 	}
+}
+
+// readSchemaID reads the ID of a schema. As in Java, a missing ID is 0.
+func readSchemaID(text rawjson.Value) (int, error) {
+	if text == nil {
+		return 0, nil
+	}
+	return rawjson.AsInt32(text)
+}
+
+// CheckFile returns an error if Java cannot read the location, the properties or the schemas.
+func (s *State) CheckFile() error {
+	if s.Location == "" {
+		return errors.New("location: must not be empty")
+	}
+	if _, err := rawjson.AsStringObject(s.Properties.Text()); err != nil {
+		return fmt.Errorf("properties: %w", err)
+	}
+	return cmp.Or(s.Schemas.CheckUnique("schemas"), s.Schemas.Check("schemas", schemas.CheckStored))
 }
 
 // AssignUUID sets the UUID. It cannot change later, because clients use it to notice that a table was dropped and
@@ -109,12 +130,15 @@ func (s *State) BoolProperty(key string, defaultValue bool) bool {
 
 // IntProperty returns a property that must be an integer, or a default.
 func (s *State) IntProperty(key string, defaultValue int) (int, error) {
-	value := s.StringProperty(key, strconv.Itoa(defaultValue))
-	n, err := strconv.Atoi(value)
+	value, err := rawjson.AsString(s.Properties.Get(key))
+	if err != nil {
+		return defaultValue, nil
+	}
+	n, err := strconv.ParseInt(value, 10, 32)
 	if err != nil {
 		return 0, fault.New(fault.Invalid, "Property %s must have integer value: %s", key, value)
 	}
-	return n, nil
+	return int(n), nil
 }
 
 // AddCheckedSchema adds a schema that was checked before. If an equal schema exists, it returns the ID of that schema.

@@ -85,6 +85,12 @@ func (o *Object) Get(name string) Value {
 	return nil
 }
 
+// Has reports whether a member exists, even if it is null.
+func (o *Object) Has(name string) bool {
+	_, ok := o.index[name]
+	return ok
+}
+
 // Set changes the value of a member. A new member is added at the end.
 func (o *Object) Set(name string, value Value) {
 	if i, ok := o.index[name]; ok {

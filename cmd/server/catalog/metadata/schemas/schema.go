@@ -1,14 +1,12 @@
 // Package schemas checks, compares and numbers the schemas of tables and views.
 //
 // A schema remains text, because its fields can have members that only newer engines know, and default values that are
-// too large for a float64. iceberg-go parses the text to check it.
+// too large for a float64. A new schema must be readable for Iceberg's Java library and for iceberg-go.
 package schemas
 
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -31,39 +29,68 @@ const (
 type Schema struct {
 	*iceberg.Schema
 	columns map[int]*Column
+	// names has the columns by their full names, and by names without "element" and "value" before the fields of a struct.
+	names          map[string]*Column
+	text           rawjson.Value
+	invalidDefault error
 }
 
-// Column is a field of a schema or of a nested struct, the element of a list, or the key or value of a map.
-type Column struct {
-	iceberg.NestedField
-	// Parent is the column that contains this column, or nil.
-	Parent *Column
-}
-
-// Parse parses a schema and checks it by the rules of the table spec, and by rules that only other Iceberg libraries
-// enforce.
+// Parse parses a new schema and checks it by the rules of the table spec, and by rules that only other Iceberg libraries
+// enforce. The caller stores [Schema.Text].
 func Parse(text rawjson.Value) (*Schema, error) {
-	s := &Schema{new(iceberg.Schema), map[int]*Column{}}
-	if err := json.Unmarshal(text, s.Schema); err != nil {
+	s, err := ParseStored(withFloatDefaults(rawjson.WithoutNulls(text)))
+	if err != nil {
+		return nil, err
+	}
+	if s.invalidDefault != nil {
+		return nil, s.invalidDefault
+	}
+	if columns := s.sortedColumns(); len(columns) > 0 && columns[0].ID < 0 {
+		return nil, fault.New(fault.Invalid, "Invalid schema: field %s has id %d", columns[0].Name, columns[0].ID)
+	}
+	if err := json.Unmarshal(s.text, new(iceberg.Schema)); err != nil {
 		return nil, fault.New(fault.Invalid, "Invalid schema: %w", err)
 	}
-	if s.addColumns(s.Fields(), nil, 0) > maxNames {
-		return nil, fault.New(fault.Invalid, "Invalid schema: the full names of all columns have more than %d bytes", maxNames)
+	return s, nil
+}
+
+// CheckStored returns an error if Java cannot read a schema in a metadata file.
+func CheckStored(text rawjson.Value) error {
+	s, err := ParseStored(text)
+	if err != nil {
+		return err
 	}
-	if _, err := iceberg.IndexByName(s.Schema); err != nil {
-		return nil, fault.New(fault.Invalid, "Invalid schema: %w", err)
+	return s.invalidDefault
+}
+
+// ParseStored parses a schema in a metadata file. It accepts invalid default values, so that a table with such a value
+// can still be used and repaired.
+func ParseStored(text rawjson.Value) (*Schema, error) {
+	invalid := func(err error) error { return fault.New(fault.Invalid, "Invalid schema: %w", err) }
+	object, err := rawjson.SplitObject(text)
+	if err != nil {
+		return nil, invalid(err)
 	}
-	for _, column := range s.sortedColumns() {
-		if column.ID < 0 || column.ID > math.MaxInt32 {
-			return nil, fault.New(fault.Invalid, "Invalid schema: field %s has id %d", column.Name, column.ID)
-		}
-		for _, value := range []any{column.InitialDefault, column.WriteDefault} {
-			if value != nil && !isValidDefault(column.Type, value) {
-				return nil, fault.New(fault.Invalid, "Invalid default for %s: cannot parse %v as a %s value", column.Name, value, column.Type)
-			}
-		}
+	d := new(decoder)
+	kind := member(d, object, "type", rawjson.AsString)
+	fields := member(d, object, "fields", rawjson.ArrayOf(d.readField))
+	id := optionalMember(d, object, "schema-id", rawjson.AsInt32)
+	identifiers := optionalMember(d, object, "identifier-field-ids", rawjson.ArrayOf(rawjson.AsInt32))
+	switch {
+	case d.err != nil:
+		return nil, invalid(d.err)
+	case kind != "struct":
+		return nil, invalid(fmt.Errorf("type must be struct, got %q", kind))
+	case lengthOfNames(fields, 0) > maxNames:
+		return nil, invalid(fmt.Errorf("the full names of all columns have more than %d bytes", maxNames))
 	}
-	for _, id := range s.IdentifierFieldIDs {
+	s := &Schema{columns: map[int]*Column{}, names: map[string]*Column{}, text: text, invalidDefault: d.invalidDefault}
+	if err := s.addColumns(fields, nil, ""); err != nil {
+		return nil, invalid(err)
+	}
+	s.addShortNames(fields, "", false)
+	s.Schema = iceberg.NewSchemaWithIdentifiers(id, append([]int{}, identifiers...), fields...)
+	for _, id := range identifiers {
 		if err := s.checkIdentifierField(id); err != nil {
 			return nil, err
 		}
@@ -71,52 +98,8 @@ func Parse(text rawjson.Value) (*Schema, error) {
 	return s, nil
 }
 
-// addColumns adds the fields, and all columns in them, to the index. It returns the total length of the full names of
-// these columns. prefix is the length of the parent's full name with the dot after it.
-func (s *Schema) addColumns(fields []iceberg.NestedField, parent *Column, prefix int) (totalLength int) {
-	for _, field := range fields {
-		column := &Column{field, parent}
-		s.columns[field.ID] = column
-		name := prefix + len(field.Name)
-		var nested []iceberg.NestedField
-		switch t := field.Type.(type) {
-		case *iceberg.StructType:
-			nested = t.FieldList
-		case *iceberg.ListType:
-			nested = []iceberg.NestedField{t.ElementField()}
-		case *iceberg.MapType:
-			nested = []iceberg.NestedField{t.KeyField(), t.ValueField()}
-		}
-		totalLength += name + s.addColumns(nested, column, name+len("."))
-	}
-	return totalLength
-}
-
-// Column returns the column with an ID, or nil.
-func (s *Schema) Column(id int) *Column { return s.columns[id] }
-
-func (s *Schema) sortedColumns() []*Column {
-	return slices.SortedFunc(maps.Values(s.columns), func(a, b *Column) int { return a.ID - b.ID })
-}
-
-// isValidDefault reports whether a default value has the JSON type that the spec requires for a column type. iceberg-go
-// accepts other values, but Java then cannot read the table.
-func isValidDefault(t iceberg.Type, value any) bool {
-	number, isNumber := value.(float64)
-	switch t.(type) {
-	case iceberg.BooleanType:
-		_, isBool := value.(bool)
-		return isBool
-	case iceberg.Int32Type, iceberg.Int64Type:
-		return isNumber && number == math.Trunc(number)
-	case iceberg.Float32Type, iceberg.Float64Type:
-		return isNumber
-	case iceberg.PrimitiveType:
-		_, isString := value.(string)
-		return isString
-	}
-	return true // iceberg-go checks nested types
-}
+// Text returns the schema as JSON.
+func (s *Schema) Text() rawjson.Value { return s.text }
 
 // checkIdentifierField returns an error if a column cannot be an identifier field.
 func (s *Schema) checkIdentifierField(id int) error {

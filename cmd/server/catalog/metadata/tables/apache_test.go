@@ -42,7 +42,7 @@ func TestCommitsOfDuckDB(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		result, err := commit.Apply(t.Context(), created, at(start), metadatatest.UUIDs())
+		result, err := commit.Apply(t.Context(), created, at(1_797_524_150_000), metadatatest.UUIDs())
 		if err != nil {
 			t.Fatalf("commit %d: %v", i, err)
 		}
@@ -147,7 +147,7 @@ var optionalMembers = []string{
 	`{"action":"set-properties","updates":null,"updated":{"a":"b"}}`,
 	`{"action":"remove-properties","removals":null,"removed":["owner"]}`,
 	`{"action":"set-location","location":"relative, or anything"}`,
-	`{"action":"remove-snapshots","snapshot-ids":[1,99]}`,
+	`{"action":"remove-snapshots","snapshot-ids":[2,99]}`,
 	`{"action":"remove-snapshot-ref","ref-name":"main"}`,
 }
 
@@ -155,7 +155,7 @@ var optionalMembers = []string{
 func TestOptionalMembers(t *testing.T) {
 	t.Parallel()
 	base := apply(t, build(t, `{"name":"t","schema":`+twoColumns+`,"properties":{"format-version":"3","owner":"x"}}`),
-		join(snapshotV3(1, 0, 1, start, 0, 0), setRef("main", 1, "")))
+		join(snapshotV3(1, 0, 1, start, 0, 0), snapshotV3(2, 0, 1, start, 0, 0), setRef("main", 1, "")))
 	for _, update := range optionalMembers {
 		absent, err := rawjson.Canonical([]byte(update))
 		if err != nil {

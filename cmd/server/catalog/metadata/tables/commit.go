@@ -96,22 +96,27 @@ var updates = map[string]metadata.StepParser[*state]{
 		return nil
 	}),
 
-	"set-statistics": metadata.WithArgument("statistics", readStatistics, func(s *state, file statisticsFile) error {
+	"set-statistics": metadata.WithArgument("statistics", withoutNulls(readStatistics), func(s *state, file statisticsFile) error {
 		return s.setStatistics(s.statistics, file)
 	}),
 	"remove-statistics": metadata.WithArgument("snapshot-id", rawjson.AsInt64, func(s *state, id int64) error {
 		return removeItems(s, s.statistics, id)
 	}),
-	"set-partition-statistics": metadata.WithArgument("partition-statistics", readPartitionStatistics, func(s *state, file statisticsFile) error {
+	"set-partition-statistics": metadata.WithArgument("partition-statistics", withoutNulls(readPartitionStatistics), func(s *state, file statisticsFile) error {
 		return s.setStatistics(s.partitionStatistics, file)
 	}),
 	"remove-partition-statistics": metadata.WithArgument("snapshot-id", rawjson.AsInt64, func(s *state, id int64) error {
 		return removeItems(s, s.partitionStatistics, id)
 	}),
-	"add-encryption-key": metadata.WithArgument("encryption-key", readEncryptionKey, (*state).addEncryptionKey),
+	"add-encryption-key": metadata.WithArgument("encryption-key", withoutNulls(readEncryptionKey), (*state).addEncryptionKey),
 	"remove-encryption-key": metadata.WithArgument("key-id", rawjson.AsString, func(s *state, id string) error {
 		return removeItems(s, s.keys, id)
 	}),
+}
+
+// withoutNulls returns a function that removes the members that are null before it reads a value.
+func withoutNulls[T any](read func(rawjson.Value) (T, error)) func(rawjson.Value) (T, error) {
+	return func(text rawjson.Value) (T, error) { return read(rawjson.WithoutNulls(text)) }
 }
 
 // removeItems removes the items that exist.
@@ -172,7 +177,8 @@ type Result struct {
 // If the commit was applied to the table before, Apply does not check its requirements; see [Result.Repeated].
 //
 // The error has one of these kinds:
-//   - [fault.CommitFailed]: a requirement is not met, or a snapshot was made for an older version of the table.
+//   - [fault.CommitFailed]: a requirement is not met, a snapshot was made for an older version of the table, or
+//     a ref points to a snapshot that the commit removes.
 //   - [fault.StateUnknown]: the commit was applied before, and later commits have undone a part of it.
 //   - [fault.Invalid] or [fault.IllegalArgument]: an update is invalid.
 //
@@ -182,8 +188,8 @@ func (c *Commit) Apply(ctx context.Context, current *Table, now time.Time, newUU
 	if err != nil {
 		return nil, err
 	}
-	s.newUUID, s.oldLocation = newUUID, s.Location
-	s.Now = max(now.UnixMilli(), s.lastUpdated, s.lastSnapshotLogTime()) // the clocks of servers and writers differ
+	s.newUUID, s.oldLocation, s.clock = newUUID, s.Location, now.UnixMilli()
+	s.Now = max(s.clock, s.lastUpdated, s.lastSnapshotLogTime()) // the clocks of servers and writers differ
 	if current != nil && c.isAppliedTo(s) {
 		return c.resultIfStillInEffect(ctx, s, current)
 	}
@@ -212,77 +218,4 @@ func (c *Commit) initialState(current *Table) (*state, error) {
 		}
 	}
 	return newState(version)
-}
-
-// buildResult checks the changed metadata and returns the new version of the table.
-func (s *state) buildResult(current *Table) (*Result, error) {
-	s.removeDanglingRefs()
-	if s.New || s.currentChanged || s.upgraded { // decoding the schema of each commit would take most of its time
-		if err := s.completeAndCheckCurrentParts(); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.trimSnapshotLog(); err != nil {
-		return nil, err
-	}
-	result := &Result{Changed: true, Moved: s.Location != s.oldLocation}
-	previous := ""
-	if current != nil {
-		var err error
-		previous = current.MetadataLocation
-		if result.Expired, err = s.addToMetadataLog(previous); err != nil {
-			return nil, err
-		}
-	}
-	s.lastUpdated = max(s.Now, s.lastSnapshotLogTime())
-	location, err := s.NextFileLocation(previous, s.newUUID())
-	if err != nil {
-		return nil, err
-	}
-	result.Table = s.toTable(location)
-	if s.upgraded { // the rules of the new version also apply to the old parts of the table
-		_, err = ParseFile(location, result.Table.Metadata)
-	}
-	return result, err
-}
-
-// completeAndCheckCurrentParts checks the current schema, spec and sort order. A commit may set them before it adds them,
-// so this must follow all updates. For a new table it adds what the commit may omit.
-func (s *state) completeAndCheckCurrentParts() error {
-	if s.New {
-		if s.Location == "" {
-			return fault.New(fault.IllegalArgument, "Invalid location: null")
-		}
-		if s.UUID == "" {
-			s.UUID = s.newUUID()
-		}
-		if s.specs.Len() == 0 {
-			s.specs.Add(0, rawjson.Value(`{"spec-id":0,"fields":[]}`))
-		}
-		if s.defaultOrder == 0 && !s.orders.Has(0) {
-			s.orders.Add(0, rawjson.Value(unsorted))
-		}
-	}
-	schema, err := s.schema()
-	if err != nil {
-		return err
-	}
-	if !s.specs.Has(s.defaultSpec) {
-		return fault.New(fault.IllegalArgument, "Cannot set default partition spec to unknown spec: %d", s.defaultSpec)
-	}
-	spec, err := parseSpec(s.specs.Find(s.defaultSpec))
-	if err == nil {
-		err = spec.checkSchema(schema)
-	}
-	if err != nil {
-		return err
-	}
-	if s.orders.Has(s.defaultOrder) {
-		_, err := parseOrder(s.orders.Find(s.defaultOrder), schema)
-		return err
-	}
-	if s.defaultOrder != 0 { // other writers may omit order 0, which is unsorted
-		return fault.New(fault.IllegalArgument, "Cannot set default sort order to unknown sort order: %d", s.defaultOrder)
-	}
-	return nil
 }

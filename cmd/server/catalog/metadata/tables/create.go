@@ -35,7 +35,7 @@ func ParseCreate(body []byte) (*CreateRequest, error) {
 // Build returns the new table. Its columns have new IDs. A staged table has no metadata location.
 func (r *CreateRequest) Build(location string, now time.Time, newUUID func() string) (*Table, error) {
 	version := defaultVersion
-	if text := r.Property("format-version"); text != "" {
+	if text := r.Property("format-version"); r.Properties.Has("format-version") {
 		var err error
 		if version, err = strconv.Atoi(text); err != nil {
 			return nil, fault.New(fault.IllegalArgument, "Invalid format-version: %s", text)
@@ -141,13 +141,18 @@ func (r *CreateRequest) addProperties(s *state, now time.Time) error {
 			return fault.New(fault.Invalid, "Property %s must have non negative integer value: %d", key, n)
 		}
 	}
+	for _, key := range []string{"encryption.key-id", "encryption.data-key-length"} {
+		if s.version < rowLineageVersion && s.Properties.Has(key) {
+			return fault.New(fault.IllegalArgument, "Invalid properties for v%d: [%s]", s.version, key)
+		}
+	}
 	schema, err := s.schema()
 	if err != nil {
 		return err
 	}
 	for key := range s.Properties.All() {
 		column, found := strings.CutPrefix(key, "write.metadata.metrics.column.")
-		if _, exists := schema.FindFieldByName(column); found && !exists {
+		if found && schema.ColumnByName(column) == nil {
 			return fault.New(fault.Invalid, "Invalid metrics config, could not find column %s from table prop %s in schema", column, key)
 		}
 	}

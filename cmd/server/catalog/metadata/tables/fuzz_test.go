@@ -128,8 +128,8 @@ func TestMutatedFiles(t *testing.T) {
 		if _, err := registered.Identity(); err != nil {
 			t.Fatalf("%s: identity: %v", text, err)
 		}
-		if _, err := registered.Iceberg(); err != nil {
-			t.Fatalf("%s: iceberg-go: %v", text, err)
+		if _, err := registered.ScanMetadata(); err != nil {
+			t.Fatalf("%s: scan: %v", text, err)
 		}
 		if _, err := registered.MetadataFor(tables.ReferencedSnapshots); err != nil {
 			t.Fatalf("%s: refs: %v", text, err)

@@ -42,13 +42,17 @@ func readTable(t *Table) (*state, error) {
 	if err != nil {
 		return nil, metadata.FileError(t.MetadataLocation, err)
 	}
-	c := *shared
+	return shared.newState(), nil
+}
+
+// newState returns a state with a copy of the content.
+func (c content) newState() *state {
 	c.Object, c.Properties, c.refs = c.Object.Clone(), c.Properties.Clone(), c.refs.Clone()
 	c.Schemas, c.specs, c.orders = c.Schemas.Clone(), c.specs.Clone(), c.orders.Clone()
 	c.snapshots, c.snapshotLog = c.snapshots.Clone(), c.snapshotLog.Clone()
 	c.statistics, c.partitionStatistics = c.statistics.Clone(), c.partitionStatistics.Clone()
 	c.metadataLog, c.keys = c.metadataLog.Clone(), c.keys.Clone()
-	return stateOf(c), nil
+	return stateOf(c)
 }
 
 // list is a [metadata.List] with any type of ID.

@@ -140,7 +140,9 @@ func TestRemoveSnapshots(t *testing.T) {
 		base = apply(t, base, join(snapshot(id, id-1, id, start+id), setRef("main", id, "")))
 	}
 	base = apply(t, base, join(setRef("old", 2, ""), statistics, partition))
-	created := apply(t, base, `{"action":"remove-snapshots","snapshot-ids":[2,77]}`)
+	checkRefused(t, base, `{"action":"remove-snapshots","snapshot-ids":[2]}`, fault.CommitFailed, "snapshot 2: branch old refers to it")
+	checkRefused(t, base, `{"action":"remove-snapshots","snapshot-ids":[3]}`, fault.CommitFailed, "snapshot 3: branch main refers to it")
+	created := apply(t, base, `{"action":"remove-snapshots","snapshot-ids":[2,77]},{"action":"remove-snapshot-ref","ref-name":"old"}`)
 	expect(t, created, "3", "snapshots", 1, "snapshot-id")
 	expect(t, created, fmt.Sprintf(`[{"snapshot-id":3,"timestamp-ms":%d}]`, start+3), "snapshot-log")
 	expect(t, created, `{"main":{"snapshot-id":3,"type":"branch"}}`, "refs")
@@ -148,8 +150,8 @@ func TestRemoveSnapshots(t *testing.T) {
 	expect(t, created, "[]", "partition-statistics")
 	checkUnchanged(t, created, `{"action":"remove-snapshots","snapshot-ids":[2]}`)
 
-	// If the snapshot of main is removed, the table has no current snapshot.
-	created = apply(t, created, `{"action":"remove-snapshots","snapshot-ids":[3]}`)
+	// If main is removed with its snapshot, the table has no current snapshot.
+	created = apply(t, created, `{"action":"remove-snapshot-ref","ref-name":"main"},{"action":"remove-snapshots","snapshot-ids":[3]}`)
 	expect(t, created, "-1", "current-snapshot-id")
 	expect(t, created, "{}", "refs")
 	expect(t, created, "[]", "snapshot-log")
@@ -169,13 +171,14 @@ func TestRemoveSnapshotRef(t *testing.T) {
 
 func TestClockSkew(t *testing.T) {
 	t.Parallel()
-	// If the clock of a writer is ahead, the time of the table follows it.
-	ahead := apply(t, create(t, 2), join(snapshot(1, 0, 1, start+3_600_000), setRef("main", 1, "")))
-	expect(t, ahead, fmt.Sprint(start+3_600_000), "last-updated-ms")
+	// If the clock of a writer is up to a minute ahead, the time of the table follows it.
+	ahead := apply(t, create(t, 2), join(snapshot(1, 0, 1, start+61_000), setRef("main", 1, "")))
+	expect(t, ahead, fmt.Sprint(start+61_000), "last-updated-ms")
 	created := apply(t, ahead, `{"action":"set-properties","updates":{"a":"b"}}`)
-	expect(t, created, fmt.Sprint(start+3_600_000), "last-updated-ms")
+	expect(t, created, fmt.Sprint(start+61_000), "last-updated-ms")
+	checkRefused(t, ahead, join(snapshot(2, 1, 2, start+61_001), setRef("main", 2, "")), fault.IllegalArgument, "after the time of the server")
 	// A snapshot may be up to a minute older than the previous one.
-	apply(t, ahead, join(snapshot(2, 1, 2, start+3_540_000), setRef("main", 2, "")))
-	checkRefused(t, ahead, join(snapshot(2, 1, 2, start+3_539_999), setRef("main", 2, "")), fault.Invalid,
-		"Invalid snapshot timestamp 1700003539999: before last snapshot log entry at 1700003600000")
+	apply(t, ahead, join(snapshot(2, 1, 2, start+1000), setRef("main", 2, "")))
+	checkRefused(t, ahead, join(snapshot(2, 1, 2, start+999), setRef("main", 2, "")), fault.Invalid,
+		"Invalid snapshot timestamp 1700000000999: before last snapshot log entry at 1700000061000")
 }

@@ -2,16 +2,17 @@ package tables
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
+	"math"
+	"regexp"
 	"slices"
+	"strconv"
 
 	"github.com/apache/iceberg-go"
-	"github.com/apache/iceberg-go/table"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/schemas"
 )
 
 // spec is a parsed partition spec.
@@ -27,34 +28,49 @@ type specField struct {
 	id int
 }
 
+// parseSpec parses a partition spec. It accepts all specs that a stored table can have; see [spec.checkFields].
 func parseSpec(text rawjson.Value) (*spec, error) {
-	invalid := func(err error) error { return fault.New(fault.Invalid, "Invalid partition spec: %w", err) }
-	var parsed iceberg.UnboundPartitionSpec
-	if err := json.Unmarshal(text, &parsed); err != nil {
-		return nil, invalid(err)
+	r := metadata.NewReader("partition spec", text)
+	return &spec{r.Object, metadata.Read(r, "fields", rawjson.ArrayOf(parseSpecField))}, r.Err()
+}
+
+func parseSpecField(text rawjson.Value) (*specField, error) {
+	r := metadata.NewReader("partition field", text)
+	field := &specField{object: r.Object, id: metadata.ReadOr(r, "field-id", rawjson.AsInt32, 0)}
+	field.Name, field.Transform = r.String("name"), metadata.Read(r, "transform", readTransform)
+	if r.Has("source-id") {
+		field.SourceIDs = []int{r.Int32("source-id")}
+	} else {
+		field.SourceIDs = metadata.ReadOr(r, "source-ids", rawjson.ArrayOf(rawjson.AsInt32), nil)
 	}
-	object, err := rawjson.SplitObject(text)
-	if err != nil {
-		return nil, invalid(err)
+	return field, r.Err()
+}
+
+var transformWidth = regexp.MustCompile(`^\w+\[(\d+)\]$`)
+
+func readTransform(text rawjson.Value) (iceberg.Transform, error) {
+	name, err := rawjson.AsString(text)
+	if err != nil || name == "" {
+		return iceberg.UnknownTransform{}, err
 	}
-	fields, err := rawjson.ArrayOf(rawjson.SplitObject)(object.Get("fields"))
-	if err == nil && len(fields) != parsed.NumFields() {
-		err = errors.New("two members have the same name")
-	}
-	if err != nil {
-		return nil, invalid(err)
-	}
-	spec := &spec{object: object}
-	for i, object := range fields {
-		field := &specField{PartitionField: parsed.Field(i), object: object}
-		if text := object.Get("field-id"); text != nil {
-			if field.id, err = rawjson.AsInt32(text); err != nil {
-				return nil, invalid(err)
-			}
+	if width := transformWidth.FindStringSubmatch(name); width != nil {
+		if _, err := strconv.ParseInt(width[1], 10, 32); err != nil {
+			return nil, fmt.Errorf("invalid transform %.100s: the number needs more than 32 bits", name)
 		}
-		spec.fields = append(spec.fields, field)
 	}
-	return spec, nil
+	return iceberg.ParseTransform(name)
+}
+
+// parseNewSpec parses a spec that a request adds. Java and iceberg-go must be able to read it.
+func parseNewSpec(text rawjson.Value) (*spec, error) {
+	if err := json.Unmarshal(text, new(iceberg.UnboundPartitionSpec)); err != nil {
+		return nil, fault.New(fault.Invalid, "Invalid partition spec: %w", err)
+	}
+	spec, err := parseSpec(text)
+	if err != nil {
+		return nil, err
+	}
+	return spec, spec.checkFields()
 }
 
 // specEqualityKey returns a text that is the same for specs with equal fields, apart from the IDs.
@@ -73,7 +89,7 @@ func specEqualityKey(text rawjson.Value) (string, error) {
 }
 
 func (s *state) addSpec(text rawjson.Value) error {
-	spec, err := parseSpec(text)
+	spec, err := parseNewSpec(text)
 	if err != nil {
 		return err
 	}
@@ -93,11 +109,15 @@ func (s *state) addSpec(text rawjson.Value) error {
 	}
 	fields := make([]rawjson.Value, len(spec.fields))
 	for i, field := range spec.fields {
+		if field.id > math.MaxInt32 {
+			return fault.New(fault.Invalid, "Cannot assign an ID after %d to partition field %s", math.MaxInt32, field.Name)
+		}
 		field.object.SetIfDifferent("field-id", rawjson.OfInt(field.id))
 		fields[i] = field.object.Text()
 	}
 	spec.object.Set("spec-id", rawjson.OfInt(id))
 	spec.object.Set("fields", rawjson.OfArray(fields))
+	s.parsedSpecs[id] = spec
 	s.specs.Add(id, spec.object.Text())
 	s.Changed = true
 	return nil
@@ -166,121 +186,10 @@ func (s *state) indexPartitionFields(spec *spec) {
 // sourceKey returns a text that is the same for fields with the same source columns and transform.
 func (f *specField) sourceKey() string { return fmt.Sprint(f.SourceIDs, f.Transform) }
 
-// checkSchema returns an error if the spec cannot partition rows of a schema.
-func (s *spec) checkSchema(schema *schemas.Schema) error {
-	for _, field := range s.fields {
-		column, exists := schema.FindFieldByName(field.Name)
-		if exists && column.ID != field.SourceID() && schema.Column(field.SourceID()) != nil {
-			return fault.New(fault.IllegalArgument,
-				"Cannot create identity partition sourced from different field in schema: %s", field.Name)
-		}
-		if _, void := field.Transform.(iceberg.VoidTransform); void {
-			continue // the field was dropped, and its column may not exist
-		}
-		for _, source := range field.SourceIDs {
-			if err := field.checkSource(schema.Column(source)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (f *specField) checkSource(column *schemas.Column) error {
-	if column == nil {
-		f.FieldID = f.id
-		return fault.New(fault.Invalid, "Cannot find source column for partition field: %s", f.PartitionField.String())
-	}
-	if _, primitive := column.Type.(iceberg.PrimitiveType); !primitive {
-		return fault.New(fault.Invalid, "Cannot partition by non-primitive source field: %s", column.Type)
-	}
-	if !f.Transform.CanTransform(column.Type) {
-		return fault.New(fault.Invalid, "Invalid source type %s for transform: %s", column.Type, f.Transform)
-	}
-	for parent := column.Parent; parent != nil; parent = parent.Parent {
-		if _, isStruct := parent.Type.(*iceberg.StructType); !isStruct {
-			return fault.New(fault.Invalid, "Invalid partition field parent: %s", parent.Type)
-		}
-	}
-	return nil
-}
-
 func (s *state) setDefaultSpec(id int) error {
 	id, err := s.specs.ResolveLastID(id, "spec")
 	if err == nil {
 		s.setCurrentID(&s.defaultSpec, id)
-	}
-	return err
-}
-
-// unsorted is the sort order of a table that is not sorted. Its ID is always 0.
-const unsorted = `{"order-id":0,"fields":[]}`
-
-// parseOrder parses a sort order and checks that it can sort rows of a schema. The order ID may be missing. For an order
-// without fields, parseOrder returns nil.
-func parseOrder(text rawjson.Value, schema *schemas.Schema) (*rawjson.Object, error) {
-	var parsed table.UnboundSortOrder
-	object, err := rawjson.SplitObject(text)
-	if err == nil {
-		if object.Get("order-id") == nil {
-			fields, _ := rawjson.AsArray(object.Get("fields"))
-			object.Set("order-id", rawjson.OfInt(min(len(fields), 1)))
-		}
-		err = json.Unmarshal(object.Text(), &parsed)
-	}
-	if err == nil {
-		err = parsed.CheckCompatibility(schema.Schema)
-	}
-	if err != nil {
-		return nil, fault.New(fault.Invalid, "Invalid sort order: %w", err)
-	}
-	if parsed.IsUnsorted() {
-		return nil, nil
-	}
-	return object, nil
-}
-
-// orderEqualityKey returns a text that is the same for sort orders that are equal apart from the ID.
-func orderEqualityKey(text rawjson.Value) (string, error) {
-	order, err := rawjson.SplitObject(text)
-	if err != nil {
-		return "", fault.New(fault.Invalid, "Invalid sort order: %w", err)
-	}
-	order.Delete("order-id")
-	return rawjson.Canonical(order.Text())
-}
-
-func (s *state) addOrder(text rawjson.Value) error {
-	schema, err := s.schema()
-	if err != nil {
-		return err
-	}
-	order, err := parseOrder(text, schema)
-	if err != nil {
-		return err
-	}
-	if order == nil {
-		s.orders.Last = new(int)
-		if !s.orders.Has(0) {
-			s.orders.Add(0, rawjson.Value(unsorted))
-			s.Changed = true
-		}
-		return nil
-	}
-	id, isNew, err := s.orders.AssignID(order.Text(), 1, orderEqualityKey)
-	if err != nil || !isNew {
-		return err
-	}
-	order.Set("order-id", rawjson.OfInt(id))
-	s.orders.Add(id, order.Text())
-	s.Changed = true
-	return nil
-}
-
-func (s *state) setDefaultOrder(id int) error {
-	id, err := s.orders.ResolveLastID(id, "sort order")
-	if err == nil {
-		s.setCurrentID(&s.defaultOrder, id)
 	}
 	return err
 }

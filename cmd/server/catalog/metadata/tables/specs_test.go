@@ -54,9 +54,9 @@ func TestSpecFieldIDsWithLowCounter(t *testing.T) {
 func TestSpecWithUnknownMembers(t *testing.T) {
 	t.Parallel()
 	base := create(t, 3)
-	created := apply(t, base, addSpec(`{"name":"z","transform":"zorder","source-ids":[1,2],"field-id":1000,"curve":"hilbert"}`))
-	expect(t, created, `{"curve":"hilbert","field-id":1000,"name":"z","source-ids":[1,2],"transform":"zorder"}`, "partition-specs", 1, "fields", 0)
-	created = apply(t, created, addSpec(`{"name":"z","transform":"zorder","source-ids":[1,2],"field-id":1000,"curve":"peano"}`))
+	created := apply(t, base, addSpec(`{"name":"z","transform":"zorder","source-id":1,"field-id":1000,"curve":"hilbert"}`))
+	expect(t, created, `{"curve":"hilbert","field-id":1000,"name":"z","source-id":1,"transform":"zorder"}`, "partition-specs", 1, "fields", 0)
+	created = apply(t, created, addSpec(`{"name":"z","transform":"zorder","source-id":1,"field-id":1000,"curve":"peano"}`))
 	expect(t, created, `"peano"`, "partition-specs", 2, "fields", 0, "curve")
 }
 

@@ -44,6 +44,8 @@ type state struct {
 	newUUID func() string
 	// oldLocation is the location before the request.
 	oldLocation string
+	// clock is the time of the server. Now is later if the table has a later time.
+	clock int64
 	// added has the time of each snapshot that the commit adds.
 	added map[int64]int64
 	// madeCurrent has the snapshots that main was set to, in order.
@@ -54,6 +56,8 @@ type state struct {
 	currentChanged bool
 	// parsed has the schemas that were parsed, by ID.
 	parsed map[int]*schemas.Schema
+	// parsedSpecs has the partition specs that were parsed, by ID.
+	parsedSpecs map[int]*spec
 	// partitionFields has the IDs of partition fields by their source and transform. It is nil until the first use.
 	partitionFields map[string][]int
 }
@@ -75,7 +79,7 @@ func newState(version int) (*state, error) {
 }
 
 func stateOf(c content) *state {
-	return &state{content: c, added: map[int64]int64{}, parsed: map[int]*schemas.Schema{}}
+	return &state{content: c, added: map[int64]int64{}, parsed: map[int]*schemas.Schema{}, parsedSpecs: map[int]*spec{}}
 }
 
 func readState(text []byte) (*state, error) {
@@ -84,8 +88,6 @@ func readState(text []byte) (*state, error) {
 		State:               metadata.ReadState(r, "table-uuid"),
 		version:             r.Int32("format-version"),
 		lastUpdated:         r.Int64("last-updated-ms"),
-		lastSequence:        metadata.ReadOr(r, "last-sequence-number", rawjson.AsInt64, 0),
-		nextRow:             metadata.ReadOr(r, "next-row-id", rawjson.AsInt64, 0),
 		currentSnapshot:     metadata.ReadOr(r, "current-snapshot-id", rawjson.AsInt64, noSnapshot),
 		lastColumn:          r.Int32("last-column-id"),
 		specs:               metadata.ReadNumberedList(r, "partition-specs", "spec-id"),
@@ -98,11 +100,20 @@ func readState(text []byte) (*state, error) {
 		keys:                metadata.ReadList(r, "encryption-keys", "key-id", rawjson.AsString),
 		refs:                metadata.ReadOr(r, "refs", rawjson.SplitObject, &rawjson.Object{}),
 	})
+	if s.version > 1 {
+		s.lastSequence = metadata.ReadOr(r, "last-sequence-number", rawjson.AsInt64, 0)
+	}
+	if s.version >= rowLineageVersion {
+		s.nextRow = metadata.ReadOr(r, "next-row-id", rawjson.AsInt64, 0)
+	}
+	if r.Err() != nil {
+		return nil, r.Err()
+	}
 	if s.lastUpdated < 0 { // iceberg-go refuses later metadata of this table
 		r.Fail("last-updated-ms %d is before 1970", s.lastUpdated)
 	}
 	s.readCurrentParts(r)
-	if s.currentSnapshot != noSnapshot && s.refs.Get(mainBranch) == nil { // old writers have no refs
+	if s.currentSnapshot != noSnapshot && !s.refs.Has(mainBranch) { // old writers have no refs
 		s.refs.Set(mainBranch, fmt.Appendf(nil, `{"snapshot-id":%d,"type":"branch"}`, s.currentSnapshot))
 	}
 	for name, text := range s.refs.All() {
@@ -119,21 +130,30 @@ func (s *state) readCurrentParts(r *metadata.Reader) {
 	if r.Has("schemas") || s.version > 1 {
 		s.currentSchema = r.Int32("current-schema-id")
 	} else if schema := metadata.Read(r, "schema", rawjson.SplitObject); schema != nil {
-		s.currentSchema = metadata.ReadOr(metadata.NewReader("schema", schema.Text()), "schema-id", rawjson.AsInt32, 0)
+		if id := schema.Get("schema-id"); id != nil {
+			var err error
+			if s.currentSchema, err = rawjson.AsInt32(id); err != nil {
+				r.Fail("field schema: schema-id: %w", err)
+			}
+		}
 		schema.Set("schema-id", rawjson.OfInt(s.currentSchema))
 		s.Schemas.Add(s.currentSchema, schema.Text())
 	}
 	if r.Has("partition-specs") || s.version > 1 {
 		s.defaultSpec = r.Int32("default-spec-id")
 	} else {
-		s.specs.Add(0, fmt.Appendf(nil, `{"spec-id":0,"fields":%s}`, metadata.Read(r, "partition-spec", metadata.WithoutNulls)))
+		s.specs.Add(0, fmt.Appendf(nil, `{"spec-id":0,"fields":%s}`, rawjson.OfArray(metadata.Read(r, "partition-spec", rawjson.AsArray))))
 	}
 	if r.Has("sort-orders") || s.version > 1 {
 		s.defaultOrder = r.Int32("default-sort-order-id")
 	} else {
 		s.orders.Add(0, rawjson.Value(unsorted))
 	}
-	last := firstPartitionField - 1
+	if r.Has("last-partition-id") {
+		s.lastPartition = r.Int32("last-partition-id")
+		return
+	}
+	s.lastPartition = firstPartitionField - 1
 	for _, item := range s.specs.Items() {
 		spec, err := parseSpec(item.Text)
 		if err != nil {
@@ -144,10 +164,9 @@ func (s *state) readCurrentParts(r *metadata.Reader) {
 			if field.id == 0 {
 				field.id = firstPartitionField + i
 			}
-			last = max(last, field.id)
+			s.lastPartition = max(s.lastPartition, field.id)
 		}
 	}
-	s.lastPartition = metadata.ReadOr(r, "last-partition-id", rawjson.AsInt32, last)
 }
 
 // writeToObject writes the state to its object. Members that did not change keep their text.
@@ -197,51 +216,6 @@ func (s *state) writeMembers() {
 		s.Object.Delete("schema")
 		s.Object.Delete("partition-spec")
 	}
-}
-
-// schema returns the current schema.
-func (s *state) schema() (*schemas.Schema, error) {
-	if schema := s.parsed[s.currentSchema]; schema != nil {
-		return schema, nil
-	}
-	text := s.Schemas.Find(s.currentSchema)
-	if text == nil {
-		return nil, fault.New(fault.Invalid, "Table has no current schema")
-	}
-	schema, err := schemas.Parse(text)
-	if err == nil {
-		s.parsed[s.currentSchema] = schema
-	}
-	return schema, err
-}
-
-// addSchema adds a schema. The client chooses the IDs of its columns.
-func (s *state) addSchema(text rawjson.Value) error {
-	schema, err := schemas.Parse(text)
-	if err == nil {
-		err = schema.CheckFormatVersion(s.version)
-	}
-	if err != nil {
-		return err
-	}
-	id, isNew, err := s.AddCheckedSchema(text)
-	if isNew {
-		s.parsed[id] = schema
-		s.lastColumn = max(s.lastColumn, schema.HighestFieldID())
-	}
-	return err
-}
-
-func (s *state) setCurrentSchema(id int) error {
-	id, err := s.Schemas.ResolveLastID(id, "schema")
-	if err != nil {
-		return err
-	}
-	if !s.Schemas.Has(id) && id != s.currentSchema {
-		return fault.New(fault.IllegalArgument, "Cannot set current schema to unknown schema: %d", id)
-	}
-	s.setCurrentID(&s.currentSchema, id)
-	return nil
 }
 
 // setCurrentID sets the field current to id. The field is currentSchema, defaultSpec or defaultOrder.

@@ -3,11 +3,10 @@
 //
 // The package works on the JSON text of the metadata (see package rawjson). iceberg-go has a metadata builder, but it
 // decodes the text into structs and loses the members that it does not know. A commit checks only what it changes. Tests
-// check that iceberg-go can read all results.
+// check that Iceberg's Java library and iceberg-go can read all results.
 //
 // The rules and the error messages are those of Apache's implementation, because compatibility tests compare them. Where
-// iceberg-go's builder differs, this package follows Apache. It is stricter in a few points: the time and the sequence
-// number of a table never decrease, and its UUID cannot change.
+// iceberg-go's builder differs, this package follows Apache. docs/server-metadata.md lists the deliberate differences.
 package tables
 
 import (
@@ -20,7 +19,6 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
 )
 
 // Table is one version of a table's metadata. A commit does not change it, but returns a new Table. It is safe for
@@ -28,7 +26,8 @@ import (
 type Table struct {
 	// MetadataLocation is the location of the metadata file. It is empty for a staged table.
 	MetadataLocation string
-	// Metadata is the content of the file without compression. Clients get the same text.
+	// Metadata is the content of the file without compression. Clients get the same text. If a file of version 1
+	// omits the IDs of the current schema, spec or sort order, [NewTable] adds them.
 	Metadata []byte
 	// index is nil in a Table that is written as a literal. Each use of such a table parses its text.
 	index *index
@@ -37,28 +36,13 @@ type Table struct {
 // NewTable returns the table of a metadata file that the catalog has stored. It does not check the text, which must not
 // be changed afterwards.
 func NewTable(metadataLocation string, text []byte) *Table {
+	text = withCurrentIDs(text)
 	return &Table{MetadataLocation: metadataLocation, Metadata: text, index: &index{text: text}}
 }
 
 // Size returns an estimate of the table's memory in bytes. It never changes.
 func (t *Table) Size() int64 {
 	return int64(cap(t.Metadata) + len(t.Metadata)/4 + len(t.MetadataLocation) + 4096)
-}
-
-// ParseFile parses an existing metadata file, so that its table can be registered.
-func ParseFile(metadataLocation string, text []byte) (*Table, error) {
-	t := NewTable(metadataLocation, text)
-	err := rawjson.Check(text)
-	if err == nil {
-		_, err = table.ParseMetadataBytes(text)
-	}
-	if err == nil {
-		_, err = t.content()
-	}
-	if err != nil {
-		return nil, fault.New(fault.Invalid, "Invalid table metadata in %s: %w", metadataLocation, err)
-	}
-	return t, nil
 }
 
 // Identity returns the UUID and the location of the table.

@@ -184,7 +184,7 @@ func TestExpiredMetadataFiles(t *testing.T) {
 // An upgrade checks all snapshots by the rules of the new version.
 func TestUpgradeChecksSnapshots(t *testing.T) {
 	t.Parallel()
-	base := register(t, strings.Replace(string(create(t, 1).Metadata), `"snapshots":[]`,
+	base := stored(strings.Replace(string(create(t, 1).Metadata), `"snapshots":[]`,
 		`"snapshots":[{"snapshot-id":1,"sequence-number":5,"timestamp-ms":1,"manifest-list":"l"}]`, 1))
 	checkRefused(t, base, `{"action":"upgrade-format-version","format-version":2}`, fault.Invalid, "greater than last-sequence-number 0")
 }
@@ -196,7 +196,7 @@ func TestTimeDoesNotDecrease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	result, err := commit.Apply(t.Context(), base, at(start-3_600_000), metadatatest.UUIDs())
+	result, err := commit.Apply(t.Context(), base, at(start-60_000), metadatatest.UUIDs())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,13 +1,12 @@
 package views
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/apache/iceberg-go/view"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
@@ -109,7 +108,7 @@ func (c *Commit) Apply(ctx context.Context, current *View, now time.Time, newUUI
 	if !s.Changed {
 		return &Result{View: current}, nil
 	}
-	changed, err := s.buildView(current.MetadataLocation, newUUID())
+	changed, err := s.buildView(current, newUUID())
 	if err != nil {
 		return nil, err
 	}
@@ -127,9 +126,9 @@ func (s *state) checkFormatVersion(version int) error {
 }
 
 func (s *state) addSchema(text rawjson.Value) error {
-	_, err := schemas.Parse(text)
+	schema, err := schemas.Parse(text)
 	if err == nil {
-		_, _, err = s.AddCheckedSchema(text)
+		_, _, err = s.AddCheckedSchema(schema.Text())
 	}
 	return err
 }
@@ -164,6 +163,9 @@ func (s *state) addVersion(text rawjson.Value) error {
 		v.object.Set("timestamp-ms", rawjson.OfInt(time))
 	}
 	v.object.Set("version-id", rawjson.OfInt(id))
+	if err := checkVersionInFile(v.object.Text()); err != nil {
+		return err
+	}
 	s.versions.Add(id, v.object.Text())
 	s.added[id] = time
 	s.Changed = true
@@ -193,17 +195,18 @@ func (s *state) setCurrentVersion(id int) error {
 }
 
 // buildView returns the new version of the view.
-func (s *state) buildView(previous, uuid string) (*View, error) {
+func (s *state) buildView(previous *View, uuid string) (*View, error) {
 	if s.logEntry != nil {
 		s.log.Add(s.logEntry.ID, s.logEntry.Text)
 	}
-	if err := s.checkDialects(); err != nil {
+	if err := cmp.Or(s.checkCurrentVersion(), s.checkDialects()); err != nil {
 		return nil, err
 	}
 	if err := s.removeOldVersions(); err != nil {
 		return nil, err
 	}
-	location, err := s.NextFileLocation(previous, uuid)
+	s.removeUnreadableSchemas()
+	location, err := s.NextFileLocation(previous.MetadataLocation, uuid)
 	if err != nil {
 		return nil, err
 	}
@@ -217,8 +220,8 @@ func (s *state) buildView(previous, uuid string) (*View, error) {
 	s.versions.WriteTo(s.Object, "versions")
 	s.log.WriteTo(s.Object, "version-log")
 	text := s.Object.Text()
-	if _, err := view.ParseMetadataBytes(text); err != nil {
-		return nil, fault.New(fault.Invalid, "Invalid view metadata: %w", err)
+	if err := checkStillReadable(previous.Metadata, text); err != nil {
+		return nil, err
 	}
 	return &View{location, text}, nil
 }

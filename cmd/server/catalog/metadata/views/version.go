@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
@@ -70,4 +71,17 @@ func versionEqualityKey(text rawjson.Value) (string, error) {
 	v.object.Delete("version-id")
 	v.object.Delete("timestamp-ms")
 	return rawjson.Canonical(v.object.Text())
+}
+
+// checkVersionInFile returns an error if Java cannot read a version in a metadata file.
+func checkVersionInFile(text rawjson.Value) error {
+	r := metadata.NewReader("view version", text)
+	r.Int64("timestamp-ms")
+	r.Value("summary")
+	metadata.ReadOptional(r, "default-catalog", rawjson.AsString)
+	if strings.Contains(strings.Join(r.StringList("default-namespace"), ""), "\x00") {
+		r.Fail("field default-namespace: must not contain a zero byte")
+	}
+	_, err := parseVersion(text)
+	return cmp.Or(err, r.Err())
 }

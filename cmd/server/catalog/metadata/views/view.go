@@ -1,13 +1,11 @@
 // Package views creates views, applies commits to them, and registers existing metadata files.
 //
-// Like package tables, it works on the JSON text of the metadata and checks each result with iceberg-go. The rules are
+// Like package tables, it works on the JSON text of the metadata. The rules are
 // those of Apache's implementation. A commit to an older version of a view succeeds, and its view version gets a new ID.
 package views
 
 import (
 	"time"
-
-	"github.com/apache/iceberg-go/view"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
@@ -20,21 +18,6 @@ type View struct {
 	MetadataLocation string
 	// Metadata is the content of the file without compression. Clients get the same text.
 	Metadata []byte
-}
-
-// ParseFile parses an existing metadata file, so that its view can be registered.
-func ParseFile(metadataLocation string, text []byte) (*View, error) {
-	err := rawjson.Check(text)
-	if err == nil {
-		_, err = view.ParseMetadataBytes(text)
-	}
-	if err == nil {
-		_, err = readState(text)
-	}
-	if err != nil {
-		return nil, fault.New(fault.Invalid, "Invalid view metadata in %s: %w", metadataLocation, err)
-	}
-	return &View{metadataLocation, text}, nil
 }
 
 // Identity returns the UUID and the location of the view.
@@ -90,5 +73,5 @@ func (r *CreateRequest) Build(location string, now time.Time, newUUID func() str
 	if err := s.setCurrentVersion(1); err != nil {
 		return nil, err
 	}
-	return s.buildView("", newUUID())
+	return s.buildView(&View{}, newUUID())
 }
