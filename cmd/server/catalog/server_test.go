@@ -393,7 +393,7 @@ func addSnapshot(id int, manifestList string) string {
 		parent = fmt.Sprintf(`"parent-snapshot-id":%d,`, id-1)
 	}
 	return fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%d,%s"sequence-number":%[1]d,"timestamp-ms":%[3]d,`+
-		`"manifest-list":%[4]q,"summary":{"operation":"append"},"schema-id":0}}`, id, parent, 4102444800000+id, manifestList)
+		`"manifest-list":%[4]q,"summary":{"operation":"append"},"schema-id":0}}`, id, parent, 1700000000000+id, manifestList)
 }
 
 func setMain(id int) string {
@@ -409,7 +409,7 @@ func appendSnapshot(id int) string {
 func appendAfter(parent, id, sequence int) string {
 	return updateFrom(fmt.Sprint(parent), fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%d,"parent-snapshot-id":%d,`+
 		`"sequence-number":%d,"timestamp-ms":%d,"manifest-list":"file:/none/%[1]d.avro","summary":{"operation":"append"},"schema-id":0}}`,
-		id, parent, sequence, 4102444800000+sequence), setMain(id))
+		id, parent, sequence, 1700000000000+sequence), setMain(id))
 }
 
 // tableChange returns one table's part of a transaction.
