@@ -183,7 +183,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestStat
 		}
 	}()
 	op := state.op
-	r = r.WithContext(context.WithValue(r.Context(), requestStateKey{}, state))
+	r = r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state))
 	keys := r.Header[http.CanonicalHeaderKey(op.KeyHeader)]
 	if op.Idempotent && len(keys) > 0 && g.store != nil {
 		if !g.startWork() {
