@@ -121,9 +121,12 @@ func (s *state) outdatedError(format string, a ...any) error {
 }
 
 func (s *state) removeSnapshots(ids []int64) error {
-	if s.snapshots.Remove(ids...) {
-		s.statistics.Remove(ids...)
-		s.partitionStatistics.Remove(ids...)
+	for _, id := range ids {
+		if !s.snapshots.Remove(id) {
+			continue
+		}
+		s.statistics.Remove(id)
+		s.partitionStatistics.Remove(id)
 		s.snapshotsRemoved, s.Changed = true, true
 	}
 	return nil
