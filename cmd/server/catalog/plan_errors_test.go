@@ -210,12 +210,12 @@ func TestPlanOfDamagedManifests(t *testing.T) {
 		{"an empty list", list, []byte{}, 406},
 		{"half a list", list, content[list][:len(content[list])/2], 406},
 		{"a manifest as list", list, content[manifest], 406},
-		{"no list", list, nil, 404},
+		{"no list", list, nil, 503},
 		{"garbage as manifest", manifest, garbage, 406},
 		{"half a header", manifest, content[manifest][:20], 406},
 		{"a list as manifest", manifest, content[list], 406},
 		{"an old list as manifest", manifest, oldList(t), 406},
-		{"no manifest", manifest, nil, 404},
+		{"no manifest", manifest, nil, 503},
 	} {
 		if err := os.Remove(diskPath(c.file)); err != nil {
 			t.Fatal(err)

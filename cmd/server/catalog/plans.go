@@ -3,8 +3,8 @@ package catalog
 import (
 	"context"
 	"errors"
+	"strings"
 
-	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
@@ -26,7 +26,7 @@ func ReadOnlyOperations() []*runtime.Operation {
 type plannedTable struct {
 	*tables.Table
 	id       identifier
-	metadata table.Metadata
+	metadata *tables.ScanMetadata
 }
 
 func (c *Catalog) loadTableToPlan(ctx context.Context, name string) (plannedTable, error) {
@@ -34,7 +34,7 @@ func (c *Catalog) loadTableToPlan(ctx context.Context, name string) (plannedTabl
 	if err != nil {
 		return plannedTable{}, err
 	}
-	metadata, err := t.Iceberg()
+	metadata, err := t.ScanMetadata()
 	return plannedTable{t, id, metadata}, err
 }
 
@@ -49,7 +49,7 @@ func (c *Catalog) planTableScan(ctx context.Context, in generated.PlanTableScanI
 	if err != nil {
 		return nil, err
 	}
-	scan, err := parsed.Resolve(t.metadata)
+	scan, err := parsed.ResolveTable(t.metadata)
 	if err != nil {
 		return nil, responseError(err)
 	}
@@ -65,6 +65,9 @@ func (c *Catalog) planTableScan(ctx context.Context, in generated.PlanTableScanI
 // planScanWithID plans a scan and returns the response body of planTableScan, with a plan ID.
 func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *planning.Scan, credentials bool) (*generated.PlanTableScanResult, error) {
 	plan, err := c.planScan(ctx, t, scan, credentials)
+	if fault.Is(err, fault.NotFound) { // clients read a 404 as "no such table"
+		return nil, fault.New(fault.Unavailable, "%w", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -80,9 +83,18 @@ func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *plan
 	return body, body.UnmarshalJSON(text)
 }
 
+// findFiles plans a scan for the client of the request.
+func (c *Catalog) findFiles(ctx context.Context, t plannedTable, scan *planning.Scan) (*planning.Plan, error) {
+	plan, err := scan.PlanTable(ctx, t.metadata, c.manifestIO(ctx, t.metadata.Location()), c.config.Limits.Manifests)
+	if err == nil && strings.HasPrefix(runtime.RequestHeader(ctx, "User-Agent"), "PyIceberg/") {
+		plan.OmitNullPartitions()
+	}
+	return plan, err
+}
+
 func (c *Catalog) planScan(ctx context.Context, t plannedTable, scan *planning.Scan, credentials bool) (generated.CompletedPlanningResult, error) {
 	result := generated.CompletedPlanningResult{Status: generated.PlanStatusCompleted}
-	plan, err := scan.Plan(ctx, t.metadata, c.manifestIO(ctx, t.metadata.Location()), c.config.Limits.Manifests)
+	plan, err := c.findFiles(ctx, t, scan)
 	if err != nil {
 		return result, err
 	}
@@ -163,7 +175,7 @@ func (c *Catalog) fetchScanTasks(ctx context.Context, in generated.FetchScanTask
 
 // filesOfPlanTask plans the scan again, and returns the files of the task.
 func (c *Catalog) filesOfPlanTask(ctx context.Context, t plannedTable, task *planning.Task) (*generated.ScanTasks, error) {
-	plan, err := task.Plan(ctx, t.metadata, c.manifestIO(ctx, t.metadata.Location()), c.config.Limits.Manifests)
+	plan, err := c.findFiles(ctx, t, &task.Scan)
 	if err != nil {
 		return nil, err
 	}

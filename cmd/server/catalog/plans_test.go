@@ -45,7 +45,7 @@ func TestPlanWithFilter(t *testing.T) {
 		`{"type":"in","term":"id","values":[2,6]}`:                   {1, 5},
 		`{"type":"not-in","term":"id","values":[2,6]}`:               {1, 3, 5},
 		`{"type":"starts-with","term":"kind","value":"b"}`:           {3},
-		`{"type":"not-starts-with","term":"kind","value":"b"}`:       {1, 3, 5},
+		`{"type":"not-starts-with","term":"kind","value":"b"}`:       {1, 5},
 		`{"type":"eq","term":"day","value":"2024-01-31"}`:            {1},
 		`{"type":"not","child":{"type":"lt","term":"id","value":5}}`: {5},
 		`{"type":"and","left":{"type":"gt","term":"id","value":2},"right":{"type":"lt","term":"id","value":5}}`: {3},
@@ -71,12 +71,12 @@ func TestResidualFilters(t *testing.T) {
 	l.append(l.table("t", true, nil),
 		row(1, "a", "2024-01-01"), row(2, "b", "2024-02-01"), row(7, "b", "2024-02-03"), `{"id":3,"day":"2024-03-01"}`, `{"id":4,"kind":"a"}`)
 	large := `{"type":"lt","term":"id","value":9007199254740993}`
-	opaque := `{"type":"eq","term":{"type":"transform","transform":"bucket[4]","term":"id"},"value":9}`
+	opaque := `{"term":{"term":"id","transform":"bucket[4]","type":"transform"},"type":"eq","value":9}`
 	for filter, want := range map[string]map[string]string{
 		``: {`["a",648]`: `true`, `["b",649]`: `true`, `[null,650]`: `true`, `["a",null]`: `true`},
 		`{"type":"eq","term":"kind","value":"a"}`: {`["a",648]`: `true`, `["a",null]`: `true`},
 		`{"type":"and","left":{"type":"eq","term":"kind","value":"b"},"right":{"type":"gt","term":"value","value":1.0}}`: {
-			`["b",649]`: `{"type":"gt","term":"value","value":1}`,
+			`["b",649]`: `{"type":"gt","term":"value","value":1.0}`,
 		},
 		`{"type":"is-null","term":"kind"}`:                   {`[null,650]`: `true`},
 		`{"type":"gt-eq","term":"day","value":"2024-02-01"}`: {`["b",649]`: `true`, `[null,650]`: `true`},
@@ -394,5 +394,17 @@ func TestPlannedPartitions(t *testing.T) {
 	spec := created.Spec()
 	if bytes := tasks[0].File.Partition()[spec.Field(12).FieldID]; !slices.Equal(bytes.([]byte), []byte{0, 0xff}) {
 		t.Errorf("a client reads %v", bytes)
+	}
+}
+
+// PyIceberg refuses a null in a partition, and Java refuses a float without a point.
+func TestPartitionsForEachClient(t *testing.T) {
+	t.Parallel()
+	l := newLake(t, start(t, catalog.Config{}).withNamespace())
+	l.tableOfAllTypes(map[int]any{1: true, 4: float32(2)})
+	for agent, want := range map[string]string{"PyIceberg/0.12.0": `[true]`, "Apache-HttpClient/5": `[true,null,null,2.0,`} {
+		if got := string(l.plan("t", `{}`, "User-Agent", agent).Tasks[0].File["partition"]); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %s, want %s", agent, got, want)
+		}
 	}
 }

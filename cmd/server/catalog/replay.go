@@ -127,7 +127,7 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 // replayPlan plans a scan again, with the metadata file of the first attempt. The current
 // metadata may not contain the snapshot any more.
 func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySummary, t *tables.Table, credentials bool) (any, error) {
-	metadata, err := t.Iceberg()
+	metadata, err := t.ScanMetadata()
 	if err != nil {
 		return nil, err
 	}

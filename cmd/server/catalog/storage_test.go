@@ -433,7 +433,7 @@ func TestFilesOfOtherTablesAreNotShown(t *testing.T) {
 			{"a location inside", "/tables", newTable("g", `"location":"`+home+`/metadata"`), 200},
 			{"a staged table", "/tables", newTable("h", `"stage-create":true,"location":"`+home+`"`), 200},
 			{"a new location", "/tables/own", setLocation(home), 200},
-			{"a scan of its manifests", "/tables/own/plan", `{"snapshot-id":1}`, 404},
+			{"a scan of its manifests", "/tables/own/plan", `{"snapshot-id":1}`, 503},
 		} {
 			want := c.status
 			if who == "thief" {

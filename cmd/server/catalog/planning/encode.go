@@ -7,13 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/apache/iceberg-go"
-	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/generated"
 )
 
@@ -22,33 +18,23 @@ import (
 type encoder struct {
 	plan          *Plan
 	deletes       []generated.DeleteFile
-	deleteIndexes map[deleteKey]int64
+	deleteIndexes map[*entry]int64
 }
 
-// deleteKey identifies a delete file. One Puffin file can contain several deletion vectors at different offsets.
-type deleteKey struct {
-	path   string
-	offset int64
-}
-
-func (e *encoder) encodeTask(task table.FileScanTask) (encoded generated.FileScanTask, err error) {
-	if encoded.DataFile, err = e.encodeDataFile(task.File); err != nil {
+func (e *encoder) encodeTask(data *entry) (encoded generated.FileScanTask, err error) {
+	if encoded.DataFile, err = e.encodeDataFile(data); err != nil {
 		return encoded, err
 	}
 	var references []int64
-	for _, file := range slices.Concat(task.DeleteFiles, task.EqualityDeleteFiles, task.DeletionVectorFiles) {
-		key := deleteKey{path: file.FilePath()}
-		if offset := file.ContentOffset(); offset != nil {
-			key.offset = *offset
-		}
-		index, exists := e.deleteIndexes[key]
+	for _, file := range data.deletes {
+		index, exists := e.deleteIndexes[file]
 		if !exists {
 			deletes, err := e.encodeDeleteFile(file)
 			if err != nil {
 				return encoded, err
 			}
 			index = int64(len(e.deletes))
-			e.deleteIndexes[key] = index
+			e.deleteIndexes[file] = index
 			e.deletes = append(e.deletes, deletes)
 		}
 		references = append(references, index)
@@ -56,12 +42,13 @@ func (e *encoder) encodeTask(task table.FileScanTask) (encoded generated.FileSca
 	if references != nil {
 		encoded.DeleteFileReferences = &references
 	}
-	encoded.ResidualFilter, err = e.plan.residualFilter(task)
-	return encoded, err
+	encoded.ResidualFilter = new(generated.Predicate) // also if it is "true", because some clients require it
+	return encoded, encoded.ResidualFilter.UnmarshalJSON(e.plan.residual(data).appendJSON(nil))
 }
 
-func (e *encoder) encodeDataFile(file iceberg.DataFile) (generated.DataFile, error) {
-	partition, err := e.encodePartition(file)
+func (e *encoder) encodeDataFile(of *entry) (generated.DataFile, error) {
+	file := of.file
+	partition, err := e.encodePartition(of)
 	return generated.DataFile{
 		Content:         generated.DataFileContentData,
 		FilePath:        file.FilePath(),
@@ -91,8 +78,9 @@ type deleteFile struct {
 	EqualityIDs        []int   `json:"equality-ids,omitempty"`
 }
 
-func (e *encoder) encodeDeleteFile(file iceberg.DataFile) (encoded generated.DeleteFile, err error) {
-	partition, err := e.encodePartition(file)
+func (e *encoder) encodeDeleteFile(of *entry) (encoded generated.DeleteFile, err error) {
+	file := of.file
+	partition, err := e.encodePartition(of)
 	if err != nil {
 		return encoded, err
 	}
@@ -187,73 +175,4 @@ func selectStats[V any](columns []int, stats func() map[int]V) (ids []int64, val
 		}
 	}
 	return ids, values
-}
-
-// encodePartition returns the partition values of a file in the order of its partition spec.
-func (e *encoder) encodePartition(file iceberg.DataFile) ([]generated.PrimitiveTypeValue, error) {
-	spec := e.plan.table.PartitionSpecByID(int(file.SpecID()))
-	if spec == nil {
-		return nil, fault.New(fault.Unsupported, "File %s has the unknown partition spec %d", file.FilePath(), file.SpecID())
-	}
-	values := make([]generated.PrimitiveTypeValue, spec.NumFields())
-	partition := map[int]any{}
-	if len(values) > 0 {
-		partition = file.Partition()
-	}
-	for i, field := range spec.Fields() {
-		text, err := encodePartitionValue(partition[field.FieldID], e.plan.table.partitionType(field))
-		if err != nil {
-			return nil, fault.New(fault.Unsupported, "Partition field %s of %s: %w", field.Name, file.FilePath(), err)
-		}
-		if err := values[i].UnmarshalJSON(text); err != nil {
-			return nil, fmt.Errorf("partition field %s: %w", field.Name, err)
-		}
-	}
-	return values, nil
-}
-
-// partitionType returns the type of a partition field's values. It also searches older schemas, because the source
-// column may have been dropped. It returns nil if no schema has the column.
-func (m *snapshotMetadata) partitionType(field iceberg.PartitionField) iceberg.Type {
-	for _, schema := range append([]*iceberg.Schema{m.schema}, m.Schemas()...) {
-		if source, ok := schema.FindTypeByID(field.SourceID()); ok {
-			return field.Transform.ResultType(source)
-		}
-	}
-	return nil
-}
-
-// encodePartitionValue returns a partition value as JSON, in the format of the spec.
-func encodePartitionValue(value any, t iceberg.Type) ([]byte, error) {
-	switch typed := value.(type) {
-	case nil, bool, int64, float32, float64, string, uuid.UUID:
-	case int32:
-		if _, isDate := t.(iceberg.DateType); isDate {
-			value = iceberg.Date(typed).ToTime().Format(time.DateOnly)
-		}
-	case []byte:
-		value = encodeHex(typed)
-	case iceberg.DecimalLiteral:
-		value = iceberg.Decimal(typed).String()
-	case iceberg.Date:
-		value = typed.ToTime().Format(time.DateOnly)
-	case iceberg.Time:
-		value = typed.ToTime().Format("15:04:05.999999")
-	case iceberg.Timestamp:
-		value = formatTimestamp(typed.ToTime(), t)
-	case iceberg.TimestampNano:
-		value = formatTimestamp(typed.ToTime(), t)
-	default:
-		return nil, fmt.Errorf("unsupported value of type %T", value)
-	}
-	return json.Marshal(value) // fails for NaN and infinity
-}
-
-func formatTimestamp(timestamp time.Time, t iceberg.Type) string {
-	layout := "2006-01-02T15:04:05.999999999"
-	switch t.(type) {
-	case iceberg.TimestampTzType, iceberg.TimestampTzNsType:
-		layout += "-07:00"
-	}
-	return timestamp.UTC().Format(layout)
 }

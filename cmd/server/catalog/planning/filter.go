@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"github.com/apache/iceberg-go"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
 )
 
 const (
@@ -18,12 +20,10 @@ const (
 
 // filter is a parsed filter of a request.
 type filter struct {
-	// text is the filter as the client sent it, or nil if all rows match.
-	text json.RawMessage
-	// files is the expression that selects the files. It matches all rows that text matches, and perhaps more.
-	files iceberg.BooleanExpression
-	// exact is true if files and text match the same rows.
-	exact bool
+	root    *expression
+	columns *columns
+	// comparisons has the comparisons in root by the ID of their column.
+	comparisons map[int][]*comparison
 }
 
 // parseFilter parses the filter of a request. An empty filter matches all rows.
@@ -31,8 +31,9 @@ type filter struct {
 // It replaces iceberg-go's parser, which rounds literals, and supports neither case-insensitive column names nor the
 // newer predicates of the spec.
 func parseFilter(text json.RawMessage, columns *columns) (*filter, error) {
+	parsed := &filter{alwaysTrue, columns, map[int][]*comparison{}}
 	if len(text) == 0 {
-		return &filter{files: iceberg.AlwaysTrue{}, exact: true}, nil
+		return parsed, nil
 	}
 	if len(text) > maxFilterSize {
 		return nil, fieldError("filter", "has %d bytes; the limit is %d", len(text), maxFilterSize)
@@ -41,18 +42,11 @@ func parseFilter(text json.RawMessage, columns *columns) (*filter, error) {
 	decoder.UseNumber()
 	var predicate any
 	err := decoder.Decode(&predicate)
-	parsed := &filter{text: text}
 	if err == nil {
-		parsed.files, parsed.exact, err = columns.parsePredicate(predicate, 0)
-	}
-	if err == nil {
-		_, err = iceberg.BindExpr(columns.schema, parsed.files, true)
+		parsed.root, err = parsed.parseExpression(predicate, 0)
 	}
 	if err != nil {
 		return nil, fieldError("filter", "%w", err)
-	}
-	if _, all := parsed.files.(iceberg.AlwaysTrue); all && parsed.exact {
-		parsed.text = nil // Java clients send "true" in place of no filter
 	}
 	return parsed, nil
 }
@@ -65,92 +59,100 @@ var operations = map[string]iceberg.Operation{
 	"starts-with": iceberg.OpStartsWith, "not-starts-with": iceberg.OpNotStartsWith,
 }
 
-// parsePredicate converts the JSON value of a predicate to an expression. If exact is true, both match the same rows.
-// Otherwise the predicate has an unsupported part, and the expression may match more rows.
-func (c *columns) parsePredicate(value any, depth int) (expression iceberg.BooleanExpression, exact bool, err error) {
+func (f *filter) parseExpression(value any, depth int) (*expression, error) {
 	if depth > maxFilterDepth {
-		return nil, false, fmt.Errorf("is nested more than %d levels deep", maxFilterDepth)
+		return nil, fmt.Errorf("is nested more than %d levels deep", maxFilterDepth)
 	}
 	predicate, isObject := value.(map[string]any)
-	kind := predicate["type"]
+	kind, _ := predicate["type"].(string)
 	switch {
 	case value == true, kind == "true", kind == "literal" && predicate["value"] == true:
-		return iceberg.AlwaysTrue{}, true, nil
+		return alwaysTrue, nil
 	case value == false, kind == "false", kind == "literal" && predicate["value"] == false:
-		return iceberg.AlwaysFalse{}, true, nil
+		return alwaysFalse, nil
 	case !isObject:
-		return nil, false, fmt.Errorf("expected a predicate, got %s", quoteStart(value))
+		return nil, fmt.Errorf("expected a predicate, got %s", quoteStart(value))
 	case kind == "not":
-		child, exact, err := c.parsePredicate(predicate["child"], depth+1)
-		if err != nil || !exact {
-			return iceberg.AlwaysTrue{}, false, err
-		}
-		return iceberg.NewNot(child), true, nil
+		child, err := f.parseExpression(predicate["child"], depth+1)
+		return negate(child), err
 	case kind == "and", kind == "or":
-		left, exactLeft, err := c.parsePredicate(predicate["left"], depth+1)
+		left, err := f.parseExpression(predicate["left"], depth+1)
 		if err != nil {
-			return nil, false, err
+			return nil, err
 		}
-		right, exactRight, err := c.parsePredicate(predicate["right"], depth+1)
-		if err != nil {
-			return nil, false, err
-		}
-		if kind == "and" {
-			return iceberg.NewAnd(left, right), exactLeft && exactRight, nil
-		}
-		return iceberg.NewOr(left, right), exactLeft && exactRight, nil
+		right, err := f.parseExpression(predicate["right"], depth+1)
+		return combine(kind, left, right), err
 	}
-	expression, err = c.parseComparison(predicate)
-	if expression == nil {
-		return iceberg.AlwaysTrue{}, false, err
+	parsed, err := f.parseComparison(kind, predicate)
+	if parsed != nil || err != nil {
+		return parsed, err
 	}
-	return expression, true, err
+	text, err := json.Marshal(predicate)
+	return &expression{text: text}, err
 }
 
 // parseComparison converts a predicate that compares a column with literals, or with null or NaN. It returns nil for
 // unsupported predicates: functions, transforms, comparisons of two columns, and literals of another type.
-func (c *columns) parseComparison(predicate map[string]any) (iceberg.BooleanExpression, error) {
-	operation, known := operations[fmt.Sprint(predicate["type"])]
+func (f *filter) parseComparison(kind string, predicate map[string]any) (*expression, error) {
+	operation, known := operations[kind]
 	if !known {
 		return nil, fmt.Errorf("unknown type %s", quoteStart(predicate["type"]))
 	}
-	column, err := c.findOperand(predicate)
-	if err != nil || column == nil || !isComparable(column.Type) {
+	field, err := f.columns.findOperand(predicate)
+	if err != nil || field == nil || f.columns.comparable[field.ID] == nil {
 		return nil, err
-	}
-	name := c.fullName(column)
-	reference := iceberg.Reference(name)
-	switch operation {
-	case iceberg.OpIsNull, iceberg.OpNotNull, iceberg.OpIsNan, iceberg.OpNotNan:
-		return iceberg.UnaryPredicate(operation, reference), nil
 	}
 	value := firstMember(predicate, "value", "values", "right")
 	if object, ok := value.(map[string]any); ok {
 		dataType := object["data-type"]
 		isLiteral := object["type"] == "literal" || object["type"] == "literals"
-		if !isLiteral || dataType != nil && dataType != column.Type.String() {
+		if !isLiteral || dataType != nil && dataType != field.Type.String() {
 			return nil, nil
 		}
 		value = firstMember(object, "value", "values")
 	}
-	if operation != iceberg.OpIn && operation != iceberg.OpNotIn {
-		literal, err := parseLiteral(value, column.Type)
-		if err != nil {
-			return nil, fmt.Errorf("column %q: %w", name, err)
+	c, name := &comparison{column: f.columns.comparable[field.ID], operation: operation}, f.columns.fullName(field)
+	member, err := c.parseLiterals(value)
+	if err != nil {
+		return nil, fmt.Errorf("column %q: %w", name, err)
+	}
+	c.matching, c.failing = newCondition(operation, c.literals), newCondition(operation.Negate(), c.literals)
+	f.comparisons[field.ID] = append(f.comparisons[field.ID], c)
+	return &expression{comparison: c, text: fmt.Appendf(nil, `{"type":%q,"term":%s%s}`, kind, rawjson.OfString(name), member)}, nil
+}
+
+// parseLiterals sets the literals of the comparison. It returns them as a member of the residual filter, after a comma.
+// They keep the form in which the client sent them, so that it converts them as it does without the server.
+func (c *comparison) parseLiterals(value any) (member string, _ error) {
+	values, isList := []any{value}, false
+	switch c.operation {
+	case iceberg.OpIsNull, iceberg.OpNotNull, iceberg.OpIsNan, iceberg.OpNotNan:
+		return "", nil
+	case iceberg.OpStartsWith, iceberg.OpNotStartsWith:
+		if c.column.Type != (iceberg.StringType{}) && c.column.Type != (iceberg.BinaryType{}) {
+			return "", fmt.Errorf("%s needs a string, not %s", c.operation, c.column.Type)
 		}
-		return iceberg.LiteralPredicate(operation, reference, literal), nil
+	case iceberg.OpIn, iceberg.OpNotIn:
+		if values, isList = value.([]any); !isList {
+			return "", fmt.Errorf("expected a list of literals, got %s", quoteStart(value))
+		}
 	}
-	values, ok := value.([]any)
-	if !ok {
-		return nil, fmt.Errorf("column %q: expected a list of literals, got %s", name, quoteStart(value))
-	}
-	literals := make([]iceberg.Literal, len(values))
+	texts := make([]rawjson.Value, len(values))
 	for i, value := range values {
-		if literals[i], err = parseLiteral(value, column.Type); err != nil {
-			return nil, fmt.Errorf("column %q: %w", name, err)
+		l, err := parseLiteral(value, c.column.Type)
+		if err != nil {
+			return "", err
+		}
+		c.literals = append(c.literals, l)
+		texts[i], _ = json.Marshal(value) // it was decoded from JSON
+		if f, ok := l.low.(iceberg.Float64Literal); ok && (value == "Infinity" || value == "-Infinity") {
+			texts[i], _ = encodeFloat(float64(f)) // Java sends these strings, but does not read them
 		}
 	}
-	return iceberg.SetPredicate(operation, reference, literals), nil
+	if isList {
+		return `,"values":` + string(rawjson.OfArray(texts)), nil
+	}
+	return `,"value":` + string(texts[0]), nil
 }
 
 // findOperand returns the column that a predicate compares, or nil if the operand is not a column. The spec has
@@ -188,7 +190,7 @@ func firstMember(object map[string]any, names ...string) any {
 	return nil
 }
 
-// isComparable reports whether iceberg-go can evaluate predicates about columns of a type.
+// isComparable reports whether the planner evaluates predicates about columns of a type.
 func isComparable(t iceberg.Type) bool {
 	switch t.(type) {
 	case iceberg.UnknownType, iceberg.GeometryType, iceberg.GeographyType:

@@ -3,95 +3,158 @@ package planning
 import (
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"math"
 	"math/big"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/iceberg-go"
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/isotime"
 )
 
-var errInvalidLiteral = errors.New("invalid literal")
+// literal is a value in a filter. Clients send it as the user wrote it, and round it to the column's type in different
+// ways. low and high are the possible results. They are nil if the value is in doubt, or outside of the type's range.
+type literal struct{ low, high iceberg.Literal }
 
-// parseLiteral converts a JSON value to the type of a column. If the type cannot represent the value exactly, it returns
-// an error, because a rounded value could exclude files with matching rows.
-func parseLiteral(value any, t iceberg.Type) (literal iceberg.Literal, err error) {
+func exactly(value iceberg.Literal) literal { return literal{value, value} }
+
+// parseLiteral converts a JSON value to the type of a column.
+func parseLiteral(value any, t iceberg.Type) (l literal, err error) {
+	ok := false
 	switch value := value.(type) {
 	case bool:
-		literal, err = iceberg.BoolLiteral(value).To(t)
+		l, ok = exactly(iceberg.BoolLiteral(value)), t == iceberg.BooleanType{}
 	case json.Number:
-		literal, err = parseNumber(value, t)
+		l, ok = parseNumber(value.String(), t)
 	case string:
-		literal, err = parseString(value, t)
-	default:
-		err = errInvalidLiteral
+		l, ok = parseString(value, t)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%s is not a value of type %s", quoteStart(value), t)
+	if !ok {
+		return l, fmt.Errorf("%s is not a value of type %s", quoteStart(value), t)
 	}
-	return literal, nil
+	return l, nil
 }
 
-func parseNumber(number json.Number, t iceberg.Type) (iceberg.Literal, error) {
-	if t, ok := t.(iceberg.DecimalType); ok {
-		return parseDecimal(number.String(), t)
-	}
-	if n, err := number.Int64(); err == nil {
-		return iceberg.Int64Literal(n).To(t)
-	}
-	n, err := number.Float64()
-	if err != nil {
-		return nil, err
-	}
-	return iceberg.Float64Literal(n).To(t)
-}
-
-// fractionPattern matches the fraction of a second, without zeros at the end.
-var fractionPattern = regexp.MustCompile(`\.(\d*[1-9])`)
-
-func parseString(text string, t iceberg.Type) (iceberg.Literal, error) {
-	maxFraction := len(text)
+func parseString(text string, t iceberg.Type) (_ literal, ok bool) {
 	switch t := t.(type) {
-	case iceberg.BooleanType, iceberg.Int32Type, iceberg.Int64Type, iceberg.Float32Type, iceberg.Float64Type:
-		return nil, errInvalidLiteral
-	case iceberg.DecimalType:
-		return parseDecimal(text, t)
-	case iceberg.FixedType, iceberg.BinaryType:
+	case iceberg.StringType:
+		return exactly(iceberg.StringLiteral(text)), true
+	case iceberg.BooleanType:
+		isTrue := strings.EqualFold(text, "true")
+		return exactly(iceberg.BoolLiteral(isTrue)), isTrue || strings.EqualFold(text, "false")
+	case iceberg.UUIDType:
+		id, err := uuid.Parse(text)
+		return exactly(iceberg.UUIDLiteral(id)), err == nil
+	case iceberg.BinaryType, iceberg.FixedType:
 		decoded, err := hex.DecodeString(text)
-		if err != nil {
-			return nil, err
+		fixed, isFixed := t.(iceberg.FixedType)
+		return exactly(iceberg.BinaryLiteral(decoded)), err == nil && (!isFixed || len(decoded) == fixed.Len())
+	case iceberg.DateType:
+		if days, ok := isotime.ParseDate(text); ok {
+			return exactly(iceberg.DateLiteral(days)), true
 		}
-		return iceberg.BinaryLiteral(decoded).To(t)
-	case iceberg.TimeType, iceberg.TimestampType, iceberg.TimestampTzType:
-		maxFraction = len("123456")
+		return parseTimestamp(text, t, 24*time.Hour)
+	case iceberg.TimeType:
+		return parseTimestamp("1970-01-01T"+text, t, time.Microsecond)
+	case iceberg.TimestampType, iceberg.TimestampTzType:
+		return parseTimestamp(text, t, time.Microsecond)
 	case iceberg.TimestampNsType, iceberg.TimestampTzNsType:
-		maxFraction = len("123456789")
-		if text < "1678" || text >= "2262" { // an int64 holds the nanoseconds of these years only
-			return nil, errInvalidLiteral
-		}
+		return parseTimestamp(text, t, time.Nanosecond)
 	}
-	if digits := fractionPattern.FindStringSubmatch(text); digits != nil && len(digits[1]) > maxFraction {
-		return nil, errInvalidLiteral
-	}
-	return iceberg.StringLiteral(text).To(t)
+	return parseNumber(text, t) // PyIceberg sends the number in "c > 1.5" as a string
 }
 
-// decimalPattern matches a decimal number. Its groups are the integer part, and the fraction without zeros at the end.
-var decimalPattern = regexp.MustCompile(`^(-?\d+)(?:\.(\d*?)0*)?$`)
+func isZoned(t iceberg.Type) bool {
+	return t == iceberg.TimestampTzType{} || t == iceberg.TimestampTzNsType{}
+}
 
-func parseDecimal(text string, t iceberg.DecimalType) (iceberg.Literal, error) {
-	parts := decimalPattern.FindStringSubmatch(text)
-	if parts == nil || len(parts[2]) > t.Scale() {
-		return nil, errInvalidLiteral
+func parseTimestamp(text string, t iceberg.Type, unit time.Duration) (_ literal, ok bool) {
+	parsed, ok := isotime.ParseTimestamp(text, false) // PyIceberg sends each datetime in UTC, without an offset
+	if !ok && isZoned(t) {
+		parsed, ok = isotime.ParseTimestamp(text, true)
 	}
-	digits := parts[1] + parts[2] + strings.Repeat("0", t.Scale()-len(parts[2]))
-	if len(strings.TrimLeft(digits, "-0")) > t.Precision() {
-		return nil, errInvalidLiteral
+	units := big.NewRat(int64(time.Second), int64(unit))
+	units.Mul(units, big.NewRat(parsed.Unix(), 1)).Add(units, big.NewRat(int64(parsed.Nanosecond()), int64(unit)))
+	return round(units, t), ok
+}
+
+// numberPattern limits the digits, because exact arithmetic with long numbers is slow.
+var numberPattern = regexp.MustCompile(`^[+-]?\d{0,400}(\.\d{0,400})?([eE][+-]?\d{1,3})?$`)
+
+func parseNumber(text string, t iceberg.Type) (_ literal, ok bool) {
+	if isFloat(t) {
+		return parseFloat(text, t)
 	}
-	unscaled, _ := new(big.Int).SetString(digits, 10)
-	return iceberg.DecimalLiteral{Val: decimal128.FromBigInt(unscaled), Scale: t.Scale()}, nil
+	if !numberPattern.MatchString(text) {
+		return literal{}, false
+	}
+	units, ok := new(big.Rat).SetString(text)
+	if !ok {
+		return literal{}, false
+	}
+	switch t := t.(type) {
+	case iceberg.DecimalType:
+		return round(units.Mul(units, new(big.Rat).SetInt(powerOfTen(t.Scale()))), t), true
+	case iceberg.Int32Type, iceberg.Int64Type, iceberg.DateType, iceberg.TimeType, iceberg.TimestampType, iceberg.TimestampTzType:
+		return round(units, t), true
+	case iceberg.TimestampNsType, iceberg.TimestampTzNsType:
+		return literal{}, true // microseconds in Java, and nanoseconds in other clients
+	}
+	return literal{}, false
+}
+
+func parseFloat(text string, t iceberg.Type) (_ literal, ok bool) {
+	f, err := strconv.ParseFloat(text, 64)
+	low, high := f, f
+	if t == (iceberg.Float32Type{}) {
+		low, high = min(f, float64(float32(f))), max(f, float64(float32(f)))
+	}
+	if low == 0 { // only some clients distinguish -0 from 0
+		low = math.Copysign(0, -1)
+	}
+	if high == 0 {
+		high = 0
+	}
+	return literal{iceberg.Float64Literal(low), iceberg.Float64Literal(high)}, !math.IsNaN(f) && (err == nil || math.IsInf(f, 0))
+}
+
+func powerOfTen(exponent int) *big.Int {
+	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(exponent)), nil)
+}
+
+// round returns the values of a type that are next to a number of its smallest units.
+func round(units *big.Rat, t iceberg.Type) literal {
+	floor := new(big.Int).Div(units.Num(), units.Denom())
+	l := exactly(fromUnits(floor, t))
+	if !units.IsInt() {
+		l.high = fromUnits(floor.Add(floor, big.NewInt(1)), t)
+	}
+	return l
+}
+
+// fromUnits returns the value that has a number of a type's smallest units, or nil if the number is too large.
+func fromUnits(units *big.Int, t iceberg.Type) iceberg.Literal {
+	if decimal, ok := t.(iceberg.DecimalType); ok {
+		if units.CmpAbs(powerOfTen(38)) >= 0 {
+			return nil
+		}
+		return iceberg.DecimalLiteral{Val: decimal128.FromBigInt(units), Scale: decimal.Scale()}
+	}
+	n := units.Int64()
+	switch {
+	case !units.IsInt64(), t == iceberg.DateType{} && n != int64(int32(n)):
+		return nil
+	case t == iceberg.Int32Type{}: // all transforms have the same results for int and long
+		return iceberg.Int64Literal(n)
+	}
+	value, _ := iceberg.Int64Literal(n).To(t) // nil after an error
+	return value
 }
 
 // quoteStart returns the first bytes of a value's JSON, for an error message.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"strings"
 	"testing"
 
 	"github.com/apache/iceberg-go"
@@ -119,8 +118,7 @@ func FuzzManifestList(f *testing.F) {
 	})
 }
 
-// TestLongBounds checks bounds that are too long. iceberg-go compares the bounds of data files and equality deletes in
-// another goroutine, where a panic would end the process.
+// A bound that is too long for its type excludes neither the data file nor its deletes.
 func TestLongBounds(t *testing.T) {
 	t.Parallel()
 	of := &tables.Table{Metadata: []byte(partitioned)}
@@ -174,7 +172,11 @@ func TestLongBounds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := scan.Plan(t.Context(), metadata, storage, 10); !fault.Is(err, fault.Unsupported) || !strings.Contains(err.Error(), "/w/metadata/0") {
-		t.Errorf("got %v", err)
+	plan, err := scan.Plan(t.Context(), metadata, storage, 10)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first, err := plan.FirstPart(); err != nil || len(*first.FileScanTasks) != 1 || first.DeleteFiles == nil {
+		t.Errorf("got %+v, %v", first, err)
 	}
 }

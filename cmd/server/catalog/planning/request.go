@@ -2,8 +2,8 @@ package planning
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -55,8 +55,11 @@ func fieldError(field, format string, args ...any) error {
 	return fault.New(fault.Invalid, "Field /"+field+": "+format, args...)
 }
 
-// Resolve returns the scan that the request describes for a table. The kind of the error is [fault.Invalid].
-func (r *Request) Resolve(metadata table.Metadata) (*Scan, error) {
+// Resolve is [Request.ResolveTable] for the metadata of iceberg-go.
+func (r *Request) Resolve(metadata table.Metadata) (*Scan, error) { return r.ResolveTable(metadata) }
+
+// ResolveTable returns the scan that the request describes for a table. The kind of the error is [fault.Invalid].
+func (r *Request) ResolveTable(metadata Table) (*Scan, error) {
 	scan := &Scan{
 		Table: metadata.TableUUID().String(), Filter: r.Filter, After: r.StartSnapshotID, MinRows: r.MinRowsRequested,
 		IgnoreCase: r.CaseSensitive != nil && !*r.CaseSensitive,
@@ -79,10 +82,15 @@ func (r *Request) Resolve(metadata table.Metadata) (*Scan, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range r.Select { // the plan is the same for all selected columns
-		if _, err := columns.find(name); err != nil && !isMetadataColumn(name) {
-			return nil, fieldError("select", "%w", err)
+	err = r.checkSelected(columns)
+	if err != nil && r.SnapshotID != nil && snapshot.SchemaID != nil {
+		// PyIceberg selects from the schema of the snapshot, but filters by the current schema.
+		if old, oldErr := newColumns(cmp.Or(findSchema(metadata, *snapshot.SchemaID), schema), scan.IgnoreCase); oldErr == nil {
+			err = r.checkSelected(old)
 		}
+	}
+	if err != nil {
+		return nil, err
 	}
 	for _, name := range r.StatsFields {
 		column, err := columns.find(name)
@@ -95,8 +103,18 @@ func (r *Request) Resolve(metadata table.Metadata) (*Scan, error) {
 	return scan, err
 }
 
+// checkSelected returns an error if a selected column does not exist. The plan is the same for all selected columns.
+func (r *Request) checkSelected(columns *columns) error {
+	for _, name := range r.Select {
+		if _, err := columns.find(name); err != nil && name != "*" && !isMetadataColumn(name) {
+			return fieldError("select", "%w", err)
+		}
+	}
+	return nil
+}
+
 // findSnapshot returns the snapshot to scan, or nil for a table without snapshots.
-func (r *Request) findSnapshot(metadata table.Metadata) (*table.Snapshot, error) {
+func (r *Request) findSnapshot(metadata Table) (*table.Snapshot, error) {
 	field, id := "snapshot-id", r.SnapshotID
 	if r.EndSnapshotID != nil {
 		field, id = "end-snapshot-id", r.EndSnapshotID
@@ -115,12 +133,15 @@ func (r *Request) findSnapshot(metadata table.Metadata) (*table.Snapshot, error)
 }
 
 // isAncestor reports whether the snapshot ancestor is an ancestor of snapshot. The ancestor may have expired.
-func isAncestor(metadata table.Metadata, ancestor, snapshot int64) bool {
+func isAncestor(metadata Table, ancestor, snapshot int64) bool {
 	_, found := table.AncestorsBetween(snapshot, ancestor, metadata.SnapshotByID)
 	return found && snapshot != ancestor
 }
 
-func findSchema(metadata table.Metadata, id int) *iceberg.Schema {
+func findSchema(metadata Table, id int) *iceberg.Schema {
+	if current := metadata.CurrentSchema(); current.ID == id {
+		return current
+	}
 	for _, schema := range metadata.Schemas() {
 		if schema.ID == id {
 			return schema
@@ -132,61 +153,9 @@ func findSchema(metadata table.Metadata, id int) *iceberg.Schema {
 // isMetadataColumn reports whether the name belongs to a metadata column of Iceberg, such as _file. Clients can select
 // these columns although no schema contains them.
 func isMetadataColumn(name string) bool {
+	name, _, _ = strings.Cut(name, ".") // _partition is a struct
 	return slices.Contains([]string{
 		"_file", "_pos", "_deleted", "_spec_id", "_partition", "_change_type", "_change_ordinal", "_commit_snapshot_id",
 		iceberg.RowIDColumnName, iceberg.LastUpdatedSequenceNumberColumnName,
 	}, strings.ToLower(name))
-}
-
-// columns finds the columns of a schema by name.
-type columns struct {
-	schema     *iceberg.Schema
-	ignoreCase bool
-	// ids has the ID of each column by its full name, in lower case if ignoreCase is true. If several columns then have the
-	// same name, its ID is ambiguous.
-	ids map[string]int
-}
-
-// ambiguous is the ID for names that several columns have.
-const ambiguous = -1
-
-func newColumns(schema *iceberg.Schema, ignoreCase bool) (*columns, error) {
-	names, err := iceberg.IndexByName(schema)
-	if err != nil {
-		return nil, fmt.Errorf("index the columns of schema %d: %w", schema.ID, err)
-	}
-	c := &columns{schema, ignoreCase, names}
-	if ignoreCase {
-		c.ids = make(map[string]int, len(names))
-		for name, id := range names {
-			name = strings.ToLower(name)
-			if other, exists := c.ids[name]; exists && other != id {
-				id = ambiguous
-			}
-			c.ids[name] = id
-		}
-	}
-	return c, nil
-}
-
-// fullName returns the name of a column with the names of its parents, such as "address.city".
-func (c *columns) fullName(column *iceberg.NestedField) string {
-	name, _ := c.schema.FindColumnName(column.ID)
-	return name
-}
-
-func (c *columns) find(name string) (*iceberg.NestedField, error) {
-	key := name
-	if c.ignoreCase {
-		key = strings.ToLower(name)
-	}
-	id, exists := c.ids[key]
-	if exists && id == ambiguous {
-		return nil, fmt.Errorf("column %q is ambiguous: several columns have this name in a different case", name)
-	}
-	column, _ := c.schema.FindFieldByID(id)
-	if !exists {
-		return nil, fmt.Errorf("column %q does not exist in schema %d", name, c.schema.ID)
-	}
-	return &column, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
+	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 )
@@ -40,112 +41,66 @@ type Scan struct {
 	FilterRemoved bool `json:"x,omitempty"`
 }
 
-// Plan finds the files of a scan. For the same scan, it always returns the same files in the same order.
+// Table has the parts of a table's metadata that the planner reads. The methods are those of [table.Metadata].
+type Table interface {
+	TableUUID() uuid.UUID
+	CurrentSchema() *iceberg.Schema
+	Schemas() []*iceberg.Schema
+	PartitionSpecByID(id int) *iceberg.PartitionSpec
+	CurrentSnapshot() *table.Snapshot
+	SnapshotByID(id int64) *table.Snapshot
+}
+
+// Plan is [Scan.PlanTable] for the metadata of iceberg-go.
+func (s *Scan) Plan(ctx context.Context, metadata table.Metadata, files iceio.IO, maxManifests int) (*Plan, error) {
+	return s.PlanTable(ctx, metadata, files, maxManifests)
+}
+
+// PlanTable finds the files of a scan. For the same scan, it always returns the same files in the same order.
 //
 // The cause of the error is [ErrExpired], or the error has one of these kinds: [fault.NotFound] for a missing manifest;
-// [fault.Unavailable] or [fault.Denied] for an error of the storage; [fault.Unsupported] if iceberg-go cannot plan the
-// scan, or if the snapshot has more than maxManifests manifests. The client can then plan the scan itself.
-func (s *Scan) Plan(ctx context.Context, metadata table.Metadata, files iceio.IO, maxManifests int) (*Plan, error) {
-	selectedMetadata, err := s.metadataOfSnapshot(metadata)
+// [fault.Unavailable] or [fault.Denied] for an error of the storage; [fault.Unsupported] for a damaged manifest, or if the
+// snapshot has too many files or more than maxManifests manifests.
+func (s *Scan) PlanTable(ctx context.Context, metadata Table, files iceio.IO, maxManifests int) (*Plan, error) {
+	schema, snapshot, err := s.findSchemaAndSnapshot(metadata)
 	if err != nil {
 		return nil, err
 	}
-	columns, err := newColumns(selectedMetadata.schema, s.IgnoreCase)
-	if err != nil {
+	plan := &Plan{scan: s, table: metadata}
+	if plan.columns, err = newColumns(schema, s.IgnoreCase); err != nil {
 		return nil, err
 	}
-	filter, err := parseFilter(s.Filter, columns)
-	if err != nil {
+	if plan.filter, err = parseFilter(s.Filter, plan.columns); err != nil {
 		return nil, err
 	}
-	plan := &Plan{scan: s, table: selectedMetadata, filter: filter}
-	if selectedMetadata.snapshot == nil {
+	if snapshot == nil {
 		return plan, nil
 	}
-	checked, err := newCheckedIO(ctx, files, selectedMetadata, s.After, maxManifests)
-	if err == nil {
-		plan.tasks, err = s.findFiles(ctx, selectedMetadata, filter, checked)
-	}
-	if err != nil {
+	if err := plan.findFiles(ctx, &manifestReader{files: files, maxManifests: maxManifests}, snapshot); err != nil {
 		return nil, s.planError(err)
 	}
-	plan.tasks = s.firstFilesWithMinRows(plan.tasks, filter)
 	return plan, nil
 }
 
-// snapshotMetadata is the metadata of a table at the time of a scan's snapshot. It returns the snapshot and the schema of
-// the scan as the current ones, because iceberg-go plans with the current schema.
-type snapshotMetadata struct {
-	table.Metadata
-	snapshot *table.Snapshot
-	schema   *iceberg.Schema
-}
-
-// CurrentSnapshot implements [table.Metadata].
-func (m *snapshotMetadata) CurrentSnapshot() *table.Snapshot { return m.snapshot }
-
-// CurrentSchema implements [table.Metadata].
-func (m *snapshotMetadata) CurrentSchema() *iceberg.Schema { return m.schema }
-
-// Properties implements [table.Metadata]. It prevents iceberg-go from splitting files: the spec requires whole files.
-func (m *snapshotMetadata) Properties() iceberg.Properties {
-	return iceberg.Properties{table.ReadSplitTargetSizeKey: "0"}
-}
-
-// metadataOfSnapshot returns the metadata with the scan's snapshot and schema. The cause of its errors is [ErrExpired].
-func (s *Scan) metadataOfSnapshot(metadata table.Metadata) (*snapshotMetadata, error) {
-	selectedMetadata := &snapshotMetadata{Metadata: metadata, schema: findSchema(metadata, s.Schema)}
+// findSchemaAndSnapshot returns no snapshot for an empty table. The cause of its errors is [ErrExpired].
+func (s *Scan) findSchemaAndSnapshot(metadata Table) (schema *iceberg.Schema, snapshot *table.Snapshot, err error) {
+	schema = findSchema(metadata, s.Schema)
 	if s.Snapshot != nil {
-		selectedMetadata.snapshot = metadata.SnapshotByID(*s.Snapshot)
+		snapshot = metadata.SnapshotByID(*s.Snapshot)
 	}
 	switch {
 	case metadata.TableUUID().String() != s.Table:
-		return nil, fmt.Errorf("%w: it is for another table", ErrExpired)
+		err = fmt.Errorf("%w: it is for another table", ErrExpired)
 	case s.FilterRemoved:
-		return nil, fmt.Errorf("%w: its filter is too long for a plan ID", ErrExpired)
-	case selectedMetadata.schema == nil:
-		return nil, fmt.Errorf("%w: schema %d was removed", ErrExpired, s.Schema)
-	case s.Snapshot != nil && selectedMetadata.snapshot == nil:
-		return nil, fmt.Errorf("%w: snapshot %d has expired", ErrExpired, *s.Snapshot)
-	case s.After != nil && !isAncestor(metadata, *s.After, *s.Snapshot):
-		return nil, fmt.Errorf("%w: a snapshot between %d and %d has expired", ErrExpired, *s.After, *s.Snapshot)
+		err = fmt.Errorf("%w: its filter is too long for a plan ID", ErrExpired)
+	case schema == nil:
+		err = fmt.Errorf("%w: schema %d was removed", ErrExpired, s.Schema)
+	case s.Snapshot != nil && snapshot == nil:
+		err = fmt.Errorf("%w: snapshot %d has expired", ErrExpired, *s.Snapshot)
+	case s.After != nil && snapshot != nil && !isAncestor(metadata, *s.After, *s.Snapshot):
+		err = fmt.Errorf("%w: a snapshot between %d and %d has expired", ErrExpired, *s.After, *s.Snapshot)
 	}
-	return selectedMetadata, nil
-}
-
-// findFiles finds the files of the scan with iceberg-go's planner.
-func (s *Scan) findFiles(ctx context.Context, selectedMetadata *snapshotMetadata, filter *filter, files iceio.IO) (tasks []table.FileScanTask, err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v", value)
-		}
-	}()
-	t := table.New(nil, selectedMetadata, "", func(context.Context) (iceio.IO, error) { return files, nil }, nil)
-	options := []table.ScanOption{table.WithRowFilter(filter.files)}
-	if s.After != nil {
-		return t.NewIncrementalAppendScan(options...).FromSnapshotExclusive(*s.After).PlanFiles(ctx)
-	}
-	if s.MinRows > 0 && filter.text == nil {
-		options = append(options, table.WithLimit(s.MinRows)) // reads fewer manifests
-	}
-	return t.Scan(options...).PlanFiles(ctx)
-}
-
-// firstFilesWithMinRows returns the first files that together have at least MinRows matching rows. It does not count the rows of a
-// file with deletes, or of a file in which some rows may not match the filter.
-func (s *Scan) firstFilesWithMinRows(tasks []table.FileScanTask, filter *filter) []table.FileScanTask {
-	var rows int64
-	for i, task := range tasks {
-		_, allMatch := task.Residual.(iceberg.AlwaysTrue)
-		deletes := len(task.DeleteFiles) + len(task.EqualityDeleteFiles) + len(task.DeletionVectorFiles)
-		if deletes == 0 && (filter.text == nil || filter.exact && allMatch) {
-			rows += task.File.Count()
-		}
-		if s.MinRows > 0 && rows >= s.MinRows {
-			return tasks[:i+1]
-		}
-	}
-	return tasks
+	return schema, snapshot, err
 }
 
 // planError converts an error of planning to an error for the client. The message omits the text of iceberg-go's errors,
@@ -156,7 +111,7 @@ func (s *Scan) planError(err error) error {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("plan a scan of snapshot %d: %w", *s.Snapshot, err)
 	case !errors.As(err, &known):
-		return fault.Wrap(err, fault.Unsupported, "This server cannot plan a scan of snapshot %d. Plan it in the client", *s.Snapshot)
+		return fault.Wrap(err, fault.Unsupported, "This server cannot plan a scan of snapshot %d. Set scan-planning-mode to client", *s.Snapshot)
 	}
 	kind := known.Kind
 	if kind == fault.Invalid { // a file with an invalid location or content

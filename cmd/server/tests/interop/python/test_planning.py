@@ -7,7 +7,6 @@ from typing import Any
 
 import pyarrow as pa
 import pytest
-from pydantic import ValidationError
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import BadRequestError
 from pyiceberg.expressions import (
@@ -158,13 +157,12 @@ def test_every_snapshot(both: tuple[Table, Table]) -> None:
 
 
 def test_a_null_in_a_partition(both: tuple[Table, Table]) -> None:
-    """PyIceberg cannot read these plans. If this test fails, it now can."""
+    """PyIceberg refuses a null in a plan, so the server omits it."""
     here, there = both
     here.append(sales(10, region=None).rename_columns({"sold": "gone"}))
     there.refresh()
     assert len(task_texts(here.scan(row_filter=IsNull("region")))) == 1
-    with pytest.raises(ValidationError):
-        task_texts(there.scan(row_filter=IsNull("region")))
+    assert rows(there.scan(row_filter=IsNull("region"))) == rows(here.scan(row_filter=IsNull("region")))
     assert task_texts(there.scan(row_filter="region == 'eu'")) == task_texts(
         here.scan(row_filter="region == 'eu'")
     )

@@ -1,0 +1,81 @@
+package planning
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+)
+
+// columns finds the columns of a schema by name.
+type columns struct {
+	schema     *iceberg.Schema
+	ignoreCase bool
+	// ids has the ID of each column by its full name, in lower case if ignoreCase is true. If several columns then have the
+	// same name, its ID is ambiguous.
+	ids map[string]int
+	// comparable has the columns whose predicates the planner evaluates, by ID.
+	comparable map[int]*column
+}
+
+// column is a column with one primitive value in each row.
+type column struct {
+	iceberg.NestedField
+	// nested is true for a field of a struct.
+	nested bool
+}
+
+func (c *columns) addComparable(fields []iceberg.NestedField, nested bool) {
+	for _, field := range fields {
+		if parent, ok := field.Type.(*iceberg.StructType); ok {
+			c.addComparable(parent.FieldList, true)
+		} else if isComparable(field.Type) {
+			c.comparable[field.ID] = &column{field, nested}
+		}
+	}
+}
+
+// ambiguous is the ID for names that several columns have.
+const ambiguous = -1
+
+func newColumns(schema *iceberg.Schema, ignoreCase bool) (*columns, error) {
+	names, err := iceberg.IndexByName(schema)
+	if err != nil {
+		return nil, fmt.Errorf("index the columns of schema %d: %w", schema.ID, err)
+	}
+	c := &columns{schema, ignoreCase, names, map[int]*column{}}
+	c.addComparable(schema.Fields(), false)
+	if ignoreCase {
+		c.ids = make(map[string]int, len(names))
+		for name, id := range names {
+			name = strings.ToLower(name)
+			if other, exists := c.ids[name]; exists && other != id {
+				id = ambiguous
+			}
+			c.ids[name] = id
+		}
+	}
+	return c, nil
+}
+
+// fullName returns the name of a column with the names of its parents, such as "address.city".
+func (c *columns) fullName(column *iceberg.NestedField) string {
+	name, _ := c.schema.FindColumnName(column.ID)
+	return name
+}
+
+func (c *columns) find(name string) (*iceberg.NestedField, error) {
+	key := name
+	if c.ignoreCase {
+		key = strings.ToLower(name)
+	}
+	id, exists := c.ids[key]
+	if exists && id == ambiguous {
+		return nil, fmt.Errorf("column %q is ambiguous: several columns have this name in a different case", name)
+	}
+	column, _ := c.schema.FindFieldByID(id)
+	if !exists {
+		return nil, fmt.Errorf("column %q does not exist in schema %d", name, c.schema.ID)
+	}
+	return &column, nil
+}

@@ -1,0 +1,78 @@
+package planning
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/big"
+	"time"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/isotime"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+	"github.com/onceberg/onceberg/generated"
+)
+
+// encodePartition returns the partition values of a file in the order of its partition spec.
+func (e *encoder) encodePartition(of *entry) ([]generated.PrimitiveTypeValue, error) {
+	values := make([]generated.PrimitiveTypeValue, len(of.spec.fields))
+	for i, field := range of.spec.fields {
+		text, err := encodePartitionValue(of.partition, field)
+		if e.plan.omitNulls && (err != nil || string(text) == "null") {
+			return values[:i], nil
+		}
+		if err != nil {
+			return nil, fault.New(fault.Unsupported, "Partition field %s of %s: %w", field.Name, of.file.FilePath(), err)
+		}
+		if err := values[i].UnmarshalJSON(text); err != nil {
+			return nil, fmt.Errorf("partition field %s: %w", field.Name, err)
+		}
+	}
+	return values, nil
+}
+
+// encodePartitionValue returns the value of a field as JSON, in the format of the spec.
+func encodePartitionValue(partition map[int]any, field *partitionField) ([]byte, error) {
+	stored, exists := partition[field.FieldID]
+	if field.clientType == nil || exists && stored == nil {
+		return []byte("null"), nil
+	}
+	value, ok := canonicalValue(stored, field.clientType)
+	if !ok || !exists {
+		return nil, fmt.Errorf("the manifest has no value of type %s", field.clientType)
+	}
+	switch typed := value.(type) {
+	case float64:
+		return encodeFloat(typed)
+	case []byte:
+		value = encodeHex(typed)
+	case iceberg.Decimal:
+		value = new(big.Rat).SetFrac(typed.Val.BigInt(), powerOfTen(typed.Scale)).FloatString(typed.Scale)
+	case int64:
+		switch t := field.clientType; t.(type) {
+		case iceberg.DateType:
+			value = isotime.FormatDate(typed)
+		case iceberg.TimeType:
+			value = time.UnixMicro(typed).UTC().Format("15:04:05.999999")
+		case iceberg.TimestampType, iceberg.TimestampTzType:
+			value = isotime.FormatTimestamp(time.UnixMicro(typed), isZoned(t))
+		case iceberg.TimestampNsType, iceberg.TimestampTzNsType:
+			value = isotime.FormatTimestamp(time.Unix(0, typed), isZoned(t))
+		}
+	}
+	return json.Marshal(value)
+}
+
+// encodeFloat returns a number with a point or an exponent, because Java does not read an integer as a float.
+func encodeFloat(f float64) ([]byte, error) {
+	if math.IsInf(f, 0) { // JSON has no infinity, but clients round this number to it
+		return fmt.Appendf(nil, "%.0fe999", math.Copysign(1, f)), nil
+	}
+	text, err := json.Marshal(f) // fails for NaN
+	if !bytes.ContainsAny(text, ".e") {
+		text = append(text, ".0"...)
+	}
+	return text, err
+}

@@ -1,0 +1,134 @@
+package planning
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+)
+
+// partitioning is a partition spec with the conditions that the filter of a scan sets for its fields.
+type partitioning struct {
+	id     int
+	fields []*partitionField
+	// projections has the fields for the column of each comparison.
+	projections map[*comparison][]projection
+}
+
+type partitionField struct {
+	iceberg.PartitionField
+	// valueType is nil if the scan does not know the source column. The field then excludes no files.
+	valueType iceberg.Type
+	// clientType is the type in which clients read the value. It is nil if they read only null.
+	clientType iceberg.Type
+}
+
+// projection has the conditions for a partition field, by its position in the spec.
+type projection struct {
+	position int
+	// matching is met if a row matches the comparison, and failing if a row matches its negation.
+	matching, failing *condition
+}
+
+func (p *Plan) newPartitioning(id int) (*partitioning, error) {
+	spec := p.table.PartitionSpecByID(id)
+	if spec == nil {
+		return nil, fault.New(fault.Unsupported, "a manifest has the unknown partition spec %d", id)
+	}
+	result := &partitioning{id: id, projections: map[*comparison][]projection{}}
+	for position, field := range spec.Fields() {
+		typed := &partitionField{field, resultType(field, p.columns.schema), resultType(field, p.table.CurrentSchema())}
+		if typed.clientType == nil && field.Transform == (iceberg.IdentityTransform{}) {
+			// A scan of an old snapshot takes the dropped column from this value. With null, it would have wrong rows.
+			typed.clientType = typed.valueType
+		}
+		result.fields = append(result.fields, typed)
+		if typed.valueType == nil {
+			continue
+		}
+		for _, c := range p.filter.comparisons[field.SourceID()] {
+			result.projections[c] = append(result.projections[c], projection{
+				position, project(field.Transform, c.operation, c.literals), project(field.Transform, c.operation.Negate(), c.literals),
+			})
+		}
+	}
+	return result, nil
+}
+
+// resultType returns the type of a field's values. It returns nil if the schema lacks the source column, or if the field
+// has no values of a known type.
+func resultType(field iceberg.PartitionField, schema *iceberg.Schema) iceberg.Type {
+	switch field.Transform.(type) {
+	case iceberg.VoidTransform, iceberg.UnknownTransform:
+		return nil
+	}
+	source, ok := schema.FindTypeByID(field.SourceID())
+	if !ok || !isComparable(source) || !field.Transform.CanTransform(source) {
+		return nil
+	}
+	return field.Transform.ResultType(source)
+}
+
+// isUnpartitioned reports whether all rows are in one partition. In version 1, dropped fields remain as void.
+func (p *partitioning) isUnpartitioned() bool {
+	return !slices.ContainsFunc(p.fields, func(f *partitionField) bool { return f.Transform != iceberg.VoidTransform{} })
+}
+
+// ofManifest returns the evaluator for the rows in a manifest.
+func (p *partitioning) ofManifest(manifest iceberg.ManifestFile) evaluator {
+	summaries := manifest.Partitions()
+	return p.evaluator(func(position int) valueRange {
+		if len(summaries) != len(p.fields) {
+			return anyValue
+		}
+		r := rangeOfSummary(p.fields[position].valueType, summaries[position])
+		r.cautious = manifest.ManifestContent() == iceberg.ManifestContentDeletes // a planned file needs all its deletes
+		return r
+	})
+}
+
+// ofPartition returns the evaluator for the rows in a partition. Its values are by field ID.
+func (p *partitioning) ofPartition(values map[int]any) evaluator {
+	return p.evaluator(func(position int) valueRange {
+		if value, ok := values[p.fields[position].FieldID]; ok {
+			return rangeOfValue(p.fields[position].valueType, value)
+		}
+		return anyValue
+	})
+}
+
+func (p *partitioning) evaluator(rangeOf func(position int) valueRange) evaluator {
+	return func(c *comparison) outcomes {
+		possible := anyOutcome
+		for _, field := range p.projections[c] {
+			r := rangeOf(field.position)
+			if mayHaveOverflowed(p.fields[field.position], r) {
+				continue
+			}
+			possible.match = possible.match && field.matching.mayMatch(r)
+			possible.fail = possible.fail && field.failing.mayMatch(r)
+			possible.undefined = possible.undefined && (r.null || r.nan) && c.operation != iceberg.OpIsNull && c.operation != iceberg.OpNotNull
+		}
+		return possible
+	}
+}
+
+// partitionKey returns a text that is the same for the files of one partition.
+func (p *partitioning) partitionKey(values map[int]any) string {
+	text := strconv.AppendInt(nil, int64(p.id), 10)
+	for _, field := range p.fields {
+		value := values[field.FieldID]
+		if canonical, ok := canonicalValue(value, field.valueType); ok && value != nil {
+			value = canonical
+		}
+		if k, ok := keyOf(value); ok {
+			text = fmt.Appendf(text, " %q", k)
+		} else {
+			text = fmt.Append(text, " ", value)
+		}
+	}
+	return string(text)
+}

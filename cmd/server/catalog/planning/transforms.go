@@ -1,0 +1,111 @@
+package planning
+
+import (
+	"math"
+	"math/big"
+
+	"github.com/apache/iceberg-go"
+)
+
+// project returns a condition that the partition value of a row meets if the source column meets the comparison.
+func project(transform iceberg.Transform, operation iceberg.Operation, literals []literal) *condition {
+	switch transform.(type) {
+	case iceberg.IdentityTransform:
+		return newCondition(operation, literals)
+	case iceberg.VoidTransform, iceberg.UnknownTransform:
+		return nil
+	}
+	_, isBucket := transform.(iceberg.BucketTransform)
+	switch operation {
+	case iceberg.OpIsNull, iceberg.OpNotNull, iceberg.OpEQ, iceberg.OpIn:
+	case iceberg.OpLT, iceberg.OpLTEQ, iceberg.OpGT, iceberg.OpGTEQ, iceberg.OpStartsWith:
+		if isBucket {
+			return nil
+		}
+		operation, literals = withEquality(operation, literals[0])
+	case iceberg.OpNotStartsWith:
+		if isBucket {
+			return nil
+		}
+		return newCondition(operation, literals) // a value starts with each prefix of its truncated form
+	default:
+		return nil
+	}
+	var projected []literal
+	for _, l := range literals {
+		low, high := apply(transform, l.low), apply(transform, l.high)
+		if _, isTime := transform.(iceberg.TimeTransform); isTime && high != nil {
+			if n, _ := asInteger(high.Any()); n < 0 { // Iceberg before 0.11 rounded times before 1970 up
+				high = iceberg.Int64Literal(n + 1)
+			}
+		}
+		if isBucket { // no value is between low and high
+			projected = append(projected, literal{low, low}, literal{high, high})
+		} else {
+			projected = append(projected, literal{low, high})
+		}
+	}
+	return newCondition(operation, projected)
+}
+
+// withEquality replaces < by <=, and > by >=, because a transform gives neighbouring values the same result.
+func withEquality(operation iceberg.Operation, l literal) (iceberg.Operation, []literal) {
+	switch operation {
+	case iceberg.OpLT:
+		return iceberg.OpLTEQ, []literal{exactly(neighbour(l.high, -1))}
+	case iceberg.OpGT:
+		return iceberg.OpGTEQ, []literal{exactly(neighbour(l.low, 1))}
+	}
+	return operation, []literal{l}
+}
+
+// neighbour returns the next value of a type in a direction, or the value itself if there is no such value.
+func neighbour(value iceberg.Literal, direction int64) iceberg.Literal {
+	if value == nil {
+		return nil
+	}
+	units := big.NewInt(direction)
+	if decimal, ok := value.(iceberg.DecimalLiteral); ok {
+		units.Add(units, decimal.Val.BigInt())
+	} else if n, ok := asInteger(value.Any()); ok {
+		units.Add(units, big.NewInt(n))
+	} else {
+		return value
+	}
+	if next := fromUnits(units, value.Type()); next != nil {
+		return next
+	}
+	return value
+}
+
+// apply returns the result of a transform, or nil if it may overflow.
+func apply(transform iceberg.Transform, value iceberg.Literal) iceberg.Literal {
+	if value == nil {
+		return nil
+	}
+	n, _ := asInteger(value.Any())
+	switch transform := transform.(type) {
+	case iceberg.TruncateTransform:
+		if n < math.MinInt64+int64(transform.Width) {
+			return nil
+		}
+	case iceberg.TimeTransform:
+		if n > 1<<62 || n < -1<<62 {
+			return nil
+		}
+	}
+	return transform.Apply(iceberg.Optional[iceberg.Literal]{Valid: true, Val: value}).Val
+}
+
+// mayHaveOverflowed reports whether the upper bound of a partition field may belong to the smallest integers. Writers
+// truncate those to the largest integers.
+func mayHaveOverflowed(field *partitionField, r valueRange) bool {
+	truncate, ok := field.Transform.(iceberg.TruncateTransform)
+	if !ok || r.upper == nil || field.valueType != (iceberg.Int32Type{}) && field.valueType != (iceberg.Int64Type{}) {
+		return false
+	}
+	isNear := func(limit int64) bool {
+		return *r.upper > integerKey(limit-int64(truncate.Width)) && *r.upper <= integerKey(limit)
+	}
+	return isNear(math.MaxInt32) || isNear(math.MaxInt64)
+}
