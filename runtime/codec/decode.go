@@ -48,6 +48,7 @@ type decoder struct {
 	// limit, nested unions take quadratic or exponential time.
 	rereadBudget int
 	unionDepth   int
+	unionResults map[unionAt]unionResult
 	// otherCase has the positions of unknown members such as "Name" in a shape that has "name".
 	otherCase []span
 }
@@ -95,7 +96,7 @@ func (d *decoder) readValue(s *linkedShape, t *gotype.Type, v reflect.Value, may
 	}
 	if s.tag != "" || s.anyOf != nil {
 		start := d.Reader
-		if err := d.checkUnion(s, found); err != nil || t == nil && s.members == nil && s.limits == nil && !s.open {
+		if err := d.checkUnionOnce(s, found); err != nil || t == nil && s.members == nil && s.limits == nil && !s.open {
 			return err
 		}
 		d.returnTo(start)

@@ -1,7 +1,9 @@
 package codec
 
 import (
+	"cmp"
 	"reflect"
+	"slices"
 	"strconv"
 
 	"github.com/onceberg/onceberg/runtime/internal/jsonread"
@@ -16,6 +18,44 @@ func nestedTooDeeply() *shapeError { return &shapeError{problem: "is nested too 
 func (d *decoder) returnTo(start jsonread.Reader) {
 	d.rereadBudget -= d.Offset() - start.Offset() + 1
 	d.Reader = start
+}
+
+// maxUnionResults limits the memory for the results of unions.
+const maxUnionResults = 10_000
+
+// unionAt is a union at an offset in the text.
+type unionAt struct {
+	shape  *linkedShape
+	offset int
+}
+
+// unionResult is the position after the check of a union, and its error. The problem is empty if a
+// variant fits.
+type unionResult struct {
+	end jsonread.Reader
+	err shapeError
+}
+
+// checkUnionOnce is checkUnion, but remembers costly results. Each variant of an outer union may reach
+// the same inner union, so the work would double with each level.
+func (d *decoder) checkUnionOnce(s *linkedShape, found JSONType) *shapeError {
+	const costly = 256 // bytes that were read again
+	at, budget := unionAt{s, d.Offset()}, d.rereadBudget
+	if result, known := d.unionResults[at]; known {
+		if d.Reader = result.end; result.err.problem == "" {
+			return nil
+		}
+		d.rereadBudget -= 16 * len(result.err.path) // the caller copies the path
+		return &shapeError{slices.Clip(result.err.path), result.err.problem}
+	}
+	err := d.checkUnion(s, found)
+	if s.anyOf != nil && d.unionDepth > 0 && budget-d.rereadBudget > costly {
+		if d.unionResults == nil || len(d.unionResults) == maxUnionResults {
+			d.unionResults = map[unionAt]unionResult{}
+		}
+		d.unionResults[at] = unionResult{d.Reader, *cmp.Or(err, &shapeError{})}
+	}
+	return err
 }
 
 // checkUnion reads a value that must have the shape of a variant.

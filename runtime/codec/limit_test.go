@@ -1,0 +1,95 @@
+package codec
+
+import (
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func TestLimits(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ keyword, value, valid, invalid, message string }{
+		{"maximum", "9007199254740992", `9007199254740992.0 -1e999999999 "text"`, `9007199254740993 1e999999999`, "must be at most 9007199254740992"},
+		{"exclusiveMinimum", "0", `1e-400`, `0 -0.0 -1e-999999999`, "must be greater than 0"},
+		{"multipleOf", "0.01", `19.99 0 1e3`, `0.001 1e999999999`, "must be a multiple of 0.01"},
+		{"enum", `[1,"ü",{"a":[2]}]`, `1.0 "\u00fc" {"a":[2]}`, `"1" {} true`, `must be one of 1, "ü", {"a":[2]}`},
+		{"maxLength", "1", `"\ud83e\uddca" 100`, `"ab"`, "must have at most 1 character"},
+		{"uniqueItems", "", `[] [1,"1"]`, `[1,1.0] [{"a":1,"b":2},{"b":2,"a":1}]`, "must not have equal elements"},
+		{"format", "int32", `2147483647`, `2147483648`, "is out of range"},
+		{"format", "date", `"2024-02-29"`, `"2023-02-29" "2024-2-1"`, "must have the format date"},
+		{"format", "date-time", `"2016-12-31t23:59:60z"`, `"2024-01-01T1:00:00Z" "2024-01-01T10:00:00"`, "format date-time"},
+		{"format", "time", `"10:00:00.5-08:00"`, `"24:00:00Z"`, "format time"},
+		{"format", "duration", `"PT30M" "P1DT0.5S" "P2W"`, `"P" "P1DT" "30m"`, "format duration"},
+		{"format", "email", `"a.b+c@example.com"`, `"A<a@example.com>" "a@"`, "format email"},
+		{"format", "hostname", `"a-b.example.com"`, `"-a.com" "a..b" ""`, "format hostname"},
+		{"format", "uri", `"s3://bucket/a" "urn:a:b"`, `"/a" "s3://b/%zz"`, "format uri"},
+		{"format", "uri-reference", `"../a#b"`, `"<a>"`, "format uri-reference"},
+		{"format", "unknown", `"a"`, ``, ""},
+	} {
+		shapes := Shapes{"S": {Limits: []Limit{{test.keyword, test.value}}}}
+		for text := range strings.FieldsSeq(test.valid) {
+			if _, err := shapes.check("S", []byte(text)); err != nil {
+				t.Errorf("%s %s: %s: %v", test.keyword, test.value, text, err)
+			}
+		}
+		for text := range strings.FieldsSeq(test.invalid) {
+			_, err := shapes.check("S", []byte(text))
+			wantError(t, text, err, 400, test.message)
+		}
+	}
+}
+
+// Each variant of a union reads the value again. Nested unions must not take exponential time.
+func TestUnionsLimitRereading(t *testing.T) {
+	t.Parallel()
+	shapes := Shapes{
+		"Node":   {AnyOf: []string{"A", "B"}},
+		"A":      {Required: []string{"a"}, Members: map[string]string{"child": "Node"}},
+		"B":      {Required: []string{"b"}, Members: map[string]string{"child": "Node"}},
+		"Itself": {AnyOf: []string{"Itself", "Itself"}},
+	}
+	nested := func(innermost string) []byte {
+		return []byte(strings.Repeat(`{"child":`, 100) + innermost + strings.Repeat(`,"b":1}`, 100))
+	}
+	if _, err := shapes.check("Node", nested(`{"a":1}`)); err != nil {
+		t.Errorf("%.100v", err)
+	}
+	_, err := shapes.check("Node", nested(`{}`))
+	wantError(t, "invalid", err, 400, "/child/a is required")
+	_, err = shapes.check("Itself", []byte(`1`))
+	wantError(t, "cycle", err, 400, "is nested too deeply")
+}
+
+func TestValues(t *testing.T) {
+	t.Parallel()
+	checker := NewChecker(Shapes{
+		"Page": {Required: []string{"size"}, Members: map[string]string{"size": "Size"}},
+		"Size": {Types: JSONInteger, Limits: []Limit{{"maximum", "9"}}},
+	})
+	read := func(query string) ([]url.Values, error) {
+		r := NewRequest(httptest.NewRequest("GET", "/?"+query, nil), checker)
+		values := []url.Values{
+			RequiredValues(r.Query("deep").Check("Page")),
+			Values(r.Query("pairs").Split(",").Check("Page")),
+			Values(r.Query("page").Exploded("deep", "pairs").Check("Page")),
+		}
+		return values, r.Err()
+	}
+	got, err := read("deep[size]=1&deep[a][]=x&pairs=size,2,b,y%2Cz&size=3&deeper=4")
+	want := []url.Values{{"deep[size]": {"1"}, "deep[a][]": {"x"}}, {"size": {"2"}, "b": {"y,z"}}, {"size": {"3"}, "deeper": {"4"}}}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil {
+		t.Errorf("%v (-want +got)\n%s", err, diff)
+	}
+	for query, message := range map[string]string{
+		"":                        "Query parameter deep is required",
+		"deep[a]=1":               "Query parameter deep/size is required",
+		"deep[size]=1&size=10":    "Query parameter page/size must be at most 9",
+		"deep[size]=1&pairs=size": "Query parameter pairs must have a value after each name",
+	} {
+		_, err := read(query)
+		wantError(t, query, err, 400, message)
+	}
+}

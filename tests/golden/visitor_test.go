@@ -1,0 +1,50 @@
+package golden
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// TestNewVariant checks that the compiler reports a variant that a new spec adds to a union. The spec also
+// uses the usual names of the visitor, which must give way.
+func TestNewVariant(t *testing.T) {
+	t.Parallel()
+	const spec = `
+openapi: 3.1.0
+info: {title: Pets, version: "1"}
+paths:
+  /pets:
+    post:
+      operationId: add
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Pet"}}}}
+      responses: {"204": {description: added}}
+components:
+  schemas:
+    Pet:
+      properties: {visit: {$ref: "#/components/schemas/PetVisitor"}}
+      oneOf: [{$ref: "#/components/schemas/Cat"}%s]
+    PetVisitor: {type: string}
+    Cat: {type: object, required: [lives], properties: {lives: {type: integer}}}
+    Dog: {type: object, required: [tricks], properties: {tricks: {type: integer}}}
+`
+	m := newModule(t)
+	m.write(t, "pets/backend.go", []byte(`package pets
+
+type backend struct{}
+
+func (backend) VisitCat(Cat) error { return nil }
+
+var _ = Pet{Visit: new(PetVisitor)}.VisitVariant(backend{})
+`))
+	m.generate(t, "pets", fmt.Appendf(nil, spec, ""), specConfig("pets.yaml"))
+	m.runGo(t, "build", "./pets")
+	m.generate(t, "pets", fmt.Appendf(nil, spec, `, {$ref: "#/components/schemas/Dog"}`), specConfig("pets.yaml"))
+	build := exec.Command("go", "build", "./pets")
+	build.Dir, build.Env = m.dir, append(os.Environ(), "GOWORK=off")
+	if out, err := build.CombinedOutput(); !strings.Contains(string(out), "missing method VisitDog") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

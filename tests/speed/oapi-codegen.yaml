@@ -1,0 +1,3 @@
+package: oapi
+output: internal/oapi/oapi.gen.go
+generate: {models: true, echo-server: true, strict-server: true}

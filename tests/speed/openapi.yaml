@@ -1,0 +1,63 @@
+# Two operations like Iceberg's, reduced to the constructs that all three generators support.
+openapi: 3.0.3
+info: {title: Speed, version: "1"}
+paths:
+  /v1/namespaces/{namespace}/tables:
+    post:
+      operationId: createTable
+      parameters:
+        - {name: namespace, in: path, required: true, schema: {type: string}}
+        - {name: stage, in: query, schema: {type: boolean}}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Table"}}}}
+      responses:
+        "200": {description: the table, content: {application/json: {schema: {$ref: "#/components/schemas/Table"}}}}
+  /v1/namespaces/{namespace}/tables/{table}:
+    post:
+      operationId: updateTable
+      parameters:
+        - {name: namespace, in: path, required: true, schema: {type: string}}
+        - {name: table, in: path, required: true, schema: {type: string}}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Commit"}}}}
+      responses:
+        "200": {description: the table, content: {application/json: {schema: {$ref: "#/components/schemas/Table"}}}}
+components:
+  schemas:
+    Table:
+      type: object
+      required: [name, columns, properties]
+      properties:
+        name: {type: string, minLength: 1}
+        columns: {type: array, items: {$ref: "#/components/schemas/Column"}}
+        properties: {$ref: "#/components/schemas/Properties"}
+    Column:
+      type: object
+      required: [id, name, type, required]
+      properties:
+        id: {type: integer, format: int64, minimum: 1}
+        name: {type: string}
+        type: {type: string, enum: [long, string, timestamp]}
+        required: {type: boolean}
+        doc: {type: string}
+    Properties: {type: object, additionalProperties: {type: string}}
+    Commit:
+      type: object
+      required: [updates]
+      properties:
+        updates: {type: array, items: {$ref: "#/components/schemas/Update"}}
+    Update:
+      oneOf: [{$ref: "#/components/schemas/AddSchema"}, {$ref: "#/components/schemas/SetProperties"}]
+      discriminator:
+        propertyName: action
+        mapping: {add-schema: "#/components/schemas/AddSchema", set-properties: "#/components/schemas/SetProperties"}
+    AddSchema:
+      type: object
+      required: [action, columns]
+      properties:
+        action: {type: string}
+        columns: {type: array, items: {$ref: "#/components/schemas/Column"}}
+    SetProperties:
+      type: object
+      required: [action, updates]
+      properties:
+        action: {type: string}
+        updates: {$ref: "#/components/schemas/Properties"}
