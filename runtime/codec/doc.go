@@ -1,4 +1,5 @@
-// Package codec has the behaviour that generated handlers share. Only generated code uses it.
+// Package codec has the behaviour that generated handlers share. Other code needs only
+// Route and ErrOtherVariant.
 //
 // A handler reads its input from a Request with Required, Optional and Body, calls the function of
 // the API, and writes the result with Respond. A JSON body is read once: the same pass checks its

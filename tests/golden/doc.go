@@ -7,8 +7,9 @@
 //     the spec describes may change.
 //   - TestCases compares the results for each folder in cases with the expected files there. The
 //     flag -update writes these files.
-//   - TestRandomSpecs sends random requests to the code of small random specs. The flag -specs sets
-//     their number.
+//   - TestRandomSpecs sends random requests to the code of small random specs, and checks the
+//     responses and their replays. The flag -specs sets the number of specs.
+//   - TestValidate compares the setting validate with kin-openapi's validator.
 //   - TestMutations compiles the code for randomly changed specs.
 //   - TestHTTP sends requests to servers with each router.
 package golden

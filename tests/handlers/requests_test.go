@@ -104,8 +104,8 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A commit of 12 MB is in memory once, and its response of 4 MB is not copied. The test is not parallel,
-// because it counts the allocations of the process.
+// A commit of 12 MB is in memory once, and only a replay copies its response of 4 MB. The test is not
+// parallel, because it counts the allocations of the process.
 func TestLargeBodiesAreNotCopied(t *testing.T) {
 	const element = `{"action":"set-location","location":"s3://bucket/a/folder/with/the/files/of/a/table"},`
 	body := `{"updates":[` + strings.Repeat(element, 12<<20/len(element)) + `{}]}`
@@ -138,9 +138,9 @@ func TestLargeBodiesAreNotCopied(t *testing.T) {
 		goruntime.ReadMemStats(&before)
 		handler.ServeHTTP(w, r)
 		goruntime.ReadMemStats(&after)
-		megabytes := float64(after.TotalAlloc-before.TotalAlloc) / (1 << 20)
-		if t.Logf("%s: %.1f MB allocated", name, megabytes); megabytes > 16 || w.count < 4<<20 {
-			t.Errorf("%s: want at most 16 MB; the response has %d bytes", name, w.count)
+		megabytes, limit := float64(after.TotalAlloc-before.TotalAlloc)/(1<<20), []float64{16, 16, 25}[i]
+		if t.Logf("%s: %.1f MB allocated", name, megabytes); megabytes > limit || w.count < 4<<20 {
+			t.Errorf("%s: want at most %.0f MB; the response has %d bytes", name, limit, w.count)
 		}
 	}
 }
