@@ -1,10 +1,14 @@
 package pgconnect_test
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"database/sql"
 	"encoding/pem"
-	"net/http/httptest"
+	"net"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -108,19 +112,23 @@ func TestDSNs(t *testing.T) {
 		{"$URL", "PGSSLMODE=verify-full", "1", "error: certificate"},
 		{"$URL?sslmode=verify-full", "PGSSLROOTCERT=$FOLDER/server.crt", usesTLS, "true"},
 		{"$URL?sslmode=verify-full&host=localhost&hostaddr=127.0.0.1", "PGSSLROOTCERT=$FOLDER/server.crt", "1", "error: not localhost"},
+		{"$URL?sslcert=$FOLDER/server.crt", "PGSSLKEY=$FOLDER/server.key", "client_dn FROM pg_stat_ssl WHERE pid = pg_backend_pid()", "/CN=test"},
 		{"$URL?ssl_max_protocol_version=TLSv1.2", "", "version FROM pg_stat_ssl WHERE pid = pg_backend_pid()", "TLSv1.2"},
 	})
 }
 
-// enableTLS gives the server httptest's certificate for 127.0.0.1, and writes a copy to folder.
+// enableTLS gives the server a self-signed certificate for 127.0.0.1, and writes a copy to folder.
+// The server also accepts it from clients.
 func enableTLS(t *testing.T, admin *sql.DB, folder string) {
-	web := httptest.NewTLSServer(nil)
-	web.Close()
-	certificate := web.TLS.Certificates[0]
+	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "test"}, DNSNames: []string{"db.test"}, IPAddresses: []net.IP{{127, 0, 0, 1}},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
+	}
 	data := evaluate(admin, "current_setting('data_directory')")
 	for name, block := range map[string]*pem.Block{
-		"server.crt": {Type: "CERTIFICATE", Bytes: certificate.Certificate[0]},
-		"server.key": {Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(certificate.PrivateKey))},
+		"server.crt": {Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))},
+		"server.key": {Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))},
 	} {
 		file, text := filepath.Join(data, name), pem.EncodeToMemory(block)
 		must(admin.ExecContext(t.Context(), "COPY (SELECT 1) TO $1", file)) // the server must own the key
@@ -129,6 +137,7 @@ func enableTLS(t *testing.T, admin *sql.DB, folder string) {
 		must(0, os.WriteFile(filepath.Join(folder, name), text, 0o600))
 	}
 	must(admin.Exec("ALTER SYSTEM SET ssl = on"))
+	must(admin.Exec("ALTER SYSTEM SET ssl_ca_file = 'server.crt'"))
 }
 
 // The error names the parameter, and shows no value.
