@@ -2,6 +2,7 @@ package sqlstore_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"log/slog"
 	"net/url"
@@ -9,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/mysqldialect"
 
 	"github.com/onceberg/onceberg/internal/testdb"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -272,5 +276,22 @@ func TestMySQLSession(t *testing.T) {
 		"@@sql_select_limit > 1, @@character_set_client, @@sql_mode, @@wait_timeout, CONVERT(? USING utf8mb4))", `🧊\'`).Scan(&got)
 	if want := `1 NO_CHAIN 1 utf8mb4 ANSI_QUOTES,STRICT_ALL_TABLES 360 🧊\'`; got != want || err != nil {
 		t.Errorf("got %s, %v, want %s", got, err, want)
+	}
+
+	if err := sqlstore.Migrate(t.Context(), openDB(t, dsn, sqlstore.Options{})); err != nil {
+		t.Fatal(err)
+	}
+	pool, err := sql.Open("mysql", strings.Replace(dsn, "&sql_select_limit=1", "", 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pool.Close()
+	for _, check := range []func(context.Context, *bun.DB) error{sqlstore.Migrate, sqlstore.CheckMigrations} {
+		err := check(t.Context(), bun.NewDB(pool, mysqldialect.New()))
+		for _, setting := range []string{"autocommit", "completion_type", "NO_BACKSLASH_ESCAPES", "charset"} {
+			if err == nil || !strings.Contains(err.Error(), setting) {
+				t.Errorf("a pool of the caller with a wrong %s: %v", setting, err)
+			}
+		}
 	}
 }

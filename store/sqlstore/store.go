@@ -142,13 +142,21 @@ var migrations = &migration.Set{
 // Migrate creates or upgrades the table. Several nodes can call it at the same time: the first node
 // migrates, and the rest wait. It needs two connections and enlarges a smaller pool until it
 // returns.
-func Migrate(ctx context.Context, db *bun.DB) error { return migrations.Migrate(ctx, db) }
+func Migrate(ctx context.Context, db *bun.DB) error {
+	if err := checkMySQLSession(ctx, db); err != nil {
+		return err
+	}
+	return migrations.Migrate(ctx, db)
+}
 
 // CheckMigrations returns nil if all migrations of this release have been applied, and [ErrNotMigrated] if
 // some are missing. It returns a different error if a newer release has changed the table so that
-// this release cannot use it.
+// this release cannot use it, or if a MySQL setting such as autocommit=0 would lose records.
 func CheckMigrations(ctx context.Context, db *bun.DB) error {
-	return migrations.CheckMigrations(ctx, db)
+	if err := migrations.CheckMigrations(ctx, db); err != nil {
+		return err
+	}
+	return checkMySQLSession(ctx, db)
 }
 
 // PrintMigrations writes the SQL of all migrations, for an administrator who runs it on an
