@@ -15,7 +15,7 @@ import (
 // connect opens a catalog that sends each mutation up to three times, until its outcome is known. Other clients use
 // http.Client{Transport: transport}.
 func connect(ctx context.Context, url string) (*rest.Catalog, error) {
-	transport, err := client.NewTransport(client.Options{Operations: generated.Operations, MaxAttempts: 3})
+	transport, err := client.NewTransport(client.Options{Operations: generated.Operations, MaxAttempts: 3, ResolveCommits: true})
 	if err != nil {
 		return nil, err
 	}
@@ -30,8 +30,7 @@ func setOwner(ctx context.Context, lake *rest.Catalog, tbl *table.Table, owner s
 		return err
 	}
 	_, err := tx.Commit(ctx)
-	var failure *client.Error
-	if !errors.As(err, &failure) || !failure.StateUnknown {
+	if !client.IsStateUnknown(err) {
 		return err // nil, or the commit was not applied
 	}
 	current, loadErr := lake.LoadTable(ctx, tbl.Identifier())
