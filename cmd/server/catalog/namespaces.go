@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/oapi-codegen/nullable"
 
@@ -180,7 +179,10 @@ func (c *Catalog) listNamespaces(ctx context.Context, in generated.ListNamespace
 	if err != nil {
 		return nil, err
 	}
-	children, err := c.listChildren(ctx, parent, p.after)
+	children, err := c.db.Read().Children(ctx, parent, p.after, p.limit())
+	if err == nil && len(children) == 0 && len(parent) > 0 {
+		err = checkParentExists(ctx, c.db.Read(), parent)
+	}
 	if err != nil {
 		return nil, responseError(err)
 	}
@@ -190,28 +192,6 @@ func (c *Catalog) listNamespaces(ctx context.Context, in generated.ListNamespace
 		names[i] = append(slices.Clone(parent), child)
 	}
 	return &generated.ListNamespacesResponse{Namespaces: &names, NextPageToken: next}, nil
-}
-
-// listChildren returns the sorted names of the children of a namespace, without the name of the
-// parent. It only returns names that are greater than after. A child that was never created is
-// included if it has descendants.
-func (c *Catalog) listChildren(ctx context.Context, parent levels, after string) ([]string, error) {
-	r := c.db.Read()
-	descendants, err := r.Descendants(ctx, parent, after)
-	if err != nil {
-		return nil, err
-	}
-	if len(descendants) == 0 && len(parent) > 0 {
-		if err := checkParentExists(ctx, r, parent); err != nil {
-			return nil, err
-		}
-	}
-	children := map[string]bool{}
-	for _, name := range descendants {
-		child, _, _ := strings.Cut(name, unitSeparator)
-		children[child] = true
-	}
-	return slices.Sorted(maps.Keys(children)), nil
 }
 
 // checkParentExists returns a 404 if a namespace does not exist. A namespace with descendants

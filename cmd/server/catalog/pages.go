@@ -50,6 +50,14 @@ func parsePageParameters(listID string, token *string, size *int64) (page, error
 	return p, nil
 }
 
+// limit returns the number of names to read for the page, or 0 for all.
+func (p page) limit() int {
+	if p.size == 0 {
+		return 0
+	}
+	return p.size + 1 // the additional name shows that this is not the last page
+}
+
 // paginate returns the names of the page, and the token for the next page, which is null on the
 // last page. The names must be sorted.
 func (p page) paginate(names []string) ([]string, nullable.Nullable[string]) {
@@ -91,11 +99,7 @@ func (c *Catalog) listEntries(ctx context.Context, kind database.Kind, token *st
 	if err != nil {
 		return nil, err
 	}
-	limit := 0
-	if p.size > 0 {
-		limit = p.size + 1 // the additional name shows that this is not the last page
-	}
-	names, err := c.db.Read().EntryNames(ctx, n, kind, p.after, limit)
+	names, err := c.db.Read().EntryNames(ctx, n, kind, p.after, p.limit())
 	if err != nil {
 		return nil, responseError(err)
 	}

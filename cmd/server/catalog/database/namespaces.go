@@ -63,14 +63,22 @@ func (r *Reader) Namespace(ctx context.Context, levels []string, lock Lock) (*Na
 // Descendants returns the sorted names of all namespaces below a parent. The names are relative to the parent, and encoded
 // by [EncodeNamespace]. Descendants omits names up to and including after. An empty parent is the root.
 func (r *Reader) Descendants(ctx context.Context, parent []string, after string) ([]string, error) {
+	return r.namesFrom(ctx, parent, after+"\x01", 0) // the next possible name
+}
+
+// namesFrom is like Descendants. It returns up to limit names that are not less than from. A limit of 0 means all.
+func (r *Reader) namesFrom(ctx context.Context, parent []string, from string, limit int) ([]string, error) {
 	q := r.db.NewSelect().Model((*namespaceRow)(nil)).Column("name").Order("name")
+	if limit > 0 {
+		q = q.Limit(int64(limit))
+	}
 	prefix := ""
 	if len(parent) > 0 {
 		prefix = EncodeNamespace(parent) + separator
 		q = q.Where("name < ?", EncodeNamespace(parent)+nextSeparator)
 	}
 	var names []string
-	if err := q.Where("name > ?", prefix+after).Scan(ctx, &names); err != nil {
+	if err := q.Where("name >= ?", prefix+from).Scan(ctx, &names); err != nil {
 		return nil, r.wrapError("list namespaces", err)
 	}
 	for i := range names {
