@@ -112,6 +112,7 @@ func newGuard(s *settings.Settings, sv *server) (*runtime.Guard, error) {
 		Volatile:         i.StoreType == settings.StoreMemory,
 		Replay:           sv.backend.Replay,
 		Reconcile:        sv.backend.Reconcile,
+		RefuseRerun:      catalog.RefuseRerun,
 		Authorize:        sv.authorize(),
 		Lifetime:         i.KeyLifetime,
 		Grace:            i.Grace,
@@ -147,7 +148,7 @@ func newHandler(s *settings.Settings, sv *server) (http.Handler, error) {
 	for _, route := range generated.Routes(sv.api(s), sv.guard) {
 		id := route.Operation.ID
 		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(limit.Handler(route.Handler, s.Limits.MaxBody(id))),
-			metrics.measure(id), refuseWebPages(s), sv.authenticate(id))
+			metrics.measure(id), refuseWebPages(s), sv.authenticate(route.Operation))
 	}
 	if !s.CompressResponses {
 		return e, nil

@@ -15,11 +15,19 @@ import (
 const tokenOperation = "getToken"
 
 // authenticate returns the middleware that authenticates requests of an operation.
-func (sv *server) authenticate(operation string) echo.MiddlewareFunc {
-	if operation == tokenOperation {
+func (sv *server) authenticate(op *runtime.Operation) echo.MiddlewareFunc {
+	if op.ID == tokenOperation {
 		return sv.auth.TokenEndpointMiddleware
 	}
-	return sv.auth.Authenticate
+	return func(next echo.HandlerFunc) echo.HandlerFunc {
+		authenticate := sv.auth.Authenticate(next)
+		return func(c echo.Context) error {
+			if err := authenticate(c); err != nil {
+				return sv.guard.Refuse(c.Request(), op, err) // the token may have expired since the first attempt
+			}
+			return nil
+		}
+	}
 }
 
 // authorize returns the function with which the guard checks the rights of a principal.
