@@ -47,6 +47,10 @@ corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_
 	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -tags corpus -count=1 -timeout 20m -run '^TestCorpus' \
 		./spec ./conformance ./generator/report ./tests/golden ./cmd/gen
 
+.PHONY: drivers
+drivers: deps ## the store's tests on each PostgreSQL driver and behind PgBouncer
+	go test -count=1 -timeout 20m ./store/sqlstore -run TestDrivers -drivers
+
 .PHONY: attacks
 attacks: ## tests with requests that try to exhaust the server
 	go test -count=1 -timeout 20m ./cmd/server/tests/attacks

@@ -50,7 +50,7 @@ func TestRefuseRerun(t *testing.T) {
 	t.Parallel()
 	result := runtime.ReconcileUnknown
 	server := newServer(t, failWith(errConnection), func(cfg *runtime.Config) {
-		cfg.RefuseRerun = func(_ context.Context, req *runtime.Request) bool { return req.Operation == dropTable }
+		cfg.RefuseRerun = func(_ context.Context, req *runtime.Request) bool { return req.Operation.Method == http.MethodDelete }
 		cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) { return result, nil, nil }
 	})
 	drop, create := request{method: http.MethodDelete, path: tablePath, key: newKey()}, request{key: newKey()}

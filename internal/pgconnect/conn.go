@@ -143,6 +143,9 @@ func (c *conn) prepare(ctx context.Context, query string) error {
 	if !ok || c.connector.Preparations[name] == "" || c.prepared[name] {
 		return nil
 	}
+	if session, ok := c.session.(*pgxSession); ok && session.pooled {
+		return nil // the first EXECUTE fails, so the store stops using it before any transaction
+	}
 	_, err := c.session.ExecContext(ctx, c.connector.Preparations[name], nil)
 	c.prepared[name] = err == nil
 	return err

@@ -43,12 +43,14 @@ type pgxSession struct {
 	config *config
 	socket net.Conn
 	mode   pgx.QueryExecMode // for queries with arguments
+	pooled bool              // the connection goes to a pooler
 }
 
 // detectPooler turns the statement cache off behind a pooler, where each transaction may run in
 // another session. A pooler invents the process ID that it sends at the login.
 func (s *pgxSession) detectPooler(backendPID driver.Value) {
-	if backendPID != int64(s.Conn.Conn().PgConn().PID()) && s.mode == pgx.QueryExecModeCacheStatement {
+	s.pooled = backendPID != int64(s.Conn.Conn().PgConn().PID())
+	if s.pooled && s.mode == pgx.QueryExecModeCacheStatement {
 		s.mode = pgx.QueryExecModeExec
 	}
 }

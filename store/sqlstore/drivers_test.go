@@ -2,10 +2,12 @@ package sqlstore_test
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"errors"
 	"flag"
 	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -14,6 +16,7 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/pgdialect"
 
+	"github.com/onceberg/onceberg/internal/testdb"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 	"github.com/onceberg/onceberg/store/storetest"
@@ -49,6 +52,16 @@ func postgresDrivers() (drivers []database) {
 			return stdlib.OpenDBFromPool(pool)
 		})
 	}
+	own := func(tb testing.TB, dsn string) *sql.DB {
+		db, err := sqlstore.OpenDB(context.Background(), dsn, sqlstore.Options{Pgx: true, MaxPoolSize: 2})
+		if err != nil {
+			tb.Fatal(err)
+		}
+		return db.DB
+	}
+	add("OpenDB-pgx", own)
+	add("pgbouncer", own)
+	drivers[len(drivers)-1].newDSN = func(tb testing.TB) string { return testdb.PgBouncer(tb, databases[0].newDSN(tb)) }
 	return drivers
 }
 
@@ -80,10 +93,23 @@ func TestDrivers(t *testing.T) {
 			runStatements(t, s)
 			checkFailedStatements(t, s)
 			if *allDriverTests {
+				if d.name != "pgbouncer" { // it does not pass search_path on
+					d.newDSN = newSchemas(t, d.newDSN(t))
+				}
 				storetest.Run(t, d.instance)
 				storetest.RunTransactional(t, d.instance)
 			}
 		})
+	}
+}
+
+// newSchemas returns a function that returns the DSN of a new schema, which is faster than a database.
+func newSchemas(t *testing.T, dsn string) func(testing.TB) string {
+	db := open(t, dsn).Base()
+	return func(tb testing.TB) string {
+		name := "s" + strings.ToLower(rand.Text())
+		mustExec(tb, db, "CREATE SCHEMA "+name)
+		return dsn + "&search_path=" + name
 	}
 }
 

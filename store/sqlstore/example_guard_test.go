@@ -37,8 +37,7 @@ func openRecords(ctx context.Context, dsn string) (*bun.DB, *sqlstore.Store, err
 // server keeps its namespaces in the database of the records.
 type server struct{ db *bun.DB }
 
-// createNamespace writes in the transaction of the request's key. A request without a key
-// writes to the database itself.
+// createNamespace writes in the transaction of the request.
 func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
 	name := strings.Join(in.Body.Namespace, "\x1f") // as in.Namespace of the other operations
 	result, err := sqlstore.DB(ctx, s.db).ExecContext(ctx, "INSERT INTO namespaces (name) VALUES (?) ON CONFLICT DO NOTHING", name)

@@ -34,7 +34,7 @@ func (q *Queries) CreateNamespace(ctx context.Context, name string) error {
 
 type sqlServer struct{ db *sql.DB }
 
-// dbtx returns the transaction of the request's key. For a request without a key it returns the database itself.
+// dbtx returns the transaction of the request. For a read it returns the database itself.
 func (s *sqlServer) dbtx(ctx context.Context) (DBTX, error) {
 	tx, err := sqlstore.Tx(ctx)
 	if err != nil || tx == nil {

@@ -151,7 +151,7 @@ func TestPreparationNames(t *testing.T) {
 			t.Errorf("an argument of %s has no number: %q", name, preparation)
 		}
 	}
-	if len(sqlstore.Preparations) != 4 {
-		t.Errorf("%d statements are prepared, want 4", len(sqlstore.Preparations))
+	if len(sqlstore.Preparations) != 5 {
+		t.Errorf("%d statements are prepared, want 5", len(sqlstore.Preparations))
 	}
 }

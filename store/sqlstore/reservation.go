@@ -41,8 +41,7 @@ func (s *Store) newReservation(ctx context.Context, claim store.Claim) *reservat
 
 // acquire reserves the key, or returns the record that holds it.
 func (r *reservation) acquire(ctx context.Context) (holder *store.Record, err error) {
-	// On SQLite, a duplicate must not wait for the write lock, which the first attempt may hold.
-	readFirst := r.claim.Retry || r.s.dialect == sqldialect.SQLite
+	readFirst := r.claim.Retry
 	retryable := func(err error) bool { return errors.Is(err, errUnstableKey) || r.s.isRetryable(err) }
 	err = sqldialect.Retry(ctx, retryable, func() error {
 		if !readFirst {
@@ -136,9 +135,17 @@ func (r *reservation) finalize(ctx context.Context, tx bun.Tx, outcome store.Out
 	if err != nil {
 		return err
 	}
-	changed, err := r.s.change(ctx, tx, r.s.statements.finalize, a)
+	st := r.s.statements.finalize
+	if _, isPgx := r.s.conn.(uncachedPgx); !isPgx {
+		// Only pgx recognises a pooler, behind which a prepared statement could fail the transaction.
+		st = &statement{text: st.text}
+	}
+	changed, err := r.s.change(ctx, tx, st, a)
 	switch {
 	case err != nil:
+		if r.s.dialect.IsUnprepared(err) { // the retry then succeeds
+			r.s.prepared.Store(false)
+		}
 		return fmt.Errorf("record the outcome: %w", err)
 	case !changed:
 		return store.ErrLeaseLost

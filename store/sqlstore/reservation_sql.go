@@ -19,11 +19,11 @@ type reservationStatements struct{ insert, heartbeat, takeOver, finalize *statem
 var statementsByDialect = map[*sqldialect.Dialect]*reservationStatements{
 	sqldialect.Postgres: postgresStatements(),
 	sqldialect.MySQL: newReservationStatements(`CONCAT('`+sessionPrefix+`', CONNECTION_ID())`,
-		`ON DUPLICATE KEY UPDATE owner = IF(LAST_INSERT_ID(1), owner, owner)`),
-	sqldialect.SQLite: newReservationStatements(`'`+sessionPrefix+`0'`, `ON CONFLICT DO NOTHING`),
+		`ON DUPLICATE KEY UPDATE owner = IF(LAST_INSERT_ID(1), owner, owner)`, expiry),
+	sqldialect.SQLite: newReservationStatements(`'`+sessionPrefix+`0'`, `ON CONFLICT DO NOTHING`, expiry),
 }
 
-func newReservationStatements(session, onConflict string) *reservationStatements {
+func newReservationStatements(session, onConflict, finalExpiry string) *reservationStatements {
 	renew := `lease_expires_at = ?now + ?lease, audit_info = ` + session
 	return &reservationStatements{
 		insert: &statement{text: `INSERT INTO ` + table + ` (idempotency_key, operation_binding, principal_hash,
@@ -33,7 +33,7 @@ func newReservationStatements(session, onConflict string) *reservationStatements
 			WHERE ` + ownReservation},
 		takeOver: &statement{text: `UPDATE ` + table + ` SET ` + renew + `, owner = ?new_owner, expires_at = ` + expiry + `
 			WHERE lease_expires_at = ?old_lease_end AND ` + ownReservation},
-		finalize: &statement{text: `UPDATE ` + table + ` SET attempt = attempt + 1, audit_info = ?audit, ` + setOutcome + `
+		finalize: &statement{text: `UPDATE ` + table + ` SET attempt = attempt + 1, audit_info = ?audit, ` + setOutcome + `, expires_at = ` + finalExpiry + `
 			WHERE ` + ownReservation},
 	}
 }
@@ -41,16 +41,18 @@ func newReservationStatements(session, onConflict string) *reservationStatements
 func postgresStatements() *reservationStatements {
 	// A reservation need not wait for the disk: a crash that loses it also ends its transaction.
 	const withoutSync = ` RETURNING set_config('synchronous_commit', 'off', true)`
-	st := newReservationStatements(`'`+sessionPrefix+`' || pg_backend_pid()`, `ON CONFLICT DO NOTHING`)
+	// If the expiry of the reservation is almost right, it stays, and PostgreSQL changes no index.
+	const finalExpiry = `CASE WHEN (` + expiry + `) - expires_at BETWEEN 0 AND LEAST(?retain / 1000, 1000) THEN expires_at ELSE ` + expiry + ` END`
+	st := newReservationStatements(`'`+sessionPrefix+`' || pg_backend_pid()`, `ON CONFLICT DO NOTHING`, finalExpiry)
 	st.insert = newPreparedStatement("reserve", st.insert.text+withoutSync)
 	st.heartbeat.text += withoutSync
-	// If the node freezes before its COMMIT, the server unlocks the record. This statement is not
-	// prepared, because the mutation would run again if a pooler has changed the session.
-	st.finalize.text += ` RETURNING set_config('idle_in_transaction_session_timeout', '10s', true)`
+	// If the node freezes before its COMMIT, the server unlocks the record.
+	st.finalize = newPreparedStatement("commit", st.finalize.text+` RETURNING set_config('idle_in_transaction_session_timeout', '10s', true)`)
 	return st
 }
 
 var (
+	countRows        = &statement{text: `SELECT count(*) FROM ` + table + ` WHERE idempotency_key = ?key`}
 	deleteExpiredRow = &statement{text: `DELETE FROM ` + table + ` WHERE idempotency_key = ?key AND expires_at <= ?now`}
 	// touchRow makes a harmless change to a reservation.
 	touchRow = &statement{text: `UPDATE ` + table + ` SET expires_at = expires_at + 1 WHERE ` + ownReservation}
@@ -72,6 +74,11 @@ func (s *Store) insertReservation(ctx context.Context, a *arguments) (inserted b
 		id, err := lastInsertID(s.newQuery(s.statements.insert, a).Conn(s.base).Exec(ctx))
 		return err == nil && id != mysqlHeld, err
 	case sqldialect.SQLite:
+		// A duplicate must not wait for the write lock, which the first attempt may hold.
+		var rows int
+		if err := s.newQuery(countRows, a).Scan(withReadOnly(ctx), &rows); err != nil || rows > 0 {
+			return false, err
+		}
 		return s.insertWithoutSync(ctx, a)
 	}
 	return s.change(ctx, s.base, s.statements.insert, a)

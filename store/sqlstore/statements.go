@@ -20,9 +20,8 @@ var nowSQL = map[*sqldialect.Dialect]string{
 	// extract would return a numeric, which is slower.
 	sqldialect.Postgres: `CAST(date_part('epoch', clock_timestamp()) * 1000 AS BIGINT)`,
 	// UNIX_TIMESTAMP would depend on the time zone.
-	sqldialect.MySQL: `(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000)`,
-	sqldialect.SQLite: `(CAST(strftime('%s', 'now') AS INTEGER) * 1000
-		+ CAST(substr(strftime('%f', 'now'), 4) AS INTEGER))`,
+	sqldialect.MySQL:  `(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000)`,
+	sqldialect.SQLite: `CAST((julianday('now') - 2440587.5) * 86400000 + 0.5 AS INTEGER)`,
 }
 
 // arguments are the named arguments of the statements. A nil pointer is NULL. Times are in
@@ -119,7 +118,7 @@ const (
 
 	// setOutcome makes a reservation final.
 	setOutcome = `http_status = ?status, response_headers = ?header, response_encoding = ?encoding,
-		response_summary = ?payload, lease_expires_at = NULL, finalized_at = ?now, expires_at = ` + expiry
+		response_summary = ?payload, lease_expires_at = NULL, finalized_at = ?now`
 
 	// purgeable selects the records that may be deleted. A running lease protects its record
 	// even if expires_at was edited.
@@ -152,7 +151,7 @@ var (
 		audit_info, created_at, finalized_at, expires_at, ?now AS read_at
 		FROM `+table+` WHERE idempotency_key = ?key`)
 
-	finalizeRow = newPreparedStatement("finalize", `UPDATE `+table+` SET `+setOutcome+` WHERE `+ownReservation)
+	finalizeRow = newPreparedStatement("finalize", `UPDATE `+table+` SET `+setOutcome+`, expires_at = `+expiry+` WHERE `+ownReservation)
 
 	releaseRow = &statement{text: `DELETE FROM ` + table + ` WHERE ` + ownReservation}
 

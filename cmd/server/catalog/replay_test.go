@@ -365,10 +365,10 @@ const (
 )
 
 // recordSizes has queries for the bytes that all records and their indexes need. In SQLite, this
-// is the whole file.
+// is the whole file. In PostgreSQL, it excludes the old versions of rows, which VACUUM removes.
 var recordSizes = map[string]string{
 	"sqlite":   "SELECT page_count * page_size FROM pragma_page_count(), pragma_page_size()",
-	"postgres": "SELECT pg_relation_size('iceberg_idempotency_key_meta') + pg_indexes_size('iceberg_idempotency_key_meta')",
+	"postgres": "SELECT coalesce(sum(pg_column_size(r)), 0) + pg_indexes_size('iceberg_idempotency_key_meta') FROM iceberg_idempotency_key_meta AS r",
 }
 
 // The response to a commit to a large table has megabytes, but its record has less

@@ -93,8 +93,13 @@ func (r *run) reservedKeys(leased bool) []string {
 	r.t.Helper()
 	var keys []string
 	q := r.records.NewSelect().Table("iceberg_idempotency_key_meta").Column("idempotency_key").Where("http_status IS NULL")
+	// A killed node in transactional mode leaves rows with the attempt 0. Only a recent heartbeat makes
+	// them hold a key.
 	if leased {
+		q = q.Where("attempt > 0 OR idempotency_key LIKE 'heartbeat-%'")
 		q = q.Where("lease_expires_at > ?", bun.Safe("(extract(epoch from clock_timestamp()) * 1000)::bigint"))
+	} else {
+		q = q.Where("idempotency_key NOT LIKE 'heartbeat-%'")
 	}
 	if err := q.Scan(r.t.Context(), &keys); err != nil {
 		r.t.Fatal(err)
