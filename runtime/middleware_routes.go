@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
 // route has the path template of an operation, as the segments before and after {prefix}. Without
@@ -33,10 +35,16 @@ func newRoutes(operations []*Operation) (routes routeTable) {
 	slices.SortStableFunc(routes, func(a, b route) int {
 		return cmp.Or(
 			len(b.head)+len(b.tail)-len(a.head)-len(a.tail),
-			strings.Count(a.op.Path, "{")-strings.Count(b.op.Path, "{"),
+			a.variableSegments()-b.variableSegments(),
+			mixedpath.TextLength(b.op.Path)-mixedpath.TextLength(a.op.Path),
 		)
 	})
 	return routes
+}
+
+// variableSegments returns the number of segments with parameters.
+func (r route) variableSegments() int {
+	return len(slices.DeleteFunc(strings.Split(r.op.Path, "/"), func(segment string) bool { return !strings.Contains(segment, "{") }))
 }
 
 // find returns the operation of a request and its path parameters, or nil. It also accepts the
@@ -88,6 +96,10 @@ func matchEnd(template, segments []string) (values []pathValue, ok bool) {
 	for i, segment := range segments[len(segments)-len(template):] {
 		name, isParameter := parameterName(template[i])
 		switch decoded, _ := url.PathUnescape(segment); {
+		case mixedpath.IsMixed(template[i]):
+			if values, ok = appendMixedValues(values, template[i], segment); !ok {
+				return nil, false
+			}
 		case isParameter && segment != "":
 			values = append(values, pathValue{name, segment})
 		case decoded != name:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
 // CheckOperations returns an error if the guard would ignore keys or settings with these
@@ -58,6 +60,9 @@ func (op *Operation) checkRoute() error {
 	}
 	isInvalid := func(segment string) bool {
 		name, _ := parameterName(segment)
+		if mixedpath.IsMixed(segment) {
+			name = strings.ReplaceAll(mixedpath.WithoutNames(segment), "{}", "x")
+		}
 		return strings.ContainsAny(name, "{}*?") || strings.HasPrefix(name, ":") || strings.HasSuffix(name, "...")
 	}
 	if !strings.HasPrefix(op.Path, "/") || slices.ContainsFunc(strings.Split(op.Path, "/"), isInvalid) {
@@ -68,13 +73,7 @@ func (op *Operation) checkRoute() error {
 
 // routeWithoutNames returns the method and the path, without the names of the parameters.
 func (op *Operation) routeWithoutNames() string {
-	segments := strings.Split(op.Path, "/")
-	for i, segment := range segments {
-		if _, ok := parameterName(segment); ok {
-			segments[i] = "{}"
-		}
-	}
-	return op.Method + " " + strings.Join(segments, "/")
+	return op.Method + " " + mixedpath.WithoutNames(op.Path)
 }
 
 // parameterName returns the name in a segment such as {table}. For other segments it returns the

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
 // Request is the parameter of Config.Authorize, Config.Reconcile and Config.Replay. It is valid only
@@ -98,6 +100,11 @@ func matchPath(template []string, path string) ([]pathValue, bool) {
 		name, isParameter := strings.CutPrefix(want, "{")
 		switch {
 		case i == 0: // the text before the first slash
+		case mixedpath.IsMixed(want):
+			var ok bool
+			if values, ok = appendMixedValues(values, want, segments[i]); !ok {
+				return nil, false
+			}
 		case isParameter:
 			values = append(values, pathValue{strings.TrimSuffix(name, "}"), segments[i]})
 		case want != segments[i]:

@@ -98,9 +98,6 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 		Method: strings.ToUpper(method),
 		Path:   path,
 	}
-	if err := b.checkPath(at); err != nil {
-		return Operation{}, err
-	}
 	if err := b.setParameters(&op, at, method); err != nil {
 		return Operation{}, err
 	}
@@ -121,9 +118,8 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	op.OAuthErrors = b.hasOAuthErrors(node)
 	op.NullResult = b.allowsNullBody(at.To(method, "responses", strconv.Itoa(op.Status)))
 	b.setBody(&op, at.To(method))
-	var err error
-	op.Secrets, err = b.findSecrets(at.To(method))
-	return op, err
+	op.Secrets = b.findSecrets(at.To(method))
+	return op, nil
 }
 
 // findKeyParameter returns the JSON pointer of the parameter that declares the idempotency key, in the

@@ -82,7 +82,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	if len(problems) == 0 { // otherwise the plan lacks operations
 		problems = append(problems, b.checkAlsoAndExcept(p), b.checkSecretFields())
 	}
-	if err := errors.Join(append(problems, b.checkDuplicateRoutes(p))...); err != nil {
+	if err := errors.Join(append(problems, document.Join(RouteProblems(repaired)))...); err != nil {
 		return nil, err
 	}
 	b.warnAboutRequiredSecrets(p)

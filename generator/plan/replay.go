@@ -12,6 +12,10 @@ import (
 func (b *builder) warnAboutRequiredSecrets(p *Plan) {
 	for _, op := range p.Operations {
 		at := document.Pointer("/paths").To(op.Path, strings.ToLower(op.Method))
+		if level := b.index.coarseLevels[at]; level > 0 && op.Idempotent {
+			b.warn(at.To("responses"), "the response has too many places for secrets, so a replay omits each value at depth %d that may contain one; "+
+				"list the names that are no secrets under stored-fields", level)
+		}
 		var required []string
 		for _, secret := range op.Secrets {
 			if op.Idempotent && !secret.Entries && b.index.isRequired(b.successSchemas(at), document.Pointer(secret.Pointer).Tokens()) {

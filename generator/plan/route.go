@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
 )
@@ -33,8 +34,12 @@ func RouteProblems(d *document.Document) []*document.Error {
 func pathProblem(path string) string {
 	for _, segment := range strings.Split(path, "/") {
 		switch {
-		case strings.ContainsAny(segment, "{}") && pathParameter.FindString(segment) != segment:
-			return fmt.Sprintf("path segment %q mixes a parameter with text, which routers cannot match", segment)
+		case strings.ContainsAny(pathParameter.ReplaceAllString(segment, ""), "{}"):
+			return fmt.Sprintf("path segment %q has a brace that belongs to no parameter", segment)
+		case strings.Contains(segment, "}{"):
+			return fmt.Sprintf("path segment %q has no text between two parameters", segment)
+		case strings.ContainsAny(segment, "\"`") || strings.ContainsFunc(segment, unicode.IsControl):
+			return fmt.Sprintf("path segment %q has a quote or a control character", segment)
 		case strings.Contains(segment, "*"):
 			return fmt.Sprintf("path segment %q contains a *, which Echo treats as a wildcard", segment)
 		}
@@ -46,15 +51,4 @@ func pathProblem(path string) string {
 		}
 	}
 	return ""
-}
-
-func (b *builder) checkDuplicateRoutes(*Plan) error {
-	return document.Join(slices.DeleteFunc(RouteProblems(b.doc), func(e *document.Error) bool { return pathProblem(e.Pointer.Last()) != "" }))
-}
-
-func (b *builder) checkPath(at document.Pointer) error {
-	if problem := pathProblem(at.Last()); problem != "" {
-		return b.doc.Errorf(at, "%s", problem)
-	}
-	return nil
 }

@@ -37,24 +37,6 @@ func (x *secretIndex) isSecretName(name string) bool {
 	return x.secretNames[name]
 }
 
-// Limits of the search for secrets. A schema that contains itself is searched to the depth maxDepth. The search
-// fails after maxVisits schemas, because schemas can contain each other in very many ways.
-const maxDepth, maxVisits = 8, 200_000
-
-// findSecrets returns the secret fields in the success responses of an operation.
-func (b *builder) findSecrets(op document.Pointer) ([]Secret, error) {
-	s := secretSearch{secretIndex: b.index}
-	for _, schema := range b.successSchemas(op) {
-		s.addSchema(schema)
-		s.search("", schema, 0)
-	}
-	if s.visits > maxVisits {
-		return nil, b.read.Errorf(op.To("responses"), "the schemas contain each other in too many ways to search them for secrets")
-	}
-	slices.SortFunc(s.found, func(a, b Secret) int { return strings.Compare(a.Pointer, b.Pointer) })
-	return slices.Compact(s.found), nil
-}
-
 // checkSecretFields returns an error if a name in the options SecretFields and StoredFields occurs in no
 // response. A misspelled name would cause the secret to be stored.
 func (b *builder) checkSecretFields() error {
@@ -77,80 +59,23 @@ func (b *builder) checkSecretFields() error {
 	return nil
 }
 
-// secretSearch searches the responses of an operation for secret fields.
-type secretSearch struct {
-	*secretIndex
-	visits int
-	found  []Secret
-}
-
-// search adds the secret fields of a schema to s.found. at is the JSON pointer to the values of the schema in
-// the response body.
-func (s *secretSearch) search(at document.Pointer, schema *document.Node, depth int) {
-	schema = s.spec.Resolve(schema)
-	if depth > maxDepth || !s.hasSecret[schema] || s.visits > maxVisits {
-		return
-	}
-	s.visits++
-	for name, property := range schema.Get("properties").Members() {
-		if s.isSecretName(name) {
-			s.found = append(s.found, s.secretsOf(at.To(name), property)...)
-		}
-	}
-	for step, part := range s.containedSchemas(schema) {
-		s.search(at+step, part, depth+1)
-	}
-}
-
-// secretsOf returns the secret parts of a field with a secret name. Usually this is the whole field. In a map
-// of settings, such as config, only some entries are secret, and clients need the others. If all properties of
-// the field are maps of settings, it returns these maps.
-func (s *secretSearch) secretsOf(at document.Pointer, schema *document.Node) []Secret {
-	schema = s.spec.Resolve(schema)
-	if !strings.Contains(strings.ToLower(at.Last()), "config") {
-		return []Secret{{Pointer: string(at)}}
-	}
-	if isMap(schema) {
-		return []Secret{{Pointer: string(at), Entries: true}}
-	}
-	var settings []Secret
-	for name, property := range schema.Get("properties").Members() {
-		property = s.spec.Resolve(property)
-		if members := property.Get("allOf").Elements(); len(members) == 1 { // a $ref with other keywords
-			property = s.spec.Resolve(members[0])
-		}
-		if !isMap(property) {
-			return []Secret{{Pointer: string(at)}}
-		}
-		settings = append(settings, Secret{Pointer: string(at.To(name)), Entries: true})
-	}
-	if len(settings) == 0 {
-		return []Secret{{Pointer: string(at)}}
-	}
-	return settings
-}
-
-// isMap reports whether a schema is an object with any names of fields, and the same schema for all their
-// values.
-func isMap(schema *document.Node) bool {
-	values := schema.Get("additionalProperties")
-	return values != nil && values.Kind == document.Object && !schema.Has("properties")
-}
-
 // secretIndex records which schemas contain a property with a secret name. The search for secrets skips the other schemas.
 type secretIndex struct {
-	spec        *document.Document
-	opts        Options
-	secretNames map[string]bool                     // the results of isSecretName
-	properties  map[string]bool                     // the names of all properties
-	parents     map[*document.Node][]*document.Node // the schemas that contain a schema
-	hasSecret   map[*document.Node]bool
+	spec         *document.Document
+	opts         Options
+	secretNames  map[string]bool                     // the results of isSecretName
+	properties   map[string]bool                     // the names of all properties
+	parents      map[*document.Node][]*document.Node // the schemas that contain a schema
+	hasSecret    map[*document.Node]bool
+	parts        map[*document.Node][]secretPart // the results of partsWithSecrets
+	coarseLevels map[document.Pointer]int        // secretSearch.level, for the operations with too many secrets
 }
 
 func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
 	return &secretIndex{
 		spec: spec, opts: opts, secretNames: map[string]bool{}, properties: map[string]bool{},
-		parents: map[*document.Node][]*document.Node{}, hasSecret: map[*document.Node]bool{},
+		parents: map[*document.Node][]*document.Node{}, hasSecret: map[*document.Node]bool{}, parts: map[*document.Node][]secretPart{},
+		coarseLevels: map[document.Pointer]int{},
 	}
 }
 
@@ -199,8 +124,11 @@ func (x *secretIndex) containedSchemas(schema *document.Node) iter.Seq2[document
 		if schema.Has("discriminator") {
 			same = append(same, x.subtypes(schema)...)
 		}
-		for _, part := range same {
-			if !yield("", part) {
+		for _, part := range schema.Get("dependentSchemas").Members() {
+			same = append(same, part)
+		}
+		for _, part := range append(same, schema.Get("then"), schema.Get("else")) {
+			if part != nil && !yield("", part) {
 				return
 			}
 		}
@@ -209,8 +137,12 @@ func (x *secretIndex) containedSchemas(schema *document.Node) iter.Seq2[document
 				return
 			}
 		}
-		for _, keyword := range []string{"items", "additionalProperties"} {
-			if part := schema.Get(keyword); part != nil && part.Kind == document.Object && !yield("/*", part) {
+		elements := append([]*document.Node{schema.Get("items"), schema.Get("additionalProperties")}, schema.Get("prefixItems").Elements()...)
+		for _, part := range schema.Get("patternProperties").Members() {
+			elements = append(elements, part)
+		}
+		for _, part := range elements {
+			if part != nil && part.Kind == document.Object && !yield("/*", part) {
 				return
 			}
 		}

@@ -2,10 +2,10 @@ package plan_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
@@ -74,16 +74,32 @@ components:
 	}
 }
 
-// The search fails if it takes too long, because a secret that is not found would be stored.
+// If the search takes too long, whole objects are secret, because a secret that is not found would be stored.
 func TestSecretSearchIsLimited(t *testing.T) {
 	t.Parallel()
-	d, err := document.Parse("api.yaml", []byte(nestedSpec("token")))
-	if err != nil {
-		t.Fatal(err)
+	p := mustBuild(t, strings.Replace(nestedSpec("token"), "get:", "post:", 1), plan.Options{Also: []string{"a"}})
+	for _, pointer := range []string{"/own/token", "/first/token", "/first/p0", "/first/p19"} {
+		if !slices.Contains(p.Operations[0].Secrets, plan.Secret{Pointer: pointer}) {
+			t.Errorf("%s is not in %v", pointer, p.Operations[0].Secrets)
+		}
 	}
-	_, err = plan.Build(d, d, plan.Options{})
-	const want = "api.yaml:8:9: the schemas contain each other in too many ways to search them for secrets (operation a, at #/paths/~1a/get/responses)"
-	if err == nil || err.Error() != want {
-		t.Errorf("error %v, want %s", err, want)
+	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0].Problem, "omits each value at depth 2") {
+		t.Errorf("warnings %v", p.Warnings)
+	}
+}
+
+func TestSecretsInUnusualSchemas(t *testing.T) {
+	t.Parallel()
+	const secret = "{properties: {token: {type: string}}}"
+	for schema, want := range map[string]string{
+		"{patternProperties: {a: " + secret + "}}":                          "/own/*/token",
+		"{prefixItems: [" + secret + "]}":                                   "/own/*/token",
+		"{if: {}, then: " + secret + "}":                                    "/own/token",
+		strings.Repeat("{allOf: [", 12) + secret + strings.Repeat("]}", 12): "/own/token",
+	} {
+		got := mustBuild(t, strings.Replace(nestedSpec("name"), secret, schema, 1), plan.Options{}).Operations[0].Secrets
+		if !slices.Equal(got, []plan.Secret{{Pointer: want}}) {
+			t.Errorf("%s: %v", schema, got)
+		}
 	}
 }

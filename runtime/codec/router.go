@@ -23,7 +23,7 @@ type node struct {
 // form: 400 for an unknown path, and 405 for a known path with a wrong method.
 func NewRouter(routes []Route) http.Handler {
 	r := &router{}
-	for _, route := range routes {
+	for _, route := range JoinRoutes(routes) {
 		n := &r.root
 		for _, segment := range strings.Split(route.Path, "/") {
 			n = n.findOrAddChild(segment)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
 // Route is a route of an operation.
@@ -52,11 +53,5 @@ func (t *RouteTable) Routes() []Route { return t.routes }
 
 // routeWithoutNames returns a route without the names of its parameters, which routers ignore.
 func routeWithoutNames(method, path string) string {
-	segments := strings.Split(path, "/")
-	for i, segment := range segments {
-		if strings.HasPrefix(segment, "{") {
-			segments[i] = "{}"
-		}
-	}
-	return method + " " + strings.Join(segments, "/")
+	return method + " " + mixedpath.WithoutNames(path)
 }

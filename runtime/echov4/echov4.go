@@ -13,7 +13,7 @@ import (
 // Register adds the routes to e, and sets its HTTPErrorHandler to HandleError.
 func Register(e *echo.Echo, routes []codec.Route) {
 	e.HTTPErrorHandler = HandleError
-	for _, route := range routes {
+	for _, route := range codec.JoinRoutes(routes) {
 		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(route.Handler))
 	}
 }

@@ -1,0 +1,144 @@
+package plan
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+const (
+	// maxDepth is the depth to which a schema that contains itself is searched.
+	maxDepth = 8
+	// maxVisits limits the search in an operation, because schemas can contain each other in very many ways.
+	maxVisits = 20_000
+	// maxCoarseVisits is the limit of a search that takes whole objects as secret. It keeps the generated list short.
+	maxCoarseVisits = 200
+)
+
+// findSecrets returns the secret fields in the success responses of an operation. If there are too many, it returns the objects
+// that contain them, as deep in the response as possible.
+func (b *builder) findSecrets(op document.Pointer) []Secret {
+	schemas := b.successSchemas(op)
+	found, ok := b.index.search(schemas, 0, maxVisits)
+	if ok {
+		return found
+	}
+	level := 1
+	found, _ = b.index.search(schemas, level, math.MaxInt)
+	for ; level < maxDepth; level++ {
+		finer, ok := b.index.search(schemas, level+1, maxCoarseVisits)
+		if !ok {
+			break
+		}
+		found = finer
+	}
+	b.index.coarseLevels[op] = level
+	return found
+}
+
+// secretSearch searches the responses of an operation for secret fields.
+type secretSearch struct {
+	*secretIndex
+	level  int                // if positive, a value at this depth of the response is secret if it may contain a secret
+	budget int                // the remaining visits
+	depths map[secretPart]int // the least depth at which each schema was visited for a pointer
+	found  []Secret
+}
+
+// secretPart is a schema that contains a secret, with the pointer to its values.
+type secretPart struct {
+	at     document.Pointer
+	schema *document.Node
+}
+
+// search returns the secret fields of schemas. level and budget are as in secretSearch. ok is false if the budget is too small.
+func (x *secretIndex) search(schemas []*document.Node, level, budget int) (found []Secret, ok bool) {
+	s := secretSearch{secretIndex: x, level: level, budget: budget, depths: map[secretPart]int{}}
+	for _, schema := range schemas {
+		if x.addSchema(schema); x.hasSecret[schema] {
+			s.visit("", schema, nil)
+		}
+	}
+	if s.budget < 0 {
+		return nil, false
+	}
+	slices.SortFunc(s.found, func(a, b Secret) int { return strings.Compare(a.Pointer, b.Pointer) })
+	return slices.Compact(s.found), true
+}
+
+// visit adds the secret fields of a schema to s.found. at is the JSON pointer to the values of the schema in
+// the response body. outer has the schemas that lead to it.
+func (s *secretSearch) visit(at document.Pointer, schema *document.Node, outer []*document.Node) {
+	depth, visited := s.depths[secretPart{at, schema}]
+	if visited && depth <= len(outer) || s.level == 0 && len(outer) > maxDepth && slices.Contains(outer, schema) {
+		return
+	}
+	if s.budget--; s.budget < 0 {
+		return
+	}
+	s.depths[secretPart{at, schema}] = len(outer)
+	if s.level > 0 && strings.Count(string(at), "/") == s.level {
+		s.found = append(s.found, Secret{Pointer: string(at)})
+		return
+	}
+	for name, property := range schema.Get("properties").Members() {
+		if s.isSecretName(name) {
+			s.found = append(s.found, s.secretsOf(at.To(name), property)...)
+		}
+	}
+	outer = append(outer, schema)
+	for _, part := range s.partsWithSecrets(schema) {
+		s.visit(at+part.at, part.schema, outer)
+	}
+}
+
+// partsWithSecrets returns the results of containedSchemas that contain a secret.
+func (x *secretIndex) partsWithSecrets(schema *document.Node) []secretPart {
+	parts, known := x.parts[schema]
+	if !known {
+		for step, part := range x.containedSchemas(schema) {
+			if part = x.spec.Resolve(part); x.hasSecret[part] {
+				parts = append(parts, secretPart{step, part})
+			}
+		}
+		x.parts[schema] = parts
+	}
+	return parts
+}
+
+// secretsOf returns the secret parts of a field with a secret name. Usually this is the whole field. In a map
+// of settings, such as config, only some entries are secret, and clients need the others. If all properties of
+// the field are maps of settings, it returns these maps.
+func (s *secretSearch) secretsOf(at document.Pointer, schema *document.Node) []Secret {
+	schema = s.spec.Resolve(schema)
+	if !strings.Contains(strings.ToLower(at.Last()), "config") {
+		return []Secret{{Pointer: string(at)}}
+	}
+	if isMap(schema) {
+		return []Secret{{Pointer: string(at), Entries: true}}
+	}
+	var settings []Secret
+	for name, property := range schema.Get("properties").Members() {
+		property = s.spec.Resolve(property)
+		if members := property.Get("allOf").Elements(); len(members) == 1 { // a $ref with other keywords
+			property = s.spec.Resolve(members[0])
+		}
+		if !isMap(property) {
+			return []Secret{{Pointer: string(at)}}
+		}
+		settings = append(settings, Secret{Pointer: string(at.To(name)), Entries: true})
+	}
+	if len(settings) == 0 {
+		return []Secret{{Pointer: string(at)}}
+	}
+	return settings
+}
+
+// isMap reports whether a schema is an object with any names of fields, and the same schema for all their
+// values.
+func isMap(schema *document.Node) bool {
+	values := schema.Get("additionalProperties")
+	return values != nil && values.Kind == document.Object && !schema.Has("properties")
+}
