@@ -23,6 +23,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
+	"github.com/onceberg/onceberg/generator/internal/yamlhint"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
 	"github.com/onceberg/onceberg/internal/textfile"
@@ -106,6 +107,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.warnAboutPaths()
 	a.warnAboutRawSchemas()
 	a.warn(a.Plan.Warnings...)
 	return a, nil
@@ -203,7 +205,7 @@ func readYAML(path string, into any) error {
 	decoder := yaml.NewDecoder(strings.NewReader(strings.ToValidUTF8(text, "\ufffd"))) // a comment may have another encoding
 	decoder.KnownFields(true)
 	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
-		return fmt.Errorf("%s: %w", path, err)
+		return fmt.Errorf("%s: %w%s", path, err, yamlhint.For(text))
 	}
 	return nil
 }

@@ -127,6 +127,15 @@ func (a *Analysis) check() error {
 	return a.Read.RequireOperations()
 }
 
+// warnAboutPaths warns about paths with a query or a fragment. Some specs use them for several operations with the same method and path.
+func (a *Analysis) warnAboutPaths() {
+	for path := range a.Read.PathItems() {
+		if strings.ContainsAny(path, "?#") {
+			a.warn(a.Read.Errorf(document.Pointer("/paths").To(path), "no request matches the path, because it contains ? or #"))
+		}
+	}
+}
+
 // warnAboutRawSchemas warns about each schema of the generated code that is raw JSON because it has no good Go type.
 func (a *Analysis) warnAboutRawSchemas() {
 	var warnings []*document.Error

@@ -51,6 +51,11 @@ func TestReplayWithoutRequiredProperty(t *testing.T) {
 	expectCode(t, spec, c, `"/*/password"`)
 }
 
+func TestPathWithQuery(t *testing.T) {
+	t.Parallel()
+	expectCode(t, "openapi: 3.1.0\npaths: {'/a?b': {get: {}}}", defaultConfig(), "GetAB func", "api.yaml:2:17: no request matches the path")
+}
+
 // writeFiles writes the files of a spec, and returns the configuration for the main file api.yaml.
 func writeFiles(t *testing.T, files map[string]string) generator.Config {
 	t.Helper()

@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/onceberg/onceberg/generator/internal/yamlhint"
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
@@ -117,6 +118,7 @@ func parseYAML(data []byte) (root *yaml.Node, fault *Error) {
 		if spaced, err := decodeYAML(tightKey.ReplaceAll(data, []byte("${1}"+spacedColon+"${2}"))); err == nil {
 			return spaced, nil
 		}
+		fault.Problem += yamlhint.For(decoded)
 	}
 	return root, fault
 }

@@ -67,10 +67,17 @@ func (r *repairer) breakAllOfCycles() {
 		case reachable(n, r.allOfMembers)[n]:
 			r.keepRaw(p, n, "its allOf contains the schema itself")
 		case p != p.Component() && tokens[len(tokens)-2] != "allOf" && reachable(n, copied)[n]:
-			words := slices.DeleteFunc(tokens[2:], func(token string) bool { return token == "properties" })
-			r.report("name", p, "it contains itself; it is the schema %s now", r.moveToComponent(n, strings.Join(words, "_")).Name)
+			r.nameRecursiveSchema(p, n)
 		}
 	})
+}
+
+// nameRecursiveSchema moves an inline schema that contains itself to the components, because its Go type needs a name.
+func (r *repairer) nameRecursiveSchema(p document.Pointer, n *document.Node) document.Field {
+	words := slices.DeleteFunc(p.Tokens()[2:], func(token string) bool { return token == "properties" })
+	component := r.moveToComponent(n, strings.Join(words, "_"))
+	r.report("name", p, "it contains itself; it is the schema %s now", component.Name)
+	return component
 }
 
 // breakEndlessValues makes a required property raw JSON if each of its values must contain the property again. A Go struct cannot
@@ -83,7 +90,7 @@ func (r *repairer) breakEndlessValues() {
 		list := r.allOfMembers(n)
 		for _, name := range n.Get("required").Strings() {
 			property := n.At("properties", name)
-			if schema := r.Resolve(property); schema != nil && !schema.Get("readOnly").True() && !schema.Get("writeOnly").True() && !r.allowsNull(schema, 0) {
+			if schema := r.Resolve(property); schema != nil && !schema.Get("readOnly").True() && !schema.Get("writeOnly").True() && !r.allowsNull(schema) {
 				list = append(list, property) // the other fields are pointers or maps
 			}
 		}

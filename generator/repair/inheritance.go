@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode"
@@ -66,8 +67,10 @@ func (r *repairer) replaceBaseSchemas() {
 			r.report("base", p, "it is the union of its %d subtypes now; %s has its own fields", len(variants(n)), own)
 		}
 	})
-	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
-		if isWrappedRef(n) && !subtypes[n] {
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		// An inline allOf that adds no properties is no subtype. Its values are still those of all subtypes.
+		isInline := strings.Contains(string(p), "/properties/") || p.Last() == "items" || p.Last() == "schema"
+		if (isWrappedRef(n) || isInline && !addsProperties(n)) && !subtypes[n] {
 			return
 		}
 		for _, member := range n.Get("allOf").Elements() {
@@ -76,6 +79,17 @@ func (r *repairer) replaceBaseSchemas() {
 			}
 		}
 	})
+}
+
+// addsProperties reports whether a schema with an allOf may have more properties than its first $ref.
+func addsProperties(n *document.Node) bool {
+	sources := 0
+	for _, part := range slices.Concat(n.Get("allOf").Elements(), []*document.Node{n}) {
+		if part.Has("$ref") || part.Has("properties") || isUnion(part) || part != n && part.Has("allOf") {
+			sources++
+		}
+	}
+	return sources > 1
 }
 
 func isBase(n *document.Node) bool { return n.Get("discriminator").Has("mapping") && !isUnion(n) }
@@ -109,7 +123,14 @@ func (r *repairer) removeUnsupportedDiscriminators() {
 		if reason := discriminatorProblem(n); reason != "" {
 			n.Delete("discriminator")
 			r.report("discriminator", p, "%s; the Go type has no discriminator", reason)
+			return
 		}
+		// oapi-codegen also refuses a variant that is listed twice.
+		list, seen := cmp.Or(n.Get("oneOf"), n.Get("anyOf")), map[string]int{}
+		list.Items = slices.DeleteFunc(list.Items, func(variant *document.Node) bool {
+			seen[variant.Get("$ref").Str()]++
+			return seen[variant.Get("$ref").Str()] > 1
+		})
 	})
 }
 

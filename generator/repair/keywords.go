@@ -179,7 +179,7 @@ func (r *repairer) convertNullable() {
 			}
 		}
 		// A union of null and one inline schema is that schema with the type null. oapi-codegen supports only a $ref there.
-		if list := variants(n); len(list) == 1 && len(n.Fields) == 1 && r.allowsNull(n, 0) && !list[0].Has("$ref") && !list[0].Has("allOf") {
+		if list := variants(n); len(list) == 1 && len(n.Fields) == 1 && r.allowsNull(n) && !list[0].Has("$ref") && !list[0].Has("allOf") {
 			n.Fields = list[0].Fields
 			addNull(n)
 		}
@@ -203,4 +203,28 @@ func addNull(n *document.Node) {
 		variant := &document.Node{Kind: document.Object, Fields: n.Fields}
 		n.Fields = []document.Field{{Name: "oneOf", Value: document.NewArray(variant, null)}}
 	}
+}
+
+// allowsNull reports whether null is a valid value of a schema.
+func (r *repairer) allowsNull(schema *document.Node) bool {
+	results := map[*document.Node]bool{}
+	var allows func(*document.Node) bool
+	allows = func(n *document.Node) bool {
+		n = r.Resolve(n)
+		if result, known := results[n]; known {
+			return result
+		}
+		results[n] = false // a union may contain itself
+		switch {
+		case n.Has("x-go-type"):
+		case n.Has("type"):
+			results[n] = slices.Contains(n.Get("type").Strings(), "null")
+		case isUnion(n):
+			results[n] = slices.ContainsFunc(slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements()), allows)
+		default:
+			results[n] = !slices.ContainsFunc(n.Get("allOf").Elements(), func(member *document.Node) bool { return !allows(member) })
+		}
+		return results[n]
+	}
+	return allows(schema)
 }

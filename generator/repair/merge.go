@@ -14,33 +14,49 @@ import (
 var annotations = []string{"description", "summary", "title", "example", "examples", "deprecated", "default", "$comment"}
 
 // Limits of mergeAllOf. Nested allOf can double the size of a schema at each level.
-const maxMerges, maxPointerLength = 100_000, 2000
+const maxMerges, maxPointerLength = 100_000, 600
 
 // merger merges the schemas of each allOf.
 type merger struct {
 	*repairer
 	extends map[*document.Node][]*document.Node // the schemas in each allOf, before the first change
 	merges  int
+	lastAt  map[string]document.Pointer // where each allOf was last merged, by its JSON
+	named   map[string]string           // the component for each allOf that recurs in its own result, by its JSON
 }
 
 // mergeAllOf replaces each allOf by one schema with the fields of all its members. oapi-codegen also merges
 // them, but it drops a property that two members describe. Where members contradict each other, the schema becomes raw JSON.
 func (r *repairer) mergeAllOf() {
 	r.breakAllOfCycles()
-	m := &merger{repairer: r, extends: map[*document.Node][]*document.Node{}}
+	m := &merger{repairer: r, extends: map[*document.Node][]*document.Node{}, lastAt: map[string]document.Pointer{}, named: map[string]string{}}
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) { m.extends[n] = r.allOfMembers(n) })
-	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
-		if isWrappedRef(n) {
-			n.Delete("type")
-		} else if n.Has("allOf") {
-			merged := document.NewObject()
-			if err := m.merge(merged, n, p); err != nil {
-				r.keepRaw(p, n, err.Error())
-				return
-			}
-			n.Fields = merged.Fields
+	r.WalkSchemas(m.replaceAllOf)
+}
+
+// replaceAllOf merges the allOf of a schema, if it has one. The result may have further allOf in its properties.
+func (m *merger) replaceAllOf(p document.Pointer, n *document.Node) {
+	if !n.Has("allOf") {
+		return
+	}
+	switch text := string(n.JSON()); {
+	case isWrappedRef(n):
+		n.Delete("type")
+	case m.named[text] != "" && p != p.Component():
+		n.Fields = document.NewObject("$ref", document.SchemaPointer(m.named[text]).Ref()).Fields
+	case m.lastAt[text] != "" && strings.HasPrefix(string(p), string(m.lastAt[text])+"/"): // a subtype narrows a property to itself
+		component := m.nameRecursiveSchema(p, n)
+		m.named[text] = component.Name
+		component.Value.WalkSchemas(document.SchemaPointer(component.Name), m.replaceAllOf)
+	default:
+		m.lastAt[text] = p
+		merged := document.NewObject()
+		if err := m.merge(merged, n, p); err != nil {
+			m.keepRaw(p, n, err.Error())
+			return
 		}
-	})
+		n.Fields = merged.Fields
+	}
 }
 
 // merge adds the fields of the schema n, and of all schemas in its allOf, to the schema into. The error is the reason
@@ -153,7 +169,7 @@ func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
 		var chosen *document.Node
 		if chosen, err = m.narrowRef(first, second); err == nil {
 			into.Fields = chosen.Clone().Fields
-			if (nullable || declaresNull(second)) && !m.allowsNull(into, 0) {
+			if (nullable || declaresNull(second)) && !m.allowsNull(into) {
 				addNull(into)
 			}
 		}

@@ -176,9 +176,9 @@ func (r *repairer) reasonForRawJSON(p document.Pointer, n *document.Node) string
 			return noType
 		}
 		return "a variant of its union has no type"
-	case slices.ContainsFunc(variants(n), func(variant *document.Node) bool { return r.allowsNull(variant, 0) }):
+	case slices.ContainsFunc(variants(n), r.allowsNull):
 		return "a member of its union may be null"
-	case tokens[len(tokens)-3] == "content" && r.allowsNull(n, 0):
+	case tokens[len(tokens)-3] == "content" && r.allowsNull(n):
 		return "the body may be null"
 	}
 	return ""
@@ -222,21 +222,6 @@ func typeOf(n *document.Node) string {
 		return ""
 	}
 	return types[0]
-}
-
-// allowsNull reports whether null is a valid value of a schema.
-func (r *repairer) allowsNull(n *document.Node, depth int) bool {
-	n = r.Resolve(n)
-	admits := func(member *document.Node) bool { return r.allowsNull(member, depth+1) }
-	switch {
-	case depth > 20 || n.Has("x-go-type"):
-		return false
-	case n.Has("type"):
-		return slices.Contains(n.Get("type").Strings(), "null")
-	case isUnion(n):
-		return slices.ContainsFunc(slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements()), admits)
-	}
-	return !slices.ContainsFunc(n.Get("allOf").Elements(), func(member *document.Node) bool { return !admits(member) })
 }
 
 // removeUnsupportedEnum removes null from an enum. It removes the whole enum if a value cannot be a Go constant. The Go

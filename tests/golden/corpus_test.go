@@ -4,6 +4,7 @@ package golden
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -103,4 +104,20 @@ func readFolder(t testing.TB, dir string) map[string][]byte {
 		files[entry.Name()] = read(t, filepath.Join(dir, entry.Name()))
 	}
 	return files
+}
+
+// TestCorpusCompiles generates code from each public spec, with all checks of requests, and compiles it.
+func TestCorpusCompiles(t *testing.T) {
+	t.Parallel()
+	m := newModule(t)
+	for i, name := range upstream.Find(t, ".") {
+		t.Run(name, func(t *testing.T) {
+			c := specConfig(upstream.Path(t, name))
+			c.ValidateRequests = true
+			pkg := fmt.Sprint("spec", i)
+			a := m.generate(t, pkg, upstream.Spec(t, name), c)
+			m.runGo(t, "build", "./"+pkg)
+			t.Logf("%d operations, %d warnings", len(a.Plan.Operations), len(a.Warnings))
+		})
+	}
 }
