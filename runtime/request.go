@@ -171,7 +171,10 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 	}
 	body, err := readAll(io.LimitReader(r.Body, limit+1), r.ContentLength)
 	var maxBytes *http.MaxBytesError
+	var refusal *Error
 	switch {
+	case errors.As(err, &refusal): // of a middleware that has replaced the body
+		return nil, refusal
 	case errors.As(err, &maxBytes):
 		return nil, bodyTooLargeError(maxBytes.Limit)
 	case err != nil:
