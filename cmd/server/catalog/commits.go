@@ -140,7 +140,7 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 // applyToTable applies a commit to a table. It returns false if the table has changed since
 // e was read.
 func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database.Entry, commit *tables.Commit) (_ *tables.Result, done bool, _ error) {
-	base, err := c.contentOf(ctx, e)
+	base, err := c.baseOfCommit(ctx, e)
 	if err != nil {
 		return nil, false, readErrorUnlessChanged(ctx, tx, e, err)
 	}
@@ -165,7 +165,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 // applyToView applies a commit to a view. It returns false if the view has changed since e
 // was read.
 func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, e *database.Entry, commit *views.Commit) (_ *views.View, done bool, _ error) {
-	base, err := c.contentOf(ctx, e)
+	base, err := c.baseOfCommit(ctx, e)
 	if err != nil {
 		return nil, false, readErrorUnlessChanged(ctx, tx, e, err)
 	}

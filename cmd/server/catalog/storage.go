@@ -13,6 +13,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/views"
+	"github.com/onceberg/onceberg/cmd/server/internal/work"
 )
 
 // readContent reads a metadata file that an entry points to, or has pointed to, without the cache. It checks only that the
@@ -59,6 +60,15 @@ func (c *Catalog) contentOf(ctx context.Context, e *database.Entry) (content, er
 		return content{}, err
 	}
 	return c.cache.get(ctx, key, func() (content, error) { return c.readContent(ctx, e.Kind, e.MetadataLocation) })
+}
+
+// baseOfCommit is contentOf for a commit. It reserves memory for the new version, which has about the same size.
+func (c *Catalog) baseOfCommit(ctx context.Context, e *database.Entry) (content, error) {
+	base, err := c.contentOf(ctx, e)
+	if err != nil {
+		return content{}, err
+	}
+	return base, work.Reserve(ctx, int64(len(base.text())))
 }
 
 // cacheKeyOf returns the key of an entry's metadata file. It looks at a local file, which costs little, so that the catalog

@@ -11,6 +11,8 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/work"
 )
 
 // MaxMetadata is the maximum size of a metadata file in bytes, before and after decompression.
@@ -23,24 +25,32 @@ var (
 )
 
 // Read returns the content of a metadata file without compression. The kind of the error is [fault.NotFound],
-// [fault.Invalid] for an invalid location or content, [fault.Unavailable] or [fault.Denied].
+// [fault.Invalid] for an invalid location or content, [fault.Unavailable] or [fault.Denied]. In the catalog server, the
+// content counts against the limit for work in progress, and the error can be the 503 of that limit.
 func (s *Store) Read(ctx context.Context, location string) ([]byte, error) {
 	file, err := s.IO(ctx).Open(location)
 	if err != nil {
 		return nil, err
 	}
-	text, err := readFile(file)
-	if err = errors.Join(err, file.Close()); err != nil {
-		return nil, readError(location, err)
-	}
-	return text, nil
-}
-
-func readFile(file iceio.File) ([]byte, error) {
 	var size int64
 	if info, err := file.Stat(); err == nil {
 		size = info.Size()
 	}
+	if err := work.Reserve(ctx, size); err != nil {
+		file.Close()
+		return nil, err
+	}
+	text, err := readFile(file, size)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return nil, readError(location, err)
+	}
+	if err := work.Reserve(ctx, int64(len(text))); err != nil { // more after decompression
+		return nil, err
+	}
+	return text, nil
+}
+
+func readFile(file iceio.File, size int64) ([]byte, error) {
 	raw, err := readAll(file, size)
 	if err != nil {
 		return nil, err
