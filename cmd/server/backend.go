@@ -69,6 +69,9 @@ func openBackend(ctx context.Context, s *settings.Settings, t *telemetry, log *s
 	if config.OnReport, err = newMetricsReportCounter(t); err != nil {
 		return nil, err
 	}
+	if err := configureStorage(ctx, s, &config); err != nil {
+		return nil, err
+	}
 	c, err := catalog.New(config)
 	if err != nil {
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"os"
 	"runtime/debug"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
@@ -17,7 +16,7 @@ func configureGC(s *settings.Settings) {
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		const base, copiesOfWork = 128 << 20, 3
-		limit := base + copiesOfWork*s.MaxWork + catalog.DefaultCacheSize
+		limit := base + copiesOfWork*s.MaxWork + s.Storage.CacheSize
 		if s.Idempotency.StoreType == settings.StoreMemory {
 			limit += s.Idempotency.MaxBytes
 		}

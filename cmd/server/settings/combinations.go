@@ -25,6 +25,7 @@ func (s *Settings) checkCombinations() error {
 	}
 	s.checkDatabases(rejectIf)
 	s.checkLocations(rejectIf)
+	s.checkVending(rejectIf)
 	i, a := &s.Idempotency, &s.Auth
 	rejectIf(s.TLS.Cert != "" && s.TLS.Key == "", "tls.key", "is required with tls.cert")
 	rejectIf(s.TLS.Key != "" && s.TLS.Cert == "", "tls.cert", "is required with tls.key")

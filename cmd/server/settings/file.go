@@ -92,10 +92,15 @@ func (f *fileReader) set(key Key, content any) {
 		return
 	}
 	text, ok := scalarText(content)
-	if items, isList := content.([]any); isList {
-		switch key.value.(type) {
-		case listValue, mapValue:
+	switch key.value.(type) {
+	case listValue:
+		if items, isList := content.([]any); isList {
 			text, ok = joinItems(items)
+		}
+	case mapValue:
+		if text, ok = propertiesText(content); !ok {
+			f.addProblem("%s must be a list of name=value, or have a single value for each name, such as s3.region: eu-central-1", key.Name)
+			return
 		}
 	}
 	if !ok {

@@ -35,7 +35,7 @@ func Keys() []Key { return new(Settings).bindKeys() }
 
 // bindKeys returns all settings. Each key reads and writes its value in a field of s.
 func (s *Settings) bindKeys() []Key {
-	return slices.Concat(s.serverKeys(), s.authKeys(), s.catalogKeys(), s.idempotencyKeys())
+	return slices.Concat(s.serverKeys(), s.authKeys(), s.catalogKeys(), s.storageKeys(), s.idempotencyKeys())
 }
 
 const day = 24 * time.Hour

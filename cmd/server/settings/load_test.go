@@ -96,12 +96,18 @@ func TestSources(t *testing.T) {
 		"idempotency.sql.dsn":      {"idempotency.store-type=sql"},
 		"idempotency.sql.user":     {"idempotency.store-type=sql", "idempotency.sql.dsn=mysql://h/d"},
 		"idempotency.sql.password": {"idempotency.store-type=sql", "idempotency.sql.dsn=mysql://h/d"},
+
+		"catalog.vending.external-id":     {"catalog.vending.role=x"},
+		"catalog.vending.sts-endpoint":    {"catalog.vending.role=x"},
+		"catalog.vending.client-endpoint": {"catalog.vending.role=x"},
 	}
 	for _, key := range settings.Keys() {
 		text, ok := others[key.ValueFormat()]
 		switch key.Name {
 		case "catalog.namespace-separator":
 			text = "." // x is not allowed as a separator
+		case "catalog.vending.lifetime":
+			text = "PT20M"
 		case "catalog.locations":
 			text = "/a,s3://b"
 		}

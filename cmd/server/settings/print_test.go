@@ -68,7 +68,7 @@ func TestRefusedSecretsAreNotQuoted(t *testing.T) {
 	t.Parallel()
 	for key, values := range map[string][]string{
 		"catalog.io": {
-			"s3.access-key-id=A,s3.secret-access-key=s3cr3t,ETPW", "s3.secret-access-key=A,s3.secret-access-key=s3cr3t", "s3cr3t", "=s3cr3t",
+			"s3.access-key-id=A,s3.secret-access-key=s3cr3t,s3.region", "s3.secret-access-key=A,s3.secret-access-key=s3cr3t", "s3cr3t", "=s3cr3t",
 		},
 		"catalog.dsn":           {"oracle://u:s3cr3t@h/d", "host:db password=s3cr3t", "sqlite:?_key=s3cr3t"},
 		"idempotency.sql.dsn":   {"postgres//u:s3cr3t@h/d"},

@@ -39,6 +39,7 @@ type Settings struct {
 		NamespaceSeparator string
 	}
 	Idempotency Idempotency
+	Storage     Storage
 
 	origins map[string]string // the file, variable or flag that has set a key
 }

@@ -3,7 +3,6 @@ package settings
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"net"
 	"net/url"
@@ -130,35 +129,6 @@ func (v listValue) set(s string) error {
 			return errors.New("a list of names separated by commas, without an empty name")
 		}
 		*v.to = append(*v.to, name)
-	}
-	return nil
-}
-
-// mapValue accepts name=value pairs separated by commas. The values may be secrets.
-type mapValue struct{ to *map[string]string }
-
-func (v mapValue) describeFormat() string { return "name=value" }
-
-func (v mapValue) String() string {
-	var pairs []string
-	for _, name := range slices.Sorted(maps.Keys(*v.to)) {
-		pairs = append(pairs, name+"="+mask)
-	}
-	return strings.Join(pairs, ",")
-}
-
-func (v mapValue) set(s string) error {
-	*v.to = map[string]string{}
-	if strings.TrimSpace(s) == "" {
-		return nil
-	}
-	for pair := range strings.SplitSeq(s, ",") {
-		name, content, found := strings.Cut(pair, "=")
-		name = strings.TrimSpace(name)
-		if _, duplicate := (*v.to)[name]; !found || name == "" || duplicate {
-			return errors.New("a list such as name=value,other=value, without duplicate names")
-		}
-		(*v.to)[name] = content
 	}
 	return nil
 }

@@ -1,0 +1,88 @@
+package settings
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// mapValue accepts name=value pairs separated by commas, or a JSON object of strings. The values may be secrets.
+type mapValue struct{ to *map[string]string }
+
+func (v mapValue) describeFormat() string { return "name=value" }
+
+func (v mapValue) String() string {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(*v.to)) {
+		pairs = append(pairs, name+"="+mask)
+	}
+	return strings.Join(pairs, ",")
+}
+
+func (v mapValue) set(s string) error {
+	*v.to = map[string]string{}
+	if strings.TrimSpace(s) == "" {
+		return nil
+	}
+	if strings.HasPrefix(strings.TrimSpace(s), "{") {
+		if json.Unmarshal([]byte(s), v.to) != nil { // its error may quote a secret
+			return errors.New("a valid JSON object in which all values are strings")
+		}
+		return nil
+	}
+	for _, pair := range splitPairs(s) {
+		name, content, found := strings.Cut(pair, "=")
+		name = strings.TrimSpace(name)
+		if _, duplicate := (*v.to)[name]; !found || name == "" || duplicate {
+			return errors.New("a list such as name=value,other=value, without duplicate names")
+		}
+		(*v.to)[name] = content
+	}
+	return nil
+}
+
+// pairStart matches the text after a comma that separates pairs. It also matches the end of the
+// text and a property without "=", so that these mistakes do not become part of a value.
+var pairStart = regexp.MustCompile(`^\s*([\w.-]+\s*=|(s3|gcs|adls|client)\.|$)`)
+
+// splitPairs splits a list of name=value pairs. Commas that no name follows belong to a value.
+func splitPairs(s string) (pairs []string) {
+	start := 0
+	for i, c := range s {
+		if c == ',' && pairStart.MatchString(s[i+1:]) {
+			pairs, start = append(pairs, s[start:i]), i+1
+		}
+	}
+	return append(pairs, s[start:])
+}
+
+// propertiesText returns a YAML mapping, list or scalar as the text of a mapValue.
+func propertiesText(content any) (text string, ok bool) {
+	switch content := content.(type) {
+	case map[string]any:
+		return mappingText(content)
+	case []any:
+		for _, item := range content { // an item without a name would become a part of the value before it
+			if pair, _ := scalarText(item); !pairStart.MatchString(pair) {
+				return "", false
+			}
+		}
+		return joinItems(content)
+	}
+	return scalarText(content)
+}
+
+// mappingText returns a YAML mapping as the text of a mapValue. ok is false if a value is not a scalar.
+func mappingText(mapping map[string]any) (text string, ok bool) {
+	values := map[string]string{}
+	for name, content := range mapping {
+		if values[name], ok = scalarText(content); !ok {
+			return "", false
+		}
+	}
+	encoded, err := json.Marshal(values)
+	return string(encoded), err == nil
+}

@@ -1,0 +1,76 @@
+package settings
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Storage has the settings of the metadata cache and of credentials for clients.
+type Storage struct {
+	// CacheSize is in bytes. Zero disables the cache.
+	CacheSize int64
+	Vending   Vending
+}
+
+// Vending has the settings for temporary S3 credentials. Without a Role, clients get none.
+type Vending struct {
+	Role           string
+	ExternalID     string
+	Lifetime       time.Duration
+	STSEndpoint    string
+	ClientEndpoint string
+}
+
+func (s *Settings) storageKeys() []Key {
+	v := &s.Storage.Vending
+	return []Key{
+		{
+			"catalog.cache-size", "128 MiB",
+			sizeOrZeroValue{sizeValue{&s.Storage.CacheSize, 1 << 40}},
+			"memory for the metadata of recently used tables and views; 0 disables the cache",
+		},
+		{
+			"catalog.vending.role", "",
+			stringValue{&v.Role, "text"},
+			"ARN of the role from which clients get temporary S3 credentials for one table; empty for no credentials",
+		},
+		{"catalog.vending.external-id", "", stringValue{&v.ExternalID, "text"}, "external ID that the trust policy of the role requires"},
+		{
+			"catalog.vending.lifetime", "PT1H",
+			durationValue{&v.Lifetime, 15 * time.Minute, 12 * time.Hour},
+			"time for which new credentials are valid",
+		},
+		{
+			"catalog.vending.sts-endpoint", "",
+			urlValue{&v.STSEndpoint},
+			"URL of STS; empty for s3.endpoint of catalog.io, or for the STS of AWS",
+		},
+		{
+			"catalog.vending.client-endpoint", "",
+			urlValue{&v.ClientEndpoint},
+			"URL of the object store for clients; empty for s3.endpoint of catalog.io",
+		},
+	}
+}
+
+// checkVending calls rejectIf for each rule about credentials for clients.
+func (s *Settings) checkVending(rejectIf func(invalid bool, key, requirement string)) {
+	v := &s.Storage.Vending
+	rejectIf(v.Role == "" && v.ExternalID+v.STSEndpoint+v.ClientEndpoint != "", "catalog.vending.role",
+		"is required with other keys of catalog.vending")
+}
+
+// sizeOrZeroValue accepts a size or 0.
+type sizeOrZeroValue struct{ sizeValue }
+
+func (v sizeOrZeroValue) set(s string) error {
+	if strings.TrimRight(s, " KMGiB") == "0" {
+		*v.to = 0
+		return nil
+	}
+	if err := v.sizeValue.set(s); err != nil {
+		return fmt.Errorf("0 or %w", err)
+	}
+	return nil
+}
