@@ -118,6 +118,11 @@ lint: ## check the format, and run the linters
 bench: deps ## measure commits, new tables and loadTable, with and without a key; 10 minutes
 	cd cmd/server && go test -run '^$$' -bench 'BenchmarkKeys|BenchmarkSmallChanges' -benchtime 15x -timeout 1h .
 
+.PHONY: bench-handlers
+bench-handlers: export GOWORK = off
+bench-handlers: ## compare the generated handlers with those of oapi-codegen and ogen
+	cd tests/speed && go generate . && go test -bench . -cpu 1 -benchtime 30x
+
 .PHONY: interop
 interop: build ## tests with Spark, DuckDB, and the clients of Java, Python and Go; takes minutes
 	@scripts/deps interop
@@ -154,4 +159,5 @@ tidy: export GOWORK = off
 tidy: ## run go mod tidy in every module
 	go mod tidy
 	cd tools && go mod tidy
+	cd tests/speed && GOFLAGS=-mod=mod go generate . && go mod tidy
 	cd cmd/server && go mod edit -replace $(MODULE)=../.. && go mod tidy; go mod edit -dropreplace $(MODULE)
