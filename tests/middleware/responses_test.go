@@ -13,8 +13,11 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/labstack/echo/v4"
 
+	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -134,4 +137,16 @@ func TestAuthorizeBeforeReplay(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The guard must get the error itself. From the status alone, the outcome of the first attempt would be unknown.
+func TestGuardGetsErrorOfEchoHandler(t *testing.T) {
+	t.Parallel()
+	var err error = &runtime.Error{Status: 500, NotApplied: true}
+	e, key := echo.New(), newKey()
+	e.Use(echov4.Middleware(newGuard(t, runtime.Config{}), generated.Operations))
+	e.Any("/*", func(echo.Context) error { return err })
+	wantResponse(t, send(e, createTable, key), 500, `{"message":"Internal Server Error"}`, false)
+	err = echo.ErrConflict
+	wantResponse(t, send(e, createTable, key), 409, `{"message":"Conflict"}`, false)
 }

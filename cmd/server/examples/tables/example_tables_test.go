@@ -31,7 +31,7 @@ func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (
 		if err != nil {
 			return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid table: %v", err)
 		}
-		return json.Marshal(metadata)
+		return writeMetadata(metadata)
 	})
 }
 
@@ -60,7 +60,11 @@ func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (
 			}
 		}
 		for _, update := range commit.Updates {
-			if err := update.Apply(builder); err != nil {
+			err = update.Apply(builder)
+			if err == nil && update.Action() == "add-schema" && builder.CurrentSchema() == nil {
+				err = builder.SetCurrentSchemaID(-1) // add-spec needs it, but DuckDB sets it last
+			}
+			if err != nil {
 				return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid %s: %v", update.Action(), err)
 			}
 		}
@@ -68,6 +72,22 @@ func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (
 		if err != nil {
 			return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid commit: %v", err)
 		}
-		return json.Marshal(metadata)
+		return writeMetadata(metadata)
 	})
+}
+
+// writeMetadata returns the JSON of metadata. It first checks two rules that iceberg-go does not check.
+func writeMetadata(metadata table.Metadata) ([]byte, error) {
+	schema, spec := metadata.CurrentSchema(), metadata.PartitionSpec()
+	for _, id := range schema.IdentifierFieldIDs {
+		if column, _ := schema.FindFieldByID(id); !column.Required {
+			return nil, runtime.Errorf(http.StatusBadRequest, "", "Identifier field %d must be a required column", id)
+		}
+	}
+	for _, field := range spec.Fields() {
+		if source, ok := schema.FindTypeByID(field.SourceID()); ok && !field.Transform.CanTransform(source) {
+			return nil, runtime.Errorf(http.StatusBadRequest, "", "Partition field %s: invalid transform for %s", field.Name, source)
+		}
+	}
+	return json.Marshal(metadata)
 }

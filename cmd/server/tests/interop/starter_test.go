@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/specwatch"
 	"github.com/onceberg/onceberg/internal/testdb"
 )
@@ -18,7 +17,7 @@ import (
 var (
 	everydayPyIceberg = suite{name: "pyiceberg", atLeast: 20, run: pyiceberg(
 		"-k=not (login or planning or plans or views or register or purge or upgrade)")}
-	everydayDuckDB = suite{name: "duckdb", atLeast: 8, run: pytest("engines", duckDB.requirements, "test_duckdb_everyday.py")}
+	everydayDuckDB = suite{name: "duckdb", atLeast: 9, run: pytest("engines", duckDB.requirements, "test_duckdb_everyday.py")}
 )
 
 // TestStarter creates a server with "gen init", and uses it with real engines.
@@ -63,7 +62,7 @@ func TestStarter(t *testing.T) {
 		})
 		runSuite(t, starter("starter-iceberg-go"), everydayPyIceberg)
 		runSuite(t, starter("starter-iceberg-go"), everydayDuckDB)
-		conformance.Test(t, conformance.Target{URL: starter("").start(t, run{dir: t.TempDir()}).url})
+		runShell(t, project, "go test ./...")
 	})
 }
 

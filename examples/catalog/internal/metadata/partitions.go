@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 )
@@ -30,7 +31,7 @@ type sortField struct {
 }
 
 // addSpec adds a partition spec, unless the table has an equal spec. It returns the ID.
-func (t *table) addSpec(s partitionSpec) (int32, error) {
+func (t *table) addSpec(s partitionSpec, source *schema) (int32, error) {
 	s.Fields = append([]partitionField{}, s.Fields...) // not null in JSON
 	for _, f := range s.Fields {
 		t.LastPartitionID = max(t.LastPartitionID, f.ID)
@@ -47,7 +48,7 @@ func (t *table) addSpec(s partitionSpec) (int32, error) {
 	}
 	s.ID = nextID(t.Specs)
 	t.Specs = append(t.Specs, s)
-	return s.ID, s.validate(t.currentSchema())
+	return s.ID, s.validate(source)
 }
 
 // assignPartitionID returns the ID of an earlier field with the same values, or else a new ID.
@@ -64,7 +65,7 @@ func (t *table) assignPartitionID(f partitionField) int32 {
 }
 
 // addSortOrder adds a sort order, unless the table has an equal order. It returns the ID.
-func (t *table) addSortOrder(o sortOrder) (int32, error) {
+func (t *table) addSortOrder(o sortOrder, source *schema) (int32, error) {
 	for _, other := range t.SortOrders {
 		if slices.Equal(other.Fields, o.Fields) {
 			return other.ID, nil
@@ -75,18 +76,13 @@ func (t *table) addSortOrder(o sortOrder) (int32, error) {
 		o = sortOrder{ID: 0, Fields: []sortField{}}
 	}
 	t.SortOrders = append(t.SortOrders, o)
-	return o.ID, o.validate(t.currentSchema())
+	return o.ID, o.validate(source)
 }
 
-// currentSchema returns the current schema. While a commit creates the table, it may return the
-// last schema that was added, or a schema without columns.
-func (t *table) currentSchema() *schema {
-	for _, id := range []int32{t.CurrentSchemaID, nextID(t.Schemas) - 1} {
-		if s := find(t.Schemas, id); s != nil {
-			return s
-		}
-	}
-	return &schema{}
+// sourceSchema returns the schema for a new partition spec or sort order: the last schema that the
+// commit has added, or else the current schema. DuckDB sends set-current-schema as its last update.
+func (t *table) sourceSchema(c *commitState) *schema {
+	return cmp.Or(find(t.Schemas, c.lastSchema), find(t.Schemas, t.CurrentSchemaID), &schema{})
 }
 
 func (s *partitionSpec) validate(current *schema) error {

@@ -81,13 +81,13 @@ func (t *table) apply(u update, c *commitState) (err error) {
 	case "remove-schemas":
 		t.Schemas = remove(t.Schemas, u.SchemaIDs...)
 	case "add-spec":
-		c.lastSpec, err = t.addSpec(u.Spec)
+		c.lastSpec, err = t.addSpec(u.Spec, t.sourceSchema(c))
 	case "set-default-spec":
 		t.DefaultSpecID = resolveID(u.SpecID, c.lastSpec)
 	case "remove-partition-specs":
 		t.Specs = remove(t.Specs, u.SpecIDs...)
 	case "add-sort-order":
-		c.lastOrder, err = t.addSortOrder(u.SortOrder)
+		c.lastOrder, err = t.addSortOrder(u.SortOrder, t.sourceSchema(c))
 	case "set-default-sort-order":
 		t.DefaultSortOrderID = resolveID(u.SortOrderID, c.lastOrder)
 
