@@ -1,0 +1,73 @@
+//go:build compat
+
+package compat
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+func TestGoAPI(t *testing.T) {
+	t.Parallel()
+	apidiff := strings.TrimSpace(run(t, filepath.Join(current.source, "tools/release"), "env", "GOWORK=off", "go", "tool", "-n", "apidiff"))
+	for _, path := range []string{module, module + "/cmd/server"} {
+		before, after := filepath.Join(t.TempDir(), "before"), filepath.Join(t.TempDir(), "after")
+		run(t, baseline.source, apidiff, "-m", "-w", before, path)
+		run(t, current.source, apidiff, "-m", "-w", after, path)
+		if changes := run(t, ".", apidiff, "-m", "-incompatible", before, after); changes != "" {
+			t.Errorf("%s has incompatible changes since %s:\n%s", path, baselineCommit, changes)
+		}
+	}
+}
+
+// newModule copies Go code to a new module that uses the library of this checkout. It returns the module's folder.
+func newModule(t *testing.T, source, path string) string {
+	t.Helper()
+	folder := t.TempDir()
+	check(t, os.CopyFS(folder, os.DirFS(source)))
+	for _, name := range []string{"go.mod", "go.sum"} {
+		writeFile(t, filepath.Join(folder, name), readFile(t, filepath.Join(current.source, name)))
+	}
+	run(t, folder, "go", "mod", "edit", "-module", path, "-require", module+"@v0.0.0", "-replace", module+"="+current.source)
+	return folder
+}
+
+// TestTeamServer tests a team's server with the code that the baseline generates, and again after regeneration.
+func TestTeamServer(t *testing.T) {
+	t.Parallel()
+	folder := newModule(t, "testdata/team", "example.com/team")
+	for _, router := range []string{"echo", "echo5", "http"} {
+		check(t, os.RemoveAll(filepath.Join(folder, "catalog")))
+		for _, r := range []release{baseline, current} {
+			run(t, folder, r.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
+				"--out=catalog", "--package=catalog", "--router", router)
+			if out := run(t, folder, "go", "test", "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
+				t.Errorf("%s: %s", router, out)
+			}
+		}
+	}
+}
+
+// TestServerOfInit runs the baseline's conformance suite on the server that the baseline's "gen init" writes.
+func TestServerOfInit(t *testing.T) {
+	t.Parallel()
+	folder := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
+	files, err := filepath.Glob(filepath.Join(folder, "*.go"))
+	check(t, err)
+	for _, file := range files {
+		writeFile(t, file, strings.ReplaceAll(readFile(t, file), module+"/examples/catalog", "example.com/catalog"))
+	}
+	conform := func(t *testing.T) {
+		server := filepath.Join(t.TempDir(), "server")
+		run(t, folder, "go", "build", "-ldflags=-s", "-o", server, ".")
+		url, _ := testproc.Serve(t, command(t.TempDir(), server, "--listen=127.0.0.1:0"))
+		run(t, folder, baseline.program("conform"), url)
+	}
+	t.Run("unchanged", conform)
+	run(t, folder, current.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"))
+	t.Run("regenerated", conform)
+}

@@ -1,0 +1,183 @@
+//go:build compat
+
+package compat
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+var record = flag.String("record", "", "COMMIT=SERVER: first write the fixtures of a release with its server")
+
+// fixture is the data that a release has stored, with the requests and responses of that release.
+type fixture struct {
+	Recorded   time.Time
+	Statements []string          // create the database
+	Files      map[string]string // the warehouse
+	Exchanges  []exchange
+}
+
+func newDatabase(t *testing.T, kind string) (dsn string) {
+	switch kind {
+	case "postgres":
+		return testdb.Postgres(t).Database(t)
+	case "mariadb":
+		return testdb.MariaDB(t).Database(t)
+	}
+	return "sqlite:" + filepath.Join(t.TempDir(), "catalog.db")
+}
+
+// serverFlags returns the flags of a server with authentication, because the principal is part of each record.
+func serverFlags(t *testing.T, dsn, warehouse string) []string {
+	tokens := filepath.Join(t.TempDir(), "tokens")
+	writeFile(t, tokens, fmt.Sprintf("%x loader\n", sha256.Sum256([]byte(token))))
+	return []string{"--catalog.dsn", dsn, "--catalog.warehouse", warehouse, "--auth.type=tokens", "--auth.tokens-file", tokens}
+}
+
+// fixedWarehouse returns an empty folder that has the same path on every machine, because tables and
+// records contain absolute paths. Other test processes wait for the folder until the test ends.
+func fixedWarehouse(t *testing.T, name string) string {
+	folder := "/tmp/onceberg-" + name
+	lock, err := os.OpenFile(folder+".lock", os.O_CREATE|os.O_RDONLY, 0o644)
+	check(t, err)
+	check(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+	t.Cleanup(func() {
+		os.RemoveAll(folder)
+		lock.Close()
+	})
+	check(t, os.RemoveAll(folder))
+	check(t, os.Mkdir(folder, 0o700))
+	return folder
+}
+
+func TestStoredData(t *testing.T) {
+	t.Parallel()
+	if commit, server, ok := strings.Cut(*record, "="); ok {
+		for _, kind := range []string{"sqlite", "postgres", "mariadb"} {
+			t.Run("record "+kind, func(t *testing.T) { recordFixture(t, commit, kind, server) })
+		}
+	}
+	files, _ := filepath.Glob("testdata/databases/*.json")
+	if len(files) < 6 {
+		t.Errorf("fixtures are missing: %q", files)
+	}
+	for _, file := range files {
+		name := strings.TrimSuffix(filepath.Base(file), ".json")
+		t.Run(name, func(t *testing.T) {
+			var f fixture
+			check(t, json.Unmarshal([]byte(readFile(t, file)), &f))
+			if len(f.Exchanges) < 20 {
+				t.Fatalf("only %d exchanges", len(f.Exchanges))
+			}
+			_, kind, _ := strings.Cut(name, "-")
+			dsn, warehouse := newDatabase(t, kind), fixedWarehouse(t, name)
+			f.restore(t, dsn, warehouse)
+			url := serve(t, current.program("server"), serverFlags(t, dsn, warehouse)...)
+			checkSameResponses(t, url, f.Exchanges)
+			sendMutations(t, url, "new")
+			checkCommit(t, url, "sales")
+		})
+	}
+}
+
+// checkCommit changes a table that sendMutations has created.
+func checkCommit(t *testing.T, url, namespace string) {
+	t.Helper()
+	got := send(t, url, exchange{
+		Request: "POST /v1/namespaces/" + namespace + "/tables/orders",
+		Body:    `{"requirements":[],"updates":[{"action":"set-properties","updates":{"upgraded":"yes"}}]}`,
+	})
+	if text := string(got.Response); got.Status != 200 || !strings.Contains(text, "upgraded") || !strings.Contains(text, "9007199254740993") {
+		t.Errorf("commit: %d %s", got.Status, text)
+	}
+}
+
+// TestRollingUpgrade migrates the database while a node of the baseline runs. Then both releases serve it.
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"postgres", "mariadb"} {
+		t.Run(kind, func(t *testing.T) {
+			flags := serverFlags(t, newDatabase(t, kind), t.TempDir())
+			oldNode := serve(t, baseline.program("server"), flags...)
+			before := sendMutations(t, oldNode, "before")
+			newNode := serve(t, current.program("server"), flags...)
+			checkSameResponses(t, newNode, before)
+			if got := send(t, oldNode, exchange{Request: "GET /readyz"}); got.Status != 200 {
+				t.Errorf("the old node is not ready: %s", got.Response)
+			}
+			for namespace, nodes := range map[string][2]string{"old": {oldNode, newNode}, "new": {newNode, oldNode}} {
+				checkSameResponses(t, nodes[1], sendMutations(t, nodes[0], namespace))
+				checkCommit(t, nodes[1], namespace)
+				checkSameResponses(t, nodes[0], sendReads(t, nodes[1], namespace))
+			}
+			rolledBack := serve(t, baseline.program("server"), flags...)
+			checkSameResponses(t, rolledBack, sendReads(t, newNode, "new"))
+		})
+	}
+}
+
+// restore writes the fixture to an empty database and warehouse. It delays the expiry of the records
+// by the age of the fixture.
+func (f fixture) restore(t *testing.T, dsn, warehouse string) {
+	db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{})
+	check(t, err)
+	defer db.Close()
+	delay := fmt.Sprint("UPDATE iceberg_idempotency_key_meta SET expires_at = expires_at + ", time.Since(f.Recorded).Milliseconds())
+	for _, statement := range append(f.Statements, delay) {
+		if _, err := db.DB.ExecContext(t.Context(), statement); err != nil {
+			t.Fatalf("%s: %v", statement, err)
+		}
+	}
+	for path, content := range f.Files {
+		writeFile(t, filepath.Join(warehouse, path), content)
+	}
+}
+
+func recordFixture(t *testing.T, commit, kind, server string) {
+	name := commit + "-" + kind
+	dsn, warehouse := newDatabase(t, kind), fixedWarehouse(t, name)
+	url := serve(t, server, serverFlags(t, dsn, warehouse)...)
+	f := fixture{Recorded: time.Now(), Files: map[string]string{}, Exchanges: sendMutations(t, url, "sales")}
+	f.Exchanges = append(f.Exchanges, sendReads(t, url, "sales")...)
+	f.Statements = regexp.MustCompile(`(?ms)^(CREATE|INSERT|ALTER|SELECT pg_catalog.setval).*?;$`).FindAllString(dump(t, kind, dsn), -1)
+	check(t, fs.WalkDir(os.DirFS(warehouse), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			f.Files[path] = readFile(t, filepath.Join(warehouse, path))
+		}
+		return err
+	}))
+	text, err := json.MarshalIndent(f, "", " ")
+	check(t, err)
+	writeFile(t, "testdata/databases/"+name+".json", string(text)+"\n")
+}
+
+// dump returns the content of a database as SQL.
+func dump(t *testing.T, kind, dsn string) string {
+	switch kind {
+	case "postgres":
+		return run(t, ".", "pg_dump", "--inserts", "--no-owner", dsn)
+	case "mariadb":
+		config, err := mysql.ParseDSN(dsn)
+		check(t, err)
+		host, port, _ := net.SplitHostPort(config.Addr)
+		return run(t, ".", "mariadb-dump", "--no-defaults", "--compact", "--hex-blob", "--skip-extended-insert",
+			"--host", host, "--port", port, "--user", config.User, "--password="+config.Passwd, config.DBName)
+	}
+	return run(t, ".", "sqlite3", strings.TrimPrefix(dsn, "sqlite:"), ".dump")
+}

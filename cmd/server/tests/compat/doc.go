@@ -1,0 +1,9 @@
+// Package compat tests that programs, settings and databases of earlier releases work with this checkout.
+// Run it with "make compat". It builds the baseline release from the Git history.
+//
+// The folder testdata/databases has databases that the releases wrote. To add those of a new release:
+//
+//	go test -tags compat ./cmd/server/tests/compat -run TestStoredData -record COMMIT=/path/to/its/server
+//
+// Recording needs the programs sqlite3, pg_dump and mariadb-dump.
+package compat

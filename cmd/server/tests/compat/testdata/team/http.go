@@ -1,0 +1,7 @@
+//go:build http
+
+package team
+
+import "example.com/team/catalog"
+
+var newHandler = catalog.Handler
