@@ -113,7 +113,7 @@ func newBenchmarkServer(b *testing.B, args ...string) *benchmarkServer {
 	if code, _, stderr := run(b, append([]string{"migrate"}, args...)...); code != exitOK {
 		b.Fatalf("migrate: exit status %d\n%s", code, stderr)
 	}
-	transport := &http.Transport{MaxIdleConnsPerHost: benchmarkClients}
+	transport := &http.Transport{MaxIdleConnsPerHost: benchmarkClients, DisableCompression: true}
 	b.Cleanup(transport.CloseIdleConnections)
 	s := &benchmarkServer{url: start(b, args...).url, client: &http.Client{Transport: transport, Timeout: testTimeout}}
 	for client := range benchmarkClients {
@@ -214,7 +214,10 @@ func (s *benchmarkServer) compareKeys(b *testing.B, send func(b *testing.B, clie
 	b.ReportMetric(0, "ns/op") // hides the duration of a round
 	b.ReportMetric(median(without), "requests/s")
 	b.ReportMetric(median(with), "keyed-requests/s")
+	slices.Sort(ratios)
 	b.ReportMetric(median(ratios), "key/none")
+	b.ReportMetric(ratios[len(ratios)/4], "key/none-q1")
+	b.ReportMetric(ratios[len(ratios)*3/4], "key/none-q3")
 }
 
 // measureRate lets all clients call send for half a second. It returns the number of calls per

@@ -1,0 +1,153 @@
+package bench
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"golang.org/x/sys/unix"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/internal/apache"
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+var buildServer = testproc.Program("server", "-ldflags=-s")
+
+func TestMain(m *testing.M) {
+	if len(os.Args) == 4 && os.Args[1] == "floor" {
+		panic(serveFloor(newStorage(os.Args[2], os.Args[3])))
+	}
+	os.Exit(testproc.Main(m).Run())
+}
+
+func check(b *testing.B, err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}
+
+// storage is a warehouse in a local folder or on MinIO.
+type storage struct {
+	location, endpoint string
+	client             *s3.Client // nil for a local folder
+}
+
+func newStorage(location, endpoint string) storage {
+	if endpoint == "" {
+		return storage{location: location}
+	}
+	return storage{location, endpoint, s3.New(s3.Options{
+		BaseEndpoint: &endpoint, UsePathStyle: true, Region: testminio.Region,
+		Credentials: credentials.NewStaticCredentialsProvider(testminio.AccessKey, testminio.SecretKey, ""),
+	})}
+}
+
+// write stores a file durably.
+func (s storage) write(ctx context.Context, location string, content []byte) error {
+	if s.client != nil {
+		bucket, key, _ := strings.Cut(strings.TrimPrefix(location, "s3://"), "/")
+		_, err := s.client.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: bytes.NewReader(content)})
+		return err
+	}
+	file, err := os.Create(location)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(content)
+	folder, openErr := os.Open(filepath.Dir(location))
+	return errors.Join(err, openErr, file.Sync(), file.Close(), folder.Sync(), folder.Close())
+}
+
+// server is a process that serves HTTP.
+type server struct {
+	url     string
+	process *testproc.Process
+	storage storage
+}
+
+// cpuTime returns the time that all threads of the server have used.
+func (s server) cpuTime(b *testing.B) time.Duration {
+	var used unix.Timespec
+	check(b, unix.ClockGettime(int32(^s.process.PID()<<3|2), &used)) // the ID that clock_getcpuclockid(3) returns
+	return time.Duration(used.Nano())
+}
+
+func startOnceberg(b *testing.B, s storage, flags ...string) server {
+	program, err := buildServer()
+	check(b, err)
+	cmd := exec.Command(program, append(flags, "--listen=127.0.0.1:0", "--idempotency.enabled", "--log.level=error",
+		"--data-folder", b.TempDir(), "--catalog.warehouse", s.location)...)
+	cmd.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
+	url, process := testproc.Serve(b, cmd)
+	return server{url, process, s}
+}
+
+func startApache(b *testing.B, s storage) server {
+	folder := b.TempDir()
+	classPath, err := apache.ClassPath(b.Context(), "../interop/java", folder+"/maven.log")
+	check(b, err)
+	port, err := apache.FreePort()
+	check(b, err)
+	a := apache.Server{ClassPath: classPath, Port: port, Database: folder + "/catalog.db", Warehouse: folder, LockTimeout: time.Minute, Temp: folder}
+	cmd := a.Command()
+	if s.client != nil {
+		cmd.Env = append(cmd.Env, "AWS_EC2_METADATA_DISABLED=true", "AWS_REGION="+testminio.Region,
+			"AWS_ACCESS_KEY_ID="+testminio.AccessKey, "AWS_SECRET_ACCESS_KEY="+testminio.SecretKey,
+			"CATALOG_IO__IMPL=org.apache.iceberg.aws.s3.S3FileIO", "CATALOG_S3_ENDPOINT="+s.endpoint, "CATALOG_S3_PATH__STYLE__ACCESS=true")
+	}
+	log := new(testproc.Log)
+	process, err := testproc.Start(cmd, log, func(string) {})
+	check(b, err)
+	b.Cleanup(func() { process.Kill() })
+	for deadline := time.Now().Add(3 * time.Minute); !a.Ready(); <-time.After(100 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			b.Fatalf("Apache's server does not start\n%s", log)
+		}
+	}
+	return server{a.URL(), process, s}
+}
+
+func startFloor(b *testing.B, s storage) server {
+	url, process := testproc.Serve(b, exec.Command(os.Args[0], "floor", s.location, s.endpoint))
+	return server{url, process, s}
+}
+
+// serveFloor does the work that no catalog can avoid. PUT sets the metadata, GET sends it, and POST stores and sends
+// it. Requests must not overlap.
+func serveFloor(s storage) error {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	fmt.Println("http://" + listener.Addr().String())
+	var metadata []byte
+	return http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var err error
+		switch r.Method {
+		case http.MethodPut:
+			metadata, err = io.ReadAll(r.Body)
+		case http.MethodPost:
+			err = s.write(r.Context(), s.location+"/"+rand.Text(), metadata)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		w.Write(metadata)
+	}))
+}

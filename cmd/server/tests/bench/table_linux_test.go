@@ -1,0 +1,87 @@
+package bench
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
+)
+
+var client = &http.Client{Transport: &http.Transport{DisableCompression: true}, Timeout: 5 * time.Minute}
+
+// send sends a request, with a key if it has a body. It repeats the request after a 503, and returns how often. It does not
+// decode the response.
+func send(b *testing.B, method, url, body, coding string) (refusals int) {
+	header := http.Header{"Content-Type": {"application/json"}, "Accept-Encoding": {coding}}
+	if body != "" {
+		header.Set("Idempotency-Key", uuid.Must(uuid.NewV7()).String())
+	}
+	for ; ; refusals++ {
+		request, _ := http.NewRequestWithContext(b.Context(), method, url, strings.NewReader(body))
+		request.Header = header
+		response, err := client.Do(request)
+		if err != nil {
+			b.Error(err)
+			return refusals
+		}
+		start, _ := io.ReadAll(io.LimitReader(response.Body, 500))
+		_, err = io.Copy(io.Discard, response.Body)
+		response.Body.Close()
+		if response.StatusCode == 503 && response.Header.Get("Retry-After") != "" && refusals < 100 {
+			<-time.After(time.Second)
+			continue
+		}
+		if err != nil || response.StatusCode >= 300 {
+			b.Errorf("%s %s: %s, %v: %s", method, url, response.Status, err, start)
+		}
+		return refusals
+	}
+}
+
+const plain = "identity"
+
+// table is a table of a streaming job.
+type table struct {
+	url       string
+	metadata  []byte // at the registration
+	snapshots int
+}
+
+var manifestListID = regexp.MustCompile(`[0-9a-f-]{36}\.avro`)
+
+// engineSummary has the members that Spark adds to the summary of each snapshot.
+const engineSummary = `"operation":"append","spark.app.id":"application_1700000000000_0001","engine-name":"spark",` +
+	`"engine-version":"4.0.1","iceberg-version":"Apache Iceberg 1.11.0"`
+
+// register creates a table with a number of snapshots, in a new namespace.
+func (s server) register(b *testing.B, snapshots int) *table {
+	name := rand.Text()
+	location := s.storage.location + "/" + name
+	metadata := bytes.ReplaceAll(metadatatest.WithSnapshots(location, 10, snapshots), []byte(`"operation":"append"`), []byte(engineSummary))
+	// Equal file names would compress better than those of a real table.
+	metadata = manifestListID.ReplaceAllFunc(metadata, func([]byte) []byte { return []byte(uuid.NewString() + ".avro") })
+	check(b, s.storage.write(b.Context(), location+".metadata.json", metadata))
+	namespace := s.url + "/v1/namespaces/" + name
+	send(b, "POST", s.url+"/v1/namespaces", `{"namespace":["`+name+`"]}`, plain)
+	send(b, "POST", namespace+"/register", `{"name":"t","metadata-location":"`+location+`.metadata.json"}`, plain)
+	return &table{namespace + "/tables/t", metadata, snapshots}
+}
+
+// appendSnapshot sends the commit of an append.
+func (t *table) appendSnapshot(b *testing.B, coding string) (refusals int) {
+	t.snapshots++
+	return send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":%[1]d}],
+		"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":%[2]d,"parent-snapshot-id":%[1]d,"sequence-number":%[3]d,
+		"timestamp-ms":%[4]d,"manifest-list":"snap-%[2]d.avro","schema-id":0,"summary":{%[5]s}}},
+		{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[2]d}]}`,
+		metadatatest.SnapshotID(t.snapshots-1), metadatatest.SnapshotID(t.snapshots), t.snapshots, time.Now().UnixMilli(), engineSummary), coding)
+}
