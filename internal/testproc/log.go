@@ -1,5 +1,4 @@
-// Package testproc builds the programs of this project for tests and runs them. [Release] publishes the
-// modules of the project for tests.
+// Package testproc builds the programs of this project for tests and runs them.
 package testproc
 
 import (

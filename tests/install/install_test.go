@@ -1,0 +1,120 @@
+//go:build install
+
+package install
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+const module = "github.com/onceberg/onceberg"
+
+// shell returns a command that runs a script in a folder until one of its lines fails.
+func shell(t *testing.T, folder, script string) *exec.Cmd {
+	cmd := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", script)
+	cmd.Dir = folder
+	return cmd
+}
+
+func run(t *testing.T, folder, script string) string {
+	t.Helper()
+	return strings.TrimSpace(testproc.Output(t, shell(t, folder, script)))
+}
+
+// publish clones the last commit as the branch main, and lets the go command use the clone in place of the public
+// repository. The module cache is new, so that it has no version of an earlier run.
+func publish(t *testing.T) (clone string) {
+	clone = t.TempDir()
+	t.Setenv("CLONE", clone)
+	run(t, "../..", `git clone -q . "$CLONE"; cd "$CLONE"; git checkout -qB main`)
+	for name, value := range map[string]string{
+		"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "url.file://" + clone + ".insteadOf", "GIT_CONFIG_VALUE_0": "https://" + module,
+		"GIT_ALLOW_PROTOCOL": "file", "GOPRIVATE": module, "GOSUMDB": "off", "CGO_ENABLED": "0", "GOMODCACHE": t.TempDir(),
+		"GOPROXY": run(t, ".", `echo "file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"`),
+		"GOFLAGS": "-modcacherw -trimpath", // without paths in the objects, all runs share the build cache
+	} {
+		t.Setenv(name, value)
+	}
+	return clone
+}
+
+func TestInstall(t *testing.T) {
+	clone := publish(t)
+	version := run(t, clone, "scripts/library-version print")
+	t.Run("go install", func(t *testing.T) {
+		bin := t.TempDir()
+		t.Setenv("GOBIN", bin)
+		readme, err := os.ReadFile(filepath.Join(clone, "README.md"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, command := range regexp.MustCompile(`go install \S+@main`).FindAllString(string(readme), -1) {
+			run(t, bin, command)
+		}
+		usePrograms(t, bin, " v")
+	})
+	t.Run("archive", func(t *testing.T) {
+		run(t, clone, `TARGETS=$(go env GOOS)/$(go env GOARCH) make dist; cd dist; shasum -a 256 --check SHA256SUMS; tar -xzf onceberg_*.tar.gz`)
+		usePrograms(t, filepath.Join(clone, "dist"), version)
+	})
+	t.Run("older dependencies", keepVersions)
+}
+
+// usePrograms lets each program in the folder bin do its main job.
+func usePrograms(t *testing.T, bin, version string) {
+	t.Setenv("BIN", bin)
+	for _, program := range []string{"gen", "conform", "proxy", "server"} {
+		if got := run(t, bin, "./"+program+" --version"); !strings.Contains(got, version) || strings.Contains(got, "devel") {
+			t.Errorf("the version of %s is %q", program, got)
+		}
+	}
+	project := t.TempDir()
+	if goMod := run(t, project, `"$BIN/gen" init >&2; go tool gen check >&2; go build -o program .; cat go.mod`); strings.Contains(goMod, "replace") {
+		t.Errorf("the new server needs a checkout:\n%s", goMod)
+	}
+	created, _ := testproc.Serve(t, shell(t, project, `exec ./program --listen 127.0.0.1:0`))
+	server, _ := testproc.Serve(t, shell(t, t.TempDir(), `exec "$BIN/server" --listen 127.0.0.1:0 --idempotency.enabled`))
+	proxy, _ := testproc.Serve(t, shell(t, bin, `exec ./proxy --listen 127.0.0.1:0 --catalog `+server))
+	for _, url := range []string{created, server} {
+		run(t, bin, "./conform --only 'updateTable/*' "+url)
+	}
+	run(t, bin, `curl -fsS -H 'Content-Type: application/json' -d '{"namespace":["a"]}' `+proxy+`/v1/namespaces; curl -fsS `+server+`/v1/namespaces/a`)
+}
+
+// keepVersions adds onceberg to a module with older versions of gRPC and the AWS SDK. These versions
+// must not change.
+func keepVersions(t *testing.T) {
+	dir := t.TempDir()
+	const program = `package main
+
+import (
+	_ "github.com/aws/aws-sdk-go-v2/aws"
+	_ "google.golang.org/grpc/codes"
+
+	_ "github.com/onceberg/onceberg/runtime"
+	_ "github.com/onceberg/onceberg/store/sqlstore"
+)
+
+func main() {}
+`
+	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const versions = "github.com/aws/aws-sdk-go-v2 v1.30.0\ngoogle.golang.org/grpc v1.64.0"
+	got := run(t, dir, `
+		go mod init example.com/team
+		go get github.com/aws/aws-sdk-go-v2@v1.30.0 google.golang.org/grpc@v1.64.0
+		go get github.com/onceberg/onceberg/runtime@main github.com/onceberg/onceberg/store/sqlstore@main
+		go get -tool github.com/onceberg/onceberg/cmd/gen@main
+		go mod tidy
+		go list -m github.com/aws/aws-sdk-go-v2 google.golang.org/grpc`)
+	if got != versions {
+		t.Errorf("the versions changed to\n%s\nfrom\n%s", got, versions)
+	}
+}
