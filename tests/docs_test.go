@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,7 +18,9 @@ func TestDocumentedCode(t *testing.T) {
 		source.WriteString(withoutIndent(text))
 	}
 	pages := readFiles(t, ".md")
-	for _, page := range []string{"docs/handlers.md", "docs/stores.md", "docs/transactions.md", "docs/iceberg-go.md", "docs/middleware.md", "docs/new-server.md", "docs/client.md"} {
+	// A test of the middleware applies the diff in this page to a server.
+	source.WriteString(withoutIndent(strings.ReplaceAll(pages["docs/middleware.md"], "\n+", "\n")))
+	for _, page := range []string{"README.md", "docs/handlers.md", "docs/stores.md", "docs/transactions.md", "docs/iceberg-go.md", "docs/middleware.md", "docs/new-server.md", "docs/client.md"} {
 		blocks := strings.Split(pages[page], "```go\n")[1:]
 		if len(blocks) == 0 {
 			t.Errorf("%s has no code", page)
@@ -28,6 +31,26 @@ func TestDocumentedCode(t *testing.T) {
 				if !strings.Contains(source.String(), strings.TrimSpace(withoutIndent(function))) {
 					t.Errorf("%s: no Go file contains this:\n%s", page, function)
 				}
+			}
+		}
+	}
+}
+
+// TestLinks checks that the files and headings exist to which the pages link, and that the README lists each page.
+func TestLinks(t *testing.T) {
+	t.Parallel()
+	link, punctuation := regexp.MustCompile(`\]\(([\w./-]*)(?:#([\w-]+))?\)`), regexp.MustCompile(`[^\w\n #-]`)
+	code := regexp.MustCompile("(?s)```.*?```")
+	pages := readFiles(t, ".md")
+	for page, text := range pages {
+		if filepath.Dir(page) == "docs" && !strings.Contains(pages["README.md"], "("+page+")") {
+			t.Errorf("the README does not list %s", page)
+		}
+		for _, match := range link.FindAllStringSubmatch(code.ReplaceAllString(text, ""), -1) {
+			target := filepath.Join(filepath.Dir(page), cmp.Or(match[1], filepath.Base(page)))
+			anchors := strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(pages[target]), ""), " ", "-")
+			if _, err := os.Stat(filepath.Join("..", target)); err != nil || match[2] != "" && !strings.Contains(anchors, "#-"+match[2]+"\n") {
+				t.Errorf("%s: broken link %s", page, match[0])
 			}
 		}
 	}

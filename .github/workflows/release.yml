@@ -1,0 +1,35 @@
+name: Release
+
+# The server's tag is the second tag of a release; see CONTRIBUTING.md.
+on:
+  push:
+    tags: ["cmd/server/v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
+  publish:
+    needs: test
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache: false
+      - name: Build and publish the archives
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          version=${GITHUB_REF_NAME#cmd/server/}
+          scripts/dist "$version"
+          gh release create "$version" --verify-tag --notes-file CHANGELOG.md dist/*
