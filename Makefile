@@ -73,9 +73,9 @@ report: ## list the operations, their idempotency keys, and the repairs
 	@go run ./cmd/gen report
 
 .PHONY: build
-build: ## build bin/gen, bin/server and bin/conform
+build: ## build bin/gen, bin/server, bin/conform and bin/proxy
 	@mkdir -p bin
-	go build -ldflags=-s -o bin/ ./cmd/gen ./cmd/server ./cmd/conform
+	go build -ldflags=-s -o bin/ ./cmd/gen ./cmd/server ./cmd/conform ./cmd/proxy
 	go build ./... ./cmd/server/...
 
 .PHONY: dist
@@ -104,6 +104,11 @@ alerts: ## test the alert rules with Prometheus
 weight: build ## count modules, program sizes and lines; WEIGHT=build also measures builds
 	@scripts/weight $(WEIGHT)
 
+.PHONY: vet
+vet: ## type-check and vet the code, and check the GitHub workflows
+	go vet ./... ./cmd/server/...
+	"$$(GOWORK=off go -C tools/release tool -n actionlint)" .github/workflows/*.yml
+
 .PHONY: fmt
 fmt: ## format the code
 	$(LINT) fmt
@@ -114,9 +119,15 @@ lint: ## check the format, and run the linters
 	$(LINT) run --allow-parallel-runners
 	cd cmd/server && $(LINT) run --allow-parallel-runners
 
+BENCH := go test -run '^$$' -timeout 1h -bench
+
 .PHONY: bench
-bench: deps ## measure commits, new tables and loadTable, with and without a key; 10 minutes
-	cd cmd/server && go test -run '^$$' -bench 'BenchmarkKeys|BenchmarkSmallChanges' -benchtime 15x -timeout 1h .
+bench: deps ## measure all figures of docs/performance.md, on Linux; needs Maven and Java 17; 10 minutes
+	@scripts/deps interop && scripts/minio
+	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
+	$(BENCH) Memory -benchtime 1x -count 3 ./cmd/server/tests/bench
+	$(BENCH) 'Keys//10-columns/10-snapshots/updateTable' -benchtime 21x ./cmd/server
+	$(BENCH) Guard -benchtime 50000x -count 5 ./runtime
 
 .PHONY: bench-handlers
 bench-handlers: export GOWORK = off
