@@ -1,0 +1,155 @@
+//go:build interop
+
+package storage
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+)
+
+const (
+	vendingFlag = "--catalog.vending.role=" + testminio.Role
+	delegation  = "X-Iceberg-Access-Delegation: vended-credentials"
+	asReader    = "Authorization: Bearer reader"
+
+	readOnly  = "get list"
+	readWrite = "get list put delete"
+)
+
+// expectAccess compares what MinIO allows the credentials in a response to do with a file and its folder.
+func (l *lake) expectAccess(r response, file, want string) {
+	t := l.t
+	t.Helper()
+	if len(r.Credentials) != 1 {
+		t.Fatalf("no credentials in %s", r.text)
+	}
+	l.put(file, []byte("rows"))
+	config := r.Credentials[0].Config
+	client := l.minio.ClientWith(config["s3.access-key-id"], config["s3.secret-access-key"], config["s3.session-token"])
+	bucket, key := testminio.Split(file)
+	object, getErr := client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: &bucket, Key: &key})
+	if getErr == nil {
+		object.Body.Close()
+	}
+	_, listErr := client.ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: aws.String(key[:strings.LastIndex(key, "/")+1])})
+	_, putErr := client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("other")})
+	_, deleteErr := client.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
+	var allowed []string
+	for i, err := range []error{getErr, listErr, putErr, deleteErr} {
+		if err == nil {
+			allowed = append(allowed, strings.Fields(readWrite)[i])
+		} else if !strings.Contains(err.Error(), "AccessDenied") {
+			t.Error(err)
+		}
+	}
+	if got := strings.Join(allowed, " "); got != want {
+		t.Errorf("%s: allowed %q, want %q", file, got, want)
+	}
+}
+
+// All operations that vend credentials, and their replays, give the principal's access to one table.
+func testCredentials(t *testing.T, l *lake) {
+	s := l.start(vendingFlag)
+	var secrets []string
+	expect := func(r response, location, want string) {
+		t.Helper()
+		l.expectAccess(r, location+"/data/file", want)
+		for _, other := range []string{location + "2/file", l.warehouse + "/file"} {
+			l.expectAccess(r, other, "")
+		}
+		config := r.Credentials[0].Config
+		expires, _ := strconv.ParseInt(config["s3.session-token-expires-at-ms"], 10, 64)
+		if left := time.Until(time.UnixMilli(expires)); left < 45*time.Minute || left > time.Hour ||
+			config["s3.endpoint"] != string(l.proxy.Endpoint) || config["client.region"] != testminio.Region ||
+			strings.Contains(r.text, testminio.SecretKey) {
+			t.Error(r.text)
+		}
+		secrets = append(secrets, config["s3.secret-access-key"], config["s3.session-token"])
+	}
+	dropped := s.create("dropped").File
+	s.must(204, "DELETE", tables+"/dropped", "")
+	for _, c := range [][2]string{{tables, newTable("t")}, {tables, newTable("staged", `"stage-create":true`)}, {register, registration("r", dropped)}} {
+		key := newKey()
+		for range 2 {
+			r := s.must(200, "POST", c[0], c[1], key, delegation)
+			expect(r, r.Metadata.Location, readWrite)
+		}
+	}
+	for principal, want := range map[string]string{"Authorization: Bearer deputy": readWrite, asReader: readOnly} {
+		loaded := s.must(200, "GET", tables+"/t", "", principal, delegation)
+		key := newKey()
+		plan := s.must(200, "POST", tables+"/t/plan", "{}", principal, delegation, key)
+		for _, r := range []response{
+			loaded, plan,
+			s.must(200, "GET", tables+"/t", "", principal, delegation, "If-None-Match: "+loaded.header.Get("ETag")),
+			s.must(200, "GET", "/"+loaded.Credentials[0].Config["client.refresh-credentials-endpoint"], "", principal),
+			s.must(200, "POST", tables+"/t/plan", "{}", principal, delegation, key),
+			s.must(200, "GET", tables+"/t/plan/"+plan.PlanID, "", principal, delegation),
+		} {
+			expect(r, loaded.Metadata.Location, want)
+		}
+		l.expectAccess(loaded, loaded.Metadata.Location+"/metadata/1.metadata.json", strings.Replace(want, " put", "", 1))
+	}
+	stored := s.log.String() + s.must(200, "GET", tables+"/t", "").text
+	for _, name := range []string{"catalog.db", "catalog.db-wal"} {
+		text, err := os.ReadFile(filepath.Join(l.folder, name))
+		check(t, err)
+		stored += string(text)
+	}
+	for _, secret := range secrets {
+		if strings.Contains(stored, secret) {
+			t.Fatal("a secret is in the log, in the database, or in a response without delegation")
+		}
+	}
+}
+
+// Names and locations are text in a policy. MinIO cannot express that for all locations, and those get no credentials.
+func testSpecialCharacters(t *testing.T, l *lake) {
+	s := l.start(vendingFlag)
+	neighbour := s.create("n", at(l.warehouse+"/n")).Metadata.Location + "/file"
+	expect := func(r response) {
+		t.Helper()
+		l.expectAccess(r, r.Metadata.Location+"/file", readWrite)
+		l.expectAccess(r, neighbour, "")
+		s.must(200, "GET", "/"+r.Credentials[0].Config["client.refresh-credentials-endpoint"], "")
+	}
+	for _, name := range []string{"*", "?", "${aws:username}", "a+b c/d$", strings.Repeat("表", 300)} {
+		expect(s.must(200, "POST", tables, newTable(name), delegation))
+	}
+	for i, folder := range []string{`a","b`, "a$b", "表😀 <&>"} {
+		expect(s.must(200, "POST", tables, newTable(fmt.Sprint("plain", i), at(l.warehouse+"/"+folder)), delegation))
+	}
+	for i, folder := range []string{"*", "?", "${aws:username}", "${*}"} {
+		if r := s.must(200, "POST", tables, newTable(fmt.Sprint(i), at(l.warehouse+"/"+folder)), delegation); len(r.Credentials) > 0 {
+			t.Errorf("%s has credentials", folder)
+		}
+		if r := s.must(403, "GET", fmt.Sprint(tables, "/", i, "/credentials"), ""); !strings.Contains(r.text, "as text") {
+			t.Error(r.text)
+		}
+	}
+}
+
+// If STS fails, no table is created, so the request can be repeated. Clients that need no credentials still work.
+func testWithoutSTS(_ *testing.T, l *lake) {
+	s := l.start(vendingFlag, "--idempotency.store-type=in-memory") // the guard cannot roll back
+	l.proxy.SetFault(only(func(r *http.Request) bool { return r.Method == http.MethodPost }, disconnect))
+	key := newKey()
+	s.must(503, "POST", tables, newTable("t"), delegation, key)
+	s.must(503, "POST", register, registration("t", s.create("other").File), delegation)
+	s.must(404, "GET", tables+"/t", "")
+	s.must(503, "GET", tables+"/other", "", delegation)
+	s.must(503, "GET", tables+"/other/credentials", "")
+	l.proxy.SetFault(nil)
+	s.must(200, "POST", tables, newTable("t"), delegation, key)
+}

@@ -1,0 +1,231 @@
+//go:build interop
+
+package storage
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }
+
+// TestMinIO runs all tests with one MinIO. Each test has its own bucket and proxy.
+func TestMinIO(t *testing.T) {
+	minio := testminio.Start(t)
+	for name, test := range map[string]func(*testing.T, *lake){
+		"conformance": testConformance,
+
+		"outages": testOutages, "stall": testStall, "lost upload": testLostUpload, "unconditional": testUnconditional,
+		"missing file": testMissingFile, "purge": testPurge, "names": testNames, "seek": testSeek, "no deadline": testNoDeadline,
+
+		"requests": testRequests, "two nodes": testTwoNodes, "cache size": testCacheSize, "shared read": testSharedRead,
+		"work limit": testWorkLimit,
+
+		"credentials": testCredentials, "special characters": testSpecialCharacters, "without STS": testWithoutSTS,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, &lake{t: t, minio: minio, proxy: minio.Proxy(t), warehouse: minio.Bucket(t) + "/w", folder: t.TempDir()})
+		})
+	}
+}
+
+func testConformance(t *testing.T, l *lake) {
+	s := l.start(vendingFlag)
+	target := conformance.Target{URL: s.url, Token: "admin", SecondToken: "deputy"}
+	conformance.TestCatalog(t, target)
+	report, err := conformance.Run(t.Context(), target, conformance.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%+v", report.Summary())
+	for _, r := range report.Results {
+		if r.Status != conformance.Pass && r.Status != conformance.Skipped {
+			t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+		}
+	}
+	if report.Summary().Pass < 100 || len(l.minio.Objects(t, l.warehouse)) == 0 {
+		t.Error("the suite has not used the object store")
+	}
+}
+
+// testTimeout limits each wait, also on a busy machine.
+const testTimeout = 2 * time.Minute
+
+// lake has the warehouse and the database of one or more servers.
+type lake struct {
+	t                 *testing.T
+	minio             *testminio.Server
+	proxy             *testminio.Proxy
+	warehouse, folder string
+}
+
+// rules has the rights of the principals. The token of a principal is its name.
+const rules = `rules:
+  - {principal: admin, actions: ["*"], namespace: "**"}
+  - {principal: deputy, actions: ["*"], namespace: "**"}
+  - {principal: reader, actions: [read], namespace: "**"}
+`
+
+var buildServer = testproc.Program("server", "-ldflags=-s")
+
+// server is a running catalog server with a client.
+type server struct {
+	t       *testing.T
+	url     string
+	process *testproc.Process
+	log     *testproc.Log
+}
+
+// start starts a server, and creates the namespace ns.
+func (l *lake) start(flags ...string) server {
+	t := l.t
+	t.Helper()
+	binary, err := buildServer()
+	check(t, err)
+	var tokens []byte
+	for _, name := range []string{"admin", "deputy", "reader"} {
+		tokens = fmt.Appendf(tokens, "%x %s\n", sha256.Sum256([]byte(name)), name)
+	}
+	home := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(home, "tokens"), tokens, 0o600))
+	check(t, os.WriteFile(filepath.Join(home, "rules"), []byte(rules), 0o600))
+	cmd := exec.Command(binary, append([]string{
+		"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql", "--data-folder", l.folder,
+		"--catalog.warehouse", l.warehouse, l.proxy.Flag(), "--auth.type=tokens", "--auth.tokens-file=tokens", "--auth.rules-file=rules",
+	}, flags...)...)
+	// Retries of the SDK would only make the tests slow.
+	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=1"}
+	s, listening := server{t: t, log: new(testproc.Log)}, make(chan string, 1)
+	s.process, err = testproc.Start(cmd, s.log, func(line string) {
+		if _, url, ok := strings.Cut(line, "listening on "); ok {
+			listening <- url
+		}
+	})
+	check(t, err)
+	t.Cleanup(func() {
+		s.process.Kill()
+		if log := s.log.String(); t.Failed() || strings.Contains(log, testminio.SecretKey) {
+			t.Errorf("log of the server:\n%s", log[max(0, len(log)-2000):])
+		}
+	})
+	select {
+	case s.url = <-listening:
+	case <-s.process.Done():
+		t.Fatal(s.process.Err())
+	}
+	s.do("POST", "/v1/namespaces", `{"namespace":["ns"]}`)
+	return s
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// response is a response of the catalog. Without one, the status is 0 and the text is the error.
+type response struct {
+	status int
+	header http.Header
+	text   string
+
+	File     string `json:"metadata-location"`
+	Metadata struct {
+		Location   string
+		Properties map[string]string
+	}
+	Credentials []generated.StorageCredential `json:"storage-credentials"`
+	PlanID      string                        `json:"plan-id"`
+}
+
+// do sends a request as admin. Headers have the form "name: value".
+func (s server) do(method, path, body string, headers ...string) response {
+	request, err := http.NewRequest(method, s.url+path, strings.NewReader(body))
+	if err != nil {
+		return response{text: err.Error()}
+	}
+	for _, header := range append([]string{"Content-Type: application/json", "Authorization: Bearer admin"}, headers...) {
+		name, value, _ := strings.Cut(header, ": ")
+		request.Header.Set(name, value)
+	}
+	got, err := (&http.Client{Timeout: testTimeout}).Do(request)
+	if err != nil {
+		return response{text: err.Error()}
+	}
+	defer got.Body.Close()
+	text, err := io.ReadAll(got.Body)
+	r := response{status: got.StatusCode, header: got.Header, text: string(text)}
+	if err != nil || len(text) > 0 && json.Unmarshal(text, &r) != nil {
+		return response{text: fmt.Sprintf("invalid response %s: %v", text, err)}
+	}
+	return r
+}
+
+// must is do, but fails the test unless the response has a status.
+func (s server) must(status int, method, path, body string, headers ...string) response {
+	s.t.Helper()
+	r := s.do(method, path, body, headers...)
+	if r.status != status {
+		s.t.Fatalf("%s %s: got %d %.500s; want %d", method, path, r.status, r.text, status)
+	}
+	return r
+}
+
+const (
+	tables   = "/v1/namespaces/ns/tables"
+	register = "/v1/namespaces/ns/register"
+)
+
+func (s server) create(name string, members ...string) response {
+	s.t.Helper()
+	return s.must(200, "POST", tables, newTable(name, members...))
+}
+
+// newTable returns the body of createTable. The members are JSON text such as `"stage-create":true`.
+func newTable(name string, members ...string) string {
+	const schema = `"schema":{"type":"struct","fields":[{"id":1,"name":"id","required":false,"type":"long"}]}`
+	return fmt.Sprintf(`{"name":%q,%s}`, name, strings.Join(append(members, schema), ","))
+}
+
+func at(location string) string { return fmt.Sprintf(`"location":%q`, location) }
+
+func registration(name, file string) string {
+	return fmt.Sprintf(`{"name":%q,"metadata-location":%q,"overwrite":true}`, name, file)
+}
+
+// setProperty returns a commit that sets the property p.
+func setProperty(value string) string {
+	return fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-properties","updates":{"p":%q}}]}`, value)
+}
+
+func newKey() string { return "Idempotency-Key: " + uuid.Must(uuid.NewV7()).String() }
+
+// eventually waits until a condition is true.
+func eventually(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.After(testTimeout); !condition(); {
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-deadline:
+			t.Fatal("timeout: " + what)
+		}
+	}
+}
