@@ -137,7 +137,18 @@ bench-handlers: ## compare the generated handlers with those of oapi-codegen and
 .PHONY: interop
 interop: build ## tests with Spark, DuckDB, and the clients of Java, Python and Go; takes minutes
 	@scripts/deps interop
+	@scripts/minio
 	go test -tags interop -v -count=1 -timeout 60m ./cmd/server/tests/interop -run '$(INTEROP)'
+
+.PHONY: test-s3
+test-s3: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
+	@scripts/deps interop
+	@scripts/minio
+	go test -tags interop -count=1 -timeout 30m -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
+
+.PHONY: test-clouds
+test-clouds: ## test the errors of the SDKs for Google Cloud Storage and Azure; compiles for minutes
+	go test -tags gcs,azure ./cmd/server/catalog/metadata/files
 
 CHAOS ?= 20s
 
