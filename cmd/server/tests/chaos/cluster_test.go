@@ -32,6 +32,10 @@ const lease = 5 * time.Second
 // clocks contains the clock offset of each node. The last offset changes during the run.
 var clocks = []string{"90s", "-90s", "45s,-45s/3s"}
 
+// slowestClock is the smallest of these offsets. Snapshots get their time from it, because a node
+// refuses a snapshot that is more than a minute ahead of its clock.
+const slowestClock = -90 * time.Second
+
 // cluster is a database with several nodes.
 type cluster struct {
 	t         *testing.T

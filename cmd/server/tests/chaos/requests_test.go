@@ -155,7 +155,7 @@ func commitOf(object string, m *tableState, mark string) string {
 	updates := []string{
 		fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%d,%s"sequence-number":%d,"timestamp-ms":%d,`+
 			`"manifest-list":"file:/chaos/%s.avro","summary":{"operation":"append",%q:%q},"schema-id":0}}`,
-			id, parent, m.Sequence+1, time.Now().UnixMilli(), mark, markProperty, mark),
+			id, parent, m.Sequence+1, time.Now().Add(slowestClock).UnixMilli(), mark, markProperty, mark),
 		fmt.Sprintf(`{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%d}`, id),
 		fmt.Sprintf(`{"action":"set-properties","updates":{%q:%q}}`, markProperty, mark),
 	}
