@@ -3,6 +3,7 @@ package planning
 import (
 	"encoding/binary"
 	"math"
+	"math/big"
 	"strconv"
 
 	"github.com/apache/iceberg-go"
@@ -108,6 +109,9 @@ func canonicalValue(value any, t iceberg.Type) (_ any, ok bool) {
 		}
 		_, ok = value.(float64)
 	case iceberg.DecimalType:
+		if number, isRaw := value.(*big.Rat); isRaw { // iceberg-go converts only the first field of each named Avro type
+			value = round(new(big.Rat).Mul(number, new(big.Rat).SetInt(powerOfTen(t.Scale()))), t).low
+		}
 		decimal, isDecimal := value.(iceberg.DecimalLiteral)
 		return iceberg.Decimal(decimal), isDecimal && decimal.Scale == t.Scale()
 	case iceberg.StringType:
@@ -115,8 +119,11 @@ func canonicalValue(value any, t iceberg.Type) (_ any, ok bool) {
 	case iceberg.BinaryType, iceberg.FixedType:
 		_, ok = value.([]byte)
 	case iceberg.UUIDType:
-		if id, isUUID := value.(uuid.UUID); isUUID {
+		switch id := value.(type) {
+		case uuid.UUID:
 			return id, true
+		case [16]byte:
+			return uuid.UUID(id), true
 		}
 		var id uuid.UUID
 		err := id.Scan(value) // reads text, or 16 bytes

@@ -77,7 +77,8 @@ var (
 	magic       = []byte("Obj\x01")
 )
 
-// Unpack returns an Avro file without compression, and its number of records.
+// Unpack returns an Avro file without compression, and its number of records. It corrects the schema where other
+// Iceberg libraries depart from Avro's spec.
 func Unpack(content []byte) (plain []byte, records int64, err error) {
 	in := &input{rest: content}
 	if !bytes.Equal(in.readBytes(int64(len(magic))), magic) {
@@ -99,7 +100,9 @@ func Unpack(content []byte) (plain []byte, records int64, err error) {
 		defer codec.Close()
 	}
 	metadata["avro.codec"] = []byte("null")
+	metadata["avro.schema"] = withASCIINames(metadata["avro.schema"])
 	out := appendHeader(nil, metadata, sync)
+	header := len(out)
 	for len(in.rest) > 0 {
 		count := in.readLong()
 		data := in.readBytes(in.readLong())
@@ -119,6 +122,9 @@ func Unpack(content []byte) (plain []byte, records int64, err error) {
 		}
 		out = appendBytes(binary.AppendVarint(out, count), block)
 		out = append(out, sync...)
+	}
+	if corrected := withFixedAsBytes(metadata, sync, out[header:]); corrected != nil {
+		out = corrected
 	}
 	return out, records, nil
 }

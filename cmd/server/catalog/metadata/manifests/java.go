@@ -1,0 +1,73 @@
+package manifests
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/twmb/avro/ocf"
+)
+
+// javaFixedField matches a partition field of type fixed[N] in an Avro schema of Iceberg's Java library. Its groups are
+// the name and N.
+var javaFixedField = regexp.MustCompile(`"name":"([^"]+)","type":\["null",(?:\{"type":"fixed","name":)?"fixed_(\d+)"(?:,"size":\d+\})?\]`)
+
+// withFixedAsBytes returns a manifest with a corrected schema, or nil if the schema is right. Java 1.11 declares partition
+// values of type fixed[N] as Avro's fixed, but writes them as bytes, after their length. Other readers fail or get wrong
+// values. The header does not show the version of the writer, so the records decide.
+func withFixedAsBytes(metadata map[string][]byte, sync, blocks []byte) []byte {
+	schema := metadata["avro.schema"]
+	if metadata["iceberg.schema"] == nil || !bytes.Contains(schema, []byte(`"fixed_`)) {
+		return nil
+	}
+	metadata = maps.Clone(metadata)
+	metadata["avro.schema"] = javaFixedField.ReplaceAll(schema, []byte(`"name":"$1","type":["null","bytes"]`))
+	corrected := append(appendHeader(nil, metadata, sync), blocks...)
+	records, err := ocf.NewReader(bytes.NewReader(corrected))
+	if err != nil {
+		return nil
+	}
+	defer records.Close()
+	fields := javaFixedField.FindAllStringSubmatch(string(schema), -1)
+	for {
+		var entry map[string]any
+		if err := records.Decode(&entry); errors.Is(err, io.EOF) {
+			return corrected
+		} else if err != nil {
+			return nil
+		}
+		file, _ := entry["data_file"].(map[string]any)
+		partition, _ := file["partition"].(map[string]any)
+		for _, field := range fields {
+			if value, ok := partition[field[1]].([]byte); ok && strconv.Itoa(len(value)) != field[2] {
+				return nil
+			}
+		}
+	}
+}
+
+// avroName matches the name of a field or type in an Avro schema.
+var avroName = regexp.MustCompile(`"name": ?"(?:[^"\\]|\\u)*"`)
+
+// withASCIINames returns a schema in which names have only ASCII. Java and PyIceberg write other letters in the names of
+// partition fields, which Avro's spec and our decoder refuse. Readers find these fields by their IDs.
+func withASCIINames(schema []byte) []byte {
+	if !bytes.ContainsFunc(schema, func(r rune) bool { return r >= utf8.RuneSelf }) && !bytes.Contains(schema, []byte(`\u`)) {
+		return schema
+	}
+	return avroName.ReplaceAllFunc(schema, func(member []byte) (replaced []byte) {
+		for _, b := range member {
+			if b < utf8.RuneSelf && b != '\\' {
+				replaced = append(replaced, b)
+			} else {
+				replaced = fmt.Appendf(replaced, "_x%X", b)
+			}
+		}
+		return replaced
+	})
+}
