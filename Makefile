@@ -150,6 +150,15 @@ test-s3: ## test the catalog server on MinIO: faults, conformance, and clients w
 test-clouds: ## test the errors of the SDKs for Google Cloud Storage and Azure; compiles for minutes
 	go test -tags gcs,azure ./cmd/server/catalog/metadata/files
 
+SEQUENCES ?= 500
+TABLES    ?= 30
+SEED      ?= 1
+
+.PHONY: differential
+differential: ## compare SEQUENCES (500) of random updates and scans of TABLES (30) with Java and PyIceberg
+	@scripts/deps interop
+	go test -tags interop -v -count=1 -timeout 6h ./cmd/server/tests/differential -seed $(SEED) -sequences $(SEQUENCES) -tables $(TABLES)
+
 CHAOS ?= 20s
 
 .PHONY: chaos

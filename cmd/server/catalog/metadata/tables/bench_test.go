@@ -1,6 +1,7 @@
 package tables_test
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 
@@ -26,6 +27,7 @@ func BenchmarkCommit(b *testing.B) {
 				fmt.Sprintf(`{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":%d}],"updates":[`, last) +
 				join(snapshot(7, last, int64(snapshots+1), start+int64(snapshots)), setRef("main", 7, "")) + `]}`)
 			b.SetBytes(int64(len(base.Metadata)))
+			b.ReportAllocs()
 			for b.Loop() {
 				commit, err := tables.ParseCommit(body)
 				if err != nil {
@@ -36,6 +38,26 @@ func BenchmarkCommit(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// BenchmarkCopy is the least work for a new version of a table with 5,000 snapshots.
+func BenchmarkCopy(b *testing.B) {
+	text := metadatatest.WithSnapshots(location, 2, 5000)
+	b.SetBytes(int64(len(text)))
+	for b.Loop() {
+		text = bytes.Clone(text)
+	}
+}
+
+// BenchmarkFirstUse measures the parsing of a table with 5,000 snapshots that is not in a cache.
+func BenchmarkFirstUse(b *testing.B) {
+	text := metadatatest.WithSnapshots(location, 2, 5000)
+	b.SetBytes(int64(len(text)))
+	for b.Loop() {
+		if _, err := tables.NewTable(location, text).Identity(); err != nil {
+			b.Fatal(err)
+		}
 	}
 }
 

@@ -88,7 +88,7 @@ func (s *state) toTable(metadataLocation string) *Table {
 	for name, list := range s.lists() {
 		arrays[name] = list.Elements
 	}
-	t := NewTable(metadataLocation, s.Object.Pack(arrays))
+	t := newIndexedTable(metadataLocation, s.Object.Pack(arrays))
 	// writeMembers has written both objects, so they are valid.
 	s.Properties, _ = rawjson.SplitObject(s.Object.Get("properties"))
 	s.refs, _ = rawjson.SplitObject(s.Object.Get("refs"))

@@ -36,7 +36,10 @@ type Table struct {
 // NewTable returns the table of a metadata file that the catalog has stored. It does not check the text, which must not
 // be changed afterwards.
 func NewTable(metadataLocation string, text []byte) *Table {
-	text = withCurrentIDs(text)
+	return newIndexedTable(metadataLocation, withCurrentIDs(text))
+}
+
+func newIndexedTable(metadataLocation string, text []byte) *Table {
 	return &Table{MetadataLocation: metadataLocation, Metadata: text, index: &index{text: text}}
 }
 

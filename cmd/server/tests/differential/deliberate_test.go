@@ -1,0 +1,67 @@
+//go:build interop
+
+package differential
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"testing"
+)
+
+// deliberate has the differences that docs/server-metadata.md lists under the same names. A pattern matches the damage of
+// the input, a colon, and the error. Metadata that Java cannot read is never deliberate.
+var deliberate = []struct {
+	name, kind string
+	pattern    *regexp.Regexp
+}{
+	{"Null and omitted members", onlyJavaRefuses, regexp.MustCompile(`^[\w-]+=null: .*Cannot parse|literal from null|Literal.*null|because "value" is null`)},
+	{"IDs that the catalog assigns", onlyJavaRefuses, regexp.MustCompile(`^(schema|spec|order|field|version)-id=.*Cannot parse to an integer`)},
+	{"Whole numbers as defaults", onlyJavaRefuses, regexp.MustCompile(`default as a (float|double) value: -?\d+( |$)`)},
+	{"Adding an existing item", onlyJavaRefuses, regexp.MustCompile(`Cannot set last (added|version id)`)},
+	{"Removing unknown snapshots", onlyJavaRefuses, regexp.MustCompile(`arraySize cannot be negative`)},
+	{"Counters never decrease", onlyJavaRefuses, regexp.MustCompile(`sequence number \d+ greater than last sequence number`)},
+	{"Counters never decrease", otherResult, regexp.MustCompile(`: (last-sequence-number|next-row-id|last-partition-id)\n`)},
+	{"From date to timestamp", onlyJavaRefuses, regexp.MustCompile(`Invalid source type (timestamp\w*|date) for transform: (year|month|day|hour)`)},
+	{"Unknown view representations", onlyJavaRefuses, regexp.MustCompile(`unsupported view representation`)},
+	{"Commits without a change", noChange, regexp.MustCompile(`NumberFormatException|: (versions|version-log)\n`)},
+	{"A missing main", otherResult, regexp.MustCompile(`: refs without main\n`)},
+
+	{"Format version 4", onlyWeRefuse, regexp.MustCompile(`format version: v4`)},
+	{"Format version 4", notRegistered, regexp.MustCompile(`unsupported format-version 4`)},
+	{"Expiry of a referenced snapshot", onlyWeRefuse, regexp.MustCompile(`Cannot remove snapshot .* refers to it`)},
+	{"A new UUID", onlyWeRefuse, regexp.MustCompile(`Cannot reassign uuid|Invalid uuid`)},
+	{"Against the spec", onlyWeRefuse, regexp.MustCompile(`Cannot set main to a tag|Encryption keys are not supported|no representations|` +
+		`Invalid location: empty|too many rows|Invalid sequence number|means no snapshot|version-id must be positive|Cannot assign an ID|` +
+		`format version: v(0|-)|name: must not be empty|without assert-create|to unknown (spec|schema)`)},
+	{"Unreadable for iceberg-go", onlyWeRefuse, regexp.MustCompile(`invalid partition spec: |invalid schema fields: |has id -|empty transform|` +
+		`Invalid view metadata: |found empty operation|illegal base64|invalid sort direction|invalid null order`)},
+	{"Wrong JSON types", onlyWeRefuse, wrongType},
+	{"Wrong JSON types", notRegistered, wrongType},
+	{"Unusable files", notRegistered, regexp.MustCompile(`location: must not be empty|to unknown (spec|sort order)|` +
+		`unsupported format-version (0|-)|is before 1970|ref main: snapshot -\d+ does not exist`)},
+}
+
+var wrongType = regexp.MustCompile(`^[^:]*=.*expected (a string|an array)`)
+
+// deliberateDifference returns the name of a difference, or an empty string if it is a fault.
+func deliberateDifference(kind, message string) string {
+	for _, difference := range deliberate {
+		if difference.kind == kind && difference.pattern.MatchString(message) {
+			return difference.name
+		}
+	}
+	return ""
+}
+
+func TestDifferencesAreDocumented(t *testing.T) {
+	page, err := os.ReadFile("../../../../docs/server-metadata.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, difference := range deliberate {
+		if !bytes.Contains(page, []byte("| "+difference.name+" |")) {
+			t.Errorf("the page lacks %q", difference.name)
+		}
+	}
+}

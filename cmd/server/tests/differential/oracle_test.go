@@ -1,0 +1,88 @@
+//go:build interop
+
+package differential
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/apache"
+)
+
+var (
+	firstSeed = flag.Int("seed", 1, "seed of the first sequence or table")
+	classPath = flag.String("classpath", "", "class path of the compiled Java project; by default, Maven compiles it")
+)
+
+// oracle is a process that reads calls and writes results, each as a line of JSON.
+type oracle struct {
+	t       *testing.T
+	calls   *json.Encoder
+	results *json.Decoder
+}
+
+// startOracle starts a process that ends with the test.
+func startOracle(t *testing.T, program string, arguments ...string) *oracle {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, arguments...)
+	cmd.Stderr = os.Stderr
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		cmd.Wait()
+		t.Logf("%s used %.0f s of CPU", filepath.Base(program), (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
+	})
+	return &oracle{t, json.NewEncoder(in), json.NewDecoder(out)}
+}
+
+func startJava(t *testing.T) *oracle {
+	t.Helper()
+	if *classPath == "" {
+		var err error
+		if *classPath, err = apache.ClassPath(t.Context(), "../interop/java", filepath.Join(t.TempDir(), "maven.log")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return startOracle(t, "java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", *classPath, "onceberg.differential.Oracle")
+}
+
+// call runs a function in the process. The error is the exception of the function.
+func (o *oracle) call(functionAndArguments ...string) (string, error) {
+	var result struct{ Value, Error string }
+	if err := errors.Join(o.calls.Encode(functionAndArguments), o.results.Decode(&result)); err != nil {
+		o.t.Fatalf("%s: %v", functionAndArguments[0], err)
+	}
+	if result.Error != "" {
+		return "", errors.New(result.Error)
+	}
+	return result.Value, nil
+}
+
+// tally counts the cases of a test by their outcome.
+type tally map[string]int
+
+func (counts tally) log(t *testing.T) {
+	for _, outcome := range slices.Sorted(maps.Keys(counts)) {
+		t.Logf("%7d %s", counts[outcome], outcome)
+	}
+}
+
+// require fails a test of the usual size that had no case with one of the outcomes.
+func (counts tally) require(t *testing.T, outcomes ...string) {
+	for _, outcome := range outcomes {
+		if counts[outcome] == 0 {
+			t.Errorf("no case with the outcome %q", outcome)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+//go:build interop
+
+package differential
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/cmd/server/tests/internal/pyenv"
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+var (
+	tableCount   = flag.Int("tables", 20, "number of tables")
+	serverBinary = flag.String("server", "", "binary of the server; by default, the test builds it")
+)
+
+func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }
+
+// scan has the results of reading a table with one filter.
+type scan struct {
+	Table, Filter string
+	// OldSchema is true if the filter refers to the schema of an old snapshot.
+	OldSchema bool
+	// Client and Server are the results with a plan of each. If they differ, Unplanned is the result of reading all files.
+	Client, Server, Unplanned struct {
+		Rows  []string
+		Error string
+	}
+}
+
+const equalRows = "equal rows"
+
+// outcome describes the results of a scan. It returns an empty string for a fault of the server.
+func (s scan) outcome() string {
+	switch {
+	case s.Client.Error != "":
+		return fmt.Sprintf("fails with its own plan: %.90s", details.ReplaceAllString(s.Client.Error, "_"))
+	case strings.Contains(s.Server.Error, "unsupported value: NaN"):
+		return "limit: NaN as a partition value"
+	case s.OldSchema && strings.Contains(s.Server.Error, "Type: unknown is not supported"):
+		return "limit: old snapshot with an identity partition of a dropped column"
+	case s.Server.Error != "":
+		return ""
+	case len(s.Client.Rows)+len(s.Server.Rows) == 0:
+		return "no rows with either plan"
+	case slices.Equal(s.Client.Rows, s.Server.Rows):
+		return equalRows
+	case len(without(s.Client.Rows, s.Server.Rows))+len(without(s.Server.Rows, s.Unplanned.Rows)) == 0:
+		return "its own plan misses matching rows that the server's plan has"
+	}
+	return ""
+}
+
+// without returns the rows that remain if each of the others removes one equal row.
+func without(rows, others []string) []string {
+	rows = slices.Clone(rows)
+	for _, other := range others {
+		if i := slices.Index(rows, other); i >= 0 {
+			rows = slices.Delete(rows, i, i+1)
+		}
+	}
+	return rows
+}
+
+func TestPlanning(t *testing.T) {
+	python, err := pyenv.Prepare(t.Context(), "../interop/python/requirements.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	url, counts := startServer(t), tally{}
+	clients := map[string]*oracle{"Java": startJava(t), "PyIceberg": startOracle(t, python, "scans.py")}
+	for seed := *firstSeed; seed < *firstSeed+*tableCount; seed++ {
+		for _, name := range []string{"Java", "PyIceberg"} { // Java also writes the table
+			results, err := clients[name].call("scan table", url, strconv.Itoa(seed))
+			if err != nil {
+				t.Errorf("seed %d: %s: %v", seed, name, err)
+				break
+			}
+			reported := false
+			for _, s := range decode[[]scan](results) {
+				if counts[name+": "+cmp.Or(s.outcome(), "FAULT")]++; s.outcome() == "" && !reported {
+					reported = true
+					t.Errorf("seed %d: %s: %s %s\nold schema: %v; missing %q; further %q\n%s", seed, name, s.Server.Error, s.Filter, s.OldSchema,
+						without(s.Client.Rows, s.Server.Rows), without(s.Server.Rows, s.Client.Rows), strings.Join(strings.Fields(s.Table), " "))
+				}
+			}
+		}
+	}
+	counts.log(t)
+	for name := range clients {
+		if *tableCount >= 10 && counts[name+": "+equalRows] < 2**tableCount {
+			t.Errorf("%s read rows in too few scans", name)
+		}
+	}
+}
+
+// startServer starts a server with the namespace n, and returns its URL.
+func startServer(t *testing.T) (url string) {
+	t.Helper()
+	var err error
+	if *serverBinary == "" {
+		if *serverBinary, err = testproc.Program("server")(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	log, listening := new(testproc.Log), make(chan string, 1)
+	cmd := exec.Command(*serverBinary, "--listen", "127.0.0.1:0", "--data-folder", t.TempDir(), "--catalog.warehouse", t.TempDir())
+	server, err := testproc.Start(cmd, log, func(line string) {
+		if _, address, found := strings.Cut(line, "listening on "); found {
+			listening <- strings.Fields(address)[0]
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Kill() })
+	select {
+	case url = <-listening:
+	case <-server.Done():
+		t.Fatal(log)
+	}
+	response, err := http.Post(url+"/v1/namespaces", "application/json", strings.NewReader(`{"namespace":["n"]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	return url
+}
