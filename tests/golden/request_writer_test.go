@@ -93,4 +93,3 @@ func (w *requestWriter) writeBody(mediaType string, schema, content *document.No
 	w.checks["body"] = check
 	return true
 }
-
