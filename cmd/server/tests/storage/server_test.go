@@ -83,7 +83,7 @@ const rules = `rules:
   - {principal: reader, actions: [read], namespace: "**"}
 `
 
-var buildServer = testproc.Program("server", "-ldflags=-s")
+var buildServer = testproc.Program("server")
 
 // server is a running catalog server with a client.
 type server struct {

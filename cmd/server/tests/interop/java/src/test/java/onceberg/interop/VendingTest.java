@@ -1,0 +1,87 @@
+package onceberg.interop;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.util.Map;
+import org.apache.iceberg.Table;
+import org.apache.iceberg.Transaction;
+import org.apache.iceberg.catalog.TableIdentifier;
+import org.apache.iceberg.io.FileIO;
+import org.apache.iceberg.rest.RESTCatalog;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A client without storage keys: the catalog's rules decide what it can do in the object store. */
+class VendingTest {
+  private final RESTCatalog writer = connect(Subject.uri(), "writer", "client");
+
+  @AfterEach
+  void close() throws IOException {
+    writer.close();
+  }
+
+  @Test
+  void writerAppends() {
+    Table table = writer.loadTable(newTable());
+    table.newAppend().appendFile(Rows.write(table, 2)).commit();
+    assertThat(Rows.read(table)).containsExactly(1L, 2L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"client", "server"})
+  void readerCannotWrite(String planning) throws IOException {
+    try (RESTCatalog reader = connect(Subject.uri(), "reader", planning)) {
+      Table table = reader.loadTable(newTable());
+      assertThat(Rows.read(table)).containsExactly(1L);
+      assertDenied(() -> Rows.write(table, 2));
+    }
+  }
+
+  @Test
+  void neighbourIsRefused() {
+    Table table = writer.loadTable(newTable());
+    Table neighbour = writer.loadTable(newTable());
+    FileIO files = table.io();
+    String file = neighbour.currentSnapshot().manifestListLocation();
+    assertDenied(() -> files.newInputFile(file).newStream().read());
+    assertDenied(() -> files.deleteFile(file));
+    assertThat(Rows.read(neighbour)).isEqualTo(Rows.read(table));
+  }
+
+  @Test
+  void expiredCredentialsAreRefreshed() throws IOException {
+    try (RESTCatalog reader = connect(System.getProperty("interop.expired-uri"), "reader", "client")) {
+      Table table = reader.loadTable(newTable());
+      assertThat(table.io().properties()).containsEntry("s3.secret-access-key", "1");
+      assertThat(Rows.read(table)).containsExactly(1L);
+    }
+  }
+
+  /** Writes one row to a staged table, and commits it. */
+  private TableIdentifier newTable() {
+    TableIdentifier name = TableIdentifier.of(Subject.newNamespace(), "a+b *");
+    writer.createNamespace(name.namespace());
+    Transaction creation = writer.buildTable(name, Rows.SCHEMA).createTransaction();
+    creation.newAppend().appendFile(Rows.write(creation.table(), 1)).commit();
+    creation.commitTransaction();
+    return name;
+  }
+
+  private static RESTCatalog connect(String uri, String principal, String planning) {
+    return Subject.client(
+        uri,
+        Map.of(
+            "token", principal,
+            "header.X-Iceberg-Access-Delegation", "vended-credentials",
+            "scan-planning-mode", planning));
+  }
+
+  private static void assertDenied(ThrowingCallable access) {
+    assertThatThrownBy(access).hasStackTraceContaining("Service: S3, Status Code: 403");
+  }
+}

@@ -1,0 +1,105 @@
+//go:build interop
+
+package interop
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
+)
+
+// TestS3 runs clients with a warehouse in MinIO. They have no storage keys, and get credentials from the catalog.
+func TestS3(t *testing.T) {
+	minio, wrong := testminio.Start(t), wrongEndpoint(t)
+	for name, value := range map[string]string{
+		"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "", "AWS_EC2_METADATA_DISABLED": "true",
+		"AWS_SHARED_CREDENTIALS_FILE": os.DevNull, "AWS_CONFIG_FILE": os.DevNull,
+		// A client that ignores the vended endpoint must fail, and must not contact AWS.
+		"AWS_ENDPOINT_URL": wrong, "PYICEBERG_CATALOG__INTEROP__S3__ENDPOINT": wrong, "PYICEBERG_CATALOG__INTEROP__S3__REGION": "wrong",
+	} {
+		t.Setenv(name, value)
+	}
+	onMinIO := func(settings ...string) subject {
+		return subject{name: "minio", start: func(t *testing.T, r run) server {
+			r.settings = append(settings, minio.Flag(), "--catalog.warehouse", minio.Bucket(t), "--catalog.vending.role", testminio.Role)
+			return startOnSQLite(t, r)
+		}}
+	}
+	t.Run("pyiceberg", func(t *testing.T) {
+		runSuite(t, onMinIO(), suite{name: "pyiceberg", atLeast: 29, run: pyiceberg("--ignore=test_login.py")})
+	})
+	for _, s := range []suite{
+		{name: "pyiceberg-vending", atLeast: 4, run: pytest("s3", pyIceberg.requirements, "test_pyiceberg.py")},
+		{name: "duckdb-vending", atLeast: 3, run: pytest("s3", duckDB.requirements, "test_duckdb.py")},
+		{name: "java-vending", atLeast: 5, run: func(ctx context.Context, t *testing.T, r run) ([]report.Test, error) {
+			properties := map[string]string{"interop.expired-uri": withExpiredCredentials(t, r.server.url)}
+			return junit(ctx, t, r, properties, selectors(javaPackage+"VendingTest", nil)...)
+		}},
+	} {
+		t.Run(s.name, func(t *testing.T) { runSuite(t, onMinIO(writerAndReader(t)...), s) })
+	}
+}
+
+// wrongEndpoint returns a URL that fails the test if it gets a request.
+func wrongEndpoint(t *testing.T) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("a client has not used the vended endpoint: %s %s", r.Method, r.URL.Path)
+		w.WriteHeader(http.StatusBadRequest)
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+// writerAndReader returns the settings for the principals writer and reader, whose tokens are their names.
+func writerAndReader(t *testing.T) []string {
+	settings := []string{"--auth.type=tokens"}
+	for name, text := range map[string]string{
+		"tokens": fmt.Sprintf("%x writer\n%x reader\n", sha256.Sum256([]byte("writer")), sha256.Sum256([]byte("reader"))),
+		"rules":  `rules: [{principal: writer, actions: ["*"], namespace: "**"}, {principal: reader, actions: [list, read], namespace: "**"}]`,
+	} {
+		file := filepath.Join(t.TempDir(), name)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		settings = append(settings, "--auth."+name+"-file="+file)
+	}
+	return settings
+}
+
+var secretOrExpiry = regexp.MustCompile(`("s3\.(secret-access-key|session-token-expires-at-ms)":)"[^"]*"`)
+
+// withExpiredCredentials returns the URL of a proxy. Its credentials are expired and invalid, except those of
+// loadCredentials. Real credentials are valid for at least 15 minutes.
+func withExpiredCredentials(t *testing.T, target string) string {
+	s := httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(target, "://")
+			r.Out.Header.Del("Accept-Encoding")
+		},
+		ModifyResponse: func(r *http.Response) error {
+			if strings.HasSuffix(r.Request.URL.Path, "/credentials") {
+				return nil
+			}
+			defer r.Body.Close()
+			body, err := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(secretOrExpiry.ReplaceAll(body, []byte(`$1"1"`))))
+			r.Header.Del("Content-Length")
+			return err
+		},
+	})
+	t.Cleanup(s.Close)
+	return s.URL
+}
