@@ -2,11 +2,14 @@ package conformance
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"regexp"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance/internal/catalog"
 	"github.com/onceberg/onceberg/conformance/internal/render"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // CatalogSuite is the value of Report.Suite for a report of RunCatalog.
@@ -40,4 +43,39 @@ func CatalogCases() []Case { return convert(catalog.Descriptions(), newCase) }
 // WriteCatalogCases writes a list of the cases of RunCatalog as text, and the reason for each operation without a case.
 func WriteCatalogCases(w io.Writer) error {
 	return render.WriteCases(w, catalog.Descriptions(), catalog.Untested)
+}
+
+// minCasesOfCause is the number of cases that make their common finding a root cause.
+const minCasesOfCause = 3
+
+var refusesCreation = regexp.MustCompile(`needs create\w+, which fails: 4\d[^4]`)
+
+// catalogCauses returns the findings that several cases have in common.
+func (r *Report) catalogCauses() (causes []string) {
+	for _, result := range r.Results {
+		if !result.FailsRun() && !result.preventsPass() {
+			continue
+		}
+		names := r.withSameFinding(result)
+		if len(names) < minCasesOfCause || names[0] != result.name() {
+			continue
+		}
+		text := fmt.Sprintf("%s and %d more (%s): %s", names[0], len(names)-1, result.Status, result.Finding)
+		if refusesCreation.MatchString(text) {
+			text += parentHint
+		}
+		causes = append(causes, text)
+	}
+	return causes
+}
+
+// withSameFinding returns the names of the cases that prevent a pass, and have the finding of the result.
+func (r *Report) withSameFinding(result Result) (names []string) {
+	finding := runner.MaskNamespaces(result.Finding)
+	for _, other := range r.Results {
+		if (other.FailsRun() || other.preventsPass()) && runner.MaskNamespaces(other.Finding) == finding {
+			names = append(names, other.name())
+		}
+	}
+	return names
 }

@@ -39,3 +39,23 @@ func TestCatalogWithoutSubstance(t *testing.T) {
 		}
 	}
 }
+
+// If the server refuses the preparation of all cases, the report names this cause once.
+func TestCatalogRootCause(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			w.WriteHeader(http.StatusForbidden)
+		}
+		fmt.Fprint(w, `{}`)
+	}))
+	defer server.Close()
+	report, err := conformance.RunCatalog(t.Context(), conformance.Target{URL: server.URL}, conformance.Options{Only: []string{"updateTable/assert-*"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := string(written(t, report.WriteText))
+	if report.ExitCode() != conformance.ExitInconclusive || strings.Count(text, "Forbidden") != 1 || !strings.Contains(text, "--parent-namespace") {
+		t.Errorf("exit code %d: %s", report.ExitCode(), text)
+	}
+}

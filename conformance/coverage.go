@@ -59,13 +59,12 @@ func (r *Report) keyCoverage(includes func(Result) bool) string {
 
 // catalogCoverage describes the parts of the specification that a run of the catalog suite has tested.
 func (r *Report) catalogCoverage() string {
-	cases, operations, updates, requirements := tally{}, tally{}, tally{}, tally{}
+	operations, updates, requirements := tally{}, tally{}, tally{}
 	for _, op := range r.Operations {
 		operations.add(op.ID, false)
 	}
 	for _, c := range r.Cases {
 		tested := r.Result(c.Operation, c.ID).hasRun()
-		cases.add(c.Operation+"/"+c.ID, tested)
 		operations.add(c.Operation, tested && c.ID != catalog.SchemaCase)
 		if strings.HasPrefix(c.Covers, "assert-") {
 			requirements.add(c.Covers, tested)
@@ -73,6 +72,6 @@ func (r *Report) catalogCoverage() string {
 			updates.add(c.Covers, tested)
 		}
 	}
-	return fmt.Sprintf("%s, %s, %s, %s; authorization, data files and idempotency keys not tested",
-		cases.format("cases"), operations.format("operations"), updates.format("updates"), requirements.format("requirements"))
+	return fmt.Sprintf("%s, %s, %s; authorization, data files and idempotency keys not tested",
+		operations.format("operations"), updates.format("updates"), requirements.format("requirements"))
 }

@@ -128,10 +128,15 @@ func (g Grade) String() string {
 	return g.Name + ": " + text
 }
 
+const parentHint = ". If the server allows tables only below certain namespaces, use --parent-namespace"
+
 var refusesTables = regexp.MustCompile(`/(tables|views) failed: 4\d[^4]`)
 
 // Causes returns the root causes of many failed or inconclusive cases, each as a sentence.
 func (r *Report) Causes() (causes []string) {
+	if r.Suite == CatalogSuite {
+		return r.catalogCauses()
+	}
 	var ignoring, problems []string
 	affected := map[string][]string{} // operations by problem
 	for _, op := range r.Operations {
@@ -145,7 +150,7 @@ func (r *Report) Causes() (causes []string) {
 			affected[op.Problem] = append(affected[op.Problem], op.ID)
 		}
 	}
-	if r.Lifetime == "" && r.Suite != CatalogSuite {
+	if r.Lifetime == "" {
 		causes = append(causes, "The server advertises no valid "+rest.LifetimeField+", so clients send no keys.")
 	}
 	if len(ignoring) > 0 {
@@ -159,7 +164,7 @@ func (r *Report) Causes() (causes []string) {
 	for _, problem := range problems {
 		text := fmt.Sprintf("The cases of %s are inconclusive: %s", strings.Join(affected[problem], ", "), problem)
 		if refusesTables.MatchString(problem) {
-			text += ". If the server allows tables only below certain namespaces, use --parent-namespace"
+			text += parentHint
 		}
 		causes = append(causes, text)
 	}
@@ -168,6 +173,9 @@ func (r *Report) Causes() (causes []string) {
 
 // hasRootCause reports whether Causes explains the result.
 func (r *Report) hasRootCause(result Result) bool {
+	if r.Suite == CatalogSuite {
+		return result.Status == Inconclusive && len(r.withSameFinding(result)) >= minCasesOfCause
+	}
 	return slices.ContainsFunc(r.Operations, func(op Operation) bool {
 		return op.ID == result.Operation &&
 			(op.IgnoresKey && result.Status == Fail || op.Problem != "" && result.Status == Inconclusive)

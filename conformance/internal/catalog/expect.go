@@ -10,6 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/generated"
 )
 
 // caseRun is the execution of a case.
@@ -56,7 +57,11 @@ func (r *caseRun) send(q rest.Request) rest.Response {
 
 // skipMissing skips a case that needs an operation without a handler, so that this fault fails only one case.
 func (r *caseRun) skipMissing(operation string) {
-	r.skipf("the server lacks %s; see getConfig/endpoints-exist", operation)
+	if r.Client.Advertises(generated.FindOperation(operation)) {
+		r.skipf("the server lacks %s; see getConfig/endpoints-exist", operation)
+	} else {
+		r.skipf("the server neither advertises nor implements %s", operation)
+	}
 }
 
 // prepare sends a request that is not under test. If it fails, the case is inconclusive.

@@ -3,7 +3,6 @@ package keys
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"sync"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -93,17 +92,13 @@ func (p *probe) retryWithKey(r *caseRun) {
 	}
 }
 
-// namespaceName matches the namespaces of a run. Method problem replaces them, so that two operations with
-// the same problem have the same text.
-var namespaceName = regexp.MustCompile(`conform_[a-z0-9]{6}_[a-z0-9_]+`)
-
 // problem explains why the operation fails even without a key. It returns "" if the operation works or is skipped.
 func (p *probe) problem() string {
 	var skip *runner.Outcome
 	if p.err == nil || errors.As(p.err, &skip) {
 		return ""
 	}
-	return namespaceName.ReplaceAllString(p.err.Error(), "NAMESPACE")
+	return runner.MaskNamespaces(p.err.Error())
 }
 
 // findHonoringOperation returns the first of the operations for which the server does not ignore

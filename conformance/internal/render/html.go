@@ -27,9 +27,12 @@ func writePage(w io.Writer, name string, data any) error {
 	return err
 }
 
-// Problems returns the failed and inconclusive results.
-func (r *Report) Problems() []Result {
-	return slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return !result.IsProblem() })
+// Problems returns the failed and inconclusive results, with the highest level first.
+func (r *Report) Problems() (problems []Result) {
+	problems = slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return !result.IsProblem() })
+	levels := []runner.Level{runner.Must, runner.Should, runner.Quality}
+	slices.SortStableFunc(problems, func(a, b Result) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) })
+	return problems
 }
 
 // Class returns the CSS class of the result.

@@ -28,6 +28,9 @@ func (r *Report) WriteText(w io.Writer) error {
 	for _, c := range r.Cases {
 		r.writeFindings(&out, c)
 	}
+	if r.OwnCases && len(r.Problems()) > 0 {
+		out.WriteString("The HTML and JSON reports also have the bodies of these requests.\n\n")
+	}
 	notes := r.Notes
 	for _, n := range notes {
 		writeWrapped(&out, "", fmt.Sprintf("%s: %s (%s)", n.Status, n.Finding, n.CaseNames()))
@@ -99,8 +102,10 @@ func (r *Report) writeFindings(out *strings.Builder, c runner.Description) {
 		if result.Known {
 			known = ", known"
 		}
-		writeWrapped(out, "  ", fmt.Sprintf("%s (%s%s): %s: %s",
-			strings.ToUpper(string(result.Status)), result.Level, known, result.Operation, result.Finding))
+		if !r.OwnCases {
+			result.Finding = result.Operation + ": " + result.Finding
+		}
+		writeWrapped(out, "  ", fmt.Sprintf("%s (%s%s): %s", strings.ToUpper(string(result.Status)), result.Level, known, result.Finding))
 		if i == 0 {
 			writeExchanges(out, result.Exchanges)
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -48,6 +49,13 @@ func NewSession(ctx context.Context, client *rest.Client, options Options) *Sess
 }
 
 func newRunName() string { return "conform_" + strings.ToLower(rand.Text()[:6]) }
+
+var namespaceName = regexp.MustCompile(`conform_[a-z0-9]{6}_[a-z0-9_]+`)
+
+// MaskNamespaces replaces the namespaces of a run in a finding, so that two cases with the same problem have the same text.
+func MaskNamespaces(finding string) string {
+	return namespaceName.ReplaceAllString(finding, "NAMESPACE")
+}
 
 // WithChild calls f with a session that has other namespaces, and removes them afterwards.
 func (r *Session) WithChild(name string, f func(*Session)) {
