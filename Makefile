@@ -140,8 +140,8 @@ interop: build ## tests with Spark, DuckDB, and the clients of Java, Python and 
 	@scripts/minio
 	go test -tags interop -v -count=1 -timeout 60m ./cmd/server/tests/interop -run '$(INTEROP)'
 
-.PHONY: test-s3
-test-s3: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
+.PHONY: test-minio
+test-minio: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
 	@scripts/deps interop
 	@scripts/minio
 	go test -tags interop -count=1 -timeout 30m -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
