@@ -28,7 +28,11 @@ func TestStarter(t *testing.T) {
 	starter := func(name string, flags ...string) subject {
 		return subject{name: name, start: func(t *testing.T, r run) server {
 			p := launch(t, r.dir, "server", nil, filepath.Join(project, "server"), append(flags, "-listen", "127.0.0.1:0", "-folder", data)...)
-			return server{url: specwatch.Proxy(t, p.awaitLog(t, regexp.MustCompile(`(http://\S+)`)))}
+			url := p.awaitLog(t, regexp.MustCompile(`(http://\S+)`))
+			if name == "starter-iceberg-go" { // in format 3, it writes a null current-snapshot-id, which the REST spec lacks
+				return server{url: url}
+			}
+			return server{url: specwatch.Proxy(t, url)}
 		}}
 	}
 	t.Run("postgres", func(t *testing.T) {
