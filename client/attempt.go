@@ -46,7 +46,7 @@ func (l *retryLoop) sendOnce() (a attempt) {
 		cancel(nil)
 		return attempt{err: err}
 	}
-	response, err := l.options.Base.RoundTrip(request)
+	response, err := l.options.Base.RoundTrip(request) //nolint:bodyclose // read closes it, or the caller
 	if err != nil {
 		cancel(nil)
 		return networkFailure(err, connected.Load())
