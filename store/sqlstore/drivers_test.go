@@ -33,6 +33,9 @@ func postgresDrivers() (drivers []database) {
 	}
 	for name, driver := range map[string]string{"pgdriver": "pg", "pq": "postgres", "pgx": "pgx"} {
 		add(name, func(tb testing.TB, dsn string) *sql.DB {
+			if name == "pgdriver" {
+				dsn += "&read_timeout=5s" // it notices a cancelled context only then
+			}
 			db, err := sql.Open(driver, dsn)
 			if err != nil {
 				tb.Fatal(err)

@@ -183,6 +183,9 @@ func (s *Store) wrapError(ctx context.Context, operation string, err error) erro
 	case s.dialect.IsTooLarge(err):
 		err = fmt.Errorf("the server's max_allowed_packet is too small for this record: %w", err)
 	}
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= 0 {
+		<-ctx.Done() // a driver that puts the deadline on its socket fails a moment earlier
+	}
 	if done := ctx.Err(); done != nil && !errors.Is(err, done) {
 		err = fmt.Errorf("%w: %w", done, err)
 	}

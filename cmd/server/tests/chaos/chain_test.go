@@ -61,7 +61,9 @@ func (c *checker) checkStep(e event) {
 	if n := len(now.Log); n == 0 || now.Log[n-1].File != e.From {
 		c.addViolation(brokenChain, "%v: the metadata log does not contain the previous file: %v", e, now.Log)
 	}
-	if now.Updated < old.Updated {
+	// With a new snapshot, a node corrects a time that is more than a minute ahead of its clock.
+	corrected := now.current() != old.current() && old.Updated-now.Updated > 60_000
+	if now.Updated < old.Updated && !corrected {
 		c.addViolation(brokenChain, "%v: the timestamp decreases from %d to %d", e, old.Updated, now.Updated)
 	}
 	if now.current() == old.current() {
