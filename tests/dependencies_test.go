@@ -14,13 +14,13 @@ const module = "github.com/onceberg/onceberg"
 
 // Groups of packages of other modules. Each name includes the packages below it.
 var (
-	clouds = []string{
-		"gocloud.dev", "cloud.google.com/go/storage", "github.com/aws", "github.com/Azure", "github.com/AzureAD",
-	}
-	iceberg    = []string{"github.com/apache/iceberg-go", "github.com/apache/arrow-go", "google.golang.org/grpc"}
-	generators = []string{"github.com/oapi-codegen/oapi-codegen", "github.com/getkin/kin-openapi"}
-	databases  = []string{"github.com/uptrace/bun", "github.com/go-sql-driver/mysql", "modernc.org/sqlite", "mellium.im/sasl"}
-	routers    = []string{"github.com/labstack/echo"}
+	// optionalClouds need the build tags gcs and azure.
+	optionalClouds = []string{"cloud.google.com/go/storage", "github.com/Azure", "github.com/AzureAD"}
+	clouds         = append([]string{"gocloud.dev", "github.com/aws"}, optionalClouds...)
+	iceberg        = []string{"github.com/apache/iceberg-go", "github.com/apache/arrow-go", "google.golang.org/grpc"}
+	generators     = []string{"github.com/oapi-codegen/oapi-codegen", "github.com/getkin/kin-openapi"}
+	databases      = []string{"github.com/uptrace/bun", "github.com/go-sql-driver/mysql", "modernc.org/sqlite", "mellium.im/sasl", "github.com/jackc"}
+	routers        = []string{"github.com/labstack/echo"}
 )
 
 // TestDependencies checks which packages a package may compile, directly or indirectly.
@@ -29,7 +29,8 @@ func TestDependencies(t *testing.T) {
 	const (
 		runtime   = "runtime runtime/internal/... runtime/jsoncodec store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
-		sqlstore  = "store/sqlstore internal/migration internal/sqldialect"
+		sqlstore  = "store/sqlstore internal/migration internal/sqldialect internal/sqltx internal/dsntext internal/pgconnect"
+		catalog   = "commitcheck cmd/server/internal/work cmd/server/catalog/internal/... "
 	)
 	for _, test := range []struct {
 		packages  string // for go list
@@ -52,13 +53,15 @@ func TestDependencies(t *testing.T) {
 		{"runtime/otelmetrics", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"generated", generated, [][]string{iceberg, clouds, databases, generators}},
 
-		{"client", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
+		{"commitcheck", "", [][]string{iceberg, clouds, databases, generators, routers}},
+		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"client", "commitcheck " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/conform", "conformance/... client/clienttest spec internal/textfile internal/version " + generated, [][]string{iceberg, clouds, databases, generators}},
 
-		{"cmd/server/catalog/metadata/...", "", [][]string{clouds, databases, generators, routers}},
-		{"cmd/server/catalog/...", generated + " " + sqlstore, [][]string{clouds, generators}},
-		{"cmd/server", "cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
+		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
+		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
+		{"cmd/server", "commitcheck internal/textfile cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	} {
 		t.Run(test.packages, func(t *testing.T) {
 			t.Parallel()
