@@ -99,7 +99,7 @@ func (f *fileReader) set(key Key, content any) {
 		}
 	case mapValue:
 		if text, ok = propertiesText(content); !ok {
-			f.addProblem("%s must be a list of name=value, or have a single value for each name, such as s3.region: eu-central-1", key.Name)
+			f.addProblem("%s must be a list of name=value, or have a text for each name, such as s3.region: eu-central-1; put numbers in quotes", key.Name)
 			return
 		}
 	}

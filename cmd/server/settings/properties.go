@@ -75,11 +75,15 @@ func propertiesText(content any) (text string, ok bool) {
 	return scalarText(content)
 }
 
-// mappingText returns a YAML mapping as the text of a mapValue. ok is false if a value is not a scalar.
+// mappingText returns a YAML mapping as the text of a mapValue. ok is false unless all values are texts or
+// booleans. Numbers need quotes, because YAML would change a key such as 0123.
 func mappingText(mapping map[string]any) (text string, ok bool) {
 	values := map[string]string{}
 	for name, content := range mapping {
-		if values[name], ok = scalarText(content); !ok {
+		switch content.(type) {
+		case string, bool:
+			values[name], _ = scalarText(content)
+		default:
 			return "", false
 		}
 	}
