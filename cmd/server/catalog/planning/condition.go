@@ -20,6 +20,10 @@ type condition struct {
 // operand has the keys of a literal.
 type operand struct{ low, high key }
 
+func compareOperands(a, b operand) int {
+	return cmp.Or(cmp.Compare(a.high, b.high), cmp.Compare(a.low, b.low))
+}
+
 func newCondition(operation iceberg.Operation, literals []literal) *condition {
 	c := &condition{operation: operation}
 	for _, l := range literals {
@@ -31,7 +35,7 @@ func newCondition(operation iceberg.Operation, literals []literal) *condition {
 		_, c.isUUID = l.low.(iceberg.UUIDLiteral)
 		c.operands = append(c.operands, operand{low, high})
 	}
-	slices.SortFunc(c.operands, func(a, b operand) int { return cmp.Or(cmp.Compare(a.high, b.high), cmp.Compare(a.low, b.low)) })
+	slices.SortFunc(c.operands, compareOperands)
 	return c
 }
 
@@ -56,9 +60,11 @@ func (c *condition) mayMatch(r valueRange) bool {
 		prefix := c.operands[0].low
 		return r.other && (r.lower == nil || *r.lower <= prefix || hasPrefix(r.lower, prefix)) && (r.upper == nil || *r.upper >= prefix)
 	case iceberg.OpNEQ, iceberg.OpNotIn: // some clients return nulls for these predicates
-		first, found := c.firstOperandFrom(r.lower)
-		isOnlyValue := found && r.lower != nil && r.upper != nil && *r.lower == *r.upper && first == operand{*r.lower, *r.lower}
-		return r.null || r.nan || !isOnlyValue
+		if r.null || r.nan || r.lower == nil || r.upper == nil || *r.lower != *r.upper {
+			return true
+		}
+		_, isExcluded := slices.BinarySearchFunc(c.operands, operand{*r.lower, *r.lower}, compareOperands)
+		return !isExcluded
 	case iceberg.OpNotStartsWith:
 		return r.null || !hasPrefix(r.lower, c.operands[0].low) || !hasPrefix(r.upper, c.operands[0].low)
 	}

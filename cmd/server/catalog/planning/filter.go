@@ -145,8 +145,9 @@ func (c *comparison) parseLiterals(value any) (member string, _ error) {
 		}
 		c.literals = append(c.literals, l)
 		texts[i], _ = json.Marshal(value) // it was decoded from JSON
-		if f, ok := l.low.(iceberg.Float64Literal); ok && (value == "Infinity" || value == "-Infinity") {
-			texts[i], _ = encodeFloat(float64(f)) // Java sends these strings, but does not read them
+		// Java sends these strings, but does not read them. For a float column it would read the number as "above all values".
+		if c.column.Type == (iceberg.Float64Type{}) && (value == "Infinity" || value == "-Infinity") {
+			texts[i], _ = encodeFloat(float64(l.low.(iceberg.Float64Literal)))
 		}
 	}
 	if isList {

@@ -61,7 +61,7 @@ func startJava(t *testing.T) *oracle {
 func (o *oracle) call(functionAndArguments ...string) (string, error) {
 	var result struct{ Value, Error string }
 	if err := errors.Join(o.calls.Encode(functionAndArguments), o.results.Decode(&result)); err != nil {
-		o.t.Fatalf("%s: %v", functionAndArguments[0], err)
+		o.t.Fatalf("%.200q: the process has ended: %v", functionAndArguments, err)
 	}
 	if result.Error != "" {
 		return "", errors.New(result.Error)

@@ -48,14 +48,19 @@ func (s scan) outcome() string {
 		return "limit: NaN as a partition value"
 	case s.OldSchema && strings.Contains(s.Server.Error, "Type: unknown is not supported"):
 		return "limit: old snapshot with an identity partition of a dropped column"
+	case strings.Contains(s.Server.Error, `conversion to type float: "Infinity"`):
+		return "limit: infinity in a filter"
 	case s.Server.Error != "":
 		return ""
 	case len(s.Client.Rows)+len(s.Server.Rows) == 0:
 		return "no rows with either plan"
 	case slices.Equal(s.Client.Rows, s.Server.Rows):
 		return equalRows
-	case len(without(s.Client.Rows, s.Server.Rows))+len(without(s.Server.Rows, s.Unplanned.Rows)) == 0:
-		return "its own plan misses matching rows that the server's plan has"
+	}
+	missing, further := without(s.Client.Rows, s.Server.Rows), without(s.Server.Rows, s.Client.Rows)
+	if s.Unplanned.Error == "" && len(without(missing, s.Unplanned.Rows)) == len(missing) &&
+		len(without(further, without(s.Unplanned.Rows, s.Client.Rows))) == 0 {
+		return "its own plan is wrong in each row that differs"
 	}
 	return ""
 }
@@ -76,8 +81,10 @@ func TestPlanning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Setenv("PYICEBERG_MAX_WORKERS", "1") // threads only cost time with such small files
+	t.Setenv("OMP_NUM_THREADS", "1")
 	url, counts := startServer(t), tally{}
-	clients := map[string]*oracle{"Java": startJava(t), "PyIceberg": startOracle(t, python, "scans.py")}
+	clients := map[string]*oracle{"Java": startJava(t), "PyIceberg": startOracle(t, python, "-X", "faulthandler", "scans.py")}
 	for seed := *firstSeed; seed < *firstSeed+*tableCount; seed++ {
 		for _, name := range []string{"Java", "PyIceberg"} { // Java also writes the table
 			results, err := clients[name].call("scan table", url, strconv.Itoa(seed))

@@ -16,6 +16,7 @@ from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.expressions.parser import parse
 from pyiceberg.io.pyarrow import ArrowScan
 from pyiceberg.table import DataScan, Table
+from pyiceberg.types import FixedType
 
 SCANS = 8
 COMPARISONS = {
@@ -41,6 +42,16 @@ def values_by_column(table: Table) -> dict[str, list[Any]]:
         for name in columns.column_names
         if name != "other" and "[ns" not in str(columns[name].type)
     }
+
+
+def has_fixed_partition(table: Table) -> bool:
+    """Java writes these partition values in a form that can crash PyIceberg's own planner."""
+    return any(
+        isinstance(field.field_type, FixedType)
+        for schema in table.schemas().values()
+        for spec in table.specs().values()
+        for field in spec.partition_type(schema).fields
+    )
 
 
 def predicate(chance: random.Random, column: str, values: list[Any]) -> e.BooleanExpression:
@@ -88,6 +99,8 @@ def scan_table(uri: str, seed: str) -> list[dict[str, Any]]:
     chance = random.Random(seed)
     try:
         here, there = (client(uri, mode).load_table(("n", "t" + seed)) for mode in ("client", "server"))
+        if has_fixed_partition(here):
+            raise ValueError("a partition of type fixed")
         values = values_by_column(here)
     except Exception as error:  # for example, the table has equality deletes
         return [{"Client": {"Error": repr(error)}}]

@@ -83,6 +83,9 @@ final class Planning {
           .toList()
           .toString();
     }
+    if (value instanceof Float number) { // a partition value in a server's plan has the promoted type
+      return text(number.doubleValue());
+    }
     if (value instanceof ByteBuffer buffer) {
       return text(ByteBuffers.toByteArray(buffer));
     }
