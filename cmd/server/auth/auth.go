@@ -125,8 +125,8 @@ func (a *Auth) openTokens(s settings.Auth, now func() time.Time) error {
 	return nil
 }
 
-// Reload reads all files again, and lets the cached keys of the OpenID issuer expire. The error names the files that are not valid; their
-// previous content stays in effect.
+// Reload reads all files again, and lets the cached keys of the OpenID issuer expire. The error names the
+// files that are not valid; their previous content stays in effect.
 func (a *Auth) Reload() error {
 	var problems []error
 	for _, reload := range a.reloads {

@@ -29,6 +29,8 @@ const (
 	keysLifetime = time.Minute
 	// keysOutageLifetime replaces keysLifetime while the issuer is unavailable.
 	keysOutageLifetime = time.Hour
+	// slowFetch is the time after which further requests do not wait for a running fetch, but use the previous keys.
+	slowFetch = time.Second
 )
 
 // issuerKeys fetches and caches the public keys of an OpenID issuer.
@@ -78,14 +80,14 @@ func (k *issuerKeys) verifySignature(ctx context.Context, token string) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	payload, err := keys.VerifySignature(ctx, token)
-	if ctx.Err() != nil { // the client has left, which says nothing about the issuer
-		return nil, errIssuerUnavailable
-	}
+	// issuerTimeout ends this call. If it ended with the request, clients with a shorter timeout would hide an outage.
+	payload, err := keys.VerifySignature(context.WithoutCancel(ctx), token)
 	fetchError := errors.Unwrap(err) // only errors of fetching keys wrap another error
 	k.mu.Lock()
 	if fetchError == nil {
-		k.fetched, k.failedAt = keys, time.Time{}
+		if !keys.created.Before(k.fetched.created) { // a request with a newer set may have finished first
+			k.fetched, k.failedAt = keys, time.Time{}
+		}
 		k.mu.Unlock()
 		return payload, err
 	}
@@ -97,12 +99,15 @@ func (k *issuerKeys) verifySignature(ctx context.Context, token string) ([]byte,
 	return nil, errIssuerUnavailable
 }
 
-// verifyDuringOutage verifies a token with the keys from before a recent failure of the issuer.
+// verifyDuringOutage verifies a token with the keys from before a recent failure or a slow fetch.
 func (k *issuerKeys) verifyDuringOutage(ctx context.Context, token string) (payload []byte, ok bool) {
 	k.mu.Lock()
-	keys, failedAt := k.fetched, k.failedAt
+	keys, current, failedAt := k.fetched, k.current, k.failedAt
 	k.mu.Unlock()
-	if now := k.now(); now.Sub(failedAt) >= keysLifetime || now.Sub(keys.created) >= keysOutageLifetime {
+	now := k.now()
+	age := now.Sub(current.created)
+	slow := current.RemoteKeySet != keys.RemoteKeySet && slowFetch <= age && age <= issuerTimeout
+	if failed := now.Sub(failedAt) < keysLifetime; !failed && !slow || now.Sub(keys.created) >= keysOutageLifetime {
 		return nil, false
 	}
 	payload, err := keys.VerifySignature(ctx, token)

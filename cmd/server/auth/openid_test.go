@@ -1,6 +1,7 @@
 package auth_test
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -14,6 +15,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -314,5 +316,41 @@ func TestOpenIDRemovedKey(t *testing.T) {
 				t.Errorf("%s: %d %s", name, status, text)
 			}
 		}
+	}
+}
+
+// An issuer that accepts connections but does not respond must not block all requests.
+func TestOpenIDStalledIssuer(t *testing.T) {
+	t.Parallel()
+	i, c := authtest.NewIssuer(t), newClock()
+	var fetches atomic.Int32
+	stalled := make(chan struct{}, 2)
+	resumed, resume := context.WithCancel(t.Context())
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if fetches.Add(1) > 1 {
+			stalled <- struct{}{}
+			<-resumed.Done()
+		}
+		http.Redirect(w, r, i.JWKSURL, http.StatusFound)
+	}))
+	defer front.Close()
+	s := openIDSettings(i.URL)
+	s.OIDC.JWKSURL = front.URL
+	sv, token := open(t, s, c.now), i.Token(claims(i, c, nil))
+	status := func() int {
+		code, _, _ := sv.request(token)
+		return code
+	}
+	before := status()
+	i.RotateKey(true)
+	c.advance(time.Minute)
+	waiting := make(chan int)
+	go func() { waiting <- status() }()
+	<-stalled
+	c.advance(time.Second)
+	during := status()
+	resume()
+	if got := [...]int{before, during, <-waiting, status()}; got != [...]int{200, 200, 401, 401} {
+		t.Errorf("the statuses are %v", got)
 	}
 }
