@@ -8,8 +8,11 @@ import (
 	"time"
 )
 
-// drainTimeout is how long the server reads the rest of a refused body.
-const drainTimeout = 10 * time.Second
+// The server reads the rest of a refused body as long as drainPart bytes arrive within each drainTimeout.
+const (
+	drainPart    = 512 << 10
+	drainTimeout = 10 * time.Second
+)
 
 // limitedBody is a request body that reserves its whole size when more than smallSize bytes have arrived. If bodies
 // reserved each part on arrival, incomplete bodies could fill the limit, and none would finish.
@@ -101,7 +104,12 @@ func (b *limitedBody) finish() {
 	if b.slowTimer != nil {
 		b.slowTimer.Stop()
 	}
-	if b.end(ended) != ended && b.connection.SetReadDeadline(time.Now().Add(drainTimeout)) == nil {
-		_, _ = io.CopyN(io.Discard, b.ReadCloser, b.size) // after an error, net/http closes the connection
+	if b.end(ended) == ended {
+		return
+	}
+	for left := b.size; left > 0 && b.connection.SetReadDeadline(time.Now().Add(drainTimeout)) == nil; left -= drainPart {
+		if _, err := io.CopyN(io.Discard, b.ReadCloser, drainPart); err != nil {
+			return // net/http closes the connection unless the body has ended
+		}
 	}
 }

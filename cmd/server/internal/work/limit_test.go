@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -82,4 +83,48 @@ func TestLimit(t *testing.T) {
 			}
 		})
 	}
+}
+
+// pipeWriter is the response writer of a request whose body arrives through conn.
+type pipeWriter struct {
+	http.ResponseWriter
+	conn net.Conn
+}
+
+func (w pipeWriter) SetReadDeadline(at time.Time) error { return w.conn.SetReadDeadline(at) }
+
+// Many clients see the 503 only if they can send their whole body.
+func TestRefusedSenderOnSlowLink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const seconds, perSecond = 48, megabyte / 4
+		results := make(chan error, 2)
+		handler := work.NewLimit(megabyte).Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			_, err := io.Copy(io.Discard, r.Body)
+			results <- err
+		}), seconds*perSecond)
+		sent := make(chan error)
+		for range 2 {
+			client, server := net.Pipe()
+			go func() {
+				defer server.Close()
+				handler.ServeHTTP(pipeWriter{httptest.NewRecorder(), server}, httptest.NewRequest(http.MethodPost, "/", server))
+			}()
+			go func() {
+				defer client.Close()
+				var err error
+				for i := 0; i < seconds && err == nil; i++ {
+					<-time.After(time.Second)
+					_, err = client.Write(make([]byte, perSecond))
+				}
+				sent <- err
+			}()
+		}
+		if err := errors.Join(<-sent, <-sent); err != nil {
+			t.Errorf("a client could not send its body: %v", err)
+		}
+		if first, second := <-results, <-results; first == nil || second != nil {
+			t.Errorf("want a refusal and a success, got %v and %v", first, second)
+		}
+	})
 }
