@@ -78,13 +78,40 @@ type server struct {
 	url     string
 	process *testproc.Process
 	storage storage
+	// compilers is the result of compilerStatistics for a Java server.
+	compilers []string
 }
 
-// cpuTime returns the time that all threads of the server have used.
+// cpuTime returns the time that the threads of the server have used, without Java's compilers. They work long after
+// the warm-up, but not in a server that has run for days.
 func (s server) cpuTime(b *testing.B) time.Duration {
 	var used unix.Timespec
 	check(b, unix.ClockGettime(int32(^s.process.PID()<<3|2), &used)) // the ID that clock_getcpuclockid(3) returns
-	return time.Duration(used.Nano())
+	total := time.Duration(used.Nano())
+	for _, file := range s.compilers {
+		text, err := os.ReadFile(file)
+		check(b, err)
+		var nanoseconds int64
+		_, err = fmt.Sscan(string(text), &nanoseconds)
+		check(b, err)
+		total -= time.Duration(nanoseconds)
+	}
+	return total
+}
+
+// compilerStatistics returns the files that have the CPU time of the compiler threads of a JVM.
+func compilerStatistics(b *testing.B, pid int) (files []string) {
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
+	check(b, err)
+	for _, thread := range threads {
+		if name, _ := os.ReadFile(thread + "/comm"); bytes.Contains(name, []byte("CompilerThre")) { // Linux shortens the name
+			files = append(files, thread+"/schedstat")
+		}
+	}
+	if len(files) == 0 {
+		b.Fatal("the JVM has no compiler threads")
+	}
+	return files
 }
 
 func startOnceberg(b *testing.B, s storage, flags ...string) server {
@@ -94,7 +121,7 @@ func startOnceberg(b *testing.B, s storage, flags ...string) server {
 		"--data-folder", b.TempDir(), "--catalog.warehouse", s.location)...)
 	cmd.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
 	url, process := testproc.Serve(b, cmd)
-	return server{url, process, s}
+	return server{url, process, s, nil}
 }
 
 func startApache(b *testing.B, s storage) server {
@@ -105,6 +132,7 @@ func startApache(b *testing.B, s storage) server {
 	check(b, err)
 	a := apache.Server{ClassPath: classPath, Port: port, Database: folder + "/catalog.db", Warehouse: folder, LockTimeout: time.Minute, Temp: folder}
 	cmd := a.Command()
+	cmd.Env = append(cmd.Env, "JAVA_TOOL_OPTIONS=-XX:-UseDynamicNumberOfCompilerThreads") // compiler threads never end
 	if s.client != nil {
 		cmd.Env = append(cmd.Env, "AWS_EC2_METADATA_DISABLED=true", "AWS_REGION="+testminio.Region,
 			"AWS_ACCESS_KEY_ID="+testminio.AccessKey, "AWS_SECRET_ACCESS_KEY="+testminio.SecretKey,
@@ -119,12 +147,12 @@ func startApache(b *testing.B, s storage) server {
 			b.Fatalf("Apache's server does not start\n%s", log)
 		}
 	}
-	return server{a.URL(), process, s}
+	return server{a.URL(), process, s, compilerStatistics(b, process.PID())}
 }
 
 func startFloor(b *testing.B, s storage) server {
 	url, process := testproc.Serve(b, exec.Command(os.Args[0], "floor", s.location, s.endpoint))
-	return server{url, process, s}
+	return server{url, process, s, nil}
 }
 
 // serveFloor does the work that no catalog can avoid. PUT sets the metadata, GET sends it, and POST stores and sends
