@@ -11,6 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/yamlhint"
+
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 )
 
@@ -91,7 +93,7 @@ func ParseRules(content []byte) (*Rules, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&file); err != nil && !errors.Is(err, io.EOF) {
-		return nil, errors.New(yamlValue.ReplaceAllString(err.Error(), ""))
+		return nil, errors.New(yamlValue.ReplaceAllString(err.Error(), "") + yamlhint.For(content))
 	}
 	if file.Rules == nil {
 		return nil, errors.New("the key rules is missing; a file that allows nothing contains rules: []")
