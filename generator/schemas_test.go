@@ -78,6 +78,7 @@ func TestSchemasWithGoTypes(t *testing.T) {
 		"a subtype narrows a $ref":          {"P *Sub", "A: {allOf: [{properties: {p: {@O}}}], properties: {p: {@Sub}}}", "Sub: {allOf: [{@O}], required: [x]}", object},
 		"properties narrow a $ref":          {"P *struct { X *string|Y *bool", "A: {allOf: [{properties: {p: {@O}}}], properties: {p: {properties: {y: {type: boolean}}}}}", object},
 		"a property narrowed to its object": {"type APP struct|P *APP", "A: {allOf: [{properties: {p: {@O}}}], properties: {p: {@A}}}", object},
+		"a nullable discriminator":          {"type A struct { union json", "A: {discriminator: {propertyName: x}, properties: {x: {type: [string, null]}}, oneOf: [{@O}]}", object},
 		"a repeated variant":                {`case "O"`, "A: {discriminator: {propertyName: x}, oneOf: [{@O}, {@O}]}", object},
 		"narrower elements":                 {"type A = []O", "A: {allOf: [{items: {type: object}}, {items: {@O}}]}", object},
 		"a narrower number":                 {"type A = int64", "A: {allOf: [{type: number}, {type: integer}]}"},

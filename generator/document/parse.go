@@ -118,6 +118,9 @@ func parseYAML(data []byte) (root *yaml.Node, fault *Error) {
 		if spaced, err := decodeYAML(tightKey.ReplaceAll(data, []byte("${1}"+spacedColon+"${2}"))); err == nil {
 			return spaced, nil
 		}
+		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok && bytes.HasPrefix(data, []byte("{")) {
+			fault = &Error{Line: 1 + bytes.Count(data[:syntax.Offset-1], []byte("\n")), Problem: "invalid JSON: " + syntax.Error()}
+		}
 		fault.Problem += yamlhint.For(decoded)
 	}
 	return root, fault

@@ -134,6 +134,35 @@ func (r *repairer) removeUnsupportedDiscriminators() {
 	})
 }
 
+// removeDiscriminatorFields removes the discriminator from the own properties of a union, unless it is a plain string. The
+// methods From... could not assign a value to its field. The union keeps the value.
+func (r *repairer) removeDiscriminatorFields() {
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
+		name := n.At("discriminator", "propertyName").Str()
+		property := r.Resolve(n.At("properties", name))
+		for isWrappedRef(property) {
+			property = r.allOfMembers(property)[0]
+		}
+		if name != "" && property != nil && !slices.Equal(property.Get("type").Strings(), []string{"string"}) && hasOneValuePerVariant(n) {
+			n.Get("properties").Delete(name)
+			r.report("discriminator", p, "%s is not always a string; only the variants have a field for it", name)
+		}
+	})
+}
+
+// hasOneValuePerVariant reports whether no two values of a discriminator select the same variant. Only then do the methods From...
+// set the value.
+func hasOneValuePerVariant(union *document.Node) bool {
+	seen := map[string]bool{}
+	for _, target := range union.At("discriminator", "mapping").Members() {
+		if seen[target.Text] {
+			return false
+		}
+		seen[target.Text] = true
+	}
+	return true
+}
+
 // discriminatorProblem returns the reason why oapi-codegen refuses the discriminator of a schema, or "".
 func discriminatorProblem(n *document.Node) string {
 	if len(variants(n)) == 0 || slices.ContainsFunc(variants(n), func(variant *document.Node) bool { return !variant.Has("$ref") }) {

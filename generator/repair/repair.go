@@ -48,6 +48,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		r.removeUnsupportedDiscriminators,
 		r.mergeAllOf,
 		r.keepUntypedAsRaw,
+		r.removeDiscriminatorFields,
 		r.breakEndlessValues,
 		r.addTextTypes,
 		r.applySchemaGoNames,

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/generator"
@@ -117,6 +118,9 @@ func TestCorpusCompiles(t *testing.T) {
 			pkg := fmt.Sprint("spec", i)
 			a := m.generate(t, pkg, upstream.Spec(t, name), c)
 			m.runGo(t, "build", "./"+pkg)
+			if strings.HasPrefix(name, "corpus/prs/") && len(a.Warnings) > 0 {
+				t.Errorf("a proposed version of Iceberg's spec has warnings: %q", a.Warnings)
+			}
 			t.Logf("%d operations, %d warnings", len(a.Plan.Operations), len(a.Warnings))
 		})
 	}
