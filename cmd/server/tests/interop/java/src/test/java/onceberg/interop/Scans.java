@@ -64,7 +64,7 @@ final class Scans {
         lessThan("local", "2024-02-29T05:00:00"),
         lessThan("price", new BigDecimal("0.50")),
         equal("code", new UUID(5, 5)),
-        lessThan("code", new UUID(8, 0)),
+        lessThan("code", new UUID(3, 0)),
         greaterThan("raw", ByteBuffer.wrap(new byte[] {0x50})),
         equal("sold", true),
         greaterThan("weight", 1.0),
@@ -79,9 +79,10 @@ final class Scans {
         equal("note", "none"));
   }
 
-  /** Returns filters with transforms. */
+  /** Returns filters with transforms, and one for which the order of UUIDs is in doubt. */
   static Stream<Expression> transforms() {
     return Stream.of(
+        lessThan("code", new UUID(8, 0)),
         equal(bucket("id", 4), 1),
         lessThan(day("at"), "2024-03-01"),
         and(equal(truncate("id", 10), 10L), equal("sold", true)));
