@@ -190,5 +190,7 @@ tidy: export GOWORK = off
 tidy: ## run go mod tidy in every module
 	go mod tidy
 	cd tools && go mod tidy
+	cd tools/release && go mod tidy
 	cd tests/speed && GOFLAGS=-mod=mod go generate . && go mod tidy
-	cd cmd/server && go mod edit -replace $(MODULE)=../.. && go mod tidy; go mod edit -dropreplace $(MODULE)
+	cd cmd/server && trap 'go mod edit -dropreplace $(MODULE)' EXIT && go mod edit -replace $(MODULE)=../.. && go mod tidy
+	@echo "Commit the changes and run make pin: it restores the library's checksums in cmd/server/go.sum"
