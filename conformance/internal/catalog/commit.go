@@ -74,9 +74,9 @@ func setMain(id int64) string { return setRef("main", "branch", id) }
 // appendSnapshot returns the updates that add the n-th snapshot to the main branch. Its ID is n.
 func appendSnapshot(n int64) string { return join(addSnapshot(n, n-1, n), setMain(n)) }
 
-// assertRef returns the requirement that a ref is at a snapshot, or that it is missing if the ID is 0.
-func assertRef(name string, id int64) string {
-	requirement := members{"type": "assert-ref-snapshot-id", "ref": name, "snapshot-id": nil}
+// assertMain returns the requirement that the main branch is at a snapshot, or that it is missing if the ID is 0.
+func assertMain(id int64) string {
+	requirement := members{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": nil}
 	if id != 0 {
 		requirement["snapshot-id"] = id
 	}
@@ -89,7 +89,7 @@ func isAtSnapshot(id int64) string {
 
 // appendRequest returns the commit of the n-th snapshot, as a client sends it.
 func (o *object) appendRequest(n int64) rest.Request {
-	return o.commitRequest(assertRef("main", n-1), appendSnapshot(n))
+	return o.commitRequest(assertMain(n-1), appendSnapshot(n))
 }
 
 // newTableWithSnapshots creates a table whose main branch has the snapshots 1 to n.

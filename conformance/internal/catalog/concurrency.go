@@ -130,7 +130,7 @@ func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request
 			var commits []any
 			for _, o := range tables {
 				add := addSnapshot(snapshotID(i), parent, asInt(o.metadata["last-sequence-number"])+1)
-				commits = append(commits, o.commitBody(assertRef("main", parent), join(add, setMain(snapshotID(i)))))
+				commits = append(commits, o.commitBody(assertMain(parent), join(add, setMain(snapshotID(i)))))
 			}
 			return newRequest(i, commits)
 		})

@@ -36,37 +36,63 @@ var primitiveTypes = strings.Fields("boolean int long float double decimal(9,2) 
 var createCases = []createCase{
 	{id: "no-stage-create", title: "stage-create is optional", source: createSource, changes: `"stage-create":null`, want: hasColumns},
 	{id: "no-properties", title: "the properties are optional", source: createSource, changes: `"properties":null`, want: hasColumns},
-	{id: "no-schema-id", title: "the ID of the schema is optional", source: "schema Schema",
-		changes: `"schema":{"type":"struct","fields":[` + columns + `]}`, want: hasColumns},
-	{id: "no-partition-ids", title: "the IDs of the partition spec and its fields are optional", source: "schema PartitionSpec",
+	{
+		id: "no-schema-id", title: "the ID of the schema is optional", source: "schema Schema",
+		changes: `"schema":{"type":"struct","fields":[` + columns + `]}`, want: hasColumns,
+	},
+	{
+		id: "no-partition-ids", title: "the IDs of the partition spec and its fields are optional", source: "schema PartitionSpec",
 		changes: `"partition-spec":{"fields":[{"source-id":2,"name":"text","transform":"identity"}]}`,
-		want:    `{"default-spec":{"fields":[{"name":"text","transform":"identity"}]}}`},
-	{id: "primitive-types", title: "a table keeps columns of all primitive types", source: typesSource,
-		changes: schemaMember(columnsOf(primitiveTypes...)), want: columnsPattern(columnsOf(primitiveTypes...))},
-	{id: "nested-types", title: "a table keeps structs, lists, maps and comments", source: typesSource,
-		changes: schemaMember(nestedColumns), want: columnsPattern(nestedColumns)},
-	{id: "partitioned", title: "a table keeps its partition spec", source: createSource,
-		changes: `"partition-spec":` + partitionSpec(0, 1, "bucket[16]"), want: `{"default-spec":{"fields":[{"name":"part","transform":"bucket[16]"}]}}`},
-	{id: "sorted", title: "a table keeps its sort order", source: createSource,
-		changes: `"write-order":` + sortOrder(2), want: hasSortOrder},
-	{id: "format-3-types", title: "a table in format 3 keeps nanosecond timestamps", source: typesSource, format: 3, feature: "nanosecond timestamps",
-		changes: schemaMember(columnsOf("timestamp_ns", "timestamptz_ns")), want: columnsPattern(columnsOf("timestamp_ns", "timestamptz_ns"))},
-	{id: "format-3-defaults", title: "a table in format 3 keeps default values", source: "schema StructField", format: 3, feature: "default values",
-		changes: schemaMember(columnWithDefault), want: columnsPattern(columnWithDefault)},
+		want:    `{"default-spec":{"fields":[{"name":"text","transform":"identity"}]}}`,
+	},
+	{
+		id: "primitive-types", title: "a table keeps columns of all primitive types", source: typesSource,
+		changes: schemaMember(columnsOf(primitiveTypes...)), want: columnsPattern(columnsOf(primitiveTypes...)),
+	},
+	{
+		id: "nested-types", title: "a table keeps structs, lists, maps and comments", source: typesSource,
+		changes: schemaMember(nestedColumns), want: columnsPattern(nestedColumns),
+	},
+	{
+		id: "partitioned", title: "a table keeps its partition spec", source: createSource,
+		changes: `"partition-spec":` + partitionSpec(0, 1, "bucket[16]"), want: `{"default-spec":{"fields":[{"name":"part","transform":"bucket[16]"}]}}`,
+	},
+	{
+		id: "sorted", title: "a table keeps its sort order", source: createSource,
+		changes: `"write-order":` + sortOrder(2), want: hasSortOrder,
+	},
+	{
+		id: "format-3-types", title: "a table in format 3 keeps nanosecond timestamps", source: typesSource, format: 3, feature: "nanosecond timestamps",
+		changes: schemaMember(columnsOf("timestamp_ns", "timestamptz_ns")), want: columnsPattern(columnsOf("timestamp_ns", "timestamptz_ns")),
+	},
+	{
+		id: "format-3-defaults", title: "a table in format 3 keeps default values", source: "schema StructField", format: 3, feature: "default values",
+		changes: schemaMember(columnWithDefault), want: columnsPattern(columnWithDefault),
+	},
 
 	{id: "invalid-type", title: "an unknown type is refused", source: typesSource, changes: schemaMember(columnsOf("no-such-type"))},
 	{id: "invalid-decimal", title: "a decimal with more than 38 digits is refused", source: typesSource, changes: schemaMember(columnsOf("decimal(39,2)"))},
-	{id: "invalid-column-names", title: "two columns with one name are refused", source: typesSource,
-		changes: schemaMember(columns + `,{"id":4,"name":"id","type":"int","required":false}`)},
-	{id: "invalid-identifier", title: "an optional column as identifier is refused", source: tableSpec + "Identifier Field IDs",
-		changes: `"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[2],"fields":[` + columns + `]}`},
-	{id: "invalid-partition-source", title: "a partition field without a column is refused", source: partitioningSource,
-		changes: `"partition-spec":` + partitionSpec(0, 99, "identity")},
-	{id: "invalid-transform", title: "a transform that does not fit its column is refused", source: partitioningSource,
-		changes: `"partition-spec":` + partitionSpec(0, 2, "hour")},
+	{
+		id: "invalid-column-names", title: "two columns with one name are refused", source: typesSource,
+		changes: schemaMember(columns + `,{"id":4,"name":"id","type":"int","required":false}`),
+	},
+	{
+		id: "invalid-identifier", title: "an optional column as identifier is refused", source: tableSpec + "Identifier Field IDs",
+		changes: `"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[2],"fields":[` + columns + `]}`,
+	},
+	{
+		id: "invalid-partition-source", title: "a partition field without a column is refused", source: partitioningSource,
+		changes: `"partition-spec":` + partitionSpec(0, 99, "identity"),
+	},
+	{
+		id: "invalid-transform", title: "a transform that does not fit its column is refused", source: partitioningSource,
+		changes: `"partition-spec":` + partitionSpec(0, 2, "hour"),
+	},
 	{id: "invalid-sort-source", title: "a sort field without a column is refused", source: sortingSource, changes: `"write-order":` + sortOrder(99)},
-	{id: "invalid-type-for-format", title: "a type of format 3 is refused in format 2", source: typesSource, format: 2,
-		changes: schemaMember(columnsOf("timestamp_ns"))},
+	{
+		id: "invalid-type-for-format", title: "a type of format 3 is refused in format 2", source: typesSource, format: 2,
+		changes: schemaMember(columnsOf("timestamp_ns")),
+	},
 }
 
 const (

@@ -50,16 +50,24 @@ func commonRequirements(k rest.Kind) []commitCase {
 func refRequirements() []commitCase {
 	const name, source = "assert-ref-snapshot-id", "schema AssertRefSnapshotId"
 	return slices.Concat(
-		metAndUnmet(commitCase{covers: name, source: source, snapshots: 2}, assertRef("main", 2), assertRef("main", 1)),
+		metAndUnmet(commitCase{covers: name, source: source, snapshots: 2}, assertMain(2), assertMain(1)),
 		[]commitCase{
-			{id: "assert-ref-null-met", title: "a null snapshot ID is met by a missing branch", covers: name, source: source,
-				requirements: assertRef("main", 0), updates: setProperty, want: hasProperty},
-			{id: "assert-ref-null-unmet", title: "a null snapshot ID gets 409 if the branch exists", covers: name, source: source, snapshots: 1,
-				requirements: assertRef("main", 0), updates: join(addSnapshot(2, 0, 2), setMain(2)), refusal: &commitFailed},
-			{id: "assert-ref-missing-unmet", title: "a snapshot ID gets 409 if the branch is missing", covers: name, source: source,
-				requirements: assertRef("main", 1), updates: setProperty, refusal: &commitFailed},
-			{id: "second-requirement-unmet", title: "a commit gets 409 if only its first requirement is met", source: "response 409",
-				requirements: join(assertUUID(rest.Tables, "${table-uuid}"), unmetRequirement), updates: setProperty, refusal: &commitFailed},
+			{
+				id: "assert-ref-null-met", title: "a null snapshot ID is met by a missing branch", covers: name, source: source,
+				requirements: assertMain(0), updates: setProperty, want: hasProperty,
+			},
+			{
+				id: "assert-ref-null-unmet", title: "a null snapshot ID gets 409 if the branch exists", covers: name, source: source, snapshots: 1,
+				requirements: assertMain(0), updates: join(addSnapshot(2, 0, 2), setMain(2)), refusal: &commitFailed,
+			},
+			{
+				id: "assert-ref-missing-unmet", title: "a snapshot ID gets 409 if the branch is missing", covers: name, source: source,
+				requirements: assertMain(1), updates: setProperty, refusal: &commitFailed,
+			},
+			{
+				id: "second-requirement-unmet", title: "a commit gets 409 if only its first requirement is met", source: "response 409",
+				requirements: join(assertUUID(rest.Tables, "${table-uuid}"), unmetRequirement), updates: setProperty, refusal: &commitFailed,
+			},
 		})
 }
 

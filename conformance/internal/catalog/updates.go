@@ -39,81 +39,135 @@ func updateCases() []definition {
 // so the caller chooses its level.
 func commonUpdates(unknownLevel runner.Level) []commitCase {
 	return []commitCase{
-		{covers: "set-properties", title: "set-properties adds properties and keeps the others", source: "schema SetPropertiesUpdate",
+		{
+			covers: "set-properties", title: "set-properties adds properties and keeps the others", source: "schema SetPropertiesUpdate",
 			updates: `{"action":"set-properties","updates":{"conform.new":"ü 雪 \"a\" \\"}}`,
-			want:    `{"properties":{"conform.old":"1","conform.new":"ü 雪 \"a\" \\"}}`},
-		{covers: "remove-properties", title: "remove-properties removes only the named properties", source: "schema RemovePropertiesUpdate",
+			want:    `{"properties":{"conform.old":"1","conform.new":"ü 雪 \"a\" \\"}}`,
+		},
+		{
+			covers: "remove-properties", title: "remove-properties removes only the named properties", source: "schema RemovePropertiesUpdate",
 			before: setProperty, updates: `{"action":"remove-properties","removals":["conform.old"]}`,
-			want: `{"properties":{"conform.old":null,"conform.new":"1"}}`},
-		{covers: "set-location", title: "set-location works or is refused", source: "schema SetLocationUpdate", level: should, feature: chosenLocations,
-			updates: `{"action":"set-location","location":"${location}/moved"}`, want: `{"location":"${location}/moved"}`},
-		{id: "update-order", title: "updates are applied in their order", level: should,
-			updates: join(`{"action":"set-properties","updates":{"conform.new":"0"}}`, setProperty), want: hasProperty},
-		{id: "unknown-update", title: "an unknown update gets 400, and nothing changes", level: unknownLevel,
-			updates: join(setProperty, unknownUpdate), refusal: &badRequest},
-		{id: "unknown-requirement", title: "an unknown requirement gets 400, and nothing changes", level: unknownLevel,
-			requirements: unknownRequirement, updates: setProperty, refusal: &badRequest},
+			want: `{"properties":{"conform.old":null,"conform.new":"1"}}`,
+		},
+		{
+			covers: "set-location", title: "set-location works or is refused", source: "schema SetLocationUpdate", level: should, feature: chosenLocations,
+			updates: `{"action":"set-location","location":"${location}/moved"}`, want: `{"location":"${location}/moved"}`,
+		},
+		{
+			id: "update-order", title: "updates are applied in their order", level: should,
+			updates: join(`{"action":"set-properties","updates":{"conform.new":"0"}}`, setProperty), want: hasProperty,
+		},
+		{
+			id: "unknown-update", title: "an unknown update gets 400, and nothing changes", level: unknownLevel,
+			updates: join(setProperty, unknownUpdate), refusal: &badRequest,
+		},
+		{
+			id: "unknown-requirement", title: "an unknown requirement gets 400, and nothing changes", level: unknownLevel,
+			requirements: unknownRequirement, updates: setProperty, refusal: &badRequest,
+		},
 		// The spec addresses this rule to clients.
-		{id: "invalid-new-uuid", covers: "assign-uuid", title: "another UUID is refused", source: "schema AssignUUIDUpdate", level: quality,
-			updates: `{"action":"assign-uuid","uuid":"` + otherUUID + `"}`},
-		{id: "invalid-format", covers: "upgrade-format-version", title: "an unknown format version is refused", source: "schema UpgradeFormatVersionUpdate",
-			updates: `{"action":"upgrade-format-version","format-version":99}`},
+		{
+			id: "invalid-new-uuid", covers: "assign-uuid", title: "another UUID is refused", source: "schema AssignUUIDUpdate", level: quality,
+			updates: `{"action":"assign-uuid","uuid":"` + otherUUID + `"}`,
+		},
+		{
+			id: "invalid-format", covers: "upgrade-format-version", title: "an unknown format version is refused", source: "schema UpgradeFormatVersionUpdate",
+			updates: `{"action":"upgrade-format-version","format-version":99}`,
+		},
 	}
 }
 
 const hasNewColumn = `{"current-schema":{"fields":[` + newColumn + `]}}`
 
 var schemaUpdates = []commitCase{
-	{covers: "add-schema", title: "add-schema does not change the current schema", source: "schema AddSchemaUpdate",
-		updates: addSchema(columns, newColumn), want: `{"current-schema-id":${current-schema-id},"schemas":[{"fields":[` + newColumn + `]}]}`},
-	{id: "add-schema-last-column", covers: "add-schema", title: "the server computes an omitted last-column-id", source: "schema AddSchemaUpdate",
-		updates: strings.Replace(evolveSchema, `"last-column-id":4,`, "", 1), want: `{"last-column-id":4}`},
-	{id: "add-schema-drop-column", covers: "add-schema", title: "last-column-id stays after a column is dropped", source: metadataSource,
+	{
+		covers: "add-schema", title: "add-schema does not change the current schema", source: "schema AddSchemaUpdate",
+		updates: addSchema(columns, newColumn), want: `{"current-schema-id":${current-schema-id},"schemas":[{"fields":[` + newColumn + `]}]}`,
+	},
+	{
+		id: "add-schema-last-column", covers: "add-schema", title: "the server computes an omitted last-column-id", source: "schema AddSchemaUpdate",
+		updates: strings.Replace(evolveSchema, `"last-column-id":4,`, "", 1), want: `{"last-column-id":4}`,
+	},
+	{
+		id: "add-schema-drop-column", covers: "add-schema", title: "last-column-id stays after a column is dropped", source: metadataSource,
 		updates: join(`{"action":"add-schema","last-column-id":3,"schema":{"type":"struct","schema-id":1,"fields":[`+
 			`{"id":1,"name":"id","type":"long","required":true}]}}`, useLastSchema),
-		want: `{"last-column-id":3}`, gone: `{"current-schema":{"fields":[{"id":3}]}}`},
-	{id: "add-schema-rename-column", covers: "add-schema", title: "a renamed and widened column keeps its ID", source: tableSpec + "Schema Evolution",
+		want: `{"last-column-id":3}`, gone: `{"current-schema":{"fields":[{"id":3}]}}`,
+	},
+	{
+		id: "add-schema-rename-column", covers: "add-schema", title: "a renamed and widened column keeps its ID", source: tableSpec + "Schema Evolution",
 		updates: strings.Replace(evolveSchema, `"name":"n","type":"int"`, `"name":"wide","type":"long"`, 1),
-		want:    `{"current-schema":{"fields":[{"id":3,"name":"wide","type":"long"}]}}`},
-	{covers: "set-current-schema", title: "-1 selects the schema that was added last", source: "schema SetCurrentSchemaUpdate",
-		updates: evolveSchema, want: hasNewColumn},
-	{id: "set-current-schema-back", covers: "set-current-schema", title: "an ID selects an earlier schema", source: "schema SetCurrentSchemaUpdate",
+		want:    `{"current-schema":{"fields":[{"id":3,"name":"wide","type":"long"}]}}`,
+	},
+	{
+		covers: "set-current-schema", title: "-1 selects the schema that was added last", source: "schema SetCurrentSchemaUpdate",
+		updates: evolveSchema, want: hasNewColumn,
+	},
+	{
+		id: "set-current-schema-back", covers: "set-current-schema", title: "an ID selects an earlier schema", source: "schema SetCurrentSchemaUpdate",
 		before: evolveSchema, updates: `{"action":"set-current-schema","schema-id":${first:current-schema-id}}`,
-		want: `{"current-schema-id":${first:current-schema-id}}`},
-	{covers: "remove-schemas", title: "remove-schemas removes an unused schema", source: "schema RemoveSchemasUpdate", feature: "remove-schemas",
+		want: `{"current-schema-id":${first:current-schema-id}}`,
+	},
+	{
+		covers: "remove-schemas", title: "remove-schemas removes an unused schema", source: "schema RemoveSchemasUpdate", feature: "remove-schemas",
 		before: evolveSchema, updates: `{"action":"remove-schemas","schema-ids":[${first:current-schema-id}]}`,
-		want: hasNewColumn, gone: `{"schemas":[{"schema-id":${first:current-schema-id}}]}`},
-	{id: "invalid-schema-id", title: "a missing schema cannot become current, and nothing changes", source: metadataSource,
-		updates: join(setProperty, invalidUpdate)},
-	{id: "invalid-field-ids", title: "two columns with one ID are refused", source: typesSource,
-		updates: join(addSchema(columns, `{"id":3,"name":"added","type":"date","required":false}`), useLastSchema)},
-	{id: "invalid-type", title: "a column of an unknown type is refused", source: typesSource,
-		updates: strings.Replace(evolveSchema, `"date"`, `"no-such-type"`, 1)},
-	{id: "invalid-schema-removal", title: "the current schema cannot be removed", source: metadataSource,
-		updates: `{"action":"remove-schemas","schema-ids":[${current-schema-id}]}`},
+		want: hasNewColumn, gone: `{"schemas":[{"schema-id":${first:current-schema-id}}]}`,
+	},
+	{
+		id: "invalid-schema-id", title: "a missing schema cannot become current, and nothing changes", source: metadataSource,
+		updates: join(setProperty, invalidUpdate),
+	},
+	{
+		id: "invalid-field-ids", title: "two columns with one ID are refused", source: typesSource,
+		updates: join(addSchema(columns, `{"id":3,"name":"added","type":"date","required":false}`), useLastSchema),
+	},
+	{
+		id: "invalid-type", title: "a column of an unknown type is refused", source: typesSource,
+		updates: strings.Replace(evolveSchema, `"date"`, `"no-such-type"`, 1),
+	},
+	{
+		id: "invalid-schema-removal", title: "the current schema cannot be removed", source: metadataSource,
+		updates: `{"action":"remove-schemas","schema-ids":[${current-schema-id}]}`,
+	},
 }
 
 // layoutUpdates change partition specs and sort orders.
 var layoutUpdates = []commitCase{
-	{covers: "add-spec", title: "add-spec does not change the default spec", source: "schema AddPartitionSpecUpdate", updates: addSpec(1),
-		want: `{"default-spec-id":${default-spec-id},"last-partition-id":1000,"partition-specs":[{"fields":[{"field-id":1000,"source-id":1}]}]}`},
-	{covers: "set-default-spec", title: "-1 selects the spec that was added last", source: "schema SetDefaultSpecUpdate",
-		updates: evolveSpec, want: `{"default-spec":{"fields":[{"source-id":1,"transform":"bucket[16]"}]}}`},
-	{id: "set-default-spec-back", covers: "set-default-spec", title: "an ID selects an earlier spec", source: "schema SetDefaultSpecUpdate",
-		before: evolveSpec, updates: `{"action":"set-default-spec","spec-id":${first:default-spec-id}}`, want: `{"default-spec-id":${first:default-spec-id}}`},
-	{covers: "remove-partition-specs", title: "remove-partition-specs removes an unused spec", source: "schema RemovePartitionSpecsUpdate",
+	{
+		covers: "add-spec", title: "add-spec does not change the default spec", source: "schema AddPartitionSpecUpdate", updates: addSpec(1),
+		want: `{"default-spec-id":${default-spec-id},"last-partition-id":1000,"partition-specs":[{"fields":[{"field-id":1000,"source-id":1}]}]}`,
+	},
+	{
+		covers: "set-default-spec", title: "-1 selects the spec that was added last", source: "schema SetDefaultSpecUpdate",
+		updates: evolveSpec, want: `{"default-spec":{"fields":[{"source-id":1,"transform":"bucket[16]"}]}}`,
+	},
+	{
+		id: "set-default-spec-back", covers: "set-default-spec", title: "an ID selects an earlier spec", source: "schema SetDefaultSpecUpdate",
+		before: evolveSpec, updates: `{"action":"set-default-spec","spec-id":${first:default-spec-id}}`, want: `{"default-spec-id":${first:default-spec-id}}`,
+	},
+	{
+		covers: "remove-partition-specs", title: "remove-partition-specs removes an unused spec", source: "schema RemovePartitionSpecsUpdate",
 		feature: "remove-partition-specs", before: evolveSpec, updates: `{"action":"remove-partition-specs","spec-ids":[${first:default-spec-id}]}`,
-		gone: `{"partition-specs":[{"spec-id":${first:default-spec-id}}]}`},
-	{covers: "add-sort-order", title: "add-sort-order does not change the default order", source: "schema AddSortOrderUpdate", updates: addOrder(2),
-		want: `{"default-sort-order-id":${default-sort-order-id},"sort-orders":[{"fields":[{"source-id":2,"direction":"desc"}]}]}`},
-	{covers: "set-default-sort-order", title: "-1 selects the order that was added last", source: "schema SetDefaultSortOrderUpdate",
-		updates: evolveOrder, want: hasSortOrder},
+		gone: `{"partition-specs":[{"spec-id":${first:default-spec-id}}]}`,
+	},
+	{
+		covers: "add-sort-order", title: "add-sort-order does not change the default order", source: "schema AddSortOrderUpdate", updates: addOrder(2),
+		want: `{"default-sort-order-id":${default-sort-order-id},"sort-orders":[{"fields":[{"source-id":2,"direction":"desc"}]}]}`,
+	},
+	{
+		covers: "set-default-sort-order", title: "-1 selects the order that was added last", source: "schema SetDefaultSortOrderUpdate",
+		updates: evolveOrder, want: hasSortOrder,
+	},
 	{id: "invalid-spec-id", title: "a missing spec cannot become the default", source: metadataSource, updates: `{"action":"set-default-spec","spec-id":99}`},
 	{id: "invalid-partition-source", title: "a partition field without a column is refused", source: partitioningSource, updates: join(addSpec(99), useLastSpec)},
-	{id: "invalid-spec-removal", title: "the default spec cannot be removed", source: metadataSource,
-		updates: `{"action":"remove-partition-specs","spec-ids":[${default-spec-id}]}`},
-	{id: "invalid-order-id", title: "a missing order cannot become the default", source: metadataSource,
-		updates: `{"action":"set-default-sort-order","sort-order-id":99}`},
+	{
+		id: "invalid-spec-removal", title: "the default spec cannot be removed", source: metadataSource,
+		updates: `{"action":"remove-partition-specs","spec-ids":[${default-spec-id}]}`,
+	},
+	{
+		id: "invalid-order-id", title: "a missing order cannot become the default", source: metadataSource,
+		updates: `{"action":"set-default-sort-order","sort-order-id":99}`,
+	},
 	{id: "invalid-sort-source", title: "a sort field without a column is refused", source: sortingSource, updates: join(addOrder(99), useLastOrder)},
 }
 
@@ -124,14 +178,24 @@ const (
 )
 
 var formatUpdates = []commitCase{
-	{id: "upgrade-format-version-2", covers: "upgrade-format-version", title: "format 1 is upgraded to 2", source: "schema UpgradeFormatVersionUpdate",
-		format: 1, updates: `{"action":"upgrade-format-version","format-version":2}`, want: `{"format-version":2}`},
-	{id: "upgrade-format-version-3", covers: "upgrade-format-version", title: "format 2 is upgraded to 3", source: "schema UpgradeFormatVersionUpdate",
-		format: 2, feature: "format 3", updates: `{"action":"upgrade-format-version","format-version":3}`, want: `{"format-version":3,"next-row-id":0}`},
-	{id: "invalid-downgrade", title: "a lower format version is refused", source: "schema UpgradeFormatVersionUpdate",
-		format: 2, updates: `{"action":"upgrade-format-version","format-version":1}`},
-	{covers: "add-encryption-key", title: "add-encryption-key stores a key", source: "schema AddEncryptionKeyUpdate",
-		format: 3, feature: "encryption keys", updates: addKey, want: hasKey},
-	{covers: "remove-encryption-key", title: "remove-encryption-key removes a key", source: "schema RemoveEncryptionKeyUpdate",
-		format: 3, feature: "encryption keys", before: addKey, updates: `{"action":"remove-encryption-key","key-id":"k"}`, gone: hasKey},
+	{
+		id: "upgrade-format-version-2", covers: "upgrade-format-version", title: "format 1 is upgraded to 2", source: "schema UpgradeFormatVersionUpdate",
+		format: 1, updates: `{"action":"upgrade-format-version","format-version":2}`, want: `{"format-version":2}`,
+	},
+	{
+		id: "upgrade-format-version-3", covers: "upgrade-format-version", title: "format 2 is upgraded to 3", source: "schema UpgradeFormatVersionUpdate",
+		format: 2, feature: "format 3", updates: `{"action":"upgrade-format-version","format-version":3}`, want: `{"format-version":3,"next-row-id":0}`,
+	},
+	{
+		id: "invalid-downgrade", title: "a lower format version is refused", source: "schema UpgradeFormatVersionUpdate",
+		format: 2, updates: `{"action":"upgrade-format-version","format-version":1}`,
+	},
+	{
+		covers: "add-encryption-key", title: "add-encryption-key stores a key", source: "schema AddEncryptionKeyUpdate",
+		format: 3, feature: "encryption keys", updates: addKey, want: hasKey,
+	},
+	{
+		covers: "remove-encryption-key", title: "remove-encryption-key removes a key", source: "schema RemoveEncryptionKeyUpdate",
+		format: 3, feature: "encryption keys", before: addKey, updates: `{"action":"remove-encryption-key","key-id":"k"}`, gone: hasKey,
+	},
 }

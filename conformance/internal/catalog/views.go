@@ -40,17 +40,27 @@ var createViewCases = []definition{
 }
 
 var viewUpdates = []commitCase{
-	{covers: "add-view-version", title: "a new version becomes current with -1", source: "schema AddViewVersionUpdate",
-		updates: replaceVersion(-1, sparkSQL), want: hasNewVersion},
-	{covers: "add-schema", title: "-1 gives a version the schema that was added last", source: "schema ViewVersion",
-		updates: replaceVersion(-1, sparkSQL), want: columnsPattern(newColumn)},
-	{covers: "set-current-view-version", title: "an ID selects an earlier version", source: "schema SetCurrentViewVersionUpdate",
+	{
+		covers: "add-view-version", title: "a new version becomes current with -1", source: "schema AddViewVersionUpdate",
+		updates: replaceVersion(-1, sparkSQL), want: hasNewVersion,
+	},
+	{
+		covers: "add-schema", title: "-1 gives a version the schema that was added last", source: "schema ViewVersion",
+		updates: replaceVersion(-1, sparkSQL), want: columnsPattern(newColumn),
+	},
+	{
+		covers: "set-current-view-version", title: "an ID selects an earlier version", source: "schema SetCurrentViewVersionUpdate",
 		before: replaceVersion(-1, sparkSQL), updates: `{"action":"set-current-view-version","view-version-id":${first:current-version-id}}`,
 		want: `{"current-version":{"representations":[{"sql":"select 1"}]}}`,
-		gone: `{"current-version":{"representations":[{"sql":"select 2"}]},"versions":[{"representations":[{"sql":"select 1"}]}]}`},
-	{id: "invalid-version-id", title: "a missing version cannot become current, and nothing changes", source: viewSpec + "View Metadata",
-		updates: join(setProperty, `{"action":"set-current-view-version","view-version-id":99}`)},
+		gone: `{"current-version":{"representations":[{"sql":"select 2"}]},"versions":[{"representations":[{"sql":"select 1"}]}]}`,
+	},
+	{
+		id: "invalid-version-id", title: "a missing version cannot become current, and nothing changes", source: viewSpec + "View Metadata",
+		updates: join(setProperty, `{"action":"set-current-view-version","view-version-id":99}`),
+	},
 	{id: "invalid-schema-id", title: "a version with a missing schema is refused", source: viewSpec + "Versions", updates: replaceVersion(99, sparkSQL)},
-	{id: "invalid-dialects", title: "two statements in one dialect are refused", source: viewSpec + "SQL representation",
-		updates: replaceVersion(-1, sparkSQL, `{"type":"sql","sql":"select 3","dialect":"spark"}`)},
+	{
+		id: "invalid-dialects", title: "two statements in one dialect are refused", source: viewSpec + "SQL representation",
+		updates: replaceVersion(-1, sparkSQL, `{"type":"sql","sql":"select 3","dialect":"spark"}`),
+	},
 }
