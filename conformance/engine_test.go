@@ -22,21 +22,29 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// TestMain runs the fake engine if ENGINE is set, because the test binary is also its program.
-func TestMain(m *testing.M) {
-	behaviour := os.Getenv("ENGINE")
-	if behaviour == "" {
-		os.Exit(m.Run())
-	}
-	run := countRows
-	if os.Args[len(os.Args)-1] == "write" {
-		run = func() error { return writeRows(behaviour) }
-	}
-	if err := run(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Exit(0)
+// fakeEngine writes and reads one table. Its behaviour selects the reaction to a lost response.
+type fakeEngine struct{ behaviour, folder, catalog, tablePath string }
+
+// startFakeEngine returns a shell command that runs the engine if "write" or "count" is appended. The engine runs in the
+// process of the test, because hundreds of new processes are slow with the race detector.
+func startFakeEngine(t *testing.T, behaviour string) string {
+	t.Helper()
+	folder := t.TempDir()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		e := fakeEngine{behaviour, folder, r.FormValue("catalog"), r.FormValue("table")}
+		var err error
+		if r.URL.Path == "/write" {
+			err = e.writeRows()
+		} else {
+			err = e.countRows(w)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return `curl --silent --fail-with-body --noproxy '*' ` +
+		`--data "catalog=$CONFORM_URL&table=/v1/namespaces/$CONFORM_NAMESPACE/tables/$CONFORM_TABLE" ` + server.URL + "/"
 }
 
 // fakeTable is a table of the fake catalog. A snapshot is the path of a data file.
@@ -100,70 +108,69 @@ func startFakeCatalog(t *testing.T) string {
 }
 
 // tableURL returns the URL of the table. Like Iceberg's clients, it follows an override of uri.
-func tableURL() string {
+func (e fakeEngine) tableURL() string {
 	var config struct{ Overrides struct{ URI string } }
-	if response, err := http.Get(os.Getenv("CONFORM_URL") + "/v1/config"); err == nil {
+	if response, err := http.Get(e.catalog + "/v1/config"); err == nil {
 		defer response.Body.Close()
 		_ = json.NewDecoder(response.Body).Decode(&config)
 	}
-	return cmp.Or(strings.TrimSuffix(config.Overrides.URI, "/"), os.Getenv("CONFORM_URL")) + "/v1/namespaces/" + os.Getenv("CONFORM_NAMESPACE") + "/tables/" + os.Getenv("CONFORM_TABLE")
+	return cmp.Or(strings.TrimSuffix(config.Overrides.URI, "/"), e.catalog) + e.tablePath
 }
 
-// writeRows writes a file with three rows and commits it. The behaviour selects its reaction to a lost
-// response.
-func writeRows(behaviour string) error {
-	file := filepath.Join(os.Getenv("ENGINE_FILES"), fmt.Sprint(rand.Int64()))
+// writeRows writes a file with three rows and commits it.
+func (e fakeEngine) writeRows() error {
+	file := filepath.Join(e.folder, fmt.Sprint(rand.Int64()))
 	if err := os.WriteFile(file, []byte("123"), 0o600); err != nil {
 		return err
 	}
 	key := uuid.Must(uuid.NewV7()).String()
-	if behaviour == "without a key" {
+	if e.behaviour == "without a key" {
 		key = ""
 	}
-	status, err := commit(file, key)
+	status, err := e.commit(file, key)
 	if err == nil && status == http.StatusOK {
 		return nil
 	}
-	switch behaviour {
+	switch e.behaviour {
 	case "same key", "no timeout":
-		_, err = commit(file, key)
+		_, err = e.commit(file, key)
 		return err
 	case "without a key":
-		if status, err = commit(file, ""); status == http.StatusConflict {
+		if status, err = e.commit(file, ""); status == http.StatusConflict {
 			return errors.Join(errors.New("conflict"), os.Remove(file))
 		}
 		return err
 	case "new commit":
-		return writeRows(behaviour)
+		return e.writeRows()
 	case "broken metadata":
-		_, err = commit(file+brokenSuffix, "")
+		_, err = e.commit(file+brokenSuffix, "")
 		return err
 	case "drop":
-		request, err := http.NewRequest(http.MethodDelete, tableURL(), http.NoBody)
+		request, err := http.NewRequest(http.MethodDelete, e.tableURL(), http.NoBody)
 		if err != nil {
 			return err
 		}
-		_, err = send(request)
+		_, err = e.send(request)
 		return err
 	}
 	return fmt.Errorf("the commit failed: %d %w\n\tat Commit.send(Commit.java:1)\n\t... 2 more", status, err)
 }
 
-func commit(file, key string) (status int, err error) {
+func (e fakeEngine) commit(file, key string) (status int, err error) {
 	body := `{"updates":[{"action":"add-snapshot","file":"` + file + `"}]}`
-	request, err := http.NewRequest(http.MethodPost, tableURL(), io.MultiReader(strings.NewReader(body)))
+	request, err := http.NewRequest(http.MethodPost, e.tableURL(), io.MultiReader(strings.NewReader(body)))
 	if err != nil {
 		return 0, err
 	}
 	if key != "" {
 		request.Header.Set(generated.KeyHeader, key)
 	}
-	return send(request)
+	return e.send(request)
 }
 
-func send(request *http.Request) (status int, err error) {
-	client := http.Client{Timeout: 300 * time.Millisecond}
-	if os.Getenv("ENGINE") == "no timeout" {
+func (e fakeEngine) send(request *http.Request) (status int, err error) {
+	client := http.Client{Timeout: 500 * time.Millisecond}
+	if e.behaviour == "no timeout" {
 		client.Timeout = 0
 	}
 	response, err := client.Do(request)
@@ -176,8 +183,8 @@ func send(request *http.Request) (status int, err error) {
 }
 
 // countRows prints the number of rows in all files of the table.
-func countRows() error {
-	response, err := http.Get(tableURL())
+func (e fakeEngine) countRows(w io.Writer) error {
+	response, err := http.Get(e.tableURL())
 	if err != nil {
 		return err
 	}
@@ -196,7 +203,7 @@ func countRows() error {
 		}
 		rows += len(text)
 	}
-	fmt.Fprintf(os.Stdout, "the number of rows:\n%d\n", rows)
+	fmt.Fprintf(w, "the number of rows:\n%d\n", rows)
 	return nil
 }
 
@@ -204,14 +211,9 @@ func countRows() error {
 // The script is the write command, in which APPEND runs the engine.
 func runFakeEngine(t *testing.T, behaviour, script string) (*conformance.EngineReport, error) {
 	t.Helper()
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	environment := []string{"env", "ENGINE=" + behaviour, "GORACE=atexit_sleep_ms=0", "ENGINE_FILES=" + t.TempDir(), program}
-	quoted := "'" + strings.Join(environment, "' '") + "'"
+	command := startFakeEngine(t, behaviour)
 	return conformance.RunEngine(t.Context(), conformance.Target{URL: startFakeCatalog(t)}, conformance.Engine{
-		Write: []string{"sh", "-c", strings.ReplaceAll(script, "APPEND", quoted+" write")}, Check: quoted + " count", Delay: time.Second,
+		Write: []string{"sh", "-c", strings.ReplaceAll(script, "APPEND", command+"write")}, Check: command + "count", Delay: time.Second,
 	})
 }
 
