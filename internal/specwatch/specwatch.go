@@ -10,6 +10,7 @@ package specwatch
 
 import (
 	"bytes"
+	"compress/gzip"
 	"io"
 	"log/slog"
 	"net/http"
@@ -89,8 +90,24 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return response, nil
 	}
 	response.Body = io.NopCloser(bytes.NewReader(x.responseBody))
+	if x.header.Get("Content-Encoding") == "gzip" {
+		x.responseBody = decompress(x.responseBody)
+	}
 	t.report(x)
 	return response, nil
+}
+
+// decompress returns the content of a gzip body. It returns nil for a damaged body, which then counts as invalid JSON.
+func decompress(body []byte) []byte {
+	reader, err := gzip.NewReader(bytes.NewReader(body))
+	if err != nil {
+		return nil
+	}
+	content, err := io.ReadAll(io.LimitReader(reader, maxBodySize+1))
+	if err != nil {
+		return nil
+	}
+	return content
 }
 
 // report reports the violations of an exchange. The messages contain no values from headers,

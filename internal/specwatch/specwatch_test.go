@@ -1,6 +1,7 @@
 package specwatch
 
 import (
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -183,5 +184,27 @@ func TestProxyAfterDisconnect(t *testing.T) {
 			t.Errorf("%s: the client got the error %v", name, err)
 		}
 		server.Close()
+	}
+}
+
+func TestCompressedResponse(t *testing.T) {
+	t.Parallel()
+	const body = `{"defaults":{}}`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Content-Encoding", "gzip")
+		compressed := gzip.NewWriter(w)
+		defer compressed.Close()
+		_, _ = io.WriteString(compressed, body)
+	}))
+	defer server.Close()
+	fake := &fakeTest{TB: t}
+	response, err := server.Client().Get(Proxy(fake, server.URL) + "/v1/config")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if text, err := io.ReadAll(response.Body); err != nil || string(text) != body || !strings.Contains(fmt.Sprint(fake.errors), "/overrides") {
+		t.Errorf("the client got %q, %v; reported: %q", text, err, fake.errors)
 	}
 }
