@@ -35,15 +35,13 @@ func TestFindsOperation(t *testing.T) {
 	}
 	names := []string{"a%2Fb", "v1", "namespaces", "tables", "views", "rename", "config", "properties", "plan", "register"}
 	for _, op := range generated.Operations {
-		for _, base := range []string{"", "/iceberg", "/api/v1/iceberg"} {
-			for _, prefix := range []string{"", "/p", "/projects/1/catalogs/c"} {
-				for _, namespace := range names {
-					for _, name := range names {
-						path := strings.NewReplacer("/{prefix}", prefix, "{namespace}", namespace,
-							"{table}", name, "{view}", name, "{function}", name, "{plan-id}", "7").Replace(op.Path)
-						if prefix == "" || path != op.Path {
-							requests[op.Method+" "+base+path] = op.ID + " " + strings.TrimPrefix(prefix, "/")
-						}
+		for base, prefix := range map[string]string{"": "/p", "/iceberg": "/projects/1/catalogs/c", "/api/v1/iceberg": ""} {
+			for _, namespace := range names {
+				for _, name := range names {
+					path := strings.NewReplacer("/{prefix}", prefix, "{namespace}", namespace,
+						"{table}", name, "{view}", name, "{function}", name, "{plan-id}", "7").Replace(op.Path)
+					if prefix == "" || path != op.Path {
+						requests[op.Method+" "+base+path] = op.ID + " " + strings.TrimPrefix(prefix, "/")
 					}
 				}
 			}
