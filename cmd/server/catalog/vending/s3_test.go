@@ -31,7 +31,7 @@ func (s *recordingSTS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.FormValue("ExternalId") == "wrong" {
-		http.Error(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>private</Message></Error></ErrorResponse>", 403)
+		http.Error(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>private</Message></Error></ErrorResponse>", http.StatusForbidden)
 		return
 	}
 	s.requests = append(s.requests, r.Form)
