@@ -1,6 +1,9 @@
 package commitcheck
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // State says whether a commit was applied.
 type State int
@@ -36,6 +39,9 @@ type Result struct {
 	// Superseded is true if the state is [NotApplied] and cannot change, because another snapshot has
 	// the sequence number of the commit's snapshot.
 	Superseded bool
+	// Partial is true if the table has a part of the commit, but lacks one of its snapshots. An earlier
+	// commit with fewer updates can cause this. The state is then [Unknown], and KeepFiles is true.
+	Partial bool
 }
 
 // Check calls [Parse] and [Commit.Check].
@@ -71,6 +77,9 @@ func (c *Commit) Check(metadata []byte) (Result, error) {
 	case c.creates && c.assignedUUID != "" && !strings.EqualFold(c.assignedUUID, t.UUID):
 		return Result{KeepFiles: isMentioned}, nil
 	case c.creates && c.assignedUUID != "", isMentioned:
+		if slices.ContainsFunc(c.snapshots, t.neverHad) {
+			return Result{KeepFiles: true, Partial: true}, nil
+		}
 		return Result{State: Applied, KeepFiles: true}, nil
 	case c.creates, c.assertedUUID != "" && !strings.EqualFold(c.assertedUUID, t.UUID):
 		return Result{}, nil // the commit's table may have another name now
@@ -84,16 +93,9 @@ func (c *Commit) checkAbsent(t *table) Result {
 	isSameTable, isAbsent, isSuperseded := c.assertedUUID != "", false, false
 	for _, added := range c.snapshots {
 		isSameTable = isSameTable || added.hasParent() && t.mentions(*added.Parent)
-		switch {
-		case added.Sequence <= 0:
-			isAbsent = isAbsent || t.hasAllSnapshotsSince(added)
-		case added.Sequence > t.lastSequence():
-			isAbsent = true
-		case t.hasSequence(added.Sequence):
-			isAbsent = true
-			// Iceberg accepts a used sequence number from a snapshot without a parent.
-			isSuperseded = isSuperseded || added.hasParent()
-		}
+		isAbsent = isAbsent || t.neverHad(added)
+		// Iceberg accepts a used sequence number from a snapshot without a parent.
+		isSuperseded = isSuperseded || added.Sequence > 0 && added.hasParent() && t.hasSequence(added.Sequence)
 	}
 	switch {
 	case !isAbsent:
@@ -102,4 +104,15 @@ func (c *Commit) checkAbsent(t *table) Result {
 		return Result{}
 	}
 	return Result{State: NotApplied, Superseded: isSuperseded}
+}
+
+// neverHad reports whether a snapshot is absent, and cannot have expired.
+func (t *table) neverHad(added snapshot) bool {
+	switch {
+	case t.mentions(*added.ID):
+		return false
+	case added.Sequence <= 0:
+		return t.hasAllSnapshotsSince(added)
+	}
+	return added.Sequence > t.lastSequence() || t.hasSequence(added.Sequence)
 }

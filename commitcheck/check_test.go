@@ -75,6 +75,26 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+// A client that continues a transaction after an unknown outcome sends its first snapshot again.
+func TestPartOfCommitIsNotApplied(t *testing.T) {
+	for _, step := range []int64{0, 1} { // format version 1 has no sequence numbers
+		first := snapshot(10, -1, step)
+		addFirst := `"updates":[{"action":"add-snapshot","snapshot":` + first + `},`
+		both, createWithRows := replace(appendCommit(20, 10, 2*step), `"updates":[`, addFirst), replace(create, `"updates":[`, addFirst)
+		for input, want := range map[[2]string]commitcheck.State{
+			{both, table(step, first)}:                                commitcheck.Unknown,
+			{both, table(2*step, first, snapshot(21, 10, 2*step))}:    commitcheck.Unknown,
+			{both, table(3*step, snapshot(30, 20, 3*step))}:           commitcheck.Applied,
+			{createWithRows, table(0)}:                                commitcheck.Unknown,
+			{createWithRows, table(3*step, snapshot(30, 20, 3*step))}: commitcheck.Applied,
+		} {
+			if got, err := commitcheck.Check([]byte(input[0]), []byte(input[1])); err != nil || got.State != want || !got.KeepFiles {
+				t.Errorf("%s: got %+v, %v, want %v", input, got, err, want)
+			}
+		}
+	}
+}
+
 func TestInvalidInput(t *testing.T) {
 	for _, c := range [][3]string{
 		{`[`, table(0), "invalid commit"},
