@@ -56,7 +56,8 @@ var errSentBefore = errors.New("the same commit was sent before")
 // resolve returns the response of the catalog, or a response that the tables prove.
 func (c *commitLoop) resolve() (*http.Response, error) {
 	// Engines repeat a commit after a timeout or a 5xx. Only their own key protects such a request.
-	if c.sent.add(c.digest) {
+	isRepeated := c.sent.add(c.digest)
+	if isRepeated {
 		if c.mayHaveApplied = true; !c.keyed || !c.hasCallersKey {
 			return c.lookUntilProven(errSentBefore)
 		}
@@ -75,21 +76,32 @@ func (c *commitLoop) resolve() (*http.Response, error) {
 			return c.respond(found), nil
 		}
 		// Some servers with keys refuse a retry while the first attempt still runs.
-		if c.mayHaveApplied && !isReplayed(response) && (lookErr != nil || !found.Superseded) {
-			defer response.Body.Close()
-			text, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorSize))
-			return c.lookUntilProven(newStatusError(response, text))
+		if found.Partial || c.mayHaveApplied && !isReplayed(response) && (lookErr != nil || !found.Superseded) {
+			return c.lookUntilProven(closeAsError(response))
 		}
 	}
-	c.sent.removeIfSingle(c.digest)
-	return response, err
+	if c.sent.removeIfSingle(c.digest) || isRepeated {
+		return response, err
+	}
+	// The caller has repeated the commit meanwhile, and that request may have applied it.
+	if err == nil {
+		err = closeAsError(response)
+	}
+	return c.lookUntilProven(err)
+}
+
+// closeAsError closes a refusal, and returns it as an error.
+func closeAsError(response *http.Response) error {
+	defer response.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorSize))
+	return newStatusError(response, text)
 }
 
 // lookUntilProven resolves a commit that may have been applied, or may still be applied. cause is the
 // reason why its outcome is unknown.
 func (c *commitLoop) lookUntilProven(cause error) (*http.Response, error) {
 	ctx := c.request.Context()
-	c.unprotected = true
+	c.unprotected, c.mayHaveApplied = true, true
 	maySend := c.lookup.isSafeToRepeat && (!c.keyed || c.attempts == 0) // retries with a key are used up
 	for n := 1; ; n++ {
 		found, err := c.lookup.look(ctx)

@@ -93,20 +93,26 @@ type finding struct {
 }
 
 // look loads the tables. The state is unknown unless all of them agree, because some catalogs
-// apply a transaction table by table.
+// apply a transaction table by table. The result is then Partial if any table has its change.
 func (l *commitLookup) look(ctx context.Context) (finding, error) {
-	var found finding
+	var found, unknown finding
+	agree := true
 	for i, change := range l.changes {
 		table, err := l.loadTable(ctx, change.tableURL)
 		if err != nil {
-			return finding{}, fmt.Errorf("loading the table: %w", err)
+			return unknown, fmt.Errorf("loading the table: %w", err)
 		}
 		result, err := change.commit.Check(table.Metadata)
-		if err != nil || i > 0 && result.State != found.State {
-			return finding{}, err
+		if err != nil {
+			return unknown, err
 		}
+		unknown.Partial = unknown.Partial || result.Partial || result.State == commitcheck.Applied
+		agree = agree && (i == 0 || result.State == found.State && result.Partial == found.Partial)
 		result.Superseded = result.Superseded || found.Superseded
 		found = finding{result, table}
+	}
+	if !agree {
+		return unknown, nil
 	}
 	return found, nil
 }

@@ -58,8 +58,7 @@ func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) 
 		cached, ok = t.servers.Load(m.server)
 	}
 	if ok {
-		config := cached.(catalogConfig)
-		return config, config.err
+		return cached.(catalogConfig), nil
 	}
 	request, err := newRead(r.Context(), r, m.op, m.server+configPath)
 	if err != nil {
@@ -80,7 +79,7 @@ func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) 
 	}
 	config := parseConfig(text)
 	t.storeConfig(m.server, config)
-	return config, config.err
+	return config, nil
 }
 
 func (t *Transport) storeConfig(server string, config catalogConfig) {

@@ -26,14 +26,16 @@ func (s *recentSet) add(text string) bool {
 	return count > 0
 }
 
-// removeIfSingle removes a text that was added only once.
-func (s *recentSet) removeIfSingle(text string) {
+// removeIfSingle removes a text that was added only once. It returns false if the text stays.
+func (s *recentSet) removeIfSingle(text string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.newer[text]+s.older[text] == 1 {
-		delete(s.newer, text)
-		delete(s.older, text)
+	if s.newer[text]+s.older[text] > 1 {
+		return false
 	}
+	delete(s.newer, text)
+	delete(s.older, text)
+	return true
 }
 
 func (s *recentSet) has(text string) bool {

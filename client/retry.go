@@ -56,10 +56,9 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 		if created.Before(now) {
 			l.expires = created.Add(lifetime)
 		}
-		isResend := t.unknownKeys.has(l.key)
-		l.unprotected = isResend && !now.Before(l.expires)
 		// A key that is older than the Transport may be from an earlier process.
-		l.mayHaveApplied = isResend || l.keyed && created.UnixMilli() < t.created.UnixMilli()
+		l.mayHaveApplied = t.unknownKeys.has(l.key) || l.keyed && created.UnixMilli() < t.created.UnixMilli()
+		l.unprotected = l.mayHaveApplied && !now.Before(l.expires)
 	}
 	return l
 }

@@ -54,7 +54,10 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	var config catalogConfig
 	if m.op.Idempotent {
 		var err error
-		if config, err = t.loadConfig(r, m); err != nil {
+		if config, err = t.loadConfig(r, m); err == nil && !t.options.DisableKeys {
+			err = config.err
+		}
+		if err != nil {
 			closeBody(r)
 			return nil, t.newRetryLoop(r, m.op, 0).newError(0, nil, err)
 		}
@@ -82,7 +85,7 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 		}
 	}
 	response, err := send()
-	if err != nil && l.mayHaveApplied && l.key != "" {
+	if l.mayHaveApplied && (err != nil || isTemporary(response.StatusCode)) && l.key != "" {
 		t.unknownKeys.add(l.key)
 	}
 	return response, err

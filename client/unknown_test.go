@@ -82,19 +82,34 @@ func TestResentKeyStaysUnknown(t *testing.T) {
 		"ingress":                {htmlPage(404), 0, false},
 		"expired key":            {icebergError(409, "AlreadyExistsException"), time.Hour, false},
 		"token in a new process": {icebergError(401, "NotAuthorizedException"), 0, true},
+		"expired, new process":   {icebergError(409, "AlreadyExistsException"), time.Hour, true},
 	} {
 		transport := newTransport(t, reply{err: io.EOF})
 		_, _, err := transport.createNamespace(t)
 		first, _ := errors.AsType[*client.Error](err)
+		transport.clock.advance(c.after)
 		if clock := transport.clock; c.newTransport {
 			transport = newTransportWith(t, func(o *client.Options) { o.Clock = clock })
 		}
-		transport.clock.advance(c.after)
 		transport.network.replies = []reply{c.reply}
 		resend := newPost(t, namespaces)
 		resend.Header.Set(generated.KeyHeader, first.Key)
 		if status, _, err := transport.send(t, resend); !client.IsStateUnknown(err) {
 			t.Errorf("%s: %d, %v", name, status, err)
+		}
+	}
+}
+
+// The server ignores the key, so the request that got the 500 may be the reason for the 409.
+func TestResentKeyAfterCatalogFailure(t *testing.T) {
+	t.Parallel()
+	transport := newTransport(t, icebergError(500, "CommitStateUnknownException"), icebergError(409, "AlreadyExistsException"))
+	transport.network.configs = []reply{{status: 200, body: "{}"}}
+	for _, want := range []int{500, 0} {
+		r := newPost(t, namespaces)
+		r.Header.Set(generated.KeyHeader, "k")
+		if status, _, err := transport.send(t, r); status != want || client.IsStateUnknown(err) != (want == 0) {
+			t.Errorf("got %d, %v, want %d", status, err, want)
 		}
 	}
 }

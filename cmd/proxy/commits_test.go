@@ -2,9 +2,11 @@ package main
 
 import (
 	"cmp"
+	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -154,5 +156,56 @@ func TestTransactionWithPrefixAndSeparator(t *testing.T) {
 		if _, read := catalog.requests(); got.status != status || read[0] != "/api"+prefix+"/namespaces/a.b%20c/tables/t%2F%2B" {
 			t.Errorf("%v after loading %v", got, read)
 		}
+	}
+}
+
+// A 200 would lose the rest of the commit, and a 4xx would delete the files of its applied part.
+func TestRefusalOfPartlyAppliedCommit(t *testing.T) {
+	t.Parallel()
+	twoAppends := strings.Replace(secondAppend, `"updates":[`, `"updates":[{"action":"add-snapshot","snapshot":`+snapshot(10, "null")+`},`, 1)
+	twoTables := `{"table-changes":[` + secondAppend + "," + secondAppend + "]}"
+	for _, c := range []struct {
+		path, commit string
+		loads        []reply
+	}{
+		{tablePath, twoAppends, []reply{before}},
+		{"/v1/transactions/commit", twoTables, []reply{applied, overtaken, applied, overtaken}},
+		{"/v1/transactions/commit", twoTables, []reply{applied, failure(404)}},
+	} {
+		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{failure(409)}, loads: c.loads}
+		if got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--attempts=1")+c.path, c.commit); !isStateUnknown(got) {
+			t.Errorf("%s with the tables %v: got %v", c.path, c.loads, got)
+		}
+	}
+}
+
+// The engine's repetition overtakes the first request, which the catalog then refuses.
+func TestRepetitionOvertakesCommit(t *testing.T) {
+	t.Parallel()
+	for _, refusal := range []reply{failure(409), failure(401)} {
+		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied, refusal}, loads: []reply{before, failure(503), applied}}
+		var proxyURL atomic.Pointer[string]
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				if url := proxyURL.Swap(nil); url != nil {
+					send(t, "POST", *url+tablePath, secondAppend)
+				}
+			}
+			catalog.ServeHTTP(w, r)
+		}))
+		t.Cleanup(server.Close)
+		url := startProxy(t, server.URL+"/api")
+		proxyURL.Store(&url)
+		if got, _ := send(t, "POST", url+tablePath, secondAppend); got != applied {
+			t.Errorf("got %v", got)
+		}
+	}
+}
+
+func TestNoKeysIgnoresInvalidLifetime(t *testing.T) {
+	t.Parallel()
+	catalog := &scriptedCatalog{config: reply{200, `{"idempotency-key-lifetime":1800}`}, mutations: []reply{applied}}
+	if got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--no-keys")+tablePath, secondAppend); got != applied {
+		t.Errorf("got %v", got)
 	}
 }
