@@ -71,7 +71,15 @@ func invalid(name, problem string) error {
 	return fmt.Errorf("%s of the PostgreSQL DSN or environment %s", name, problem)
 }
 
+// otherDSN matches the credentials of a URL, and the pairs of a DSN with semicolons.
+var otherDSN = regexp.MustCompile(`:.*@|;.*=`)
+
 func checkParameters(p parameters) error {
+	for _, name := range []string{"host", "hostaddr", "dbname"} { // the errors of a connection show them
+		if otherDSN.MatchString(p[name]) {
+			return invalid(name, "looks like a whole DSN; separate keywords with spaces, or use only a URL")
+		}
+	}
 	for name, value := range p {
 		// After "user= password=x", errors would show the password as the name of the user.
 		if !strings.HasSuffix(name, "password") && strings.Contains(strings.ToLower(value), "password=") {

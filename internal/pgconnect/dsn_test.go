@@ -152,6 +152,9 @@ func TestInvalidDSNs(t *testing.T) {
 		"postgres://h?target_session_attrs=s3cret": "target_session_attrs",
 		"postgres://h?sslcrl=s3cret":               "sslcrl",
 		"postgres://h?channel_binding=require":     "Options.Pgx",
+		"dbname=postgres://u:s3cret@h/c":           "dbname",
+		"host=u:s3cret@h":                          "host",
+		"host=h;uid=u;pwd=s3cret":                  "host",
 		"host=h port=s3cret":                       "port",
 		"host=h user= password=s3cret":             "user",
 		"host=h password=a s3cret":                 "quotes",
@@ -159,6 +162,17 @@ func TestInvalidDSNs(t *testing.T) {
 	} {
 		_, err := pgconnect.NewConnector(dsn, pgconnect.Options{})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("%s: %v", dsn, err)
+		}
+	}
+}
+
+func TestUnusualValidDSNs(t *testing.T) {
+	for _, dsn := range []string{
+		"postgres://a,b/c", "postgres://a:5433,b/c", "postgres://[::1],b:/c", "postgres://u%40tenant:p@h/c",
+		"postgres://h/c?application_name=job:1@node", "host=/cloudsql/project:region:db user=u@project.iam password=a:b@c",
+	} {
+		if _, err := pgconnect.NewConnector(dsn, pgconnect.Options{}); err != nil {
 			t.Errorf("%s: %v", dsn, err)
 		}
 	}
