@@ -57,6 +57,7 @@ type Config struct {
 	// ReadOnly has the operations that accept a key although they only read, such as
 	// planTableScan. Their handlers run outside of the transaction that stores the outcome.
 	// Their keys may be UUIDs of any version, because DuckDB sends version 4 for scans.
+	// The list may also have a POST without keys. It gets no transaction, so it can stream its response.
 	ReadOnly []*Operation
 	// RequireKey has operations that need a key although the spec makes it optional. A request
 	// without a key gets a 400.
@@ -220,7 +221,7 @@ func (cfg *Config) validate(s store.Store) error {
 			if op == nil {
 				return fmt.Errorf("runtime: Config.%s[%d] is nil", list.field, i)
 			}
-			if !op.Idempotent {
+			if !op.Idempotent && (list.field != "ReadOnly" || !op.isMutation()) {
 				return fmt.Errorf("runtime: Config.%s has the operation %q, which accepts no idempotency key", list.field, op.ID)
 			}
 		}

@@ -18,7 +18,9 @@ func (x *exchange) runWithoutKey() error {
 		}
 		return x.handler(x.w, x.r)
 	}
-	if _, err := x.state.readBody(x.r); err != nil {
+	if !op.Idempotent && !x.state.wrapped && !x.state.bodyRead && x.r.Body != nil {
+		x.handler = withRepeatableBody(x.handler, x.r.Body, x.state.maxBody)
+	} else if _, err := x.state.readBody(x.r); err != nil {
 		return err
 	}
 	if op.Idempotent {
@@ -26,7 +28,7 @@ func (x *exchange) runWithoutKey() error {
 		ctx, cancel = x.detachedContext(g.cfg.ExecutionTimeout)
 		defer cancel()
 	}
-	if g.exclusive == nil {
+	if g.exclusive == nil || ctx.Value(transactionKey{}) != nil {
 		return x.handler(x.w, x.requestWithContext(ctx))
 	}
 	return x.runInTransaction(ctx)
@@ -38,7 +40,7 @@ func (x *exchange) runInTransaction(ctx context.Context) error {
 	start := time.Now()
 	err := storeFailure(x.g.exclusive.RunInTransaction(ctx, func(ctx context.Context) error {
 		x.logUnsentError(a)
-		a = x.runHandler(ctx, x.handler)
+		a = x.runHandler(markTransaction(ctx), x.handler)
 		// With a key, a redirect is not final and is rolled back.
 		if isSuccess(a.status) || !x.state.op.Idempotent && a.status < http.StatusBadRequest {
 			return nil
@@ -53,4 +55,12 @@ func (x *exchange) runInTransaction(ctx context.Context) error {
 		return transactionError(err)
 	}
 	return x.sendResponse(a)
+}
+
+type transactionKey struct{}
+
+// markTransaction marks a context that has a transaction. If a handler calls another route with it
+// and without a key, that route joins the transaction.
+func markTransaction(ctx context.Context) context.Context {
+	return context.WithValue(ctx, transactionKey{}, true)
 }

@@ -28,7 +28,7 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	holder, err = k.g.transactional.Transact(ctx, k.claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
 		if !k.g.cfg.isReadOnly(k.state.op) {
 			k.logUnsentError(a)
-			a = k.runHandler(txCtx, k.handler)
+			a = k.runHandler(markTransaction(txCtx), k.handler)
 		} else if a == nil {
 			a = k.runHandler(ctx, k.handler)
 		}

@@ -1,0 +1,96 @@
+package sqlstore_test
+
+import (
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+func newTransactionalGuard(t *testing.T, readOnly ...*runtime.Operation) *runtime.Guard {
+	t.Helper()
+	s := open(t, ":memory:")
+	if err := s.Migrate(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	guard, err := runtime.NewGuard(s, runtime.Config{
+		ReadOnly: readOnly, Mode: runtime.ModeTransactional, MaxRequestBody: 8, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return guard
+}
+
+// lockedError is a conflict of SQLite.
+type lockedError struct{}
+
+func (lockedError) Error() string { return "database is locked" }
+func (lockedError) Code() int     { return 5 }
+
+// The handler of an operation without keys reads its body itself, with any size and coding.
+func TestUploadInTransaction(t *testing.T) {
+	t.Parallel()
+	const body = "more than MaxRequestBody"
+	guard, op := newTransactionalGuard(t), &runtime.Operation{ID: "upload", Method: http.MethodPut, Path: "/file"}
+	for conflictAfter, status := range map[int64]int{0: 200, 8: 200, 9: 503} {
+		runs := 0
+		r, w := httptest.NewRequest(op.Method, op.Path, strings.NewReader(body)), httptest.NewRecorder()
+		r.Header.Set("Content-Encoding", "br")
+		guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
+			sqlstore.DB(r.Context(), nil)
+			if runs++; runs == 1 && conflictAfter > 0 {
+				io.CopyN(w, r.Body, conflictAfter)
+				return lockedError{}
+			}
+			_, err := io.Copy(w, r.Body)
+			return err
+		}).ServeHTTP(w, r)
+		if w.Code != status || status == 200 && w.Body.String() != body {
+			t.Errorf("conflict after %d bytes: %d %s", conflictAfter, w.Code, w.Body)
+		}
+	}
+}
+
+func TestHandlerCallsAnotherRoute(t *testing.T) {
+	t.Parallel()
+	guard := newTransactionalGuard(t)
+	op := &runtime.Operation{ID: "create", Method: http.MethodPost, Path: "/things", Idempotent: true, KeyHeader: "Idempotency-Key"}
+	batch := guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
+		outer, err := sqlstore.Tx(r.Context())
+		guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
+			inner, err := sqlstore.Tx(r.Context())
+			if inner == nil || inner != outer {
+				t.Error("the inner handler does not have the transaction of the request")
+			}
+			w.WriteHeader(http.StatusCreated)
+			return err
+		}).ServeHTTP(w, httptest.NewRequestWithContext(r.Context(), op.Method, op.Path, http.NoBody))
+		return err
+	})
+	for _, keys := range [][]string{nil, {uuid.Must(uuid.NewV7()).String()}} {
+		r, w := httptest.NewRequest(op.Method, op.Path, http.NoBody), httptest.NewRecorder()
+		r.Header[op.KeyHeader] = keys
+		if batch.ServeHTTP(w, r); w.Code != http.StatusCreated {
+			t.Errorf("keys %q: %d %s", keys, w.Code, w.Body)
+		}
+	}
+}
+
+func TestReadOnlyPostStreams(t *testing.T) {
+	t.Parallel()
+	op, sent := &runtime.Operation{ID: "watch", Method: http.MethodPost, Path: "/events"}, httptest.NewRecorder()
+	newTransactionalGuard(t, op).Handler(op, op.Path, func(w http.ResponseWriter, _ *http.Request) error {
+		return http.NewResponseController(w).Flush()
+	}).ServeHTTP(sent, httptest.NewRequest(op.Method, op.Path, http.NoBody))
+	if !sent.Flushed {
+		t.Errorf("the response was buffered: %d %s", sent.Code, sent.Body)
+	}
+}
