@@ -25,6 +25,7 @@ var deliberate = []struct {
 	{"From date to timestamp", onlyJavaRefuses, regexp.MustCompile(`Invalid source type (timestamp\w*|date) for transform: (year|month|day|hour)`)},
 	{"Unknown view representations", onlyJavaRefuses, regexp.MustCompile(`unsupported view representation`)},
 	{"Commits without a change", noChange, regexp.MustCompile(`NumberFormatException|: (versions|version-log)\n`)},
+	{"Unknown members", otherResult, regexp.MustCompile(`differs in an unknown member\n`)},
 	{"A missing main", otherResult, regexp.MustCompile(`: refs without main\n`)},
 
 	{"Format version 4", onlyWeRefuse, regexp.MustCompile(`format version: v4`)},

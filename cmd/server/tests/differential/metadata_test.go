@@ -35,8 +35,10 @@ const (
 func TestMetadata(t *testing.T) {
 	java, counts := startJava(t), tally{}
 	for seed := *firstSeed; seed < *firstSeed+*sequences; seed++ {
-		s := &sequence{t: t, java: java, counts: counts, seed: seed, random: random{rand.New(rand.NewPCG(uint64(seed), 0))},
-			noun: "table", engine: &tableEngine{}, canonical: "{}"}
+		s := &sequence{
+			t: t, java: java, counts: counts, seed: seed, random: random{rand.New(rand.NewPCG(uint64(seed), 0))},
+			noun: "table", engine: &tableEngine{}, canonical: "{}",
+		}
 		if seed%5 == 0 {
 			s.noun, s.engine = "view", viewEngine{}
 		}
@@ -139,17 +141,25 @@ func (s *sequence) compareResult(ours, theirs string, javaErr error) {
 		s.counts[fmt.Sprintf("requests accepted by both: %s v%s", s.noun, got["format-version"])]++
 		for _, name := range slices.Sorted(maps.Keys(want)) {
 			if !reflect.DeepEqual(got[name], want[name]) {
-				s.report(otherResult, describeDifference(name, got, want))
+				s.report(otherResult, s.describeDifference(name, got, want))
 			}
 		}
 	}
 	s.stored, s.canonical = ours, canonical
 }
 
-func describeDifference(name string, got, want object) string {
+// unknownMember matches a member that damage has renamed.
+var unknownMember = regexp.MustCompile(`"[A-Z-]{2,}":`)
+
+func (s *sequence) describeDifference(name string, got, want object) string {
 	title := name
 	if name == "refs" && want[name].(object)["main"] == nil && number(want["current-snapshot-id"]) > 0 {
 		title = "refs without main"
+	}
+	for _, list := range []string{"schemas", "partition-specs", "sort-orders", "versions"} {
+		if len(elements(got[list])) > len(elements(want[list])) && unknownMember.MatchString(s.input+encode(decode[object](s.stored)[list])) {
+			title += " with an item that differs in an unknown member"
+		}
 	}
 	return fmt.Sprintf("%s\n got %s\nwant %s", title, encode(got[name]), encode(want[name]))
 }

@@ -23,11 +23,15 @@ var defaults = decode[map[string][]any](`{
 }`)
 
 var (
-	oldTypes = []any{"boolean", "int", "long", "float", "double", "string", "decimal(9,2)", "decimal(38, 0)", "date", "time",
-		"timestamp", "timestamptz", "uuid", "binary", "fixed[2]"}
+	oldTypes = []any{
+		"boolean", "int", "long", "float", "double", "string", "decimal(9,2)", "decimal(38, 0)", "date", "time",
+		"timestamp", "timestamptz", "uuid", "binary", "fixed[2]",
+	}
 	newTypes = []any{"timestamp_ns", "timestamptz_ns", "variant", "unknown", "geometry", "geometry(srid:3857)", "geography(OGC:CRS84, karney)"}
-	oddTypes = []any{"decimal(39,0)", "decimal(2,5)", "decimal( 9 , 2 )", "decimal(9,-1)", "fixed[0]", "fixed[ 3 ]", "fixed[2147483648]",
-		"fixed[2]x", "geometry()", "geography(a,b)", "geography(a)", "timestamp_ns", "integer"}
+	oddTypes = []any{
+		"decimal(39,0)", "decimal(2,5)", "decimal( 9 , 2 )", "decimal(9,-1)", "fixed[0]", "fixed[ 3 ]", "fixed[2147483648]",
+		"fixed[2]x", "geometry()", "geography(a,b)", "geography(a)", "timestamp_ns", "integer",
+	}
 )
 
 // generator makes requests for a table or view. Most of them are valid.

@@ -94,8 +94,10 @@ func (g *generator) setRef(snapshot any) object {
 }
 
 func (g *generator) appendSnapshot() []any {
-	snapshot := object{"snapshot-id": g.Int64(), "timestamp-ms": g.timestamp(), "manifest-list": "list.avro", "schema-id": 0,
-		"summary": object{"operation": g.pick("append", "delete"), "engine": "x"}}
+	snapshot := object{
+		"snapshot-id": g.Int64(), "timestamp-ms": g.timestamp(), "manifest-list": "list.avro", "schema-id": 0,
+		"summary": object{"operation": g.pick("append", "delete"), "engine": "x"},
+	}
 	if len(elements(g.current["snapshots"])) > 0 && !g.oneIn(8) {
 		snapshot["parent-snapshot-id"] = g.snapshotID()
 	}
@@ -130,10 +132,14 @@ func (g *generator) tableUpdates() []any {
 	case choice < 15:
 		return []any{g.commonUpdate()}
 	}
-	statistics := object{"snapshot-id": g.snapshotID(), "statistics-path": "p", "file-size-in-bytes": 9, "file-footer-size-in-bytes": 1,
-		"blob-metadata": []any{object{"type": "t", "snapshot-id": 1, "sequence-number": 1, "fields": []any{1}, "properties": object{"ndv": "1"}}}}
-	key := object{"key-id": g.pick("k", "l"), "encrypted-key-metadata": g.pick("AAAA", "AA==", "AA", "A", "AA\nAA", "-_-_"),
-		"encrypted-by-id": "m", "properties": object{"a": "b"}}
+	statistics := object{
+		"snapshot-id": g.snapshotID(), "statistics-path": "p", "file-size-in-bytes": 9, "file-footer-size-in-bytes": 1,
+		"blob-metadata": []any{object{"type": "t", "snapshot-id": 1, "sequence-number": 1, "fields": []any{1}, "properties": object{"ndv": "1"}}},
+	}
+	key := object{
+		"key-id": g.pick("k", "l"), "encrypted-key-metadata": g.pick("AAAA", "AA==", "AA", "A", "AA\nAA", "-_-_"),
+		"encrypted-by-id": "m", "properties": object{"a": "b"},
+	}
 	return []any{g.pick(
 		update("set-current-schema", "schema-id", g.idIn("schemas", "schema-id")),
 		update("set-default-spec", "spec-id", g.idIn("partition-specs", "spec-id")),
@@ -159,9 +165,11 @@ func (g *generator) viewVersion(schema any) object {
 	query := func(dialect any) any {
 		return object{"type": "sql", "sql": fmt.Sprint("select ", g.IntN(5)), "dialect": dialect}
 	}
-	return object{"version-id": g.mostly(1+g.IntN(5), 0, 100), "timestamp-ms": g.timestamp(), "schema-id": schema,
+	return object{
+		"version-id": g.mostly(1+g.IntN(5), 0, 100), "timestamp-ms": g.timestamp(), "schema-id": schema,
 		"summary": object{"engine": "x"}, "default-catalog": "c", "default-namespace": g.mostly([]any{"n"}, []any{}),
-		"representations": g.mostly([]any{query("spark")}, []any{}, []any{query("trino")}, []any{query("spark"), query(g.pick("Spark", "trino"))})}
+		"representations": g.mostly([]any{query("spark")}, []any{}, []any{query("trino")}, []any{query("spark"), query(g.pick("Spark", "trino"))}),
+	}
 }
 
 func (g *generator) createView() object {

@@ -30,12 +30,19 @@ func TestDefaults(t *testing.T) {
 		return addSchema(withColumns(optionalColumn(3, "c", kind, `,"write-default":`+value)))
 	}
 	for _, c := range []struct{ kind, valid, invalid string }{
-		{"int", `2147483647`, `3000000000`}, {"long", `9007199254740993`, `1.0`}, {"float", `1e3`, `"NaN"`},
-		{"decimal(9,2)", `"1.50"`, `"1.5"`}, {"date", `"+10000-01-01"`, `"infinity"`}, {"date", `"2024-02-29"`, `"2023-02-29"`},
-		{"time", `"10:30"`, `"24:00:00"`}, {"timestamp", `"2024-01-15T10:30:00"`, `"2024-01-15 10:30:00"`},
+		{"int", `2147483647`, `3000000000`},
+		{"long", `9007199254740993`, `1.0`},
+		{"float", `1e3`, `"NaN"`},
+		{"decimal(9,2)", `"1.50"`, `"1.5"`},
+		{"date", `"+10000-01-01"`, `"infinity"`},
+		{"date", `"2024-02-29"`, `"2023-02-29"`},
+		{"time", `"10:30"`, `"24:00:00"`},
+		{"timestamp", `"2024-01-15T10:30:00"`, `"2024-01-15 10:30:00"`},
 		{"timestamptz", `"2024-01-15T10:30:00Z"`, `"2024-01-15T10:30:00+02:00"`},
 		{"timestamp_ns", `"2262-01-01T00:00:00"`, `"2263-01-01T00:00:00"`},
-		{"uuid", `"f79c3e09-677c-4bbd-a479-3f349cb785e7"`, `"x"`}, {"binary", `"0aFF"`, `"aGk="`}, {"fixed[2]", `"00ff"`, `"00"`},
+		{"uuid", `"f79c3e09-677c-4bbd-a479-3f349cb785e7"`, `"x"`},
+		{"binary", `"0aFF"`, `"aGk="`},
+		{"fixed[2]", `"00ff"`, `"00"`},
 	} {
 		expect(t, apply(t, base, update(c.kind, c.valid)), c.valid, "schemas", 1, "fields", 1, "write-default")
 		checkRefused(t, base, update(c.kind, c.invalid), fault.Invalid, "Invalid default for c")
