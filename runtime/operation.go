@@ -35,7 +35,8 @@ type Operation struct {
 // Secret is a field of a response body that must not be stored.
 type Secret struct {
 	// Pointer is a JSON pointer (RFC 6901) into the response body. The segment "*" matches
-	// every element of an array and every member of an object.
+	// every element of an array and every member of an object. Before another segment, "**" matches
+	// any number of segments, including none.
 	Pointer string
 	// Entries is true if the field is a map of settings. Then only the settings with a secret name,
 	// such as "token", are removed. Otherwise the whole field is removed.

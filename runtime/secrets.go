@@ -14,7 +14,7 @@ func removeSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()
 	var object map[string]any
-	if decoder.Decode(&object) != nil || object == nil || decoder.More() {
+	if decoder.Decode(&object) != nil || object == nil || len(bytes.TrimSpace(body[decoder.InputOffset():])) > 0 {
 		return nil, false
 	}
 	removed := false
@@ -36,6 +36,10 @@ func removeSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 // null. If entries is true, it removes only the settings in the value that contain a
 // secret.
 func removeSecret(value any, path []string, entries bool) (removed bool) {
+	if path[0] == "**" && len(path) > 1 {
+		removed = removeSecret(value, path[1:], entries)
+		path = append([]string{"*"}, path...)
+	}
 	visit := func(child any, remove func()) {
 		settings, isObject := child.(map[string]any)
 		switch {

@@ -53,6 +53,8 @@ func TestRemoveSecrets(t *testing.T) {
 		{"body is an array", field("/token"), `[{"token":"x"}]`, ``},
 		{"body is a string", field("/token"), `"token x"`, ``},
 		{"invalid JSON", field("/token"), `{"token":"x"`, ``},
+		{"text after the object", field("/token"), `{"raw":{}}},"token":"x"}`, ``},
+		{"field at any depth", field("/a/**/t"), `{"a":{"t":1,"l":[{"b":{"t":2,"u":3}}]},"t":4}`, `{"a":{"l":[{"b":{"u":3}}]},"t":4}`},
 		{"operation without secrets", nil, `["x"]`, `["x"]`},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -184,8 +184,8 @@ components:
 	op := mustBuild(t, source, plan.Options{SecretFields: []string{"PIN"}, StoredFields: []string{"mediaTokens"}}).Operations[0]
 	got := map[string]bool{}
 	for _, s := range op.Secrets {
-		if strings.HasPrefix(s.Pointer, "/again") {
-			continue // to a bounded depth
+		if strings.HasPrefix(s.Pointer, "/again") || strings.Contains(s.Pointer, "/**/") {
+			continue // see TestSecretsInRecursiveSchema
 		}
 		got[s.Pointer] = s.Entries
 	}

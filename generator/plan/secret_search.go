@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// maxDepth is the depth to which a schema that contains itself is searched.
+	// maxDepth is the depth to which a schema that contains itself gets exact pointers. Below it, secrets are found by their names.
 	maxDepth = 8
 	// maxVisits limits the search in an operation, because schemas can contain each other in very many ways.
 	maxVisits = 20_000
@@ -72,7 +72,12 @@ func (x *secretIndex) search(schemas []*document.Node, level, budget int) (found
 // the response body. outer has the schemas that lead to it.
 func (s *secretSearch) visit(at document.Pointer, schema *document.Node, outer []*document.Node) {
 	depth, visited := s.depths[secretPart{at, schema}]
-	if visited && depth <= len(outer) || s.level == 0 && len(outer) > maxDepth && slices.Contains(outer, schema) {
+	if visited && depth <= len(outer) {
+		return
+	}
+	if s.level == 0 && len(outer) > maxDepth && slices.Contains(outer, schema) {
+		// One pointer covers all values at this depth, because there can be very many ways to them.
+		s.addAtAnyDepth(document.Pointer(strings.Repeat("/*", strings.Count(string(at), "/"))+"/**"), schema)
 		return
 	}
 	if s.budget--; s.budget < 0 {
@@ -83,14 +88,31 @@ func (s *secretSearch) visit(at document.Pointer, schema *document.Node, outer [
 		s.found = append(s.found, Secret{Pointer: string(at)})
 		return
 	}
+	s.addProperties(at, schema)
+	outer = append(outer, schema)
+	for _, part := range s.partsWithSecrets(schema) {
+		s.visit(at+part.at, part.schema, outer)
+	}
+}
+
+// addProperties adds the secret properties that a schema declares itself.
+func (s *secretSearch) addProperties(at document.Pointer, schema *document.Node) {
 	for name, property := range schema.Get("properties").Members() {
 		if s.isSecretName(name) {
 			s.found = append(s.found, s.secretsOf(at.To(name), property)...)
 		}
 	}
-	outer = append(outer, schema)
+}
+
+// addAtAnyDepth adds the secret properties of a schema, and of all schemas within it. at ends with "**".
+func (s *secretSearch) addAtAnyDepth(at document.Pointer, schema *document.Node) {
+	if _, visited := s.depths[secretPart{at, schema}]; visited {
+		return
+	}
+	s.depths[secretPart{at, schema}] = 0
+	s.addProperties(at, schema)
 	for _, part := range s.partsWithSecrets(schema) {
-		s.visit(at+part.at, part.schema, outer)
+		s.addAtAnyDepth(at, part.schema)
 	}
 }
 

@@ -103,3 +103,20 @@ func TestSecretsInUnusualSchemas(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretsInRecursiveSchema(t *testing.T) {
+	t.Parallel()
+	got := mustBuild(t, head+`paths:
+  /a: {get: {operationId: a, responses: {"200": {description: d, content: {application/json: {schema: {$ref: "#/components/schemas/A"}}}}}}}
+components:
+  schemas:
+    A: {properties: {token: {type: string}, next: {$ref: "#/components/schemas/A"}}}
+`, plan.Options{}).Operations[0].Secrets
+	want := []plan.Secret{{Pointer: strings.Repeat("/*", 9) + "/**/token"}}
+	for depth := 8; depth >= 0; depth-- {
+		want = append(want, plan.Secret{Pointer: strings.Repeat("/next", depth) + "/token"})
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
