@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // Routes returns the routes for generated code that has no handlers. api is the generated struct,
@@ -66,8 +67,14 @@ func adaptFunction(op *runtime.Operation, function reflect.Value, mediaTypes []s
 		if len(results) == 1 {
 			return RespondEmpty(w, r)
 		}
-		return Respond(w, r, op, results[0].Interface(), mediaTypes...)
+		return respond(w, r, op, results[0].Interface(), mediaTypes, marshalChecked)
 	}
+}
+
+// marshalChecked checks and compacts the raw JSON in a result, because the callers of Routes may rely on that.
+func marshalChecked(result any) ([][]byte, error) {
+	text, err := jsoncodec.Marshal(result)
+	return [][]byte{append(text, '\n')}, err
 }
 
 // readTaggedInput fills an input struct. Each field that is not a parameter is a body, with the optional

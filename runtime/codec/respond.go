@@ -19,6 +19,13 @@ import (
 // text/plain, a string is sent without encoding. A []byte gets the first media type that is neither
 // JSON nor text/plain.
 func Respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, mediaTypes ...string) error {
+	return respond(w, r, op, result, mediaTypes, jsoncodec.MarshalBody)
+}
+
+// jsonEncoder returns the parts of the JSON body for a result.
+type jsonEncoder func(result any) ([][]byte, error)
+
+func respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, mediaTypes []string, toJSON jsonEncoder) error {
 	status := runtime.ResponseStatus(r.Context())
 	if isNil(result) && status == op.Status {
 		return fmt.Errorf("the function for %s returned neither a response nor an error", op.ID)
@@ -26,7 +33,7 @@ func Respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, resu
 	if isNil(result) || status == http.StatusNoContent || status == http.StatusNotModified {
 		return RespondEmpty(w, r)
 	}
-	mediaType, encode := resultEncoder(result, mediaTypes)
+	mediaType, encode := resultEncoder(result, mediaTypes, toJSON)
 	if runtime.DeferBodyParts(w, r, encode) {
 		runtime.WriteResponse(w, r, mediaType, nil)
 		return nil
@@ -67,7 +74,7 @@ func isNil(result any) bool {
 
 // resultEncoder returns the media type of the response to a result, and the function that returns the
 // parts of its body.
-func resultEncoder(result any, declared []string) (mediaType string, encode func() ([][]byte, error)) {
+func resultEncoder(result any, declared []string, toJSON jsonEncoder) (mediaType string, encode func() ([][]byte, error)) {
 	find := func(matches func(string) bool) string {
 		for _, mediaType := range declared {
 			if base, _, _ := strings.Cut(mediaType, ";"); matches(base) {
@@ -80,9 +87,9 @@ func resultEncoder(result any, declared []string) (mediaType string, encode func
 	isJSON := func(t string) bool { return strings.HasSuffix(t, "/json") || strings.HasSuffix(t, "+json") }
 	switch value := result.(type) {
 	case *[]byte:
-		return resultEncoder(*value, declared)
+		return resultEncoder(*value, declared, toJSON)
 	case *string:
-		return resultEncoder(*value, declared)
+		return resultEncoder(*value, declared, toJSON)
 	case []byte:
 		mediaType = find(func(t string) bool { return !isText(t) && !isJSON(t) })
 		if mediaType == "" {
@@ -97,5 +104,5 @@ func resultEncoder(result any, declared []string) (mediaType string, encode func
 			return mediaType, func() ([][]byte, error) { return [][]byte{[]byte(value)}, nil }
 		}
 	}
-	return cmp.Or(find(isJSON), jsonType), func() ([][]byte, error) { return jsoncodec.MarshalBody(result) }
+	return cmp.Or(find(isJSON), jsonType), func() ([][]byte, error) { return toJSON(result) }
 }

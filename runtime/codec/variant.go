@@ -1,12 +1,14 @@
 package codec
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 
 	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // ErrOtherVariant is the error of a union's As method if the union has another variant.
@@ -33,11 +35,26 @@ func As[T any](union []byte, descriptions ...Variant) (value T, err error) {
 			break
 		}
 	}
-	if mismatch != nil {
+	if mismatch != nil && !isUntagged[T](union, descriptions) {
 		return value, fmt.Errorf("%w than %T: %w", ErrOtherVariant, value, mismatch)
 	}
 	err = Unmarshal(union, &value)
 	return value, err
+}
+
+// isUntagged reports whether a union was set to a T with an empty tag. An empty tag names no variant, so the text must be
+// exactly that of a T.
+func isUntagged[T any](union []byte, descriptions []Variant) bool {
+	hasEmptyTag := func(v Variant) bool {
+		r := jsonread.New(union)
+		return v.Tag != "" && r.Find(v.Tag) && r.Peek() == '"' && len(r.Text()) == 0
+	}
+	var value T
+	if !slices.ContainsFunc(descriptions, hasEmptyTag) || Unmarshal(union, &value) != nil {
+		return false
+	}
+	text, err := jsoncodec.Marshal(value)
+	return err == nil && bytes.Equal(text, union)
 }
 
 // Visit decodes a variant and passes it to the method of a visitor.
