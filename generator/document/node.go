@@ -262,3 +262,12 @@ func appendJSONString(out []byte, text string) []byte {
 	_ = encoder.Encode(text) // cannot fail for a string
 	return append(out, bytes.TrimSuffix(quoted.Bytes(), []byte("\n"))...)
 }
+
+// errorMark is the extension that marks a default response as an error.
+const errorMark = "x-onceberg-error"
+
+// MarkErrorResponse records that a default response describes errors, and not the result of its operation.
+func (n *Node) MarkErrorResponse() { n.Set(errorMark, NewBool(true)) }
+
+// IsErrorResponse reports whether MarkErrorResponse has marked the response.
+func (n *Node) IsErrorResponse() bool { return n.Get(errorMark).True() }

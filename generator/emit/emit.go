@@ -3,6 +3,7 @@ package emit
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"text/template"
@@ -45,10 +46,8 @@ func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 		}
 	}
 	api := texts["server.gen.go"]
-	for _, op := range operations {
-		if len(op.Results) > 1 { // the function returns any, so API does not name these types
-			api += "\nvar _ func(" + strings.Join(op.Results, ", ") + ")"
-		}
+	for _, op := range operations { // API names neither errors nor the results of a function that returns any
+		api += "\nvar _ func(" + strings.Join(slices.Concat(op.Results, op.Errors), ", ") + ")"
 	}
 	if texts["models.gen.go"], err = removeUnusedTypes(models, api); err != nil {
 		return nil, err

@@ -29,7 +29,8 @@ func renderModels(d *document.Document, p *plan.Plan) (code string, operations [
 	helpers := template.FuncMap{"entryType": additionalPropertiesType, "variant": unions.describe, "visitor": unions.visitorNames}
 	code, err = oapi.Generate(spec, helpers, codegenConfiguration(), func(op codegen.OperationDefinition) {
 		i := index[op.OperationId]
-		operations[i] = newOperation(p.Operations[i], op)
+		defaultResponse := d.Root.At("paths", op.Path, strings.ToLower(op.Method), "responses", "default")
+		operations[i] = newOperation(p.Operations[i], op, defaultResponse.IsErrorResponse())
 	})
 	return code, operations, err
 }

@@ -27,13 +27,15 @@ type operation struct {
 	ContentTypes []string
 	// Results are the Go types of the bodies of success responses.
 	Results []string
+	// Errors are the Go types of a default response that describes errors.
+	Errors []string
 	// MediaTypes are the media types of the success responses.
 	MediaTypes []string
 }
 
 // newOperation adds the names and types of the Go code to an operation of the plan. op is the same operation,
 // as oapi-codegen describes it.
-func newOperation(p plan.Operation, op codegen.OperationDefinition) operation {
+func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsError bool) operation {
 	description, _, _ := strings.Cut(strings.TrimSpace(op.Spec.Description), "\n")
 	o := operation{
 		Operation: p, GoName: op.OperationId,
@@ -57,6 +59,10 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition) operation {
 	o.Input = append(o.Input, bodies...)
 	for _, response := range op.Responses {
 		for _, content := range response.Contents {
+			if defaultIsError && response.StatusCode == "default" {
+				o.Errors = append(o.Errors, bodyType(content.ContentType, content.Schema))
+				continue
+			}
 			o.MediaTypes = appendIfMissing(o.MediaTypes, content.ContentType)
 			o.Results = appendIfMissing(o.Results, bodyType(content.ContentType, content.Schema))
 		}

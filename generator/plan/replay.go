@@ -33,8 +33,7 @@ func (b *builder) warnAboutRequiredSecrets(p *Plan) {
 func (b *builder) successSchemas(op document.Pointer) []*document.Node {
 	var schemas []*document.Node
 	for status, response := range b.read.Lookup(op.To("responses")).Members() {
-		// The repairs remove the content of a default response that describes errors.
-		isSuccess := strings.HasPrefix(status, "2") || status == "default" && b.doc.Resolve(b.doc.Lookup(op.To("responses", status))).Has("content")
+		isSuccess := strings.HasPrefix(status, "2") || status == "default" && !b.doc.Lookup(op.To("responses", status)).IsErrorResponse()
 		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
 			if isSuccess && IsJSON(mediaType) {
 				schemas = append(schemas, b.read.Resolve(media.Get("schema")))
