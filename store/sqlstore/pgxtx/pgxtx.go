@@ -50,7 +50,7 @@ func (q querier) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, 
 	if err != nil {
 		return failedRows{err: err}, err
 	}
-	return conn.Query(ctx, sql, args...) //nolint:sqlclosecheck // the caller closes the rows
+	return conn.Query(ctx, sql, args...)
 }
 
 func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
