@@ -39,6 +39,8 @@ type Work struct {
 	Do func(ctx context.Context) error
 	// ReturnsAllErrors is true if Do never ignores a failed statement. That can save a round trip.
 	ReturnsAllErrors bool
+	// Start runs the first statement after BEGIN. It is optional.
+	Start func(ctx context.Context, tx bun.Tx) error
 	// Finish runs the last statement before the commit. It is optional.
 	Finish func(ctx context.Context, tx bun.Tx) error
 	// Resolve finds out the result of a commit that was not confirmed. It is optional.
@@ -50,7 +52,7 @@ type Work struct {
 func Run(ctx context.Context, db *bun.DB, dialect *sqldialect.Dialect, work Work) (Result, error) {
 	var t *Tx
 	err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
-		t = &Tx{ctx: ctx, db: db, dialect: dialect, result: RolledBack}
+		t = &Tx{ctx: ctx, db: db, dialect: dialect, start: work.Start, result: RolledBack}
 		return t.run(work)
 	})
 	return t.result, err

@@ -22,6 +22,7 @@ type Tx struct {
 	ctx     context.Context // of Run
 	db      *bun.DB
 	dialect *sqldialect.Dialect
+	start   func(context.Context, bun.Tx) error // see Work.Start
 
 	// Only the goroutine of Run uses these fields.
 	result    Result
@@ -91,6 +92,11 @@ func (t *Tx) tryBegin() error {
 	}
 	stop := context.AfterFunc(t.ctx, cancel)
 	tx, err := conn.BeginTx(ctx, nil)
+	if err == nil && t.start != nil {
+		if err = t.start(ctx, tx); err != nil {
+			_ = tx.Rollback()
+		}
+	}
 	if !stop() || err != nil {
 		abort()
 		return errors.Join(t.ctx.Err(), err)

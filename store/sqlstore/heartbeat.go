@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/uptrace/bun"
+
 	"github.com/onceberg/onceberg/internal/sqldialect"
 	"github.com/onceberg/onceberg/store"
 )
@@ -80,6 +82,16 @@ func (r *reservation) sendHeartbeat(ctx context.Context) error {
 		_, err := r.s.insertReservation(ctx, r.heartbeatRow())
 		return err
 	})
+}
+
+// lockSQLite takes the write lock, which the BEGIN of a caller's pool may not do. Otherwise a
+// transaction that has read could not write after a heartbeat on another connection.
+func (s *Store) lockSQLite(ctx context.Context, tx bun.Tx) error {
+	if s.dialect != sqldialect.SQLite || s.base.Stats().MaxOpenConnections == 1 {
+		return nil
+	}
+	_, err := s.change(ctx, tx, touchRow, &arguments{})
+	return err
 }
 
 // session returns the database session that wrote a reservation or a heartbeat of Transact. For

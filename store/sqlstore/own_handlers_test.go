@@ -1,16 +1,22 @@
 package sqlstore_test
 
 import (
+	"context"
+	"database/sql"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/sqlitedialect"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -92,5 +98,32 @@ func TestReadOnlyPostStreams(t *testing.T) {
 	}).ServeHTTP(sent, httptest.NewRequest(op.Method, op.Path, http.NoBody))
 	if !sent.Flushed {
 		t.Errorf("the response was buffered: %d %s", sent.Code, sent.Body)
+	}
+}
+
+// Without _txlock=immediate, a heartbeat between a read and a write would roll back every run.
+func TestSlowMutationOnOwnSQLitePool(t *testing.T) {
+	t.Parallel()
+	pool, err := sql.Open("sqlite", "file:"+t.TempDir()+"/db?_pragma=journal_mode(WAL)&_pragma=busy_timeout(1000)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pool.Close()
+	s, err := sqlstore.New(bun.NewDB(pool, sqlitedialect.New()), sqlstore.Options{})
+	if err == nil {
+		err = s.Migrate(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	runs := 0
+	_, err = s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
+		runs++
+		_, err := sqlstore.DB(ctx, nil).NewSelect().Table("iceberg_idempotency_key_meta").Count(ctx)
+		<-time.After(time.Second) // until the first heartbeat
+		return successOutcome(), store.Commit, err
+	})
+	if err != nil || runs != 1 {
+		t.Errorf("%d runs, error %v", runs, err)
 	}
 }

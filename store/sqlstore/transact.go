@@ -63,6 +63,7 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 			}
 			return own
 		},
+		Start:   r.s.lockSQLite,
 		Finish:  func(ctx context.Context, tx bun.Tx) error { return r.finalize(ctx, tx, outcome) },
 		Resolve: r.resolveCommit,
 	})
