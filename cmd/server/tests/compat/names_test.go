@@ -69,6 +69,17 @@ func TestFlags(t *testing.T) {
 	}
 }
 
+func TestCaseNames(t *testing.T) {
+	t.Parallel()
+	checkKept(t, 20, func(r release) []string {
+		return regexp.MustCompile(`(?m)^[a-z-]+ \(`).FindAllString(run(t, ".", r.program("conform"), "--list"), -1)
+	})
+	report := run(t, ".", current.program("conform"), "--only=createTable/twins", "--json=-", serve(t, current.program("server")))
+	if !strings.Contains(report, `"case": "concurrent"`) {
+		t.Errorf("the name of 99eff37 does not select the case:\n%s", report)
+	}
+}
+
 // TestSettings passes all settings of the baseline to the server, in a file and in environment variables.
 func TestSettings(t *testing.T) {
 	t.Parallel()
