@@ -48,7 +48,7 @@ func (s scan) outcome() string {
 		return "limit: NaN as a partition value"
 	case s.OldSchema && strings.Contains(s.Server.Error, "Type: unknown is not supported"):
 		return "limit: old snapshot with an identity partition of a dropped column"
-	case strings.Contains(s.Server.Error, `conversion to type float: "Infinity"`):
+	case strings.Contains(s.Server.Error, "conversion to type float: ") && strings.Contains(s.Server.Error, "Infinity"):
 		return "limit: infinity in a filter"
 	case s.Server.Error != "":
 		return ""
