@@ -146,7 +146,7 @@ func (c *Catalog) writeAndSwap(ctx context.Context, tx *database.Tx, e *database
 		return false, nil
 	}
 	c.cacheWritten(ctx, next, file.content)
-	return true, tx.ReplaceFolders(ctx, next)
+	return true, c.replaceFolders(ctx, tx, e, next)
 }
 
 // dropEntry removes the table or view in the request's path from the catalog. It first calls

@@ -16,7 +16,8 @@ import (
 // Credentials give access to all objects in a location until they expire, and clients choose locations. Three rules keep
 // a principal out of the files of other tables:
 //
-//   - To choose a location, it needs read and write on every table and view that overlaps with the location.
+//   - To choose a location, it needs read and write on every table and view that overlaps with the location. Their earlier
+//     locations count too, because a move leaves the files where they are.
 //   - Credentials allow only what it may do with all overlapping tables and views. These can be older than the first rule.
 //   - No location contains a folder in which the catalog creates tables, because credentials would cover future tables.
 //     For the same reason, chooseLocation uses no folders for namespaces.
@@ -75,11 +76,38 @@ func (c *Catalog) overlappingEntries(ctx context.Context, r *database.Reader, fo
 	entries, err := r.EntriesAround(ctx, folder, files.ParentFolders(folder))
 	return slices.DeleteFunc(entries, func(e *database.LocatedEntry) bool {
 		metadata, err := c.files.Resolve(e.MetadataLocation)
-		if err == nil && e.Location == "" { // unknown; assume the usual layout
-			e.Location = strings.TrimSuffix(files.ParentFolder(metadata), "/metadata")
+		if err == nil && e.Location == "" {
+			e.Location = usualLocation(metadata)
 		}
 		return !isWithin(e.Location, folder) && !isWithin(folder, e.Location) && !isWithin(metadata, folder)
 	}), err
+}
+
+// usualLocation returns the location for a resolved metadata file. The first release has stored no locations.
+func usualLocation(metadata string) string {
+	return strings.TrimSuffix(files.ParentFolder(metadata), "/metadata")
+}
+
+// replaceFolders stores the folders of the next version of an entry, if they are set. It also keeps the location in an object
+// store that the entry leaves, even without credentials: they may be enabled later.
+func (c *Catalog) replaceFolders(ctx context.Context, tx *database.Tx, e, next *database.Entry) error {
+	if next.Folders.Location == "" {
+		return nil
+	}
+	old, err := tx.LocationOf(ctx, e)
+	if err != nil {
+		return err
+	}
+	if metadata, err := c.files.Resolve(e.MetadataLocation); err == nil && old == "" {
+		old = usualLocation(metadata)
+	}
+	// A location that contains the warehouse would prevent all new tables.
+	if old != "" && old != next.Folders.Location && !files.IsLocal(old) && c.refuseContaining(old, c.config.Warehouse) == nil {
+		if err := tx.AddEarlierLocation(ctx, e, old); err != nil {
+			return err
+		}
+	}
+	return tx.ReplaceFolders(ctx, next)
 }
 
 // refuseDefaultFolders returns an error if a resolved folder contains the warehouse or the location of a namespace.
@@ -123,7 +151,11 @@ func (c *Catalog) authorizeIsolatedFolders(ctx context.Context, r *database.Read
 // It ignores the entry with the ID exceptID.
 func (c *Catalog) authorizeSharing(ctx context.Context, r *database.Reader, exceptID, path string) error {
 	others, err := c.overlappingEntries(ctx, r, path)
-	others = slices.DeleteFunc(others, func(other *database.LocatedEntry) bool { return other.ID == exceptID })
+	if err != nil {
+		return err
+	}
+	moved, err := r.EntriesMovedFrom(ctx, path, files.ParentFolders(path))
+	others = slices.DeleteFunc(append(others, moved...), func(other *database.LocatedEntry) bool { return other.ID == exceptID })
 	if err != nil || len(others) == 0 {
 		return err
 	}
@@ -174,7 +206,14 @@ func (c *Catalog) accessToLocation(ctx context.Context, r *database.Reader, id i
 	if err != nil {
 		return noAccess, err
 	}
-	if isOwner && len(entries) == 1 {
+	if !isOwner { // such as in the replay of a request from before a move
+		moved, err := r.EntriesMovedFrom(ctx, folder, files.ParentFolders(folder))
+		if err != nil {
+			return noAccess, err
+		}
+		return c.accessToAll(ctx, append(entries, moved...))
+	}
+	if len(entries) == 1 {
 		c.soleOwners.Add(soleOwner{e.ID, folder}, time.Now())
 	}
 	return c.accessToAll(ctx, entries)

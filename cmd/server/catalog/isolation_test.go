@@ -164,3 +164,39 @@ func TestCredentialsOfChangedFile(t *testing.T) {
 		c.expect(commitStatus, "", "stranger", "/stranger/tables/t", setProperty("a", "b"))
 	}
 }
+
+// The files of a table stay in its old location after a move, so that location is protected until the table is dropped.
+func TestEarlierLocationsAreProtected(t *testing.T) {
+	t.Parallel()
+	for kind := range databases {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			c := newTenants(t, kind)
+			w, table := c.config.Warehouse, "/owner/tables/t"
+			key, body := newKey(), newTable("t", inFolder(w+"/ü/first"), `"stage-create":true`)
+			first := c.expect(200, "", "creator", table, creationOf(c.expect(200, "write", "creator", "/owner/tables", body, key...)))
+			// Tables of the first release have no stored folders.
+			if _, err := c.config.DB.ExecContext(t.Context(), "DELETE FROM iceberg_folders"); err != nil {
+				t.Fatal(err)
+			}
+			second := c.expect(200, "", "owner", table, setLocation(w+"/second"))
+			c.expect(200, "", "owner", table, setLocation(w+"/third"))
+			c.expect(200, "write", "owner", "/owner/register",
+				`{"name":"t","overwrite":true,"metadata-location":`+toJSON(second.metadataLocation())+`}`)
+			c.expect(200, "write", "reader", "/reader/tables", newTable("own", inFolder(w+"/third2")))
+			for _, location := range []string{w + "/ü", w + "/ü/first", w + "/ü/first/data", w + "/third"} {
+				c.expect(403, "", "reader", "/reader/tables", newTable("t", inFolder(location), `"stage-create":true`))
+				c.expect(403, "", "reader", "/reader/tables/own", setLocation(location))
+			}
+			c.expect(403, "", "stranger", "/stranger/register", registration("t", first.metadataLocation()))
+			c.expect(200, "", "creator", "/owner/tables", body, key...)
+
+			send(c.handler, "owner", "DELETE", "/v1/namespaces"+table, "")
+			c.expect(200, "", "reader", "/reader/tables/own", setLocation(w+"/third"))
+			send(c.handler, "reader", "DELETE", "/v1/namespaces/reader/tables/own", "")
+			if rows, err := c.config.DB.NewSelect().Table("iceberg_folders").Count(t.Context()); rows != 0 || err != nil {
+				t.Errorf("%d folders remain without a table, error %v", rows, err)
+			}
+		})
+	}
+}

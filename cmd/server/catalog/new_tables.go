@@ -193,5 +193,5 @@ func (c *Catalog) insertRegisteredTable(
 	if err != nil || !swapped {
 		return false, err
 	}
-	return true, tx.ReplaceFolders(ctx, next)
+	return true, c.replaceFolders(ctx, tx, replaced, next)
 }

@@ -7,7 +7,7 @@
 //   - iceberg_tables: the tables and views, with the location of their current metadata files. They share
 //     a unique index, because a table and a view of a namespace cannot have the same name.
 //   - iceberg_folders: the folders of the tables and views. The catalog deletes no file in a folder that
-//     belongs to another table.
+//     belongs to another table. Further rows have the earlier locations; see [Tx.AddEarlierLocation].
 //   - iceberg_deletions: the files to delete. A transaction that makes files useless also schedules their
 //     deletion.
 //

@@ -139,6 +139,9 @@ func (tx *Tx) Delete(ctx context.Context, e *Entry) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_tables").Where("id = ?", e.ID).Exec(ctx); err != nil {
 		return tx.wrapError("delete entry", err)
 	}
+	if err := tx.removeEarlierLocations(ctx, e); err != nil {
+		return err
+	}
 	return tx.removeFolders(ctx, e)
 }
 
