@@ -134,6 +134,10 @@ func overlapError(folder string) error {
 
 // authorizeIsolatedFolders returns an error unless the principal may give an entry its folders.
 func (c *Catalog) authorizeIsolatedFolders(ctx context.Context, r *database.Reader, e *database.Entry) error {
+	// The cache and deletions trust the content of the file, and credentials can replace a file with any other name.
+	if file := e.MetadataLocation; file != "" && !strings.HasSuffix(file, ".metadata.json") {
+		return fault.New(fault.Invalid, "Cannot use %s: in a catalog that issues credentials, the name must end with .metadata.json", file)
+	}
 	own := e.Folders.Location
 	if err := c.refuseDefaultFolders(ctx, r, own); err != nil {
 		return err

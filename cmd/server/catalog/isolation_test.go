@@ -200,3 +200,19 @@ func TestEarlierLocationsAreProtected(t *testing.T) {
 		})
 	}
 }
+
+// Credentials can replace a file with another name, and a purge would trust the location in the new content.
+func TestReplaceableFilesAreNotRegistered(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	staged := c.expect(200, "write", "owner", "/owner/tables", newTable("t", `"stage-create":true`)).metadata()
+	file := staged["location"].(string) + "/t"
+	for _, suffix := range []string{".json", ".metadata.json.gz", ".metadata.json"} {
+		if err := c.bucket.WriteFile(file+suffix, []byte(toJSON(staged))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.expect(400, "", "owner", "/owner/register", registration("t", file+".json"))
+	c.expect(400, "", "owner", "/owner/register", registration("t", file+".metadata.json.gz"))
+	c.expect(200, "write", "owner", "/owner/register", registration("t", file+".metadata.json"))
+}
