@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/secretname"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -48,7 +49,7 @@ func removeSecret(value any, path []string, entries bool) (removed bool) {
 		case child == nil:
 		case entries && isObject:
 			for name := range settings {
-				if isSecretSetting(name) {
+				if secretname.Matches(name) {
 					delete(settings, name)
 					removed = true
 				}
@@ -73,33 +74,4 @@ func removeSecret(value any, path []string, entries bool) (removed bool) {
 		}
 	}
 	return removed
-}
-
-// secretWords are parts of names of settings with secrets. Removing too much loses a setting
-// in the replay. Removing too little stores a credential in the database.
-var secretWords = []string{
-	"token", "secret", "password", "passwd", "passphrase", "credential", "private", "session", "signature", "bearer",
-	"authorization", "accesskey", "accountkey", "sharedkey", "apikey", "encryptionkey", "decryptionkey", "signingkey",
-	"ssekey",
-}
-
-// isSecretSetting reports whether a setting contains a secret, judging by the names that the
-// clients of object stores use: s3.secret-access-key, gcs.oauth2.token, adls.sas-token.account.
-func isSecretSetting(name string) bool {
-	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < '0' || r > '9')
-	})
-	for _, word := range words {
-		switch word {
-		case "sas", "sig", "jwt", "pat":
-			return true
-		}
-	}
-	joined := strings.Join(words, "")
-	for _, word := range secretWords {
-		if strings.Contains(joined, word) {
-			return true
-		}
-	}
-	return false
 }

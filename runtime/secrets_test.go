@@ -84,7 +84,7 @@ func TestSecretSettings(t *testing.T) {
 		"adls.sas-token.account.dfs.core.windows.net", "adls.auth.shared-key.account.key", "adls.connection-string.sas",
 		"credential", "credentials", "oauth2-client-secret", "rest.signer.signature", "password", "jdbc.password",
 		"private_key", "client.private-key", "gcs.encryption-key", "gcs.decryption-key", "header.Authorization", "apiKey",
-		"accessKey", "bearer", "io.passphrase",
+		"accessKey", "bearer", "io.passphrase", "adls.connection-string.account", "header.Cookie",
 	}
 	public := []string{
 		"client.region", "s3.endpoint", "s3.path-style-access", "io-impl", "uri", "warehouse", "s3.signer.uri", "gcs.project-id",
