@@ -63,10 +63,17 @@ func (routes routeTable) find(method, escaped string) (*Operation, []pathValue) 
 		return routes.find(method, clean)
 	}
 	if method == http.MethodHead {
-		return routes.find(http.MethodGet, escaped)
+		if op, values := routes.find(http.MethodGet, escaped); op != nil {
+			return op, values
+		}
+	}
+	if decoded := slashDecoder.Replace(escaped); decoded != escaped { // Gin and gorilla/mux route by the decoded path
+		return routes.find(method, decoded)
 	}
 	return nil, nil
 }
+
+var slashDecoder = strings.NewReplacer("%2F", "/", "%2f", "/")
 
 // match returns the path parameters. It prefers the shortest prefix.
 func (r route) match(segments []string) ([]pathValue, bool) {

@@ -26,6 +26,7 @@ func TestFindsOperation(t *testing.T) {
 		"POST /v1//namespaces":                         "createNamespace ",
 		"POST /v1/%6eamespaces":                        "createNamespace ",
 		"POST /v1/namespaces/namespaces":               "createNamespace namespaces",
+		"DELETE /v1/namespaces%2Fsales":                "dropNamespace ",
 		"HEAD /v1/namespaces":                          "listNamespaces ",
 		"POST /v1/namespaces/n/tables/t/own-extension": "",
 		"POST /v2/namespaces":                          "",
