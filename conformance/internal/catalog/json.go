@@ -31,7 +31,7 @@ func show(value any) string {
 	if value == nil {
 		return "missing"
 	}
-	return rest.Truncate(encode(value), maxValue)
+	return rest.Truncate(rest.MaskSettings(encode(value)), maxValue)
 }
 
 // bodyOf returns the JSON object in a response, or nil.

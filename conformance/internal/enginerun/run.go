@@ -123,5 +123,6 @@ func (e *Engine) runCommand(environment, args []string) (stdout, outputEnd strin
 		err = fmt.Errorf("it did not end within %v", e.Timeout)
 	}
 	all := strings.TrimSpace(javaFrames.ReplaceAllString(strings.ToValidUTF8(errOut.String()+out.String(), "?"), ""))
+	all = rest.MaskSettings(e.Catalog.Client.MaskCredentials(all))
 	return out.String(), all[max(0, len(all)-maxOutput):], err
 }

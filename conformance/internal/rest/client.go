@@ -162,6 +162,9 @@ func (s *Client) Send(ctx context.Context, r Request, o SendOptions) Response {
 	if err != nil {
 		err = explain(err)
 	}
+	if got.StatusCode >= http.StatusBadRequest { // an error may quote the request's headers
+		body = []byte(s.MaskCredentials(string(body)))
+	}
 	return Response{got.StatusCode, got.Header, bytes.TrimSpace(body), err}
 }
 

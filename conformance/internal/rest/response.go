@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/internal/secretname"
 )
 
 const (
@@ -161,7 +163,10 @@ func JSONDifference(path string, a, b any) string {
 		}
 	}
 	if textA, textB := string(EncodeJSON(a)), string(EncodeJSON(b)); textA != textB {
-		return fmt.Sprintf("%s: first %s, then %s", path, Truncate(textA, 60), Truncate(textB, 60))
+		if secretname.Matches(path) {
+			return path + ": the value changes"
+		}
+		return fmt.Sprintf("%s: first %s, then %s", path, Truncate(MaskSettings(textA), 60), Truncate(MaskSettings(textB), 60))
 	}
 	return ""
 }
@@ -228,7 +233,7 @@ func Excerpt(body []byte) string {
 	if value := DecodeJSON(body); value != nil {
 		body = EncodeJSON(deleteSecrets(value))
 	}
-	return Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(string(body), "?")), " "), maxExcerpt)
+	return Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(MaskSettings(string(body)), "?")), " "), maxExcerpt)
 }
 
 // Truncate returns at most size bytes of a text, and marks a shortened text.

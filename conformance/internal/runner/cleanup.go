@@ -103,12 +103,16 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 func (r *Session) listNames(path string) (names []string) {
 	var listing struct {
 		Identifiers []struct {
-			Name string `json:"name"`
+			Namespace []string `json:"namespace"`
+			Name      string   `json:"name"`
 		} `json:"identifiers"`
 	}
 	_ = json.Unmarshal(r.Send(rest.Request{Method: http.MethodGet, Path: path}, rest.SendOptions{}).Body, &listing)
 	for _, id := range listing.Identifiers {
-		names = append(names, id.Name)
+		// A faulty server that lists the tables of other namespaces might also drop them.
+		if len(id.Namespace) == 0 || strings.Contains(strings.ToLower(strings.Join(id.Namespace, ".")), r.name) {
+			names = append(names, id.Name)
+		}
 	}
 	return names
 }

@@ -40,7 +40,7 @@ type Session struct {
 	metadataFiles map[string]string // of tables, by UUID
 	tablesDropped bool              // without deleting their files
 	orphans       []string          // files that CleanUp cannot delete any more
-	leftovers     []string          // of child sessions
+	leftovers     []string          // of child sessions and invalid requests
 }
 
 // NewSession returns a session whose namespaces have a random name. Call CleanUp after its last request.
@@ -114,7 +114,7 @@ func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
 	e := rest.Exchange{
 		Method: q.Method, Path: r.Client.Path(q), Key: strings.Join(o.Keys, " | "), Note: o.Note,
 		Status: got.Status, RetryAfter: got.Header.Get("Retry-After"), Body: rest.Excerpt(got.Body),
-		RequestBody: rest.Truncate(string(q.EncodedBody()), maxRequestBody),
+		RequestBody: rest.Truncate(rest.MaskSettings(string(q.EncodedBody())), maxRequestBody),
 	}
 	if got.Err != nil {
 		e.Error = got.Err.Error()
@@ -138,8 +138,16 @@ func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
 	}
 	if op := q.Operation(); op != nil {
 		r.tablesDropped = r.tablesDropped || op.ID == "unregisterTable" || op.ID == "dropTable" && q.Query != rest.Purge
+		if op.ID == "createNamespace" && !hasNamespace(q) {
+			r.leftovers = append(r.leftovers, "a namespace without a name, if the server has created it for an invalid request")
+		}
 	}
 	return got
+}
+
+func hasNamespace(q rest.Request) bool {
+	body, _ := rest.DecodeJSON(q.EncodedBody()).(map[string]any)
+	return body["namespace"] != nil
 }
 
 // SendOrSetError sends a request that prepares the case. If it fails, it sets r.Err.
