@@ -37,7 +37,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 			return err
 		}
 	case !declaresKeys(text): // the server would invite retries, and apply them twice
-		return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later", source)
+		return noKeysError(source)
 	case !bytes.Equal(text, own):
 		for exists(filepath.Join(p.folder, v.Spec)) {
 			v.Spec = "onceberg-" + v.Spec
@@ -53,20 +53,34 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 }
 
 // addConfiguredSpec adds the spec that an existing configuration names, if that file is missing.
-// source is the flag --spec. It replaces a copy that init has made, and no other file.
+// source is the flag --spec. It replaces only a file with the name of init's copy. The team may have
+// added operations to that file, so its text is kept in a backup.
 func (p *Project) addConfiguredSpec(source, target string) error {
 	text, err := readSpec(source)
 	if err != nil {
 		return err
 	}
-	isCopy := filepath.Dir(target) == p.folder && strings.HasSuffix(target, specFile)
+	isCopy := filepath.Dir(target) == p.folder && strings.ReplaceAll(filepath.Base(target), "onceberg-", "") == specFile
 	switch current, missing := os.ReadFile(target); {
-	case missing != nil || source != "" && isCopy:
-		p.files[target] = text
-	case source != "" && !bytes.Equal(text, current):
+	case missing == nil && (source == "" || bytes.Equal(text, current)):
+		return nil
+	case missing == nil && !isCopy:
 		return fmt.Errorf("--spec does not replace %s; change spec in %s", target, p.ConfigFile)
+	case !declaresKeys(text):
+		return noKeysError(source)
+	case missing == nil && !bytes.Equal(current, spec.Document()):
+		backup := target + ".old"
+		for exists(backup) {
+			backup += ".old"
+		}
+		p.files[backup] = current
 	}
+	p.files[target] = text
 	return nil
+}
+
+func noKeysError(source string) error {
+	return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later", source)
 }
 
 // readSpec reads a file. An empty name means the embedded spec.

@@ -71,8 +71,8 @@ func TestPlan(t *testing.T) {
 			want: files{specFile: "", "onceberg.yaml": "spec: api/main.yaml"},
 		},
 		"new spec replaces the copy": {
-			files: files{"onceberg.yaml": "spec: " + specFile, specFile: "old", "new.yaml": "new"}, spec: "new.yaml",
-			want: files{specFile: "new"},
+			files: files{"onceberg.yaml": "spec: " + specFile, specFile: "old", "new.yaml": "new Idempotency-Key"}, spec: "new.yaml",
+			want: files{specFile: "new", specFile + ".old": "old"},
 		},
 		"second run": {
 			files: files{"go.mod": goMod, "a.go": "package main\nimport \"acme/lake/generated\"", "onceberg.yaml": "spec: s.yaml", "s.yaml": string(spec.Document())},
@@ -115,5 +115,15 @@ func TestFailureRestoresFiles(t *testing.T) {
 	entries, _ := os.ReadDir(folder)
 	if text, _ := os.ReadFile(filepath.Join(folder, "go.mod")); !errors.Is(err, failure) || len(entries) != 1 || string(text) != goMod {
 		t.Errorf("%v, files %v, go.mod:\n%s", err, entries, text)
+	}
+}
+
+func TestSpecIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	for configured, want := range map[string]string{"acme-" + specFile: "does not replace", specFile: "declares no Idempotency-Key"} {
+		folder := newFolder(t, map[string]string{"onceberg.yaml": "spec: " + configured, configured: "ours", "new.yaml": "openapi: 3.0.3"})
+		if _, err := Plan(t.Context(), Options{Folder: folder, Spec: filepath.Join(folder, "new.yaml")}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", configured, err, want)
+		}
 	}
 }
