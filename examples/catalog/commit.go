@@ -16,7 +16,7 @@ import (
 
 // applyFunc returns the metadata of a table after a commit. current is the content of the table's
 // metadata file, and file is its location. Both are empty if the commit creates the table.
-type applyFunc func(current []byte, file string) ([]byte, error)
+type applyFunc func(commit, current []byte, file string) ([]byte, error)
 
 // commit serves updateTable. The table is locked meanwhile, so its commits run one after another.
 func (s *server) commit(ctx context.Context, in catalog.UpdateTableInput, apply applyFunc) (*catalog.CommitTableResponse, error) {
@@ -68,17 +68,23 @@ func (s *server) lockTable(ctx context.Context, namespace, name string) (row *ta
 // got a 4xx, they would delete data files that the table uses.
 func applyOnce(commit, current []byte, file string, apply applyFunc) ([]byte, error) {
 	if current == nil {
-		return apply(nil, "")
+		return apply(commit, nil, "")
 	}
 	parsed, err := commitcheck.Parse(commit)
 	if err != nil {
 		return nil, runtime.Errorf(http.StatusBadRequest, "", "%v", err)
 	}
 	earlier, err := parsed.Check(current)
-	if err != nil || earlier.State == commitcheck.Applied {
-		return current, err
+	switch {
+	case err != nil:
+		return nil, err
+	case earlier.State == commitcheck.Applied && isInEffect(commit, current, file, apply):
+		return current, nil
+	case earlier.State == commitcheck.Applied:
+		return nil, runtime.Errorf(http.StatusInternalServerError, runtime.TypeStateUnknown,
+			"The table contains a part of this commit, but not all of its updates are in effect")
 	}
-	next, err := apply(current, file)
+	next, err := apply(commit, current, file)
 	if err != nil && earlier.KeepFiles {
 		return nil, runtime.Errorf(http.StatusInternalServerError, runtime.TypeStateUnknown, "The commit may have been applied before")
 	}

@@ -19,7 +19,7 @@ func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (
 }
 
 func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*catalog.CommitTableResponse, error) {
-	return s.commit(ctx, in, func(current []byte, file string) ([]byte, error) {
-		return metadata.Commit(runtime.RawBody(ctx), current, file, s.newLocation())
+	return s.commit(ctx, in, func(commit, current []byte, file string) ([]byte, error) {
+		return metadata.Commit(commit, current, file, s.newLocation())
 	})
 }

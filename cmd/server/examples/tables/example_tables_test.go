@@ -36,12 +36,12 @@ func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (
 }
 
 func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*catalog.CommitTableResponse, error) {
-	return s.commit(ctx, in, func(current []byte, file string) ([]byte, error) {
+	return s.commit(ctx, in, func(body, current []byte, file string) ([]byte, error) {
 		var commit struct {
 			Requirements table.Requirements
 			Updates      table.Updates
 		}
-		if err := json.Unmarshal(in.Body, &commit); err != nil {
+		if err := json.Unmarshal(body, &commit); err != nil {
 			return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid commit: %v", err)
 		}
 		var base table.Metadata // nil if the commit creates the table

@@ -20,8 +20,10 @@ func (s *server) create(_ context.Context, _ catalog.CreateTableInput, build fun
 	return &catalog.LoadTableResult{Metadata: s.metadata}, err
 }
 
-func (s *server) commit(_ context.Context, _ catalog.UpdateTableInput, apply func([]byte, string) ([]byte, error)) (_ *catalog.CommitTableResponse, err error) {
-	s.metadata, err = apply(s.metadata, "file:///orders/metadata/00000.metadata.json")
+type applyFunc func(commit, current []byte, file string) ([]byte, error)
+
+func (s *server) commit(_ context.Context, in catalog.UpdateTableInput, apply applyFunc) (_ *catalog.CommitTableResponse, err error) {
+	s.metadata, err = apply(in.Body, s.metadata, "file:///orders/metadata/00000.metadata.json")
 	return &catalog.CommitTableResponse{Metadata: s.metadata}, err
 }
 
