@@ -37,5 +37,5 @@ func (s *Settings) Warnings() []string {
 		warnings = append(warnings, `auth.rules-file is set without auth.type: requests have no principal, `+
 			`so only rules for the principal "*" apply, and they apply to everybody; set auth.type to tokens or oidc`)
 	}
-	return warnings
+	return append(warnings, s.s3Warnings()...)
 }
