@@ -150,7 +150,7 @@ func (t Target) validate() error {
 	case t.URL == "":
 		return errors.New("the target has no URL")
 	case err != nil:
-		return fmt.Errorf("invalid target URL: %w", errors.Unwrap(err)) // without the URL, which may have a password
+		return errors.New("invalid target URL: it must be like http://localhost:8181") // the parser's error may quote a password
 	case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		return fmt.Errorf("the target URL must begin with http:// or https:// and a host: %q", u.Redacted())
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":

@@ -31,6 +31,8 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	switch {
 	case len(r.namespaces) == 0:
 		return nil
+	case r.forbidden && !r.mayHaveData:
+		return nil // nothing was created, and a principal without rights gets 403 also for missing namespaces
 	case r.Options.Keep:
 		return []string{names + ": kept"}
 	case errors.As(context.Cause(r.Ctx), &unreachable):

@@ -36,6 +36,8 @@ type Session struct {
 	// Exchanges are the last requests. Read them only while no request is running.
 	Exchanges     []rest.Exchange
 	noResponse    bool // to at least one request
+	forbidden     bool // at least one request got 403
+	mayHaveData   bool // at least one POST was not refused
 	namespaces    []string
 	metadataFiles map[string]string // of tables, by UUID
 	tablesDropped bool              // without deleting their files
@@ -127,6 +129,8 @@ func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
 	r.Exchanges = append(r.Exchanges, e)
 	r.Exchanges = r.Exchanges[max(0, len(r.Exchanges)-maxExchanges):]
 	r.noResponse = r.noResponse || got.Status == 0 && !o.Disconnect
+	r.forbidden = r.forbidden || got.Status == http.StatusForbidden
+	r.mayHaveData = r.mayHaveData || q.Method == http.MethodPost && !got.Refused()
 	if !got.OK() {
 		return got
 	}
