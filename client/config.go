@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,6 +61,9 @@ func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) 
 	if ok {
 		return cached.(catalogConfig), nil
 	}
+	if t.options.KeyLifetime > 0 {
+		return catalogConfig{lifetime: min(t.options.KeyLifetime, maxLifetime)}, nil
+	}
 	request, err := newRead(r.Context(), r, m.op, m.server+configPath)
 	if err != nil {
 		return catalogConfig{}, err
@@ -70,6 +74,9 @@ func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) 
 		return catalogConfig{}, nil // it may need a warehouse; the mutation is safe without a key too
 	}
 	if err != nil {
+		if !slices.ContainsFunc(t.options.Operations, func(op *runtime.Operation) bool { return op.Path == configPath }) {
+			err = fmt.Errorf("%w; for a spec without GET %s, set Options.KeyLifetime", err, configPath)
+		}
 		return catalogConfig{}, fmt.Errorf("requesting the server's configuration: %w", err)
 	}
 	defer response.Body.Close()

@@ -15,6 +15,7 @@
 //
 // Transport adds keys to the mutations in Options.Operations that are declared as
 // idempotent, if the server advertises idempotency-key-lifetime in GET /v1/config.
+// For a spec without this operation, set Options.KeyLifetime.
 // A key that the caller has set is kept. All other requests are sent once, unchanged.
 //
 // Transport reads the configuration when the caller requests it. If the caller

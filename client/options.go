@@ -40,6 +40,10 @@ type Options struct {
 	// DisableKeys treats all servers as servers without keys. It is for servers that advertise keys,
 	// but ignore them on some operations.
 	DisableKeys bool
+	// KeyLifetime is the time for retries with a key, for servers of a spec without GET /v1/config. If it
+	// is set, the Transport requests no configuration. Every server that it calls must then honour keys
+	// for this long, or a retry applies a mutation twice.
+	KeyLifetime time.Duration
 	// OnResolve is called if ResolveCommits has found the outcome of a commit in the table. Optional.
 	OnResolve func(commit *http.Request, applied bool)
 	// OnAttempt is called after each attempt with a key, by the goroutine that sends the
@@ -130,6 +134,8 @@ func (o Options) validate() error {
 		return fmt.Errorf("client: Options.MaxBackoff must be at least MinBackoff: %v", o.MaxBackoff)
 	case o.CheckInterval < 0:
 		return fmt.Errorf("client: Options.CheckInterval must not be negative: %v", o.CheckInterval)
+	case o.KeyLifetime < 0:
+		return fmt.Errorf("client: Options.KeyLifetime must not be negative: %v", o.KeyLifetime)
 	case o.MaxBuffer < 0:
 		return fmt.Errorf("client: Options.MaxBuffer must not be negative: %d", o.MaxBuffer)
 	}

@@ -25,7 +25,7 @@ type match struct {
 }
 
 // newRoutes returns the routes of all mutations. Routes with fixed segments come before
-// routes with parameters, because "{" sorts after letters.
+// routes with parameters.
 func newRoutes(operations []*runtime.Operation) (routes []route) {
 	for _, op := range operations {
 		if isRead(op.Method) {
@@ -33,19 +33,29 @@ func newRoutes(operations []*runtime.Operation) (routes []route) {
 		}
 		pattern := "^"
 		for segment := range strings.SplitSeq(strings.TrimPrefix(op.Path, "/"), "/") {
-			switch {
-			case segment == "{prefix}":
+			if segment == "{prefix}" {
 				pattern += "((?:/[^/]+)*?)"
-			case strings.HasPrefix(segment, "{"):
-				pattern += "/[^/]+"
-			default:
-				pattern += "/" + regexp.QuoteMeta(segment)
+				continue
 			}
+			texts := parameter.Split(segment, -1)
+			for i, text := range texts {
+				texts[i] = regexp.QuoteMeta(text)
+			}
+			pattern += "/" + strings.Join(texts, "[^/]+")
 		}
 		routes = append(routes, route{op, regexp.MustCompile(pattern + "$")})
 	}
-	slices.SortStableFunc(routes, func(a, b route) int { return strings.Compare(a.op.Path, b.op.Path) })
+	slices.SortStableFunc(routes, func(a, b route) int {
+		return slices.CompareFunc(strings.Split(a.op.Path, "/"), strings.Split(b.op.Path, "/"), compareSegments)
+	})
 	return routes
+}
+
+var parameter = regexp.MustCompile(`\{[^{}]*\}`)
+
+// compareSegments puts the segment with more fixed text first, such as {id}:cancel before {id}.
+func compareSegments(a, b string) int {
+	return len(parameter.ReplaceAllString(b, "")) - len(parameter.ReplaceAllString(a, ""))
 }
 
 // findMutation returns the operation of a request, and the URL of the server. It returns false if
