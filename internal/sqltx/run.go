@@ -96,6 +96,8 @@ func (t *Tx) run(work Work) error {
 // prepareCommit runs the last statement. After an error, COMMIT is never sent.
 func (t *Tx) prepareCommit(work Work) (err error) {
 	switch {
+	case t.openRows:
+		err = errors.New("the handler has not closed its pgx.Rows or pgx.BatchResults")
 	case work.Finish != nil:
 		err = work.Finish(t.ctx, t.tx)
 	case t.dialect == sqldialect.Postgres && t.pgx == nil && !work.ReturnsAllErrors:

@@ -27,6 +27,7 @@ type Tx struct {
 	// Only the goroutine of Run uses these fields.
 	result    Result
 	mayRepeat bool // another run can succeed
+	openRows  bool // Work.Do has left results of pgx open, which block the connection
 	discard   bool // the transaction may still be open, so its connection must not be used again
 
 	// conflict is true if the database has refused a statement because of a deadlock or a similar
@@ -164,6 +165,7 @@ func (t *Tx) endUse() (begun bool, errBegin error) {
 	defer t.mu.Unlock()
 	t.ended = true
 	if t.usesPgx {
+		t.openRows = t.pgx.PgConn().IsBusy()
 		t.usesPgx, t.stopWatch = false, context.AfterFunc(t.ctx, t.abort)
 	}
 	if t.failing != nil {

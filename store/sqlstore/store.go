@@ -199,7 +199,7 @@ func (s *Store) wrapError(ctx context.Context, operation string, err error) erro
 func (s *Store) isTransient(err error) bool {
 	if s.dialect.IsUnprepared(err) {
 		if s.prepared.Swap(false) {
-			s.logger.Info("this database does not keep prepared statements; continuing without them", "error", err)
+			s.logger.Info("continuing without prepared statements, which is normal on your own pool or behind a pooler", "error", err)
 		}
 		return true
 	}
