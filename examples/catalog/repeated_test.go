@@ -11,7 +11,8 @@ import (
 
 // A commit with a known snapshot gets 200 only if all its updates are in effect, and never a 4xx.
 func TestRepeatedCommit(t *testing.T) {
-	handler := newTestServer(t, "").handler()
+	s := newTestServer(t, "")
+	handler := s.handler()
 	post := func(want int, path, body string) {
 		t.Helper()
 		got, request := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
@@ -40,11 +41,12 @@ func TestRepeatedCommit(t *testing.T) {
 		{"action":"set-current-schema","schema-id":-1},
 		{"action":"add-spec","spec":{"spec-id":0,"fields":[]}},{"action":"set-default-spec","spec-id":-1},
 		{"action":"add-sort-order","sort-order":{"order-id":0,"fields":[]}},{"action":"set-default-sort-order","sort-order-id":-1}`
+	setLocation := fmt.Sprintf(`{"action":"set-location","location":%q}`, s.newLocation())
 	first, second := add(1, ""), add(2, `"parent-snapshot-id":1,`)
 
 	post(200, "/v1/namespaces", `{"namespace":["n"]}`)
-	commit(200, `{"type":"assert-create"}`, create, first, setMain(1))
-	commit(200, `{"type":"assert-create"}`, create, first, setMain(1))
+	commit(200, `{"type":"assert-create"}`, create, setLocation, first, setMain(1))
+	commit(200, `{"type":"assert-create"}`, create, setLocation, first, setMain(1))
 	commit(500, "", first, setMain(1), setOwner)
 	commit(200, "", second)
 	commit(500, "", second, setMain(2))
