@@ -60,6 +60,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 			if err != nil {
 				return err
 			}
+			if strings.HasSuffix(catalog.Path, "/v1") { // no error, because a gateway may have such a base path
+				fmt.Fprintln(stderr, "proxy: warning: --catalog ends in /v1, and engines add another /v1")
+			}
 			exitCode = exitFailure
 			p, err := newProxy(catalog, s.options, slog.New(slog.NewTextHandler(stderr, nil)))
 			if err != nil {

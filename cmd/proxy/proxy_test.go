@@ -58,8 +58,9 @@ func TestRefusedRequests(t *testing.T) {
 func TestCommandLine(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]reply{
-		"--version":                                 {0, version.String()},
-		"--no-keys":                                 {2, "--catalog"},
+		"--version": {0, version.String()},
+		"--no-keys": {2, "--catalog"},
+		"--catalog http://a/v1 --listen [::1]:-1":   {1, "ends in /v1"},
 		"--catalog a.test:8181":                     {2, "--catalog"},
 		"--catalog http://u:s3cret@a.test":          {2, "no user"},
 		"--catalog http://127.0.0.1:8182":           {2, "address of the proxy"},
