@@ -103,6 +103,9 @@ func (w *worker) runStep(ctx, active context.Context, s step) {
 		if m.Outcome == unknown {
 			w.markObjectsLost(s)
 		}
+		if s.dropsFullNamespace() && w.maybeNotEmpty[s.Object] && m.Outcome != refused {
+			w.markLost(s.Object) // its planned content was lost objects, which may not exist
+		}
 		if m.Response.Type != "CommitFailedException" || m.Outcome != refused || active.Err() != nil {
 			return
 		}
