@@ -50,6 +50,7 @@ func TestLostAttemptSparesNewTable(t *testing.T) {
 	}
 	for _, r := range [][3]string{
 		{http.MethodDelete, table, ""},
+		{http.MethodPost, table, strings.Replace(unconditionalCommit, "[]", `[{"type":"assert-current-schema-id","current-schema-id":0}]`, 1)},
 		{http.MethodPost, table, unconditionalCommit},
 		{http.MethodPost, "/v1/tables/rename", `{"source":{"namespace":["n"],"name":"t"},"destination":{"namespace":["n"],"name":"t2"}}`},
 	} {

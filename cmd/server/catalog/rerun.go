@@ -36,9 +36,21 @@ type commitOutline struct {
 	Updates      []struct{ Action string }
 }
 
-// isConditional reports whether a commit applies only to the state that its client has seen: it adds a
-// snapshot, which the table accepts once, or it requires more than the table's UUID.
+// unprotectedUpdates change values that no requirement can assert.
+var unprotectedUpdates = []string{
+	"set-properties", "remove-properties", "set-location", "set-statistics", "remove-statistics",
+	"set-partition-statistics", "remove-partition-statistics", "add-encryption-key", "remove-encryption-key",
+}
+
+// isConditional reports whether a commit applies only to the state that its client has seen. A table accepts
+// its creation and each snapshot once. Other commits must require more than the table's UUID.
 func (c commitOutline) isConditional() bool {
-	return slices.ContainsFunc(c.Updates, func(u struct{ Action string }) bool { return u.Action == "add-snapshot" }) ||
+	hasUpdate := func(actions ...string) bool {
+		return slices.ContainsFunc(c.Updates, func(u struct{ Action string }) bool { return slices.Contains(actions, u.Action) })
+	}
+	if hasUpdate("add-snapshot") || slices.Contains(c.Requirements, struct{ Type string }{"assert-create"}) {
+		return true
+	}
+	return !hasUpdate(unprotectedUpdates...) &&
 		slices.ContainsFunc(c.Requirements, func(r struct{ Type string }) bool { return r.Type != "assert-table-uuid" })
 }
