@@ -24,6 +24,7 @@ type release struct{ source, programs string }
 var baseline, current release
 
 func TestMain(m *testing.M) {
+	os.Unsetenv("ONCEBERG_SPEC_DIR") // the baseline's server refuses unknown variables
 	folder, err := os.MkdirTemp("", "onceberg-compat-")
 	if err == nil {
 		err = buildReleases(folder)
