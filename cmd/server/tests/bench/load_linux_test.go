@@ -22,13 +22,13 @@ func BenchmarkMemory(b *testing.B) {
 		properties = append(properties, fmt.Sprintf(`"p%d":"%s"`, i, strings.Repeat("x", 990)))
 	}
 	largeCommit := `{"requirements":[],"updates":[{"action":"set-properties","updates":{` + strings.Join(properties, ",") + `}}]}`
-	load := func(b *testing.B, t *table) int { return send(b, "GET", t.url, "", "gzip") }
+	load := func(b *testing.B, t *table) int { return t.server.send(b, "GET", t.url, "", "gzip") }
 	for _, test := range []struct {
 		name                       string
 		clients, tables, snapshots int
 		send                       func(*testing.B, *table) (refusals int)
 	}{
-		{"100-commits-of-12-MB", 100, 100, 1, func(b *testing.B, t *table) int { return send(b, "POST", t.url, largeCommit, "gzip") }},
+		{"100-commits-of-12-MB", 100, 100, 1, func(b *testing.B, t *table) int { return t.server.send(b, "POST", t.url, largeCommit, "gzip") }},
 		{"200-loads-of-one-table", 200, 1, 5000, load},
 		{"200-loads-of-100-tables", 200, 100, 5000, load},
 		{"100-appends-to-100-tables", 100, 100, 5000, func(b *testing.B, t *table) int { return t.appendSnapshot(b, "gzip") }},

@@ -78,6 +78,8 @@ type server struct {
 	url     string
 	process *testproc.Process
 	storage storage
+	// keys is false for Apache's server. It does not advertise keys, and runs out of memory if large commits have them.
+	keys bool
 	// compilers is the result of compilerStatistics for a Java server.
 	compilers []string
 }
@@ -121,7 +123,7 @@ func startOnceberg(b *testing.B, s storage, flags ...string) server {
 		"--data-folder", b.TempDir(), "--catalog.warehouse", s.location)...)
 	cmd.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
 	url, process := testproc.Serve(b, cmd)
-	return server{url, process, s, nil}
+	return server{url, process, s, true, nil}
 }
 
 func startApache(b *testing.B, s storage) server {
@@ -147,12 +149,12 @@ func startApache(b *testing.B, s storage) server {
 			b.Fatalf("Apache's server does not start\n%s", log)
 		}
 	}
-	return server{a.URL(), process, s, compilerStatistics(b, process.PID())}
+	return server{a.URL(), process, s, false, compilerStatistics(b, process.PID())}
 }
 
 func startFloor(b *testing.B, s storage) server {
 	url, process := testproc.Serve(b, exec.Command(os.Args[0], "floor", s.location, s.endpoint))
-	return server{url, process, s, nil}
+	return server{url, process, s, false, nil}
 }
 
 // serveFloor does the work that no catalog can avoid. PUT sets the metadata, GET sends it, and POST stores and sends

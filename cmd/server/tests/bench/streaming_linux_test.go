@@ -82,15 +82,15 @@ func (c comparison) measure(b *testing.B, all results, snapshots int) {
 	catalog := func(s server, name, coding string) *table {
 		t := s.register(b, snapshots)
 		record(s, name, "append", func() { t.appendSnapshot(b, coding) })
-		record(s, name, "load", func() { send(b, "GET", t.url, "", coding) })
-		record(s, name, "load refs", func() { send(b, "GET", t.url+"?snapshots=refs", "", coding) })
-		send(b, "DELETE", t.url, "", plain)
+		record(s, name, "load", func() { s.send(b, "GET", t.url, "", coding) })
+		record(s, name, "load refs", func() { s.send(b, "GET", t.url+"?snapshots=refs", "", coding) })
+		s.send(b, "DELETE", t.url, "", plain)
 		return t
 	}
 	t := catalog(c.ours, "onceberg", plain)
 	catalog(c.ours, "gzip", "gzip")
 	catalog(c.apache, "Apache", plain)
-	send(b, "PUT", c.floor.url, string(t.metadata), plain)
-	record(c.floor, "floor", "append", func() { send(b, "POST", c.floor.url, "", plain) })
-	record(c.floor, "floor", "load", func() { send(b, "GET", c.floor.url, "", plain) })
+	c.floor.send(b, "PUT", c.floor.url, string(t.metadata), plain)
+	record(c.floor, "floor", "append", func() { c.floor.send(b, "POST", c.floor.url, "", plain) })
+	record(c.floor, "floor", "load", func() { c.floor.send(b, "GET", c.floor.url, "", plain) })
 }

@@ -18,11 +18,11 @@ import (
 
 var client = &http.Client{Transport: &http.Transport{DisableCompression: true}, Timeout: 5 * time.Minute}
 
-// send sends a request, with a key if it has a body. It repeats the request after a 503, and returns how often. It does not
+// send sends a request. It repeats the request after a 503, and returns how often. It does not
 // decode the response.
-func send(b *testing.B, method, url, body, coding string) (refusals int) {
+func (s server) send(b *testing.B, method, url, body, coding string) (refusals int) {
 	header := http.Header{"Content-Type": {"application/json"}, "Accept-Encoding": {coding}}
-	if body != "" {
+	if body != "" && s.keys {
 		header.Set("Idempotency-Key", uuid.Must(uuid.NewV7()).String())
 	}
 	for ; ; refusals++ {
@@ -51,6 +51,7 @@ const plain = "identity"
 
 // table is a table of a streaming job.
 type table struct {
+	server    server
 	url       string
 	metadata  []byte // at the registration
 	snapshots int
@@ -71,15 +72,15 @@ func (s server) register(b *testing.B, snapshots int) *table {
 	metadata = manifestListID.ReplaceAllFunc(metadata, func([]byte) []byte { return []byte(uuid.NewString() + ".avro") })
 	check(b, s.storage.write(b.Context(), location+".metadata.json", metadata))
 	namespace := s.url + "/v1/namespaces/" + name
-	send(b, "POST", s.url+"/v1/namespaces", `{"namespace":["`+name+`"]}`, plain)
-	send(b, "POST", namespace+"/register", `{"name":"t","metadata-location":"`+location+`.metadata.json"}`, plain)
-	return &table{namespace + "/tables/t", metadata, snapshots}
+	s.send(b, "POST", s.url+"/v1/namespaces", `{"namespace":["`+name+`"]}`, plain)
+	s.send(b, "POST", namespace+"/register", `{"name":"t","metadata-location":"`+location+`.metadata.json"}`, plain)
+	return &table{s, namespace + "/tables/t", metadata, snapshots}
 }
 
 // appendSnapshot sends the commit of an append.
 func (t *table) appendSnapshot(b *testing.B, coding string) (refusals int) {
 	t.snapshots++
-	return send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":%[1]d}],
+	return t.server.send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":%[1]d}],
 		"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":%[2]d,"parent-snapshot-id":%[1]d,"sequence-number":%[3]d,
 		"timestamp-ms":%[4]d,"manifest-list":"snap-%[2]d.avro","schema-id":0,"summary":{%[5]s}}},
 		{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[2]d}]}`,
