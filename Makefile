@@ -122,7 +122,7 @@ lint: ## check the format, and run the linters
 BENCH := go test -run '^$$' -timeout 1h -bench
 
 .PHONY: bench
-bench: deps ## measure all figures of docs/performance.md, on Linux; needs Maven and Java 17; 10 minutes
+bench: deps ## measure all figures of docs/performance.md, on Linux; needs Maven and Java 17; 13 minutes
 	@scripts/deps interop && scripts/minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) Memory -benchtime 1x -count 3 ./cmd/server/tests/bench
