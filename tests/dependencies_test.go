@@ -27,7 +27,7 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "runtime runtime/internal/... runtime/jsoncodec store"
+		runtime   = "runtime runtime/internal/... runtime/jsoncodec internal/secretname store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore internal/migration internal/sqldialect internal/sqltx internal/dsntext internal/pgconnect"
 		catalog   = "commitcheck cmd/server/internal/work cmd/server/catalog/internal/... "
