@@ -13,13 +13,17 @@ import (
 
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
+	forEachBaseline(t, testGoAPI)
+}
+
+func testGoAPI(t *testing.T, baseline release) {
 	apidiff := strings.TrimSpace(run(t, filepath.Join(current.source, "tools/release"), "env", "GOWORK=off", "go", "tool", "-n", "apidiff"))
 	for _, path := range []string{module, module + "/cmd/server"} {
 		before, after := filepath.Join(t.TempDir(), "before"), filepath.Join(t.TempDir(), "after")
 		run(t, baseline.source, apidiff, "-m", "-w", before, path)
 		run(t, current.source, apidiff, "-m", "-w", after, path)
 		if changes := run(t, ".", apidiff, "-m", "-incompatible", before, after); changes != "" {
-			t.Errorf("%s has incompatible changes since %s:\n%s", path, baselineCommit, changes)
+			t.Errorf("%s has incompatible changes since %s:\n%s", path, baseline.commit, changes)
 		}
 	}
 }
@@ -39,6 +43,10 @@ func newModule(t *testing.T, source, path string) string {
 // TestTeamServer tests a team's server with the code that the baseline generates, and again after regeneration.
 func TestTeamServer(t *testing.T) {
 	t.Parallel()
+	forEachBaseline(t, testTeamServer)
+}
+
+func testTeamServer(t *testing.T, baseline release) {
 	folder := newModule(t, "testdata/team", "example.com/team")
 	for _, router := range []string{"echo", "echo5", "http"} {
 		check(t, os.RemoveAll(filepath.Join(folder, "catalog")))
@@ -52,9 +60,26 @@ func TestTeamServer(t *testing.T) {
 	}
 }
 
+// TestMiddlewareServer tests an existing server with the lines in the README of 865bd0a, before and after regeneration.
+func TestMiddlewareServer(t *testing.T) {
+	t.Parallel()
+	folder, baseline := newModule(t, "testdata/middleware", "example.com/team"), baselines[1]
+	for _, r := range []release{baseline, current} {
+		run(t, folder, r.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
+			"--out=catalog", "--package=catalog")
+		if out := run(t, folder, "go", "test", "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
+			t.Errorf("%s: %s", r.commit, out)
+		}
+	}
+}
+
 // TestServerOfInit runs the baseline's conformance suite on the server that the baseline's "gen init" writes.
 func TestServerOfInit(t *testing.T) {
 	t.Parallel()
+	forEachBaseline(t, testServerOfInit)
+}
+
+func testServerOfInit(t *testing.T, baseline release) {
 	folder := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
 	files, err := filepath.Glob(filepath.Join(folder, "*.go"))
 	check(t, err)

@@ -74,7 +74,7 @@ func TestStoredData(t *testing.T) {
 		}
 	}
 	files, _ := filepath.Glob("testdata/databases/*.json")
-	if len(files) < 6 {
+	if len(files) < 9 {
 		t.Errorf("fixtures are missing: %q", files)
 	}
 	for _, file := range files {
@@ -111,6 +111,10 @@ func checkCommit(t *testing.T, url, namespace string) {
 // TestRollingUpgrade migrates the database while a node of the baseline runs. Then both releases serve it.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
+	forEachBaseline(t, testRollingUpgrade)
+}
+
+func testRollingUpgrade(t *testing.T, baseline release) {
 	for _, kind := range []string{"postgres", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			flags := serverFlags(t, newDatabase(t, kind), t.TempDir())

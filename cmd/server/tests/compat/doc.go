@@ -1,5 +1,5 @@
 // Package compat tests that programs, settings and databases of earlier releases work with this checkout.
-// Run it with "make compat". It builds the baseline release from the Git history.
+// Run it with "make compat". It builds the baseline releases from the Git history.
 //
 // The folder testdata/databases has databases that the releases wrote. To add those of a new release:
 //

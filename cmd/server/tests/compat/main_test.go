@@ -13,15 +13,25 @@ import (
 	"github.com/onceberg/onceberg/internal/testproc"
 )
 
-const (
-	module         = "github.com/onceberg/onceberg"
-	baselineCommit = "a6b550e"
-)
+const module = "github.com/onceberg/onceberg"
+
+// baselineCommits has the releases whose programs must keep working.
+var baselineCommits = []string{"a6b550e", "865bd0a"}
 
 // release has the folders with the source and the programs of a version of onceberg.
-type release struct{ source, programs string }
+type release struct{ commit, source, programs string }
 
-var baseline, current release
+var (
+	baselines []release
+	current   release
+)
+
+// forEachBaseline runs a test for each earlier release.
+func forEachBaseline(t *testing.T, test func(t *testing.T, baseline release)) {
+	for _, baseline := range baselines {
+		t.Run(baseline.commit, func(t *testing.T) { test(t, baseline) })
+	}
+}
 
 func TestMain(m *testing.M) {
 	os.Unsetenv("ONCEBERG_SPEC_DIR") // the baseline's server refuses unknown variables
@@ -44,13 +54,25 @@ func buildReleases(folder string) error {
 	if err != nil {
 		return err
 	}
-	baseline = release{filepath.Join(folder, "source"), filepath.Join(folder, "baseline")}
-	current = release{root, filepath.Join(folder, "current")}
-	commands := []*exec.Cmd{
-		command(root, "bash", "-eo", "pipefail", "-c", `mkdir "$1"; git archive "$0" | tar -x -C "$1"`, baselineCommit, baseline.source),
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return err
 	}
-	for _, r := range []release{baseline, current} {
-		commands = append(commands, command(r.source, "go", "build", "-ldflags=-s", "-o", r.programs+"/", "./cmd/gen", "./cmd/conform", "./cmd/server"))
+	current = release{"HEAD", root, filepath.Join(folder, "current")}
+	var commands []*exec.Cmd
+	for _, commit := range baselineCommits {
+		// The source keeps its path, so that later runs find its packages in the build cache.
+		r := release{commit, filepath.Join(cache, "onceberg", "releases", commit), filepath.Join(folder, commit)}
+		baselines = append(baselines, r)
+		const extract = `[ -d "$1" ] || { mkdir -p "$1.$$"; git archive "$0" | tar -x -C "$1.$$"; mv "$1.$$" "$1"; }`
+		commands = append(commands, command(root, "bash", "-eo", "pipefail", "-c", extract, commit, r.source))
+	}
+	for _, r := range append([]release{current}, baselines...) {
+		build := command(r.source, "go", "build", "-ldflags=-s", "-o", r.programs+"/", "./cmd/gen", "./cmd/conform", "./cmd/server")
+		if r.commit != "a6b550e" {
+			build.Args = append(build.Args, "./cmd/proxy")
+		}
+		commands = append(commands, build)
 	}
 	for _, cmd := range commands {
 		if out, err := cmd.CombinedOutput(); err != nil {

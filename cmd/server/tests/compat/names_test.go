@@ -14,16 +14,19 @@ import (
 	"github.com/onceberg/onceberg/internal/testproc"
 )
 
-// checkKept checks that the current release has all names of the baseline. The baseline must have at least minimum names.
+// checkKept checks that the current release has all names of the baselines. Each baseline must have at least minimum names.
 func checkKept(t *testing.T, minimum int, list func(release) []string) {
 	t.Helper()
-	before, after := list(baseline), list(current)
-	if len(before) < minimum {
-		t.Errorf("the baseline has only these names: %q", before)
-	}
-	for _, name := range before {
-		if !slices.Contains(after, name) {
-			t.Errorf("%s is gone", name)
+	after := list(current)
+	for _, baseline := range baselines {
+		before := list(baseline)
+		if len(before) < minimum {
+			t.Errorf("%s has only these names: %q", baseline.commit, before)
+		}
+		for _, name := range before {
+			if !slices.Contains(after, name) {
+				t.Errorf("%s of %s is gone", name, baseline.commit)
+			}
 		}
 	}
 }
@@ -47,13 +50,21 @@ func flagsOf(t *testing.T, r release, words []string) (flags []string) {
 
 func TestFlags(t *testing.T) {
 	t.Parallel()
+	forEachBaseline(t, testFlags)
+}
+
+func testFlags(t *testing.T, baseline release) {
 	of99eff37 := map[string][]string{
 		"server": {"--max-request-body", "--idempotency.when-full"}, "gen": {"--renames"}, "conform": {"--patience", "--twins"},
 	}
-	for _, name := range []string{
+	commands := []string{
 		"server", "server serve", "server config", "server migrate", "server version", "conform", "conform engine",
 		"gen", "gen check", "gen diff", "gen generate", "gen import", "gen init", "gen report",
-	} {
+	}
+	if baseline.commit != "a6b550e" {
+		commands = append(commands, "conform catalog", "proxy")
+	}
+	for _, name := range commands {
 		words := strings.Fields(name)
 		shown := flagsOf(t, current, words)
 		for _, flag := range append(flagsOf(t, baseline, words), of99eff37[name]...) {
@@ -83,6 +94,10 @@ func TestCaseNames(t *testing.T) {
 // TestSettings passes all settings of the baseline to the server, in a file and in environment variables.
 func TestSettings(t *testing.T) {
 	t.Parallel()
+	forEachBaseline(t, testSettings)
+}
+
+func testSettings(t *testing.T, baseline release) {
 	folder := t.TempDir()
 	file := run(t, folder, baseline.program("server"), "config")
 	writeFile(t, filepath.Join(folder, "server.yaml"), file+"max-request-body: 64 MiB\nidempotency.when-full: evict\n")
