@@ -30,7 +30,8 @@ func TestDependencies(t *testing.T) {
 		runtime   = "runtime runtime/internal/... runtime/jsoncodec internal/secretname store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore internal/migration internal/sqldialect internal/sqltx internal/dsntext internal/pgconnect"
-		catalog   = "commitcheck cmd/server/internal/work cmd/server/catalog/internal/... "
+		engine    = "commitcheck internal/isotime internal/metadata/... "
+		catalog   = engine + "cmd/server/internal/work cmd/server/catalog/internal/... "
 	)
 	for _, test := range []struct {
 		packages  string // for go list
@@ -61,7 +62,7 @@ func TestDependencies(t *testing.T) {
 
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
-		{"cmd/server", "commitcheck internal/textfile cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
+		{"cmd/server", engine + "internal/textfile cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	} {
 		t.Run(test.packages, func(t *testing.T) {
 			t.Parallel()

@@ -9,10 +9,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/views"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/views"
 	"github.com/onceberg/onceberg/runtime"
 )
 

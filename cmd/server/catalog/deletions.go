@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 const (
@@ -129,7 +130,7 @@ func (c *Catalog) purgeTable(ctx context.Context, metadataLocation string) error
 			slog.String("location", metadataLocation))
 		return nil
 	}
-	return file.table.Purge(ctx, c.files.IO(ctx), func(useless []string) error {
+	return purge.Table(ctx, file.table, c.files.IO(ctx), func(useless []string) error {
 		useless, err := c.filterDeletable(ctx, c.db.Read(), "", identity.Location, useless)
 		if err != nil {
 			return err

@@ -9,9 +9,9 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/metadata"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 	"github.com/onceberg/onceberg/runtime"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 // Clients choose the locations of tables and views, and every path in their metadata. So

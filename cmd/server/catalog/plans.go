@@ -8,10 +8,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
@@ -26,7 +27,7 @@ func ReadOnlyOperations() []*runtime.Operation {
 type plannedTable struct {
 	*tables.Table
 	id       identifier
-	metadata *tables.ScanMetadata
+	metadata *icebergtypes.ScanMetadata
 }
 
 func (c *Catalog) loadTableToPlan(ctx context.Context, name string) (plannedTable, error) {
@@ -34,7 +35,7 @@ func (c *Catalog) loadTableToPlan(ctx context.Context, name string) (plannedTabl
 	if err != nil {
 		return plannedTable{}, err
 	}
-	metadata, err := t.ScanMetadata()
+	metadata, err := icebergtypes.NewScanMetadata(t)
 	return plannedTable{t, id, metadata}, err
 }
 

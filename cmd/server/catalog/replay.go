@@ -7,10 +7,11 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/views"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/views"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -127,7 +128,7 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 // replayPlan plans a scan again, with the metadata file of the first attempt. The current
 // metadata may not contain the snapshot any more.
 func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySummary, t *tables.Table, credentials bool) (any, error) {
-	metadata, err := t.ScanMetadata()
+	metadata, err := icebergtypes.NewScanMetadata(t)
 	if err != nil {
 		return nil, err
 	}

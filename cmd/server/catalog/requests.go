@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
 )
 

@@ -9,11 +9,11 @@ import (
 	"io/fs"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/views"
 	"github.com/onceberg/onceberg/cmd/server/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/views"
 )
 
 // readContent reads a metadata file that an entry points to, or has pointed to, without the cache. It checks only that the

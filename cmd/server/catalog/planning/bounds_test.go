@@ -16,8 +16,9 @@ import (
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/ocf"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 // oneFile is a table with the column c and one data file.
@@ -81,7 +82,7 @@ func (f oneFile) plan(t *testing.T, filter string) string {
 	if f.columnType == "" {
 		text = strings.Replace(text, `{"id":1`, `{"id":2`, 1)
 	}
-	scanned, err := tables.NewTable("", []byte(text)).ScanMetadata()
+	scanned, err := icebergtypes.NewScanMetadata(tables.NewTable("", []byte(text)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/isotime"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 // encodePartition returns the partition values of a file in the order of its partition spec.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/rawjson"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/isotime"
+	"github.com/onceberg/onceberg/internal/isotime"
 )
 
 // literal is a value in a filter. Clients send it as the user wrote it, and round it to the column's type in different

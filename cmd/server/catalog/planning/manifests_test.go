@@ -8,11 +8,13 @@ import (
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
+	"github.com/apache/iceberg-go/table"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 const (
@@ -42,7 +44,7 @@ func planAndPurge(t *testing.T, list, manifest []byte) (planned int, planErr, pu
 		}
 	}
 	of := &tables.Table{MetadataLocation: "/w/metadata/0.metadata.json", Metadata: []byte(partitioned)}
-	metadata, err := of.Iceberg()
+	metadata, err := table.ParseMetadataBytes(of.Metadata)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +65,7 @@ func planAndPurge(t *testing.T, list, manifest []byte) (planned int, planErr, pu
 		}
 		planned = len(*first.FileScanTasks)
 	}
-	return planned, planErr, of.Purge(t.Context(), storage, func([]string) error { return nil })
+	return planned, planErr, purge.Table(t.Context(), of, storage, func([]string) error { return nil })
 }
 
 // TestHarmfulManifests checks that the plan fails with an error, and not with a panic.
@@ -122,7 +124,7 @@ func FuzzManifestList(f *testing.F) {
 func TestLongBounds(t *testing.T) {
 	t.Parallel()
 	of := &tables.Table{Metadata: []byte(partitioned)}
-	metadata, err := of.Iceberg()
+	metadata, err := table.ParseMetadataBytes(of.Metadata)
 	if err != nil {
 		t.Fatal(err)
 	}

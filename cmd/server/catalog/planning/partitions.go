@@ -7,7 +7,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 // partitioning is a partition spec with the conditions that the filter of a scan sets for its fields.

@@ -12,8 +12,8 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 // schema has a column of each type.

@@ -12,7 +12,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 // ErrExpired means that the client must start a new scan. Its plan ID or plan task is no longer valid, because the table

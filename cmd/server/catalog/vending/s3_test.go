@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/vending"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/runtime"
 )
 

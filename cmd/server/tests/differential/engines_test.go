@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/views"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/views"
 )
 
 const (

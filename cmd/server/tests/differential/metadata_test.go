@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 var sequences = flag.Int("sequences", 300, "number of update sequences")

@@ -27,8 +27,8 @@ import (
 	_ "github.com/apache/iceberg-go/io/gocloud/gcs"
 	"gocloud.dev/blob/azureblob"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 const gcsRoot, azureRoot = "gs://bucket/", "abfss://container@account.test/"

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 func TestCheckLocation(t *testing.T) {

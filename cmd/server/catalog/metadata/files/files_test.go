@@ -16,8 +16,8 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 const text = `{"format-version": 2}`

@@ -92,12 +92,12 @@ func TestInvalidSpecs(t *testing.T) {
 		`{"name":"p","transform":"identity","source-id":4,"field-id":1000}`:   {fault.Invalid, "Invalid partition field parent"},
 		`{"name":"p","transform":"hour","source-id":1,"field-id":1000}`:       {fault.Invalid, "Invalid source type long for transform: hour"},
 		`{"name":"id","transform":"bucket[2]","source-id":2,"field-id":1000}`: {fault.IllegalArgument, "Cannot create identity partition sourced from different field in schema: id"},
-		`{"name":"","transform":"identity","source-id":1,"field-id":1000}`:    {fault.Invalid, "partition name cannot be empty"},
+		`{"name":"","transform":"identity","source-id":1,"field-id":1000}`:    {fault.Invalid, "is empty"},
 		byDay + `,` + byDay: {fault.Invalid, "duplicate partition name"},
 		`{"name":"p","transform":"bucket[0]","source-id":1,"field-id":1000}`: {fault.Invalid, "Invalid partition spec"},
-		`{"name":"p","source-id":1,"field-id":1000}`:                         {fault.Invalid, "requires a transform"},
+		`{"name":"p","source-id":1,"field-id":1000}`:                         {fault.Invalid, "missing field transform"},
 		`{"name":"p","transform":"identity","field-id":1000}`:                {fault.Invalid, "source-id"},
-		`{"name":"p","transform":"identity","source-id":1,"field-id":"x"}`:   {fault.Invalid, "field ID"},
+		`{"name":"p","transform":"identity","source-id":1,"field-id":"x"}`:   {fault.Invalid, "field field-id"},
 	} {
 		checkRefused(t, base, addSpec(fields), c.kind, c.text)
 	}

@@ -1,0 +1,126 @@
+package metadata
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+)
+
+// Commit is a parsed commit to a table or a view. The type S is the state that the commit changes.
+type Commit[S any] struct {
+	Requirements, Updates []Step[S]
+}
+
+// Step is a requirement or an update.
+type Step[S any] struct {
+	// Name is the type of the requirement or the action of the update, in lower case.
+	Name string
+	// Members reads the arguments.
+	Members *Reader
+	// Run checks the requirement or applies the update.
+	Run func(state S) error
+}
+
+// StepParser reads the arguments of a step and returns the function for [Step.Run]. The caller checks r for errors.
+type StepParser[S any] func(r *Reader) func(state S) error
+
+// WithArgument returns the parser for a requirement or update that has one argument, called name. The step calls run with
+// this argument. Older clients may send it under one of the oldNames.
+func WithArgument[S, T any](
+	name string, read func(rawjson.Value) (T, error), run func(state S, argument T) error, oldNames ...string,
+) StepParser[S] {
+	return func(r *Reader) func(S) error {
+		present := name
+		for _, old := range oldNames {
+			if !r.Has(name) && r.Has(old) {
+				present = old
+			}
+		}
+		argument := Read(r, present, read)
+		return func(state S) error { return run(state, argument) }
+	}
+}
+
+// ParseCommit parses a commit. It returns an error for unknown steps and for wrong arguments. The maps have a parser for
+// each type of requirement and each action of an update. The noun is "table" or "view".
+func ParseCommit[S any](noun string, body []byte, requirements, updates map[string]StepParser[S]) (*Commit[S], error) {
+	r := ReadRequest("commit request", body)
+	r.checkJavaLimits()
+	commit := &Commit[S]{
+		Requirements: readSteps(r, "requirements", "type", "Unknown requirement type for a "+noun, requirements),
+		Updates:      readSteps(r, "updates", "action", "Unknown update action for a "+noun, updates),
+	}
+	return commit, r.err
+}
+
+// readSteps reads a list of steps. Each step has its name in the member nameMember. unknownMessage is the error for a name
+// without a parser.
+func readSteps[S any](r *Reader, list, nameMember, unknownMessage string, parsers map[string]StepParser[S]) []Step[S] {
+	var steps []Step[S]
+	for i, text := range ReadOr(r, list, rawjson.AsArray, nil) {
+		if r.err != nil {
+			break
+		}
+		members := NewReader(fmt.Sprintf("commit request: %s[%d]", list, i), text)
+		name := members.String(nameMember)
+		if r.err = members.err; r.err != nil {
+			break
+		}
+		name = strings.ToLower(name)
+		parse := parsers[name]
+		if parse == nil {
+			r.err = fault.New(fault.Invalid, "%s: %s", unknownMessage, name)
+			break
+		}
+		members.noun = name
+		steps = append(steps, Step[S]{name, members, parse(members)})
+		r.err = members.err
+	}
+	return steps
+}
+
+// Run checks the requirements and applies the updates, until the first error or the end of the context.
+func (c *Commit[S]) Run(ctx context.Context, state S) error {
+	for _, steps := range [][]Step[S]{c.Requirements, c.Updates} {
+		for _, step := range steps {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err := step.Run(state); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// CreateRequest has the common part of the requests to create a table and a view.
+type CreateRequest struct {
+	Name string
+	// Location is empty if the catalog chooses the location.
+	Location   string
+	Properties *rawjson.Object
+}
+
+// ReadCreateRequest reads the common part of a request.
+func ReadCreateRequest(r *Reader) CreateRequest {
+	r.checkJavaLimits()
+	request := CreateRequest{
+		Name:       r.String("name"),
+		Location:   ReadOr(r, "location", rawjson.AsString, ""),
+		Properties: ReadOr(r, "properties", rawjson.AsStringObject, &rawjson.Object{}),
+	}
+	if request.Name == "" {
+		r.Fail("field name: must not be empty")
+	}
+	return request
+}
+
+// Property returns a property, or an empty string.
+func (r *CreateRequest) Property(key string) string {
+	value, _ := rawjson.AsString(r.Properties.Get(key))
+	return value
+}

@@ -1,0 +1,76 @@
+package metadatatest
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+)
+
+// UUIDs returns a function that generates the same UUIDs in each test. They end with 1, 2 and so on.
+func UUIDs() func() string {
+	n := 0
+	return func() string {
+		n++
+		return fmt.Sprintf("00000000-0000-4000-8000-%012d", n)
+	}
+}
+
+// CheckError checks that an error has a kind and contains a text.
+func CheckError(t testing.TB, err error, kind fault.Kind, text string) {
+	t.Helper()
+	if !fault.Is(err, kind) || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v\nwant %s: %s", err, kind.Type(), text)
+	}
+}
+
+// Decode returns a JSON object with exact numbers.
+func Decode(t testing.TB, text []byte) map[string]any {
+	t.Helper()
+	var object map[string]any
+	decoder := json.NewDecoder(strings.NewReader(string(text)))
+	decoder.UseNumber()
+	if err := decoder.Decode(&object); err != nil {
+		t.Fatal(err)
+	}
+	return object
+}
+
+// Member returns a member of a JSON object as JSON, or an empty string if it does not exist. The path has member names and
+// indexes.
+func Member(t testing.TB, text []byte, path ...any) string {
+	t.Helper()
+	var value any = Decode(t, text)
+	for _, step := range path {
+		switch step := step.(type) {
+		case string:
+			object, _ := value.(map[string]any)
+			member, exists := object[step]
+			if !exists {
+				return ""
+			}
+			value = member
+		case int:
+			elements, _ := value.([]any)
+			if step >= len(elements) {
+				return ""
+			}
+			value = elements[step]
+		}
+	}
+	member, err := json.Marshal(value)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(member)
+}
+
+// CheckMember checks that [Member] returns want.
+func CheckMember(t testing.TB, text []byte, want string, path ...any) {
+	t.Helper()
+	if got := Member(t, text, path...); got != want {
+		t.Errorf("%v\n got %s\nwant %s", path, got, want)
+	}
+}

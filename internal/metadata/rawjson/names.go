@@ -1,0 +1,31 @@
+package rawjson
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// CheckNames returns an error if libraries would disagree about one of the known members of an object. Go's package json
+// reads "ID" as "id", and it decodes each copy of a repeated member, while Java reads only the last exact match.
+func CheckNames(text Value, known ...string) error {
+	var problem error
+	values := make([]Value, len(known))
+	err := eachMember(text, func(quoted, value Value) {
+		name, _ := unquote(quoted) // an invalid name is not a known name
+		switch i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); {
+		case i < 0:
+		case name != known[i]:
+			problem = fmt.Errorf("the member %q must be spelled %q", name, known[i])
+		case values[i] != nil && !bytes.Equal(values[i], value):
+			problem = fmt.Errorf("the member %q has two values", name)
+		default:
+			values[i] = value
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return problem
+}

@@ -1,0 +1,235 @@
+package rawjson
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// AsInt64 reads an integer. Numbers with a fraction or an exponent are errors, because IDs must not be rounded.
+func AsInt64(text Value) (int64, error) {
+	n, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64)
+	if err != nil {
+		return 0, typeError("an integer", text)
+	}
+	return n, nil
+}
+
+// AsInt32 reads an integer of 32 bits, the size of most of Iceberg's IDs.
+func AsInt32(text Value) (int, error) {
+	n, err := AsInt64(text)
+	if err == nil && (n < math.MinInt32 || n > math.MaxInt32) {
+		err = typeError("an integer of 32 bits", text)
+	}
+	return int(n), err
+}
+
+// AsString reads a string.
+func AsString(text Value) (string, error) {
+	if firstByte(text) != '"' {
+		return "", typeError("a string", text)
+	}
+	return unquote(bytes.TrimSpace(text))
+}
+
+// AsBool reads a boolean.
+func AsBool(text Value) (bool, error) {
+	value := string(bytes.TrimSpace(text))
+	if value != "true" && value != "false" {
+		return false, typeError("true or false", text)
+	}
+	return value == "true", nil
+}
+
+// AsArray returns the elements of an array.
+func AsArray(text Value) ([]Value, error) {
+	if firstByte(text) != '[' {
+		return nil, typeError("an array", text)
+	}
+	elements := []Value{}
+	return elements, eachPart(text, func(part Value) { elements = append(elements, part) })
+}
+
+// ArrayOf returns a function that reads an array. That function reads each element with read.
+func ArrayOf[T any](read func(Value) (T, error)) func(Value) ([]T, error) {
+	return func(text Value) ([]T, error) {
+		elements, err := AsArray(text)
+		if err != nil {
+			return nil, err
+		}
+		values := make([]T, len(elements))
+		for i, element := range elements {
+			if values[i], err = read(element); err != nil {
+				return nil, fmt.Errorf("element %d: %w", i, err)
+			}
+		}
+		return values, nil
+	}
+}
+
+// AsStringObject reads an object that has only string values.
+func AsStringObject(text Value) (*Object, error) {
+	object, err := SplitObject(text)
+	if err != nil {
+		return nil, typeError("an object", text)
+	}
+	// The text may repeat a key. Some libraries decode all of its values.
+	_ = eachMember(text, func(quoted, value Value) { // SplitObject has checked the text
+		if err == nil && firstByte(value) != '"' {
+			err = fmt.Errorf("expected a string for key %s, got %s", quoted, shorten(value))
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return object, nil
+}
+
+// Member returns one member of an object, or nil if it does not exist or is null. It is faster than [SplitObject].
+func Member(text Value, name string) Value {
+	var found Value
+	err := eachMember(text, func(quoted, value Value) {
+		if bytes.IndexByte(quoted, '\\') < 0 && len(quoted) != len(name)+2 {
+			return
+		}
+		if member, err := unquote(quoted); err == nil && member == name {
+			found = value
+		}
+	})
+	if err != nil || isNull(found) {
+		return nil
+	}
+	return found
+}
+
+// OfString returns a string as JSON.
+func OfString(s string) Value { return appendString(make(Value, 0, len(s)+len(`""`)), s) }
+
+func appendString(text Value, s string) Value {
+	if !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }) {
+		return append(append(append(text, '"'), s...), '"')
+	}
+	var escaped bytes.Buffer
+	encoder := json.NewEncoder(&escaped)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(s) // never fails for a string
+	return append(text, bytes.TrimSuffix(escaped.Bytes(), []byte("\n"))...)
+}
+
+// OfInt returns an integer as JSON.
+func OfInt[N ~int | ~int64](n N) Value { return strconv.AppendInt(nil, int64(n), 10) }
+
+// OfArray returns an array of values.
+func OfArray(elements []Value) Value {
+	text := Value{'['}
+	for i, element := range elements {
+		if i > 0 {
+			text = append(text, ',')
+		}
+		text = append(text, element...)
+	}
+	return append(text, ']')
+}
+
+// Decode returns the value as maps, slices, strings, booleans and [json.Number]. It omits members that are null.
+func Decode(text Value) (any, error) {
+	decoder := json.NewDecoder(bytes.NewReader(WithoutNulls(text)))
+	decoder.UseNumber()
+	var value any
+	err := decoder.Decode(&value)
+	return value, err
+}
+
+// Canonical returns a text that is the same for equal values (see [Equal]). Numbers keep their digits, so 1 and 1.0 differ.
+func Canonical(text Value) (string, error) {
+	value, err := Decode(text)
+	if err != nil {
+		return "", err
+	}
+	canonical, err := json.Marshal(value)
+	return string(canonical), err
+}
+
+// Equal reports whether two values are equal. The order of members and members that are null do not matter.
+func Equal(a, b Value) bool {
+	if bytes.Equal(a, b) {
+		return true
+	}
+	x, errX := Canonical(a)
+	y, errY := Canonical(b)
+	return errX == nil && errY == nil && x == y
+}
+
+// WithoutNulls removes the members that are null, at all levels. It keeps array elements that are null. It does not change
+// the values of members whose names are in keep.
+func WithoutNulls(text Value, keep ...string) Value {
+	if !bytes.Contains(text, []byte("null")) {
+		return text
+	}
+	if elements, err := AsArray(text); err == nil {
+		for i, element := range elements {
+			elements[i] = WithoutNulls(element, keep...)
+		}
+		return OfArray(elements)
+	}
+	object, err := SplitObject(text)
+	if err != nil {
+		return text
+	}
+	for name, value := range object.All() {
+		if isNull(value) {
+			object.Delete(name)
+		} else if !slices.Contains(keep, name) {
+			object.Set(name, WithoutNulls(value, keep...))
+		}
+	}
+	return object.Text()
+}
+
+func unquote(quoted Value) (string, error) {
+	if len(quoted) < 2 || quoted[0] != '"' {
+		return "", errMalformed
+	}
+	if bytes.IndexByte(quoted, '\\') < 0 {
+		return string(quoted[1 : len(quoted)-1]), nil
+	}
+	var s string
+	if err := json.Unmarshal(quoted, &s); err != nil {
+		return "", errMalformed
+	}
+	return s, nil
+}
+
+func isNull(text Value) bool { return len(text) == 0 || string(bytes.TrimSpace(text)) == "null" }
+
+// firstByte returns the first byte after white space. It identifies the type of a value.
+func firstByte(text Value) byte {
+	if text = bytes.TrimSpace(text); len(text) > 0 {
+		return text[0]
+	}
+	return 0
+}
+
+func typeError(expected string, text Value) error {
+	return fmt.Errorf("expected %s, got %s", expected, shorten(text))
+}
+
+// shorten returns the start of a value, for an error message.
+func shorten(text Value) string {
+	const maxLength = 40
+	text = bytes.TrimSpace(text)
+	if len(text) == 0 {
+		return "nothing"
+	}
+	if len(text) > maxLength {
+		return string(bytes.ToValidUTF8(text[:maxLength], nil)) + "..."
+	}
+	return string(text)
+}
+
+var errMalformed = errors.New("malformed JSON")

@@ -1,0 +1,85 @@
+package schemas
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+)
+
+// Column is a field of a schema or of a nested struct, the element of a list, or the key or value of a map.
+type Column struct {
+	Field
+	// Parent is the column that contains this column, or nil.
+	Parent *Column
+	// fullName includes the names of the parents.
+	fullName string
+}
+
+// Column returns the column with an ID, or nil.
+func (s *Schema) Column(id int) *Column { return s.columns[id] }
+
+func (s *Schema) sortedColumns() []*Column {
+	return slices.SortedFunc(maps.Values(s.columns), func(a, b *Column) int { return a.ID - b.ID })
+}
+
+// ColumnByName returns the column with a name such as "address.city", or nil.
+func (s *Schema) ColumnByName(name string) *Column { return s.names[name] }
+
+// HighestFieldID returns the highest ID of all columns, or 0.
+func (s *Schema) HighestFieldID() int {
+	highest := 0
+	for id := range s.columns {
+		highest = max(highest, id)
+	}
+	return highest
+}
+
+// lengthOfNames returns the total length of the full names of the fields and all columns in them. prefix is the length of
+// the parent's full name with the dot after it.
+func lengthOfNames(fields []Field, prefix int) (total int) {
+	for _, field := range fields {
+		name := prefix + len(field.Name)
+		total += name + lengthOfNames(field.Type.Fields, name+len("."))
+	}
+	return total
+}
+
+// addColumns adds the fields, and all columns in them, to the indexes. prefix is the parent's full name with a dot.
+func (s *Schema) addColumns(fields []Field, parent *Column, prefix string) error {
+	for _, field := range fields {
+		name := prefix + field.Name
+		column := &Column{field, parent, name}
+		switch {
+		case field.ID < math.MinInt32 || field.ID > math.MaxInt32:
+			return fmt.Errorf("field %s has id %d", name, field.ID)
+		case s.columns[field.ID] != nil:
+			return fmt.Errorf("multiple fields for id %d: %s and %s", field.ID, s.columns[field.ID].Name, field.Name)
+		case s.names[name] != nil:
+			return fmt.Errorf("multiple fields for name %s: %d and %d", name, s.names[name].ID, field.ID)
+		case field.Type.Kind == Unknown && field.Required:
+			return fmt.Errorf("field %s has the type unknown and must be optional", name)
+		}
+		s.columns[field.ID], s.names[name] = column, column
+		if err := s.addColumns(field.Type.Fields, column, name+"."); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addShortNames adds names such as "points.x" for "points.element.x". Full names take precedence.
+func (s *Schema) addShortNames(fields []Field, prefix string, inListOrMap bool) {
+	for _, field := range fields {
+		name := prefix + field.Name
+		if s.names[name] == nil {
+			s.names[name] = s.columns[field.ID]
+		}
+		isStruct := field.Type.Kind == Struct
+		if inListOrMap && isStruct && field.Name != "key" {
+			s.addShortNames(field.Type.Fields, prefix, false)
+		} else {
+			s.addShortNames(field.Type.Fields, name+".", !isStruct)
+		}
+	}
+}

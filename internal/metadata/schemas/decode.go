@@ -1,0 +1,114 @@
+package schemas
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+)
+
+// decoder reads the types in a schema by the rules of Iceberg's Java library. It keeps its first error.
+type decoder struct {
+	// isNew adds the rules of other libraries, because all of them must be able to read a schema that a request adds.
+	isNew bool
+	err   error
+	// invalidDefault is the first error in a default value. The schema can be used in spite of it.
+	invalidDefault error
+}
+
+// member reads a required member of an object.
+func member[T any](d *decoder, object *rawjson.Object, name string, read func(rawjson.Value) (T, error)) T {
+	value, err := read(object.Get(name))
+	if err != nil && d.err == nil {
+		d.err = fmt.Errorf("%s: %w", name, err)
+	}
+	return value
+}
+
+// optionalMember returns the zero value if the member is missing or null.
+func optionalMember[T any](d *decoder, object *rawjson.Object, name string, read func(rawjson.Value) (T, error)) T {
+	if object.Get(name) == nil {
+		return *new(T)
+	}
+	return member(d, object, name, read)
+}
+
+// checkNames applies [rawjson.CheckNames] to a part of a new schema.
+func (d *decoder) checkNames(text rawjson.Value, known ...string) {
+	if d.isNew && d.err == nil {
+		d.err = rawjson.CheckNames(text, known...)
+	}
+}
+
+func (d *decoder) readType(text rawjson.Value) (*Type, error) {
+	if name, err := rawjson.AsString(text); err == nil {
+		t, portable, err := parseTypeName(name)
+		if err == nil && d.isNew && !portable {
+			err = fmt.Errorf("unrecognized field type %.100q: only Java can read it", name)
+		}
+		return t, err
+	}
+	object, err := rawjson.SplitObject(text)
+	if err != nil {
+		return nil, errors.New("expected the name of a type, or a struct, list or map")
+	}
+	d.checkNames(text, "type", "fields", "element", "element-id", "element-required", "key", "key-id", "value", "value-id", "value-required")
+	t := &Type{Kind: Kind(member(d, object, "type", rawjson.AsString))}
+	switch t.Kind {
+	case Struct:
+		t.Fields = member(d, object, "fields", rawjson.ArrayOf(d.readField))
+	case List:
+		t.Fields = []Field{d.readPart(object, "element")}
+	case Map:
+		t.Fields = []Field{d.readPart(object, "key"), d.readPart(object, "value")}
+	default:
+		return nil, fmt.Errorf("unknown nested type %q", t.Kind)
+	}
+	return t, nil
+}
+
+// readPart reads the element of a list, or the key or value of a map.
+func (d *decoder) readPart(object *rawjson.Object, name string) Field {
+	return Field{
+		Name:     name,
+		ID:       member(d, object, name+"-id", rawjson.AsInt32),
+		Type:     member(d, object, name, d.readType),
+		Required: name == "key" || member(d, object, name+"-required", rawjson.AsBool),
+	}
+}
+
+func (d *decoder) readField(text rawjson.Value) (field Field, err error) {
+	object, err := rawjson.SplitObject(text)
+	if err != nil || d.err != nil {
+		return field, err
+	}
+	field = Field{
+		Name:     member(d, object, "name", rawjson.AsString),
+		ID:       int(member(d, object, "id", rawjson.AsInt64)),
+		Type:     member(d, object, "type", d.readType),
+		Required: member(d, object, "required", rawjson.AsBool),
+		Doc:      optionalMember(d, object, "doc", rawjson.AsString),
+	}
+	d.checkNames(text, "name", "id", "type", "required", "doc", "initial-default", "write-default")
+	if d.err != nil {
+		d.err = fmt.Errorf("column %.100q: %w", field.Name, d.err)
+		return field, nil
+	}
+	field.InitialDefault = d.readDefault(object, "initial-default", field)
+	field.WriteDefault = d.readDefault(object, "write-default", field)
+	return field, nil
+}
+
+func (d *decoder) readDefault(object *rawjson.Object, name string, field Field) rawjson.Value {
+	value := object.Get(name)
+	if object.Has(name) && d.invalidDefault == nil {
+		d.invalidDefault = checkDefault(field, value)
+	}
+	if d.isNew && value != nil && field.Type.Is(Float, Double) {
+		if _, err := strconv.ParseFloat(string(value), 64); errors.Is(err, strconv.ErrRange) {
+			d.err = fmt.Errorf("column %.100q: %s is too large for a double", field.Name, name)
+		}
+	}
+	return value
+}

@@ -1,0 +1,134 @@
+package schemas
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+)
+
+var (
+	integerPattern = regexp.MustCompile(`^-?\d+$`)
+	// numberPattern has groups for the digits before and after the point, and for the exponent.
+	numberPattern = regexp.MustCompile(`^[+-]?(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,9}))?$`)
+)
+
+// checkDefault returns an error if Java cannot read a default value of a column. Java then cannot load the table.
+func checkDefault(field Field, value rawjson.Value) error {
+	valid, expected := isValidDefault(field.Type, value)
+	if valid {
+		return nil
+	}
+	return fault.New(fault.Invalid, "Invalid default for %s: cannot parse %.100s as a %.100s value: expected %s",
+		field.Name, formatDefault(value), field.Type, expected)
+}
+
+// formatDefault returns a default value for an error message.
+func formatDefault(value rawjson.Value) string {
+	if text, err := rawjson.AsString(value); err == nil {
+		return text
+	}
+	return cmp.Or(string(value), "null")
+}
+
+// isValidDefault reports whether a value is a default for a type. It also describes the valid values.
+func isValidDefault(t *Type, value rawjson.Value) (valid bool, expected string) {
+	text, err := rawjson.AsString(value)
+	isString := err == nil
+	switch t.Kind {
+	case Boolean:
+		_, err := rawjson.AsBool(value)
+		return err == nil, "true or false"
+	case Int:
+		_, err := rawjson.AsInt32(value)
+		return err == nil, "an integer of 32 bits"
+	case Long:
+		_, err := rawjson.AsInt64(value)
+		return err == nil, "an integer of 64 bits"
+	case Float, Double:
+		return numberPattern.Match(value) && bytes.ContainsAny(value, ".eE"), "a number such as 1.0"
+	case Decimal:
+		return hasScale(text, t.Scale), fmt.Sprintf("a string with %d digits after the point", t.Scale)
+	case String:
+		return isString, "a string"
+	case UUID:
+		return uuid.Validate(text) == nil && len(text) == len(uuid.Nil.String()), "a UUID with hyphens"
+	case Binary:
+		_, err := hex.DecodeString(text)
+		return isString && err == nil, "a string of hexadecimal digits"
+	case Fixed:
+		decoded, err := hex.DecodeString(text)
+		return isString && err == nil && len(decoded) == t.Size, fmt.Sprintf("a string of %d hexadecimal digits", 2*t.Size)
+	case Date:
+		_, ok := isotime.ParseDate(text)
+		return ok, "a string such as 2024-01-15"
+	case Time:
+		_, ok := isotime.ParseTime(text)
+		return ok, "a string such as 10:30:00"
+	case Timestamp:
+		return isValidTimestamp(text, false, time.Microsecond)
+	case TimestampTz:
+		return isValidTimestamp(text, true, time.Microsecond)
+	case TimestampNs:
+		return isValidTimestamp(text, false, time.Nanosecond)
+	case TimestampTzNs:
+		return isValidTimestamp(text, true, time.Nanosecond)
+	}
+	return false, "no default for this type"
+}
+
+func hasScale(decimal string, scale int) bool {
+	parts := numberPattern.FindStringSubmatch(decimal)
+	if parts == nil || parts[1]+parts[2] == "" {
+		return false
+	}
+	exponent, _ := strconv.Atoi(parts[3])
+	return len(parts[2])-exponent == scale
+}
+
+func isValidTimestamp(text string, zoned bool, unit time.Duration) (valid bool, expected string) {
+	t, ok := isotime.ParseTimestamp(text, zoned)
+	_, offset := t.Zone()
+	_, fits := isotime.Count(t, unit)
+	return ok && offset == 0 && fits, "a string such as " + isotime.FormatTimestamp(time.Date(2024, 1, 15, 10, 30, 0, 0, time.UTC), zoned)
+}
+
+// withFloatDefaults returns a schema, or a part of it, with "1.0" in place of each default "1" of a float or a double.
+// Go and JavaScript write both numbers alike, but Java reads only the first form.
+func withFloatDefaults(text rawjson.Value) rawjson.Value {
+	if !bytes.Contains(text, []byte(`-default"`)) {
+		return text
+	}
+	if fields, err := rawjson.AsArray(text); err == nil {
+		for i, field := range fields {
+			fields[i] = withFloatDefaults(field)
+		}
+		return rawjson.OfArray(fields)
+	}
+	object, err := rawjson.SplitObject(text)
+	if err != nil {
+		return text
+	}
+	kind, _ := rawjson.AsString(object.Get("type"))
+	for name, value := range object.All() {
+		switch name {
+		case "fields", "type", "element", "key", "value":
+			object.Set(name, withFloatDefaults(value))
+		case "initial-default", "write-default":
+			if (kind == "float" || kind == "double") && integerPattern.Match(value) {
+				object.Set(name, slices.Concat(value, []byte(".0")))
+			}
+		}
+	}
+	return object.Text()
+}

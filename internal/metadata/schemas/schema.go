@@ -1,0 +1,205 @@
+// Package schemas checks, compares and numbers the schemas of tables and views.
+//
+// A schema remains text, because its fields can have members that only newer engines know, and default values that are
+// too large for a float64. A new schema must be readable for Iceberg's Java library and for iceberg-go.
+package schemas
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+)
+
+const (
+	// NewestVersion is the newest format version that the engine supports.
+	NewestVersion = 3
+	// maxNames limits the total length of the full names of all columns, in bytes. A full name includes the names of the
+	// parents, so a long name counts once for each nested column.
+	maxNames = 16 << 20
+	// rowIDColumn and lastUpdatedColumn are the IDs of the columns that row lineage adds to data files.
+	rowIDColumn, lastUpdatedColumn = 2147483540, 2147483539
+)
+
+// Schema is a parsed schema with an index of its columns.
+type Schema struct {
+	ID                 int
+	Fields             []Field
+	IdentifierFieldIDs []int
+
+	columns map[int]*Column
+	// names has the columns by their full names, and by names without "element" and "value" before the fields of a struct.
+	names          map[string]*Column
+	text           rawjson.Value
+	invalidDefault error
+}
+
+// Parse parses a new schema and checks it by the rules of the table spec, and by rules that only other Iceberg libraries
+// enforce. The caller stores [Schema.Text].
+func Parse(text rawjson.Value) (*Schema, error) {
+	s, err := (&decoder{isNew: true}).readSchema(withFloatDefaults(rawjson.WithoutNulls(text)))
+	if err != nil {
+		return nil, err
+	}
+	if s.invalidDefault != nil {
+		return nil, s.invalidDefault
+	}
+	for _, column := range s.sortedColumns() {
+		switch {
+		case column.ID < 0:
+			return nil, fault.New(fault.Invalid, "Invalid schema: field %s has id %d", column.Name, column.ID)
+		case column.Name == "":
+			return nil, fault.New(fault.Invalid, "Invalid schema: field %d has an empty name", column.ID)
+		}
+	}
+	return s, nil
+}
+
+// CheckStored returns an error if Java cannot read a schema in a metadata file.
+func CheckStored(text rawjson.Value) error {
+	s, err := ParseStored(text)
+	if err != nil {
+		return err
+	}
+	return s.invalidDefault
+}
+
+// ParseStored parses a schema in a metadata file. It accepts invalid default values, so that a table with such a value
+// can still be used and repaired.
+func ParseStored(text rawjson.Value) (*Schema, error) { return new(decoder).readSchema(text) }
+
+func (d *decoder) readSchema(text rawjson.Value) (*Schema, error) {
+	invalid := func(err error) error { return fault.New(fault.Invalid, "Invalid schema: %w", err) }
+	object, err := rawjson.SplitObject(text)
+	if err != nil {
+		return nil, invalid(err)
+	}
+	d.checkNames(text, "type", "fields", "schema-id", "identifier-field-ids")
+	kind := member(d, object, "type", rawjson.AsString)
+	fields := member(d, object, "fields", rawjson.ArrayOf(d.readField))
+	id := optionalMember(d, object, "schema-id", rawjson.AsInt32)
+	identifiers := optionalMember(d, object, "identifier-field-ids", rawjson.ArrayOf(rawjson.AsInt32))
+	switch {
+	case d.err != nil:
+		return nil, invalid(d.err)
+	case kind != "struct":
+		return nil, invalid(fmt.Errorf("type must be struct, got %q", kind))
+	case lengthOfNames(fields, 0) > maxNames:
+		return nil, invalid(fmt.Errorf("the full names of all columns have more than %d bytes", maxNames))
+	}
+	s := &Schema{columns: map[int]*Column{}, names: map[string]*Column{}, text: text, invalidDefault: d.invalidDefault}
+	if err := s.addColumns(fields, nil, ""); err != nil {
+		return nil, invalid(err)
+	}
+	s.addShortNames(fields, "", false)
+	s.ID, s.Fields, s.IdentifierFieldIDs = id, fields, identifiers
+	for _, id := range identifiers {
+		if err := s.checkIdentifierField(id); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Text returns the schema as JSON.
+func (s *Schema) Text() rawjson.Value { return s.text }
+
+// checkIdentifierField returns an error if a column cannot be an identifier field.
+func (s *Schema) checkIdentifierField(id int) error {
+	column := s.Column(id)
+	if column == nil {
+		return fault.New(fault.IllegalArgument, "Cannot add fieldId %d as an identifier field: field does not exist", id)
+	}
+	reason := ""
+	switch {
+	case column.Type.Is(Float, Double):
+		reason = "must not be float or double field"
+	case !column.Type.IsPrimitive():
+		reason = "not a primitive type field"
+	case !column.Required:
+		reason = "not a required field"
+	}
+	for parent := column.Parent; parent != nil && reason == ""; parent = parent.Parent {
+		if parent.Type.Kind != Struct {
+			reason = "must not be nested in " + parent.Name
+		} else if !parent.Required {
+			reason = "must not be nested in an optional field " + parent.Name
+		}
+	}
+	if reason != "" {
+		return fault.New(fault.IllegalArgument, "Cannot add field %s as an identifier field: %s", column.Name, reason)
+	}
+	return nil
+}
+
+// CheckFormatVersion returns an error if a table of a format version cannot have the schema. The error lists all types and
+// initial defaults that need a newer version.
+func (s *Schema) CheckFormatVersion(version int) error {
+	const firstVersion = 3 // of all types and defaults that version 1 does not have
+	var problems []string
+	for _, column := range s.sortedColumns() {
+		if version >= firstVersion {
+			break
+		}
+		name := column.fullName
+		if column.Type.Is(TimestampNs, TimestampTzNs, Variant, Unknown, Geometry, Geography) {
+			problems = append(problems, fmt.Sprintf("Invalid type for %s: %s is not supported until v%d", name, column.Type, firstVersion))
+		}
+		if column.InitialDefault != nil {
+			problems = append(problems, fmt.Sprintf("Invalid initial default for %s: non-null default (%v) is not supported until v%d",
+				name, formatDefault(column.InitialDefault), firstVersion))
+		}
+	}
+	if len(problems) > 0 {
+		return fault.New(fault.Invalid, "Invalid schema for v%d:\n- %s", version, strings.Join(problems, "\n- "))
+	}
+	if column := cmp.Or(s.Column(rowIDColumn), s.Column(lastUpdatedColumn)); column != nil {
+		return fault.New(fault.Invalid, "Invalid schema: field %s has the reserved id %d", column.fullName, column.ID)
+	}
+	return nil
+}
+
+// EqualityKey returns a text that is the same for equal schemas. The ID of the schema, the order of identifier fields,
+// and spaces in the names of types do not matter.
+func EqualityKey(text rawjson.Value) (string, error) {
+	decoded, err := rawjson.Decode(text)
+	if err != nil {
+		return "", fault.New(fault.Invalid, "Invalid schema: %w", err)
+	}
+	if schema, ok := decoded.(map[string]any); ok {
+		delete(schema, "schema-id")
+		var identifiers []string
+		ids, _ := schema["identifier-field-ids"].([]any)
+		for _, id := range ids {
+			identifiers = append(identifiers, fmt.Sprint(id))
+		}
+		slices.Sort(identifiers)
+		schema["identifier-field-ids"] = slices.Compact(identifiers)
+	}
+	removeSpacesFromTypes(decoded)
+	key, err := json.Marshal(decoded)
+	return string(key), err
+}
+
+// removeSpacesFromTypes removes spaces from the names of types, such as "decimal(9, 2)". It does not change default values.
+func removeSpacesFromTypes(decoded any) {
+	switch decoded := decoded.(type) {
+	case map[string]any:
+		for _, member := range []string{"type", "element", "key", "value"} {
+			if name, ok := decoded[member].(string); ok {
+				decoded[member] = strings.ReplaceAll(name, " ", "")
+			} else {
+				removeSpacesFromTypes(decoded[member])
+			}
+		}
+		removeSpacesFromTypes(decoded["fields"])
+	case []any:
+		for _, element := range decoded {
+			removeSpacesFromTypes(element)
+		}
+	}
+}

@@ -1,0 +1,199 @@
+// Package metadata has the common parts of tables and views in the metadata engine.
+//
+// The engine reads and changes the metadata files of tables and views. It knows neither HTTP nor a database. To apply a
+// commit, a catalog
+//
+//   - reads the current metadata file,
+//   - parses the request with tables.ParseCommit and applies it with tables.Commit.Apply,
+//   - writes the new file,
+//   - changes the table's entry in its database by compare-and-swap.
+//
+// After a conflict, it deletes the new file and applies the same commit to the table's new state.
+package metadata
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+	"github.com/onceberg/onceberg/internal/metadata/schemas"
+)
+
+// State is the common part of the metadata of a table and a view, while a request changes it.
+type State struct {
+	// Object has all members. Members without a field in a state keep their text.
+	Object         *rawjson.Object
+	UUID, Location string
+	Properties     *rawjson.Object
+	Schemas        *NumberedList
+	// Now is the time of the commit in milliseconds since 1970.
+	Now int64
+	// New is true if the request creates the table or view.
+	New bool
+	// Changed is true if the metadata must be written.
+	Changed bool
+}
+
+// ReadState reads the common members. The member uuidName has the UUID, which old tables may lack.
+func ReadState(r *Reader, uuidName string) State {
+	return State{
+		Object:     r.Object,
+		UUID:       ReadOr(r, uuidName, rawjson.AsString, ""),
+		Location:   r.String("location"),
+		Properties: ReadOr(r, "properties", rawjson.SplitObject, &rawjson.Object{}),
+		Schemas:    &NumberedList{List: *ReadList(r, "schemas", "schema-id", readSchemaID)},
+	}
+}
+
+// readSchemaID reads the ID of a schema. As in Java, a missing ID is 0.
+func readSchemaID(text rawjson.Value) (int, error) {
+	if text == nil {
+		return 0, nil
+	}
+	return rawjson.AsInt32(text)
+}
+
+// CheckFile returns an error if Java cannot read the location, the properties or the schemas.
+func (s *State) CheckFile() error {
+	if s.Location == "" {
+		return errors.New("location: must not be empty")
+	}
+	if _, err := rawjson.AsStringObject(s.Properties.Text()); err != nil {
+		return fmt.Errorf("properties: %w", err)
+	}
+	return cmp.Or(s.Schemas.CheckUnique("schemas"), s.Schemas.Check("schemas", schemas.CheckStored))
+}
+
+// AssignUUID sets the UUID. It cannot change later, because clients use it to notice that a table was dropped and
+// created again.
+func (s *State) AssignUUID(id string) error {
+	if _, err := uuid.Parse(id); err != nil || len(id) != len(uuid.Nil.String()) {
+		return fault.New(fault.IllegalArgument, "Invalid uuid: %s", id)
+	}
+	if strings.EqualFold(id, s.UUID) {
+		return nil
+	}
+	if s.UUID != "" && !s.New {
+		return fault.New(fault.IllegalArgument, "Cannot reassign uuid: it is %s", s.UUID)
+	}
+	s.UUID, s.Changed = id, true
+	return nil
+}
+
+// SetLocation changes the base location.
+func (s *State) SetLocation(location string) error {
+	if location == "" {
+		return fault.New(fault.IllegalArgument, "Invalid location: empty")
+	}
+	s.Changed = s.Changed || location != s.Location
+	s.Location = location
+	return nil
+}
+
+// SetProperties adds and changes properties.
+func (s *State) SetProperties(updates *rawjson.Object) error {
+	for key, value := range updates.All() {
+		if old := s.Properties.Get(key); old == nil || !rawjson.Equal(old, value) {
+			s.Properties.Set(key, value)
+			s.Changed = true
+		}
+	}
+	return nil
+}
+
+// RemoveProperties removes the properties that exist.
+func (s *State) RemoveProperties(keys []string) error {
+	for _, key := range keys {
+		s.Changed = s.Properties.Delete(key) || s.Changed
+	}
+	return nil
+}
+
+// StringProperty returns a property, or a default.
+func (s *State) StringProperty(key, defaultValue string) string {
+	if value, err := rawjson.AsString(s.Properties.Get(key)); err == nil && value != "" {
+		return value
+	}
+	return defaultValue
+}
+
+// BoolProperty reports whether a property is "true". If the property is not set, it returns the default.
+func (s *State) BoolProperty(key string, defaultValue bool) bool {
+	return strings.EqualFold(s.StringProperty(key, strconv.FormatBool(defaultValue)), "true")
+}
+
+// IntProperty returns a property that must be an integer, or a default.
+func (s *State) IntProperty(key string, defaultValue int) (int, error) {
+	value, err := rawjson.AsString(s.Properties.Get(key))
+	if err != nil {
+		return defaultValue, nil
+	}
+	n, err := strconv.ParseInt(value, 10, 32)
+	if err != nil {
+		return 0, fault.New(fault.Invalid, "Property %s must have integer value: %s", key, value)
+	}
+	return int(n), nil
+}
+
+// AddCheckedSchema adds a schema that was checked before. If an equal schema exists, it returns the ID of that schema.
+func (s *State) AddCheckedSchema(text rawjson.Value) (id int, isNew bool, err error) {
+	id, isNew, err = s.Schemas.AssignID(text, 0, schemas.EqualityKey)
+	if err != nil || !isNew {
+		return id, false, err
+	}
+	schema, err := rawjson.SplitObject(text)
+	if err != nil {
+		return 0, false, err
+	}
+	schema.Set("schema-id", rawjson.OfInt(id))
+	s.Schemas.Add(id, schema.Text())
+	s.Changed = true
+	return id, true, nil
+}
+
+// NextFileLocation returns the location of the next metadata file, such as
+// "s3://bucket/t/metadata/00002-<uuid>.metadata.json". The number follows that of the previous file, or is 0.
+// Properties can set the folder and the compression.
+func (s *State) NextFileLocation(previous, uuid string) (string, error) {
+	suffix := ".metadata.json"
+	switch codec := s.StringProperty("write.metadata.compression-codec", "none"); strings.ToLower(codec) {
+	case "none":
+	case "gzip":
+		suffix = ".gz.metadata.json"
+	default:
+		return "", fault.New(fault.IllegalArgument, "Invalid codec name: %s", codec)
+	}
+	folder := s.StringProperty("write.metadata.path", strings.TrimRight(s.Location, "/")+"/metadata")
+	number := uint64(0)
+	digits, _, found := strings.Cut(previous[strings.LastIndexByte(previous, '/')+1:], "-")
+	if n, err := strconv.ParseUint(digits, 10, 31); found && err == nil {
+		number = n + 1
+	}
+	return fmt.Sprintf("%s/%05d-%s%s", strings.TrimRight(folder, "/"), number, uuid, suffix), nil
+}
+
+// Identity has the UUID and the location of a table or view.
+type Identity struct{ UUID, Location string }
+
+// ReadIdentity reads the UUID and the location in a metadata file. The member uuidName has the UUID, which old tables may
+// lack.
+func ReadIdentity(metadataLocation string, metadata []byte, uuidName string) (*Identity, error) {
+	r := NewReader("metadata", metadata)
+	identity := &Identity{ReadOr(r, uuidName, rawjson.AsString, ""), r.String("location")}
+	if r.Err() != nil {
+		return nil, FileError(metadataLocation, r.Err())
+	}
+	return identity, nil
+}
+
+// FileError adds the location of a metadata file to an error in reading it. It removes the [fault.Kind], because the client
+// did not cause the error.
+func FileError(location string, err error) error {
+	return fmt.Errorf("metadata file %s: %s", location, err.Error())
+}

@@ -1,0 +1,153 @@
+package tables
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/onceberg/onceberg/internal/metadata"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+)
+
+// maxClockSkew is how much older, in milliseconds, a snapshot may be than the snapshot before it, and how much newer
+// than the server's clock. The clocks of writers differ.
+const maxClockSkew = 60_000
+
+// isMuchEarlier reports whether the time a is more than maxClockSkew before b. Like Java, it also returns true if the
+// difference is too large for 64 bits.
+func isMuchEarlier(a, b int64) bool { return a-b < -maxClockSkew }
+
+// timeOf returns the time of an entry in a log.
+func timeOf(entry rawjson.Value) int64 {
+	time, _ := rawjson.AsInt64(rawjson.Member(entry, "timestamp-ms"))
+	return time
+}
+
+// checkLog returns an error if the times in a log, followed by lastUpdated, are not in order.
+func checkLog[ID comparable](name string, log *metadata.List[ID], lastUpdated int64) error {
+	next := lastUpdated
+	for i, entry := range slices.Backward(log.Items()) {
+		time, err := rawjson.AsInt64(rawjson.Member(entry.Text, "timestamp-ms"))
+		if err != nil {
+			return fmt.Errorf("%s[%d]: timestamp-ms: %w", name, i, err)
+		}
+		if isMuchEarlier(next, time) {
+			return fmt.Errorf("%s[%d]: timestamp-ms %d is after the next change at %d", name, i, time, next)
+		}
+		next = time
+	}
+	return nil
+}
+
+// addToSnapshotLog adds an entry to the snapshot log when main changes.
+func (s *state) addToSnapshotLog(id int64) {
+	time, isNew := s.added[id]
+	if !isNew {
+		time = s.Now
+	}
+	s.snapshotLog.Add(id, fmt.Appendf(nil, `{"timestamp-ms":%d,"snapshot-id":%d}`, time, id))
+	s.madeCurrent = append(s.madeCurrent, id)
+}
+
+// completeSnapshotLog corrects and checks the snapshot log at the end of a commit.
+func (s *state) completeSnapshotLog() error {
+	if len(s.madeCurrent) == 0 && !s.snapshotsRemoved {
+		return nil
+	}
+	if time, isNew := s.added[s.currentSnapshot]; isNew && isMuchEarlier(s.clock, time) {
+		// All other writers would be refused until that time.
+		return fault.New(fault.IllegalArgument,
+			"Invalid snapshot timestamp %d: more than a minute after the time of the server, %d", time, s.clock)
+	}
+	if err := s.trimSnapshotLog(); err != nil {
+		return err
+	}
+	if s.hasFutureTime() {
+		s.Now, s.lastUpdated = s.clock, min(s.lastUpdated, s.clock)
+		limitTimes(s.snapshotLog, s.clock)
+		limitTimes(s.metadataLog, s.clock)
+	}
+	entries := s.snapshotLog.Items()
+	for i := max(1, len(entries)-len(s.madeCurrent)); i < len(entries); i++ {
+		if time, last := timeOf(entries[i].Text), timeOf(entries[i-1].Text); isMuchEarlier(time, last) {
+			return fault.New(fault.Invalid, "Invalid snapshot timestamp %d: before last snapshot log entry at %d", time, last)
+		}
+	}
+	return nil
+}
+
+// hasFutureTime reports whether the stored table has a time in the future. Clients then refuse to add snapshots.
+func (s *state) hasFutureTime() bool { return isMuchEarlier(s.clock, s.Now) }
+
+// limitTimes replaces all times in a log that are after the limit by the limit.
+func limitTimes[ID comparable](log *metadata.List[ID], limit int64) {
+	entries := slices.Clone(log.Items())
+	for i, entry := range entries {
+		if object, err := rawjson.SplitObject(entry.Text); err == nil && timeOf(entry.Text) > limit {
+			object.Set("timestamp-ms", rawjson.OfInt(limit))
+			entries[i].Text = object.Text()
+		}
+	}
+	log.SetItems(entries)
+}
+
+// lastSnapshotLogTime returns the time of the last entry in the snapshot log, or 0.
+func (s *state) lastSnapshotLogTime() int64 {
+	entries := s.snapshotLog.Items()
+	if len(entries) == 0 {
+		return 0
+	}
+	return timeOf(entries[len(entries)-1].Text)
+}
+
+// trimSnapshotLog corrects the snapshot log at the end of a commit. It removes new snapshots that were only current
+// between two updates of the commit. If a snapshot in the log was removed, it also removes all entries before it:
+// with a gap, time travel would find an older snapshot that was not current at that time.
+func (s *state) trimSnapshotLog() error {
+	neverCurrent := map[int64]bool{}
+	for _, id := range s.madeCurrent {
+		if _, isNew := s.added[id]; isNew && id != s.currentSnapshot {
+			neverCurrent[id] = true
+		}
+	}
+	if len(neverCurrent) == 0 && !s.snapshotsRemoved {
+		return nil
+	}
+	var kept []metadata.Item[int64]
+	for _, entry := range s.snapshotLog.Items() {
+		exists := s.snapshots.Has(entry.ID)
+		switch {
+		case !exists && s.snapshotsRemoved:
+			kept = nil
+		case exists && !neverCurrent[entry.ID]:
+			kept = append(kept, entry)
+		}
+	}
+	s.snapshotLog.SetItems(kept)
+	if s.currentSnapshot != noSnapshot && len(kept) > 0 && kept[len(kept)-1].ID != s.currentSnapshot {
+		return fault.New(fault.Invalid, "Cannot set invalid snapshot log: latest entry is not the current snapshot")
+	}
+	return nil
+}
+
+// addToMetadataLog adds the previous metadata file to the metadata log, and removes the oldest entries. If the table's
+// properties say to delete the files of removed entries, it returns these files.
+func (s *state) addToMetadataLog(previous string) (expired []string, err error) {
+	limit, err := s.IntProperty("write.metadata.previous-versions-max", 100)
+	if err != nil {
+		return nil, err
+	}
+	s.metadataLog.Add(previous, fmt.Appendf(nil, `{"timestamp-ms":%d,"metadata-file":%s}`, s.lastUpdated, rawjson.OfString(previous)))
+	entries := s.metadataLog.Items()
+	surplus := max(0, len(entries)-max(1, limit))
+	s.metadataLog.SetItems(entries[surplus:])
+	if !s.BoolProperty("write.metadata.delete-after-commit.enabled", false) {
+		return nil, nil
+	}
+	for _, entry := range entries[:surplus] {
+		if !s.metadataLog.Has(entry.ID) {
+			expired = append(expired, entry.ID)
+		}
+	}
+	return expired, nil
+}

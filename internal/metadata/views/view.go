@@ -1,0 +1,77 @@
+// Package views creates views, applies commits to them, and registers existing metadata files.
+//
+// Like package tables, it works on the JSON text of the metadata. The rules are
+// those of Apache's implementation. A commit to an older version of a view succeeds, and its view version gets a new ID.
+package views
+
+import (
+	"time"
+
+	"github.com/onceberg/onceberg/internal/metadata"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+)
+
+// View is one version of a view's metadata. A commit does not change it, but returns a new View.
+type View struct {
+	// MetadataLocation is the location of the metadata file.
+	MetadataLocation string
+	// Metadata is the content of the file without compression. Clients get the same text.
+	Metadata []byte
+}
+
+// Identity returns the UUID and the location of the view.
+func (v *View) Identity() (*metadata.Identity, error) {
+	return metadata.ReadIdentity(v.MetadataLocation, v.Metadata, "view-uuid")
+}
+
+// CreateRequest is a parsed createView request.
+type CreateRequest struct {
+	metadata.CreateRequest
+	schema, version rawjson.Value
+}
+
+// ParseCreate parses the body of a createView request.
+func ParseCreate(body []byte) (*CreateRequest, error) {
+	r := metadata.ReadRequest("create view request", body)
+	request := &CreateRequest{metadata.ReadCreateRequest(r), r.Value("schema"), r.Value("view-version")}
+	return request, r.Err()
+}
+
+// Build returns the new view, with schema ID 0 and version ID 1. The client chooses the column IDs.
+func (r *CreateRequest) Build(location string, now time.Time, newUUID func() string) (*View, error) {
+	s, err := readState([]byte(`{"format-version":1,"view-uuid":"","location":"","schemas":[],"versions":[],"current-version-id":0}`))
+	if err != nil {
+		return nil, err
+	}
+	s.New, s.Now, s.UUID = true, now.UnixMilli(), newUUID()
+	if err := s.SetLocation(location); err != nil {
+		return nil, err
+	}
+	if err := s.SetProperties(r.Properties); err != nil {
+		return nil, err
+	}
+	if err := s.addSchema(r.schema); err != nil {
+		return nil, err
+	}
+	object, err := rawjson.SplitObject(r.version)
+	if err != nil {
+		return nil, fault.New(fault.Invalid, "Invalid view version: %w", err)
+	}
+	object.Set("version-id", rawjson.OfInt(1))
+	object.Set("schema-id", rawjson.OfInt(0))
+	version, err := parseVersion(object.Text())
+	if err != nil {
+		return nil, err
+	}
+	if len(version.otherTypes) > 0 {
+		return nil, fault.New(fault.Invalid, "Found unsupported view representations: %v", version.otherTypes)
+	}
+	if err := s.addVersion(object.Text()); err != nil {
+		return nil, err
+	}
+	if err := s.setCurrentVersion(1); err != nil {
+		return nil, err
+	}
+	return s.buildView(&View{}, newUUID())
+}
