@@ -1,5 +1,9 @@
-// Package commitcheck finds out whether a commit was applied to an Iceberg table. It needs only
-// the JSON of the commit and of the table's metadata.
+// Package commitcheck has Iceberg's rules for retries. They need only the JSON of a request and of
+// the table's metadata. The guard, the client and the catalog server use them.
+//
+//   - Was a commit applied? [Commit.Check], or [Request.Resolve] for a whole request.
+//   - Is it still in effect? [Commit.IsInEffect].
+//   - May a request run again? [MayRunAgain] in a server, [Commit.IsSafeToRepeat] in a client.
 //
 // Some clients send a commit again without an Idempotency-Key after its response was lost. The
 // requirements of the commit then fail, because the commit itself has changed the table. After a
@@ -24,6 +28,9 @@ type Commit struct {
 	snapshots    []snapshot
 	assertedRefs map[string]int64 // only refs that must exist
 	updatedRefs  map[string]int64
+	assertsState bool     // a requirement is about more than the UUID
+	actions      []string // of the updates, in lower case
+	texts        []string // the JSON; a transaction can have several changes of a table
 }
 
 // commitJSON has the members of a CommitTableRequest that Parse reads.
@@ -46,37 +53,50 @@ type commitJSON struct {
 // Parse reads the body of an updateTable request, or an element of "table-changes" in a
 // commitTransaction request. It ignores requirements and updates that it does not know.
 func Parse(commit []byte) (*Commit, error) {
+	c := &Commit{assertedRefs: map[string]int64{}, updatedRefs: map[string]int64{}}
+	if err := c.add(commit); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// add appends the requirements and updates in a JSON text to the commit.
+func (c *Commit) add(commit []byte) error {
 	var body commitJSON
 	if err := json.Unmarshal(commit, &body); err != nil {
-		return nil, fmt.Errorf("commitcheck: invalid commit: %w", err)
+		return fmt.Errorf("commitcheck: invalid commit: %w", err)
 	}
-	c := &Commit{assertedRefs: map[string]int64{}, updatedRefs: map[string]int64{}}
+	c.texts = append(c.texts, string(commit))
 	for _, requirement := range body.Requirements {
-		switch strings.ToLower(requirement.Type) {
+		kind := strings.ToLower(requirement.Type)
+		c.assertsState = c.assertsState || !strings.HasSuffix(kind, "-uuid")
+		switch kind {
 		case "assert-create":
 			c.creates = true
-		case "assert-table-uuid":
+		case "assert-table-uuid", "assert-view-uuid":
 			c.assertedUUID = requirement.UUID
 		case "assert-ref-snapshot-id":
-			if isSnapshotID(requirement.SnapshotID) {
+			if _, isOwnUpdate := c.updatedRefs[requirement.Ref]; !isOwnUpdate && isSnapshotID(requirement.SnapshotID) {
 				c.assertedRefs[requirement.Ref] = *requirement.SnapshotID
 			}
 		}
 	}
 	for i, update := range body.Updates {
-		switch strings.ToLower(update.Action) {
+		action := strings.ToLower(update.Action)
+		c.actions = append(c.actions, action)
+		switch action {
 		case "assign-uuid":
 			c.assignedUUID = update.UUID
 		case "set-snapshot-ref":
 			c.updatedRefs[update.Ref] = update.SnapshotID
 		case "add-snapshot":
 			if update.Snapshot == nil || update.Snapshot.ID == nil {
-				return nil, fmt.Errorf("commitcheck: invalid commit: updates[%d].snapshot.snapshot-id is missing", i)
+				return fmt.Errorf("commitcheck: invalid commit: updates[%d].snapshot.snapshot-id is missing", i)
 			}
 			c.snapshots = append(c.snapshots, *update.Snapshot)
 		}
 	}
-	return c, nil
+	return nil
 }
 
 // IsRecognizable reports whether the commit adds a snapshot, or creates a table with a UUID. For
@@ -85,19 +105,5 @@ func (c *Commit) IsRecognizable() bool {
 	return len(c.snapshots) > 0 || c.creates && c.assignedUUID != ""
 }
 
-// IsSafeToRepeat reports whether the commit's requirements prevent a second application: it
-// requires that a ref is at a certain snapshot, and moves this ref to a new snapshot.
-//
-// The requirement that a ref or a table does not exist is not enough. Nessie 0.99 ignores it for
-// refs, and it holds again after a table is renamed or dropped.
-func (c *Commit) IsSafeToRepeat() bool {
-	for ref, from := range c.assertedRefs {
-		to, isUpdated := c.updatedRefs[ref]
-		for _, added := range c.snapshots {
-			if isUpdated && to != from && to == *added.ID {
-				return true
-			}
-		}
-	}
-	return false
-}
+// Creates reports whether the commit requires that its table does not exist.
+func (c *Commit) Creates() bool { return c.creates }

@@ -28,8 +28,16 @@ type table struct {
 	LastSequence  int64      `json:"last-sequence-number"`
 	Snapshots     []snapshot `json:"snapshots"`
 	Log           []logEntry `json:"snapshot-log"`
+	ViewUUID      string     `json:"view-uuid"`
+	Updated       int64      `json:"last-updated-ms"`
+	Previous      []version  `json:"metadata-log"`
 
 	byID map[int64]snapshot
+}
+
+// version is a version of a table's metadata.
+type version struct {
+	Time int64 `json:"timestamp-ms"`
 }
 
 type logEntry struct {
@@ -99,4 +107,22 @@ func (t *table) hasAllSnapshotsSince(added snapshot) bool {
 		}
 	}
 	return true
+}
+
+// descendsFrom reports whether the snapshot head is the snapshot added, or one of its descendants.
+// If the snapshots between them have expired, the snapshot log decides.
+func (t *table) descendsFrom(head int64, added snapshot) bool {
+	for range len(t.Snapshots) + 1 { // clients can create a cycle
+		s, exists := t.byID[head]
+		switch {
+		case head == *added.ID:
+			return true
+		case added.hasParent() && head == *added.Parent, exists && (!s.hasParent() || s.Sequence < added.Sequence):
+			return false
+		case !exists:
+			return slices.Contains(t.Log, logEntry{*added.ID})
+		}
+		head = *s.Parent
+	}
+	return false
 }

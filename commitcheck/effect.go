@@ -1,0 +1,153 @@
+package commitcheck
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// IsInEffect reports whether the metadata of a table or view has the result of every update of the
+// commit. A branch may have moved on to a descendant of a snapshot that the commit adds. The result
+// is false after a rollback, after a newer value of a property, and for an unknown kind of update.
+func (c *Commit) IsInEffect(metadata []byte) (bool, error) {
+	t, err := parseTable(metadata)
+	if err != nil || !c.isFor(t) {
+		return false, err
+	}
+	inEffect, _, err := c.compare(metadata, t)
+	return inEffect, err
+}
+
+// isFor reports whether a table or view has the UUID that the commit requires.
+func (c *Commit) isFor(t *table) bool {
+	return c.assertedUUID == "" || strings.EqualFold(c.assertedUUID, cmp.Or(t.UUID, t.ViewUUID))
+}
+
+// compare compares the updates with a table. isKnown is false for an unknown kind of update.
+func (c *Commit) compare(metadata []byte, t *table) (inEffect, isKnown bool, err error) {
+	e := &effects{
+		commit: c, table: t, holds: map[[2]string]bool{},
+		decoded: map[string]value{}, lists: map[string]*listState{}, added: map[string]snapshot{},
+	}
+	if err := json.Unmarshal(metadata, &e.members); err != nil {
+		return false, false, fmt.Errorf("commitcheck: invalid table metadata: %w", err)
+	}
+	for _, added := range c.snapshots {
+		id := strconv.FormatInt(*added.ID, 10)
+		found, exists := t.byID[*added.ID]
+		e.added[id] = added
+		e.set("snapshots", id, exists && found.ManifestList == added.ManifestList || !exists && !t.neverHad(added))
+	}
+	for _, text := range c.texts {
+		for _, update := range decodeValue([]byte(text)).get("updates").elements() {
+			if !e.compareUpdate(update) {
+				return false, false, nil
+			}
+		}
+	}
+	for _, holds := range e.holds {
+		if !holds {
+			return false, true, nil
+		}
+	}
+	return true, true, nil
+}
+
+// effects compares the updates of a commit with metadata.
+type effects struct {
+	commit  *Commit
+	added   map[string]snapshot // the snapshots of the commit, by ID
+	table   *table
+	members map[string]json.RawMessage
+	decoded map[string]value
+	lists   map[string]*listState
+	// holds has a result for each value that the commit changes. The last update of a value counts.
+	holds map[[2]string]bool
+}
+
+func (e *effects) set(member, key string, holds bool) { e.holds[[2]string{member, key}] = holds }
+
+// member returns a member of the metadata.
+func (e *effects) member(name string) value {
+	if _, ok := e.decoded[name]; !ok {
+		e.decoded[name] = decodeValue(e.members[name])
+	}
+	return e.decoded[name]
+}
+
+// reservedProperties are accepted by catalogs, but need not be stored as properties.
+var reservedProperties = []string{
+	"format-version", "uuid", "snapshot-count", "current-snapshot-id", "current-snapshot-summary",
+	"current-snapshot-timestamp-ms", "current-schema", "default-partition-spec", "default-sort-order",
+}
+
+// compareUpdate records whether an update is in effect. It returns false for an unknown action.
+func (e *effects) compareUpdate(u value) bool {
+	switch action := strings.ToLower(u.get("action").text()); action {
+	case "add-snapshot": // see compare
+	case "assign-uuid":
+		e.set("uuid", "", strings.EqualFold(u.get("uuid").text(), cmp.Or(e.table.UUID, e.table.ViewUUID)))
+	case "upgrade-format-version":
+		version, err := strconv.Atoi(u.get("format-version").text())
+		e.set("format-version", "", err == nil && e.table.FormatVersion >= version)
+	case "set-location": // a catalog may choose the location of a new table
+		e.set("location", "", e.commit.creates ||
+			strings.TrimRight(u.get("location").text(), "/") == strings.TrimRight(e.member("location").text(), "/"))
+	case "set-properties":
+		for name, want := range u.get("updates", "updated").object() {
+			have := e.member("properties").get(name)
+			isReserved := have.isNull() && slices.Contains(reservedProperties, name)
+			e.set("properties", name, isReserved || !have.isNull() && have.text() == value{want}.text())
+		}
+	case "remove-properties":
+		for _, name := range u.get("removals", "removed").elements() {
+			e.set("properties", name.text(), e.member("properties").get(name.text()).isNull())
+		}
+	case "set-snapshot-ref":
+		e.set("refs", u.get("ref-name").text(), e.hasRef(u))
+	case "remove-snapshot-ref":
+		e.set("refs", u.get("ref-name").text(), e.head(u.get("ref-name").text()) == "")
+	case "remove-snapshots":
+		for _, id := range u.get("snapshot-ids").elements() {
+			number, err := strconv.ParseInt(id.text(), 10, 64)
+			e.set("snapshots", id.text(), err == nil && e.table.byID[number].ID == nil)
+		}
+	default:
+		return action != "" && e.compareListUpdate(action, u)
+	}
+	return true
+}
+
+// head returns the ID of a ref's snapshot, or an empty string. Metadata need not list the main branch.
+func (e *effects) head(ref string) string {
+	id := e.member("refs").get(ref).get("snapshot-id").text()
+	if current := e.member("current-snapshot-id").text(); id == "" && ref == "main" && current != "-1" {
+		return current
+	}
+	return id
+}
+
+// hasRef reports whether the update set-snapshot-ref is in effect.
+func (e *effects) hasRef(u value) bool {
+	name, id := u.get("ref-name").text(), u.get("snapshot-id").text()
+	ref := e.member("refs").get(name)
+	added, isAdded := e.added[id]
+	for _, setting := range []string{"max-ref-age-ms", "max-snapshot-age-ms", "min-snapshots-to-keep"} {
+		// Some catalogs keep the settings of a branch if an append omits them.
+		if want := u.get(setting); want.text() != ref.get(setting).text() && !(isAdded && want.isNull()) {
+			return false
+		}
+	}
+	isTag := strings.EqualFold(u.get("type").text(), "tag")
+	if isTag != strings.EqualFold(ref.get("type").text(), "tag") {
+		return false
+	}
+	if isTag || !isAdded { // before a rollback, the branch is at a descendant too
+		return id != "" && e.head(name) == id
+	}
+	head, err := strconv.ParseInt(e.head(name), 10, 64)
+	return err == nil && e.table.descendsFrom(head, added)
+}

@@ -1,0 +1,133 @@
+package commitcheck
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Request is the body of an updateTable or commitTransaction request.
+type Request struct {
+	// Changes has an element for each table.
+	Changes []Change
+	// Start is optional. A server sets it to decide more commits; see [Commit.CheckSince].
+	Start time.Time
+}
+
+// Change is the part of a request for a single table.
+type Change struct {
+	// Namespace and Name identify the table in a transaction. They are empty for updateTable.
+	Namespace []string
+	Name      string
+	// Commit has all requirements and updates of the table.
+	Commit *Commit
+}
+
+// ParseUpdateTable reads the body of an updateTable request.
+func ParseUpdateTable(body []byte) (*Request, error) {
+	commit, err := Parse(body)
+	if err != nil {
+		return nil, err
+	}
+	return &Request{Changes: []Change{{Commit: commit}}}, nil
+}
+
+// ParseTransaction reads the body of a commitTransaction request. It joins the changes of each table.
+func ParseTransaction(body []byte) (*Request, error) {
+	var transaction struct {
+		Changes []json.RawMessage `json:"table-changes"`
+	}
+	if err := json.Unmarshal(body, &transaction); err != nil {
+		return nil, fmt.Errorf("commitcheck: invalid transaction: %w", err)
+	}
+	request, byName := &Request{}, map[string]*Commit{}
+	for i, text := range transaction.Changes {
+		var change struct {
+			Identifier struct {
+				Namespace []string
+				Name      string
+			}
+		}
+		err := json.Unmarshal(text, &change)
+		id := change.Identifier
+		if err != nil || id.Name == "" {
+			return nil, fmt.Errorf("commitcheck: invalid transaction: table-changes[%d] has no valid identifier", i)
+		}
+		if name := fmt.Sprintf("%q", id); byName[name] != nil {
+			err = byName[name].add(text)
+		} else {
+			byName[name], err = Parse(text)
+			request.Changes = append(request.Changes, Change{id.Namespace, id.Name, byName[name]})
+		}
+		if err != nil {
+			return nil, fmt.Errorf("table-changes[%d]: %w", i, err)
+		}
+	}
+	return request, nil
+}
+
+// IsRecognizable reports whether [Commit.IsRecognizable] is true for at least one table.
+func (r *Request) IsRecognizable() bool {
+	return slices.ContainsFunc(r.Changes, func(c Change) bool { return c.Commit.IsRecognizable() })
+}
+
+// IsSafeToRepeat reports whether [Commit.IsSafeToRepeat] is true for all tables.
+func (r *Request) IsSafeToRepeat() bool {
+	return !slices.ContainsFunc(r.Changes, func(c Change) bool { return !c.Commit.IsSafeToRepeat() })
+}
+
+// Resolution is the state of a request in all of its tables.
+type Resolution struct {
+	// Result has the state [Unknown] unless the tables agree, because some catalogs apply a
+	// transaction table by table. It is Partial if only some tables have their change.
+	Result
+	// InEffect is true if the request was applied, and all updates of all tables are in effect.
+	// Only this proves a success: an earlier commit with fewer updates may have added the snapshots.
+	InEffect bool
+}
+
+// Resolve looks for the request in its tables. load returns the metadata of a table, or nil if the
+// table does not exist. After an error, the state is [Unknown], and KeepFiles and Partial describe
+// the tables that were loaded.
+func (r *Request) Resolve(load func(Change) (metadata []byte, err error)) (Resolution, error) {
+	var found Result
+	var others []Change // they cannot decide the state
+	states, inEffect, isSuperseded, isRecognizable := map[State]bool{}, true, false, r.IsRecognizable()
+	for _, change := range r.Changes {
+		if !change.Commit.IsRecognizable() && (isRecognizable || r.Start.IsZero()) {
+			others = append(others, change)
+			continue
+		}
+		var result Result
+		metadata, err := load(change)
+		if err == nil && metadata != nil {
+			result, err = change.Commit.CheckSince(metadata, r.Start)
+		}
+		if result.State == Applied && inEffect {
+			inEffect, err = change.Commit.IsInEffect(metadata)
+		}
+		states[result.State], isSuperseded = true, isSuperseded || result.Superseded
+		found.KeepFiles = found.KeepFiles || result.KeepFiles
+		found.Partial = found.Partial || result.Partial || result.State == Applied
+		if err != nil {
+			return Resolution{Result: found}, err
+		}
+	}
+	switch {
+	case len(states) != 1 || states[Unknown]:
+		return Resolution{Result: found}, nil
+	case states[NotApplied]:
+		return Resolution{Result: Result{State: NotApplied, Superseded: isSuperseded}}, nil
+	}
+	for i := 0; inEffect && i < len(others); i++ {
+		metadata, err := load(others[i])
+		if inEffect = err == nil && metadata != nil; inEffect {
+			inEffect, err = others[i].Commit.IsInEffect(metadata)
+		}
+		if err != nil {
+			return Resolution{Result: found}, err
+		}
+	}
+	return Resolution{Result{State: Applied, KeepFiles: true}, inEffect}, nil
+}

@@ -1,0 +1,132 @@
+package commitcheck_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/commitcheck"
+)
+
+func with(members, metadata string) string { return replace(metadata, "{", "{"+members+",") }
+
+func parse(t *testing.T, updates string) *commitcheck.Commit {
+	t.Helper()
+	commit, err := commitcheck.Parse([]byte(`{"updates":[` + updates + `]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return commit
+}
+
+const setProperty = `{"action":"set-properties","updates":{"a":"1"}}`
+
+func TestIsInEffect(t *testing.T) {
+	const (
+		fields    = `"fields":[{"id":1,"name":"n","type":"decimal(9, 2)","required":true,"doc":"text"}]`
+		addSchema = `{"action":"add-schema","schema":{"type":"struct","schema-id":7,` + fields + `}},{"action":"set-current-schema","schema-id":-1}`
+		setMain   = `{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":20}`
+		remove    = `{"action":"remove-properties","removals":["a"]}`
+		setStats  = `{"action":"set-statistics","statistics":{"snapshot-id":20,"statistics-path":"s"}}`
+	)
+	metadata := with(`"properties":{"a":"1"},"current-snapshot-id":30,"location":"s3://t","current-schema-id":1,
+		"statistics":[{"snapshot-id":20,"statistics-path":"s"}],"schemas":[{"schema-id":0,"fields":[]},{"schema-id":1,`+fields+`}]`,
+		table(4, snapshot(10, -1, 1), snapshot(20, 10, 2), snapshot(21, 10, 3), snapshot(30, 20, 4)))
+	add := func(s string) string { return `{"action":"add-snapshot","snapshot":` + s + `},` }
+	for _, c := range []struct{ inEffect, notInEffect string }{
+		{setProperty, replace(setProperty, "1", "2")},
+		{remove + "," + setProperty, setProperty + "," + remove},
+		{add(snapshot(20, 10, 2)) + setMain, add(snapshot(21, 10, 3)) + replace(setMain, "20", "21")},
+		{replace(setMain, "20", "30"), setMain}, // a rollback
+		{replace(addSchema, "9, 2", "9,2"), replace(addSchema, `,"doc":"text"`, "")},
+		{addSchema, replace(addSchema, fields, `"fields":[]`)},
+		{setStats, replace(setStats, `"s"`, `"other"`)},
+		{`{"action":"remove-statistics","snapshot-id":10}`, `{"action":"remove-statistics","snapshot-id":20}`},
+		{`{"action":"remove-schemas","schema-ids":[5]}`, `{"action":"remove-schemas","schema-ids":[5,0]}`},
+		{`{"action":"remove-snapshots","snapshot-ids":[5]}`, `{"action":"remove-snapshots","snapshot-ids":[10]}`},
+		{`{"action":"remove-snapshot-ref","ref-name":"dev"}`, `{"action":"remove-snapshot-ref","ref-name":"main"}`},
+		{`{"action":"set-location","location":"s3://t/"}`, `{"action":"set-location","location":"s3://u"}`},
+		{`{"action":"upgrade-format-version","format-version":2}`, `{"action":"upgrade-format-version","format-version":3}`},
+		{`{"action":"assign-uuid","uuid":"AB"}`, `{"action":"of-a-newer-spec"}`},
+	} {
+		for updates, want := range map[string]bool{c.inEffect: true, c.notInEffect: false} {
+			if got, err := parse(t, updates).IsInEffect([]byte(metadata)); err != nil || got != want {
+				t.Errorf("%s: got %v, %v", updates, got, err)
+			}
+		}
+	}
+}
+
+func TestCheckSince(t *testing.T) {
+	for members, want := range map[string]commitcheck.State{
+		`"last-updated-ms":99`:                                        commitcheck.NotApplied,
+		`"last-updated-ms":100,"properties":{"a":"1"}`:                commitcheck.Applied,
+		`"last-updated-ms":101,"metadata-log":[{"timestamp-ms":99}]`:  commitcheck.NotApplied,
+		`"last-updated-ms":101,"metadata-log":[{"timestamp-ms":100}]`: commitcheck.Unknown,
+		`"last-updated-ms":99,"metadata-log":[{"timestamp-ms":100}]`:  commitcheck.Unknown, // a writer with a slow clock
+		`"last-updated-ms":101`:                                       commitcheck.Unknown,
+		`"properties":{}`:                                             commitcheck.Unknown,
+	} {
+		if got, err := parse(t, setProperty).CheckSince([]byte(with(members, table(0))), time.UnixMilli(100)); err != nil || got.State != want {
+			t.Errorf("%s: got %v, %v, want %v", members, got.State, err, want)
+		}
+	}
+}
+
+func TestResolveTransaction(t *testing.T) {
+	change := func(name, commit string) string {
+		return with(`"identifier":{"namespace":["n"],"name":"`+name+`"}`, commit)
+	}
+	flag := change("c", `{"updates":[`+setProperty+`]}`)
+	request, err := commitcheck.ParseTransaction([]byte(`{"table-changes":[` + replace(flag, "1", "0") + "," + flag + "," +
+		change("a", appendCommit(20, 10, 2)) + "," + change("b", appendCommit(20, 10, 2)) + `]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := table(1, snapshot(10, -1, 1))
+	after := with(`"current-snapshot-id":20,"properties":{"a":"1"}`, table(2, snapshot(20, 10, 2)))
+	applied, partial := commitcheck.Result{State: commitcheck.Applied, KeepFiles: true}, commitcheck.Result{KeepFiles: true, Partial: true}
+	for tables, want := range map[[3]string]commitcheck.Resolution{
+		{after, after, after}:     {Result: applied, InEffect: true},
+		{after, after, before}:    {Result: applied},
+		{after, after, "missing"}: {Result: applied},
+		{before, after, after}:    {Result: partial},
+		{"missing", after, after}: {Result: partial},
+		{after, "error", after}:   {Result: partial},
+		{before, before, after}:   {Result: commitcheck.Result{State: commitcheck.NotApplied}},
+	} {
+		got, err := request.Resolve(func(c commitcheck.Change) ([]byte, error) {
+			switch metadata := tables[c.Name[0]-'a']; metadata {
+			case "missing":
+				return nil, nil
+			case "error":
+				return nil, errors.ErrUnsupported
+			default:
+				return []byte(metadata), nil
+			}
+		})
+		if got != want || (err != nil) != (tables[1] == "error") {
+			t.Errorf("%s: got %+v, %v", tables, got, err)
+		}
+	}
+}
+
+func TestMayRunAgain(t *testing.T) {
+	const schemaIs = `{"identifier":{"name":"a"},"requirements":[{"type":"assert-current-schema-id"}],"updates":[`
+	for request, want := range map[[2]string]bool{
+		{"createTable", `{}`}:                                           true,
+		{"dropTable", ``}:                                               false,
+		{"registerTable", `{}`}:                                         true,
+		{"registerTable", `{"overwrite":true}`}:                         false,
+		{"updateTable", appendCommit(20, 10, 2)}:                        true,
+		{"updateTable", schemaIs + `{"action":"set-current-schema"}]}`}: true,
+		{"updateTable", schemaIs + `{"action":"of-a-newer-spec"}]}`}:    false,
+		{"updateTable", schemaIs + setProperty + `]}`}:                  false,
+		// The first table does not change, so its requirement holds again.
+		{"commitTransaction", `{"table-changes":[` + schemaIs + `]},{"identifier":{"name":"b"},"updates":[` + setProperty + `]}]}`}: false,
+	} {
+		if got := commitcheck.MayRunAgain(request[0], []byte(request[1])); got != want {
+			t.Errorf("%s: got %v", request, got)
+		}
+	}
+}

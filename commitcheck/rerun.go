@@ -1,0 +1,94 @@
+package commitcheck
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+)
+
+// MayRunAgain reports whether a server may run a request although an earlier attempt may have been
+// applied. operation is an operationId of Iceberg's spec.
+//
+// The result is false if a second run could destroy newer work: it could drop, rename or replace a
+// new object of the same name, or overwrite a newer value. It is also false for unknown operations.
+func MayRunAgain(operation string, body []byte) bool {
+	parse := ParseUpdateTable
+	switch operation {
+	case "createNamespace", "createTable", "createView", "planTableScan", "fetchScanTasks", "cancelPlanning":
+		return true
+	case "registerTable", "registerView":
+		var request struct{ Overwrite bool }
+		return json.Unmarshal(body, &request) == nil && !request.Overwrite
+	case "commitTransaction":
+		parse = ParseTransaction
+	case "updateTable":
+	default:
+		return false
+	}
+	request, err := parse(body)
+	return err == nil && slices.ContainsFunc(request.Changes, func(c Change) bool { return c.Commit.isConditional() })
+}
+
+// protectedActions change values that a requirement can assert, or have no effect the second time.
+var protectedActions = []string{
+	"assign-uuid", "upgrade-format-version", "add-schema", "set-current-schema", "remove-schemas", "add-spec", "set-default-spec",
+	"remove-partition-specs", "add-sort-order", "set-default-sort-order", "set-snapshot-ref", "remove-snapshot-ref", "remove-snapshots",
+}
+
+// isConditional reports whether a commit applies only to the state that its client has seen. A table
+// accepts its creation and each snapshot once.
+func (c *Commit) isConditional() bool {
+	if c.creates || len(c.snapshots) > 0 {
+		return true
+	}
+	return c.assertsState && len(c.actions) > 0 &&
+		!slices.ContainsFunc(c.actions, func(action string) bool { return !slices.Contains(protectedActions, action) })
+}
+
+// IsSafeToRepeat reports whether the commit's requirements prevent a second application: it
+// requires that a ref is at a certain snapshot, and moves this ref to a new snapshot.
+//
+// The requirement that a ref or a table does not exist is not enough for a client, which
+// does not know its server. Nessie 0.99 ignores it for refs, and it holds again after a table is
+// renamed or dropped.
+func (c *Commit) IsSafeToRepeat() bool {
+	for ref, from := range c.assertedRefs {
+		to, isUpdated := c.updatedRefs[ref]
+		for _, added := range c.snapshots {
+			if isUpdated && to != from && to == *added.ID {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// CheckSince is like [Commit.Check], and also decides commits that are not recognisable. start is
+// the time at which the server began the first attempt, by the clock that dates its metadata.
+//
+// Such a commit counts as applied if the table has changed since start and all updates are in effect.
+// It was not applied if no version of the table since start can be its result.
+func (c *Commit) CheckSince(metadata []byte, start time.Time) (Result, error) {
+	if c.IsRecognizable() || start.IsZero() {
+		return c.Check(metadata)
+	}
+	t, err := parseTable(metadata)
+	if err != nil || t.Updated == 0 || !c.isFor(t) {
+		return Result{}, err
+	}
+	isNew := func(v version) bool { return v.Time >= start.UnixMilli() }
+	hasNewPrevious := slices.ContainsFunc(t.Previous, isNew)
+	if !hasNewPrevious && !isNew(version{t.Updated}) {
+		return Result{State: NotApplied}, nil
+	}
+	inEffect, isKnown, err := c.compare(metadata, t)
+	switch {
+	case err != nil || !isKnown || len(c.actions) == 0:
+		return Result{}, err
+	case inEffect:
+		return Result{State: Applied, KeepFiles: true}, nil
+	case len(t.Previous) > 0 && !hasNewPrevious: // only the current version is new
+		return Result{State: NotApplied}, nil
+	}
+	return Result{}, nil
+}

@@ -1,0 +1,95 @@
+package commitcheck
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// value is a decoded JSON value. Its methods return zero values if it has another type, so an
+// update with a wrong form is simply not in effect.
+type value struct{ decoded any }
+
+func decodeValue(text []byte) value {
+	var v value
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	_ = decoder.Decode(&v.decoded) // the text is valid or absent
+	return v
+}
+
+func (v value) isNull() bool { return v.decoded == nil }
+
+func (v value) object() map[string]any {
+	object, _ := v.decoded.(map[string]any)
+	return object
+}
+
+// get returns the first of the named members that is not null.
+func (v value) get(names ...string) value {
+	for _, name := range names {
+		if member := v.object()[name]; member != nil {
+			return value{member}
+		}
+	}
+	return value{}
+}
+
+func (v value) elements() (elements []value) {
+	list, _ := v.decoded.([]any)
+	for _, element := range list {
+		elements = append(elements, value{element})
+	}
+	return elements
+}
+
+// text returns a string, a number or a boolean as text.
+func (v value) text() string {
+	switch scalar := v.decoded.(type) {
+	case string:
+		return scalar
+	case json.Number:
+		return scalar.String()
+	case bool:
+		return strconv.FormatBool(scalar)
+	}
+	return ""
+}
+
+// definingMembers are the members, at any depth, that distinguish schemas, partition specs, sort
+// orders, view versions, statistics and encryption keys. A catalog assigns or drops other members.
+var definingMembers = strings.Fields(`fields identifier-field-ids id name type required doc initial-default write-default
+	element-id element element-required key-id key value-id value value-required keys values
+	source-id source-ids transform direction null-order
+	timestamp-ms representations sql dialect default-catalog default-namespace statistics-path encrypted-key-metadata`)
+
+// appendDefinition appends a text that is equal for values with equal definingMembers. member is the
+// name of the value in its object. An empty value equals an absent value.
+func (v value) appendDefinition(out []byte, member string) []byte {
+	if v.object() != nil {
+		out = append(out, '{')
+		for _, name := range definingMembers {
+			out = append(v.get(name).appendDefinition(out, name), ',')
+		}
+		return append(out, '}')
+	}
+	elements, text := v.elements(), v.text()
+	switch member {
+	case "identifier-field-ids":
+		slices.SortFunc(elements, func(a, b value) int { return strings.Compare(a.text(), b.text()) })
+	case "type", "element", "key", "value", "transform", "direction", "null-order":
+		// Writers differ in "decimal(9, 2)", and some omit the type of a schema.
+		text = strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(text, " ", "")), "struct")
+	}
+	for _, element := range elements {
+		out = append(element.appendDefinition(out, ""), ';')
+	}
+	if text != "" {
+		out = strconv.AppendQuote(out, text)
+	}
+	return out
+}
+
+func (v value) definition() string { return string(v.appendDefinition(nil, "")) }
