@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/internal/workload"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -56,10 +57,10 @@ func validRun() *testRun {
 	}
 	undecided := &mutation{Mark: "m7", Key: "key-m7", Operation: "createView", Effects: []effect{{creates, "x.v"}}, Outcome: unknown}
 	file := func(mark string, sequence, updated int64, current, parent *int64, before string) *metadataFile {
-		f := &metadataFile{Updated: updated, Properties: map[string]string{markProperty: mark}}
+		f := &metadataFile{Updated: updated, Properties: map[string]string{workload.MarkProperty: mark}}
 		f.UUID, f.Sequence, f.Current = "uuid", sequence, current
 		if current != nil {
-			f.Snapshots = []tableSnapshot{{*current, parent}}
+			f.Snapshots = []workload.Snapshot{{ID: *current, Parent: parent}}
 		}
 		if before != "" {
 			f.Log = []logEntry{{File: before}}

@@ -1,5 +1,7 @@
 package chaos
 
+import "github.com/onceberg/onceberg/internal/workload"
+
 // checkChains follows the versions of each table and view from its creation to its current
 // metadata. Each version must follow the previous version.
 func (c *checker) checkChains() {
@@ -62,15 +64,15 @@ func (c *checker) checkStep(e event) {
 		c.addViolation(brokenChain, "%v: the metadata log does not contain the previous file: %v", e, now.Log)
 	}
 	// With a new snapshot, a node corrects a time that is more than a minute ahead of its clock.
-	corrected := now.current() != old.current() && old.Updated-now.Updated > 60_000
+	corrected := now.CurrentID() != old.CurrentID() && old.Updated-now.Updated > 60_000
 	if now.Updated < old.Updated && !corrected {
 		c.addViolation(brokenChain, "%v: the timestamp decreases from %d to %d", e, old.Updated, now.Updated)
 	}
-	if now.current() == old.current() {
+	if now.CurrentID() == old.CurrentID() {
 		return
 	}
-	if parent := now.parentOf(now.current()); parent != old.current() {
-		c.addViolation(brokenChain, "%v: snapshot %d does not follow %d", e, now.current(), old.current())
+	if parent := now.parentOf(now.CurrentID()); parent != old.CurrentID() {
+		c.addViolation(brokenChain, "%v: snapshot %d does not follow %d", e, now.CurrentID(), old.CurrentID())
 	}
 	if now.Sequence <= old.Sequence {
 		c.addViolation(brokenChain, "%v: sequence number %d after %d", e, now.Sequence, old.Sequence)
@@ -78,13 +80,13 @@ func (c *checker) checkStep(e event) {
 }
 
 // parentOf returns the ID of the parent of a snapshot, or noSnapshot.
-func (m *tableState) parentOf(id int64) int64 {
+func (m *metadataFile) parentOf(id int64) int64 {
 	for _, s := range m.Snapshots {
 		if s.ID == id && s.Parent != nil {
 			return *s.Parent
 		}
 	}
-	return noSnapshot
+	return workload.NoSnapshot
 }
 
 // checkFiles checks that the metadata files of all versions exist. A drop without purge keeps

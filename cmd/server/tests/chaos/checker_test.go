@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 // kind is a kind of violation.
@@ -197,7 +199,7 @@ func (c *checker) hasReason(m *mutation) bool {
 // hadEntries reports whether the namespace ever contained a table or view.
 func (c *checker) hadEntries(namespace string) bool {
 	for object := range c.made {
-		if within, name := split(object); within == namespace && name != "" {
+		if within, name := workload.Split(object); within == namespace && name != "" {
 			return true
 		}
 	}
@@ -208,7 +210,7 @@ func (c *checker) hadEntries(namespace string) bool {
 // Snapshots never become current again.
 func (c *checker) hasChanged(bases map[string]int64) bool {
 	for table, base := range bases {
-		if file := c.ledger.files[c.newest[table]]; file != nil && file.current() != base {
+		if file := c.ledger.files[c.newest[table]]; file != nil && file.CurrentID() != base {
 			return true
 		}
 	}

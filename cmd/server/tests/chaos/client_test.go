@@ -13,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/workload"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -21,7 +22,7 @@ const keyHeader = generated.KeyHeader
 // worker is a client of the catalog. It does one step at a time.
 type worker struct {
 	run    *run
-	plan   *plan
+	plan   *workload.Plan
 	client *http.Client
 	// lost contains the objects with an unknown state: the outcome of a mutation is unknown.
 	lost map[string]bool
@@ -43,9 +44,13 @@ func (r *run) newWorker(id, attempts int) (*worker, error) {
 		return nil, err
 	}
 	return &worker{
-		run: r, plan: newPlan(r.seed, id), lost: map[string]bool{}, maybeNotEmpty: map[string]bool{},
+		run: r, plan: workload.NewPlan(r.seed, id), lost: map[string]bool{}, maybeNotEmpty: map[string]bool{},
 		client: &http.Client{Transport: transport},
 	}, nil
+}
+
+func (w *worker) requests() workload.Requests {
+	return workload.Requests{Warehouse: "file://" + w.run.warehouse, Skew: slowestClock}
 }
 
 // skewedClock is the system's clock with an offset.
@@ -63,7 +68,7 @@ func (c skewedClock) Wait(ctx context.Context, d time.Duration) error {
 // work executes steps until the context active ends. The last step may take until ctx ends.
 func (w *worker) work(ctx, active context.Context) {
 	for active.Err() == nil {
-		s := w.plan.next()
+		s := w.plan.Next()
 		if w.usesLostObject(s) {
 			w.run.skipped.Add(1)
 			continue
@@ -73,9 +78,9 @@ func (w *worker) work(ctx, active context.Context) {
 }
 
 // usesLostObject reports whether a step needs a lost object.
-func (w *worker) usesLostObject(s step) bool {
-	namespace, _ := split(s.Object)
-	to, _ := split(s.To)
+func (w *worker) usesLostObject(s workload.Step) bool {
+	namespace, _ := workload.Split(s.Object)
+	to, _ := workload.Split(s.To)
 	if w.lost[s.Object] || w.lost[namespace] || s.To != "" && w.lost[to] {
 		if s.To != "" {
 			w.markLost(s.To) // it will not exist
@@ -92,7 +97,7 @@ func (w *worker) usesLostObject(s step) bool {
 const maxRebuilds = 5
 
 // runStep sends the mutation of a step. After a conflict it repeats this with a new commit.
-func (w *worker) runStep(ctx, active context.Context, s step) {
+func (w *worker) runStep(ctx, active context.Context, s workload.Step) {
 	for try := range 1 + maxRebuilds {
 		m, ok := w.buildMutation(ctx, s, fmt.Sprintf("c%02d-%05d-%d", s.Client, s.Number, try))
 		if !ok {
@@ -103,7 +108,7 @@ func (w *worker) runStep(ctx, active context.Context, s step) {
 		if m.Outcome == unknown {
 			w.markObjectsLost(s)
 		}
-		if s.dropsFullNamespace() && w.maybeNotEmpty[s.Object] && m.Outcome != refused {
+		if s.DropsFullNamespace() && w.maybeNotEmpty[s.Object] && m.Outcome != refused {
 			w.markLost(s.Object) // its planned content was lost objects, which may not exist
 		}
 		if m.Response.Type != "CommitFailedException" || m.Outcome != refused || active.Err() != nil {
@@ -114,7 +119,7 @@ func (w *worker) runStep(ctx, active context.Context, s step) {
 }
 
 // markObjectsLost marks the objects of a step whose outcome is unknown.
-func (w *worker) markObjectsLost(s step) {
+func (w *worker) markObjectsLost(s workload.Step) {
 	if !s.Certain {
 		return // other clients change shared objects too
 	}
@@ -125,13 +130,13 @@ func (w *worker) markObjectsLost(s step) {
 }
 
 func (w *worker) markLost(object string) {
-	namespace, _ := split(object)
+	namespace, _ := workload.Split(object)
 	w.lost[object], w.maybeNotEmpty[namespace] = true, true
 }
 
 // buildMutation returns the mutation of a step. It reads the tables if the mutation depends on their
 // state. It returns false if it cannot read them.
-func (w *worker) buildMutation(ctx context.Context, s step, mark string) (*mutation, bool) {
+func (w *worker) buildMutation(ctx context.Context, s workload.Step, mark string) (*mutation, bool) {
 	full := s.Operation == "dropNamespace" && w.maybeNotEmpty[s.Object]
 	m := &mutation{Mark: mark, Operation: s.Operation, Certain: s.Certain && !full, Bases: map[string]int64{}}
 	switch {
@@ -148,7 +153,7 @@ func (w *worker) buildMutation(ctx context.Context, s step, mark string) (*mutat
 			bodies.WriteString(body)
 			m.Effects = append(m.Effects, effect{changes, table})
 		}
-		m.request = post("/v1/transactions/commit", `{"table-changes":[%s]}`, bodies.String())
+		m.request = workload.Post("/v1/transactions/commit", `{"table-changes":[%s]}`, bodies.String())
 	case s.Operation == "updateTable" && !s.Certain && (!s.Blind || w.run.mode == twoPhase):
 		// In two-phase mode a retry after a lost attempt runs again. Only a requirement
 		// prevents a second commit.
@@ -156,10 +161,9 @@ func (w *worker) buildMutation(ctx context.Context, s step, mark string) (*mutat
 		if !ok {
 			return nil, false
 		}
-		m.request, m.Effects = request{http.MethodPost, tablePath(s.Object), body}, []effect{{changes, s.Object}}
+		m.request, m.Effects = workload.Post(w.requests().TablePath(s.Object), "%s", body), []effect{{changes, s.Object}}
 	default:
-		r, e := s.requestOf(mark, w.run.warehouse)
-		m.request, m.Effects = r, []effect{e}
+		m.request, m.Effects = w.requests().Of(s, mark), []effect{effectOf(s)}
 	}
 	return m, true
 }
@@ -167,19 +171,19 @@ func (w *worker) buildMutation(ctx context.Context, s step, mark string) (*mutat
 // buildCommit reads a table and returns the body of a commit to its current state.
 func (w *worker) buildCommit(ctx context.Context, table string, m *mutation) (string, bool) {
 	for range 20 {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, w.run.url+tablePath(table), nil)
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, w.run.url+w.requests().TablePath(table), nil)
 		if err != nil {
 			return "", false
 		}
 		var found struct {
-			Metadata tableState `json:"metadata"`
+			Metadata workload.TableState `json:"metadata"`
 		}
 		if resp, err := w.client.Do(req); err == nil {
 			err = json.NewDecoder(resp.Body).Decode(&found)
 			resp.Body.Close()
 			if err == nil && resp.StatusCode == http.StatusOK {
-				m.Bases[table] = found.Metadata.current()
-				return commitOf(table, &found.Metadata, m.Mark), true
+				m.Bases[table] = found.Metadata.CurrentID()
+				return w.requests().Append(table, &found.Metadata, m.Mark), true
 			}
 		}
 		pause(ctx, 50*time.Millisecond)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 // event is a committed change of the catalog. A trigger records it in the same transaction.
@@ -42,7 +44,7 @@ type ledger struct {
 
 // metadataFile has the checked fields of a metadata file.
 type metadataFile struct {
-	tableState
+	workload.TableState
 	ViewUUID   string            `json:"view-uuid"`
 	Updated    int64             `json:"last-updated-ms"`
 	Properties map[string]string `json:"properties"`
@@ -69,7 +71,7 @@ func (r *row) mark() string {
 	if json.Unmarshal([]byte(r.Properties), &properties) != nil {
 		return ""
 	}
-	return properties[markProperty]
+	return properties[workload.MarkProperty]
 }
 
 const namespaceTable, entryTable = "iceberg_namespaces", "iceberg_tables"
@@ -141,7 +143,7 @@ func (l *ledger) add(c *cluster, e event) {
 			}
 		}
 		if file := l.files[e.To]; file != nil && (e.Action == creates || e.Action == changes) {
-			e.Mark = file.Properties[markProperty]
+			e.Mark = file.Properties[workload.MarkProperty]
 		}
 	}
 	l.events = append(l.events, e)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/onceberg/onceberg/internal/workload"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -28,6 +29,19 @@ const (
 type effect struct {
 	Action action
 	Object string
+}
+
+// effectOf returns the change that a step with one object makes.
+func effectOf(s workload.Step) effect {
+	switch {
+	case s.Creates():
+		return effect{creates, s.Object}
+	case s.Drops():
+		return effect{drops, s.Object}
+	case s.To != "":
+		return effect{renames, s.To}
+	}
+	return effect{changes, s.Object}
 }
 
 // outcome is the result of a mutation from the client's view.
@@ -54,7 +68,7 @@ type mutation struct {
 	Response  response   // to the client
 	Responses []response // of the nodes to all attempts, including lost ones
 
-	request request
+	request workload.Request
 	inDoubt bool // according to the transport, an attempt may have been applied
 }
 

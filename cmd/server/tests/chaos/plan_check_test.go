@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/client/clienttest"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
-func steps(seed uint64, client, n int) []step {
-	p, all := newPlan(seed, client), []step{}
+func steps(seed uint64, client, n int) []workload.Step {
+	p, all := workload.NewPlan(seed, client), []workload.Step{}
 	for range n {
-		all = append(all, p.next())
+		all = append(all, p.Next())
 	}
 	return all
 }
@@ -35,15 +36,15 @@ func TestPlanSeed(t *testing.T) {
 // checker finds the mutation by the name. It also checks that all operations occur.
 func TestUniqueEffects(t *testing.T) {
 	t.Parallel()
-	seen, operations := map[effect]step{}, map[string]bool{}
+	seen, operations := map[effect]workload.Step{}, map[string]bool{}
 	for client := range workers {
 		for _, s := range steps(7, client, 500) {
 			operations[s.Operation] = true
 			if s.Operation == "commitTransaction" {
 				continue
 			}
-			r, e := s.requestOf("m", "/w")
-			if other, taken := seen[e]; taken && (e.Action == drops || e.Action == renames) && !other.dropsFullNamespace() {
+			r, e := workload.Requests{Warehouse: "/w"}.Of(s, "m"), effectOf(s)
+			if other, taken := seen[e]; taken && (e.Action == drops || e.Action == renames) && !other.DropsFullNamespace() {
 				t.Fatalf("%v and %v have the effect %v", other, s, e)
 			}
 			seen[e] = s
@@ -56,9 +57,6 @@ func TestUniqueEffects(t *testing.T) {
 		t.Errorf("%d operations: %v", len(operations), operations)
 	}
 }
-
-// dropsFullNamespace reports whether the step drops a namespace that is not empty.
-func (s step) dropsFullNamespace() bool { return s.Operation == "dropNamespace" && !s.Certain }
 
 // TestNetworkSeed checks that the faults depend only on the seed, and that a fifth of the
 // responses is lost.

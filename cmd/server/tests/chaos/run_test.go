@@ -11,6 +11,7 @@ import (
 
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 const (
@@ -67,9 +68,9 @@ func newRun(t *testing.T, c *cluster, seed uint64, duration time.Duration) *run 
 func (r *run) createSharedObjects() {
 	r.t.Helper()
 	r.faults.calm.Store(true)
-	steps := []step{{Operation: "createNamespace", Object: common, Certain: true}}
-	for i := range sharedTables {
-		steps = append(steps, step{Operation: "createTable", Object: sharedTable(i), Certain: true})
+	steps := []workload.Step{{Operation: "createNamespace", Object: workload.Common, Certain: true}}
+	for i := range workload.SharedTables {
+		steps = append(steps, workload.Step{Operation: "createTable", Object: workload.SharedTable(i), Certain: true})
 	}
 	for i, s := range steps {
 		s.Client, s.Number = workers, i

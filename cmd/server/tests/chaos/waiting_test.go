@@ -16,6 +16,7 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 // waitingClients is the number of clients that send the same request.
@@ -34,7 +35,7 @@ func TestWaitingRequests(t *testing.T) {
 			network := &http.Transport{MaxIdleConnsPerHost: waitingClients}
 			t.Cleanup(network.CloseIdleConnections)
 			s := &sender{t: t, client: &http.Client{Transport: network, Timeout: testTimeout}}
-			if r := s.send(t.Context(), c.nodes[0], post("/v1/namespaces", `{"namespace":[%q]}`, common), ""); !r.success() {
+			if r := s.send(t.Context(), c.nodes[0], workload.Post("/v1/namespaces", `{"namespace":[%q]}`, workload.Common), ""); !r.success() {
 				t.Fatal(r)
 			}
 
@@ -91,7 +92,7 @@ type sender struct {
 }
 
 // send returns an empty response if the client has disconnected.
-func (s *sender) send(ctx context.Context, n *node, r request, key string) response {
+func (s *sender) send(ctx context.Context, n *node, r workload.Request, key string) response {
 	req, err := http.NewRequestWithContext(ctx, r.Method, n.address()+r.Path, strings.NewReader(r.Body))
 	if err != nil {
 		s.t.Error(err)
@@ -128,7 +129,7 @@ func (s *sender) sendDuplicates(connected context.Context, c *cluster) <-chan re
 			ctx = s.t.Context()
 		}
 		all.Go(func() {
-			responses <- s.send(ctx, c.nodes[i%len(c.nodes)], post("/v1/namespaces", `{"namespace":["duplicated"]}`), key)
+			responses <- s.send(ctx, c.nodes[i%len(c.nodes)], workload.Post("/v1/namespaces", `{"namespace":["duplicated"]}`), key)
 		})
 	}
 	go func() {
@@ -142,9 +143,9 @@ func (s *sender) sendDuplicates(connected context.Context, c *cluster) <-chan re
 func (s *sender) checkOtherRequests(c *cluster) {
 	s.t.Helper()
 	for _, n := range c.nodes {
-		list := request{http.MethodGet, "/v1/namespaces", ""}
-		create := post("/v1/namespaces/"+common+"/tables", `{"name":%q,"schema":%s}`, n.name, schema)
-		for r, key := range map[request]string{list: "", create: uuid.Must(uuid.NewV7()).String()} {
+		list := workload.Request{Method: http.MethodGet, Path: "/v1/namespaces"}
+		create := workload.Post("/v1/namespaces/"+workload.Common+"/tables", `{"name":%q,"schema":%s}`, n.name, workload.Schema)
+		for r, key := range map[workload.Request]string{list: "", create: uuid.Must(uuid.NewV7()).String()} {
 			if got := s.send(s.t.Context(), n, r, key); !got.success() {
 				s.t.Errorf("%s %s got %v", r.Method, r.Path, got)
 			}

@@ -1,4 +1,6 @@
-package chaos
+// Package workload generates the mutations of concurrent clients of a catalog. The chaos test of the catalog server
+// checks their effects in the database, and conform cluster through the API.
+package workload
 
 import (
 	"fmt"
@@ -7,8 +9,8 @@ import (
 	"strings"
 )
 
-// step is one mutation of a client's plan.
-type step struct {
+// Step is one mutation of a client's plan.
+type Step struct {
 	Client, Number int
 	Operation      string
 	// Object is a namespace or namespace.name. To is its new name.
@@ -25,17 +27,27 @@ type step struct {
 	Certain bool
 }
 
+// Creates reports whether the step creates its object.
+func (s Step) Creates() bool { return s.Staged || strings.HasPrefix(s.Operation, "create") }
+
+// Drops reports whether the step drops its object.
+func (s Step) Drops() bool { return strings.HasPrefix(s.Operation, "drop") }
+
+// DropsFullNamespace reports whether the step drops a namespace that is not empty.
+func (s Step) DropsFullNamespace() bool { return s.Operation == "dropNamespace" && !s.Certain }
+
 // Names of shared objects.
 const (
-	common       = "common"
-	sharedTables = 10
+	Common       = "common"
+	SharedTables = 10
 )
 
-func sharedTable(i int) string { return fmt.Sprintf("%s.shared_%d", common, i) }
+// SharedTable returns the name of a table to which all clients commit.
+func SharedTable(i int) string { return fmt.Sprintf("%s.shared_%d", Common, i) }
 
-// plan generates the steps of a client from the seed. The results of the steps do not change
+// Plan generates the steps of a client from the seed. The results of the steps do not change
 // the plan.
-type plan struct {
+type Plan struct {
 	client     int
 	number     int
 	random     *rand.Rand
@@ -44,16 +56,18 @@ type plan struct {
 	views      []string
 }
 
-func newPlan(seed uint64, client int) *plan {
-	return &plan{client: client, random: rand.New(rand.NewPCG(seed, uint64(client)))}
+// NewPlan returns the plan of a client.
+func NewPlan(seed uint64, client int) *Plan {
+	return &Plan{client: client, random: rand.New(rand.NewPCG(seed, uint64(client)))}
 }
 
 // maxObjects is the number of namespaces, tables and views that a client keeps.
 const maxObjects = 4
 
-func (p *plan) next() step {
+// Next returns the next step.
+func (p *Plan) Next() Step {
 	p.number++
-	s := step{Client: p.client, Number: p.number, Certain: true}
+	s := Step{Client: p.client, Number: p.number, Certain: true}
 	switch choice := p.random.IntN(100); {
 	case choice < 12:
 		p.planNamespace(&s)
@@ -64,21 +78,21 @@ func (p *plan) next() step {
 	case choice < 72:
 		p.competeForName(&s)
 	case choice < 90:
-		s.Operation, s.Object, s.Certain = "updateTable", sharedTable(p.random.IntN(sharedTables)), false
+		s.Operation, s.Object, s.Certain = "updateTable", SharedTable(p.random.IntN(SharedTables)), false
 		s.Blind = p.random.IntN(4) == 0
 	default:
 		s.Operation, s.Certain = "commitTransaction", false
-		for _, i := range p.random.Perm(sharedTables)[:2+p.random.IntN(2)] {
-			s.Tables = append(s.Tables, sharedTable(i))
+		for _, i := range p.random.Perm(SharedTables)[:2+p.random.IntN(2)] {
+			s.Tables = append(s.Tables, SharedTable(i))
 		}
 	}
 	return s
 }
 
 // newName returns a unique name.
-func (p *plan) newName(kind string) string { return fmt.Sprintf("%s_%d_%d", kind, p.client, p.number) }
+func (p *Plan) newName(kind string) string { return fmt.Sprintf("%s_%d_%d", kind, p.client, p.number) }
 
-func (p *plan) planNamespace(s *step) {
+func (p *Plan) planNamespace(s *Step) {
 	switch choice := p.random.IntN(4); {
 	case len(p.namespaces) == 0 || choice == 0 && len(p.namespaces) < maxObjects:
 		s.Operation, s.Object = "createNamespace", p.newName("ns")
@@ -95,25 +109,25 @@ func (p *plan) planNamespace(s *step) {
 	}
 }
 
-func (p *plan) containsObjects(namespace string) bool {
+func (p *Plan) containsObjects(namespace string) bool {
 	return slices.ContainsFunc(append(slices.Clone(p.tables), p.views...), func(name string) bool {
 		return strings.HasPrefix(name, namespace+".")
 	})
 }
 
-func (p *plan) planTable(s *step) {
+func (p *Plan) planTable(s *Step) {
 	p.planTableOrView(s, &p.tables, "table", "createTable", "updateTable", "renameTable", "dropTable")
 	if s.Operation == "createTable" && p.random.IntN(3) == 0 {
 		s.Operation, s.Staged = "updateTable", true
 	}
 }
 
-func (p *plan) planView(s *step) {
+func (p *Plan) planView(s *Step) {
 	p.planTableOrView(s, &p.views, "view", "createView", "replaceView", "renameView", "dropView")
 }
 
 // planTableOrView plans a mutation of a table or view of the client.
-func (p *plan) planTableOrView(s *step, entries *[]string, kind, create, change, rename, drop string) {
+func (p *Plan) planTableOrView(s *Step, entries *[]string, kind, create, change, rename, drop string) {
 	switch choice := p.random.IntN(10); {
 	case len(*entries) == 0 || choice < 3 && len(*entries) < maxObjects:
 		s.Operation, s.Object = create, p.anyNamespace()+"."+p.newName(kind)
@@ -130,20 +144,20 @@ func (p *plan) planTableOrView(s *step, entries *[]string, kind, create, change,
 }
 
 // anyNamespace returns a namespace of the client or the shared namespace.
-func (p *plan) anyNamespace() string {
-	return pick(p.random, append([]string{common}, p.namespaces...))
+func (p *Plan) anyNamespace() string {
+	return pick(p.random, append([]string{Common}, p.namespaces...))
 }
 
 // competeForName creates an object that other clients also create, or drops an unknown table.
-func (p *plan) competeForName(s *step) {
+func (p *Plan) competeForName(s *Step) {
 	s.Certain = false
 	switch p.random.IntN(3) {
 	case 0:
 		s.Operation, s.Object = "createNamespace", fmt.Sprintf("wanted_%d", p.number/4)
 	case 1:
-		s.Operation, s.Object = "createTable", fmt.Sprintf("%s.wanted_%d", common, p.number/4)
+		s.Operation, s.Object = "createTable", fmt.Sprintf("%s.wanted_%d", Common, p.number/4)
 	default:
-		s.Operation, s.Object = "dropTable", common+"."+p.newName("nothing")
+		s.Operation, s.Object = "dropTable", Common+"."+p.newName("nothing")
 	}
 }
 
