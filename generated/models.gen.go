@@ -7,9 +7,7 @@ import (
 	"errors"
 
 	"github.com/oapi-codegen/nullable"
-	openapi_runtime "github.com/oapi-codegen/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // Defines values for ApplyType.
@@ -152,7 +150,7 @@ type AndOrPredicate struct {
 type Apply struct {
 	Arguments []FunctionArgument `json:"arguments"`
 	Function  Apply_Function     `json:"function"`
-	Type      ApplyType          `json:"type"`
+	Type      ApplyType          `const:"apply" json:"type"`
 }
 
 type ApplyFunction0 = string
@@ -170,9 +168,12 @@ type Apply_Function struct {
 
 type ApplyType string
 
+// MarshalJSON writes "apply" instead of an empty string.
+func (t ApplyType) MarshalJSON() ([]byte, error) { return codec.MarshalConstant(string(t), "apply") }
+
 type AsyncPlanningResult struct {
 	PlanId string     `json:"plan-id"`
-	Status PlanStatus `json:"status"`
+	Status PlanStatus `const:"submitted" json:"status"`
 }
 
 type BinaryTypeValue = string
@@ -228,7 +229,7 @@ type CompletedPlanningResult struct {
 	DeleteFiles        *[]DeleteFile        `json:"delete-files,omitempty"`
 	FileScanTasks      *[]FileScanTask      `json:"file-scan-tasks,omitempty"`
 	PlanTasks          *[]PlanTask          `json:"plan-tasks,omitempty"`
-	Status             PlanStatus           `json:"status"`
+	Status             PlanStatus           `const:"completed" json:"status"`
 	StorageCredentials *[]StorageCredential `json:"storage-credentials,omitempty"`
 }
 
@@ -237,7 +238,7 @@ type CompletedPlanningWithIDResult struct {
 	FileScanTasks      *[]FileScanTask      `json:"file-scan-tasks,omitempty"`
 	PlanId             string               `json:"plan-id"`
 	PlanTasks          *[]PlanTask          `json:"plan-tasks,omitempty"`
-	Status             PlanStatus           `json:"status"`
+	Status             PlanStatus           `const:"completed" json:"status"`
 	StorageCredentials *[]StorageCredential `json:"storage-credentials,omitempty"`
 }
 
@@ -254,15 +255,35 @@ type CounterResult struct {
 // CreateNamespaceRequest contains the name and the properties of a new namespace.
 type CreateNamespaceRequest struct {
 	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
-	Namespace  Namespace          `json:"namespace"`
+	Namespace Namespace `json:"namespace"`
+
+	// Properties defaults to {}.
 	Properties *map[string]string `json:"properties,omitempty"`
+}
+
+// GetProperties returns Properties, or the default {} if it is absent.
+func (t CreateNamespaceRequest) GetProperties() map[string]string {
+	if t.Properties == nil {
+		return codec.Default[map[string]string](`{}`)
+	}
+	return *t.Properties
 }
 
 // CreateNamespaceResponse describes the new namespace.
 type CreateNamespaceResponse struct {
 	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
-	Namespace  Namespace          `json:"namespace"`
+	Namespace Namespace `json:"namespace"`
+
+	// Properties defaults to {}.
 	Properties *map[string]string `json:"properties,omitempty"`
+}
+
+// GetProperties returns Properties, or the default {} if it is absent.
+func (t CreateNamespaceResponse) GetProperties() map[string]string {
+	if t.Properties == nil {
+		return codec.Default[map[string]string](`{}`)
+	}
+	return *t.Properties
 }
 
 // CreateTableRequest describes a new table.
@@ -297,7 +318,7 @@ type CreateViewRequest struct {
 
 type DataFile struct {
 	ColumnSizes     *CountMap            `json:"column-sizes,omitempty"`
-	Content         DataFileContent      `json:"content"`
+	Content         DataFileContent      `const:"data" json:"content"`
 	FileFormat      FileFormat           `json:"file-format"`
 	FilePath        string               `json:"file-path"`
 	FileSizeInBytes int64                `json:"file-size-in-bytes"`
@@ -317,6 +338,11 @@ type DataFile struct {
 
 type DataFileContent string
 
+// MarshalJSON writes "data" instead of an empty string.
+func (t DataFileContent) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "data")
+}
+
 type DateTypeValue = string
 
 type DecimalTypeValue = string
@@ -332,7 +358,7 @@ type EmptyPlanningResult struct {
 }
 
 type EqualityDeleteFile struct {
-	Content         EqualityDeleteFileContent `json:"content"`
+	Content         EqualityDeleteFileContent `const:"equality-deletes" json:"content"`
 	EqualityIds     *[]int64                  `json:"equality-ids,omitempty"`
 	FileFormat      FileFormat                `json:"file-format"`
 	FilePath        string                    `json:"file-path"`
@@ -347,6 +373,11 @@ type EqualityDeleteFile struct {
 
 type EqualityDeleteFileContent string
 
+// MarshalJSON writes "equality-deletes" instead of an empty string.
+func (t EqualityDeleteFileContent) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "equality-deletes")
+}
+
 // ErrorModel contains the message, the type and the status of an error.
 type ErrorModel struct {
 	Code    int64     `json:"code"`
@@ -360,12 +391,12 @@ type ExpressionType = string
 type FailedPlanningResult struct {
 	// Error contains the message, the type and the status of an error.
 	Error  ErrorModel `json:"error"`
-	Status PlanStatus `json:"status"`
+	Status PlanStatus `const:"failed" json:"status"`
 }
 
 // Deprecated: the spec marks it as deprecated.
 type FalseExpression struct {
-	Type ExpressionType `json:"type"`
+	Type ExpressionType `const:"false" json:"type"`
 }
 
 // FetchPlanningResult contains the status of a plan, and its tasks when it is finished.
@@ -411,10 +442,20 @@ type FunctionDefinition struct {
 	Doc              *string                        `json:"doc,omitempty"`
 	FunctionType     FunctionDefinitionFunctionType `json:"function-type"`
 	Parameters       []FunctionParameter            `json:"parameters"`
-	ReturnNullable   *bool                          `json:"return-nullable,omitempty"`
-	ReturnType       FunctionDataType               `json:"return-type"`
-	SpecificName     *string                        `json:"specific-name,omitempty"`
-	Versions         []FunctionDefinitionVersion    `json:"versions"`
+
+	// ReturnNullable defaults to true.
+	ReturnNullable *bool                       `json:"return-nullable,omitempty"`
+	ReturnType     FunctionDataType            `json:"return-type"`
+	SpecificName   *string                     `json:"specific-name,omitempty"`
+	Versions       []FunctionDefinitionVersion `json:"versions"`
+}
+
+// GetReturnNullable returns ReturnNullable, or the default true if it is absent.
+func (t FunctionDefinition) GetReturnNullable() bool {
+	if t.ReturnNullable == nil {
+		return true
+	}
+	return *t.ReturnNullable
 }
 
 type FunctionDefinitionFunctionType string
@@ -425,13 +466,33 @@ type FunctionDefinitionLogEntry struct {
 }
 
 type FunctionDefinitionVersion struct {
-	Deterministic   *bool                                 `json:"deterministic,omitempty"`
+	// Deterministic defaults to false.
+	Deterministic *bool `json:"deterministic,omitempty"`
+
+	// OnNullInput defaults to "call".
 	OnNullInput     *FunctionDefinitionVersionOnNullInput `json:"on-null-input,omitempty"`
 	Representations []FunctionRepresentation              `json:"representations"`
 	TimestampMs     int64                                 `json:"timestamp-ms"`
 	VersionId       int64                                 `json:"version-id"`
 }
 
+// GetDeterministic returns Deterministic, or the default false if it is absent.
+func (t FunctionDefinitionVersion) GetDeterministic() bool {
+	if t.Deterministic == nil {
+		return false
+	}
+	return *t.Deterministic
+}
+
+// GetOnNullInput returns OnNullInput, or the default "call" if it is absent.
+func (t FunctionDefinitionVersion) GetOnNullInput() FunctionDefinitionVersionOnNullInput {
+	if t.OnNullInput == nil {
+		return "call"
+	}
+	return *t.OnNullInput
+}
+
+// FunctionDefinitionVersionOnNullInput defaults to "call".
 type FunctionDefinitionVersionOnNullInput string
 
 type FunctionDefinitionVersionRef struct {
@@ -441,18 +502,28 @@ type FunctionDefinitionVersionRef struct {
 
 type FunctionListType struct {
 	Element FunctionDataType     `json:"element"`
-	Type    FunctionListTypeType `json:"type"`
+	Type    FunctionListTypeType `const:"list" json:"type"`
 }
 
 type FunctionListTypeType string
 
+// MarshalJSON writes "list" instead of an empty string.
+func (t FunctionListTypeType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "list")
+}
+
 type FunctionMapType struct {
 	Key   FunctionDataType    `json:"key"`
-	Type  FunctionMapTypeType `json:"type"`
+	Type  FunctionMapTypeType `const:"map" json:"type"`
 	Value FunctionDataType    `json:"value"`
 }
 
 type FunctionMapTypeType string
+
+// MarshalJSON writes "map" instead of an empty string.
+func (t FunctionMapTypeType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "map")
+}
 
 type FunctionMetadata struct {
 	DefinitionLog []FunctionDefinitionLogEntry `json:"definition-log"`
@@ -462,7 +533,17 @@ type FunctionMetadata struct {
 	FunctionUuid  string                       `json:"function-uuid"`
 	Location      *string                      `json:"location,omitempty"`
 	Properties    *map[string]string           `json:"properties,omitempty"`
-	Secure        *bool                        `json:"secure,omitempty"`
+
+	// Secure defaults to false.
+	Secure *bool `json:"secure,omitempty"`
+}
+
+// GetSecure returns Secure, or the default false if it is absent.
+func (t FunctionMetadata) GetSecure() bool {
+	if t.Secure == nil {
+		return false
+	}
+	return *t.Secure
 }
 
 type FunctionParameter struct {
@@ -478,10 +559,15 @@ type FunctionRepresentation struct {
 type FunctionSQLRepresentation struct {
 	Dialect string                        `json:"dialect"`
 	Sql     string                        `json:"sql"`
-	Type    FunctionSQLRepresentationType `json:"type"`
+	Type    FunctionSQLRepresentationType `const:"sql" json:"type"`
 }
 
 type FunctionSQLRepresentationType string
+
+// MarshalJSON writes "sql" instead of an empty string.
+func (t FunctionSQLRepresentationType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "sql")
+}
 
 type FunctionStructField struct {
 	Name string           `json:"name"`
@@ -490,24 +576,44 @@ type FunctionStructField struct {
 
 type FunctionStructType struct {
 	Fields []FunctionStructField  `json:"fields"`
-	Type   FunctionStructTypeType `json:"type"`
+	Type   FunctionStructTypeType `const:"struct" json:"type"`
 }
 
 type FunctionStructTypeType string
 
+// MarshalJSON writes "struct" instead of an empty string.
+func (t FunctionStructTypeType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "struct")
+}
+
 // GetNamespaceResponse contains the properties of a namespace.
 type GetNamespaceResponse struct {
 	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
-	Namespace  Namespace                            `json:"namespace"`
+	Namespace Namespace `json:"namespace"`
+
+	// Properties defaults to {}.
 	Properties nullable.Nullable[map[string]string] `json:"properties,omitempty"`
+}
+
+// GetProperties returns Properties, or the default {} if it is absent.
+func (t GetNamespaceResponse) GetProperties() nullable.Nullable[map[string]string] {
+	if t.Properties == nil {
+		return codec.Default[nullable.Nullable[map[string]string]](`{}`)
+	}
+	return t.Properties
 }
 
 type IdReference struct {
 	Id   int64           `json:"id"`
-	Type IdReferenceType `json:"type"`
+	Type IdReferenceType `const:"reference" json:"type"`
 }
 
 type IdReferenceType string
+
+// MarshalJSON writes "reference" instead of an empty string.
+func (t IdReferenceType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "reference")
+}
 
 type IntegerTypeValue = int64
 
@@ -540,11 +646,16 @@ type Literal struct {
 
 type Literal1 struct {
 	DataType *PrimitiveType     `json:"data-type,omitempty"`
-	Type     Literal1Type       `json:"type"`
+	Type     Literal1Type       `const:"literal" json:"type"`
 	Value    PrimitiveTypeValue `json:"value"`
 }
 
 type Literal1Type string
+
+// MarshalJSON writes "literal" instead of an empty string.
+func (t Literal1Type) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "literal")
+}
 
 type Literals struct {
 	union json.RawMessage
@@ -554,11 +665,16 @@ type Literals0 = []Literal
 
 type Literals1 struct {
 	DataType PrimitiveType        `json:"data-type"`
-	Type     Literals1Type        `json:"type"`
+	Type     Literals1Type        `const:"literals" json:"type"`
 	Values   []PrimitiveTypeValue `json:"values"`
 }
 
 type Literals1Type string
+
+// MarshalJSON writes "literals" instead of an empty string.
+func (t Literals1Type) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "literals")
+}
 
 // LoadCredentialsResponse contains new credentials for a table's files.
 type LoadCredentialsResponse struct {
@@ -602,34 +718,44 @@ type MultiValuedMap map[string][]string
 
 type NamedReference struct {
 	Name string             `json:"name"`
-	Type NamedReferenceType `json:"type"`
+	Type NamedReferenceType `const:"reference" json:"type"`
 }
 
 type NamedReferenceType string
+
+// MarshalJSON writes "reference" instead of an empty string.
+func (t NamedReferenceType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "reference")
+}
 
 // Namespace is the name of a namespace: a list of levels, beginning with the outermost.
 type Namespace = []string
 
 type NotPredicate struct {
 	Child Predicate      `json:"child"`
-	Type  ExpressionType `json:"type"`
+	Type  ExpressionType `const:"not" json:"type"`
 }
 
 // Deprecated: the spec marks it as deprecated.
 type OAuthClientCredentialsRequest struct {
 	ClientId     string                                 `json:"client_id"`
 	ClientSecret string                                 `json:"client_secret"`
-	GrantType    OAuthClientCredentialsRequestGrantType `json:"grant_type"`
+	GrantType    OAuthClientCredentialsRequestGrantType `const:"client_credentials" json:"grant_type"`
 	Scope        *string                                `json:"scope,omitempty"`
 }
 
 type OAuthClientCredentialsRequestGrantType string
 
+// MarshalJSON writes "client_credentials" instead of an empty string.
+func (t OAuthClientCredentialsRequestGrantType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "client_credentials")
+}
+
 // Deprecated: the spec marks it as deprecated.
 type OAuthTokenExchangeRequest struct {
 	ActorToken         *string                            `json:"actor_token,omitempty"`
 	ActorTokenType     *TokenType                         `json:"actor_token_type,omitempty"`
-	GrantType          OAuthTokenExchangeRequestGrantType `json:"grant_type"`
+	GrantType          OAuthTokenExchangeRequestGrantType `const:"urn:ietf:params:oauth:grant-type:token-exchange" json:"grant_type"`
 	RequestedTokenType *TokenType                         `json:"requested_token_type,omitempty"`
 	Scope              *string                            `json:"scope,omitempty"`
 	SubjectToken       string                             `json:"subject_token"`
@@ -637,6 +763,11 @@ type OAuthTokenExchangeRequest struct {
 }
 
 type OAuthTokenExchangeRequestGrantType string
+
+// MarshalJSON writes "urn:ietf:params:oauth:grant-type:token-exchange" instead of an empty string.
+func (t OAuthTokenExchangeRequestGrantType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "urn:ietf:params:oauth:grant-type:token-exchange")
+}
 
 // Deprecated: the spec marks it as deprecated.
 type OAuthTokenRequest struct {
@@ -665,15 +796,34 @@ type PlanStatus string
 
 // PlanTableScanRequest defines the snapshots, the columns and the filter of a scan.
 type PlanTableScanRequest struct {
-	CaseSensitive     *bool        `json:"case-sensitive,omitempty"`
-	EndSnapshotId     *int64       `json:"end-snapshot-id,omitempty"`
-	Filter            *Predicate   `json:"filter,omitempty"`
-	MinRowsRequested  *int64       `json:"min-rows-requested,omitempty"`
-	Select            *[]FieldName `json:"select,omitempty"`
-	SnapshotId        *int64       `json:"snapshot-id,omitempty"`
-	StartSnapshotId   *int64       `json:"start-snapshot-id,omitempty"`
-	StatsFields       *[]FieldName `json:"stats-fields,omitempty"`
-	UseSnapshotSchema *bool        `json:"use-snapshot-schema,omitempty"`
+	// CaseSensitive defaults to true.
+	CaseSensitive    *bool        `json:"case-sensitive,omitempty"`
+	EndSnapshotId    *int64       `json:"end-snapshot-id,omitempty"`
+	Filter           *Predicate   `json:"filter,omitempty"`
+	MinRowsRequested *int64       `json:"min-rows-requested,omitempty"`
+	Select           *[]FieldName `json:"select,omitempty"`
+	SnapshotId       *int64       `json:"snapshot-id,omitempty"`
+	StartSnapshotId  *int64       `json:"start-snapshot-id,omitempty"`
+	StatsFields      *[]FieldName `json:"stats-fields,omitempty"`
+
+	// UseSnapshotSchema defaults to false.
+	UseSnapshotSchema *bool `json:"use-snapshot-schema,omitempty"`
+}
+
+// GetCaseSensitive returns CaseSensitive, or the default true if it is absent.
+func (t PlanTableScanRequest) GetCaseSensitive() bool {
+	if t.CaseSensitive == nil {
+		return true
+	}
+	return *t.CaseSensitive
+}
+
+// GetUseSnapshotSchema returns UseSnapshotSchema, or the default false if it is absent.
+func (t PlanTableScanRequest) GetUseSnapshotSchema() bool {
+	if t.UseSnapshotSchema == nil {
+		return false
+	}
+	return *t.UseSnapshotSchema
 }
 
 // PlanTableScanResult is a finished plan, the id of an unfinished plan, or an error.
@@ -684,7 +834,7 @@ type PlanTableScanResult struct {
 type PlanTask = string
 
 type PositionDeleteFile struct {
-	Content            PositionDeleteFileContent `json:"content"`
+	Content            PositionDeleteFileContent `const:"position-deletes" json:"content"`
 	ContentOffset      *int64                    `json:"content-offset,omitempty"`
 	ContentSizeInBytes *int64                    `json:"content-size-in-bytes,omitempty"`
 	FileFormat         FileFormat                `json:"file-format"`
@@ -699,6 +849,11 @@ type PositionDeleteFile struct {
 }
 
 type PositionDeleteFileContent string
+
+// MarshalJSON writes "position-deletes" instead of an empty string.
+func (t PositionDeleteFileContent) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "position-deletes")
+}
 
 type Predicate struct {
 	union json.RawMessage
@@ -720,7 +875,17 @@ type Reference struct {
 type RegisterTableRequest struct {
 	MetadataLocation string `json:"metadata-location"`
 	Name             string `json:"name"`
-	Overwrite        *bool  `json:"overwrite,omitempty"`
+
+	// Overwrite defaults to false.
+	Overwrite *bool `json:"overwrite,omitempty"`
+}
+
+// GetOverwrite returns Overwrite, or the default false if it is absent.
+func (t RegisterTableRequest) GetOverwrite() bool {
+	if t.Overwrite == nil {
+		return false
+	}
+	return *t.Overwrite
 }
 
 // RegisterViewRequest contains the name of a view and the location of its metadata file.
@@ -849,14 +1014,19 @@ type TransformTerm struct {
 	// Deprecated: the spec marks it as deprecated.
 	Term      TermReference     `json:"term"`
 	Transform Transform         `json:"transform"`
-	Type      TransformTermType `json:"type"`
+	Type      TransformTermType `const:"transform" json:"type"`
 }
 
 type TransformTermType string
 
+// MarshalJSON writes "transform" instead of an empty string.
+func (t TransformTermType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "transform")
+}
+
 // Deprecated: the spec marks it as deprecated.
 type TrueExpression struct {
-	Type ExpressionType `json:"type"`
+	Type ExpressionType `const:"true" json:"type"`
 }
 
 type UUIDTypeValue = string
@@ -910,9 +1080,8 @@ func (t Apply_Function) AsApplyFunction0() (value ApplyFunction0, err error) {
 }
 
 // FromApplyFunction0 sets the union to value.
-func (t *Apply_Function) FromApplyFunction0(value ApplyFunction0) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Apply_Function) FromApplyFunction0(value ApplyFunction0) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsCatalogObjectIdentifier decodes the union as a CatalogObjectIdentifier. It returns an error for another variant.
@@ -922,9 +1091,8 @@ func (t Apply_Function) AsCatalogObjectIdentifier() (value CatalogObjectIdentifi
 }
 
 // FromCatalogObjectIdentifier sets the union to value.
-func (t *Apply_Function) FromCatalogObjectIdentifier(value CatalogObjectIdentifier) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Apply_Function) FromCatalogObjectIdentifier(value CatalogObjectIdentifier) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsApplyFunction2 decodes the union as a ApplyFunction2. It returns an error for another variant.
@@ -934,9 +1102,8 @@ func (t Apply_Function) AsApplyFunction2() (value ApplyFunction2, err error) {
 }
 
 // FromApplyFunction2 sets the union to value.
-func (t *Apply_Function) FromApplyFunction2(value ApplyFunction2) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Apply_Function) FromApplyFunction2(value ApplyFunction2) error {
+	return codec.From(&t.union, value, "")
 }
 
 // Apply_FunctionVisitor has a method for each variant of Apply_Function. If a new spec adds a
@@ -947,7 +1114,7 @@ type Apply_FunctionVisitor interface {
 	VisitApplyFunction2(ApplyFunction2) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Apply_Function) Visit(visitor Apply_FunctionVisitor) error {
 	if value, err := t.AsApplyFunction0(); err == nil {
 		return visitor.VisitApplyFunction0(value)
@@ -961,11 +1128,41 @@ func (t Apply_Function) Visit(visitor Apply_FunctionVisitor) error {
 	return errors.New("no variant of Apply_Function fits the value")
 }
 
+// Apply_FunctionFuncs is a Apply_FunctionVisitor that needs functions only for some variants.
+type Apply_FunctionFuncs struct {
+	ApplyFunction0          func(ApplyFunction0) error
+	CatalogObjectIdentifier func(CatalogObjectIdentifier) error
+	ApplyFunction2          func(ApplyFunction2) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ Apply_FunctionVisitor = Apply_FunctionFuncs{}
+
+// VisitApplyFunction0 implements Apply_FunctionVisitor.
+func (f Apply_FunctionFuncs) VisitApplyFunction0(value ApplyFunction0) error {
+	return codec.CallOrOther(f.ApplyFunction0, value, f.Other, "ApplyFunction0")
+}
+
+// VisitCatalogObjectIdentifier implements Apply_FunctionVisitor.
+func (f Apply_FunctionFuncs) VisitCatalogObjectIdentifier(value CatalogObjectIdentifier) error {
+	return codec.CallOrOther(f.CatalogObjectIdentifier, value, f.Other, "CatalogObjectIdentifier")
+}
+
+// VisitApplyFunction2 implements Apply_FunctionVisitor.
+func (f Apply_FunctionFuncs) VisitApplyFunction2(value ApplyFunction2) error {
+	return codec.CallOrOther(f.ApplyFunction2, value, f.Other, "ApplyFunction2")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Apply_Function) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Apply_Function) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Apply_Function) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsPositionDeleteFile decodes the union as a PositionDeleteFile. It returns an error for another variant.
 func (t DeleteFile) AsPositionDeleteFile() (value PositionDeleteFile, err error) {
@@ -973,12 +1170,9 @@ func (t DeleteFile) AsPositionDeleteFile() (value PositionDeleteFile, err error)
 		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"position-deletes"}, Required: []string{"content"}})
 }
 
-// FromPositionDeleteFile sets the union to value, with the discriminator position-deletes.
-func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"content":"position-deletes"}`))
-	}
-	return err
+// FromPositionDeleteFile sets the union to value, with the discriminator "position-deletes".
+func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) error {
+	return codec.From(&t.union, value, "content", "position-deletes")
 }
 
 // AsEqualityDeleteFile decodes the union as a EqualityDeleteFile. It returns an error for another variant.
@@ -987,12 +1181,9 @@ func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error)
 		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"equality-deletes"}, Required: []string{"content"}})
 }
 
-// FromEqualityDeleteFile sets the union to value, with the discriminator equality-deletes.
-func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"content":"equality-deletes"}`))
-	}
-	return err
+// FromEqualityDeleteFile sets the union to value, with the discriminator "equality-deletes".
+func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) error {
+	return codec.From(&t.union, value, "content", "equality-deletes")
 }
 
 // Discriminator returns the value of content, which names the type of the union.
@@ -1037,11 +1228,35 @@ func (t DeleteFile) Visit(visitor DeleteFileVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// DeleteFileFuncs is a DeleteFileVisitor that needs functions only for some variants.
+type DeleteFileFuncs struct {
+	PositionDeleteFile func(PositionDeleteFile) error
+	EqualityDeleteFile func(EqualityDeleteFile) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ DeleteFileVisitor = DeleteFileFuncs{}
+
+// VisitPositionDeleteFile implements DeleteFileVisitor.
+func (f DeleteFileFuncs) VisitPositionDeleteFile(value PositionDeleteFile) error {
+	return codec.CallOrOther(f.PositionDeleteFile, value, f.Other, "position-deletes")
+}
+
+// VisitEqualityDeleteFile implements DeleteFileVisitor.
+func (f DeleteFileFuncs) VisitEqualityDeleteFile(value EqualityDeleteFile) error {
+	return codec.CallOrOther(f.EqualityDeleteFile, value, f.Other, "equality-deletes")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t DeleteFile) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *DeleteFile) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *DeleteFile) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsCompletedPlanningResult decodes the union as a CompletedPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsCompletedPlanningResult() (value CompletedPlanningResult, err error) {
@@ -1049,10 +1264,9 @@ func (t FetchPlanningResult) AsCompletedPlanningResult() (value CompletedPlannin
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
 }
 
-// FromCompletedPlanningResult sets the union to value.
-func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlanningResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromCompletedPlanningResult sets the union to value, with the discriminator "completed".
+func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlanningResult) error {
+	return codec.From(&t.union, value, "status", "completed")
 }
 
 // AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for another variant.
@@ -1061,22 +1275,20 @@ func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResul
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
 }
 
-// FromFailedPlanningResult sets the union to value.
-func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFailedPlanningResult sets the union to value, with the discriminator "failed".
+func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResult) error {
+	return codec.From(&t.union, value, "status", "failed")
 }
 
 // AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
 	return codec.As[EmptyPlanningResult](t.union,
-		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled", "submitted"}, Required: []string{"status"}})
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted", "cancelled"}, Required: []string{"status"}})
 }
 
-// FromEmptyPlanningResult sets the union to value.
-func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromEmptyPlanningResult sets the union to value, with the discriminator "submitted" if value has none.
+func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
+	return codec.From(&t.union, value, "status", "submitted", "cancelled")
 }
 
 // Discriminator returns the value of status, which names the type of the union.
@@ -1130,14 +1342,47 @@ func (t FetchPlanningResult) Visit(visitor FetchPlanningResultVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// FetchPlanningResultFuncs is a FetchPlanningResultVisitor that needs functions only for some variants.
+type FetchPlanningResultFuncs struct {
+	CompletedPlanningResult func(CompletedPlanningResult) error
+	FailedPlanningResult    func(FailedPlanningResult) error
+	EmptyPlanningResult     func(EmptyPlanningResult) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ FetchPlanningResultVisitor = FetchPlanningResultFuncs{}
+
+// VisitCompletedPlanningResult implements FetchPlanningResultVisitor.
+func (f FetchPlanningResultFuncs) VisitCompletedPlanningResult(value CompletedPlanningResult) error {
+	return codec.CallOrOther(f.CompletedPlanningResult, value, f.Other, "completed")
+}
+
+// VisitFailedPlanningResult implements FetchPlanningResultVisitor.
+func (f FetchPlanningResultFuncs) VisitFailedPlanningResult(value FailedPlanningResult) error {
+	return codec.CallOrOther(f.FailedPlanningResult, value, f.Other, "failed")
+}
+
+// VisitEmptyPlanningResult implements FetchPlanningResultVisitor.
+func (f FetchPlanningResultFuncs) VisitEmptyPlanningResult(value EmptyPlanningResult) error {
+	return codec.CallOrOther(f.EmptyPlanningResult, value, f.Other, "submitted or cancelled")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FetchPlanningResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsValueExpression decodes the union as a ValueExpression. It returns an error for another variant.
 func (t FunctionArgument) AsValueExpression() (value ValueExpression, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 0); err != nil {
+		return value, err
+	}
 	return codec.As[ValueExpression](t.union,
 		codec.Variant{Types: codec.JSONBoolean},
 		codec.Variant{Types: codec.JSONInteger},
@@ -1149,13 +1394,15 @@ func (t FunctionArgument) AsValueExpression() (value ValueExpression, err error)
 }
 
 // FromValueExpression sets the union to value.
-func (t *FunctionArgument) FromValueExpression(value ValueExpression) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *FunctionArgument) FromValueExpression(value ValueExpression) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsPredicate decodes the union as a Predicate. It returns an error for another variant.
 func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 1); err != nil {
+		return value, err
+	}
 	return codec.As[Predicate](t.union,
 		codec.Variant{Types: codec.JSONBoolean},
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}},
@@ -1168,9 +1415,8 @@ func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
 }
 
 // FromPredicate sets the union to value.
-func (t *FunctionArgument) FromPredicate(value Predicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *FunctionArgument) FromPredicate(value Predicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a new spec adds a
@@ -1180,22 +1426,52 @@ type FunctionArgumentVisitor interface {
 	VisitPredicate(Predicate) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t FunctionArgument) Visit(visitor FunctionArgumentVisitor) error {
-	if value, err := t.AsValueExpression(); err == nil {
-		return visitor.VisitValueExpression(value)
-	}
-	if value, err := t.AsPredicate(); err == nil {
-		return visitor.VisitPredicate(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of FunctionArgument") {
+		switch variant {
+		case 0:
+			if value, err := t.AsValueExpression(); err == nil {
+				return visitor.VisitValueExpression(value)
+			}
+		case 1:
+			if value, err := t.AsPredicate(); err == nil {
+				return visitor.VisitPredicate(value)
+			}
+		}
 	}
 	return errors.New("no variant of FunctionArgument fits the value")
+}
+
+// FunctionArgumentFuncs is a FunctionArgumentVisitor that needs functions only for some variants.
+type FunctionArgumentFuncs struct {
+	ValueExpression func(ValueExpression) error
+	Predicate       func(Predicate) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ FunctionArgumentVisitor = FunctionArgumentFuncs{}
+
+// VisitValueExpression implements FunctionArgumentVisitor.
+func (f FunctionArgumentFuncs) VisitValueExpression(value ValueExpression) error {
+	return codec.CallOrOther(f.ValueExpression, value, f.Other, "ValueExpression")
+}
+
+// VisitPredicate implements FunctionArgumentVisitor.
+func (f FunctionArgumentFuncs) VisitPredicate(value Predicate) error {
+	return codec.CallOrOther(f.Predicate, value, f.Other, "Predicate")
 }
 
 // MarshalJSON implements json.Marshaler.
 func (t FunctionArgument) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *FunctionArgument) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *FunctionArgument) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsFunctionDataType0 decodes the union as a FunctionDataType0. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionDataType0() (value FunctionDataType0, err error) {
@@ -1204,9 +1480,8 @@ func (t FunctionDataType) AsFunctionDataType0() (value FunctionDataType0, err er
 }
 
 // FromFunctionDataType0 sets the union to value.
-func (t *FunctionDataType) FromFunctionDataType0(value FunctionDataType0) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *FunctionDataType) FromFunctionDataType0(value FunctionDataType0) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsFunctionListType decodes the union as a FunctionListType. It returns an error for another variant.
@@ -1215,10 +1490,9 @@ func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err erro
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
 }
 
-// FromFunctionListType sets the union to value.
-func (t *FunctionDataType) FromFunctionListType(value FunctionListType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFunctionListType sets the union to value, with the discriminator "list".
+func (t *FunctionDataType) FromFunctionListType(value FunctionListType) error {
+	return codec.From(&t.union, value, "type", "list")
 }
 
 // AsFunctionMapType decodes the union as a FunctionMapType. It returns an error for another variant.
@@ -1227,10 +1501,9 @@ func (t FunctionDataType) AsFunctionMapType() (value FunctionMapType, err error)
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
 }
 
-// FromFunctionMapType sets the union to value.
-func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFunctionMapType sets the union to value, with the discriminator "map".
+func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) error {
+	return codec.From(&t.union, value, "type", "map")
 }
 
 // AsFunctionStructType decodes the union as a FunctionStructType. It returns an error for another variant.
@@ -1239,10 +1512,9 @@ func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err 
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
 }
 
-// FromFunctionStructType sets the union to value.
-func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFunctionStructType sets the union to value, with the discriminator "struct".
+func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) error {
+	return codec.From(&t.union, value, "type", "struct")
 }
 
 // FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a new spec adds a
@@ -1254,7 +1526,7 @@ type FunctionDataTypeVisitor interface {
 	VisitFunctionStructType(FunctionStructType) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
 	if value, err := t.AsFunctionDataType0(); err == nil {
 		return visitor.VisitFunctionDataType0(value)
@@ -1271,11 +1543,47 @@ func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
 	return errors.New("no variant of FunctionDataType fits the value")
 }
 
+// FunctionDataTypeFuncs is a FunctionDataTypeVisitor that needs functions only for some variants.
+type FunctionDataTypeFuncs struct {
+	FunctionDataType0  func(FunctionDataType0) error
+	FunctionListType   func(FunctionListType) error
+	FunctionMapType    func(FunctionMapType) error
+	FunctionStructType func(FunctionStructType) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ FunctionDataTypeVisitor = FunctionDataTypeFuncs{}
+
+// VisitFunctionDataType0 implements FunctionDataTypeVisitor.
+func (f FunctionDataTypeFuncs) VisitFunctionDataType0(value FunctionDataType0) error {
+	return codec.CallOrOther(f.FunctionDataType0, value, f.Other, "FunctionDataType0")
+}
+
+// VisitFunctionListType implements FunctionDataTypeVisitor.
+func (f FunctionDataTypeFuncs) VisitFunctionListType(value FunctionListType) error {
+	return codec.CallOrOther(f.FunctionListType, value, f.Other, "list")
+}
+
+// VisitFunctionMapType implements FunctionDataTypeVisitor.
+func (f FunctionDataTypeFuncs) VisitFunctionMapType(value FunctionMapType) error {
+	return codec.CallOrOther(f.FunctionMapType, value, f.Other, "map")
+}
+
+// VisitFunctionStructType implements FunctionDataTypeVisitor.
+func (f FunctionDataTypeFuncs) VisitFunctionStructType(value FunctionStructType) error {
+	return codec.CallOrOther(f.FunctionStructType, value, f.Other, "struct")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionDataType) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *FunctionDataType) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *FunctionDataType) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsFunctionSQLRepresentation decodes the union as a FunctionSQLRepresentation. It returns an error for another variant.
 func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQLRepresentation, err error) {
@@ -1283,10 +1591,9 @@ func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQL
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"sql"}, Required: []string{"type"}})
 }
 
-// FromFunctionSQLRepresentation sets the union to value.
-func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQLRepresentation) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFunctionSQLRepresentation sets the union to value, with the discriminator "sql".
+func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQLRepresentation) error {
+	return codec.From(&t.union, value, "type", "sql")
 }
 
 // FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a new spec adds a
@@ -1295,7 +1602,7 @@ type FunctionRepresentationVisitor interface {
 	VisitFunctionSQLRepresentation(FunctionSQLRepresentation) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) error {
 	if value, err := t.AsFunctionSQLRepresentation(); err == nil {
 		return visitor.VisitFunctionSQLRepresentation(value)
@@ -1303,11 +1610,29 @@ func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) err
 	return errors.New("no variant of FunctionRepresentation fits the value")
 }
 
+// FunctionRepresentationFuncs is a FunctionRepresentationVisitor that needs functions only for some variants.
+type FunctionRepresentationFuncs struct {
+	FunctionSQLRepresentation func(FunctionSQLRepresentation) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ FunctionRepresentationVisitor = FunctionRepresentationFuncs{}
+
+// VisitFunctionSQLRepresentation implements FunctionRepresentationVisitor.
+func (f FunctionRepresentationFuncs) VisitFunctionSQLRepresentation(value FunctionSQLRepresentation) error {
+	return codec.CallOrOther(f.FunctionSQLRepresentation, value, f.Other, "sql")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsPrimitiveTypeValue decodes the union as a PrimitiveTypeValue. It returns an error for another variant.
 func (t Literal) AsPrimitiveTypeValue() (value PrimitiveTypeValue, err error) {
@@ -1319,9 +1644,8 @@ func (t Literal) AsPrimitiveTypeValue() (value PrimitiveTypeValue, err error) {
 }
 
 // FromPrimitiveTypeValue sets the union to value.
-func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsLiteral1 decodes the union as a Literal1. It returns an error for another variant.
@@ -1330,10 +1654,9 @@ func (t Literal) AsLiteral1() (value Literal1, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}})
 }
 
-// FromLiteral1 sets the union to value.
-func (t *Literal) FromLiteral1(value Literal1) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromLiteral1 sets the union to value, with the discriminator "literal".
+func (t *Literal) FromLiteral1(value Literal1) error {
+	return codec.From(&t.union, value, "type", "literal")
 }
 
 // LiteralVisitor has a method for each variant of Literal. If a new spec adds a
@@ -1343,7 +1666,7 @@ type LiteralVisitor interface {
 	VisitLiteral1(Literal1) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Literal) Visit(visitor LiteralVisitor) error {
 	if value, err := t.AsPrimitiveTypeValue(); err == nil {
 		return visitor.VisitPrimitiveTypeValue(value)
@@ -1354,11 +1677,35 @@ func (t Literal) Visit(visitor LiteralVisitor) error {
 	return errors.New("no variant of Literal fits the value")
 }
 
+// LiteralFuncs is a LiteralVisitor that needs functions only for some variants.
+type LiteralFuncs struct {
+	PrimitiveTypeValue func(PrimitiveTypeValue) error
+	Literal1           func(Literal1) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ LiteralVisitor = LiteralFuncs{}
+
+// VisitPrimitiveTypeValue implements LiteralVisitor.
+func (f LiteralFuncs) VisitPrimitiveTypeValue(value PrimitiveTypeValue) error {
+	return codec.CallOrOther(f.PrimitiveTypeValue, value, f.Other, "PrimitiveTypeValue")
+}
+
+// VisitLiteral1 implements LiteralVisitor.
+func (f LiteralFuncs) VisitLiteral1(value Literal1) error {
+	return codec.CallOrOther(f.Literal1, value, f.Other, "literal")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Literal) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Literal) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Literal) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsLiterals0 decodes the union as a Literals0. It returns an error for another variant.
 func (t Literals) AsLiterals0() (value Literals0, err error) {
@@ -1367,9 +1714,8 @@ func (t Literals) AsLiterals0() (value Literals0, err error) {
 }
 
 // FromLiterals0 sets the union to value.
-func (t *Literals) FromLiterals0(value Literals0) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Literals) FromLiterals0(value Literals0) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsLiterals1 decodes the union as a Literals1. It returns an error for another variant.
@@ -1378,10 +1724,9 @@ func (t Literals) AsLiterals1() (value Literals1, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literals"}, Required: []string{"type"}})
 }
 
-// FromLiterals1 sets the union to value.
-func (t *Literals) FromLiterals1(value Literals1) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromLiterals1 sets the union to value, with the discriminator "literals".
+func (t *Literals) FromLiterals1(value Literals1) error {
+	return codec.From(&t.union, value, "type", "literals")
 }
 
 // LiteralsVisitor has a method for each variant of Literals. If a new spec adds a
@@ -1391,7 +1736,7 @@ type LiteralsVisitor interface {
 	VisitLiterals1(Literals1) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Literals) Visit(visitor LiteralsVisitor) error {
 	if value, err := t.AsLiterals0(); err == nil {
 		return visitor.VisitLiterals0(value)
@@ -1402,34 +1747,62 @@ func (t Literals) Visit(visitor LiteralsVisitor) error {
 	return errors.New("no variant of Literals fits the value")
 }
 
+// LiteralsFuncs is a LiteralsVisitor that needs functions only for some variants.
+type LiteralsFuncs struct {
+	Literals0 func(Literals0) error
+	Literals1 func(Literals1) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ LiteralsVisitor = LiteralsFuncs{}
+
+// VisitLiterals0 implements LiteralsVisitor.
+func (f LiteralsFuncs) VisitLiterals0(value Literals0) error {
+	return codec.CallOrOther(f.Literals0, value, f.Other, "Literals0")
+}
+
+// VisitLiterals1 implements LiteralsVisitor.
+func (f LiteralsFuncs) VisitLiterals1(value Literals1) error {
+	return codec.CallOrOther(f.Literals1, value, f.Other, "literals")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Literals) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Literals) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Literals) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsCounterResult decodes the union as a CounterResult. It returns an error for another variant.
 func (t MetricResult) AsCounterResult() (value CounterResult, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 0); err != nil {
+		return value, err
+	}
 	return codec.As[CounterResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"unit", "value"}})
 }
 
 // FromCounterResult sets the union to value.
-func (t *MetricResult) FromCounterResult(value CounterResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *MetricResult) FromCounterResult(value CounterResult) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimerResult decodes the union as a TimerResult. It returns an error for another variant.
 func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 1); err != nil {
+		return value, err
+	}
 	return codec.As[TimerResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"time-unit", "count", "total-duration"}})
 }
 
 // FromTimerResult sets the union to value.
-func (t *MetricResult) FromTimerResult(value TimerResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *MetricResult) FromTimerResult(value TimerResult) error {
+	return codec.From(&t.union, value, "")
 }
 
 // MetricResultVisitor has a method for each variant of MetricResult. If a new spec adds a
@@ -1439,22 +1812,52 @@ type MetricResultVisitor interface {
 	VisitTimerResult(TimerResult) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t MetricResult) Visit(visitor MetricResultVisitor) error {
-	if value, err := t.AsCounterResult(); err == nil {
-		return visitor.VisitCounterResult(value)
-	}
-	if value, err := t.AsTimerResult(); err == nil {
-		return visitor.VisitTimerResult(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of MetricResult") {
+		switch variant {
+		case 0:
+			if value, err := t.AsCounterResult(); err == nil {
+				return visitor.VisitCounterResult(value)
+			}
+		case 1:
+			if value, err := t.AsTimerResult(); err == nil {
+				return visitor.VisitTimerResult(value)
+			}
+		}
 	}
 	return errors.New("no variant of MetricResult fits the value")
+}
+
+// MetricResultFuncs is a MetricResultVisitor that needs functions only for some variants.
+type MetricResultFuncs struct {
+	CounterResult func(CounterResult) error
+	TimerResult   func(TimerResult) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ MetricResultVisitor = MetricResultFuncs{}
+
+// VisitCounterResult implements MetricResultVisitor.
+func (f MetricResultFuncs) VisitCounterResult(value CounterResult) error {
+	return codec.CallOrOther(f.CounterResult, value, f.Other, "CounterResult")
+}
+
+// VisitTimerResult implements MetricResultVisitor.
+func (f MetricResultFuncs) VisitTimerResult(value TimerResult) error {
+	return codec.CallOrOther(f.TimerResult, value, f.Other, "TimerResult")
 }
 
 // MarshalJSON implements json.Marshaler.
 func (t MetricResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *MetricResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *MetricResult) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsOAuthClientCredentialsRequest decodes the union as a OAuthClientCredentialsRequest. It returns an error for another variant.
 func (t OAuthTokenRequest) AsOAuthClientCredentialsRequest() (value OAuthClientCredentialsRequest, err error) {
@@ -1462,10 +1865,9 @@ func (t OAuthTokenRequest) AsOAuthClientCredentialsRequest() (value OAuthClientC
 		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"client_credentials"}, Required: []string{"grant_type"}})
 }
 
-// FromOAuthClientCredentialsRequest sets the union to value.
-func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromOAuthClientCredentialsRequest sets the union to value, with the discriminator "client_credentials".
+func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) error {
+	return codec.From(&t.union, value, "grant_type", "client_credentials")
 }
 
 // AsOAuthTokenExchangeRequest decodes the union as a OAuthTokenExchangeRequest. It returns an error for another variant.
@@ -1474,10 +1876,9 @@ func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchan
 		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"urn:ietf:params:oauth:grant-type:token-exchange"}, Required: []string{"grant_type"}})
 }
 
-// FromOAuthTokenExchangeRequest sets the union to value.
-func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromOAuthTokenExchangeRequest sets the union to value, with the discriminator "urn:ietf:params:oauth:grant-type:token-exchange".
+func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) error {
+	return codec.From(&t.union, value, "grant_type", "urn:ietf:params:oauth:grant-type:token-exchange")
 }
 
 // OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a new spec adds a
@@ -1487,7 +1888,7 @@ type OAuthTokenRequestVisitor interface {
 	VisitOAuthTokenExchangeRequest(OAuthTokenExchangeRequest) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
 	if value, err := t.AsOAuthClientCredentialsRequest(); err == nil {
 		return visitor.VisitOAuthClientCredentialsRequest(value)
@@ -1498,11 +1899,35 @@ func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
 	return errors.New("no variant of OAuthTokenRequest fits the value")
 }
 
+// OAuthTokenRequestFuncs is a OAuthTokenRequestVisitor that needs functions only for some variants.
+type OAuthTokenRequestFuncs struct {
+	OAuthClientCredentialsRequest func(OAuthClientCredentialsRequest) error
+	OAuthTokenExchangeRequest     func(OAuthTokenExchangeRequest) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ OAuthTokenRequestVisitor = OAuthTokenRequestFuncs{}
+
+// VisitOAuthClientCredentialsRequest implements OAuthTokenRequestVisitor.
+func (f OAuthTokenRequestFuncs) VisitOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) error {
+	return codec.CallOrOther(f.OAuthClientCredentialsRequest, value, f.Other, "client_credentials")
+}
+
+// VisitOAuthTokenExchangeRequest implements OAuthTokenRequestVisitor.
+func (f OAuthTokenRequestFuncs) VisitOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) error {
+	return codec.CallOrOther(f.OAuthTokenExchangeRequest, value, f.Other, "urn:ietf:params:oauth:grant-type:token-exchange")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t OAuthTokenRequest) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsCompletedPlanningWithIDResult decodes the union as a CompletedPlanningWithIDResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsCompletedPlanningWithIDResult() (value CompletedPlanningWithIDResult, err error) {
@@ -1510,12 +1935,9 @@ func (t PlanTableScanResult) AsCompletedPlanningWithIDResult() (value CompletedP
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
 }
 
-// FromCompletedPlanningWithIDResult sets the union to value, with the discriminator completed.
-func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedPlanningWithIDResult) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"status":"completed"}`))
-	}
-	return err
+// FromCompletedPlanningWithIDResult sets the union to value, with the discriminator "completed".
+func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedPlanningWithIDResult) error {
+	return codec.From(&t.union, value, "status", "completed")
 }
 
 // AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for another variant.
@@ -1524,12 +1946,9 @@ func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResul
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
 }
 
-// FromFailedPlanningResult sets the union to value, with the discriminator failed.
-func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResult) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"status":"failed"}`))
-	}
-	return err
+// FromFailedPlanningResult sets the union to value, with the discriminator "failed".
+func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResult) error {
+	return codec.From(&t.union, value, "status", "failed")
 }
 
 // AsAsyncPlanningResult decodes the union as a AsyncPlanningResult. It returns an error for another variant.
@@ -1538,12 +1957,9 @@ func (t PlanTableScanResult) AsAsyncPlanningResult() (value AsyncPlanningResult,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted"}, Required: []string{"status"}})
 }
 
-// FromAsyncPlanningResult sets the union to value, with the discriminator submitted.
-func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"status":"submitted"}`))
-	}
-	return err
+// FromAsyncPlanningResult sets the union to value, with the discriminator "submitted".
+func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult) error {
+	return codec.From(&t.union, value, "status", "submitted")
 }
 
 // AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for another variant.
@@ -1552,12 +1968,9 @@ func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled"}, Required: []string{"status"}})
 }
 
-// FromEmptyPlanningResult sets the union to value, with the discriminator cancelled.
-func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"status":"cancelled"}`))
-	}
-	return err
+// FromEmptyPlanningResult sets the union to value, with the discriminator "cancelled".
+func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
+	return codec.From(&t.union, value, "status", "cancelled")
 }
 
 // Discriminator returns the value of status, which names the type of the union.
@@ -1612,11 +2025,47 @@ func (t PlanTableScanResult) Visit(visitor PlanTableScanResultVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// PlanTableScanResultFuncs is a PlanTableScanResultVisitor that needs functions only for some variants.
+type PlanTableScanResultFuncs struct {
+	CompletedPlanningWithIDResult func(CompletedPlanningWithIDResult) error
+	FailedPlanningResult          func(FailedPlanningResult) error
+	AsyncPlanningResult           func(AsyncPlanningResult) error
+	EmptyPlanningResult           func(EmptyPlanningResult) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ PlanTableScanResultVisitor = PlanTableScanResultFuncs{}
+
+// VisitCompletedPlanningWithIDResult implements PlanTableScanResultVisitor.
+func (f PlanTableScanResultFuncs) VisitCompletedPlanningWithIDResult(value CompletedPlanningWithIDResult) error {
+	return codec.CallOrOther(f.CompletedPlanningWithIDResult, value, f.Other, "completed")
+}
+
+// VisitFailedPlanningResult implements PlanTableScanResultVisitor.
+func (f PlanTableScanResultFuncs) VisitFailedPlanningResult(value FailedPlanningResult) error {
+	return codec.CallOrOther(f.FailedPlanningResult, value, f.Other, "failed")
+}
+
+// VisitAsyncPlanningResult implements PlanTableScanResultVisitor.
+func (f PlanTableScanResultFuncs) VisitAsyncPlanningResult(value AsyncPlanningResult) error {
+	return codec.CallOrOther(f.AsyncPlanningResult, value, f.Other, "submitted")
+}
+
+// VisitEmptyPlanningResult implements PlanTableScanResultVisitor.
+func (f PlanTableScanResultFuncs) VisitEmptyPlanningResult(value EmptyPlanningResult) error {
+	return codec.CallOrOther(f.EmptyPlanningResult, value, f.Other, "cancelled")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t PlanTableScanResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsPredicate0 decodes the union as a Predicate0. It returns an error for another variant.
 func (t Predicate) AsPredicate0() (value Predicate0, err error) {
@@ -1625,9 +2074,8 @@ func (t Predicate) AsPredicate0() (value Predicate0, err error) {
 }
 
 // FromPredicate0 sets the union to value.
-func (t *Predicate) FromPredicate0(value Predicate0) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromPredicate0(value Predicate0) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTrueExpression decodes the union as a TrueExpression. It returns an error for another variant.
@@ -1636,10 +2084,9 @@ func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}})
 }
 
-// FromTrueExpression sets the union to value.
-func (t *Predicate) FromTrueExpression(value TrueExpression) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromTrueExpression sets the union to value, with the discriminator "true".
+func (t *Predicate) FromTrueExpression(value TrueExpression) error {
+	return codec.From(&t.union, value, "type", "true")
 }
 
 // AsFalseExpression decodes the union as a FalseExpression. It returns an error for another variant.
@@ -1648,10 +2095,9 @@ func (t Predicate) AsFalseExpression() (value FalseExpression, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"false"}, Required: []string{"type"}})
 }
 
-// FromFalseExpression sets the union to value.
-func (t *Predicate) FromFalseExpression(value FalseExpression) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFalseExpression sets the union to value, with the discriminator "false".
+func (t *Predicate) FromFalseExpression(value FalseExpression) error {
+	return codec.From(&t.union, value, "type", "false")
 }
 
 // AsAndOrPredicate decodes the union as a AndOrPredicate. It returns an error for another variant.
@@ -1661,9 +2107,8 @@ func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
 }
 
 // FromAndOrPredicate sets the union to value.
-func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsNotPredicate decodes the union as a NotPredicate. It returns an error for another variant.
@@ -1672,10 +2117,9 @@ func (t Predicate) AsNotPredicate() (value NotPredicate, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"not"}, Required: []string{"type"}})
 }
 
-// FromNotPredicate sets the union to value.
-func (t *Predicate) FromNotPredicate(value NotPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromNotPredicate sets the union to value, with the discriminator "not".
+func (t *Predicate) FromNotPredicate(value NotPredicate) error {
+	return codec.From(&t.union, value, "type", "not")
 }
 
 // AsUnaryPredicate decodes the union as a UnaryPredicate. It returns an error for another variant.
@@ -1685,9 +2129,8 @@ func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
 }
 
 // FromUnaryPredicate sets the union to value.
-func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsComparisonPredicate decodes the union as a ComparisonPredicate. It returns an error for another variant.
@@ -1697,9 +2140,8 @@ func (t Predicate) AsComparisonPredicate() (value ComparisonPredicate, err error
 }
 
 // FromComparisonPredicate sets the union to value.
-func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsSetPredicate decodes the union as a SetPredicate. It returns an error for another variant.
@@ -1709,9 +2151,8 @@ func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
 }
 
 // FromSetPredicate sets the union to value.
-func (t *Predicate) FromSetPredicate(value SetPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromSetPredicate(value SetPredicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // PredicateVisitor has a method for each variant of Predicate. If a new spec adds a
@@ -1727,7 +2168,7 @@ type PredicateVisitor interface {
 	VisitSetPredicate(SetPredicate) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Predicate) Visit(visitor PredicateVisitor) error {
 	if value, err := t.AsPredicate0(); err == nil {
 		return visitor.VisitPredicate0(value)
@@ -1756,11 +2197,71 @@ func (t Predicate) Visit(visitor PredicateVisitor) error {
 	return errors.New("no variant of Predicate fits the value")
 }
 
+// PredicateFuncs is a PredicateVisitor that needs functions only for some variants.
+type PredicateFuncs struct {
+	Predicate0          func(Predicate0) error
+	TrueExpression      func(TrueExpression) error
+	FalseExpression     func(FalseExpression) error
+	AndOrPredicate      func(AndOrPredicate) error
+	NotPredicate        func(NotPredicate) error
+	UnaryPredicate      func(UnaryPredicate) error
+	ComparisonPredicate func(ComparisonPredicate) error
+	SetPredicate        func(SetPredicate) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ PredicateVisitor = PredicateFuncs{}
+
+// VisitPredicate0 implements PredicateVisitor.
+func (f PredicateFuncs) VisitPredicate0(value Predicate0) error {
+	return codec.CallOrOther(f.Predicate0, value, f.Other, "Predicate0")
+}
+
+// VisitTrueExpression implements PredicateVisitor.
+func (f PredicateFuncs) VisitTrueExpression(value TrueExpression) error {
+	return codec.CallOrOther(f.TrueExpression, value, f.Other, "true")
+}
+
+// VisitFalseExpression implements PredicateVisitor.
+func (f PredicateFuncs) VisitFalseExpression(value FalseExpression) error {
+	return codec.CallOrOther(f.FalseExpression, value, f.Other, "false")
+}
+
+// VisitAndOrPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitAndOrPredicate(value AndOrPredicate) error {
+	return codec.CallOrOther(f.AndOrPredicate, value, f.Other, "AndOrPredicate")
+}
+
+// VisitNotPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitNotPredicate(value NotPredicate) error {
+	return codec.CallOrOther(f.NotPredicate, value, f.Other, "not")
+}
+
+// VisitUnaryPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitUnaryPredicate(value UnaryPredicate) error {
+	return codec.CallOrOther(f.UnaryPredicate, value, f.Other, "UnaryPredicate")
+}
+
+// VisitComparisonPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitComparisonPredicate(value ComparisonPredicate) error {
+	return codec.CallOrOther(f.ComparisonPredicate, value, f.Other, "ComparisonPredicate")
+}
+
+// VisitSetPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitSetPredicate(value SetPredicate) error {
+	return codec.CallOrOther(f.SetPredicate, value, f.Other, "SetPredicate")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Predicate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Predicate) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Predicate) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsBooleanTypeValue decodes the union as a BooleanTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsBooleanTypeValue() (value BooleanTypeValue, err error) {
@@ -1769,189 +2270,218 @@ func (t PrimitiveTypeValue) AsBooleanTypeValue() (value BooleanTypeValue, err er
 }
 
 // FromBooleanTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsIntegerTypeValue decodes the union as a IntegerTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 0); err != nil {
+		return value, err
+	}
 	return codec.As[IntegerTypeValue](t.union,
 		codec.Variant{Types: codec.JSONInteger})
 }
 
 // FromIntegerTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsLongTypeValue decodes the union as a LongTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsLongTypeValue() (value LongTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 1); err != nil {
+		return value, err
+	}
 	return codec.As[LongTypeValue](t.union,
 		codec.Variant{Types: codec.JSONInteger})
 }
 
 // FromLongTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsFloatTypeValue decodes the union as a FloatTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 2); err != nil {
+		return value, err
+	}
 	return codec.As[FloatTypeValue](t.union,
 		codec.Variant{Types: codec.JSONNumber})
 }
 
 // FromFloatTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsDoubleTypeValue decodes the union as a DoubleTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDoubleTypeValue() (value DoubleTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 3); err != nil {
+		return value, err
+	}
 	return codec.As[DoubleTypeValue](t.union,
 		codec.Variant{Types: codec.JSONNumber})
 }
 
 // FromDoubleTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsDecimalTypeValue decodes the union as a DecimalTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 4); err != nil {
+		return value, err
+	}
 	return codec.As[DecimalTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromDecimalTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsStringTypeValue decodes the union as a StringTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsStringTypeValue() (value StringTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 5); err != nil {
+		return value, err
+	}
 	return codec.As[StringTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromStringTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsUUIDTypeValue decodes the union as a UUIDTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 6); err != nil {
+		return value, err
+	}
 	return codec.As[UUIDTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromUUIDTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsDateTypeValue decodes the union as a DateTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDateTypeValue() (value DateTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 7); err != nil {
+		return value, err
+	}
 	return codec.As[DateTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromDateTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimeTypeValue decodes the union as a TimeTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 8); err != nil {
+		return value, err
+	}
 	return codec.As[TimeTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimeTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimestampTypeValue decodes the union as a TimestampTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTypeValue() (value TimestampTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 9); err != nil {
+		return value, err
+	}
 	return codec.As[TimestampTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimestampTzTypeValue decodes the union as a TimestampTzTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 10); err != nil {
+		return value, err
+	}
 	return codec.As[TimestampTzTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTzTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimestampNanoTypeValue decodes the union as a TimestampNanoTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampNanoTypeValue() (value TimestampNanoTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 11); err != nil {
+		return value, err
+	}
 	return codec.As[TimestampNanoTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampNanoTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimestampTzNanoTypeValue decodes the union as a TimestampTzNanoTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 12); err != nil {
+		return value, err
+	}
 	return codec.As[TimestampTzNanoTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTzNanoTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsFixedTypeValue decodes the union as a FixedTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsFixedTypeValue() (value FixedTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 13); err != nil {
+		return value, err
+	}
 	return codec.As[FixedTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromFixedTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsBinaryTypeValue decodes the union as a BinaryTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 14); err != nil {
+		return value, err
+	}
 	return codec.As[BinaryTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromBinaryTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a new spec adds a
@@ -1975,87 +2505,218 @@ type PrimitiveTypeValueVisitor interface {
 	VisitBinaryTypeValue(BinaryTypeValue) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t PrimitiveTypeValue) Visit(visitor PrimitiveTypeValueVisitor) error {
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of PrimitiveTypeValue") {
+		switch variant {
+		case 0:
+			if value, err := t.AsIntegerTypeValue(); err == nil {
+				return visitor.VisitIntegerTypeValue(value)
+			}
+		case 1:
+			if value, err := t.AsLongTypeValue(); err == nil {
+				return visitor.VisitLongTypeValue(value)
+			}
+		case 2:
+			if value, err := t.AsFloatTypeValue(); err == nil {
+				return visitor.VisitFloatTypeValue(value)
+			}
+		case 3:
+			if value, err := t.AsDoubleTypeValue(); err == nil {
+				return visitor.VisitDoubleTypeValue(value)
+			}
+		case 4:
+			if value, err := t.AsDecimalTypeValue(); err == nil {
+				return visitor.VisitDecimalTypeValue(value)
+			}
+		case 5:
+			if value, err := t.AsStringTypeValue(); err == nil {
+				return visitor.VisitStringTypeValue(value)
+			}
+		case 6:
+			if value, err := t.AsUUIDTypeValue(); err == nil {
+				return visitor.VisitUUIDTypeValue(value)
+			}
+		case 7:
+			if value, err := t.AsDateTypeValue(); err == nil {
+				return visitor.VisitDateTypeValue(value)
+			}
+		case 8:
+			if value, err := t.AsTimeTypeValue(); err == nil {
+				return visitor.VisitTimeTypeValue(value)
+			}
+		case 9:
+			if value, err := t.AsTimestampTypeValue(); err == nil {
+				return visitor.VisitTimestampTypeValue(value)
+			}
+		case 10:
+			if value, err := t.AsTimestampTzTypeValue(); err == nil {
+				return visitor.VisitTimestampTzTypeValue(value)
+			}
+		case 11:
+			if value, err := t.AsTimestampNanoTypeValue(); err == nil {
+				return visitor.VisitTimestampNanoTypeValue(value)
+			}
+		case 12:
+			if value, err := t.AsTimestampTzNanoTypeValue(); err == nil {
+				return visitor.VisitTimestampTzNanoTypeValue(value)
+			}
+		case 13:
+			if value, err := t.AsFixedTypeValue(); err == nil {
+				return visitor.VisitFixedTypeValue(value)
+			}
+		case 14:
+			if value, err := t.AsBinaryTypeValue(); err == nil {
+				return visitor.VisitBinaryTypeValue(value)
+			}
+		}
+	}
 	if value, err := t.AsBooleanTypeValue(); err == nil {
 		return visitor.VisitBooleanTypeValue(value)
 	}
-	if value, err := t.AsIntegerTypeValue(); err == nil {
-		return visitor.VisitIntegerTypeValue(value)
-	}
-	if value, err := t.AsLongTypeValue(); err == nil {
-		return visitor.VisitLongTypeValue(value)
-	}
-	if value, err := t.AsFloatTypeValue(); err == nil {
-		return visitor.VisitFloatTypeValue(value)
-	}
-	if value, err := t.AsDoubleTypeValue(); err == nil {
-		return visitor.VisitDoubleTypeValue(value)
-	}
-	if value, err := t.AsDecimalTypeValue(); err == nil {
-		return visitor.VisitDecimalTypeValue(value)
-	}
-	if value, err := t.AsStringTypeValue(); err == nil {
-		return visitor.VisitStringTypeValue(value)
-	}
-	if value, err := t.AsUUIDTypeValue(); err == nil {
-		return visitor.VisitUUIDTypeValue(value)
-	}
-	if value, err := t.AsDateTypeValue(); err == nil {
-		return visitor.VisitDateTypeValue(value)
-	}
-	if value, err := t.AsTimeTypeValue(); err == nil {
-		return visitor.VisitTimeTypeValue(value)
-	}
-	if value, err := t.AsTimestampTypeValue(); err == nil {
-		return visitor.VisitTimestampTypeValue(value)
-	}
-	if value, err := t.AsTimestampTzTypeValue(); err == nil {
-		return visitor.VisitTimestampTzTypeValue(value)
-	}
-	if value, err := t.AsTimestampNanoTypeValue(); err == nil {
-		return visitor.VisitTimestampNanoTypeValue(value)
-	}
-	if value, err := t.AsTimestampTzNanoTypeValue(); err == nil {
-		return visitor.VisitTimestampTzNanoTypeValue(value)
-	}
-	if value, err := t.AsFixedTypeValue(); err == nil {
-		return visitor.VisitFixedTypeValue(value)
-	}
-	if value, err := t.AsBinaryTypeValue(); err == nil {
-		return visitor.VisitBinaryTypeValue(value)
-	}
 	return errors.New("no variant of PrimitiveTypeValue fits the value")
+}
+
+// PrimitiveTypeValueFuncs is a PrimitiveTypeValueVisitor that needs functions only for some variants.
+type PrimitiveTypeValueFuncs struct {
+	BooleanTypeValue         func(BooleanTypeValue) error
+	IntegerTypeValue         func(IntegerTypeValue) error
+	LongTypeValue            func(LongTypeValue) error
+	FloatTypeValue           func(FloatTypeValue) error
+	DoubleTypeValue          func(DoubleTypeValue) error
+	DecimalTypeValue         func(DecimalTypeValue) error
+	StringTypeValue          func(StringTypeValue) error
+	UUIDTypeValue            func(UUIDTypeValue) error
+	DateTypeValue            func(DateTypeValue) error
+	TimeTypeValue            func(TimeTypeValue) error
+	TimestampTypeValue       func(TimestampTypeValue) error
+	TimestampTzTypeValue     func(TimestampTzTypeValue) error
+	TimestampNanoTypeValue   func(TimestampNanoTypeValue) error
+	TimestampTzNanoTypeValue func(TimestampTzNanoTypeValue) error
+	FixedTypeValue           func(FixedTypeValue) error
+	BinaryTypeValue          func(BinaryTypeValue) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ PrimitiveTypeValueVisitor = PrimitiveTypeValueFuncs{}
+
+// VisitBooleanTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitBooleanTypeValue(value BooleanTypeValue) error {
+	return codec.CallOrOther(f.BooleanTypeValue, value, f.Other, "BooleanTypeValue")
+}
+
+// VisitIntegerTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitIntegerTypeValue(value IntegerTypeValue) error {
+	return codec.CallOrOther(f.IntegerTypeValue, value, f.Other, "IntegerTypeValue")
+}
+
+// VisitLongTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitLongTypeValue(value LongTypeValue) error {
+	return codec.CallOrOther(f.LongTypeValue, value, f.Other, "LongTypeValue")
+}
+
+// VisitFloatTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitFloatTypeValue(value FloatTypeValue) error {
+	return codec.CallOrOther(f.FloatTypeValue, value, f.Other, "FloatTypeValue")
+}
+
+// VisitDoubleTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitDoubleTypeValue(value DoubleTypeValue) error {
+	return codec.CallOrOther(f.DoubleTypeValue, value, f.Other, "DoubleTypeValue")
+}
+
+// VisitDecimalTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitDecimalTypeValue(value DecimalTypeValue) error {
+	return codec.CallOrOther(f.DecimalTypeValue, value, f.Other, "DecimalTypeValue")
+}
+
+// VisitStringTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitStringTypeValue(value StringTypeValue) error {
+	return codec.CallOrOther(f.StringTypeValue, value, f.Other, "StringTypeValue")
+}
+
+// VisitUUIDTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitUUIDTypeValue(value UUIDTypeValue) error {
+	return codec.CallOrOther(f.UUIDTypeValue, value, f.Other, "UUIDTypeValue")
+}
+
+// VisitDateTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitDateTypeValue(value DateTypeValue) error {
+	return codec.CallOrOther(f.DateTypeValue, value, f.Other, "DateTypeValue")
+}
+
+// VisitTimeTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimeTypeValue(value TimeTypeValue) error {
+	return codec.CallOrOther(f.TimeTypeValue, value, f.Other, "TimeTypeValue")
+}
+
+// VisitTimestampTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimestampTypeValue(value TimestampTypeValue) error {
+	return codec.CallOrOther(f.TimestampTypeValue, value, f.Other, "TimestampTypeValue")
+}
+
+// VisitTimestampTzTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimestampTzTypeValue(value TimestampTzTypeValue) error {
+	return codec.CallOrOther(f.TimestampTzTypeValue, value, f.Other, "TimestampTzTypeValue")
+}
+
+// VisitTimestampNanoTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimestampNanoTypeValue(value TimestampNanoTypeValue) error {
+	return codec.CallOrOther(f.TimestampNanoTypeValue, value, f.Other, "TimestampNanoTypeValue")
+}
+
+// VisitTimestampTzNanoTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) error {
+	return codec.CallOrOther(f.TimestampTzNanoTypeValue, value, f.Other, "TimestampTzNanoTypeValue")
+}
+
+// VisitFixedTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitFixedTypeValue(value FixedTypeValue) error {
+	return codec.CallOrOther(f.FixedTypeValue, value, f.Other, "FixedTypeValue")
+}
+
+// VisitBinaryTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitBinaryTypeValue(value BinaryTypeValue) error {
+	return codec.CallOrOther(f.BinaryTypeValue, value, f.Other, "BinaryTypeValue")
 }
 
 // MarshalJSON implements json.Marshaler.
 func (t PrimitiveTypeValue) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsIdReference decodes the union as a IdReference. It returns an error for another variant.
 func (t Reference) AsIdReference() (value IdReference, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 0); err != nil {
+		return value, err
+	}
 	return codec.As[IdReference](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type", "id"}, Forbidden: []string{"name"}})
 }
 
-// FromIdReference sets the union to value.
-func (t *Reference) FromIdReference(value IdReference) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromIdReference sets the union to value, with the discriminator "reference".
+func (t *Reference) FromIdReference(value IdReference) error {
+	return codec.From(&t.union, value, "type", "reference")
 }
 
 // AsNamedReference decodes the union as a NamedReference. It returns an error for another variant.
 func (t Reference) AsNamedReference() (value NamedReference, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 1); err != nil {
+		return value, err
+	}
 	return codec.As[NamedReference](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type", "name"}, Forbidden: []string{"id"}})
 }
 
-// FromNamedReference sets the union to value.
-func (t *Reference) FromNamedReference(value NamedReference) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromNamedReference sets the union to value, with the discriminator "reference".
+func (t *Reference) FromNamedReference(value NamedReference) error {
+	return codec.From(&t.union, value, "type", "reference")
 }
 
 // ReferenceVisitor has a method for each variant of Reference. If a new spec adds a
@@ -2065,45 +2726,79 @@ type ReferenceVisitor interface {
 	VisitNamedReference(NamedReference) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Reference) Visit(visitor ReferenceVisitor) error {
-	if value, err := t.AsIdReference(); err == nil {
-		return visitor.VisitIdReference(value)
-	}
-	if value, err := t.AsNamedReference(); err == nil {
-		return visitor.VisitNamedReference(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of Reference") {
+		switch variant {
+		case 0:
+			if value, err := t.AsIdReference(); err == nil {
+				return visitor.VisitIdReference(value)
+			}
+		case 1:
+			if value, err := t.AsNamedReference(); err == nil {
+				return visitor.VisitNamedReference(value)
+			}
+		}
 	}
 	return errors.New("no variant of Reference fits the value")
+}
+
+// ReferenceFuncs is a ReferenceVisitor that needs functions only for some variants.
+type ReferenceFuncs struct {
+	IdReference    func(IdReference) error
+	NamedReference func(NamedReference) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ReferenceVisitor = ReferenceFuncs{}
+
+// VisitIdReference implements ReferenceVisitor.
+func (f ReferenceFuncs) VisitIdReference(value IdReference) error {
+	return codec.CallOrOther(f.IdReference, value, f.Other, "reference")
+}
+
+// VisitNamedReference implements ReferenceVisitor.
+func (f ReferenceFuncs) VisitNamedReference(value NamedReference) error {
+	return codec.CallOrOther(f.NamedReference, value, f.Other, "reference")
 }
 
 // MarshalJSON implements json.Marshaler.
 func (t Reference) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Reference) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Reference) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsScanReport decodes the union as a ScanReport. It returns an error for another variant.
 func (t ReportMetricsRequest) AsScanReport() (value ScanReport, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of ReportMetricsRequest", 0); err != nil {
+		return value, err
+	}
 	return codec.As[ScanReport](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"}})
 }
 
 // FromScanReport sets the union to value.
-func (t *ReportMetricsRequest) FromScanReport(value ScanReport) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *ReportMetricsRequest) FromScanReport(value ScanReport) error {
+	return codec.FromWithFields(t, &t.union, value, "")
 }
 
 // AsCommitReport decodes the union as a CommitReport. It returns an error for another variant.
 func (t ReportMetricsRequest) AsCommitReport() (value CommitReport, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of ReportMetricsRequest", 1); err != nil {
+		return value, err
+	}
 	return codec.As[CommitReport](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"table-name", "snapshot-id", "sequence-number", "operation", "metrics"}})
 }
 
 // FromCommitReport sets the union to value.
-func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) error {
+	return codec.FromWithFields(t, &t.union, value, "")
 }
 
 // ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a new spec adds a
@@ -2113,49 +2808,52 @@ type ReportMetricsRequestVisitor interface {
 	VisitCommitReport(CommitReport) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t ReportMetricsRequest) Visit(visitor ReportMetricsRequestVisitor) error {
-	if value, err := t.AsScanReport(); err == nil {
-		return visitor.VisitScanReport(value)
-	}
-	if value, err := t.AsCommitReport(); err == nil {
-		return visitor.VisitCommitReport(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of ReportMetricsRequest") {
+		switch variant {
+		case 0:
+			if value, err := t.AsScanReport(); err == nil {
+				return visitor.VisitScanReport(value)
+			}
+		case 1:
+			if value, err := t.AsCommitReport(); err == nil {
+				return visitor.VisitCommitReport(value)
+			}
+		}
 	}
 	return errors.New("no variant of ReportMetricsRequest fits the value")
 }
 
+// ReportMetricsRequestFuncs is a ReportMetricsRequestVisitor that needs functions only for some variants.
+type ReportMetricsRequestFuncs struct {
+	ScanReport   func(ScanReport) error
+	CommitReport func(CommitReport) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ReportMetricsRequestVisitor = ReportMetricsRequestFuncs{}
+
+// VisitScanReport implements ReportMetricsRequestVisitor.
+func (f ReportMetricsRequestFuncs) VisitScanReport(value ScanReport) error {
+	return codec.CallOrOther(f.ScanReport, value, f.Other, "ScanReport")
+}
+
+// VisitCommitReport implements ReportMetricsRequestVisitor.
+func (f ReportMetricsRequestFuncs) VisitCommitReport(value CommitReport) error {
+	return codec.CallOrOther(f.CommitReport, value, f.Other, "CommitReport")
+}
+
 // MarshalJSON writes the members of the union and the other fields as one object.
 func (t ReportMetricsRequest) MarshalJSON() ([]byte, error) {
-	object := map[string]json.RawMessage{}
-	if len(t.union) > 0 {
-		if err := json.Unmarshal(t.union, &object); err != nil {
-			return nil, err
-		}
-	}
-	if object == nil { // the union was null
-		return []byte("null"), nil
-	}
-	if text, err := jsoncodec.Marshal(t.ReportType); err != nil {
-		return nil, err
-	} else {
-		object["report-type"] = text
-	}
-	return jsoncodec.Marshal(object)
+	return codec.MarshalWithFields(t.union, &t)
 }
 
 // UnmarshalJSON stores the text as the union and decodes the other fields.
 func (t *ReportMetricsRequest) UnmarshalJSON(text []byte) error {
-	var object map[string]json.RawMessage
-	if err := json.Unmarshal(text, &object); err != nil {
-		return err
-	}
-	if member, ok := object["report-type"]; ok {
-		if err := codec.Unmarshal(member, &t.ReportType); err != nil {
-			return err
-		}
-		delete(object, "report-type")
-	}
-	return t.union.UnmarshalJSON(text)
+	return codec.UnmarshalWithFields(text, &t.union, t)
 }
 
 // AsTermReference decodes the union as a TermReference. It returns an error for another variant.
@@ -2165,9 +2863,8 @@ func (t Term) AsTermReference() (value TermReference, err error) {
 }
 
 // FromTermReference sets the union to value.
-func (t *Term) FromTermReference(value TermReference) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Term) FromTermReference(value TermReference) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTransformTerm decodes the union as a TransformTerm. It returns an error for another variant.
@@ -2176,10 +2873,9 @@ func (t Term) AsTransformTerm() (value TransformTerm, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"transform"}, Required: []string{"type"}})
 }
 
-// FromTransformTerm sets the union to value.
-func (t *Term) FromTransformTerm(value TransformTerm) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromTransformTerm sets the union to value, with the discriminator "transform".
+func (t *Term) FromTransformTerm(value TransformTerm) error {
+	return codec.From(&t.union, value, "type", "transform")
 }
 
 // TermVisitor has a method for each variant of Term. If a new spec adds a
@@ -2189,7 +2885,7 @@ type TermVisitor interface {
 	VisitTransformTerm(TransformTerm) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Term) Visit(visitor TermVisitor) error {
 	if value, err := t.AsTermReference(); err == nil {
 		return visitor.VisitTermReference(value)
@@ -2200,11 +2896,35 @@ func (t Term) Visit(visitor TermVisitor) error {
 	return errors.New("no variant of Term fits the value")
 }
 
+// TermFuncs is a TermVisitor that needs functions only for some variants.
+type TermFuncs struct {
+	TermReference func(TermReference) error
+	TransformTerm func(TransformTerm) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ TermVisitor = TermFuncs{}
+
+// VisitTermReference implements TermVisitor.
+func (f TermFuncs) VisitTermReference(value TermReference) error {
+	return codec.CallOrOther(f.TermReference, value, f.Other, "TermReference")
+}
+
+// VisitTransformTerm implements TermVisitor.
+func (f TermFuncs) VisitTransformTerm(value TransformTerm) error {
+	return codec.CallOrOther(f.TransformTerm, value, f.Other, "transform")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Term) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Term) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Term) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsLiteral decodes the union as a Literal. It returns an error for another variant.
 func (t ValueExpression) AsLiteral() (value Literal, err error) {
@@ -2217,9 +2937,8 @@ func (t ValueExpression) AsLiteral() (value Literal, err error) {
 }
 
 // FromLiteral sets the union to value.
-func (t *ValueExpression) FromLiteral(value Literal) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *ValueExpression) FromLiteral(value Literal) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsReference decodes the union as a Reference. It returns an error for another variant.
@@ -2228,10 +2947,9 @@ func (t ValueExpression) AsReference() (value Reference, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type"}})
 }
 
-// FromReference sets the union to value.
-func (t *ValueExpression) FromReference(value Reference) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromReference sets the union to value, with the discriminator "reference".
+func (t *ValueExpression) FromReference(value Reference) error {
+	return codec.From(&t.union, value, "type", "reference")
 }
 
 // AsApply decodes the union as a Apply. It returns an error for another variant.
@@ -2240,10 +2958,9 @@ func (t ValueExpression) AsApply() (value Apply, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"apply"}, Required: []string{"type"}})
 }
 
-// FromApply sets the union to value.
-func (t *ValueExpression) FromApply(value Apply) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromApply sets the union to value, with the discriminator "apply".
+func (t *ValueExpression) FromApply(value Apply) error {
+	return codec.From(&t.union, value, "type", "apply")
 }
 
 // ValueExpressionVisitor has a method for each variant of ValueExpression. If a new spec adds a
@@ -2254,7 +2971,7 @@ type ValueExpressionVisitor interface {
 	VisitApply(Apply) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
 	if value, err := t.AsLiteral(); err == nil {
 		return visitor.VisitLiteral(value)
@@ -2268,8 +2985,38 @@ func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
 	return errors.New("no variant of ValueExpression fits the value")
 }
 
+// ValueExpressionFuncs is a ValueExpressionVisitor that needs functions only for some variants.
+type ValueExpressionFuncs struct {
+	Literal   func(Literal) error
+	Reference func(Reference) error
+	Apply     func(Apply) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ValueExpressionVisitor = ValueExpressionFuncs{}
+
+// VisitLiteral implements ValueExpressionVisitor.
+func (f ValueExpressionFuncs) VisitLiteral(value Literal) error {
+	return codec.CallOrOther(f.Literal, value, f.Other, "Literal")
+}
+
+// VisitReference implements ValueExpressionVisitor.
+func (f ValueExpressionFuncs) VisitReference(value Reference) error {
+	return codec.CallOrOther(f.Reference, value, f.Other, "reference")
+}
+
+// VisitApply implements ValueExpressionVisitor.
+func (f ValueExpressionFuncs) VisitApply(value Apply) error {
+	return codec.CallOrOther(f.Apply, value, f.Other, "apply")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t ValueExpression) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *ValueExpression) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *ValueExpression) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}

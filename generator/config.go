@@ -32,6 +32,9 @@ type Config struct {
 	DocComments  DocComments `yaml:"doc-comments"`
 	Summaries    string      `yaml:"summaries"` // file with one-line summaries, for FromSummaries
 
+	// Models is the version of the Go types. With 2 they keep unknown members, and have Go's usual names and plain
+	// slices. 1 or 0 selects the types for which older programs were written.
+	Models int `yaml:"models"`
 	// ValidateRequests makes the handlers enforce enum, const, pattern, lengths, ranges and formats.
 	ValidateRequests bool `yaml:"validate"`
 	// GoNames applies each x-go-name of the spec. Otherwise x-go-name only names properties that would collide.
@@ -93,6 +96,8 @@ func (c Config) Validate() error {
 		return fmt.Errorf("package: %q is not a Go package name", c.Package)
 	case !slices.Contains([]string{"echo", "echo5", "http"}, c.Router):
 		return fmt.Errorf("router: %q is not one of echo, echo5, http", c.Router)
+	case c.Models < 0 || c.Models > 2:
+		return fmt.Errorf("models: %d is not 1 or 2", c.Models)
 	case !headerName.MatchString(c.Header):
 		return fmt.Errorf("header: %q is not a header name", c.Header)
 	case c.DocComments != FromSpec && c.DocComments != FromSummaries && c.DocComments != NoComments:

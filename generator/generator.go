@@ -96,7 +96,9 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		return nil, err
 	}
 	c = a.config
-	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames})
+	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{
+		Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames, Idiomatic: c.Models == 2,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +120,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 func (a *Analysis) Render() ([]emit.File, error) {
 	for {
 		files, err := emit.Render(a.Repaired, a.Plan, emit.Options{
-			Package: a.config.Package, RuntimeImport: a.config.Runtime, Router: a.config.Router,
+			Package: a.config.Package, RuntimeImport: a.config.Runtime, Router: a.config.Router, Idiomatic: a.config.Models == 2,
 		})
 		if err == nil {
 			err = checkTypes(files)

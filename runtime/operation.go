@@ -30,6 +30,9 @@ type Operation struct {
 	Headers []string
 	// Secrets are the fields of success responses that must not be stored.
 	Secrets []Secret
+	// FilterResponse returns a JSON response body without the properties that the spec marks as
+	// writeOnly. It is nil if the responses have no such properties.
+	FilterResponse func(status int, body []byte) []byte
 }
 
 // Secret is a field of a response body that must not be stored.

@@ -18,7 +18,7 @@ func Text(name string) string {
 func Overrides() map[string]string {
 	return map[string]string{
 		"imports.tmpl":                         "package models\n", // package emit adds the imports
-		"typedef.tmpl":                         Text("oapi/type.tmpl"),
+		"typedef.tmpl":                         Text("oapi/type.tmpl") + Text("getters.tmpl"),
 		"additional-properties.tmpl":           Text("oapi/object.tmpl"),
 		"union.tmpl":                           Text("oapi/union.tmpl"),
 		"union-and-additional-properties.tmpl": Text("oapi/union-object.tmpl"),

@@ -39,7 +39,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 			"and writes Go code: models, handlers, and their connection to onceberg's runtime.\n" +
 			"Without a command it runs generate.",
 		Example: "  gen                                     use onceberg.yaml in this folder\n" +
-			"  gen --spec rest-catalog-open-api.yaml --out catalog --package catalog\n" +
+			"  gen --spec rest-catalog-open-api.yaml --out catalog --package catalog --models 2\n" +
 			"  gen check                               in CI: is the generated code up to date?",
 		Version:       version.String(),
 		Args:          cobra.NoArgs,
@@ -88,6 +88,7 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.StringSliceVar(&c.flags.StoredFields, "stored-fields", nil, "names that are stored although they look like those of secrets")
 	f.StringSliceVar(&c.flags.Raw, "raw", nil, "schemas that become raw JSON in Go; '' empties the list")
 	f.StringSliceVar(&c.flags.Optional, "optional", nil, "properties (Schema.property) that are optional although the spec requires them")
+	f.IntVar(&c.flags.Models, "models", 0, "version of the Go types: 2 keeps unknown members and has Go's usual names (default 1, for existing code)")
 	f.BoolVar(&c.flags.ValidateRequests, "validate", false, "handlers enforce enum, const, pattern, lengths, ranges and formats")
 	f.BoolVar(&c.flags.GoNames, "go-names", false, "use the x-go-name of schemas, properties and parameters")
 	f.StringVar((*string)(&c.flags.DocComments), "doc-comments", "", "source of doc comments: spec, summaries or none (default spec)")

@@ -38,6 +38,7 @@ func (d *Document) completeMappings() {
 		if n.isBase() && !n.hasMapping() {
 			n.Delete("discriminator")
 		}
+		d.addStatedValues(n)
 	})
 	d.WalkSchemas(func(_ Pointer, n *Node) { d.joinNestedMappings(n) })
 }
@@ -74,6 +75,51 @@ func statedValue(schema *Node, property string) string {
 		}
 	}
 	return value
+}
+
+// addStatedValues adds the missing variants of a union to its mapping, if their const or enum has the values of the
+// discriminator. OpenAPI's default, the name of the variant, would be invalid for such a variant.
+func (d *Document) addStatedValues(union *Node) {
+	discriminator := union.Get("discriminator")
+	if mapping := discriminator.Get("mapping"); !discriminator.Has("propertyName") || mapping != nil && mapping.Kind != Object {
+		return
+	}
+	mapped, claims, stated := map[string]bool{}, map[string]int{}, map[*Node][]string{}
+	for value, target := range discriminator.Get("mapping").Members() {
+		mapped[SchemaName(target.Str())] = true
+		claims[value]++
+	}
+	for _, variant := range union.variants() {
+		if ref, ok := variant.Ref(); ok && !mapped[ref.Last()] {
+			values := d.allowedStrings(d.Resolve(variant), discriminator.Get("propertyName").Str())
+			for _, value := range values {
+				claims[value]++
+			}
+			if !slices.Contains(values, ref.Last()) {
+				stated[variant] = values
+			}
+		}
+	}
+	for _, variant := range union.variants() {
+		for _, value := range stated[variant] {
+			if claims[value] == 1 {
+				discriminator.object("mapping").Set(value, variant.Get("$ref").Clone())
+			}
+		}
+	}
+}
+
+// allowedStrings returns the const or enum of a property that a schema declares itself.
+func (d *Document) allowedStrings(schema *Node, name string) []string {
+	for _, part := range slices.Concat([]*Node{schema}, schema.Get("allOf").Elements()) {
+		property := part.At("properties", name)
+		for _, n := range []*Node{property, d.Resolve(property)} {
+			if values := cmp.Or(n.Get("const"), n.Get("enum")); values != nil {
+				return values.Strings()
+			}
+		}
+	}
+	return nil
 }
 
 // joinNestedMappings completes the mappings where a variant of a schema is a base schema with the same discriminator. A value

@@ -21,6 +21,8 @@ type Options struct {
 	RuntimeImport string
 	// Router is the router that the generated code uses: echo, echo5 or http.
 	Router string
+	// Idiomatic is true if the spec was repaired with the option of this name.
+	Idiomatic bool
 }
 
 // File is a generated file.
@@ -32,7 +34,7 @@ type File struct {
 // Render returns the generated files, sorted by name. It does not change the document.
 // It is safe for concurrent use.
 func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
-	models, operations, err := renderModels(d, p)
+	models, operations, err := renderModels(d, p, opts.Idiomatic)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +65,7 @@ type templateData struct {
 }
 
 func executeTemplate(name string, data templateData) (string, error) {
-	t, err := template.New(name).Funcs(functions).Parse(templates.Text(name))
+	t, err := template.New(name).Funcs(functions).Parse(templates.Text(name) + templates.Text("getters.tmpl"))
 	if err != nil {
 		return "", err
 	}

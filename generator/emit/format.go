@@ -18,11 +18,10 @@ import (
 func possibleImports(opts Options) map[string]string {
 	paths := map[string]string{
 		"context": "context", "json": "encoding/json", "errors": "errors", "http": "net/http", "url": "net/url",
-		"nullable":        "github.com/oapi-codegen/nullable",
-		"openapi_runtime": "github.com/oapi-codegen/runtime",
-		"runtime":         opts.RuntimeImport,
-		"codec":           opts.RuntimeImport + "/codec",
-		"jsoncodec":       opts.RuntimeImport + "/jsoncodec",
+		"nullable":  "github.com/oapi-codegen/nullable",
+		"runtime":   opts.RuntimeImport,
+		"codec":     opts.RuntimeImport + "/codec",
+		"jsoncodec": opts.RuntimeImport + "/jsoncodec",
 	}
 	switch opts.Router {
 	case "echo":

@@ -11,13 +11,17 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// field is a field of an input struct.
+// field is a field of an input struct or a model.
 type field struct {
 	Name, Type string
 	// Tag and Comment show where the value comes from.
 	Tag, Comment string
 	// Read is the Go expression with which the handler reads the value.
 	Read string
+	// Default is the JSON of the value that the field's getter returns for nil, or "".
+	Default string
+	// IsString is true if the value has a string type.
+	IsString bool
 }
 
 // removeUntypedInputs replaces the schemas of the parameters and forms whose Go type does not depend on
@@ -75,6 +79,12 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 		tag += ",json"
 	} else if style.Separator != "" {
 		tag += ",joined"
+	}
+	if style.Default != "" && !p.Required {
+		f.Comment = strings.TrimPrefix(f.Comment+"; "+withDefault("", style.Default), "; ")
+		if style.Type == plan.AsSchema || style.Type == plan.AsStrings { // the other types have the text as it was sent
+			f.Default, f.IsString = style.Default, isString(p.Schema)
+		}
 	}
 	f.Tag, f.Read = fmt.Sprintf("%s:%q", p.In, tag), fmt.Sprintf("codec.%s(%s)", function, source)
 	return f

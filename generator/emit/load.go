@@ -9,6 +9,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
@@ -60,7 +61,7 @@ func keepTypeKeywords(schema *document.Node) {
 
 // simplifyParameters changes the parameters of an operation or a path item, so that each has a simple Go type,
 // such as string or []string. It removes the parameter with the idempotency key, and replaces each $ref by a
-// copy of the parameter or schema.
+// copy of the parameter or schema. An enum with extension.Constants keeps its type.
 func simplifyParameters(spec *document.Document, holder *document.Node, keyHeader string) {
 	list := holder.Get("parameters")
 	if list == nil {
@@ -70,6 +71,9 @@ func simplifyParameters(spec *document.Document, holder *document.Node, keyHeade
 	for i, parameter := range list.Items {
 		list.Items[i] = spec.Resolve(parameter).Clone()
 		for n, name := list.Items[i], "schema"; n.Has(name); name = "items" {
+			if spec.Resolve(n.Get(name)).Has(extension.Constants) {
+				break
+			}
 			n.Set(name, spec.Resolve(n.Get(name)).Clone())
 			n = n.Get(name)
 			n.Delete("enum", "const")

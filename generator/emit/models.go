@@ -1,21 +1,25 @@
 package emit
 
 import (
+	"slices"
 	"strings"
 	"text/template"
 
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/oapi"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/templates"
 )
 
 // renderModels returns the code of the Go types of all schemas, and the operations in the order of the plan.
-func renderModels(d *document.Document, p *plan.Plan) (code string, operations []operation, err error) {
+func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code string, operations []operation, err error) {
 	d = d.Clone()
-	unions := markUnions(d, p)
+	goNames := operationNames(p, idiomatic)
+	taken := takenNames(d, goNames)
+	unions, structs, enums := markUnions(d, p, taken), markValues(d, p, idiomatic), extractEnums(d)
 	removeUntypedInputs(d, p)
 	spec, err := ConvertForCodegen(d, p.KeyHeader)
 	if err != nil {
@@ -26,13 +30,52 @@ func renderModels(d *document.Document, p *plan.Plan) (code string, operations [
 		index[oapi.TypeName(op.ID)] = i
 	}
 	operations = make([]operation, len(p.Operations))
-	helpers := template.FuncMap{"entryType": additionalPropertiesType, "variant": unions.describe, "visitor": unions.visitorNames}
+	helpers := template.FuncMap{
+		"union": unions.describe, "declaration": structs.declaration, "getters": fieldGetters,
+		"onlyValue": structs.onlyValue, "constants": func(typeName string) []constant { return enums[typeName] },
+	}
 	code, err = oapi.Generate(spec, helpers, codegenConfiguration(), func(op codegen.OperationDefinition) {
 		i := index[op.OperationId]
+		op.OperationId = goNames[i]
+		if idiomatic { // if names collide, the first parameter keeps its name
+			for _, list := range [][]codegen.ParameterDefinition{op.QueryParams, op.HeaderParams, op.CookieParams} {
+				slices.SortFunc(list, func(a, b codegen.ParameterDefinition) int { return strings.Compare(a.ParamName, b.ParamName) })
+			}
+		}
 		defaultResponse := d.Root.At("paths", op.Path, strings.ToLower(op.Method), "responses", "default")
 		operations[i] = newOperation(p.Operations[i], op, defaultResponse.IsErrorResponse())
 	})
 	return code, operations, err
+}
+
+// operationNames returns the Go name of each operation. Names that differ only in their initialisms stay as they are.
+func operationNames(p *plan.Plan, idiomatic bool) []string {
+	names, count := make([]string, len(p.Operations)), map[string]int{}
+	for i, op := range p.Operations {
+		names[i] = oapi.TypeName(op.ID)
+		count[strings.ToLower(names[i])]++
+	}
+	for i, name := range names {
+		if idiomatic && count[strings.ToLower(name)] == 1 {
+			names[i] = oapi.IdiomaticName(name)
+		}
+	}
+	return names
+}
+
+// takenNames returns the Go names of component schemas, their constants, and operations.
+func takenNames(d *document.Document, operations []string) map[string]bool {
+	taken := map[string]bool{}
+	for name, schema := range d.Root.At("components", "schemas").Members() {
+		taken[oapi.TypeName(name)], taken[schema.Get("x-go-name").Str()] = true, true
+		for constant := range schema.Get(extension.Constants).Members() {
+			taken[constant] = true
+		}
+	}
+	for _, name := range operations {
+		taken["Operation"+name] = true
+	}
+	return taken
 }
 
 // codegenConfiguration returns the configuration of oapi-codegen. It chooses Go types that can represent every
@@ -63,12 +106,4 @@ func codegenConfiguration() codegen.Configuration {
 			},
 		},
 	}
-}
-
-// additionalPropertiesType returns the Go type of an object's additional properties, as
-// oapi-codegen declares it in the struct.
-func additionalPropertiesType(s codegen.Schema) string {
-	_, rest, _ := strings.Cut(s.GoType, "AdditionalProperties map[string]")
-	declared, _, _ := strings.Cut(rest, " `json:\"-\"`")
-	return declared
 }

@@ -132,3 +132,6 @@ func (o operation) DocComment() string {
 	}
 	return "// " + strings.Join(lines, "\n// ") + "\n"
 }
+
+// Getters returns the methods of the input struct for parameters with a default.
+func (o operation) Getters() []getter { return getters(o.GoName+"Input", o.Input) }

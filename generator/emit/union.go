@@ -8,59 +8,128 @@ import (
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/oapi"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// unionExtension passes the pointer of a union through oapi-codegen to the template.
-const unionExtension = "x-onceberg-union"
-
-// unions has the functions that the template for unions calls.
+// unions describes unions for their template.
 type unions struct {
-	variants map[document.Pointer][][]plan.Variant
-	taken    map[string]bool // the Go names of schemas and operations
+	plan  *plan.Plan
+	taken map[string]bool // Go names
 }
 
-// markUnions adds unionExtension to the unions without a discriminator.
-func markUnions(d *document.Document, p *plan.Plan) unions {
-	for at := range p.Unions {
-		if n := d.Lookup(at); n != nil {
-			n.Set(unionExtension, document.NewString(string(at)))
+// union has the names and the variants of a union's Go type.
+type union struct {
+	codegen.TypeDefinition
+	// Visitor and Funcs name the interface and the struct of functions. Visit names the method that takes a visitor,
+	// and Other the function for the remaining variants.
+	Visitor, Funcs, Visit, Other string
+	Variants                     []variant
+	// Shape is as in plan.Overlap.
+	Shape string
+}
+
+// variant is a Go type in a union.
+type variant struct {
+	codegen.UnionElement
+	// Func is its field in the struct of functions, and Label its name in messages.
+	Func, Label string
+	// Descriptions and Tag are the last arguments of codec.As and of codec.From, each after a comma.
+	Descriptions, Tag string
+	// Values are the values of the discriminator.
+	Values []string
+	// Overlap is its index in plan.Overlap.Variants, or -1.
+	Overlap int
+}
+
+// markUnions adds the extensions that describe needs to the unions.
+func markUnions(d *document.Document, p *plan.Plan, taken map[string]bool) unions {
+	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
+		if p.Unions[at] != nil {
+			n.Set(extension.Union, document.NewString(string(at)))
 		}
+		var values []any
+		for value := range n.At("discriminator", "mapping").Members() {
+			values = append(values, document.NewString(value))
+		}
+		if values != nil {
+			n.Set(extension.Mapping, document.NewArray(values...))
+		}
+	})
+	return unions{p, taken}
+}
+
+// describe returns the description of a union.
+func (all unions) describe(t codegen.TypeDefinition) union {
+	u := union{TypeDefinition: t}
+	var extensions map[string]any
+	if t.Schema.OAPISchema != nil {
+		extensions = t.Schema.OAPISchema.Extensions
 	}
-	u := unions{variants: p.Unions, taken: map[string]bool{}}
-	for name, schema := range d.Root.At("components", "schemas").Members() {
-		u.taken[oapi.TypeName(name)], u.taken[schema.Get("x-go-name").Str()] = true, true
+	at, _ := extensions[extension.Union].(string)
+	order, _ := extensions[extension.Mapping].([]any)
+	planned, overlap := all.plan.Unions[document.Pointer(at)], all.plan.Overlaps[document.Pointer(at)]
+	for i, element := range t.Schema.UnionElements {
+		v := variant{UnionElement: element, Label: element.Method(), Overlap: -1}
+		if t.Schema.Discriminator != nil {
+			v.setDiscriminator(t.Schema, order)
+		} else if len(planned) == len(t.Schema.UnionElements) {
+			v.Descriptions, v.Overlap, u.Shape = formatDescriptions(planned[i]...), slices.Index(overlap.Variants, i), overlap.Shape
+			if only := planned[i]; len(only) == 1 && only[0].Tag != "" && len(only[0].Values) == 1 {
+				v.setTag(only[0].Tag, only[0].Values)
+			}
+		}
+		u.Variants = append(u.Variants, v)
 	}
-	for _, op := range p.Operations {
-		u.taken["Operation"+oapi.TypeName(op.ID)] = true
-	}
+	u.setNames(all.taken)
 	return u
 }
 
-// visitorNames has the names of a union's visitor interface, and of its method that takes a visitor.
-type visitorNames struct{ Interface, Method string }
-
-// visitorNames returns names such as TableUpdateVisitor and Visit. If the spec needs such a name, the
-// visitor gets a longer one.
-func (u unions) visitorNames(t codegen.TypeDefinition) visitorNames {
-	hasField := func(name string) bool {
-		return slices.ContainsFunc(t.Schema.Properties, func(p codegen.Property) bool { return p.GoFieldName() == name })
+// setDiscriminator describes a variant of a union with a discriminator. order has the values of the mapping.
+func (v *variant) setDiscriminator(union codegen.Schema, order []any) {
+	var values []string
+	for _, c := range union.DiscriminatorCases() {
+		if c.Method == v.Method() {
+			values = append(values, c.Value)
+		}
 	}
-	suffix, method := "Visitor", "Visit"
-	for u.taken[t.TypeName+suffix] || hasField(suffix) { // the type of a field may have the name, too
-		suffix += "Interface"
+	slices.SortStableFunc(values, func(a, b string) int { return slices.Index(order, any(a)) - slices.Index(order, any(b)) })
+	tag := union.Discriminator.Property
+	v.Descriptions = formatDescriptions(plan.Variant{Types: []string{"object"}, Tag: tag, Values: values, Required: []string{tag}})
+	if values != nil {
+		v.setTag(tag, values)
 	}
-	for hasField(method) {
-		method += "Variant"
-	}
-	return visitorNames{t.TypeName + suffix, method}
 }
 
-// describe returns the arguments of codec.As that describe a variant, each after a comma.
-func (u unions) describe(union codegen.Schema, variant codegen.UnionElement) string {
+func (v *variant) setTag(tag string, values []string) {
+	v.Tag, v.Values, v.Label = fmt.Sprintf(", %q, %s", tag, quoteList(values)), values, strings.Join(values, " or ")
+}
+
+// setNames sets names such as TableUpdateVisitor and Visit. If the spec needs such a name, it chooses a longer one.
+func (u *union) setNames(taken map[string]bool) {
+	lengthen := func(name, suffix string, isTaken func(string) bool) string {
+		for isTaken(name) {
+			name += suffix
+		}
+		return name
+	}
+	hasField := func(name string) bool {
+		return slices.ContainsFunc(u.Schema.Properties, func(p codegen.Property) bool { return p.GoFieldName() == name })
+	}
+	hasType := func(suffix string) bool { return taken[u.TypeName+suffix] || hasField(suffix) } // the type of a field may have the name
+	inFuncs := func(name string) bool {
+		return slices.ContainsFunc(u.Variants, func(v variant) bool { return v.Func == name || "Visit"+v.Method() == name })
+	}
+	u.Visitor, u.Funcs = u.TypeName+lengthen("Visitor", "Interface", hasType), u.TypeName+lengthen("Funcs", "Struct", hasType)
+	for i, v := range u.Variants {
+		u.Variants[i].Func = lengthen(v.Method(), "Func", inFuncs)
+	}
+	u.Visit, u.Other = lengthen("Visit", "Variant", hasField), lengthen("Other", "Variant", inFuncs)
+}
+
+// formatDescriptions returns a codec.Variant for each description, each after a comma.
+func formatDescriptions(descriptions ...plan.Variant) string {
 	var arguments strings.Builder
-	descriptions := u.descriptions(union, variant)
 	for _, v := range descriptions {
 		var fields []string
 		if len(v.Types) > 0 {
@@ -80,25 +149,4 @@ func (u unions) describe(union codegen.Schema, variant codegen.UnionElement) str
 		arguments.WriteString(",\ncodec.Variant{" + strings.Join(fields, ", ") + "}")
 	}
 	return arguments.String()
-}
-
-func (u unions) descriptions(union codegen.Schema, variant codegen.UnionElement) []plan.Variant {
-	if union.Discriminator != nil {
-		tag := union.Discriminator.Property
-		v := plan.Variant{Types: []string{"object"}, Tag: tag, Required: []string{tag}}
-		for _, c := range union.DiscriminatorCases() {
-			if c.Method == variant.Method() {
-				v.Values = append(v.Values, c.Value)
-			}
-		}
-		return []plan.Variant{v}
-	}
-	if union.OAPISchema == nil {
-		return nil
-	}
-	at, _ := union.OAPISchema.Extensions[unionExtension].(string)
-	if variants := u.variants[document.Pointer(at)]; len(variants) == len(union.UnionElements) {
-		return variants[slices.Index(union.UnionElements, variant)]
-	}
-	return nil
 }

@@ -7,7 +7,9 @@ package oapi
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"text/template"
 
@@ -22,6 +24,34 @@ func TypeName(name string) string {
 	lock.RLock()
 	defer lock.RUnlock()
 	return codegen.SchemaNameToTypeName(name)
+}
+
+// loadInitialisms generates code for an empty spec, because only that fills oapi-codegen's table of initialisms.
+var loadInitialisms = sync.OnceFunc(func() {
+	lock.Lock()
+	defer lock.Unlock()
+	empty := &openapi3.T{OpenAPI: "3.1.0", Paths: openapi3.NewPaths()}
+	c := codegen.Configuration{PackageName: "empty", OutputOptions: codegen.OutputOptions{SkipFmt: true}}
+	if _, err := codegen.Generate(empty, c); err != nil {
+		panic(err)
+	}
+})
+
+var capitalizedWord = regexp.MustCompile(`\p{Lu}\p{Ll}+`)
+
+// IdiomaticName is like TypeName, with Go's initialisms: "SnapshotIDs" for "snapshot-ids". It calls the function behind
+// oapi-codegen's option name-normalizer. The option itself would change the results of TypeName in the whole process.
+func IdiomaticName(name string) string {
+	loadInitialisms()
+	name = TypeName(name)
+	lock.RLock()
+	defer lock.RUnlock()
+	return capitalizedWord.ReplaceAllStringFunc(name, func(word string) string {
+		if whole := codegen.ToCamelCaseWithInitialisms(word); whole != word || !strings.HasSuffix(word, "s") {
+			return whole
+		}
+		return codegen.ToCamelCaseWithInitialisms(strings.TrimSuffix(word, "s")) + "s"
+	})
 }
 
 // PathName returns the Go name of an inline schema: "Order_LineItem" for "order" and "line-item".

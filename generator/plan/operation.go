@@ -56,6 +56,8 @@ type Operation struct {
 	BodyRequired bool
 	// NullResult is true if the JSON body of the response with Status may be null.
 	NullResult bool
+	// ResponseShapes has a name in Plan.ExactShapes for each status, if a response has a writeOnly property.
+	ResponseShapes map[string]string
 }
 
 // Secret is a response field that must not be stored.
@@ -86,6 +88,7 @@ type builder struct {
 	opts      Options
 	header    string
 	shapes    *shapeBuilder
+	exact     *exactBuilder
 	index     *secretIndex
 	warnings  []*document.Error
 }
@@ -118,6 +121,7 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	op.OAuthErrors = b.hasOAuthErrors(node)
 	op.NullResult = b.allowsNullBody(at.To(method, "responses", strconv.Itoa(op.Status)))
 	b.setBody(&op, at.To(method))
+	op.ResponseShapes = b.exact.responseShapes(at.To(method, "responses"))
 	op.Secrets = b.findSecrets(at.To(method))
 	return op, nil
 }

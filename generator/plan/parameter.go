@@ -34,6 +34,8 @@ type Parameter struct {
 	Others   []string
 	// AllowReserved is true if "+" in the query is not a space.
 	AllowReserved bool
+	// Default is the JSON of the default value, or "".
+	Default string
 }
 
 // setParameters sets op.Parameters. It looks at the spec before its repairs, because some repairs remove types.
@@ -62,6 +64,7 @@ func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method s
 		node := declared[key]
 		p := b.newParameter(node.Node)
 		p.Shape = b.parameterShape(node, p.Type)
+		p.Default = b.shapes.values(b.shapes.flatten(node.at.To("schema"))).Default
 		if p.Type == AsValues && p.Exploded {
 			own := append(b.shapes.flatten(node.at.To("schema")).propertyNames(), node.Get("name").Str())
 			p.Others = slices.DeleteFunc(slices.Clone(inQuery), func(name string) bool { return slices.Contains(own, name) })
@@ -116,7 +119,7 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	isRestricted := func(s flatSchema) bool { return b.shapes.limits(s) != nil || s.has("oneOf", "anyOf") }
 	switch {
 	case goType == AsStrings && (len(schema.unions) > 0 || len(schema.declaredTypes()) != 1): // a list with one element and a single value look the same
-	case p.Get("name").Str() == "X-Iceberg-Access-Delegation" && !schema.has("items"): // a list, but not in older specs
+	case p.Get("name").Str() == "X-Iceberg-Access-Delegation": // an offer, in which a newer client may list unknown mechanisms
 	case goType != AsSchema || isRestricted(schema) || isRestricted(b.shapes.child(schema, "items")):
 		return b.shapes.addShape(schema)
 	}

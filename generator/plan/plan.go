@@ -28,6 +28,13 @@ type Plan struct {
 	// Unions describes the variants of each union without a discriminator, by its pointer in the repaired
 	// spec. A variant has several descriptions if it is a union itself.
 	Unions map[document.Pointer][][]Variant
+	// Overlaps has the unions whose descriptions in Unions cannot distinguish all variants.
+	Overlaps map[document.Pointer]Overlap
+	// ExactShapes have all limits, also without Options.Validate. They are sorted by name, and describe the variants in
+	// Overlaps, idempotency keys, and responses with writeOnly properties.
+	ExactShapes []Shape
+	// Values has the constants and defaults of properties, by their pointer in the repaired spec.
+	Values map[document.Pointer]Values
 	// Warnings are the problems that do not stop the generator.
 	Warnings []*document.Error
 }
@@ -59,6 +66,7 @@ const DefaultHeader = "Idempotency-Key"
 func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	b := &builder{read: original, doc: repaired, opts: opts, header: cmp.Or(opts.Header, DefaultHeader), index: newSecretIndex(original, opts)}
 	b.shapes = b.newShapeBuilder()
+	b.exact = b.shapes.newExactBuilder()
 	p := &Plan{
 		Title:     repaired.Root.At("info", "title").Str(),
 		Version:   repaired.Root.At("info", "version").Str(),
@@ -87,7 +95,9 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	}
 	b.warnAboutRequiredSecrets(p)
 	p.Warnings = b.warnings
-	p.Shapes, p.Unions = b.shapes.sorted(), b.shapes.plainUnions()
+	p.Shapes, p.Unions = sortShapes(b.shapes.byName), b.shapes.plainUnions()
+	p.Overlaps, p.Values = b.exact.overlaps(p.Unions), b.shapes.propertyValues()
+	p.ExactShapes = b.exact.reachable(b.exact.roots...)
 	return p, nil
 }
 

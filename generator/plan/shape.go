@@ -42,6 +42,8 @@ type Shape struct {
 	// Closed is true if undeclared members are refused. Closed and Limits need Options.Validate.
 	Closed bool
 	Limits []Limit
+	// WriteOnly lists the members that a response must not have.
+	WriteOnly []string
 }
 
 // Member is the name and the shape of a member of an object. In Variants, the name is a value of the
@@ -226,7 +228,11 @@ func (b *shapeBuilder) setMembers(s *Shape, schema flatSchema) {
 	}
 	s.Required = b.required(schema)
 	for _, name := range schema.propertyNames() {
-		s.Members = append(s.Members, Member{name, b.addShape(b.child(schema, "properties", name))})
+		property := b.child(schema, "properties", name)
+		s.Members = append(s.Members, Member{name, b.addShape(property)})
+		if property.isTrue("writeOnly") {
+			s.WriteOnly = append(s.WriteOnly, name)
+		}
 	}
 	s.Closed = b.opts.Validate && schema.isClosed()
 	s.Open = s.Members == nil || schema.has("additionalProperties", "patternProperties") && !schema.isClosed()
@@ -267,7 +273,6 @@ func (b *shapeBuilder) setUnion(s *Shape, schema flatSchema) {
 	}
 }
 
-// sorted returns all shapes, sorted by name.
-func (b *shapeBuilder) sorted() []Shape {
-	return slices.SortedFunc(maps.Values(b.byName), func(a, b Shape) int { return cmp.Compare(a.Name, b.Name) })
+func sortShapes(byName map[string]Shape) []Shape {
+	return slices.SortedFunc(maps.Values(byName), func(a, b Shape) int { return cmp.Compare(a.Name, b.Name) })
 }

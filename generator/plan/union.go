@@ -176,19 +176,26 @@ func (b *shapeBuilder) plainUnions() map[document.Pointer][][]Variant {
 // because the repairs remove some constants.
 func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
 	var variants [][]outline
+	for _, at := range typedVariants(s) {
+		f := b.repaired
+		if original, ok := b.originalOf(at); ok {
+			f, at = b.flattener, original
+		}
+		variants = append(variants, f.outlines(f.flatten(at)))
+	}
+	return variants
+}
+
+// typedVariants returns a variant for each Go type in a repaired union.
+func typedVariants(s schemaAt) []document.Pointer {
+	var variants []document.Pointer
 	seen := map[string]bool{}
 	for _, keyword := range []string{"anyOf", "oneOf"} {
 		for i, variant := range s.Get(keyword).Elements() {
-			ref := variant.Get("$ref").Str()
-			if isNull(variant) || seen[ref] {
-				continue
+			if ref := variant.Get("$ref").Str(); !isNull(variant) && !seen[ref] {
+				seen[ref] = ref != ""
+				variants = append(variants, s.at.To(keyword).Index(i))
 			}
-			seen[ref] = ref != ""
-			f, at := b.repaired, s.at.To(keyword).Index(i)
-			if original, ok := b.originalOf(at); ok {
-				f, at = b.flattener, original
-			}
-			variants = append(variants, f.outlines(f.flatten(at)))
 		}
 	}
 	return variants

@@ -3,6 +3,7 @@ package repair
 import (
 	"go/token"
 	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/oapi"
@@ -21,6 +22,9 @@ func (r *repairer) nameFields() {
 		var fields []field
 		for name, property := range n.Get("properties").Members() {
 			fields = append(fields, field{name, property, p.To("properties", name)})
+		}
+		if r.idiomatic { // the properties of an allOf are in the order of its schemas
+			slices.SortFunc(fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
 		}
 		r.assignGoNames(fields, reservedFieldNames(n))
 	})
@@ -60,7 +64,7 @@ func (r *repairer) assignGoNames(fields []field, reserved []string) {
 	}
 	wanted := make([]string, len(fields))
 	for i, f := range fields {
-		wanted[i] = oapi.TypeName(f.name)
+		wanted[i] = r.goName(f.name)
 		count[wanted[i]]++
 	}
 	for i, f := range fields {
@@ -75,6 +79,8 @@ func (r *repairer) assignGoNames(fields []field, reserved []string) {
 		taken[name] = true
 		if name != oapi.TypeName(f.name) {
 			f.node.Set("x-go-name", document.NewString(name))
+		}
+		if name != r.goName(f.name) {
 			r.report("name", f.at, "its Go name is %s", name)
 		}
 	}

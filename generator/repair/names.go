@@ -30,7 +30,10 @@ func (r *repairer) nameInlineSchemas() {
 				r.moveToComponents(parameter, id+oapi.TypeName(r.Resolve(parameter).Get("name").Str()))
 			}
 			for status, response := range op.Get("responses").Members() {
-				if strings.HasPrefix(status, "2") || status == "default" {
+				switch {
+				case r.idiomatic && (response.IsErrorResponse() || status >= "4" && status < "6"):
+					r.moveToComponents(response, id+"Error"+strings.ToUpper(status[:1])+status[1:]+"Body")
+				case strings.HasPrefix(status, "2") || status == "default":
 					r.moveToComponents(response, id+"Response")
 				}
 			}
@@ -115,6 +118,7 @@ func (r *repairer) operationGoNames() map[string]bool {
 			}
 			id := oapi.TypeName(op.Get("operationId").Str())
 			taken["Operation"+id], taken[id+"Input"], taken[id+"Params"] = true, true, true
+			taken["Operation"+r.goName(id)], taken[r.goName(id)+"Input"] = true, true
 			for mediaType := range r.Resolve(op.Get("requestBody")).Get("content").Members() {
 				tag := goNameSuffix(mediaType)
 				taken[id+tag+"Body"], taken[id+tag+"RequestBody"] = true, true

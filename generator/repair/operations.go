@@ -53,7 +53,8 @@ func (r *repairer) addTextTypes() {
 
 // removeDefaultErrors marks each default response that describes errors, so that it does not become the result of the operation's
 // function. This is the case if the operation has a success response, or if other error responses of the spec have the same schema.
-// It removes inline schemas from such a response. A component schema keeps its Go type, because programs may use it.
+// Without Options.Idiomatic, it removes inline schemas from such a response. A component schema keeps its Go type,
+// because programs may use it.
 func (r *repairer) removeDefaultErrors() {
 	schemaRef := func(response *document.Node) string {
 		for _, media := range r.Resolve(response).Get("content").Members() {
@@ -75,7 +76,9 @@ func (r *repairer) removeDefaultErrors() {
 		response := r.Resolve(op.At("responses", "default")).Clone()
 		if ref := schemaRef(response); response.Has("content") && (declaresSuccess(op) || inErrors[ref] && !inResults[ref]) {
 			content := response.Get("content")
-			content.Fields = slices.DeleteFunc(content.Fields, func(media document.Field) bool { return !media.Value.Get("schema").Has("$ref") })
+			content.Fields = slices.DeleteFunc(content.Fields, func(media document.Field) bool {
+				return !r.idiomatic && !media.Value.Get("schema").Has("$ref")
+			})
 			response.MarkErrorResponse()
 			op.Get("responses").Set("default", response)
 		}

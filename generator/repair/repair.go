@@ -26,14 +26,29 @@ type Options struct {
 	Optional []string          // properties, as Schema.property, that become optional
 	Renames  map[string]string // Go names of component schemas
 	GoNames  bool              // use each x-go-name, and not only those that resolve a collision
+	// Idiomatic gives each struct a name and a field for unknown members, and each enum constants. Names have Go's
+	// initialisms, and do not depend on the order in the spec.
+	Idiomatic bool
 }
 
 // Apply repairs a spec in place and returns the changes. The spec must have passed its Check. Apply fails only if
 // the options name a schema or a property that does not exist.
 func Apply(d *document.Document, opts Options) ([]Repair, error) {
-	r := &repairer{Document: d, repairs: []Repair{}, useGoNames: opts.GoNames}
+	r := &repairer{Document: d, repairs: []Repair{}, useGoNames: opts.GoNames, idiomatic: opts.Idiomatic}
+	ifIdiomatic := func(step func()) func() {
+		if opts.Idiomatic {
+			return step
+		}
+		return func() {}
+	}
+	nameInlineTypes := r.nameConflictingTypes
+	if opts.Idiomatic {
+		nameInlineTypes = r.nameAllTypes
+	}
 	for _, step := range []func(){
 		r.removeExtensions,
+		ifIdiomatic(r.sortNames),
+		ifIdiomatic(r.convertToEnums),
 		r.removeRequiredUnions,
 		r.removeUnusedKeywords,
 		r.addImpliedTypes,
@@ -47,6 +62,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		r.addDiscriminators,
 		r.removeUnsupportedDiscriminators,
 		r.mergeAllOf,
+		ifIdiomatic(r.markEnums),
 		r.keepUntypedAsRaw,
 		r.removeDiscriminatorFields,
 		r.breakEndlessValues,
@@ -54,8 +70,10 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		r.applySchemaGoNames,
 		func() { r.applyRenames(opts.Renames) },
 		r.nameInlineSchemas,
+		ifIdiomatic(func() { r.addInitialisms(opts.Renames) }),
 		r.renameConflictingSchemas,
-		r.nameConflictingTypes,
+		nameInlineTypes,
+		ifIdiomatic(r.completeStructs),
 		r.nameFields,
 		r.nameParameters,
 	} {
@@ -72,6 +90,7 @@ type repairer struct {
 	repairs []Repair
 	err     error // the first error
 
+	idiomatic  bool
 	useGoNames bool
 	goNames    map[position]string // the values of x-go-name
 }

@@ -29,6 +29,7 @@ type linkedShape struct {
 	items, values, nullOr *linkedShape
 	open, closed          bool
 	limits                []limitCheck
+	enums                 []limitCheck // those of the limits that list the values
 
 	// A union with a discriminator has a tag, but no anyOf.
 	anyOf  []*linkedShape
@@ -37,8 +38,9 @@ type linkedShape struct {
 }
 
 type linkedMember struct {
-	name  string
-	shape *linkedShape
+	name      string
+	shape     *linkedShape
+	writeOnly bool
 }
 
 // anyShape allows any value.
@@ -93,7 +95,7 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 				shape = s.Values
 			}
 			if l.memberIndex([]byte(name)) < 0 {
-				l.members = append(l.members, linkedMember{name, linked[shape]})
+				l.members = append(l.members, linkedMember{name, linked[shape], slices.Contains(s.WriteOnly, name)})
 			}
 		}
 	}
@@ -108,6 +110,9 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 	}
 	for _, limit := range s.Limits {
 		l.limits = append(l.limits, limit.compile())
+		if limit.Keyword == "enum" {
+			l.enums = append(l.enums, l.limits[len(l.limits)-1])
+		}
 	}
 	return l
 }

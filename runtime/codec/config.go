@@ -72,18 +72,18 @@ func setConfigDefaults(config reflect.Value, endpoints []string, guard *runtime.
 func fieldOfMember(structPointer reflect.Value, member string) reflect.Value {
 	t := structPointer.Type().Elem()
 	for i := range t.NumField() {
-		tag, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
-		if tag == member && t.Field(i).Type.Kind() == reflect.Pointer {
+		tag, option, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
+		if tag == member && (t.Field(i).Type.Kind() == reflect.Pointer || option == "omitzero") {
 			return structPointer.Elem().Field(i)
 		}
 	}
 	return reflect.Value{}
 }
 
-// setIfMissing stores the value in a pointer field if the field is nil.
+// setIfMissing stores the value in a pointer or slice field if the field is nil.
 func setIfMissing(field reflect.Value, value any) {
 	if field.IsNil() {
-		field.Set(reflect.New(field.Type().Elem()))
-		field.Elem().Set(reflect.ValueOf(value).Convert(field.Type().Elem()))
+		field = allocate(field)
+		field.Set(reflect.ValueOf(value).Convert(field.Type()))
 	}
 }

@@ -22,15 +22,18 @@ func Unmarshal[T any](text []byte, dest *T) error {
 }
 
 // check checks the syntax and the shape of a JSON text.
-func check(text []byte, shape *linkedShape) *shapeError { return decode(text, shape, reflect.Value{}) }
+func check(text []byte, shape *linkedShape) *shapeError {
+	return decodeAs(text, shape, nil, reflect.Value{})
+}
 
-// decode checks a JSON text and stores its value in dest, unless dest is the zero Value.
+// decode checks a JSON text and stores its value in dest.
 func decode(text []byte, shape *linkedShape, dest reflect.Value) *shapeError {
-	d := decoder{Reader: jsonread.New(text), rereadBudget: 64*len(text) + 1<<20}
-	var t *gotype.Type
-	if dest.IsValid() {
-		t = gotype.Of(dest.Type())
-	}
+	return decodeAs(text, shape, gotype.Of(dest.Type()), dest)
+}
+
+// decodeAs is decode with the description of dest. If t is nil, it only checks the text.
+func decodeAs(text []byte, shape *linkedShape, t *gotype.Type, dest reflect.Value) *shapeError {
+	d := newDecoder(text)
 	err := d.readValue(shape, t, dest, false)
 	if err != nil || !d.Done() {
 		if syntax := jsoncodec.Validate(text); syntax != nil {
@@ -51,6 +54,15 @@ type decoder struct {
 	unionResults map[unionAt]unionResult
 	// otherCase has the positions of unknown members such as "Name" in a shape that has "name".
 	otherCase []span
+
+	strictness strictness
+	isResponse bool // writeOnly members are not required
+	// misfit grows with each member that the shape accepts only by ignoring it.
+	misfit int
+}
+
+func newDecoder(text []byte) decoder {
+	return decoder{Reader: jsonread.New(text), rereadBudget: 64*len(text) + 1<<20}
 }
 
 // jsonTypes has the JSON type that a Go value of each kind can store. Zero allows all.
@@ -64,12 +76,17 @@ func (d *decoder) readValue(s *linkedShape, t *gotype.Type, v reflect.Value, may
 		d.Skip()
 		return nil
 	}
-	if s = s.orAny(); s.nullOr != nil {
+	s = s.orAny()
+	allowsNull := s.nullOr != nil
+	if allowsNull {
 		s, mayBeNull = s.nullOr, true
 	}
 	found := nextType(&d.Reader)
 	switch {
 	case found == JSONNull && (mayBeNull || s.types.allows(found)):
+		if !allowsNull && !s.types.allows(found) {
+			d.misfit += nullMisfit
+		}
 		return d.readNull(t, v)
 	case found == JSONNull:
 		return &shapeError{problem: "must not be null"}
@@ -127,7 +144,7 @@ func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, f
 	if d.rereadBudget -= len(value.json); d.rereadBudget < 0 {
 		return nestedTooDeeply()
 	}
-	for _, limit := range s.limits {
+	for _, limit := range s.limitsAt(d.strictness) {
 		if problem := limit(value); problem != "" {
 			return &shapeError{problem: problem}
 		}
@@ -201,6 +218,9 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 	if t.Kind == gotype.Raw {
 		v.SetBytes(bytes.Clone(d.Since(start)))
 		return nil
+	}
+	if t.Lossless { // its variants distinguish the case of names, also with encoding/json
+		d.otherCase = nil
 	}
 	var err error
 	text, dest := withoutMembers(d.Since(start), start, d.otherCase), v.Addr().Interface()

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"encoding/json"
 	"reflect"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 // readObject returns the number of members.
 func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (size int, err *shapeError) {
 	present := make([]bool, s.required)
+	var decoded uint64 // a bit for each field
 	if t != nil && t.Kind == gotype.Map && v.IsNil() {
 		v.Set(reflect.MakeMap(t.Go))
 	}
@@ -23,10 +25,18 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 			shape, mayBeNull = s.members[i].shape, !s.open
 		case i >= 0:
 			shape, present[i] = s.members[i].shape, true
-		case s.closed:
+		case s.closed && d.strictness == allLimits:
 			return size, &shapeError{[]string{string(name)}, "is not allowed"}
+		case !s.open:
+			d.misfit++
 		}
-		if err := d.readMember(shape, t, v, name, mayBeNull); err != nil {
+		if j := t.FieldIndex(name); j >= 0 {
+			decoded |= 1 << j
+			err = d.readValue(shape, t.Fields[j].Type, v.Field(t.Fields[j].Index), mayBeNull)
+		} else {
+			err = d.readOtherMember(shape, t, v, name, mayBeNull)
+		}
+		if err != nil {
 			return size, err.within(string(name))
 		}
 		if i < 0 && t == nil && !s.open && s.hasMemberInOtherCase(name) {
@@ -34,18 +44,37 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		}
 		size++
 	}
-	if i := slices.Index(present, false); i >= 0 {
-		return size, &shapeError{[]string{s.members[i].name}, "is required"}
+	for i, isPresent := range present {
+		if !isPresent && (!d.isResponse || !s.members[i].writeOnly) {
+			return size, &shapeError{[]string{s.members[i].name}, "is required"}
+		}
+	}
+	if t != nil && t.Required != 0 && (t.Required&^decoded != 0 || !v.Field(t.Additional.Index).IsNil()) {
+		recordAbsent(t, v, decoded)
 	}
 	return size, nil
 }
 
-// readMember reads the value of a member. s is the shape of that value, and v is the struct or map.
-func (d *decoder) readMember(s *linkedShape, t *gotype.Type, v reflect.Value, name []byte, mayBeNull bool) *shapeError {
+// recordAbsent records the required members that an object lacks, so that the encoder does not invent them. For example, a
+// snapshot of a table in format 1 may have no summary.
+func recordAbsent(t *gotype.Type, v reflect.Value, decoded uint64) {
+	members, _ := reflect.TypeAssert[*map[string]json.RawMessage](v.Field(t.Additional.Index).Addr())
+	if *members == nil {
+		*members = map[string]json.RawMessage{}
+	}
+	for i, field := range t.Fields {
+		if bit := uint64(1) << i; decoded&bit != 0 {
+			delete(*members, field.Name)
+		} else if t.Required&bit != 0 && v.Field(field.Index).IsZero() {
+			(*members)[field.Name] = nil
+		}
+	}
+}
+
+// readOtherMember reads the value of a member that has no field. s is the shape of that value, and v is the struct or map.
+func (d *decoder) readOtherMember(s *linkedShape, t *gotype.Type, v reflect.Value, name []byte, mayBeNull bool) *shapeError {
 	if t != nil {
-		switch field := t.Field(name); {
-		case field != nil:
-			return d.readValue(s, field.Type, v.Field(field.Index), mayBeNull)
+		switch {
 		case t.Kind == gotype.Map:
 			return d.readEntry(s, t, v, string(name))
 		case t.Additional != nil:

@@ -103,12 +103,13 @@ func (s *linkedShape) variantsRequireTag() bool {
 func (d *decoder) checkVariants(variants []*linkedShape, found JSONType) *shapeError {
 	var best *shapeError
 	var types JSONType
-	start, bestOffset := d.Reader, 0
+	start, misfit, bestOffset := d.Reader, d.misfit, 0
 	for _, variant := range variants {
 		if types |= variant.types; !variant.types.allows(found) {
 			continue
 		}
 		d.returnTo(start)
+		d.misfit = misfit
 		err := d.readValue(variant, nil, reflect.Value{}, false)
 		if err == nil || d.Failed() || d.rereadBudget < 0 {
 			return err

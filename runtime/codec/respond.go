@@ -33,6 +33,9 @@ func respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, resu
 	if isNil(result) || status == http.StatusNoContent || status == http.StatusNotModified {
 		return RespondEmpty(w, r)
 	}
+	if op.FilterResponse != nil {
+		toJSON = filtered(toJSON, op, status)
+	}
 	mediaType, encode := resultEncoder(result, mediaTypes, toJSON)
 	if runtime.DeferBodyParts(w, r, encode) {
 		runtime.WriteResponse(w, r, mediaType, nil)

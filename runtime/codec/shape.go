@@ -46,6 +46,8 @@ type Shape struct {
 	Closed bool
 	// Limits restrict the values other than null.
 	Limits []Limit
+	// WriteOnly lists the members that a response must not have.
+	WriteOnly []string
 }
 
 // JSONType is a set of JSON types.

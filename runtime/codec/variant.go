@@ -66,6 +66,21 @@ func Visit[T any](as func() (T, error), method func(T) error) error {
 	return method(value)
 }
 
+// ErrUnhandledVariant is the cause of the error for a variant that has no function in a visitor.
+var ErrUnhandledVariant = errors.New("the visitor has no function for the variant")
+
+// CallOrOther passes a variant to its function. If that is nil, it passes the name of the variant to other. If both are nil,
+// it returns an error with status 400, so that a part of a request is never ignored by accident.
+func CallOrOther[T any](function func(T) error, value T, other func(string) error, name string) error {
+	switch {
+	case function != nil:
+		return function(value)
+	case other != nil:
+		return other(name)
+	}
+	return badRequest(ErrUnhandledVariant, "This server does not support %s", name)
+}
+
 // Discriminator returns the string in a member of a union. It is empty if the member is missing.
 func Discriminator(union []byte, member string) (string, error) {
 	r := jsonread.New(union)

@@ -3,7 +3,9 @@ package jsoncodec
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -22,8 +24,8 @@ const (
 	minRawPart = 32 << 10
 	// maxPooledBuffer keeps the buffers of rare large responses out of the pool.
 	maxPooledBuffer = 1 << 20
-	// maxEncoderDepth is the depth at which encoding/json continues, because it detects cycles.
-	maxEncoderDepth = 1000
+	// maxEncoderDepth stops at a cycle. Decoders allow 10,000 levels of JSON, and each may need a pointer or a nullable.
+	maxEncoderDepth = 30_000
 )
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
@@ -34,26 +36,34 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 // A json.RawMessage must be valid JSON, because MarshalBody does not read it. If it is large, it
 // is not copied either, but becomes a part. It must not change until that part is written.
 func MarshalBody(value any) (parts [][]byte, err error) {
-	if value == nil {
-		return [][]byte{[]byte("null\n")}, nil
-	}
-	buffer := buffers.Get().(*[]byte)
 	var e encoder
-	out := e.appendValue((*buffer)[:0], gotype.Of(reflect.TypeOf(value)), reflect.ValueOf(value), 0)
-	if out = append(out, '\n'); cap(out) <= maxPooledBuffer {
-		*buffer, out = out, bytes.Clone(out)
-		buffers.Put(buffer)
-	}
+	last := e.encode(value, "\n")
 	if e.err != nil {
 		return nil, e.err
 	}
-	return append(e.parts, out), nil
+	return append(e.parts, last), nil
+}
+
+// encode returns the last part of the JSON of a value, with a suffix.
+func (e *encoder) encode(value any, suffix string) []byte {
+	if value == nil {
+		return []byte("null" + suffix)
+	}
+	buffer := buffers.Get().(*[]byte)
+	out := e.appendValue((*buffer)[:0], gotype.Of(reflect.TypeOf(value)), reflect.ValueOf(value), 0)
+	if out = append(out, suffix...); cap(out) <= maxPooledBuffer {
+		*buffer, out = out, bytes.Clone(out)
+		buffers.Put(buffer)
+	}
+	return out
 }
 
 // encoder encodes a value. Its methods append to the current part.
 type encoder struct {
 	parts [][]byte // the finished parts
 	err   error
+	// compactRaw checks raw JSON and removes its white space. The result is then a single part.
+	compactRaw bool
 }
 
 func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
@@ -61,7 +71,8 @@ func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth
 		return out
 	}
 	if depth++; depth > maxEncoderDepth {
-		return e.appendOther(out, v)
+		e.err = &json.UnsupportedValueError{Value: v, Str: "encountered a cycle via " + t.Go.String()}
+		return out
 	}
 	switch t.Kind {
 	case gotype.String:
@@ -99,6 +110,9 @@ func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth
 	case gotype.Slice:
 		out = append(out, '[')
 		for i := range v.Len() {
+			if free := cap(out) - len(out); free < len(out)/16 { // append grows a large buffer in small steps
+				out = slices.Grow(out, len(out))
+			}
 			out = append(e.appendValue(out, t.Elem, v.Index(i), depth), ',')
 		}
 		return appendClosing(out, ']')
@@ -120,7 +134,7 @@ func appendClosing(out []byte, bracket byte) []byte {
 
 // appendOther appends a value with encoding/json.
 func (e *encoder) appendOther(out []byte, v reflect.Value) []byte {
-	encode := Marshal
+	encode := marshalWithoutNil
 	if v.Kind() == reflect.Interface { // nil lists stay null within it
 		encode = marshal
 	} else if v.CanAddr() { // for methods with a pointer receiver
@@ -137,6 +151,12 @@ func (e *encoder) appendRaw(out, raw []byte) []byte {
 		return append(out, "null"...)
 	case len(raw) == 0:
 		e.err = errors.New("a json.RawMessage is empty")
+	case e.compactRaw:
+		if bytes.ContainsAny(raw, " \t\r\n") || !jsonread.Valid(raw) {
+			buffer := bytes.NewBuffer(out)
+			e.err = json.Compact(buffer, raw)
+			return buffer.Bytes()
+		}
 	case len(raw) >= minRawPart:
 		e.parts = append(e.parts, bytes.Clone(out), raw)
 		return out[:0]
@@ -144,23 +164,43 @@ func (e *encoder) appendRaw(out, raw []byte) []byte {
 	return append(out, raw...)
 }
 
-// appendFields appends the members of a struct, each with a comma. An additional property replaces a
-// field with the same name.
+// appendFields appends the members of a struct, each with a comma.
 func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
+	hasAdditional := t.Additional != nil && !v.Field(t.Additional.Index).IsNil()
 	for i := range t.Fields {
 		field := &t.Fields[i]
 		value := v.Field(field.Index)
-		if field.OmitEmpty && isEmpty(value) ||
-			t.Additional != nil && v.Field(t.Additional.Index).MapIndex(reflect.ValueOf(&field.Name).Elem()).IsValid() {
+		isConst := field.Const != "" && value.IsZero()
+		if !isConst && (field.OmitEmpty && isEmpty(value) || field.OmitNil && value.IsNil()) || hasAdditional && isReplaced(t, v, field) {
 			continue
 		}
-		out = append(append(append(out, '"'), field.Name...), '"', ':')
-		out = append(e.appendValue(out, field.Type, value, depth), ',')
+		if out = append(append(append(out, '"'), field.Name...), '"', ':'); isConst {
+			out = append(append(out, field.Const...), ',')
+		} else {
+			out = append(e.appendValue(out, field.Type, value, depth), ',')
+		}
 	}
-	if t.Additional != nil {
-		return e.appendEntries(out, t.Additional.Type, v.Field(t.Additional.Index), depth)
+	if !hasAdditional {
+		return out
+	}
+	additional := v.Field(t.Additional.Index)
+	if t.Required == 0 {
+		return e.appendEntries(out, t.Additional.Type, additional, depth)
+	}
+	members, _ := reflect.TypeAssert[map[string]json.RawMessage](additional)
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if members[name] != nil {
+			out = append(e.appendRaw(append(appendString(out, name), ':'), members[name]), ',')
+		}
 	}
 	return out
+}
+
+// isReplaced reports whether an additional property replaces a field of the struct v. An entry that records
+// an absent member applies only while the field is zero.
+func isReplaced(t *gotype.Type, v reflect.Value, field *gotype.Field) bool {
+	entry := v.Field(t.Additional.Index).MapIndex(reflect.ValueOf(&field.Name).Elem())
+	return entry.IsValid() && (t.Required == 0 || !entry.IsNil() || v.Field(field.Index).IsZero())
 }
 
 // isEmpty reports whether the option omitempty omits a value.

@@ -11,9 +11,9 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-func TestMarshalBodyAgreesWithMarshal(t *testing.T) {
+func TestMarshalBodyAgreesWithEncodingJSON(t *testing.T) {
 	t.Parallel()
-	type value struct {
+	type Value struct {
 		Text    string              `json:"text"`
 		Count   int32               `json:"count,omitempty"`
 		Size    *uint64             `json:"größe,omitempty"`
@@ -24,10 +24,10 @@ func TestMarshalBodyAgreesWithMarshal(t *testing.T) {
 		Numbers map[int8][2]float32 `json:"numbers"`
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		v := rapid.Make[value]().Draw(t, "value")
+		v := rapid.Make[Value]().Draw(t, "value")
 		v.Text += "\u2028 is a separator" + string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes"))
 		v.Exact = rapid.SampledFrom([]json.Number{"", "1.50", "-1e400", "7", "0", "1,2"}).Draw(t, "exact")
-		want, wantErr := jsoncodec.Marshal(v)
+		want, wantErr := jsoncodec.Marshal(struct{ Value }{v}) // encoding/json writes embedded fields
 		got, err := jsoncodec.MarshalBody(v)
 		if (err == nil) != (wantErr == nil) || err == nil && string(got[0]) != string(want)+"\n" {
 			t.Fatalf("got  %s, %v\nwant %s, %v", got, err, want, wantErr)

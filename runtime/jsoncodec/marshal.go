@@ -12,11 +12,20 @@ import (
 
 // Marshal is json.Marshal with two differences: <, > and & are not escaped, and nil
 // slices and maps become [] and {}. Iceberg's spec does not allow null for a
-// required list.
+// required list. It also fills in the constants of generated models.
 //
 // A nil slice or map stays null within an interface value, and in a type that has
 // its own MarshalJSON or MarshalText. []byte and json.RawMessage are not lists.
 func Marshal(value any) ([]byte, error) {
+	e := encoder{compactRaw: true}
+	if text := e.encode(value, ""); e.err == nil {
+		return text, nil
+	}
+	return nil, e.err
+}
+
+// marshalWithoutNil is Marshal for the types that only encoding/json supports.
+func marshalWithoutNil(value any) ([]byte, error) {
 	text, err := marshal(value)
 	if err != nil || value == nil || !bytes.Contains(text, []byte("null")) {
 		return text, err

@@ -88,7 +88,7 @@ func readCases(t *testing.T) []goldenCase {
 func (c goldenCase) pkg() string { return strings.ReplaceAll(c.name, "-", "") }
 
 // TestCases generates code for each folder in cases, and compares the results with the expected
-// files. Then it compiles the code, and checks it with random values of each schema.
+// files. Then it compiles the code, and checks it with random values of each schema, in both versions of the models.
 func TestCases(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
@@ -111,6 +111,14 @@ func TestCases(t *testing.T) {
 			c.expectSnippets(t, m)
 			packages[c.pkg()] = subjects(t, a, m.path(c.pkg()))
 			analyses[c.pkg()] = a
+			if pkg := c.pkg() + "v2"; c.config.Models != 2 && len(packages[c.pkg()]) > 0 {
+				c.config.Models = 2
+				analyses[pkg] = m.generate(t, pkg, c.spec, c.config)
+				packages[pkg] = subjects(t, analyses[pkg], m.path(pkg))
+				if warnings := analyses[pkg].Warnings; len(warnings) > len(a.Warnings) {
+					t.Errorf("more warnings with models 2: %q", warnings)
+				}
+			}
 		})
 	}
 	if t.Failed() || len(packages) == 0 {

@@ -10,7 +10,7 @@ import (
 // TestConstructs sends requests to the server of testdata/constructs.yaml. The function must receive each valid body unchanged.
 func TestConstructs(t *testing.T) {
 	t.Parallel()
-	_, h := startServer(t, read(t, "testdata/constructs.yaml"), true)
+	_, h := startServer(t, read(t, "testdata/constructs.yaml"), true, 1)
 	const valid, invalid = http.StatusNoContent, http.StatusBadRequest
 	for body, want := range map[string]int{
 		`{"due_at": "soon", "dueAt": 3}`:                            valid,

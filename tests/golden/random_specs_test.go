@@ -29,6 +29,7 @@ func TestRandomSpecs(t *testing.T) {
 	generated, refused, lossy := 0, 0, 0
 	for first := *firstSpec; first < *firstSpec+*randomSpecs; first += batch {
 		version := []string{"3.0.3", "3.1.0"}[first/batch%2]
+		models := []int{1, 2, 2, 1}[first/batch%4]
 		paths, schemas := members{}, members{}
 		for id := first; id < min(first+batch, *firstSpec+*randomSpecs); id++ {
 			w := specWriter{rand.New(rand.NewPCG(uint64(id), 0)), id, version == "3.1.0"}
@@ -42,7 +43,7 @@ func TestRandomSpecs(t *testing.T) {
 		}
 		generated += len(paths)
 		if len(paths) > 0 {
-			lossy += checkRequests(t, specText(version, paths, schemas))
+			lossy += checkRequests(t, specText(version, paths, schemas), models)
 		}
 	}
 	t.Logf("%d specs: %d generated, %d refused, %d lossy", *randomSpecs, generated, refused, lossy)
@@ -66,11 +67,11 @@ func isRefused(t *testing.T, spec []byte) bool {
 }
 
 // startServer generates the handlers for a spec, and starts a program that serves them.
-func startServer(t *testing.T, spec []byte, validate bool) (*generator.Analysis, *harness) {
+func startServer(t *testing.T, spec []byte, validate bool, models int) (*generator.Analysis, *harness) {
 	t.Helper()
 	m := newModule(t)
 	c := specConfig("api.json")
-	c.Router, c.ValidateRequests = "http", validate
+	c.Router, c.ValidateRequests, c.Models = "http", validate, models
 	a := m.generate(t, "specs", spec, c)
 	m.write(t, "main.go", read(t, "testdata/requests/main.go"))
 	m.runGo(t, "build", "-ldflags=-s", "-o", "requests.bin", ".")
@@ -78,9 +79,9 @@ func startServer(t *testing.T, spec []byte, validate bool) (*generator.Analysis,
 }
 
 // checkRequests sends requests to all operations of a spec. It returns the number of operations that lose data.
-func checkRequests(t *testing.T, spec []byte) int {
+func checkRequests(t *testing.T, spec []byte, models int) int {
 	t.Helper()
-	a, h := startServer(t, spec, false)
+	a, h := startServer(t, spec, false, models)
 	lossy := 0
 	for path, item := range a.Read.Root.Get("paths").Members() {
 		operation := item.Get("post")

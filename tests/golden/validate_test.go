@@ -37,7 +37,7 @@ func TestValidate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, h := startServer(t, spec, true)
+		_, h := startServer(t, spec, true, 2)
 		counts := map[bool]int{}
 		for _, path := range sortedKeys(paths) {
 			op := reference.Paths.Value(path).Post

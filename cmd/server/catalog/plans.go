@@ -14,7 +14,6 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // ReadOnlyOperations returns the operations for runtime.Config.ReadOnly. They accept a key but do not
@@ -72,16 +71,11 @@ func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *plan
 	if err != nil {
 		return nil, err
 	}
-	// FromCompletedPlanningWithIDResult would decode megabytes again.
-	text, err := jsoncodec.Marshal(generated.CompletedPlanningWithIDResult{
+	body := new(generated.PlanTableScanResult)
+	return body, body.FromCompletedPlanningWithIDResult(generated.CompletedPlanningWithIDResult{
 		Status: plan.Status, PlanId: scan.PlanID(), StorageCredentials: plan.StorageCredentials,
 		FileScanTasks: plan.FileScanTasks, DeleteFiles: plan.DeleteFiles, PlanTasks: plan.PlanTasks,
 	})
-	if err != nil {
-		return nil, err
-	}
-	body := new(generated.PlanTableScanResult)
-	return body, body.UnmarshalJSON(text)
 }
 
 // findFiles plans a scan for the client of the request.

@@ -7,7 +7,6 @@ import (
 	"errors"
 
 	"github.com/oapi-codegen/nullable"
-	openapi_runtime "github.com/oapi-codegen/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
@@ -371,14 +370,19 @@ const (
 )
 
 type AddEncryptionKeyUpdate struct {
-	Action        AddEncryptionKeyUpdateAction `json:"action"`
+	Action        AddEncryptionKeyUpdateAction `const:"add-encryption-key" json:"action"`
 	EncryptionKey EncryptedKey                 `json:"encryption-key"`
 }
 
 type AddEncryptionKeyUpdateAction string
 
+// MarshalJSON writes "add-encryption-key" instead of an empty string.
+func (t AddEncryptionKeyUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "add-encryption-key")
+}
+
 type AddPartitionSpecUpdate struct {
-	Action AddPartitionSpecUpdateAction `json:"action"`
+	Action AddPartitionSpecUpdateAction `const:"add-spec" json:"action"`
 
 	// Spec defines how a table divides its rows into partitions.
 	Spec PartitionSpec `json:"spec"`
@@ -386,8 +390,13 @@ type AddPartitionSpecUpdate struct {
 
 type AddPartitionSpecUpdateAction string
 
+// MarshalJSON writes "add-spec" instead of an empty string.
+func (t AddPartitionSpecUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "add-spec")
+}
+
 type AddSchemaUpdate struct {
-	Action AddSchemaUpdateAction `json:"action"`
+	Action AddSchemaUpdateAction `const:"add-schema" json:"action"`
 	// Deprecated: the spec marks it as deprecated.
 	LastColumnId *int64 `json:"last-column-id,omitempty"`
 
@@ -397,9 +406,14 @@ type AddSchemaUpdate struct {
 
 type AddSchemaUpdateAction string
 
+// MarshalJSON writes "add-schema" instead of an empty string.
+func (t AddSchemaUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "add-schema")
+}
+
 // AddSnapshotUpdate adds a snapshot to a table, but does not make it current.
 type AddSnapshotUpdate struct {
-	Action AddSnapshotUpdateAction `json:"action"`
+	Action AddSnapshotUpdateAction `const:"add-snapshot" json:"action"`
 
 	// Snapshot is the state of a table's data after an operation.
 	Snapshot Snapshot `json:"snapshot"`
@@ -407,8 +421,13 @@ type AddSnapshotUpdate struct {
 
 type AddSnapshotUpdateAction string
 
+// MarshalJSON writes "add-snapshot" instead of an empty string.
+func (t AddSnapshotUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "add-snapshot")
+}
+
 type AddSortOrderUpdate struct {
-	Action AddSortOrderUpdateAction `json:"action"`
+	Action AddSortOrderUpdateAction `const:"add-sort-order" json:"action"`
 
 	// SortOrder defines the order of rows within data files.
 	SortOrder SortOrder `json:"sort-order"`
@@ -416,14 +435,24 @@ type AddSortOrderUpdate struct {
 
 type AddSortOrderUpdateAction string
 
+// MarshalJSON writes "add-sort-order" instead of an empty string.
+func (t AddSortOrderUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "add-sort-order")
+}
+
 type AddViewVersionUpdate struct {
-	Action AddViewVersionUpdateAction `json:"action"`
+	Action AddViewVersionUpdateAction `const:"add-view-version" json:"action"`
 
 	// ViewVersion is a version of the definition of a view.
 	ViewVersion ViewVersion `json:"view-version"`
 }
 
 type AddViewVersionUpdateAction string
+
+// MarshalJSON writes "add-view-version" instead of an empty string.
+func (t AddViewVersionUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "add-view-version")
+}
 
 type AndOrPredicate struct {
 	Left  Predicate      `json:"left"`
@@ -434,7 +463,7 @@ type AndOrPredicate struct {
 type Apply struct {
 	Arguments []FunctionArgument `json:"arguments"`
 	Function  Apply_Function     `json:"function"`
-	Type      ApplyType          `json:"type"`
+	Type      ApplyType          `const:"apply" json:"type"`
 }
 
 type ApplyFunction0 = string
@@ -452,83 +481,136 @@ type Apply_Function struct {
 
 type ApplyType string
 
+// MarshalJSON writes "apply" instead of an empty string.
+func (t ApplyType) MarshalJSON() ([]byte, error) { return codec.MarshalConstant(string(t), "apply") }
+
 // AssertCreate requires that no table has this name.
 type AssertCreate struct {
-	Type AssertCreateType `json:"type"`
+	Type AssertCreateType `const:"assert-create" json:"type"`
 }
 
 type AssertCreateType string
 
+// MarshalJSON writes "assert-create" instead of an empty string.
+func (t AssertCreateType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-create")
+}
+
 type AssertCurrentSchemaId struct {
 	CurrentSchemaId int64                     `json:"current-schema-id"`
-	Type            AssertCurrentSchemaIdType `json:"type"`
+	Type            AssertCurrentSchemaIdType `const:"assert-current-schema-id" json:"type"`
 }
 
 type AssertCurrentSchemaIdType string
 
+// MarshalJSON writes "assert-current-schema-id" instead of an empty string.
+func (t AssertCurrentSchemaIdType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-current-schema-id")
+}
+
 type AssertDefaultSortOrderId struct {
 	DefaultSortOrderId int64                        `json:"default-sort-order-id"`
-	Type               AssertDefaultSortOrderIdType `json:"type"`
+	Type               AssertDefaultSortOrderIdType `const:"assert-default-sort-order-id" json:"type"`
 }
 
 type AssertDefaultSortOrderIdType string
 
+// MarshalJSON writes "assert-default-sort-order-id" instead of an empty string.
+func (t AssertDefaultSortOrderIdType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-default-sort-order-id")
+}
+
 type AssertDefaultSpecId struct {
 	DefaultSpecId int64                   `json:"default-spec-id"`
-	Type          AssertDefaultSpecIdType `json:"type"`
+	Type          AssertDefaultSpecIdType `const:"assert-default-spec-id" json:"type"`
 }
 
 type AssertDefaultSpecIdType string
 
+// MarshalJSON writes "assert-default-spec-id" instead of an empty string.
+func (t AssertDefaultSpecIdType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-default-spec-id")
+}
+
 type AssertLastAssignedFieldId struct {
 	LastAssignedFieldId int64                         `json:"last-assigned-field-id"`
-	Type                AssertLastAssignedFieldIdType `json:"type"`
+	Type                AssertLastAssignedFieldIdType `const:"assert-last-assigned-field-id" json:"type"`
 }
 
 type AssertLastAssignedFieldIdType string
 
+// MarshalJSON writes "assert-last-assigned-field-id" instead of an empty string.
+func (t AssertLastAssignedFieldIdType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-last-assigned-field-id")
+}
+
 type AssertLastAssignedPartitionId struct {
 	LastAssignedPartitionId int64                             `json:"last-assigned-partition-id"`
-	Type                    AssertLastAssignedPartitionIdType `json:"type"`
+	Type                    AssertLastAssignedPartitionIdType `const:"assert-last-assigned-partition-id" json:"type"`
 }
 
 type AssertLastAssignedPartitionIdType string
+
+// MarshalJSON writes "assert-last-assigned-partition-id" instead of an empty string.
+func (t AssertLastAssignedPartitionIdType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-last-assigned-partition-id")
+}
 
 // AssertRefSnapshotId requires that a branch or a tag refers to this snapshot, or does not exist if the id is null.
 type AssertRefSnapshotId struct {
 	Ref        string                   `json:"ref"`
 	SnapshotId nullable.Nullable[int64] `json:"snapshot-id"`
-	Type       AssertRefSnapshotIdType  `json:"type"`
+	Type       AssertRefSnapshotIdType  `const:"assert-ref-snapshot-id" json:"type"`
 }
 
 type AssertRefSnapshotIdType string
 
+// MarshalJSON writes "assert-ref-snapshot-id" instead of an empty string.
+func (t AssertRefSnapshotIdType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-ref-snapshot-id")
+}
+
 // AssertTableUUID requires that the table has this UUID.
 type AssertTableUUID struct {
-	Type AssertTableUUIDType `json:"type"`
+	Type AssertTableUUIDType `const:"assert-table-uuid" json:"type"`
 	Uuid string              `json:"uuid"`
 }
 
 type AssertTableUUIDType string
 
+// MarshalJSON writes "assert-table-uuid" instead of an empty string.
+func (t AssertTableUUIDType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-table-uuid")
+}
+
 // AssertViewUUID requires that the view has this UUID.
 type AssertViewUUID struct {
-	Type AssertViewUUIDType `json:"type"`
+	Type AssertViewUUIDType `const:"assert-view-uuid" json:"type"`
 	Uuid string             `json:"uuid"`
 }
 
 type AssertViewUUIDType string
 
+// MarshalJSON writes "assert-view-uuid" instead of an empty string.
+func (t AssertViewUUIDType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assert-view-uuid")
+}
+
 type AssignUUIDUpdate struct {
-	Action AssignUUIDUpdateAction `json:"action"`
+	Action AssignUUIDUpdateAction `const:"assign-uuid" json:"action"`
 	Uuid   string                 `json:"uuid"`
 }
 
 type AssignUUIDUpdateAction string
 
+// MarshalJSON writes "assign-uuid" instead of an empty string.
+func (t AssignUUIDUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "assign-uuid")
+}
+
 type AsyncPlanningResult struct {
 	PlanId string     `json:"plan-id"`
-	Status PlanStatus `json:"status"`
+	Status PlanStatus `const:"submitted" json:"status"`
 }
 
 type BinaryTypeValue = string
@@ -604,7 +686,7 @@ type CompletedPlanningResult struct {
 	DeleteFiles        *[]DeleteFile        `json:"delete-files,omitempty"`
 	FileScanTasks      *[]FileScanTask      `json:"file-scan-tasks,omitempty"`
 	PlanTasks          *[]PlanTask          `json:"plan-tasks,omitempty"`
-	Status             PlanStatus           `json:"status"`
+	Status             PlanStatus           `const:"completed" json:"status"`
 	StorageCredentials *[]StorageCredential `json:"storage-credentials,omitempty"`
 }
 
@@ -613,7 +695,7 @@ type CompletedPlanningWithIDResult struct {
 	FileScanTasks      *[]FileScanTask      `json:"file-scan-tasks,omitempty"`
 	PlanId             string               `json:"plan-id"`
 	PlanTasks          *[]PlanTask          `json:"plan-tasks,omitempty"`
-	Status             PlanStatus           `json:"status"`
+	Status             PlanStatus           `const:"completed" json:"status"`
 	StorageCredentials *[]StorageCredential `json:"storage-credentials,omitempty"`
 }
 
@@ -630,15 +712,35 @@ type CounterResult struct {
 // CreateNamespaceRequest contains the name and the properties of a new namespace.
 type CreateNamespaceRequest struct {
 	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
-	Namespace  Namespace          `json:"namespace"`
+	Namespace Namespace `json:"namespace"`
+
+	// Properties defaults to {}.
 	Properties *map[string]string `json:"properties,omitempty"`
+}
+
+// GetProperties returns Properties, or the default {} if it is absent.
+func (t CreateNamespaceRequest) GetProperties() map[string]string {
+	if t.Properties == nil {
+		return codec.Default[map[string]string](`{}`)
+	}
+	return *t.Properties
 }
 
 // CreateNamespaceResponse describes the new namespace.
 type CreateNamespaceResponse struct {
 	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
-	Namespace  Namespace          `json:"namespace"`
+	Namespace Namespace `json:"namespace"`
+
+	// Properties defaults to {}.
 	Properties *map[string]string `json:"properties,omitempty"`
+}
+
+// GetProperties returns Properties, or the default {} if it is absent.
+func (t CreateNamespaceResponse) GetProperties() map[string]string {
+	if t.Properties == nil {
+		return codec.Default[map[string]string](`{}`)
+	}
+	return *t.Properties
 }
 
 // CreateTableRequest describes a new table.
@@ -673,7 +775,7 @@ type CreateViewRequest struct {
 
 type DataFile struct {
 	ColumnSizes     *CountMap            `json:"column-sizes,omitempty"`
-	Content         DataFileContent      `json:"content"`
+	Content         DataFileContent      `const:"data" json:"content"`
 	FileFormat      FileFormat           `json:"file-format"`
 	FilePath        string               `json:"file-path"`
 	FileSizeInBytes int64                `json:"file-size-in-bytes"`
@@ -692,6 +794,11 @@ type DataFile struct {
 }
 
 type DataFileContent string
+
+// MarshalJSON writes "data" instead of an empty string.
+func (t DataFileContent) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "data")
+}
 
 type DateTypeValue = string
 
@@ -715,7 +822,7 @@ type EncryptedKey struct {
 }
 
 type EqualityDeleteFile struct {
-	Content         EqualityDeleteFileContent `json:"content"`
+	Content         EqualityDeleteFileContent `const:"equality-deletes" json:"content"`
 	EqualityIds     *[]int64                  `json:"equality-ids,omitempty"`
 	FileFormat      FileFormat                `json:"file-format"`
 	FilePath        string                    `json:"file-path"`
@@ -730,6 +837,11 @@ type EqualityDeleteFile struct {
 
 type EqualityDeleteFileContent string
 
+// MarshalJSON writes "equality-deletes" instead of an empty string.
+func (t EqualityDeleteFileContent) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "equality-deletes")
+}
+
 // ErrorModel contains the message, the type and the status of an error.
 type ErrorModel struct {
 	Code    int64     `json:"code"`
@@ -743,12 +855,12 @@ type ExpressionType = string
 type FailedPlanningResult struct {
 	// Error contains the message, the type and the status of an error.
 	Error  ErrorModel `json:"error"`
-	Status PlanStatus `json:"status"`
+	Status PlanStatus `const:"failed" json:"status"`
 }
 
 // Deprecated: the spec marks it as deprecated.
 type FalseExpression struct {
-	Type ExpressionType `json:"type"`
+	Type ExpressionType `const:"false" json:"type"`
 }
 
 // FetchPlanningResult contains the status of a plan, and its tasks when it is finished.
@@ -794,10 +906,20 @@ type FunctionDefinition struct {
 	Doc              *string                        `json:"doc,omitempty"`
 	FunctionType     FunctionDefinitionFunctionType `json:"function-type"`
 	Parameters       []FunctionParameter            `json:"parameters"`
-	ReturnNullable   *bool                          `json:"return-nullable,omitempty"`
-	ReturnType       FunctionDataType               `json:"return-type"`
-	SpecificName     *string                        `json:"specific-name,omitempty"`
-	Versions         []FunctionDefinitionVersion    `json:"versions"`
+
+	// ReturnNullable defaults to true.
+	ReturnNullable *bool                       `json:"return-nullable,omitempty"`
+	ReturnType     FunctionDataType            `json:"return-type"`
+	SpecificName   *string                     `json:"specific-name,omitempty"`
+	Versions       []FunctionDefinitionVersion `json:"versions"`
+}
+
+// GetReturnNullable returns ReturnNullable, or the default true if it is absent.
+func (t FunctionDefinition) GetReturnNullable() bool {
+	if t.ReturnNullable == nil {
+		return true
+	}
+	return *t.ReturnNullable
 }
 
 type FunctionDefinitionFunctionType string
@@ -808,13 +930,33 @@ type FunctionDefinitionLogEntry struct {
 }
 
 type FunctionDefinitionVersion struct {
-	Deterministic   *bool                                 `json:"deterministic,omitempty"`
+	// Deterministic defaults to false.
+	Deterministic *bool `json:"deterministic,omitempty"`
+
+	// OnNullInput defaults to "call".
 	OnNullInput     *FunctionDefinitionVersionOnNullInput `json:"on-null-input,omitempty"`
 	Representations []FunctionRepresentation              `json:"representations"`
 	TimestampMs     int64                                 `json:"timestamp-ms"`
 	VersionId       int64                                 `json:"version-id"`
 }
 
+// GetDeterministic returns Deterministic, or the default false if it is absent.
+func (t FunctionDefinitionVersion) GetDeterministic() bool {
+	if t.Deterministic == nil {
+		return false
+	}
+	return *t.Deterministic
+}
+
+// GetOnNullInput returns OnNullInput, or the default "call" if it is absent.
+func (t FunctionDefinitionVersion) GetOnNullInput() FunctionDefinitionVersionOnNullInput {
+	if t.OnNullInput == nil {
+		return "call"
+	}
+	return *t.OnNullInput
+}
+
+// FunctionDefinitionVersionOnNullInput defaults to "call".
 type FunctionDefinitionVersionOnNullInput string
 
 type FunctionDefinitionVersionRef struct {
@@ -824,18 +966,28 @@ type FunctionDefinitionVersionRef struct {
 
 type FunctionListType struct {
 	Element FunctionDataType     `json:"element"`
-	Type    FunctionListTypeType `json:"type"`
+	Type    FunctionListTypeType `const:"list" json:"type"`
 }
 
 type FunctionListTypeType string
 
+// MarshalJSON writes "list" instead of an empty string.
+func (t FunctionListTypeType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "list")
+}
+
 type FunctionMapType struct {
 	Key   FunctionDataType    `json:"key"`
-	Type  FunctionMapTypeType `json:"type"`
+	Type  FunctionMapTypeType `const:"map" json:"type"`
 	Value FunctionDataType    `json:"value"`
 }
 
 type FunctionMapTypeType string
+
+// MarshalJSON writes "map" instead of an empty string.
+func (t FunctionMapTypeType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "map")
+}
 
 type FunctionMetadata struct {
 	DefinitionLog []FunctionDefinitionLogEntry `json:"definition-log"`
@@ -845,7 +997,17 @@ type FunctionMetadata struct {
 	FunctionUuid  string                       `json:"function-uuid"`
 	Location      *string                      `json:"location,omitempty"`
 	Properties    *map[string]string           `json:"properties,omitempty"`
-	Secure        *bool                        `json:"secure,omitempty"`
+
+	// Secure defaults to false.
+	Secure *bool `json:"secure,omitempty"`
+}
+
+// GetSecure returns Secure, or the default false if it is absent.
+func (t FunctionMetadata) GetSecure() bool {
+	if t.Secure == nil {
+		return false
+	}
+	return *t.Secure
 }
 
 type FunctionParameter struct {
@@ -861,10 +1023,15 @@ type FunctionRepresentation struct {
 type FunctionSQLRepresentation struct {
 	Dialect string                        `json:"dialect"`
 	Sql     string                        `json:"sql"`
-	Type    FunctionSQLRepresentationType `json:"type"`
+	Type    FunctionSQLRepresentationType `const:"sql" json:"type"`
 }
 
 type FunctionSQLRepresentationType string
+
+// MarshalJSON writes "sql" instead of an empty string.
+func (t FunctionSQLRepresentationType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "sql")
+}
 
 type FunctionStructField struct {
 	Name string           `json:"name"`
@@ -873,24 +1040,44 @@ type FunctionStructField struct {
 
 type FunctionStructType struct {
 	Fields []FunctionStructField  `json:"fields"`
-	Type   FunctionStructTypeType `json:"type"`
+	Type   FunctionStructTypeType `const:"struct" json:"type"`
 }
 
 type FunctionStructTypeType string
 
+// MarshalJSON writes "struct" instead of an empty string.
+func (t FunctionStructTypeType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "struct")
+}
+
 // GetNamespaceResponse contains the properties of a namespace.
 type GetNamespaceResponse struct {
 	// Namespace is the name of a namespace: a list of levels, beginning with the outermost.
-	Namespace  Namespace                            `json:"namespace"`
+	Namespace Namespace `json:"namespace"`
+
+	// Properties defaults to {}.
 	Properties nullable.Nullable[map[string]string] `json:"properties,omitempty"`
+}
+
+// GetProperties returns Properties, or the default {} if it is absent.
+func (t GetNamespaceResponse) GetProperties() nullable.Nullable[map[string]string] {
+	if t.Properties == nil {
+		return codec.Default[nullable.Nullable[map[string]string]](`{}`)
+	}
+	return t.Properties
 }
 
 type IdReference struct {
 	Id   int64           `json:"id"`
-	Type IdReferenceType `json:"type"`
+	Type IdReferenceType `const:"reference" json:"type"`
 }
 
 type IdReferenceType string
+
+// MarshalJSON writes "reference" instead of an empty string.
+func (t IdReferenceType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "reference")
+}
 
 type IntegerTypeValue = int64
 
@@ -921,10 +1108,13 @@ type ListType struct {
 	Element         Type         `json:"element"`
 	ElementId       int64        `json:"element-id"`
 	ElementRequired bool         `json:"element-required"`
-	Type            ListTypeType `json:"type"`
+	Type            ListTypeType `const:"list" json:"type"`
 }
 
 type ListTypeType string
+
+// MarshalJSON writes "list" instead of an empty string.
+func (t ListTypeType) MarshalJSON() ([]byte, error) { return codec.MarshalConstant(string(t), "list") }
 
 type Literal struct {
 	union json.RawMessage
@@ -932,11 +1122,16 @@ type Literal struct {
 
 type Literal1 struct {
 	DataType *PrimitiveType     `json:"data-type,omitempty"`
-	Type     Literal1Type       `json:"type"`
+	Type     Literal1Type       `const:"literal" json:"type"`
 	Value    PrimitiveTypeValue `json:"value"`
 }
 
 type Literal1Type string
+
+// MarshalJSON writes "literal" instead of an empty string.
+func (t Literal1Type) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "literal")
+}
 
 type Literals struct {
 	union json.RawMessage
@@ -946,11 +1141,16 @@ type Literals0 = []Literal
 
 type Literals1 struct {
 	DataType PrimitiveType        `json:"data-type"`
-	Type     Literals1Type        `json:"type"`
+	Type     Literals1Type        `const:"literals" json:"type"`
 	Values   []PrimitiveTypeValue `json:"values"`
 }
 
 type Literals1Type string
+
+// MarshalJSON writes "literals" instead of an empty string.
+func (t Literals1Type) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "literals")
+}
 
 // LoadCredentialsResponse contains new credentials for a table's files.
 type LoadCredentialsResponse struct {
@@ -987,13 +1187,16 @@ type LongTypeValue = int64
 type MapType struct {
 	Key           Type        `json:"key"`
 	KeyId         int64       `json:"key-id"`
-	Type          MapTypeType `json:"type"`
+	Type          MapTypeType `const:"map" json:"type"`
 	Value         Type        `json:"value"`
 	ValueId       int64       `json:"value-id"`
 	ValueRequired bool        `json:"value-required"`
 }
 
 type MapTypeType string
+
+// MarshalJSON writes "map" instead of an empty string.
+func (t MapTypeType) MarshalJSON() ([]byte, error) { return codec.MarshalConstant(string(t), "map") }
 
 type MetadataLog = []struct {
 	MetadataFile string `json:"metadata-file"`
@@ -1010,17 +1213,22 @@ type MultiValuedMap map[string][]string
 
 type NamedReference struct {
 	Name string             `json:"name"`
-	Type NamedReferenceType `json:"type"`
+	Type NamedReferenceType `const:"reference" json:"type"`
 }
 
 type NamedReferenceType string
+
+// MarshalJSON writes "reference" instead of an empty string.
+func (t NamedReferenceType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "reference")
+}
 
 // Namespace is the name of a namespace: a list of levels, beginning with the outermost.
 type Namespace = []string
 
 type NotPredicate struct {
 	Child Predicate      `json:"child"`
-	Type  ExpressionType `json:"type"`
+	Type  ExpressionType `const:"not" json:"type"`
 }
 
 type NullOrder string
@@ -1029,17 +1237,22 @@ type NullOrder string
 type OAuthClientCredentialsRequest struct {
 	ClientId     string                                 `json:"client_id"`
 	ClientSecret string                                 `json:"client_secret"`
-	GrantType    OAuthClientCredentialsRequestGrantType `json:"grant_type"`
+	GrantType    OAuthClientCredentialsRequestGrantType `const:"client_credentials" json:"grant_type"`
 	Scope        *string                                `json:"scope,omitempty"`
 }
 
 type OAuthClientCredentialsRequestGrantType string
 
+// MarshalJSON writes "client_credentials" instead of an empty string.
+func (t OAuthClientCredentialsRequestGrantType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "client_credentials")
+}
+
 // Deprecated: the spec marks it as deprecated.
 type OAuthTokenExchangeRequest struct {
 	ActorToken         *string                            `json:"actor_token,omitempty"`
 	ActorTokenType     *TokenType                         `json:"actor_token_type,omitempty"`
-	GrantType          OAuthTokenExchangeRequestGrantType `json:"grant_type"`
+	GrantType          OAuthTokenExchangeRequestGrantType `const:"urn:ietf:params:oauth:grant-type:token-exchange" json:"grant_type"`
 	RequestedTokenType *TokenType                         `json:"requested_token_type,omitempty"`
 	Scope              *string                            `json:"scope,omitempty"`
 	SubjectToken       string                             `json:"subject_token"`
@@ -1047,6 +1260,11 @@ type OAuthTokenExchangeRequest struct {
 }
 
 type OAuthTokenExchangeRequestGrantType string
+
+// MarshalJSON writes "urn:ietf:params:oauth:grant-type:token-exchange" instead of an empty string.
+func (t OAuthTokenExchangeRequestGrantType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "urn:ietf:params:oauth:grant-type:token-exchange")
+}
 
 // Deprecated: the spec marks it as deprecated.
 type OAuthTokenRequest struct {
@@ -1091,15 +1309,34 @@ type PlanStatus string
 
 // PlanTableScanRequest defines the snapshots, the columns and the filter of a scan.
 type PlanTableScanRequest struct {
-	CaseSensitive     *bool        `json:"case-sensitive,omitempty"`
-	EndSnapshotId     *int64       `json:"end-snapshot-id,omitempty"`
-	Filter            *Predicate   `json:"filter,omitempty"`
-	MinRowsRequested  *int64       `json:"min-rows-requested,omitempty"`
-	Select            *[]FieldName `json:"select,omitempty"`
-	SnapshotId        *int64       `json:"snapshot-id,omitempty"`
-	StartSnapshotId   *int64       `json:"start-snapshot-id,omitempty"`
-	StatsFields       *[]FieldName `json:"stats-fields,omitempty"`
-	UseSnapshotSchema *bool        `json:"use-snapshot-schema,omitempty"`
+	// CaseSensitive defaults to true.
+	CaseSensitive    *bool        `json:"case-sensitive,omitempty"`
+	EndSnapshotId    *int64       `json:"end-snapshot-id,omitempty"`
+	Filter           *Predicate   `json:"filter,omitempty"`
+	MinRowsRequested *int64       `json:"min-rows-requested,omitempty"`
+	Select           *[]FieldName `json:"select,omitempty"`
+	SnapshotId       *int64       `json:"snapshot-id,omitempty"`
+	StartSnapshotId  *int64       `json:"start-snapshot-id,omitempty"`
+	StatsFields      *[]FieldName `json:"stats-fields,omitempty"`
+
+	// UseSnapshotSchema defaults to false.
+	UseSnapshotSchema *bool `json:"use-snapshot-schema,omitempty"`
+}
+
+// GetCaseSensitive returns CaseSensitive, or the default true if it is absent.
+func (t PlanTableScanRequest) GetCaseSensitive() bool {
+	if t.CaseSensitive == nil {
+		return true
+	}
+	return *t.CaseSensitive
+}
+
+// GetUseSnapshotSchema returns UseSnapshotSchema, or the default false if it is absent.
+func (t PlanTableScanRequest) GetUseSnapshotSchema() bool {
+	if t.UseSnapshotSchema == nil {
+		return false
+	}
+	return *t.UseSnapshotSchema
 }
 
 // PlanTableScanResult is a finished plan, the id of an unfinished plan, or an error.
@@ -1110,7 +1347,7 @@ type PlanTableScanResult struct {
 type PlanTask = string
 
 type PositionDeleteFile struct {
-	Content            PositionDeleteFileContent `json:"content"`
+	Content            PositionDeleteFileContent `const:"position-deletes" json:"content"`
 	ContentOffset      *int64                    `json:"content-offset,omitempty"`
 	ContentSizeInBytes *int64                    `json:"content-size-in-bytes,omitempty"`
 	FileFormat         FileFormat                `json:"file-format"`
@@ -1125,6 +1362,11 @@ type PositionDeleteFile struct {
 }
 
 type PositionDeleteFileContent string
+
+// MarshalJSON writes "position-deletes" instead of an empty string.
+func (t PositionDeleteFileContent) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "position-deletes")
+}
 
 type Predicate struct {
 	union json.RawMessage
@@ -1146,7 +1388,17 @@ type Reference struct {
 type RegisterTableRequest struct {
 	MetadataLocation string `json:"metadata-location"`
 	Name             string `json:"name"`
-	Overwrite        *bool  `json:"overwrite,omitempty"`
+
+	// Overwrite defaults to false.
+	Overwrite *bool `json:"overwrite,omitempty"`
+}
+
+// GetOverwrite returns Overwrite, or the default false if it is absent.
+func (t RegisterTableRequest) GetOverwrite() bool {
+	if t.Overwrite == nil {
+		return false
+	}
+	return *t.Overwrite
 }
 
 // RegisterViewRequest contains the name of a view and the location of its metadata file.
@@ -1178,61 +1430,101 @@ type RemoteSigningConfig struct {
 }
 
 type RemoveEncryptionKeyUpdate struct {
-	Action RemoveEncryptionKeyUpdateAction `json:"action"`
+	Action RemoveEncryptionKeyUpdateAction `const:"remove-encryption-key" json:"action"`
 	KeyId  string                          `json:"key-id"`
 }
 
 type RemoveEncryptionKeyUpdateAction string
 
+// MarshalJSON writes "remove-encryption-key" instead of an empty string.
+func (t RemoveEncryptionKeyUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "remove-encryption-key")
+}
+
 type RemovePartitionSpecsUpdate struct {
-	Action  RemovePartitionSpecsUpdateAction `json:"action"`
+	Action  RemovePartitionSpecsUpdateAction `const:"remove-partition-specs" json:"action"`
 	SpecIds []int64                          `json:"spec-ids"`
 }
 
 type RemovePartitionSpecsUpdateAction string
 
+// MarshalJSON writes "remove-partition-specs" instead of an empty string.
+func (t RemovePartitionSpecsUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "remove-partition-specs")
+}
+
 type RemovePartitionStatisticsUpdate struct {
-	Action     RemovePartitionStatisticsUpdateAction `json:"action"`
+	Action     RemovePartitionStatisticsUpdateAction `const:"remove-partition-statistics" json:"action"`
 	SnapshotId int64                                 `json:"snapshot-id"`
 }
 
 type RemovePartitionStatisticsUpdateAction string
 
+// MarshalJSON writes "remove-partition-statistics" instead of an empty string.
+func (t RemovePartitionStatisticsUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "remove-partition-statistics")
+}
+
 // RemovePropertiesUpdate deletes properties of a table or a view.
 type RemovePropertiesUpdate struct {
-	Action   RemovePropertiesUpdateAction `json:"action"`
+	Action   RemovePropertiesUpdateAction `const:"remove-properties" json:"action"`
 	Removals []string                     `json:"removals"`
 }
 
 type RemovePropertiesUpdateAction string
 
+// MarshalJSON writes "remove-properties" instead of an empty string.
+func (t RemovePropertiesUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "remove-properties")
+}
+
 type RemoveSchemasUpdate struct {
-	Action    RemoveSchemasUpdateAction `json:"action"`
+	Action    RemoveSchemasUpdateAction `const:"remove-schemas" json:"action"`
 	SchemaIds []int64                   `json:"schema-ids"`
 }
 
 type RemoveSchemasUpdateAction string
 
+// MarshalJSON writes "remove-schemas" instead of an empty string.
+func (t RemoveSchemasUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "remove-schemas")
+}
+
 type RemoveSnapshotRefUpdate struct {
-	Action  RemoveSnapshotRefUpdateAction `json:"action"`
+	Action  RemoveSnapshotRefUpdateAction `const:"remove-snapshot-ref" json:"action"`
 	RefName string                        `json:"ref-name"`
 }
 
 type RemoveSnapshotRefUpdateAction string
 
+// MarshalJSON writes "remove-snapshot-ref" instead of an empty string.
+func (t RemoveSnapshotRefUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "remove-snapshot-ref")
+}
+
 type RemoveSnapshotsUpdate struct {
-	Action      RemoveSnapshotsUpdateAction `json:"action"`
+	Action      RemoveSnapshotsUpdateAction `const:"remove-snapshots" json:"action"`
 	SnapshotIds []int64                     `json:"snapshot-ids"`
 }
 
 type RemoveSnapshotsUpdateAction string
 
+// MarshalJSON writes "remove-snapshots" instead of an empty string.
+func (t RemoveSnapshotsUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "remove-snapshots")
+}
+
 type RemoveStatisticsUpdate struct {
-	Action     RemoveStatisticsUpdateAction `json:"action"`
+	Action     RemoveStatisticsUpdateAction `const:"remove-statistics" json:"action"`
 	SnapshotId int64                        `json:"snapshot-id"`
 }
 
 type RemoveStatisticsUpdateAction string
+
+// MarshalJSON writes "remove-statistics" instead of an empty string.
+func (t RemoveStatisticsUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "remove-statistics")
+}
 
 // RenameTableRequest contains the old and the new name of a table or a view.
 type RenameTableRequest struct {
@@ -1277,52 +1569,85 @@ type Schema struct {
 	Fields             []StructField `json:"fields"`
 	IdentifierFieldIds *[]int64      `json:"identifier-field-ids,omitempty"`
 	SchemaId           *int64        `json:"schema-id,omitempty"`
-	Type               SchemaType    `json:"type"`
+	Type               SchemaType    `const:"struct" json:"type"`
 }
 
 type SchemaType string
 
+// MarshalJSON writes "struct" instead of an empty string.
+func (t SchemaType) MarshalJSON() ([]byte, error) { return codec.MarshalConstant(string(t), "struct") }
+
 type SetCurrentSchemaUpdate struct {
-	Action   SetCurrentSchemaUpdateAction `json:"action"`
+	Action   SetCurrentSchemaUpdateAction `const:"set-current-schema" json:"action"`
 	SchemaId int64                        `json:"schema-id"`
 }
 
 type SetCurrentSchemaUpdateAction string
 
+// MarshalJSON writes "set-current-schema" instead of an empty string.
+func (t SetCurrentSchemaUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-current-schema")
+}
+
 type SetCurrentViewVersionUpdate struct {
-	Action        SetCurrentViewVersionUpdateAction `json:"action"`
+	Action        SetCurrentViewVersionUpdateAction `const:"set-current-view-version" json:"action"`
 	ViewVersionId int64                             `json:"view-version-id"`
 }
 
 type SetCurrentViewVersionUpdateAction string
 
+// MarshalJSON writes "set-current-view-version" instead of an empty string.
+func (t SetCurrentViewVersionUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-current-view-version")
+}
+
 type SetDefaultSortOrderUpdate struct {
-	Action      SetDefaultSortOrderUpdateAction `json:"action"`
+	Action      SetDefaultSortOrderUpdateAction `const:"set-default-sort-order" json:"action"`
 	SortOrderId int64                           `json:"sort-order-id"`
 }
 
 type SetDefaultSortOrderUpdateAction string
 
+// MarshalJSON writes "set-default-sort-order" instead of an empty string.
+func (t SetDefaultSortOrderUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-default-sort-order")
+}
+
 type SetDefaultSpecUpdate struct {
-	Action SetDefaultSpecUpdateAction `json:"action"`
+	Action SetDefaultSpecUpdateAction `const:"set-default-spec" json:"action"`
 	SpecId int64                      `json:"spec-id"`
 }
 
 type SetDefaultSpecUpdateAction string
 
+// MarshalJSON writes "set-default-spec" instead of an empty string.
+func (t SetDefaultSpecUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-default-spec")
+}
+
 type SetLocationUpdate struct {
-	Action   SetLocationUpdateAction `json:"action"`
+	Action   SetLocationUpdateAction `const:"set-location" json:"action"`
 	Location string                  `json:"location"`
 }
 
 type SetLocationUpdateAction string
 
+// MarshalJSON writes "set-location" instead of an empty string.
+func (t SetLocationUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-location")
+}
+
 type SetPartitionStatisticsUpdate struct {
-	Action              SetPartitionStatisticsUpdateAction `json:"action"`
+	Action              SetPartitionStatisticsUpdateAction `const:"set-partition-statistics" json:"action"`
 	PartitionStatistics PartitionStatisticsFile            `json:"partition-statistics"`
 }
 
 type SetPartitionStatisticsUpdateAction string
+
+// MarshalJSON writes "set-partition-statistics" instead of an empty string.
+func (t SetPartitionStatisticsUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-partition-statistics")
+}
 
 type SetPredicate struct {
 	Child *ValueExpression `json:"child,omitempty"`
@@ -1334,15 +1659,20 @@ type SetPredicate struct {
 
 // SetPropertiesUpdate sets properties of a table or a view.
 type SetPropertiesUpdate struct {
-	Action  SetPropertiesUpdateAction `json:"action"`
+	Action  SetPropertiesUpdateAction `const:"set-properties" json:"action"`
 	Updates map[string]string         `json:"updates"`
 }
 
 type SetPropertiesUpdateAction string
 
+// MarshalJSON writes "set-properties" instead of an empty string.
+func (t SetPropertiesUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-properties")
+}
+
 // SetSnapshotRefUpdate creates a branch or a tag, or moves it to another snapshot.
 type SetSnapshotRefUpdate struct {
-	Action             SetSnapshotRefUpdateAction `json:"action"`
+	Action             SetSnapshotRefUpdateAction `const:"set-snapshot-ref" json:"action"`
 	MaxRefAgeMs        *int64                     `json:"max-ref-age-ms,omitempty"`
 	MaxSnapshotAgeMs   *int64                     `json:"max-snapshot-age-ms,omitempty"`
 	MinSnapshotsToKeep *int64                     `json:"min-snapshots-to-keep,omitempty"`
@@ -1353,10 +1683,15 @@ type SetSnapshotRefUpdate struct {
 
 type SetSnapshotRefUpdateAction string
 
+// MarshalJSON writes "set-snapshot-ref" instead of an empty string.
+func (t SetSnapshotRefUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-snapshot-ref")
+}
+
 type SetSnapshotRefUpdateType string
 
 type SetStatisticsUpdate struct {
-	Action SetStatisticsUpdateAction `json:"action"`
+	Action SetStatisticsUpdateAction `const:"set-statistics" json:"action"`
 	// Deprecated: the spec marks it as deprecated.
 	SnapshotId *int64 `json:"snapshot-id,omitempty"`
 
@@ -1365,6 +1700,11 @@ type SetStatisticsUpdate struct {
 }
 
 type SetStatisticsUpdateAction string
+
+// MarshalJSON writes "set-statistics" instead of an empty string.
+func (t SetStatisticsUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "set-statistics")
+}
 
 // Snapshot is the state of a table's data after an operation.
 type Snapshot struct {
@@ -1450,10 +1790,15 @@ type StructField struct {
 // StructType is a list of fields with names and types.
 type StructType struct {
 	Fields []StructField  `json:"fields"`
-	Type   StructTypeType `json:"type"`
+	Type   StructTypeType `const:"struct" json:"type"`
 }
 
 type StructTypeType string
+
+// MarshalJSON writes "struct" instead of an empty string.
+func (t StructTypeType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "struct")
+}
 
 // TableIdentifier identifies a table or a view by its namespace and name.
 type TableIdentifier struct {
@@ -1533,14 +1878,19 @@ type TransformTerm struct {
 	// Deprecated: the spec marks it as deprecated.
 	Term      TermReference     `json:"term"`
 	Transform Transform         `json:"transform"`
-	Type      TransformTermType `json:"type"`
+	Type      TransformTermType `const:"transform" json:"type"`
 }
 
 type TransformTermType string
 
+// MarshalJSON writes "transform" instead of an empty string.
+func (t TransformTermType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "transform")
+}
+
 // Deprecated: the spec marks it as deprecated.
 type TrueExpression struct {
-	Type ExpressionType `json:"type"`
+	Type ExpressionType `const:"true" json:"type"`
 }
 
 type Type struct {
@@ -1577,11 +1927,16 @@ type UpdateNamespacePropertiesResponse struct {
 }
 
 type UpgradeFormatVersionUpdate struct {
-	Action        UpgradeFormatVersionUpdateAction `json:"action"`
+	Action        UpgradeFormatVersionUpdateAction `const:"upgrade-format-version" json:"action"`
 	FormatVersion int64                            `json:"format-version"`
 }
 
 type UpgradeFormatVersionUpdateAction string
+
+// MarshalJSON writes "upgrade-format-version" instead of an empty string.
+func (t UpgradeFormatVersionUpdateAction) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "upgrade-format-version")
+}
 
 type ValueExpression struct {
 	union json.RawMessage
@@ -1593,6 +1948,11 @@ type ValueMap struct {
 }
 
 type VariantType string
+
+// MarshalJSON writes "variant" instead of an empty string.
+func (t VariantType) MarshalJSON() ([]byte, error) {
+	return codec.MarshalConstant(string(t), "variant")
+}
 
 type ViewHistoryEntry struct {
 	TimestampMs int64 `json:"timestamp-ms"`
@@ -1638,48 +1998,11 @@ type ViewVersion struct {
 	VersionId        int64                `json:"version-id"`
 }
 
-// MarshalJSON implements json.Marshaler.
-func (t Snapshot_Summary) MarshalJSON() ([]byte, error) {
-	object := map[string]json.RawMessage{}
-	if text, err := jsoncodec.Marshal(t.Operation); err != nil {
-		return nil, err
-	} else {
-		object["operation"] = text
-	}
-	for name, member := range t.AdditionalProperties {
-		text, err := jsoncodec.Marshal(member)
-		if err != nil {
-			return nil, err
-		}
-		object[name] = text
-	}
-	return jsoncodec.Marshal(object)
-}
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t Snapshot_Summary) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
 
-// UnmarshalJSON implements json.Unmarshaler.
-func (t *Snapshot_Summary) UnmarshalJSON(text []byte) error {
-	var object map[string]json.RawMessage
-	if err := json.Unmarshal(text, &object); err != nil {
-		return err
-	}
-	if member, ok := object["operation"]; ok {
-		if err := codec.Unmarshal(member, &t.Operation); err != nil {
-			return err
-		}
-		delete(object, "operation")
-	}
-	if len(object) > 0 {
-		t.AdditionalProperties = make(map[string]string, len(object))
-	}
-	for name, text := range object {
-		var member string
-		if err := codec.Unmarshal(text, &member); err != nil {
-			return err
-		}
-		t.AdditionalProperties[name] = member
-	}
-	return nil
-}
+// UnmarshalJSON stores the members that have no field in AdditionalProperties.
+func (t *Snapshot_Summary) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
 // AsApplyFunction0 decodes the union as a ApplyFunction0. It returns an error for another variant.
 func (t Apply_Function) AsApplyFunction0() (value ApplyFunction0, err error) {
@@ -1688,9 +2011,8 @@ func (t Apply_Function) AsApplyFunction0() (value ApplyFunction0, err error) {
 }
 
 // FromApplyFunction0 sets the union to value.
-func (t *Apply_Function) FromApplyFunction0(value ApplyFunction0) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Apply_Function) FromApplyFunction0(value ApplyFunction0) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsCatalogObjectIdentifier decodes the union as a CatalogObjectIdentifier. It returns an error for another variant.
@@ -1700,9 +2022,8 @@ func (t Apply_Function) AsCatalogObjectIdentifier() (value CatalogObjectIdentifi
 }
 
 // FromCatalogObjectIdentifier sets the union to value.
-func (t *Apply_Function) FromCatalogObjectIdentifier(value CatalogObjectIdentifier) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Apply_Function) FromCatalogObjectIdentifier(value CatalogObjectIdentifier) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsApplyFunction2 decodes the union as a ApplyFunction2. It returns an error for another variant.
@@ -1712,9 +2033,8 @@ func (t Apply_Function) AsApplyFunction2() (value ApplyFunction2, err error) {
 }
 
 // FromApplyFunction2 sets the union to value.
-func (t *Apply_Function) FromApplyFunction2(value ApplyFunction2) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Apply_Function) FromApplyFunction2(value ApplyFunction2) error {
+	return codec.From(&t.union, value, "")
 }
 
 // Apply_FunctionVisitor has a method for each variant of Apply_Function. If a new spec adds a
@@ -1725,7 +2045,7 @@ type Apply_FunctionVisitor interface {
 	VisitApplyFunction2(ApplyFunction2) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Apply_Function) Visit(visitor Apply_FunctionVisitor) error {
 	if value, err := t.AsApplyFunction0(); err == nil {
 		return visitor.VisitApplyFunction0(value)
@@ -1739,11 +2059,41 @@ func (t Apply_Function) Visit(visitor Apply_FunctionVisitor) error {
 	return errors.New("no variant of Apply_Function fits the value")
 }
 
+// Apply_FunctionFuncs is a Apply_FunctionVisitor that needs functions only for some variants.
+type Apply_FunctionFuncs struct {
+	ApplyFunction0          func(ApplyFunction0) error
+	CatalogObjectIdentifier func(CatalogObjectIdentifier) error
+	ApplyFunction2          func(ApplyFunction2) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ Apply_FunctionVisitor = Apply_FunctionFuncs{}
+
+// VisitApplyFunction0 implements Apply_FunctionVisitor.
+func (f Apply_FunctionFuncs) VisitApplyFunction0(value ApplyFunction0) error {
+	return codec.CallOrOther(f.ApplyFunction0, value, f.Other, "ApplyFunction0")
+}
+
+// VisitCatalogObjectIdentifier implements Apply_FunctionVisitor.
+func (f Apply_FunctionFuncs) VisitCatalogObjectIdentifier(value CatalogObjectIdentifier) error {
+	return codec.CallOrOther(f.CatalogObjectIdentifier, value, f.Other, "CatalogObjectIdentifier")
+}
+
+// VisitApplyFunction2 implements Apply_FunctionVisitor.
+func (f Apply_FunctionFuncs) VisitApplyFunction2(value ApplyFunction2) error {
+	return codec.CallOrOther(f.ApplyFunction2, value, f.Other, "ApplyFunction2")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Apply_Function) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Apply_Function) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Apply_Function) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsPositionDeleteFile decodes the union as a PositionDeleteFile. It returns an error for another variant.
 func (t DeleteFile) AsPositionDeleteFile() (value PositionDeleteFile, err error) {
@@ -1751,12 +2101,9 @@ func (t DeleteFile) AsPositionDeleteFile() (value PositionDeleteFile, err error)
 		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"position-deletes"}, Required: []string{"content"}})
 }
 
-// FromPositionDeleteFile sets the union to value, with the discriminator position-deletes.
-func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"content":"position-deletes"}`))
-	}
-	return err
+// FromPositionDeleteFile sets the union to value, with the discriminator "position-deletes".
+func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) error {
+	return codec.From(&t.union, value, "content", "position-deletes")
 }
 
 // AsEqualityDeleteFile decodes the union as a EqualityDeleteFile. It returns an error for another variant.
@@ -1765,12 +2112,9 @@ func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error)
 		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"equality-deletes"}, Required: []string{"content"}})
 }
 
-// FromEqualityDeleteFile sets the union to value, with the discriminator equality-deletes.
-func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"content":"equality-deletes"}`))
-	}
-	return err
+// FromEqualityDeleteFile sets the union to value, with the discriminator "equality-deletes".
+func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) error {
+	return codec.From(&t.union, value, "content", "equality-deletes")
 }
 
 // Discriminator returns the value of content, which names the type of the union.
@@ -1815,11 +2159,35 @@ func (t DeleteFile) Visit(visitor DeleteFileVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// DeleteFileFuncs is a DeleteFileVisitor that needs functions only for some variants.
+type DeleteFileFuncs struct {
+	PositionDeleteFile func(PositionDeleteFile) error
+	EqualityDeleteFile func(EqualityDeleteFile) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ DeleteFileVisitor = DeleteFileFuncs{}
+
+// VisitPositionDeleteFile implements DeleteFileVisitor.
+func (f DeleteFileFuncs) VisitPositionDeleteFile(value PositionDeleteFile) error {
+	return codec.CallOrOther(f.PositionDeleteFile, value, f.Other, "position-deletes")
+}
+
+// VisitEqualityDeleteFile implements DeleteFileVisitor.
+func (f DeleteFileFuncs) VisitEqualityDeleteFile(value EqualityDeleteFile) error {
+	return codec.CallOrOther(f.EqualityDeleteFile, value, f.Other, "equality-deletes")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t DeleteFile) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *DeleteFile) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *DeleteFile) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsCompletedPlanningResult decodes the union as a CompletedPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsCompletedPlanningResult() (value CompletedPlanningResult, err error) {
@@ -1827,10 +2195,9 @@ func (t FetchPlanningResult) AsCompletedPlanningResult() (value CompletedPlannin
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
 }
 
-// FromCompletedPlanningResult sets the union to value.
-func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlanningResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromCompletedPlanningResult sets the union to value, with the discriminator "completed".
+func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlanningResult) error {
+	return codec.From(&t.union, value, "status", "completed")
 }
 
 // AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for another variant.
@@ -1839,22 +2206,20 @@ func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResul
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
 }
 
-// FromFailedPlanningResult sets the union to value.
-func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFailedPlanningResult sets the union to value, with the discriminator "failed".
+func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResult) error {
+	return codec.From(&t.union, value, "status", "failed")
 }
 
 // AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for another variant.
 func (t FetchPlanningResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
 	return codec.As[EmptyPlanningResult](t.union,
-		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled", "submitted"}, Required: []string{"status"}})
+		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted", "cancelled"}, Required: []string{"status"}})
 }
 
-// FromEmptyPlanningResult sets the union to value.
-func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromEmptyPlanningResult sets the union to value, with the discriminator "submitted" if value has none.
+func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
+	return codec.From(&t.union, value, "status", "submitted", "cancelled")
 }
 
 // Discriminator returns the value of status, which names the type of the union.
@@ -1908,14 +2273,47 @@ func (t FetchPlanningResult) Visit(visitor FetchPlanningResultVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// FetchPlanningResultFuncs is a FetchPlanningResultVisitor that needs functions only for some variants.
+type FetchPlanningResultFuncs struct {
+	CompletedPlanningResult func(CompletedPlanningResult) error
+	FailedPlanningResult    func(FailedPlanningResult) error
+	EmptyPlanningResult     func(EmptyPlanningResult) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ FetchPlanningResultVisitor = FetchPlanningResultFuncs{}
+
+// VisitCompletedPlanningResult implements FetchPlanningResultVisitor.
+func (f FetchPlanningResultFuncs) VisitCompletedPlanningResult(value CompletedPlanningResult) error {
+	return codec.CallOrOther(f.CompletedPlanningResult, value, f.Other, "completed")
+}
+
+// VisitFailedPlanningResult implements FetchPlanningResultVisitor.
+func (f FetchPlanningResultFuncs) VisitFailedPlanningResult(value FailedPlanningResult) error {
+	return codec.CallOrOther(f.FailedPlanningResult, value, f.Other, "failed")
+}
+
+// VisitEmptyPlanningResult implements FetchPlanningResultVisitor.
+func (f FetchPlanningResultFuncs) VisitEmptyPlanningResult(value EmptyPlanningResult) error {
+	return codec.CallOrOther(f.EmptyPlanningResult, value, f.Other, "submitted or cancelled")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FetchPlanningResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsValueExpression decodes the union as a ValueExpression. It returns an error for another variant.
 func (t FunctionArgument) AsValueExpression() (value ValueExpression, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 0); err != nil {
+		return value, err
+	}
 	return codec.As[ValueExpression](t.union,
 		codec.Variant{Types: codec.JSONBoolean},
 		codec.Variant{Types: codec.JSONInteger},
@@ -1927,13 +2325,15 @@ func (t FunctionArgument) AsValueExpression() (value ValueExpression, err error)
 }
 
 // FromValueExpression sets the union to value.
-func (t *FunctionArgument) FromValueExpression(value ValueExpression) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *FunctionArgument) FromValueExpression(value ValueExpression) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsPredicate decodes the union as a Predicate. It returns an error for another variant.
 func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 1); err != nil {
+		return value, err
+	}
 	return codec.As[Predicate](t.union,
 		codec.Variant{Types: codec.JSONBoolean},
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}},
@@ -1946,9 +2346,8 @@ func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
 }
 
 // FromPredicate sets the union to value.
-func (t *FunctionArgument) FromPredicate(value Predicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *FunctionArgument) FromPredicate(value Predicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a new spec adds a
@@ -1958,22 +2357,52 @@ type FunctionArgumentVisitor interface {
 	VisitPredicate(Predicate) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t FunctionArgument) Visit(visitor FunctionArgumentVisitor) error {
-	if value, err := t.AsValueExpression(); err == nil {
-		return visitor.VisitValueExpression(value)
-	}
-	if value, err := t.AsPredicate(); err == nil {
-		return visitor.VisitPredicate(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of FunctionArgument") {
+		switch variant {
+		case 0:
+			if value, err := t.AsValueExpression(); err == nil {
+				return visitor.VisitValueExpression(value)
+			}
+		case 1:
+			if value, err := t.AsPredicate(); err == nil {
+				return visitor.VisitPredicate(value)
+			}
+		}
 	}
 	return errors.New("no variant of FunctionArgument fits the value")
+}
+
+// FunctionArgumentFuncs is a FunctionArgumentVisitor that needs functions only for some variants.
+type FunctionArgumentFuncs struct {
+	ValueExpression func(ValueExpression) error
+	Predicate       func(Predicate) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ FunctionArgumentVisitor = FunctionArgumentFuncs{}
+
+// VisitValueExpression implements FunctionArgumentVisitor.
+func (f FunctionArgumentFuncs) VisitValueExpression(value ValueExpression) error {
+	return codec.CallOrOther(f.ValueExpression, value, f.Other, "ValueExpression")
+}
+
+// VisitPredicate implements FunctionArgumentVisitor.
+func (f FunctionArgumentFuncs) VisitPredicate(value Predicate) error {
+	return codec.CallOrOther(f.Predicate, value, f.Other, "Predicate")
 }
 
 // MarshalJSON implements json.Marshaler.
 func (t FunctionArgument) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *FunctionArgument) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *FunctionArgument) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsFunctionDataType0 decodes the union as a FunctionDataType0. It returns an error for another variant.
 func (t FunctionDataType) AsFunctionDataType0() (value FunctionDataType0, err error) {
@@ -1982,9 +2411,8 @@ func (t FunctionDataType) AsFunctionDataType0() (value FunctionDataType0, err er
 }
 
 // FromFunctionDataType0 sets the union to value.
-func (t *FunctionDataType) FromFunctionDataType0(value FunctionDataType0) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *FunctionDataType) FromFunctionDataType0(value FunctionDataType0) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsFunctionListType decodes the union as a FunctionListType. It returns an error for another variant.
@@ -1993,10 +2421,9 @@ func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err erro
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
 }
 
-// FromFunctionListType sets the union to value.
-func (t *FunctionDataType) FromFunctionListType(value FunctionListType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFunctionListType sets the union to value, with the discriminator "list".
+func (t *FunctionDataType) FromFunctionListType(value FunctionListType) error {
+	return codec.From(&t.union, value, "type", "list")
 }
 
 // AsFunctionMapType decodes the union as a FunctionMapType. It returns an error for another variant.
@@ -2005,10 +2432,9 @@ func (t FunctionDataType) AsFunctionMapType() (value FunctionMapType, err error)
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
 }
 
-// FromFunctionMapType sets the union to value.
-func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFunctionMapType sets the union to value, with the discriminator "map".
+func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) error {
+	return codec.From(&t.union, value, "type", "map")
 }
 
 // AsFunctionStructType decodes the union as a FunctionStructType. It returns an error for another variant.
@@ -2017,10 +2443,9 @@ func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err 
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
 }
 
-// FromFunctionStructType sets the union to value.
-func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFunctionStructType sets the union to value, with the discriminator "struct".
+func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) error {
+	return codec.From(&t.union, value, "type", "struct")
 }
 
 // FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a new spec adds a
@@ -2032,7 +2457,7 @@ type FunctionDataTypeVisitor interface {
 	VisitFunctionStructType(FunctionStructType) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
 	if value, err := t.AsFunctionDataType0(); err == nil {
 		return visitor.VisitFunctionDataType0(value)
@@ -2049,11 +2474,47 @@ func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
 	return errors.New("no variant of FunctionDataType fits the value")
 }
 
+// FunctionDataTypeFuncs is a FunctionDataTypeVisitor that needs functions only for some variants.
+type FunctionDataTypeFuncs struct {
+	FunctionDataType0  func(FunctionDataType0) error
+	FunctionListType   func(FunctionListType) error
+	FunctionMapType    func(FunctionMapType) error
+	FunctionStructType func(FunctionStructType) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ FunctionDataTypeVisitor = FunctionDataTypeFuncs{}
+
+// VisitFunctionDataType0 implements FunctionDataTypeVisitor.
+func (f FunctionDataTypeFuncs) VisitFunctionDataType0(value FunctionDataType0) error {
+	return codec.CallOrOther(f.FunctionDataType0, value, f.Other, "FunctionDataType0")
+}
+
+// VisitFunctionListType implements FunctionDataTypeVisitor.
+func (f FunctionDataTypeFuncs) VisitFunctionListType(value FunctionListType) error {
+	return codec.CallOrOther(f.FunctionListType, value, f.Other, "list")
+}
+
+// VisitFunctionMapType implements FunctionDataTypeVisitor.
+func (f FunctionDataTypeFuncs) VisitFunctionMapType(value FunctionMapType) error {
+	return codec.CallOrOther(f.FunctionMapType, value, f.Other, "map")
+}
+
+// VisitFunctionStructType implements FunctionDataTypeVisitor.
+func (f FunctionDataTypeFuncs) VisitFunctionStructType(value FunctionStructType) error {
+	return codec.CallOrOther(f.FunctionStructType, value, f.Other, "struct")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionDataType) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *FunctionDataType) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *FunctionDataType) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsFunctionSQLRepresentation decodes the union as a FunctionSQLRepresentation. It returns an error for another variant.
 func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQLRepresentation, err error) {
@@ -2061,10 +2522,9 @@ func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQL
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"sql"}, Required: []string{"type"}})
 }
 
-// FromFunctionSQLRepresentation sets the union to value.
-func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQLRepresentation) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFunctionSQLRepresentation sets the union to value, with the discriminator "sql".
+func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQLRepresentation) error {
+	return codec.From(&t.union, value, "type", "sql")
 }
 
 // FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a new spec adds a
@@ -2073,7 +2533,7 @@ type FunctionRepresentationVisitor interface {
 	VisitFunctionSQLRepresentation(FunctionSQLRepresentation) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) error {
 	if value, err := t.AsFunctionSQLRepresentation(); err == nil {
 		return visitor.VisitFunctionSQLRepresentation(value)
@@ -2081,11 +2541,29 @@ func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) err
 	return errors.New("no variant of FunctionRepresentation fits the value")
 }
 
+// FunctionRepresentationFuncs is a FunctionRepresentationVisitor that needs functions only for some variants.
+type FunctionRepresentationFuncs struct {
+	FunctionSQLRepresentation func(FunctionSQLRepresentation) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ FunctionRepresentationVisitor = FunctionRepresentationFuncs{}
+
+// VisitFunctionSQLRepresentation implements FunctionRepresentationVisitor.
+func (f FunctionRepresentationFuncs) VisitFunctionSQLRepresentation(value FunctionSQLRepresentation) error {
+	return codec.CallOrOther(f.FunctionSQLRepresentation, value, f.Other, "sql")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t FunctionRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsPrimitiveTypeValue decodes the union as a PrimitiveTypeValue. It returns an error for another variant.
 func (t Literal) AsPrimitiveTypeValue() (value PrimitiveTypeValue, err error) {
@@ -2097,9 +2575,8 @@ func (t Literal) AsPrimitiveTypeValue() (value PrimitiveTypeValue, err error) {
 }
 
 // FromPrimitiveTypeValue sets the union to value.
-func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsLiteral1 decodes the union as a Literal1. It returns an error for another variant.
@@ -2108,10 +2585,9 @@ func (t Literal) AsLiteral1() (value Literal1, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}})
 }
 
-// FromLiteral1 sets the union to value.
-func (t *Literal) FromLiteral1(value Literal1) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromLiteral1 sets the union to value, with the discriminator "literal".
+func (t *Literal) FromLiteral1(value Literal1) error {
+	return codec.From(&t.union, value, "type", "literal")
 }
 
 // LiteralVisitor has a method for each variant of Literal. If a new spec adds a
@@ -2121,7 +2597,7 @@ type LiteralVisitor interface {
 	VisitLiteral1(Literal1) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Literal) Visit(visitor LiteralVisitor) error {
 	if value, err := t.AsPrimitiveTypeValue(); err == nil {
 		return visitor.VisitPrimitiveTypeValue(value)
@@ -2132,11 +2608,35 @@ func (t Literal) Visit(visitor LiteralVisitor) error {
 	return errors.New("no variant of Literal fits the value")
 }
 
+// LiteralFuncs is a LiteralVisitor that needs functions only for some variants.
+type LiteralFuncs struct {
+	PrimitiveTypeValue func(PrimitiveTypeValue) error
+	Literal1           func(Literal1) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ LiteralVisitor = LiteralFuncs{}
+
+// VisitPrimitiveTypeValue implements LiteralVisitor.
+func (f LiteralFuncs) VisitPrimitiveTypeValue(value PrimitiveTypeValue) error {
+	return codec.CallOrOther(f.PrimitiveTypeValue, value, f.Other, "PrimitiveTypeValue")
+}
+
+// VisitLiteral1 implements LiteralVisitor.
+func (f LiteralFuncs) VisitLiteral1(value Literal1) error {
+	return codec.CallOrOther(f.Literal1, value, f.Other, "literal")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Literal) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Literal) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Literal) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsLiterals0 decodes the union as a Literals0. It returns an error for another variant.
 func (t Literals) AsLiterals0() (value Literals0, err error) {
@@ -2145,9 +2645,8 @@ func (t Literals) AsLiterals0() (value Literals0, err error) {
 }
 
 // FromLiterals0 sets the union to value.
-func (t *Literals) FromLiterals0(value Literals0) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Literals) FromLiterals0(value Literals0) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsLiterals1 decodes the union as a Literals1. It returns an error for another variant.
@@ -2156,10 +2655,9 @@ func (t Literals) AsLiterals1() (value Literals1, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literals"}, Required: []string{"type"}})
 }
 
-// FromLiterals1 sets the union to value.
-func (t *Literals) FromLiterals1(value Literals1) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromLiterals1 sets the union to value, with the discriminator "literals".
+func (t *Literals) FromLiterals1(value Literals1) error {
+	return codec.From(&t.union, value, "type", "literals")
 }
 
 // LiteralsVisitor has a method for each variant of Literals. If a new spec adds a
@@ -2169,7 +2667,7 @@ type LiteralsVisitor interface {
 	VisitLiterals1(Literals1) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Literals) Visit(visitor LiteralsVisitor) error {
 	if value, err := t.AsLiterals0(); err == nil {
 		return visitor.VisitLiterals0(value)
@@ -2180,34 +2678,62 @@ func (t Literals) Visit(visitor LiteralsVisitor) error {
 	return errors.New("no variant of Literals fits the value")
 }
 
+// LiteralsFuncs is a LiteralsVisitor that needs functions only for some variants.
+type LiteralsFuncs struct {
+	Literals0 func(Literals0) error
+	Literals1 func(Literals1) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ LiteralsVisitor = LiteralsFuncs{}
+
+// VisitLiterals0 implements LiteralsVisitor.
+func (f LiteralsFuncs) VisitLiterals0(value Literals0) error {
+	return codec.CallOrOther(f.Literals0, value, f.Other, "Literals0")
+}
+
+// VisitLiterals1 implements LiteralsVisitor.
+func (f LiteralsFuncs) VisitLiterals1(value Literals1) error {
+	return codec.CallOrOther(f.Literals1, value, f.Other, "literals")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Literals) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Literals) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Literals) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsCounterResult decodes the union as a CounterResult. It returns an error for another variant.
 func (t MetricResult) AsCounterResult() (value CounterResult, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 0); err != nil {
+		return value, err
+	}
 	return codec.As[CounterResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"unit", "value"}})
 }
 
 // FromCounterResult sets the union to value.
-func (t *MetricResult) FromCounterResult(value CounterResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *MetricResult) FromCounterResult(value CounterResult) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimerResult decodes the union as a TimerResult. It returns an error for another variant.
 func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 1); err != nil {
+		return value, err
+	}
 	return codec.As[TimerResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"time-unit", "count", "total-duration"}})
 }
 
 // FromTimerResult sets the union to value.
-func (t *MetricResult) FromTimerResult(value TimerResult) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *MetricResult) FromTimerResult(value TimerResult) error {
+	return codec.From(&t.union, value, "")
 }
 
 // MetricResultVisitor has a method for each variant of MetricResult. If a new spec adds a
@@ -2217,22 +2743,52 @@ type MetricResultVisitor interface {
 	VisitTimerResult(TimerResult) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t MetricResult) Visit(visitor MetricResultVisitor) error {
-	if value, err := t.AsCounterResult(); err == nil {
-		return visitor.VisitCounterResult(value)
-	}
-	if value, err := t.AsTimerResult(); err == nil {
-		return visitor.VisitTimerResult(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of MetricResult") {
+		switch variant {
+		case 0:
+			if value, err := t.AsCounterResult(); err == nil {
+				return visitor.VisitCounterResult(value)
+			}
+		case 1:
+			if value, err := t.AsTimerResult(); err == nil {
+				return visitor.VisitTimerResult(value)
+			}
+		}
 	}
 	return errors.New("no variant of MetricResult fits the value")
+}
+
+// MetricResultFuncs is a MetricResultVisitor that needs functions only for some variants.
+type MetricResultFuncs struct {
+	CounterResult func(CounterResult) error
+	TimerResult   func(TimerResult) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ MetricResultVisitor = MetricResultFuncs{}
+
+// VisitCounterResult implements MetricResultVisitor.
+func (f MetricResultFuncs) VisitCounterResult(value CounterResult) error {
+	return codec.CallOrOther(f.CounterResult, value, f.Other, "CounterResult")
+}
+
+// VisitTimerResult implements MetricResultVisitor.
+func (f MetricResultFuncs) VisitTimerResult(value TimerResult) error {
+	return codec.CallOrOther(f.TimerResult, value, f.Other, "TimerResult")
 }
 
 // MarshalJSON implements json.Marshaler.
 func (t MetricResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *MetricResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *MetricResult) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsOAuthClientCredentialsRequest decodes the union as a OAuthClientCredentialsRequest. It returns an error for another variant.
 func (t OAuthTokenRequest) AsOAuthClientCredentialsRequest() (value OAuthClientCredentialsRequest, err error) {
@@ -2240,10 +2796,9 @@ func (t OAuthTokenRequest) AsOAuthClientCredentialsRequest() (value OAuthClientC
 		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"client_credentials"}, Required: []string{"grant_type"}})
 }
 
-// FromOAuthClientCredentialsRequest sets the union to value.
-func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromOAuthClientCredentialsRequest sets the union to value, with the discriminator "client_credentials".
+func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) error {
+	return codec.From(&t.union, value, "grant_type", "client_credentials")
 }
 
 // AsOAuthTokenExchangeRequest decodes the union as a OAuthTokenExchangeRequest. It returns an error for another variant.
@@ -2252,10 +2807,9 @@ func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchan
 		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"urn:ietf:params:oauth:grant-type:token-exchange"}, Required: []string{"grant_type"}})
 }
 
-// FromOAuthTokenExchangeRequest sets the union to value.
-func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromOAuthTokenExchangeRequest sets the union to value, with the discriminator "urn:ietf:params:oauth:grant-type:token-exchange".
+func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) error {
+	return codec.From(&t.union, value, "grant_type", "urn:ietf:params:oauth:grant-type:token-exchange")
 }
 
 // OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a new spec adds a
@@ -2265,7 +2819,7 @@ type OAuthTokenRequestVisitor interface {
 	VisitOAuthTokenExchangeRequest(OAuthTokenExchangeRequest) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
 	if value, err := t.AsOAuthClientCredentialsRequest(); err == nil {
 		return visitor.VisitOAuthClientCredentialsRequest(value)
@@ -2276,11 +2830,35 @@ func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
 	return errors.New("no variant of OAuthTokenRequest fits the value")
 }
 
+// OAuthTokenRequestFuncs is a OAuthTokenRequestVisitor that needs functions only for some variants.
+type OAuthTokenRequestFuncs struct {
+	OAuthClientCredentialsRequest func(OAuthClientCredentialsRequest) error
+	OAuthTokenExchangeRequest     func(OAuthTokenExchangeRequest) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ OAuthTokenRequestVisitor = OAuthTokenRequestFuncs{}
+
+// VisitOAuthClientCredentialsRequest implements OAuthTokenRequestVisitor.
+func (f OAuthTokenRequestFuncs) VisitOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) error {
+	return codec.CallOrOther(f.OAuthClientCredentialsRequest, value, f.Other, "client_credentials")
+}
+
+// VisitOAuthTokenExchangeRequest implements OAuthTokenRequestVisitor.
+func (f OAuthTokenRequestFuncs) VisitOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) error {
+	return codec.CallOrOther(f.OAuthTokenExchangeRequest, value, f.Other, "urn:ietf:params:oauth:grant-type:token-exchange")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t OAuthTokenRequest) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsCompletedPlanningWithIDResult decodes the union as a CompletedPlanningWithIDResult. It returns an error for another variant.
 func (t PlanTableScanResult) AsCompletedPlanningWithIDResult() (value CompletedPlanningWithIDResult, err error) {
@@ -2288,12 +2866,9 @@ func (t PlanTableScanResult) AsCompletedPlanningWithIDResult() (value CompletedP
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
 }
 
-// FromCompletedPlanningWithIDResult sets the union to value, with the discriminator completed.
-func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedPlanningWithIDResult) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"status":"completed"}`))
-	}
-	return err
+// FromCompletedPlanningWithIDResult sets the union to value, with the discriminator "completed".
+func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedPlanningWithIDResult) error {
+	return codec.From(&t.union, value, "status", "completed")
 }
 
 // AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for another variant.
@@ -2302,12 +2877,9 @@ func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResul
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
 }
 
-// FromFailedPlanningResult sets the union to value, with the discriminator failed.
-func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResult) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"status":"failed"}`))
-	}
-	return err
+// FromFailedPlanningResult sets the union to value, with the discriminator "failed".
+func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResult) error {
+	return codec.From(&t.union, value, "status", "failed")
 }
 
 // AsAsyncPlanningResult decodes the union as a AsyncPlanningResult. It returns an error for another variant.
@@ -2316,12 +2888,9 @@ func (t PlanTableScanResult) AsAsyncPlanningResult() (value AsyncPlanningResult,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted"}, Required: []string{"status"}})
 }
 
-// FromAsyncPlanningResult sets the union to value, with the discriminator submitted.
-func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"status":"submitted"}`))
-	}
-	return err
+// FromAsyncPlanningResult sets the union to value, with the discriminator "submitted".
+func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult) error {
+	return codec.From(&t.union, value, "status", "submitted")
 }
 
 // AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for another variant.
@@ -2330,12 +2899,9 @@ func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled"}, Required: []string{"status"}})
 }
 
-// FromEmptyPlanningResult sets the union to value, with the discriminator cancelled.
-func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"status":"cancelled"}`))
-	}
-	return err
+// FromEmptyPlanningResult sets the union to value, with the discriminator "cancelled".
+func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
+	return codec.From(&t.union, value, "status", "cancelled")
 }
 
 // Discriminator returns the value of status, which names the type of the union.
@@ -2390,11 +2956,47 @@ func (t PlanTableScanResult) Visit(visitor PlanTableScanResultVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// PlanTableScanResultFuncs is a PlanTableScanResultVisitor that needs functions only for some variants.
+type PlanTableScanResultFuncs struct {
+	CompletedPlanningWithIDResult func(CompletedPlanningWithIDResult) error
+	FailedPlanningResult          func(FailedPlanningResult) error
+	AsyncPlanningResult           func(AsyncPlanningResult) error
+	EmptyPlanningResult           func(EmptyPlanningResult) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ PlanTableScanResultVisitor = PlanTableScanResultFuncs{}
+
+// VisitCompletedPlanningWithIDResult implements PlanTableScanResultVisitor.
+func (f PlanTableScanResultFuncs) VisitCompletedPlanningWithIDResult(value CompletedPlanningWithIDResult) error {
+	return codec.CallOrOther(f.CompletedPlanningWithIDResult, value, f.Other, "completed")
+}
+
+// VisitFailedPlanningResult implements PlanTableScanResultVisitor.
+func (f PlanTableScanResultFuncs) VisitFailedPlanningResult(value FailedPlanningResult) error {
+	return codec.CallOrOther(f.FailedPlanningResult, value, f.Other, "failed")
+}
+
+// VisitAsyncPlanningResult implements PlanTableScanResultVisitor.
+func (f PlanTableScanResultFuncs) VisitAsyncPlanningResult(value AsyncPlanningResult) error {
+	return codec.CallOrOther(f.AsyncPlanningResult, value, f.Other, "submitted")
+}
+
+// VisitEmptyPlanningResult implements PlanTableScanResultVisitor.
+func (f PlanTableScanResultFuncs) VisitEmptyPlanningResult(value EmptyPlanningResult) error {
+	return codec.CallOrOther(f.EmptyPlanningResult, value, f.Other, "cancelled")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t PlanTableScanResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsPredicate0 decodes the union as a Predicate0. It returns an error for another variant.
 func (t Predicate) AsPredicate0() (value Predicate0, err error) {
@@ -2403,9 +3005,8 @@ func (t Predicate) AsPredicate0() (value Predicate0, err error) {
 }
 
 // FromPredicate0 sets the union to value.
-func (t *Predicate) FromPredicate0(value Predicate0) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromPredicate0(value Predicate0) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTrueExpression decodes the union as a TrueExpression. It returns an error for another variant.
@@ -2414,10 +3015,9 @@ func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}})
 }
 
-// FromTrueExpression sets the union to value.
-func (t *Predicate) FromTrueExpression(value TrueExpression) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromTrueExpression sets the union to value, with the discriminator "true".
+func (t *Predicate) FromTrueExpression(value TrueExpression) error {
+	return codec.From(&t.union, value, "type", "true")
 }
 
 // AsFalseExpression decodes the union as a FalseExpression. It returns an error for another variant.
@@ -2426,10 +3026,9 @@ func (t Predicate) AsFalseExpression() (value FalseExpression, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"false"}, Required: []string{"type"}})
 }
 
-// FromFalseExpression sets the union to value.
-func (t *Predicate) FromFalseExpression(value FalseExpression) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromFalseExpression sets the union to value, with the discriminator "false".
+func (t *Predicate) FromFalseExpression(value FalseExpression) error {
+	return codec.From(&t.union, value, "type", "false")
 }
 
 // AsAndOrPredicate decodes the union as a AndOrPredicate. It returns an error for another variant.
@@ -2439,9 +3038,8 @@ func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
 }
 
 // FromAndOrPredicate sets the union to value.
-func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsNotPredicate decodes the union as a NotPredicate. It returns an error for another variant.
@@ -2450,10 +3048,9 @@ func (t Predicate) AsNotPredicate() (value NotPredicate, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"not"}, Required: []string{"type"}})
 }
 
-// FromNotPredicate sets the union to value.
-func (t *Predicate) FromNotPredicate(value NotPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromNotPredicate sets the union to value, with the discriminator "not".
+func (t *Predicate) FromNotPredicate(value NotPredicate) error {
+	return codec.From(&t.union, value, "type", "not")
 }
 
 // AsUnaryPredicate decodes the union as a UnaryPredicate. It returns an error for another variant.
@@ -2463,9 +3060,8 @@ func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
 }
 
 // FromUnaryPredicate sets the union to value.
-func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsComparisonPredicate decodes the union as a ComparisonPredicate. It returns an error for another variant.
@@ -2475,9 +3071,8 @@ func (t Predicate) AsComparisonPredicate() (value ComparisonPredicate, err error
 }
 
 // FromComparisonPredicate sets the union to value.
-func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsSetPredicate decodes the union as a SetPredicate. It returns an error for another variant.
@@ -2487,9 +3082,8 @@ func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
 }
 
 // FromSetPredicate sets the union to value.
-func (t *Predicate) FromSetPredicate(value SetPredicate) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Predicate) FromSetPredicate(value SetPredicate) error {
+	return codec.From(&t.union, value, "")
 }
 
 // PredicateVisitor has a method for each variant of Predicate. If a new spec adds a
@@ -2505,7 +3099,7 @@ type PredicateVisitor interface {
 	VisitSetPredicate(SetPredicate) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Predicate) Visit(visitor PredicateVisitor) error {
 	if value, err := t.AsPredicate0(); err == nil {
 		return visitor.VisitPredicate0(value)
@@ -2534,11 +3128,71 @@ func (t Predicate) Visit(visitor PredicateVisitor) error {
 	return errors.New("no variant of Predicate fits the value")
 }
 
+// PredicateFuncs is a PredicateVisitor that needs functions only for some variants.
+type PredicateFuncs struct {
+	Predicate0          func(Predicate0) error
+	TrueExpression      func(TrueExpression) error
+	FalseExpression     func(FalseExpression) error
+	AndOrPredicate      func(AndOrPredicate) error
+	NotPredicate        func(NotPredicate) error
+	UnaryPredicate      func(UnaryPredicate) error
+	ComparisonPredicate func(ComparisonPredicate) error
+	SetPredicate        func(SetPredicate) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ PredicateVisitor = PredicateFuncs{}
+
+// VisitPredicate0 implements PredicateVisitor.
+func (f PredicateFuncs) VisitPredicate0(value Predicate0) error {
+	return codec.CallOrOther(f.Predicate0, value, f.Other, "Predicate0")
+}
+
+// VisitTrueExpression implements PredicateVisitor.
+func (f PredicateFuncs) VisitTrueExpression(value TrueExpression) error {
+	return codec.CallOrOther(f.TrueExpression, value, f.Other, "true")
+}
+
+// VisitFalseExpression implements PredicateVisitor.
+func (f PredicateFuncs) VisitFalseExpression(value FalseExpression) error {
+	return codec.CallOrOther(f.FalseExpression, value, f.Other, "false")
+}
+
+// VisitAndOrPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitAndOrPredicate(value AndOrPredicate) error {
+	return codec.CallOrOther(f.AndOrPredicate, value, f.Other, "AndOrPredicate")
+}
+
+// VisitNotPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitNotPredicate(value NotPredicate) error {
+	return codec.CallOrOther(f.NotPredicate, value, f.Other, "not")
+}
+
+// VisitUnaryPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitUnaryPredicate(value UnaryPredicate) error {
+	return codec.CallOrOther(f.UnaryPredicate, value, f.Other, "UnaryPredicate")
+}
+
+// VisitComparisonPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitComparisonPredicate(value ComparisonPredicate) error {
+	return codec.CallOrOther(f.ComparisonPredicate, value, f.Other, "ComparisonPredicate")
+}
+
+// VisitSetPredicate implements PredicateVisitor.
+func (f PredicateFuncs) VisitSetPredicate(value SetPredicate) error {
+	return codec.CallOrOther(f.SetPredicate, value, f.Other, "SetPredicate")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Predicate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Predicate) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Predicate) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsBooleanTypeValue decodes the union as a BooleanTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsBooleanTypeValue() (value BooleanTypeValue, err error) {
@@ -2547,189 +3201,218 @@ func (t PrimitiveTypeValue) AsBooleanTypeValue() (value BooleanTypeValue, err er
 }
 
 // FromBooleanTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsIntegerTypeValue decodes the union as a IntegerTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 0); err != nil {
+		return value, err
+	}
 	return codec.As[IntegerTypeValue](t.union,
 		codec.Variant{Types: codec.JSONInteger})
 }
 
 // FromIntegerTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsLongTypeValue decodes the union as a LongTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsLongTypeValue() (value LongTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 1); err != nil {
+		return value, err
+	}
 	return codec.As[LongTypeValue](t.union,
 		codec.Variant{Types: codec.JSONInteger})
 }
 
 // FromLongTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsFloatTypeValue decodes the union as a FloatTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 2); err != nil {
+		return value, err
+	}
 	return codec.As[FloatTypeValue](t.union,
 		codec.Variant{Types: codec.JSONNumber})
 }
 
 // FromFloatTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsDoubleTypeValue decodes the union as a DoubleTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDoubleTypeValue() (value DoubleTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 3); err != nil {
+		return value, err
+	}
 	return codec.As[DoubleTypeValue](t.union,
 		codec.Variant{Types: codec.JSONNumber})
 }
 
 // FromDoubleTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsDecimalTypeValue decodes the union as a DecimalTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 4); err != nil {
+		return value, err
+	}
 	return codec.As[DecimalTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromDecimalTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsStringTypeValue decodes the union as a StringTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsStringTypeValue() (value StringTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 5); err != nil {
+		return value, err
+	}
 	return codec.As[StringTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromStringTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsUUIDTypeValue decodes the union as a UUIDTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 6); err != nil {
+		return value, err
+	}
 	return codec.As[UUIDTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromUUIDTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsDateTypeValue decodes the union as a DateTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsDateTypeValue() (value DateTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 7); err != nil {
+		return value, err
+	}
 	return codec.As[DateTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromDateTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimeTypeValue decodes the union as a TimeTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 8); err != nil {
+		return value, err
+	}
 	return codec.As[TimeTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimeTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimestampTypeValue decodes the union as a TimestampTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTypeValue() (value TimestampTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 9); err != nil {
+		return value, err
+	}
 	return codec.As[TimestampTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimestampTzTypeValue decodes the union as a TimestampTzTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 10); err != nil {
+		return value, err
+	}
 	return codec.As[TimestampTzTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTzTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimestampNanoTypeValue decodes the union as a TimestampNanoTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampNanoTypeValue() (value TimestampNanoTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 11); err != nil {
+		return value, err
+	}
 	return codec.As[TimestampNanoTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampNanoTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTimestampTzNanoTypeValue decodes the union as a TimestampTzNanoTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 12); err != nil {
+		return value, err
+	}
 	return codec.As[TimestampTzNanoTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromTimestampTzNanoTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsFixedTypeValue decodes the union as a FixedTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsFixedTypeValue() (value FixedTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 13); err != nil {
+		return value, err
+	}
 	return codec.As[FixedTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromFixedTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsBinaryTypeValue decodes the union as a BinaryTypeValue. It returns an error for another variant.
 func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 14); err != nil {
+		return value, err
+	}
 	return codec.As[BinaryTypeValue](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromBinaryTypeValue sets the union to value.
-func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) error {
+	return codec.From(&t.union, value, "")
 }
 
 // PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a new spec adds a
@@ -2753,87 +3436,218 @@ type PrimitiveTypeValueVisitor interface {
 	VisitBinaryTypeValue(BinaryTypeValue) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t PrimitiveTypeValue) Visit(visitor PrimitiveTypeValueVisitor) error {
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of PrimitiveTypeValue") {
+		switch variant {
+		case 0:
+			if value, err := t.AsIntegerTypeValue(); err == nil {
+				return visitor.VisitIntegerTypeValue(value)
+			}
+		case 1:
+			if value, err := t.AsLongTypeValue(); err == nil {
+				return visitor.VisitLongTypeValue(value)
+			}
+		case 2:
+			if value, err := t.AsFloatTypeValue(); err == nil {
+				return visitor.VisitFloatTypeValue(value)
+			}
+		case 3:
+			if value, err := t.AsDoubleTypeValue(); err == nil {
+				return visitor.VisitDoubleTypeValue(value)
+			}
+		case 4:
+			if value, err := t.AsDecimalTypeValue(); err == nil {
+				return visitor.VisitDecimalTypeValue(value)
+			}
+		case 5:
+			if value, err := t.AsStringTypeValue(); err == nil {
+				return visitor.VisitStringTypeValue(value)
+			}
+		case 6:
+			if value, err := t.AsUUIDTypeValue(); err == nil {
+				return visitor.VisitUUIDTypeValue(value)
+			}
+		case 7:
+			if value, err := t.AsDateTypeValue(); err == nil {
+				return visitor.VisitDateTypeValue(value)
+			}
+		case 8:
+			if value, err := t.AsTimeTypeValue(); err == nil {
+				return visitor.VisitTimeTypeValue(value)
+			}
+		case 9:
+			if value, err := t.AsTimestampTypeValue(); err == nil {
+				return visitor.VisitTimestampTypeValue(value)
+			}
+		case 10:
+			if value, err := t.AsTimestampTzTypeValue(); err == nil {
+				return visitor.VisitTimestampTzTypeValue(value)
+			}
+		case 11:
+			if value, err := t.AsTimestampNanoTypeValue(); err == nil {
+				return visitor.VisitTimestampNanoTypeValue(value)
+			}
+		case 12:
+			if value, err := t.AsTimestampTzNanoTypeValue(); err == nil {
+				return visitor.VisitTimestampTzNanoTypeValue(value)
+			}
+		case 13:
+			if value, err := t.AsFixedTypeValue(); err == nil {
+				return visitor.VisitFixedTypeValue(value)
+			}
+		case 14:
+			if value, err := t.AsBinaryTypeValue(); err == nil {
+				return visitor.VisitBinaryTypeValue(value)
+			}
+		}
+	}
 	if value, err := t.AsBooleanTypeValue(); err == nil {
 		return visitor.VisitBooleanTypeValue(value)
 	}
-	if value, err := t.AsIntegerTypeValue(); err == nil {
-		return visitor.VisitIntegerTypeValue(value)
-	}
-	if value, err := t.AsLongTypeValue(); err == nil {
-		return visitor.VisitLongTypeValue(value)
-	}
-	if value, err := t.AsFloatTypeValue(); err == nil {
-		return visitor.VisitFloatTypeValue(value)
-	}
-	if value, err := t.AsDoubleTypeValue(); err == nil {
-		return visitor.VisitDoubleTypeValue(value)
-	}
-	if value, err := t.AsDecimalTypeValue(); err == nil {
-		return visitor.VisitDecimalTypeValue(value)
-	}
-	if value, err := t.AsStringTypeValue(); err == nil {
-		return visitor.VisitStringTypeValue(value)
-	}
-	if value, err := t.AsUUIDTypeValue(); err == nil {
-		return visitor.VisitUUIDTypeValue(value)
-	}
-	if value, err := t.AsDateTypeValue(); err == nil {
-		return visitor.VisitDateTypeValue(value)
-	}
-	if value, err := t.AsTimeTypeValue(); err == nil {
-		return visitor.VisitTimeTypeValue(value)
-	}
-	if value, err := t.AsTimestampTypeValue(); err == nil {
-		return visitor.VisitTimestampTypeValue(value)
-	}
-	if value, err := t.AsTimestampTzTypeValue(); err == nil {
-		return visitor.VisitTimestampTzTypeValue(value)
-	}
-	if value, err := t.AsTimestampNanoTypeValue(); err == nil {
-		return visitor.VisitTimestampNanoTypeValue(value)
-	}
-	if value, err := t.AsTimestampTzNanoTypeValue(); err == nil {
-		return visitor.VisitTimestampTzNanoTypeValue(value)
-	}
-	if value, err := t.AsFixedTypeValue(); err == nil {
-		return visitor.VisitFixedTypeValue(value)
-	}
-	if value, err := t.AsBinaryTypeValue(); err == nil {
-		return visitor.VisitBinaryTypeValue(value)
-	}
 	return errors.New("no variant of PrimitiveTypeValue fits the value")
+}
+
+// PrimitiveTypeValueFuncs is a PrimitiveTypeValueVisitor that needs functions only for some variants.
+type PrimitiveTypeValueFuncs struct {
+	BooleanTypeValue         func(BooleanTypeValue) error
+	IntegerTypeValue         func(IntegerTypeValue) error
+	LongTypeValue            func(LongTypeValue) error
+	FloatTypeValue           func(FloatTypeValue) error
+	DoubleTypeValue          func(DoubleTypeValue) error
+	DecimalTypeValue         func(DecimalTypeValue) error
+	StringTypeValue          func(StringTypeValue) error
+	UUIDTypeValue            func(UUIDTypeValue) error
+	DateTypeValue            func(DateTypeValue) error
+	TimeTypeValue            func(TimeTypeValue) error
+	TimestampTypeValue       func(TimestampTypeValue) error
+	TimestampTzTypeValue     func(TimestampTzTypeValue) error
+	TimestampNanoTypeValue   func(TimestampNanoTypeValue) error
+	TimestampTzNanoTypeValue func(TimestampTzNanoTypeValue) error
+	FixedTypeValue           func(FixedTypeValue) error
+	BinaryTypeValue          func(BinaryTypeValue) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ PrimitiveTypeValueVisitor = PrimitiveTypeValueFuncs{}
+
+// VisitBooleanTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitBooleanTypeValue(value BooleanTypeValue) error {
+	return codec.CallOrOther(f.BooleanTypeValue, value, f.Other, "BooleanTypeValue")
+}
+
+// VisitIntegerTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitIntegerTypeValue(value IntegerTypeValue) error {
+	return codec.CallOrOther(f.IntegerTypeValue, value, f.Other, "IntegerTypeValue")
+}
+
+// VisitLongTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitLongTypeValue(value LongTypeValue) error {
+	return codec.CallOrOther(f.LongTypeValue, value, f.Other, "LongTypeValue")
+}
+
+// VisitFloatTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitFloatTypeValue(value FloatTypeValue) error {
+	return codec.CallOrOther(f.FloatTypeValue, value, f.Other, "FloatTypeValue")
+}
+
+// VisitDoubleTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitDoubleTypeValue(value DoubleTypeValue) error {
+	return codec.CallOrOther(f.DoubleTypeValue, value, f.Other, "DoubleTypeValue")
+}
+
+// VisitDecimalTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitDecimalTypeValue(value DecimalTypeValue) error {
+	return codec.CallOrOther(f.DecimalTypeValue, value, f.Other, "DecimalTypeValue")
+}
+
+// VisitStringTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitStringTypeValue(value StringTypeValue) error {
+	return codec.CallOrOther(f.StringTypeValue, value, f.Other, "StringTypeValue")
+}
+
+// VisitUUIDTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitUUIDTypeValue(value UUIDTypeValue) error {
+	return codec.CallOrOther(f.UUIDTypeValue, value, f.Other, "UUIDTypeValue")
+}
+
+// VisitDateTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitDateTypeValue(value DateTypeValue) error {
+	return codec.CallOrOther(f.DateTypeValue, value, f.Other, "DateTypeValue")
+}
+
+// VisitTimeTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimeTypeValue(value TimeTypeValue) error {
+	return codec.CallOrOther(f.TimeTypeValue, value, f.Other, "TimeTypeValue")
+}
+
+// VisitTimestampTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimestampTypeValue(value TimestampTypeValue) error {
+	return codec.CallOrOther(f.TimestampTypeValue, value, f.Other, "TimestampTypeValue")
+}
+
+// VisitTimestampTzTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimestampTzTypeValue(value TimestampTzTypeValue) error {
+	return codec.CallOrOther(f.TimestampTzTypeValue, value, f.Other, "TimestampTzTypeValue")
+}
+
+// VisitTimestampNanoTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimestampNanoTypeValue(value TimestampNanoTypeValue) error {
+	return codec.CallOrOther(f.TimestampNanoTypeValue, value, f.Other, "TimestampNanoTypeValue")
+}
+
+// VisitTimestampTzNanoTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) error {
+	return codec.CallOrOther(f.TimestampTzNanoTypeValue, value, f.Other, "TimestampTzNanoTypeValue")
+}
+
+// VisitFixedTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitFixedTypeValue(value FixedTypeValue) error {
+	return codec.CallOrOther(f.FixedTypeValue, value, f.Other, "FixedTypeValue")
+}
+
+// VisitBinaryTypeValue implements PrimitiveTypeValueVisitor.
+func (f PrimitiveTypeValueFuncs) VisitBinaryTypeValue(value BinaryTypeValue) error {
+	return codec.CallOrOther(f.BinaryTypeValue, value, f.Other, "BinaryTypeValue")
 }
 
 // MarshalJSON implements json.Marshaler.
 func (t PrimitiveTypeValue) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsIdReference decodes the union as a IdReference. It returns an error for another variant.
 func (t Reference) AsIdReference() (value IdReference, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 0); err != nil {
+		return value, err
+	}
 	return codec.As[IdReference](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type", "id"}, Forbidden: []string{"name"}})
 }
 
-// FromIdReference sets the union to value.
-func (t *Reference) FromIdReference(value IdReference) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromIdReference sets the union to value, with the discriminator "reference".
+func (t *Reference) FromIdReference(value IdReference) error {
+	return codec.From(&t.union, value, "type", "reference")
 }
 
 // AsNamedReference decodes the union as a NamedReference. It returns an error for another variant.
 func (t Reference) AsNamedReference() (value NamedReference, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 1); err != nil {
+		return value, err
+	}
 	return codec.As[NamedReference](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type", "name"}, Forbidden: []string{"id"}})
 }
 
-// FromNamedReference sets the union to value.
-func (t *Reference) FromNamedReference(value NamedReference) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromNamedReference sets the union to value, with the discriminator "reference".
+func (t *Reference) FromNamedReference(value NamedReference) error {
+	return codec.From(&t.union, value, "type", "reference")
 }
 
 // ReferenceVisitor has a method for each variant of Reference. If a new spec adds a
@@ -2843,45 +3657,79 @@ type ReferenceVisitor interface {
 	VisitNamedReference(NamedReference) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Reference) Visit(visitor ReferenceVisitor) error {
-	if value, err := t.AsIdReference(); err == nil {
-		return visitor.VisitIdReference(value)
-	}
-	if value, err := t.AsNamedReference(); err == nil {
-		return visitor.VisitNamedReference(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of Reference") {
+		switch variant {
+		case 0:
+			if value, err := t.AsIdReference(); err == nil {
+				return visitor.VisitIdReference(value)
+			}
+		case 1:
+			if value, err := t.AsNamedReference(); err == nil {
+				return visitor.VisitNamedReference(value)
+			}
+		}
 	}
 	return errors.New("no variant of Reference fits the value")
+}
+
+// ReferenceFuncs is a ReferenceVisitor that needs functions only for some variants.
+type ReferenceFuncs struct {
+	IdReference    func(IdReference) error
+	NamedReference func(NamedReference) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ReferenceVisitor = ReferenceFuncs{}
+
+// VisitIdReference implements ReferenceVisitor.
+func (f ReferenceFuncs) VisitIdReference(value IdReference) error {
+	return codec.CallOrOther(f.IdReference, value, f.Other, "reference")
+}
+
+// VisitNamedReference implements ReferenceVisitor.
+func (f ReferenceFuncs) VisitNamedReference(value NamedReference) error {
+	return codec.CallOrOther(f.NamedReference, value, f.Other, "reference")
 }
 
 // MarshalJSON implements json.Marshaler.
 func (t Reference) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Reference) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Reference) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsScanReport decodes the union as a ScanReport. It returns an error for another variant.
 func (t ReportMetricsRequest) AsScanReport() (value ScanReport, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of ReportMetricsRequest", 0); err != nil {
+		return value, err
+	}
 	return codec.As[ScanReport](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"}})
 }
 
 // FromScanReport sets the union to value.
-func (t *ReportMetricsRequest) FromScanReport(value ScanReport) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *ReportMetricsRequest) FromScanReport(value ScanReport) error {
+	return codec.FromWithFields(t, &t.union, value, "")
 }
 
 // AsCommitReport decodes the union as a CommitReport. It returns an error for another variant.
 func (t ReportMetricsRequest) AsCommitReport() (value CommitReport, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of ReportMetricsRequest", 1); err != nil {
+		return value, err
+	}
 	return codec.As[CommitReport](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"table-name", "snapshot-id", "sequence-number", "operation", "metrics"}})
 }
 
 // FromCommitReport sets the union to value.
-func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) error {
+	return codec.FromWithFields(t, &t.union, value, "")
 }
 
 // ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a new spec adds a
@@ -2891,49 +3739,52 @@ type ReportMetricsRequestVisitor interface {
 	VisitCommitReport(CommitReport) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t ReportMetricsRequest) Visit(visitor ReportMetricsRequestVisitor) error {
-	if value, err := t.AsScanReport(); err == nil {
-		return visitor.VisitScanReport(value)
-	}
-	if value, err := t.AsCommitReport(); err == nil {
-		return visitor.VisitCommitReport(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of ReportMetricsRequest") {
+		switch variant {
+		case 0:
+			if value, err := t.AsScanReport(); err == nil {
+				return visitor.VisitScanReport(value)
+			}
+		case 1:
+			if value, err := t.AsCommitReport(); err == nil {
+				return visitor.VisitCommitReport(value)
+			}
+		}
 	}
 	return errors.New("no variant of ReportMetricsRequest fits the value")
 }
 
+// ReportMetricsRequestFuncs is a ReportMetricsRequestVisitor that needs functions only for some variants.
+type ReportMetricsRequestFuncs struct {
+	ScanReport   func(ScanReport) error
+	CommitReport func(CommitReport) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ReportMetricsRequestVisitor = ReportMetricsRequestFuncs{}
+
+// VisitScanReport implements ReportMetricsRequestVisitor.
+func (f ReportMetricsRequestFuncs) VisitScanReport(value ScanReport) error {
+	return codec.CallOrOther(f.ScanReport, value, f.Other, "ScanReport")
+}
+
+// VisitCommitReport implements ReportMetricsRequestVisitor.
+func (f ReportMetricsRequestFuncs) VisitCommitReport(value CommitReport) error {
+	return codec.CallOrOther(f.CommitReport, value, f.Other, "CommitReport")
+}
+
 // MarshalJSON writes the members of the union and the other fields as one object.
 func (t ReportMetricsRequest) MarshalJSON() ([]byte, error) {
-	object := map[string]json.RawMessage{}
-	if len(t.union) > 0 {
-		if err := json.Unmarshal(t.union, &object); err != nil {
-			return nil, err
-		}
-	}
-	if object == nil { // the union was null
-		return []byte("null"), nil
-	}
-	if text, err := jsoncodec.Marshal(t.ReportType); err != nil {
-		return nil, err
-	} else {
-		object["report-type"] = text
-	}
-	return jsoncodec.Marshal(object)
+	return codec.MarshalWithFields(t.union, &t)
 }
 
 // UnmarshalJSON stores the text as the union and decodes the other fields.
 func (t *ReportMetricsRequest) UnmarshalJSON(text []byte) error {
-	var object map[string]json.RawMessage
-	if err := json.Unmarshal(text, &object); err != nil {
-		return err
-	}
-	if member, ok := object["report-type"]; ok {
-		if err := codec.Unmarshal(member, &t.ReportType); err != nil {
-			return err
-		}
-		delete(object, "report-type")
-	}
-	return t.union.UnmarshalJSON(text)
+	return codec.UnmarshalWithFields(text, &t.union, t)
 }
 
 // AsAssertCreate decodes the union as a AssertCreate. It returns an error for another variant.
@@ -2942,12 +3793,9 @@ func (t TableRequirement) AsAssertCreate() (value AssertCreate, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-create"}, Required: []string{"type"}})
 }
 
-// FromAssertCreate sets the union to value, with the discriminator assert-create.
-func (t *TableRequirement) FromAssertCreate(value AssertCreate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-create"}`))
-	}
-	return err
+// FromAssertCreate sets the union to value, with the discriminator "assert-create".
+func (t *TableRequirement) FromAssertCreate(value AssertCreate) error {
+	return codec.From(&t.union, value, "type", "assert-create")
 }
 
 // AsAssertTableUUID decodes the union as a AssertTableUUID. It returns an error for another variant.
@@ -2956,12 +3804,9 @@ func (t TableRequirement) AsAssertTableUUID() (value AssertTableUUID, err error)
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-table-uuid"}, Required: []string{"type"}})
 }
 
-// FromAssertTableUUID sets the union to value, with the discriminator assert-table-uuid.
-func (t *TableRequirement) FromAssertTableUUID(value AssertTableUUID) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-table-uuid"}`))
-	}
-	return err
+// FromAssertTableUUID sets the union to value, with the discriminator "assert-table-uuid".
+func (t *TableRequirement) FromAssertTableUUID(value AssertTableUUID) error {
+	return codec.From(&t.union, value, "type", "assert-table-uuid")
 }
 
 // AsAssertRefSnapshotId decodes the union as a AssertRefSnapshotId. It returns an error for another variant.
@@ -2970,12 +3815,9 @@ func (t TableRequirement) AsAssertRefSnapshotId() (value AssertRefSnapshotId, er
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-ref-snapshot-id"}, Required: []string{"type"}})
 }
 
-// FromAssertRefSnapshotId sets the union to value, with the discriminator assert-ref-snapshot-id.
-func (t *TableRequirement) FromAssertRefSnapshotId(value AssertRefSnapshotId) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-ref-snapshot-id"}`))
-	}
-	return err
+// FromAssertRefSnapshotId sets the union to value, with the discriminator "assert-ref-snapshot-id".
+func (t *TableRequirement) FromAssertRefSnapshotId(value AssertRefSnapshotId) error {
+	return codec.From(&t.union, value, "type", "assert-ref-snapshot-id")
 }
 
 // AsAssertLastAssignedFieldId decodes the union as a AssertLastAssignedFieldId. It returns an error for another variant.
@@ -2984,12 +3826,9 @@ func (t TableRequirement) AsAssertLastAssignedFieldId() (value AssertLastAssigne
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-last-assigned-field-id"}, Required: []string{"type"}})
 }
 
-// FromAssertLastAssignedFieldId sets the union to value, with the discriminator assert-last-assigned-field-id.
-func (t *TableRequirement) FromAssertLastAssignedFieldId(value AssertLastAssignedFieldId) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-last-assigned-field-id"}`))
-	}
-	return err
+// FromAssertLastAssignedFieldId sets the union to value, with the discriminator "assert-last-assigned-field-id".
+func (t *TableRequirement) FromAssertLastAssignedFieldId(value AssertLastAssignedFieldId) error {
+	return codec.From(&t.union, value, "type", "assert-last-assigned-field-id")
 }
 
 // AsAssertCurrentSchemaId decodes the union as a AssertCurrentSchemaId. It returns an error for another variant.
@@ -2998,12 +3837,9 @@ func (t TableRequirement) AsAssertCurrentSchemaId() (value AssertCurrentSchemaId
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-current-schema-id"}, Required: []string{"type"}})
 }
 
-// FromAssertCurrentSchemaId sets the union to value, with the discriminator assert-current-schema-id.
-func (t *TableRequirement) FromAssertCurrentSchemaId(value AssertCurrentSchemaId) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-current-schema-id"}`))
-	}
-	return err
+// FromAssertCurrentSchemaId sets the union to value, with the discriminator "assert-current-schema-id".
+func (t *TableRequirement) FromAssertCurrentSchemaId(value AssertCurrentSchemaId) error {
+	return codec.From(&t.union, value, "type", "assert-current-schema-id")
 }
 
 // AsAssertLastAssignedPartitionId decodes the union as a AssertLastAssignedPartitionId. It returns an error for another variant.
@@ -3012,12 +3848,9 @@ func (t TableRequirement) AsAssertLastAssignedPartitionId() (value AssertLastAss
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-last-assigned-partition-id"}, Required: []string{"type"}})
 }
 
-// FromAssertLastAssignedPartitionId sets the union to value, with the discriminator assert-last-assigned-partition-id.
-func (t *TableRequirement) FromAssertLastAssignedPartitionId(value AssertLastAssignedPartitionId) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-last-assigned-partition-id"}`))
-	}
-	return err
+// FromAssertLastAssignedPartitionId sets the union to value, with the discriminator "assert-last-assigned-partition-id".
+func (t *TableRequirement) FromAssertLastAssignedPartitionId(value AssertLastAssignedPartitionId) error {
+	return codec.From(&t.union, value, "type", "assert-last-assigned-partition-id")
 }
 
 // AsAssertDefaultSpecId decodes the union as a AssertDefaultSpecId. It returns an error for another variant.
@@ -3026,12 +3859,9 @@ func (t TableRequirement) AsAssertDefaultSpecId() (value AssertDefaultSpecId, er
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-default-spec-id"}, Required: []string{"type"}})
 }
 
-// FromAssertDefaultSpecId sets the union to value, with the discriminator assert-default-spec-id.
-func (t *TableRequirement) FromAssertDefaultSpecId(value AssertDefaultSpecId) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-default-spec-id"}`))
-	}
-	return err
+// FromAssertDefaultSpecId sets the union to value, with the discriminator "assert-default-spec-id".
+func (t *TableRequirement) FromAssertDefaultSpecId(value AssertDefaultSpecId) error {
+	return codec.From(&t.union, value, "type", "assert-default-spec-id")
 }
 
 // AsAssertDefaultSortOrderId decodes the union as a AssertDefaultSortOrderId. It returns an error for another variant.
@@ -3040,12 +3870,9 @@ func (t TableRequirement) AsAssertDefaultSortOrderId() (value AssertDefaultSortO
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-default-sort-order-id"}, Required: []string{"type"}})
 }
 
-// FromAssertDefaultSortOrderId sets the union to value, with the discriminator assert-default-sort-order-id.
-func (t *TableRequirement) FromAssertDefaultSortOrderId(value AssertDefaultSortOrderId) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-default-sort-order-id"}`))
-	}
-	return err
+// FromAssertDefaultSortOrderId sets the union to value, with the discriminator "assert-default-sort-order-id".
+func (t *TableRequirement) FromAssertDefaultSortOrderId(value AssertDefaultSortOrderId) error {
+	return codec.From(&t.union, value, "type", "assert-default-sort-order-id")
 }
 
 // Discriminator returns the value of type, which names the type of the union.
@@ -3120,11 +3947,71 @@ func (t TableRequirement) Visit(visitor TableRequirementVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// TableRequirementFuncs is a TableRequirementVisitor that needs functions only for some variants.
+type TableRequirementFuncs struct {
+	AssertCreate                  func(AssertCreate) error
+	AssertTableUUID               func(AssertTableUUID) error
+	AssertRefSnapshotId           func(AssertRefSnapshotId) error
+	AssertLastAssignedFieldId     func(AssertLastAssignedFieldId) error
+	AssertCurrentSchemaId         func(AssertCurrentSchemaId) error
+	AssertLastAssignedPartitionId func(AssertLastAssignedPartitionId) error
+	AssertDefaultSpecId           func(AssertDefaultSpecId) error
+	AssertDefaultSortOrderId      func(AssertDefaultSortOrderId) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ TableRequirementVisitor = TableRequirementFuncs{}
+
+// VisitAssertCreate implements TableRequirementVisitor.
+func (f TableRequirementFuncs) VisitAssertCreate(value AssertCreate) error {
+	return codec.CallOrOther(f.AssertCreate, value, f.Other, "assert-create")
+}
+
+// VisitAssertTableUUID implements TableRequirementVisitor.
+func (f TableRequirementFuncs) VisitAssertTableUUID(value AssertTableUUID) error {
+	return codec.CallOrOther(f.AssertTableUUID, value, f.Other, "assert-table-uuid")
+}
+
+// VisitAssertRefSnapshotId implements TableRequirementVisitor.
+func (f TableRequirementFuncs) VisitAssertRefSnapshotId(value AssertRefSnapshotId) error {
+	return codec.CallOrOther(f.AssertRefSnapshotId, value, f.Other, "assert-ref-snapshot-id")
+}
+
+// VisitAssertLastAssignedFieldId implements TableRequirementVisitor.
+func (f TableRequirementFuncs) VisitAssertLastAssignedFieldId(value AssertLastAssignedFieldId) error {
+	return codec.CallOrOther(f.AssertLastAssignedFieldId, value, f.Other, "assert-last-assigned-field-id")
+}
+
+// VisitAssertCurrentSchemaId implements TableRequirementVisitor.
+func (f TableRequirementFuncs) VisitAssertCurrentSchemaId(value AssertCurrentSchemaId) error {
+	return codec.CallOrOther(f.AssertCurrentSchemaId, value, f.Other, "assert-current-schema-id")
+}
+
+// VisitAssertLastAssignedPartitionId implements TableRequirementVisitor.
+func (f TableRequirementFuncs) VisitAssertLastAssignedPartitionId(value AssertLastAssignedPartitionId) error {
+	return codec.CallOrOther(f.AssertLastAssignedPartitionId, value, f.Other, "assert-last-assigned-partition-id")
+}
+
+// VisitAssertDefaultSpecId implements TableRequirementVisitor.
+func (f TableRequirementFuncs) VisitAssertDefaultSpecId(value AssertDefaultSpecId) error {
+	return codec.CallOrOther(f.AssertDefaultSpecId, value, f.Other, "assert-default-spec-id")
+}
+
+// VisitAssertDefaultSortOrderId implements TableRequirementVisitor.
+func (f TableRequirementFuncs) VisitAssertDefaultSortOrderId(value AssertDefaultSortOrderId) error {
+	return codec.CallOrOther(f.AssertDefaultSortOrderId, value, f.Other, "assert-default-sort-order-id")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t TableRequirement) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *TableRequirement) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *TableRequirement) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsAssignUUIDUpdate decodes the union as a AssignUUIDUpdate. It returns an error for another variant.
 func (t TableUpdate) AsAssignUUIDUpdate() (value AssignUUIDUpdate, err error) {
@@ -3132,12 +4019,9 @@ func (t TableUpdate) AsAssignUUIDUpdate() (value AssignUUIDUpdate, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"assign-uuid"}, Required: []string{"action"}})
 }
 
-// FromAssignUUIDUpdate sets the union to value, with the discriminator assign-uuid.
-func (t *TableUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"assign-uuid"}`))
-	}
-	return err
+// FromAssignUUIDUpdate sets the union to value, with the discriminator "assign-uuid".
+func (t *TableUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) error {
+	return codec.From(&t.union, value, "action", "assign-uuid")
 }
 
 // AsUpgradeFormatVersionUpdate decodes the union as a UpgradeFormatVersionUpdate. It returns an error for another variant.
@@ -3146,12 +4030,9 @@ func (t TableUpdate) AsUpgradeFormatVersionUpdate() (value UpgradeFormatVersionU
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"upgrade-format-version"}, Required: []string{"action"}})
 }
 
-// FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator upgrade-format-version.
-func (t *TableUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"upgrade-format-version"}`))
-	}
-	return err
+// FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator "upgrade-format-version".
+func (t *TableUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) error {
+	return codec.From(&t.union, value, "action", "upgrade-format-version")
 }
 
 // AsAddSchemaUpdate decodes the union as a AddSchemaUpdate. It returns an error for another variant.
@@ -3160,12 +4041,9 @@ func (t TableUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-schema"}, Required: []string{"action"}})
 }
 
-// FromAddSchemaUpdate sets the union to value, with the discriminator add-schema.
-func (t *TableUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"add-schema"}`))
-	}
-	return err
+// FromAddSchemaUpdate sets the union to value, with the discriminator "add-schema".
+func (t *TableUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) error {
+	return codec.From(&t.union, value, "action", "add-schema")
 }
 
 // AsSetCurrentSchemaUpdate decodes the union as a SetCurrentSchemaUpdate. It returns an error for another variant.
@@ -3174,12 +4052,9 @@ func (t TableUpdate) AsSetCurrentSchemaUpdate() (value SetCurrentSchemaUpdate, e
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-current-schema"}, Required: []string{"action"}})
 }
 
-// FromSetCurrentSchemaUpdate sets the union to value, with the discriminator set-current-schema.
-func (t *TableUpdate) FromSetCurrentSchemaUpdate(value SetCurrentSchemaUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-current-schema"}`))
-	}
-	return err
+// FromSetCurrentSchemaUpdate sets the union to value, with the discriminator "set-current-schema".
+func (t *TableUpdate) FromSetCurrentSchemaUpdate(value SetCurrentSchemaUpdate) error {
+	return codec.From(&t.union, value, "action", "set-current-schema")
 }
 
 // AsAddPartitionSpecUpdate decodes the union as a AddPartitionSpecUpdate. It returns an error for another variant.
@@ -3188,12 +4063,9 @@ func (t TableUpdate) AsAddPartitionSpecUpdate() (value AddPartitionSpecUpdate, e
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-spec"}, Required: []string{"action"}})
 }
 
-// FromAddPartitionSpecUpdate sets the union to value, with the discriminator add-spec.
-func (t *TableUpdate) FromAddPartitionSpecUpdate(value AddPartitionSpecUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"add-spec"}`))
-	}
-	return err
+// FromAddPartitionSpecUpdate sets the union to value, with the discriminator "add-spec".
+func (t *TableUpdate) FromAddPartitionSpecUpdate(value AddPartitionSpecUpdate) error {
+	return codec.From(&t.union, value, "action", "add-spec")
 }
 
 // AsSetDefaultSpecUpdate decodes the union as a SetDefaultSpecUpdate. It returns an error for another variant.
@@ -3202,12 +4074,9 @@ func (t TableUpdate) AsSetDefaultSpecUpdate() (value SetDefaultSpecUpdate, err e
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-default-spec"}, Required: []string{"action"}})
 }
 
-// FromSetDefaultSpecUpdate sets the union to value, with the discriminator set-default-spec.
-func (t *TableUpdate) FromSetDefaultSpecUpdate(value SetDefaultSpecUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-default-spec"}`))
-	}
-	return err
+// FromSetDefaultSpecUpdate sets the union to value, with the discriminator "set-default-spec".
+func (t *TableUpdate) FromSetDefaultSpecUpdate(value SetDefaultSpecUpdate) error {
+	return codec.From(&t.union, value, "action", "set-default-spec")
 }
 
 // AsAddSortOrderUpdate decodes the union as a AddSortOrderUpdate. It returns an error for another variant.
@@ -3216,12 +4085,9 @@ func (t TableUpdate) AsAddSortOrderUpdate() (value AddSortOrderUpdate, err error
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-sort-order"}, Required: []string{"action"}})
 }
 
-// FromAddSortOrderUpdate sets the union to value, with the discriminator add-sort-order.
-func (t *TableUpdate) FromAddSortOrderUpdate(value AddSortOrderUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"add-sort-order"}`))
-	}
-	return err
+// FromAddSortOrderUpdate sets the union to value, with the discriminator "add-sort-order".
+func (t *TableUpdate) FromAddSortOrderUpdate(value AddSortOrderUpdate) error {
+	return codec.From(&t.union, value, "action", "add-sort-order")
 }
 
 // AsSetDefaultSortOrderUpdate decodes the union as a SetDefaultSortOrderUpdate. It returns an error for another variant.
@@ -3230,12 +4096,9 @@ func (t TableUpdate) AsSetDefaultSortOrderUpdate() (value SetDefaultSortOrderUpd
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-default-sort-order"}, Required: []string{"action"}})
 }
 
-// FromSetDefaultSortOrderUpdate sets the union to value, with the discriminator set-default-sort-order.
-func (t *TableUpdate) FromSetDefaultSortOrderUpdate(value SetDefaultSortOrderUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-default-sort-order"}`))
-	}
-	return err
+// FromSetDefaultSortOrderUpdate sets the union to value, with the discriminator "set-default-sort-order".
+func (t *TableUpdate) FromSetDefaultSortOrderUpdate(value SetDefaultSortOrderUpdate) error {
+	return codec.From(&t.union, value, "action", "set-default-sort-order")
 }
 
 // AsAddSnapshotUpdate decodes the union as a AddSnapshotUpdate. It returns an error for another variant.
@@ -3244,12 +4107,9 @@ func (t TableUpdate) AsAddSnapshotUpdate() (value AddSnapshotUpdate, err error) 
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-snapshot"}, Required: []string{"action"}})
 }
 
-// FromAddSnapshotUpdate sets the union to value, with the discriminator add-snapshot.
-func (t *TableUpdate) FromAddSnapshotUpdate(value AddSnapshotUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"add-snapshot"}`))
-	}
-	return err
+// FromAddSnapshotUpdate sets the union to value, with the discriminator "add-snapshot".
+func (t *TableUpdate) FromAddSnapshotUpdate(value AddSnapshotUpdate) error {
+	return codec.From(&t.union, value, "action", "add-snapshot")
 }
 
 // AsSetSnapshotRefUpdate decodes the union as a SetSnapshotRefUpdate. It returns an error for another variant.
@@ -3258,12 +4118,9 @@ func (t TableUpdate) AsSetSnapshotRefUpdate() (value SetSnapshotRefUpdate, err e
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-snapshot-ref"}, Required: []string{"action"}})
 }
 
-// FromSetSnapshotRefUpdate sets the union to value, with the discriminator set-snapshot-ref.
-func (t *TableUpdate) FromSetSnapshotRefUpdate(value SetSnapshotRefUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-snapshot-ref"}`))
-	}
-	return err
+// FromSetSnapshotRefUpdate sets the union to value, with the discriminator "set-snapshot-ref".
+func (t *TableUpdate) FromSetSnapshotRefUpdate(value SetSnapshotRefUpdate) error {
+	return codec.From(&t.union, value, "action", "set-snapshot-ref")
 }
 
 // AsRemoveSnapshotsUpdate decodes the union as a RemoveSnapshotsUpdate. It returns an error for another variant.
@@ -3272,12 +4129,9 @@ func (t TableUpdate) AsRemoveSnapshotsUpdate() (value RemoveSnapshotsUpdate, err
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-snapshots"}, Required: []string{"action"}})
 }
 
-// FromRemoveSnapshotsUpdate sets the union to value, with the discriminator remove-snapshots.
-func (t *TableUpdate) FromRemoveSnapshotsUpdate(value RemoveSnapshotsUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-snapshots"}`))
-	}
-	return err
+// FromRemoveSnapshotsUpdate sets the union to value, with the discriminator "remove-snapshots".
+func (t *TableUpdate) FromRemoveSnapshotsUpdate(value RemoveSnapshotsUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-snapshots")
 }
 
 // AsRemoveSnapshotRefUpdate decodes the union as a RemoveSnapshotRefUpdate. It returns an error for another variant.
@@ -3286,12 +4140,9 @@ func (t TableUpdate) AsRemoveSnapshotRefUpdate() (value RemoveSnapshotRefUpdate,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-snapshot-ref"}, Required: []string{"action"}})
 }
 
-// FromRemoveSnapshotRefUpdate sets the union to value, with the discriminator remove-snapshot-ref.
-func (t *TableUpdate) FromRemoveSnapshotRefUpdate(value RemoveSnapshotRefUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-snapshot-ref"}`))
-	}
-	return err
+// FromRemoveSnapshotRefUpdate sets the union to value, with the discriminator "remove-snapshot-ref".
+func (t *TableUpdate) FromRemoveSnapshotRefUpdate(value RemoveSnapshotRefUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-snapshot-ref")
 }
 
 // AsSetLocationUpdate decodes the union as a SetLocationUpdate. It returns an error for another variant.
@@ -3300,12 +4151,9 @@ func (t TableUpdate) AsSetLocationUpdate() (value SetLocationUpdate, err error) 
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-location"}, Required: []string{"action"}})
 }
 
-// FromSetLocationUpdate sets the union to value, with the discriminator set-location.
-func (t *TableUpdate) FromSetLocationUpdate(value SetLocationUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-location"}`))
-	}
-	return err
+// FromSetLocationUpdate sets the union to value, with the discriminator "set-location".
+func (t *TableUpdate) FromSetLocationUpdate(value SetLocationUpdate) error {
+	return codec.From(&t.union, value, "action", "set-location")
 }
 
 // AsSetPropertiesUpdate decodes the union as a SetPropertiesUpdate. It returns an error for another variant.
@@ -3314,12 +4162,9 @@ func (t TableUpdate) AsSetPropertiesUpdate() (value SetPropertiesUpdate, err err
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-properties"}, Required: []string{"action"}})
 }
 
-// FromSetPropertiesUpdate sets the union to value, with the discriminator set-properties.
-func (t *TableUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-properties"}`))
-	}
-	return err
+// FromSetPropertiesUpdate sets the union to value, with the discriminator "set-properties".
+func (t *TableUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) error {
+	return codec.From(&t.union, value, "action", "set-properties")
 }
 
 // AsRemovePropertiesUpdate decodes the union as a RemovePropertiesUpdate. It returns an error for another variant.
@@ -3328,12 +4173,9 @@ func (t TableUpdate) AsRemovePropertiesUpdate() (value RemovePropertiesUpdate, e
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-properties"}, Required: []string{"action"}})
 }
 
-// FromRemovePropertiesUpdate sets the union to value, with the discriminator remove-properties.
-func (t *TableUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-properties"}`))
-	}
-	return err
+// FromRemovePropertiesUpdate sets the union to value, with the discriminator "remove-properties".
+func (t *TableUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-properties")
 }
 
 // AsSetStatisticsUpdate decodes the union as a SetStatisticsUpdate. It returns an error for another variant.
@@ -3342,12 +4184,9 @@ func (t TableUpdate) AsSetStatisticsUpdate() (value SetStatisticsUpdate, err err
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-statistics"}, Required: []string{"action"}})
 }
 
-// FromSetStatisticsUpdate sets the union to value, with the discriminator set-statistics.
-func (t *TableUpdate) FromSetStatisticsUpdate(value SetStatisticsUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-statistics"}`))
-	}
-	return err
+// FromSetStatisticsUpdate sets the union to value, with the discriminator "set-statistics".
+func (t *TableUpdate) FromSetStatisticsUpdate(value SetStatisticsUpdate) error {
+	return codec.From(&t.union, value, "action", "set-statistics")
 }
 
 // AsRemoveStatisticsUpdate decodes the union as a RemoveStatisticsUpdate. It returns an error for another variant.
@@ -3356,12 +4195,9 @@ func (t TableUpdate) AsRemoveStatisticsUpdate() (value RemoveStatisticsUpdate, e
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-statistics"}, Required: []string{"action"}})
 }
 
-// FromRemoveStatisticsUpdate sets the union to value, with the discriminator remove-statistics.
-func (t *TableUpdate) FromRemoveStatisticsUpdate(value RemoveStatisticsUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-statistics"}`))
-	}
-	return err
+// FromRemoveStatisticsUpdate sets the union to value, with the discriminator "remove-statistics".
+func (t *TableUpdate) FromRemoveStatisticsUpdate(value RemoveStatisticsUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-statistics")
 }
 
 // AsSetPartitionStatisticsUpdate decodes the union as a SetPartitionStatisticsUpdate. It returns an error for another variant.
@@ -3370,12 +4206,9 @@ func (t TableUpdate) AsSetPartitionStatisticsUpdate() (value SetPartitionStatist
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-partition-statistics"}, Required: []string{"action"}})
 }
 
-// FromSetPartitionStatisticsUpdate sets the union to value, with the discriminator set-partition-statistics.
-func (t *TableUpdate) FromSetPartitionStatisticsUpdate(value SetPartitionStatisticsUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-partition-statistics"}`))
-	}
-	return err
+// FromSetPartitionStatisticsUpdate sets the union to value, with the discriminator "set-partition-statistics".
+func (t *TableUpdate) FromSetPartitionStatisticsUpdate(value SetPartitionStatisticsUpdate) error {
+	return codec.From(&t.union, value, "action", "set-partition-statistics")
 }
 
 // AsRemovePartitionStatisticsUpdate decodes the union as a RemovePartitionStatisticsUpdate. It returns an error for another variant.
@@ -3384,12 +4217,9 @@ func (t TableUpdate) AsRemovePartitionStatisticsUpdate() (value RemovePartitionS
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-partition-statistics"}, Required: []string{"action"}})
 }
 
-// FromRemovePartitionStatisticsUpdate sets the union to value, with the discriminator remove-partition-statistics.
-func (t *TableUpdate) FromRemovePartitionStatisticsUpdate(value RemovePartitionStatisticsUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-partition-statistics"}`))
-	}
-	return err
+// FromRemovePartitionStatisticsUpdate sets the union to value, with the discriminator "remove-partition-statistics".
+func (t *TableUpdate) FromRemovePartitionStatisticsUpdate(value RemovePartitionStatisticsUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-partition-statistics")
 }
 
 // AsRemovePartitionSpecsUpdate decodes the union as a RemovePartitionSpecsUpdate. It returns an error for another variant.
@@ -3398,12 +4228,9 @@ func (t TableUpdate) AsRemovePartitionSpecsUpdate() (value RemovePartitionSpecsU
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-partition-specs"}, Required: []string{"action"}})
 }
 
-// FromRemovePartitionSpecsUpdate sets the union to value, with the discriminator remove-partition-specs.
-func (t *TableUpdate) FromRemovePartitionSpecsUpdate(value RemovePartitionSpecsUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-partition-specs"}`))
-	}
-	return err
+// FromRemovePartitionSpecsUpdate sets the union to value, with the discriminator "remove-partition-specs".
+func (t *TableUpdate) FromRemovePartitionSpecsUpdate(value RemovePartitionSpecsUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-partition-specs")
 }
 
 // AsRemoveSchemasUpdate decodes the union as a RemoveSchemasUpdate. It returns an error for another variant.
@@ -3412,12 +4239,9 @@ func (t TableUpdate) AsRemoveSchemasUpdate() (value RemoveSchemasUpdate, err err
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-schemas"}, Required: []string{"action"}})
 }
 
-// FromRemoveSchemasUpdate sets the union to value, with the discriminator remove-schemas.
-func (t *TableUpdate) FromRemoveSchemasUpdate(value RemoveSchemasUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-schemas"}`))
-	}
-	return err
+// FromRemoveSchemasUpdate sets the union to value, with the discriminator "remove-schemas".
+func (t *TableUpdate) FromRemoveSchemasUpdate(value RemoveSchemasUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-schemas")
 }
 
 // AsAddEncryptionKeyUpdate decodes the union as a AddEncryptionKeyUpdate. It returns an error for another variant.
@@ -3426,12 +4250,9 @@ func (t TableUpdate) AsAddEncryptionKeyUpdate() (value AddEncryptionKeyUpdate, e
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-encryption-key"}, Required: []string{"action"}})
 }
 
-// FromAddEncryptionKeyUpdate sets the union to value, with the discriminator add-encryption-key.
-func (t *TableUpdate) FromAddEncryptionKeyUpdate(value AddEncryptionKeyUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"add-encryption-key"}`))
-	}
-	return err
+// FromAddEncryptionKeyUpdate sets the union to value, with the discriminator "add-encryption-key".
+func (t *TableUpdate) FromAddEncryptionKeyUpdate(value AddEncryptionKeyUpdate) error {
+	return codec.From(&t.union, value, "action", "add-encryption-key")
 }
 
 // AsRemoveEncryptionKeyUpdate decodes the union as a RemoveEncryptionKeyUpdate. It returns an error for another variant.
@@ -3440,12 +4261,9 @@ func (t TableUpdate) AsRemoveEncryptionKeyUpdate() (value RemoveEncryptionKeyUpd
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-encryption-key"}, Required: []string{"action"}})
 }
 
-// FromRemoveEncryptionKeyUpdate sets the union to value, with the discriminator remove-encryption-key.
-func (t *TableUpdate) FromRemoveEncryptionKeyUpdate(value RemoveEncryptionKeyUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-encryption-key"}`))
-	}
-	return err
+// FromRemoveEncryptionKeyUpdate sets the union to value, with the discriminator "remove-encryption-key".
+func (t *TableUpdate) FromRemoveEncryptionKeyUpdate(value RemoveEncryptionKeyUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-encryption-key")
 }
 
 // Discriminator returns the value of action, which names the type of the union.
@@ -3595,11 +4413,161 @@ func (t TableUpdate) Visit(visitor TableUpdateVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// TableUpdateFuncs is a TableUpdateVisitor that needs functions only for some variants.
+type TableUpdateFuncs struct {
+	AssignUUIDUpdate                func(AssignUUIDUpdate) error
+	UpgradeFormatVersionUpdate      func(UpgradeFormatVersionUpdate) error
+	AddSchemaUpdate                 func(AddSchemaUpdate) error
+	SetCurrentSchemaUpdate          func(SetCurrentSchemaUpdate) error
+	AddPartitionSpecUpdate          func(AddPartitionSpecUpdate) error
+	SetDefaultSpecUpdate            func(SetDefaultSpecUpdate) error
+	AddSortOrderUpdate              func(AddSortOrderUpdate) error
+	SetDefaultSortOrderUpdate       func(SetDefaultSortOrderUpdate) error
+	AddSnapshotUpdate               func(AddSnapshotUpdate) error
+	SetSnapshotRefUpdate            func(SetSnapshotRefUpdate) error
+	RemoveSnapshotsUpdate           func(RemoveSnapshotsUpdate) error
+	RemoveSnapshotRefUpdate         func(RemoveSnapshotRefUpdate) error
+	SetLocationUpdate               func(SetLocationUpdate) error
+	SetPropertiesUpdate             func(SetPropertiesUpdate) error
+	RemovePropertiesUpdate          func(RemovePropertiesUpdate) error
+	SetStatisticsUpdate             func(SetStatisticsUpdate) error
+	RemoveStatisticsUpdate          func(RemoveStatisticsUpdate) error
+	SetPartitionStatisticsUpdate    func(SetPartitionStatisticsUpdate) error
+	RemovePartitionStatisticsUpdate func(RemovePartitionStatisticsUpdate) error
+	RemovePartitionSpecsUpdate      func(RemovePartitionSpecsUpdate) error
+	RemoveSchemasUpdate             func(RemoveSchemasUpdate) error
+	AddEncryptionKeyUpdate          func(AddEncryptionKeyUpdate) error
+	RemoveEncryptionKeyUpdate       func(RemoveEncryptionKeyUpdate) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ TableUpdateVisitor = TableUpdateFuncs{}
+
+// VisitAssignUUIDUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitAssignUUIDUpdate(value AssignUUIDUpdate) error {
+	return codec.CallOrOther(f.AssignUUIDUpdate, value, f.Other, "assign-uuid")
+}
+
+// VisitUpgradeFormatVersionUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) error {
+	return codec.CallOrOther(f.UpgradeFormatVersionUpdate, value, f.Other, "upgrade-format-version")
+}
+
+// VisitAddSchemaUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitAddSchemaUpdate(value AddSchemaUpdate) error {
+	return codec.CallOrOther(f.AddSchemaUpdate, value, f.Other, "add-schema")
+}
+
+// VisitSetCurrentSchemaUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitSetCurrentSchemaUpdate(value SetCurrentSchemaUpdate) error {
+	return codec.CallOrOther(f.SetCurrentSchemaUpdate, value, f.Other, "set-current-schema")
+}
+
+// VisitAddPartitionSpecUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitAddPartitionSpecUpdate(value AddPartitionSpecUpdate) error {
+	return codec.CallOrOther(f.AddPartitionSpecUpdate, value, f.Other, "add-spec")
+}
+
+// VisitSetDefaultSpecUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitSetDefaultSpecUpdate(value SetDefaultSpecUpdate) error {
+	return codec.CallOrOther(f.SetDefaultSpecUpdate, value, f.Other, "set-default-spec")
+}
+
+// VisitAddSortOrderUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitAddSortOrderUpdate(value AddSortOrderUpdate) error {
+	return codec.CallOrOther(f.AddSortOrderUpdate, value, f.Other, "add-sort-order")
+}
+
+// VisitSetDefaultSortOrderUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitSetDefaultSortOrderUpdate(value SetDefaultSortOrderUpdate) error {
+	return codec.CallOrOther(f.SetDefaultSortOrderUpdate, value, f.Other, "set-default-sort-order")
+}
+
+// VisitAddSnapshotUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitAddSnapshotUpdate(value AddSnapshotUpdate) error {
+	return codec.CallOrOther(f.AddSnapshotUpdate, value, f.Other, "add-snapshot")
+}
+
+// VisitSetSnapshotRefUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitSetSnapshotRefUpdate(value SetSnapshotRefUpdate) error {
+	return codec.CallOrOther(f.SetSnapshotRefUpdate, value, f.Other, "set-snapshot-ref")
+}
+
+// VisitRemoveSnapshotsUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitRemoveSnapshotsUpdate(value RemoveSnapshotsUpdate) error {
+	return codec.CallOrOther(f.RemoveSnapshotsUpdate, value, f.Other, "remove-snapshots")
+}
+
+// VisitRemoveSnapshotRefUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitRemoveSnapshotRefUpdate(value RemoveSnapshotRefUpdate) error {
+	return codec.CallOrOther(f.RemoveSnapshotRefUpdate, value, f.Other, "remove-snapshot-ref")
+}
+
+// VisitSetLocationUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitSetLocationUpdate(value SetLocationUpdate) error {
+	return codec.CallOrOther(f.SetLocationUpdate, value, f.Other, "set-location")
+}
+
+// VisitSetPropertiesUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitSetPropertiesUpdate(value SetPropertiesUpdate) error {
+	return codec.CallOrOther(f.SetPropertiesUpdate, value, f.Other, "set-properties")
+}
+
+// VisitRemovePropertiesUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitRemovePropertiesUpdate(value RemovePropertiesUpdate) error {
+	return codec.CallOrOther(f.RemovePropertiesUpdate, value, f.Other, "remove-properties")
+}
+
+// VisitSetStatisticsUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitSetStatisticsUpdate(value SetStatisticsUpdate) error {
+	return codec.CallOrOther(f.SetStatisticsUpdate, value, f.Other, "set-statistics")
+}
+
+// VisitRemoveStatisticsUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitRemoveStatisticsUpdate(value RemoveStatisticsUpdate) error {
+	return codec.CallOrOther(f.RemoveStatisticsUpdate, value, f.Other, "remove-statistics")
+}
+
+// VisitSetPartitionStatisticsUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitSetPartitionStatisticsUpdate(value SetPartitionStatisticsUpdate) error {
+	return codec.CallOrOther(f.SetPartitionStatisticsUpdate, value, f.Other, "set-partition-statistics")
+}
+
+// VisitRemovePartitionStatisticsUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitRemovePartitionStatisticsUpdate(value RemovePartitionStatisticsUpdate) error {
+	return codec.CallOrOther(f.RemovePartitionStatisticsUpdate, value, f.Other, "remove-partition-statistics")
+}
+
+// VisitRemovePartitionSpecsUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitRemovePartitionSpecsUpdate(value RemovePartitionSpecsUpdate) error {
+	return codec.CallOrOther(f.RemovePartitionSpecsUpdate, value, f.Other, "remove-partition-specs")
+}
+
+// VisitRemoveSchemasUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitRemoveSchemasUpdate(value RemoveSchemasUpdate) error {
+	return codec.CallOrOther(f.RemoveSchemasUpdate, value, f.Other, "remove-schemas")
+}
+
+// VisitAddEncryptionKeyUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitAddEncryptionKeyUpdate(value AddEncryptionKeyUpdate) error {
+	return codec.CallOrOther(f.AddEncryptionKeyUpdate, value, f.Other, "add-encryption-key")
+}
+
+// VisitRemoveEncryptionKeyUpdate implements TableUpdateVisitor.
+func (f TableUpdateFuncs) VisitRemoveEncryptionKeyUpdate(value RemoveEncryptionKeyUpdate) error {
+	return codec.CallOrOther(f.RemoveEncryptionKeyUpdate, value, f.Other, "remove-encryption-key")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t TableUpdate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *TableUpdate) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *TableUpdate) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsTermReference decodes the union as a TermReference. It returns an error for another variant.
 func (t Term) AsTermReference() (value TermReference, err error) {
@@ -3608,9 +4576,8 @@ func (t Term) AsTermReference() (value TermReference, err error) {
 }
 
 // FromTermReference sets the union to value.
-func (t *Term) FromTermReference(value TermReference) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Term) FromTermReference(value TermReference) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsTransformTerm decodes the union as a TransformTerm. It returns an error for another variant.
@@ -3619,10 +4586,9 @@ func (t Term) AsTransformTerm() (value TransformTerm, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"transform"}, Required: []string{"type"}})
 }
 
-// FromTransformTerm sets the union to value.
-func (t *Term) FromTransformTerm(value TransformTerm) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromTransformTerm sets the union to value, with the discriminator "transform".
+func (t *Term) FromTransformTerm(value TransformTerm) error {
+	return codec.From(&t.union, value, "type", "transform")
 }
 
 // TermVisitor has a method for each variant of Term. If a new spec adds a
@@ -3632,7 +4598,7 @@ type TermVisitor interface {
 	VisitTransformTerm(TransformTerm) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Term) Visit(visitor TermVisitor) error {
 	if value, err := t.AsTermReference(); err == nil {
 		return visitor.VisitTermReference(value)
@@ -3643,34 +4609,62 @@ func (t Term) Visit(visitor TermVisitor) error {
 	return errors.New("no variant of Term fits the value")
 }
 
+// TermFuncs is a TermVisitor that needs functions only for some variants.
+type TermFuncs struct {
+	TermReference func(TermReference) error
+	TransformTerm func(TransformTerm) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ TermVisitor = TermFuncs{}
+
+// VisitTermReference implements TermVisitor.
+func (f TermFuncs) VisitTermReference(value TermReference) error {
+	return codec.CallOrOther(f.TermReference, value, f.Other, "TermReference")
+}
+
+// VisitTransformTerm implements TermVisitor.
+func (f TermFuncs) VisitTransformTerm(value TransformTerm) error {
+	return codec.CallOrOther(f.TransformTerm, value, f.Other, "transform")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Term) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Term) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Term) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsVariantType decodes the union as a VariantType. It returns an error for another variant.
 func (t Type) AsVariantType() (value VariantType, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of Type", 0); err != nil {
+		return value, err
+	}
 	return codec.As[VariantType](t.union,
 		codec.Variant{Types: codec.JSONString, Values: []string{"variant"}})
 }
 
 // FromVariantType sets the union to value.
-func (t *Type) FromVariantType(value VariantType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Type) FromVariantType(value VariantType) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsPrimitiveType decodes the union as a PrimitiveType. It returns an error for another variant.
 func (t Type) AsPrimitiveType() (value PrimitiveType, err error) {
+	if err := exactChecker.CheckVariant(t.union, "variants of Type", 1); err != nil {
+		return value, err
+	}
 	return codec.As[PrimitiveType](t.union,
 		codec.Variant{Types: codec.JSONString})
 }
 
 // FromPrimitiveType sets the union to value.
-func (t *Type) FromPrimitiveType(value PrimitiveType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *Type) FromPrimitiveType(value PrimitiveType) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsStructType decodes the union as a StructType. It returns an error for another variant.
@@ -3679,10 +4673,9 @@ func (t Type) AsStructType() (value StructType, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
 }
 
-// FromStructType sets the union to value.
-func (t *Type) FromStructType(value StructType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromStructType sets the union to value, with the discriminator "struct".
+func (t *Type) FromStructType(value StructType) error {
+	return codec.From(&t.union, value, "type", "struct")
 }
 
 // AsListType decodes the union as a ListType. It returns an error for another variant.
@@ -3691,10 +4684,9 @@ func (t Type) AsListType() (value ListType, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
 }
 
-// FromListType sets the union to value.
-func (t *Type) FromListType(value ListType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromListType sets the union to value, with the discriminator "list".
+func (t *Type) FromListType(value ListType) error {
+	return codec.From(&t.union, value, "type", "list")
 }
 
 // AsMapType decodes the union as a MapType. It returns an error for another variant.
@@ -3703,10 +4695,9 @@ func (t Type) AsMapType() (value MapType, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
 }
 
-// FromMapType sets the union to value.
-func (t *Type) FromMapType(value MapType) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromMapType sets the union to value, with the discriminator "map".
+func (t *Type) FromMapType(value MapType) error {
+	return codec.From(&t.union, value, "type", "map")
 }
 
 // TypeVisitor has a method for each variant of Type. If a new spec adds a
@@ -3719,13 +4710,19 @@ type TypeVisitor interface {
 	VisitMapType(MapType) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t Type) Visit(visitor TypeVisitor) error {
-	if value, err := t.AsVariantType(); err == nil {
-		return visitor.VisitVariantType(value)
-	}
-	if value, err := t.AsPrimitiveType(); err == nil {
-		return visitor.VisitPrimitiveType(value)
+	for _, variant := range exactChecker.RankVariants(t.union, "variants of Type") {
+		switch variant {
+		case 0:
+			if value, err := t.AsVariantType(); err == nil {
+				return visitor.VisitVariantType(value)
+			}
+		case 1:
+			if value, err := t.AsPrimitiveType(); err == nil {
+				return visitor.VisitPrimitiveType(value)
+			}
+		}
 	}
 	if value, err := t.AsStructType(); err == nil {
 		return visitor.VisitStructType(value)
@@ -3739,11 +4736,53 @@ func (t Type) Visit(visitor TypeVisitor) error {
 	return errors.New("no variant of Type fits the value")
 }
 
+// TypeFuncs is a TypeVisitor that needs functions only for some variants.
+type TypeFuncs struct {
+	VariantType   func(VariantType) error
+	PrimitiveType func(PrimitiveType) error
+	StructType    func(StructType) error
+	ListType      func(ListType) error
+	MapType       func(MapType) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ TypeVisitor = TypeFuncs{}
+
+// VisitVariantType implements TypeVisitor.
+func (f TypeFuncs) VisitVariantType(value VariantType) error {
+	return codec.CallOrOther(f.VariantType, value, f.Other, "VariantType")
+}
+
+// VisitPrimitiveType implements TypeVisitor.
+func (f TypeFuncs) VisitPrimitiveType(value PrimitiveType) error {
+	return codec.CallOrOther(f.PrimitiveType, value, f.Other, "PrimitiveType")
+}
+
+// VisitStructType implements TypeVisitor.
+func (f TypeFuncs) VisitStructType(value StructType) error {
+	return codec.CallOrOther(f.StructType, value, f.Other, "struct")
+}
+
+// VisitListType implements TypeVisitor.
+func (f TypeFuncs) VisitListType(value ListType) error {
+	return codec.CallOrOther(f.ListType, value, f.Other, "list")
+}
+
+// VisitMapType implements TypeVisitor.
+func (f TypeFuncs) VisitMapType(value MapType) error {
+	return codec.CallOrOther(f.MapType, value, f.Other, "map")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t Type) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *Type) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *Type) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsLiteral decodes the union as a Literal. It returns an error for another variant.
 func (t ValueExpression) AsLiteral() (value Literal, err error) {
@@ -3756,9 +4795,8 @@ func (t ValueExpression) AsLiteral() (value Literal, err error) {
 }
 
 // FromLiteral sets the union to value.
-func (t *ValueExpression) FromLiteral(value Literal) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *ValueExpression) FromLiteral(value Literal) error {
+	return codec.From(&t.union, value, "")
 }
 
 // AsReference decodes the union as a Reference. It returns an error for another variant.
@@ -3767,10 +4805,9 @@ func (t ValueExpression) AsReference() (value Reference, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type"}})
 }
 
-// FromReference sets the union to value.
-func (t *ValueExpression) FromReference(value Reference) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromReference sets the union to value, with the discriminator "reference".
+func (t *ValueExpression) FromReference(value Reference) error {
+	return codec.From(&t.union, value, "type", "reference")
 }
 
 // AsApply decodes the union as a Apply. It returns an error for another variant.
@@ -3779,10 +4816,9 @@ func (t ValueExpression) AsApply() (value Apply, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"apply"}, Required: []string{"type"}})
 }
 
-// FromApply sets the union to value.
-func (t *ValueExpression) FromApply(value Apply) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+// FromApply sets the union to value, with the discriminator "apply".
+func (t *ValueExpression) FromApply(value Apply) error {
+	return codec.From(&t.union, value, "type", "apply")
 }
 
 // ValueExpressionVisitor has a method for each variant of ValueExpression. If a new spec adds a
@@ -3793,7 +4829,7 @@ type ValueExpressionVisitor interface {
 	VisitApply(Apply) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
 	if value, err := t.AsLiteral(); err == nil {
 		return visitor.VisitLiteral(value)
@@ -3807,11 +4843,41 @@ func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
 	return errors.New("no variant of ValueExpression fits the value")
 }
 
+// ValueExpressionFuncs is a ValueExpressionVisitor that needs functions only for some variants.
+type ValueExpressionFuncs struct {
+	Literal   func(Literal) error
+	Reference func(Reference) error
+	Apply     func(Apply) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ValueExpressionVisitor = ValueExpressionFuncs{}
+
+// VisitLiteral implements ValueExpressionVisitor.
+func (f ValueExpressionFuncs) VisitLiteral(value Literal) error {
+	return codec.CallOrOther(f.Literal, value, f.Other, "Literal")
+}
+
+// VisitReference implements ValueExpressionVisitor.
+func (f ValueExpressionFuncs) VisitReference(value Reference) error {
+	return codec.CallOrOther(f.Reference, value, f.Other, "reference")
+}
+
+// VisitApply implements ValueExpressionVisitor.
+func (f ValueExpressionFuncs) VisitApply(value Apply) error {
+	return codec.CallOrOther(f.Apply, value, f.Other, "apply")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t ValueExpression) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *ValueExpression) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *ValueExpression) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsSQLViewRepresentation decodes the union as a SQLViewRepresentation. It returns an error for another variant.
 func (t ViewRepresentation) AsSQLViewRepresentation() (value SQLViewRepresentation, err error) {
@@ -3820,9 +4886,8 @@ func (t ViewRepresentation) AsSQLViewRepresentation() (value SQLViewRepresentati
 }
 
 // FromSQLViewRepresentation sets the union to value.
-func (t *ViewRepresentation) FromSQLViewRepresentation(value SQLViewRepresentation) (err error) {
-	t.union, err = jsoncodec.Marshal(value)
-	return err
+func (t *ViewRepresentation) FromSQLViewRepresentation(value SQLViewRepresentation) error {
+	return codec.From(&t.union, value, "")
 }
 
 // ViewRepresentationVisitor has a method for each variant of ViewRepresentation. If a new spec adds a
@@ -3831,7 +4896,7 @@ type ViewRepresentationVisitor interface {
 	VisitSQLViewRepresentation(SQLViewRepresentation) error
 }
 
-// Visit calls the visitor's method for the first variant that fits, and returns its error.
+// Visit calls the visitor's method for the variant that fits best, and returns its error.
 func (t ViewRepresentation) Visit(visitor ViewRepresentationVisitor) error {
 	if value, err := t.AsSQLViewRepresentation(); err == nil {
 		return visitor.VisitSQLViewRepresentation(value)
@@ -3839,11 +4904,29 @@ func (t ViewRepresentation) Visit(visitor ViewRepresentationVisitor) error {
 	return errors.New("no variant of ViewRepresentation fits the value")
 }
 
+// ViewRepresentationFuncs is a ViewRepresentationVisitor that needs functions only for some variants.
+type ViewRepresentationFuncs struct {
+	SQLViewRepresentation func(SQLViewRepresentation) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ViewRepresentationVisitor = ViewRepresentationFuncs{}
+
+// VisitSQLViewRepresentation implements ViewRepresentationVisitor.
+func (f ViewRepresentationFuncs) VisitSQLViewRepresentation(value SQLViewRepresentation) error {
+	return codec.CallOrOther(f.SQLViewRepresentation, value, f.Other, "SQLViewRepresentation")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t ViewRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *ViewRepresentation) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *ViewRepresentation) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsAssertViewUUID decodes the union as a AssertViewUUID. It returns an error for another variant.
 func (t ViewRequirement) AsAssertViewUUID() (value AssertViewUUID, err error) {
@@ -3851,12 +4934,9 @@ func (t ViewRequirement) AsAssertViewUUID() (value AssertViewUUID, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-view-uuid"}, Required: []string{"type"}})
 }
 
-// FromAssertViewUUID sets the union to value, with the discriminator assert-view-uuid.
-func (t *ViewRequirement) FromAssertViewUUID(value AssertViewUUID) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"type":"assert-view-uuid"}`))
-	}
-	return err
+// FromAssertViewUUID sets the union to value, with the discriminator "assert-view-uuid".
+func (t *ViewRequirement) FromAssertViewUUID(value AssertViewUUID) error {
+	return codec.From(&t.union, value, "type", "assert-view-uuid")
 }
 
 // Discriminator returns the value of type, which names the type of the union.
@@ -3896,11 +4976,29 @@ func (t ViewRequirement) Visit(visitor ViewRequirementVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// ViewRequirementFuncs is a ViewRequirementVisitor that needs functions only for some variants.
+type ViewRequirementFuncs struct {
+	AssertViewUUID func(AssertViewUUID) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ViewRequirementVisitor = ViewRequirementFuncs{}
+
+// VisitAssertViewUUID implements ViewRequirementVisitor.
+func (f ViewRequirementFuncs) VisitAssertViewUUID(value AssertViewUUID) error {
+	return codec.CallOrOther(f.AssertViewUUID, value, f.Other, "assert-view-uuid")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t ViewRequirement) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *ViewRequirement) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *ViewRequirement) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsAssignUUIDUpdate decodes the union as a AssignUUIDUpdate. It returns an error for another variant.
 func (t ViewUpdate) AsAssignUUIDUpdate() (value AssignUUIDUpdate, err error) {
@@ -3908,12 +5006,9 @@ func (t ViewUpdate) AsAssignUUIDUpdate() (value AssignUUIDUpdate, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"assign-uuid"}, Required: []string{"action"}})
 }
 
-// FromAssignUUIDUpdate sets the union to value, with the discriminator assign-uuid.
-func (t *ViewUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"assign-uuid"}`))
-	}
-	return err
+// FromAssignUUIDUpdate sets the union to value, with the discriminator "assign-uuid".
+func (t *ViewUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) error {
+	return codec.From(&t.union, value, "action", "assign-uuid")
 }
 
 // AsUpgradeFormatVersionUpdate decodes the union as a UpgradeFormatVersionUpdate. It returns an error for another variant.
@@ -3922,12 +5017,9 @@ func (t ViewUpdate) AsUpgradeFormatVersionUpdate() (value UpgradeFormatVersionUp
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"upgrade-format-version"}, Required: []string{"action"}})
 }
 
-// FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator upgrade-format-version.
-func (t *ViewUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"upgrade-format-version"}`))
-	}
-	return err
+// FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator "upgrade-format-version".
+func (t *ViewUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) error {
+	return codec.From(&t.union, value, "action", "upgrade-format-version")
 }
 
 // AsAddSchemaUpdate decodes the union as a AddSchemaUpdate. It returns an error for another variant.
@@ -3936,12 +5028,9 @@ func (t ViewUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-schema"}, Required: []string{"action"}})
 }
 
-// FromAddSchemaUpdate sets the union to value, with the discriminator add-schema.
-func (t *ViewUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"add-schema"}`))
-	}
-	return err
+// FromAddSchemaUpdate sets the union to value, with the discriminator "add-schema".
+func (t *ViewUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) error {
+	return codec.From(&t.union, value, "action", "add-schema")
 }
 
 // AsSetLocationUpdate decodes the union as a SetLocationUpdate. It returns an error for another variant.
@@ -3950,12 +5039,9 @@ func (t ViewUpdate) AsSetLocationUpdate() (value SetLocationUpdate, err error) {
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-location"}, Required: []string{"action"}})
 }
 
-// FromSetLocationUpdate sets the union to value, with the discriminator set-location.
-func (t *ViewUpdate) FromSetLocationUpdate(value SetLocationUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-location"}`))
-	}
-	return err
+// FromSetLocationUpdate sets the union to value, with the discriminator "set-location".
+func (t *ViewUpdate) FromSetLocationUpdate(value SetLocationUpdate) error {
+	return codec.From(&t.union, value, "action", "set-location")
 }
 
 // AsSetPropertiesUpdate decodes the union as a SetPropertiesUpdate. It returns an error for another variant.
@@ -3964,12 +5050,9 @@ func (t ViewUpdate) AsSetPropertiesUpdate() (value SetPropertiesUpdate, err erro
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-properties"}, Required: []string{"action"}})
 }
 
-// FromSetPropertiesUpdate sets the union to value, with the discriminator set-properties.
-func (t *ViewUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-properties"}`))
-	}
-	return err
+// FromSetPropertiesUpdate sets the union to value, with the discriminator "set-properties".
+func (t *ViewUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) error {
+	return codec.From(&t.union, value, "action", "set-properties")
 }
 
 // AsRemovePropertiesUpdate decodes the union as a RemovePropertiesUpdate. It returns an error for another variant.
@@ -3978,12 +5061,9 @@ func (t ViewUpdate) AsRemovePropertiesUpdate() (value RemovePropertiesUpdate, er
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-properties"}, Required: []string{"action"}})
 }
 
-// FromRemovePropertiesUpdate sets the union to value, with the discriminator remove-properties.
-func (t *ViewUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"remove-properties"}`))
-	}
-	return err
+// FromRemovePropertiesUpdate sets the union to value, with the discriminator "remove-properties".
+func (t *ViewUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) error {
+	return codec.From(&t.union, value, "action", "remove-properties")
 }
 
 // AsAddViewVersionUpdate decodes the union as a AddViewVersionUpdate. It returns an error for another variant.
@@ -3992,12 +5072,9 @@ func (t ViewUpdate) AsAddViewVersionUpdate() (value AddViewVersionUpdate, err er
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-view-version"}, Required: []string{"action"}})
 }
 
-// FromAddViewVersionUpdate sets the union to value, with the discriminator add-view-version.
-func (t *ViewUpdate) FromAddViewVersionUpdate(value AddViewVersionUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"add-view-version"}`))
-	}
-	return err
+// FromAddViewVersionUpdate sets the union to value, with the discriminator "add-view-version".
+func (t *ViewUpdate) FromAddViewVersionUpdate(value AddViewVersionUpdate) error {
+	return codec.From(&t.union, value, "action", "add-view-version")
 }
 
 // AsSetCurrentViewVersionUpdate decodes the union as a SetCurrentViewVersionUpdate. It returns an error for another variant.
@@ -4006,12 +5083,9 @@ func (t ViewUpdate) AsSetCurrentViewVersionUpdate() (value SetCurrentViewVersion
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-current-view-version"}, Required: []string{"action"}})
 }
 
-// FromSetCurrentViewVersionUpdate sets the union to value, with the discriminator set-current-view-version.
-func (t *ViewUpdate) FromSetCurrentViewVersionUpdate(value SetCurrentViewVersionUpdate) (err error) {
-	if t.union, err = jsoncodec.Marshal(value); err == nil {
-		t.union, err = openapi_runtime.JSONMerge(t.union, []byte(`{"action":"set-current-view-version"}`))
-	}
-	return err
+// FromSetCurrentViewVersionUpdate sets the union to value, with the discriminator "set-current-view-version".
+func (t *ViewUpdate) FromSetCurrentViewVersionUpdate(value SetCurrentViewVersionUpdate) error {
+	return codec.From(&t.union, value, "action", "set-current-view-version")
 }
 
 // Discriminator returns the value of action, which names the type of the union.
@@ -4086,8 +5160,68 @@ func (t ViewUpdate) Visit(visitor ViewUpdateVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
+// ViewUpdateFuncs is a ViewUpdateVisitor that needs functions only for some variants.
+type ViewUpdateFuncs struct {
+	AssignUUIDUpdate            func(AssignUUIDUpdate) error
+	UpgradeFormatVersionUpdate  func(UpgradeFormatVersionUpdate) error
+	AddSchemaUpdate             func(AddSchemaUpdate) error
+	SetLocationUpdate           func(SetLocationUpdate) error
+	SetPropertiesUpdate         func(SetPropertiesUpdate) error
+	RemovePropertiesUpdate      func(RemovePropertiesUpdate) error
+	AddViewVersionUpdate        func(AddViewVersionUpdate) error
+	SetCurrentViewVersionUpdate func(SetCurrentViewVersionUpdate) error
+
+	// Other gets the name of a variant that has no function. If it is nil, such a variant is an error with status 400.
+	Other func(variant string) error
+}
+
+var _ ViewUpdateVisitor = ViewUpdateFuncs{}
+
+// VisitAssignUUIDUpdate implements ViewUpdateVisitor.
+func (f ViewUpdateFuncs) VisitAssignUUIDUpdate(value AssignUUIDUpdate) error {
+	return codec.CallOrOther(f.AssignUUIDUpdate, value, f.Other, "assign-uuid")
+}
+
+// VisitUpgradeFormatVersionUpdate implements ViewUpdateVisitor.
+func (f ViewUpdateFuncs) VisitUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) error {
+	return codec.CallOrOther(f.UpgradeFormatVersionUpdate, value, f.Other, "upgrade-format-version")
+}
+
+// VisitAddSchemaUpdate implements ViewUpdateVisitor.
+func (f ViewUpdateFuncs) VisitAddSchemaUpdate(value AddSchemaUpdate) error {
+	return codec.CallOrOther(f.AddSchemaUpdate, value, f.Other, "add-schema")
+}
+
+// VisitSetLocationUpdate implements ViewUpdateVisitor.
+func (f ViewUpdateFuncs) VisitSetLocationUpdate(value SetLocationUpdate) error {
+	return codec.CallOrOther(f.SetLocationUpdate, value, f.Other, "set-location")
+}
+
+// VisitSetPropertiesUpdate implements ViewUpdateVisitor.
+func (f ViewUpdateFuncs) VisitSetPropertiesUpdate(value SetPropertiesUpdate) error {
+	return codec.CallOrOther(f.SetPropertiesUpdate, value, f.Other, "set-properties")
+}
+
+// VisitRemovePropertiesUpdate implements ViewUpdateVisitor.
+func (f ViewUpdateFuncs) VisitRemovePropertiesUpdate(value RemovePropertiesUpdate) error {
+	return codec.CallOrOther(f.RemovePropertiesUpdate, value, f.Other, "remove-properties")
+}
+
+// VisitAddViewVersionUpdate implements ViewUpdateVisitor.
+func (f ViewUpdateFuncs) VisitAddViewVersionUpdate(value AddViewVersionUpdate) error {
+	return codec.CallOrOther(f.AddViewVersionUpdate, value, f.Other, "add-view-version")
+}
+
+// VisitSetCurrentViewVersionUpdate implements ViewUpdateVisitor.
+func (f ViewUpdateFuncs) VisitSetCurrentViewVersionUpdate(value SetCurrentViewVersionUpdate) error {
+	return codec.CallOrOther(f.SetCurrentViewVersionUpdate, value, f.Other, "set-current-view-version")
+}
+
 // MarshalJSON implements json.Marshaler.
 func (t ViewUpdate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (t *ViewUpdate) UnmarshalJSON(text []byte) error { return t.union.UnmarshalJSON(text) }
+func (t *ViewUpdate) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}

@@ -265,7 +265,15 @@ type DropTableInput struct {
 	Prefix         string `path:"prefix"`
 	Namespace      string `path:"namespace"`
 	Table          string `path:"table"`
-	PurgeRequested *bool  `query:"purgeRequested"`
+	PurgeRequested *bool  `query:"purgeRequested"` // defaults to false.
+}
+
+// GetPurgeRequested returns PurgeRequested, or the default false if it is absent.
+func (t DropTableInput) GetPurgeRequested() bool {
+	if t.PurgeRequested == nil {
+		return false
+	}
+	return *t.PurgeRequested
 }
 
 // TableExistsInput is the input of TableExists.

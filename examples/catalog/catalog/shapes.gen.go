@@ -1428,3 +1428,436 @@ var shapes = codec.Shapes{
 		Open:   true,
 	},
 }
+
+// exactChecker has shapes with all limits of the spec. They distinguish similar variants of
+// unions, and describe idempotency keys and responses with writeOnly properties.
+var exactChecker = codec.NewChecker(codec.Shapes{
+	"/components/schemas/Apply/properties/function": {
+		Types: codec.JSONString | codec.JSONArray | codec.JSONObject,
+		AnyOf: []string{"=string minLength 1", "CatalogObjectIdentifier", "/components/schemas/Apply/properties/function/oneOf/2"},
+	},
+	"/components/schemas/Apply/properties/function/oneOf/2": {
+		Types:    codec.JSONObject,
+		Required: []string{"identifier"},
+		Members: map[string]string{
+			"catalog":    "=string",
+			"identifier": "CatalogObjectIdentifier",
+		},
+		Closed: true,
+	},
+	"/components/schemas/Apply/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["apply"]`},
+		},
+	},
+	"/components/schemas/IdReference/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["reference"]`},
+		},
+	},
+	"/components/schemas/Literal/oneOf/1": {
+		Types:    codec.JSONObject,
+		Required: []string{"type", "value"},
+		Members: map[string]string{
+			"data-type": "=string",
+			"type":      "/components/schemas/Literal/oneOf/1/properties/type",
+			"value":     "PrimitiveTypeValue",
+		},
+		Closed: true,
+	},
+	"/components/schemas/Literal/oneOf/1/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["literal"]`},
+		},
+	},
+	"/components/schemas/Literals/oneOf/0": {
+		Types: codec.JSONArray,
+		Items: "Literal",
+	},
+	"/components/schemas/Literals/oneOf/1": {
+		Types:    codec.JSONObject,
+		Required: []string{"type", "values", "data-type"},
+		Members: map[string]string{
+			"data-type": "=string",
+			"type":      "/components/schemas/Literals/oneOf/1/properties/type",
+			"values":    "[]PrimitiveTypeValue",
+		},
+		Closed: true,
+	},
+	"/components/schemas/Literals/oneOf/1/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["literals"]`},
+		},
+	},
+	"/components/schemas/NamedReference/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["reference"]`},
+		},
+	},
+	"=boolean": {
+		Types: codec.JSONBoolean,
+	},
+	"=integer": {
+		Types: codec.JSONInteger,
+	},
+	"=number": {
+		Types: codec.JSONNumber,
+	},
+	"=string": {
+		Types: codec.JSONString,
+	},
+	"=string format date": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "format", Value: `date`},
+		},
+	},
+	"=string minLength 1": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "minLength", Value: `1`},
+		},
+	},
+	"AndOrPredicate": {
+		Types:    codec.JSONObject,
+		Required: []string{"type", "left", "right"},
+		Members: map[string]string{
+			"left":  "Predicate",
+			"right": "Predicate",
+			"type":  "ExpressionType in /components/schemas/AndOrPredicate/properties/type",
+		},
+	},
+	"Apply": {
+		Types:    codec.JSONObject,
+		Required: []string{"type", "function", "arguments"},
+		Members: map[string]string{
+			"arguments": "[]FunctionArgument",
+			"function":  "/components/schemas/Apply/properties/function",
+			"type":      "/components/schemas/Apply/properties/type",
+		},
+		Closed: true,
+	},
+	"CatalogObjectIdentifier": {
+		Types: codec.JSONArray,
+		Items: "=string",
+	},
+	"CommitReport": {
+		Types:    codec.JSONObject,
+		Required: []string{"table-name", "snapshot-id", "sequence-number", "operation", "metrics"},
+		Members: map[string]string{
+			"metadata":        "{}=string",
+			"metrics":         "Metrics",
+			"operation":       "=string",
+			"sequence-number": "=integer",
+			"snapshot-id":     "=integer",
+			"table-name":      "=string",
+		},
+	},
+	"ComparisonPredicate": {
+		Types:    codec.JSONObject,
+		Required: []string{"type"},
+		Members: map[string]string{
+			"left":  "ValueExpression",
+			"right": "ValueExpression",
+			"term":  "",
+			"type":  "ExpressionType in /components/schemas/ComparisonPredicate/properties/type",
+			"value": "Literal",
+		},
+		Closed: true,
+	},
+	"CounterResult": {
+		Types:    codec.JSONObject,
+		Required: []string{"unit", "value"},
+		Members: map[string]string{
+			"unit":  "=string",
+			"value": "=integer",
+		},
+	},
+	"ExpressionType in /components/schemas/AndOrPredicate/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["and","or"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/ComparisonPredicate/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["lt","lt-eq","gt","gt-eq","eq","not-eq","starts-with","not-starts-with"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/FalseExpression/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["false"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/NotPredicate/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["not"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/SetPredicate/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["in","not-in"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/TrueExpression/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["true"]`},
+		},
+	},
+	"ExpressionType in /components/schemas/UnaryPredicate/properties/type": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["is-null","not-null","is-nan","not-nan"]`},
+		},
+	},
+	"FalseExpression": {
+		Types:    codec.JSONObject,
+		Required: []string{"type"},
+		Members: map[string]string{
+			"type": "ExpressionType in /components/schemas/FalseExpression/properties/type",
+		},
+	},
+	"FunctionArgument": {
+		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"ValueExpression", "Predicate"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"and":             {"Predicate"},
+			"apply":           {"ValueExpression"},
+			"eq":              {"Predicate"},
+			"false":           {"Predicate"},
+			"gt":              {"Predicate"},
+			"gt-eq":           {"Predicate"},
+			"in":              {"Predicate"},
+			"is-nan":          {"Predicate"},
+			"is-null":         {"Predicate"},
+			"literal":         {"ValueExpression"},
+			"lt":              {"Predicate"},
+			"lt-eq":           {"Predicate"},
+			"not":             {"Predicate"},
+			"not-eq":          {"Predicate"},
+			"not-in":          {"Predicate"},
+			"not-nan":         {"Predicate"},
+			"not-null":        {"Predicate"},
+			"not-starts-with": {"Predicate"},
+			"or":              {"Predicate"},
+			"reference":       {"ValueExpression"},
+			"starts-with":     {"Predicate"},
+			"true":            {"Predicate"},
+		},
+	},
+	"IdReference": {
+		Types:    codec.JSONObject,
+		Required: []string{"type", "id"},
+		Members: map[string]string{
+			"id":   "=integer",
+			"type": "/components/schemas/IdReference/properties/type",
+		},
+		Closed: true,
+	},
+	"Literal": {
+		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"PrimitiveTypeValue", "/components/schemas/Literal/oneOf/1"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"literal": {"/components/schemas/Literal/oneOf/1"},
+		},
+	},
+	"Literals": {
+		Types: codec.JSONArray | codec.JSONObject,
+		AnyOf: []string{"/components/schemas/Literals/oneOf/0", "/components/schemas/Literals/oneOf/1"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"literals": {"/components/schemas/Literals/oneOf/1"},
+		},
+	},
+	"MetricResult": {
+		Types: codec.JSONObject,
+		AnyOf: []string{"CounterResult", "TimerResult"},
+	},
+	"Metrics": {
+		Types:  codec.JSONObject,
+		Values: "MetricResult",
+		Open:   true,
+	},
+	"NamedReference": {
+		Types:    codec.JSONObject,
+		Required: []string{"type", "name"},
+		Members: map[string]string{
+			"name": "=string",
+			"type": "/components/schemas/NamedReference/properties/type",
+		},
+		Closed: true,
+	},
+	"NotPredicate": {
+		Types:    codec.JSONObject,
+		Required: []string{"type", "child"},
+		Members: map[string]string{
+			"child": "Predicate",
+			"type":  "ExpressionType in /components/schemas/NotPredicate/properties/type",
+		},
+	},
+	"Predicate": {
+		Types: codec.JSONBoolean | codec.JSONObject,
+		AnyOf: []string{"=boolean", "TrueExpression", "FalseExpression", "AndOrPredicate", "NotPredicate", "UnaryPredicate", "ComparisonPredicate", "SetPredicate"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"and":             {"AndOrPredicate"},
+			"eq":              {"ComparisonPredicate"},
+			"false":           {"FalseExpression"},
+			"gt":              {"ComparisonPredicate"},
+			"gt-eq":           {"ComparisonPredicate"},
+			"in":              {"SetPredicate"},
+			"is-nan":          {"UnaryPredicate"},
+			"is-null":         {"UnaryPredicate"},
+			"lt":              {"ComparisonPredicate"},
+			"lt-eq":           {"ComparisonPredicate"},
+			"not":             {"NotPredicate"},
+			"not-eq":          {"ComparisonPredicate"},
+			"not-in":          {"SetPredicate"},
+			"not-nan":         {"UnaryPredicate"},
+			"not-null":        {"UnaryPredicate"},
+			"not-starts-with": {"ComparisonPredicate"},
+			"or":              {"AndOrPredicate"},
+			"starts-with":     {"ComparisonPredicate"},
+			"true":            {"TrueExpression"},
+		},
+	},
+	"PrimitiveTypeValue": {
+		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString,
+		AnyOf: []string{"=boolean", "=integer", "=number", "=string", "UUIDTypeValue", "=string format date"},
+	},
+	"Reference": {
+		Types: codec.JSONObject,
+		AnyOf: []string{"IdReference", "NamedReference"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"reference": {"IdReference", "NamedReference"},
+		},
+	},
+	"ScanReport": {
+		Types:    codec.JSONObject,
+		Required: []string{"table-name", "snapshot-id", "filter", "schema-id", "projected-field-ids", "projected-field-names", "metrics"},
+		Members: map[string]string{
+			"filter":                "Predicate",
+			"metadata":              "{}=string",
+			"metrics":               "Metrics",
+			"projected-field-ids":   "[]=integer",
+			"projected-field-names": "[]=string",
+			"schema-id":             "=integer",
+			"snapshot-id":           "=integer",
+			"table-name":            "=string",
+		},
+	},
+	"SetPredicate": {
+		Types:    codec.JSONObject,
+		Required: []string{"type", "values"},
+		Members: map[string]string{
+			"child":  "ValueExpression",
+			"term":   "",
+			"type":   "ExpressionType in /components/schemas/SetPredicate/properties/type",
+			"values": "Literals",
+		},
+		Closed: true,
+	},
+	"TimerResult": {
+		Types:    codec.JSONObject,
+		Required: []string{"time-unit", "count", "total-duration"},
+		Members: map[string]string{
+			"count":          "=integer",
+			"time-unit":      "=string",
+			"total-duration": "=integer",
+		},
+	},
+	"TrueExpression": {
+		Types:    codec.JSONObject,
+		Required: []string{"type"},
+		Members: map[string]string{
+			"type": "ExpressionType in /components/schemas/TrueExpression/properties/type",
+		},
+	},
+	"UUIDTypeValue": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "format", Value: `uuid`},
+			{Keyword: "pattern", Value: `^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$`},
+			{Keyword: "maxLength", Value: `36`},
+			{Keyword: "minLength", Value: `36`},
+		},
+	},
+	"UnaryPredicate": {
+		Types:    codec.JSONObject,
+		Required: []string{"type"},
+		Members: map[string]string{
+			"child": "ValueExpression",
+			"term":  "",
+			"type":  "ExpressionType in /components/schemas/UnaryPredicate/properties/type",
+		},
+		Closed: true,
+	},
+	"ValueExpression": {
+		Types: codec.JSONBoolean | codec.JSONInteger | codec.JSONNumber | codec.JSONString | codec.JSONObject,
+		AnyOf: []string{"Literal", "Reference", "Apply"},
+		Tag:   "type",
+		Tagged: map[string][]string{
+			"apply":     {"Apply"},
+			"literal":   {"Literal"},
+			"reference": {"Reference"},
+		},
+	},
+	"VariantType": {
+		Types: codec.JSONString,
+		Limits: []codec.Limit{
+			{Keyword: "enum", Value: `["variant"]`},
+		},
+	},
+	"[]=integer": {
+		Types: codec.JSONArray,
+		Items: "=integer",
+	},
+	"[]=string": {
+		Types: codec.JSONArray,
+		Items: "=string",
+	},
+	"[]FunctionArgument": {
+		Types: codec.JSONArray,
+		Items: "FunctionArgument",
+	},
+	"[]PrimitiveTypeValue": {
+		Types: codec.JSONArray,
+		Items: "PrimitiveTypeValue",
+	},
+	"variants of FunctionArgument": {
+		AnyOf: []string{"ValueExpression", "Predicate"},
+	},
+	"variants of MetricResult": {
+		AnyOf: []string{"CounterResult", "TimerResult"},
+	},
+	"variants of PrimitiveTypeValue": {
+		AnyOf: []string{"=integer", "=integer", "=number", "=number", "=string", "=string", "UUIDTypeValue", "=string format date", "=string", "=string", "=string", "=string", "=string", "=string", "=string"},
+	},
+	"variants of Reference": {
+		AnyOf: []string{"IdReference", "NamedReference"},
+	},
+	"variants of ReportMetricsRequest": {
+		AnyOf: []string{"ScanReport", "CommitReport"},
+	},
+	"variants of Type": {
+		AnyOf: []string{"VariantType", "=string"},
+	},
+	"{}=string": {
+		Types:  codec.JSONObject,
+		Values: "=string",
+		Open:   true,
+	},
+})

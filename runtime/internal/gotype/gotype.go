@@ -44,6 +44,11 @@ type Type struct {
 	Fields []Field
 	// Additional is the map for the undeclared members of a struct, or nil.
 	Additional *Field
+	// Lossless is true for structs and unions of the setting "models: 2". Their last field has the tag models.
+	Lossless bool
+	// Required has a bit for each of the first 64 fields that is written even if it is zero. It is set if the struct
+	// records that a decoded object lacked such a member, by a nil entry in Additional.
+	Required uint64
 }
 
 // Field is a field of a struct.
@@ -52,10 +57,16 @@ type Field struct {
 	Index     int
 	Type      *Type
 	OmitEmpty bool
+	OmitNil   bool // the option omitzero of a slice or a map
+	// Const is the JSON that replaces the zero value, from the tag const. It may be empty.
+	Const string
 }
 
 // StringMap is the most frequent type of maps. Callers handle it without reflection.
 var StringMap = reflect.TypeFor[map[string]string]()
+
+// RawMap is the type of the unknown members of a struct.
+var RawMap = reflect.TypeFor[map[string]json.RawMessage]()
 
 var described sync.Map // reflect.Type to *Type
 
@@ -68,14 +79,16 @@ func Of(goType reflect.Type) *Type {
 	return t.(*Type)
 }
 
-// Field returns the field for a member, or nil.
-func (t *Type) Field(name []byte) *Field {
-	for i := range t.Fields {
-		if t.Fields[i].Name == string(name) {
-			return &t.Fields[i]
+// FieldIndex returns the index of a member in t.Fields, or -1. t may be nil.
+func (t *Type) FieldIndex(name []byte) int {
+	if t != nil {
+		for i := range t.Fields {
+			if t.Fields[i].Name == string(name) {
+				return i
+			}
 		}
 	}
-	return nil
+	return -1
 }
 
 // describe returns the description of a type. seen is needed because a type may contain itself.
@@ -85,12 +98,19 @@ func describe(goType reflect.Type, seen map[reflect.Type]*Type) *Type {
 	}
 	t := &Type{Kind: kindOf(goType), Go: goType}
 	seen[goType] = t
+	if goType.Kind() == reflect.Struct && goType.NumField() > 0 {
+		t.Lossless = goType.Field(goType.NumField()-1).Tag.Get("models") != ""
+	}
 	switch t.Kind {
 	case Pointer, Nullable, Slice, Map:
 		t.Elem = describe(goType.Elem(), seen)
 	case Struct:
 		if !t.addFields(seen) {
 			t.Kind = Other
+		}
+	case Other:
+		if isUnionWithFields(goType) {
+			t.addFields(seen)
 		}
 	}
 	return t
@@ -144,6 +164,12 @@ func generatedKind(t reflect.Type) Kind {
 	return Other
 }
 
+// isUnionWithFields reports whether a type is a generated union with properties next to its variants. It has the kind Other,
+// but its methods need the description of its fields.
+func isUnionWithFields(t reflect.Type) bool {
+	return t.Kind() == reflect.Struct && t.NumField() > 1 && t.Field(t.NumField()-1).Name == "union"
+}
+
 // memberName matches the names that encoding/json accepts in a struct tag.
 var memberName = regexp.MustCompile(`^[\pL\p{Nd}!#$%&()*+\-./:;<=>?@\[\]^_{|}~ ]+$`)
 
@@ -157,14 +183,47 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 		switch {
 		case field.Anonymous:
 			return false
-		case i == t.Go.NumField()-1 && hasOwnEncoding(t.Go):
+		case field.Name == "AdditionalProperties" && tag == "-" && hasOwnEncoding(t.Go):
 			t.Additional = &Field{Index: i, Type: describe(field.Type, seen)}
 		case tag == "-" || !field.IsExported():
-		case option != "" && option != "omitempty", !memberName.MatchString(name), t.Field([]byte(name)) != nil:
+		case option != "" && option != "omitempty" && (option != "omitzero" || !isPlainContainer(field.Type)):
+			return false
+		case !memberName.MatchString(name), t.FieldIndex([]byte(name)) >= 0:
 			return false
 		default:
-			t.Fields = append(t.Fields, Field{name, i, describe(field.Type, seen), option == "omitempty"})
+			f := Field{Name: name, Index: i, Type: describe(field.Type, seen), OmitEmpty: option == "omitempty", OmitNil: option == "omitzero"}
+			if value, ok := field.Tag.Lookup("const"); ok {
+				f.setConst(value)
+			} else if option == "" {
+				t.Required |= 1 << len(t.Fields)
+			}
+			t.Fields = append(t.Fields, f)
 		}
 	}
+	if !t.Lossless || t.Additional == nil || t.Additional.Type.Go != RawMap {
+		t.Required = 0
+	}
 	return true
+}
+
+// isPlainContainer reports whether a type is a slice or a map without methods, such as IsZero.
+func isPlainContainer(t reflect.Type) bool {
+	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && reflect.PointerTo(t).NumMethod() == 0
+}
+
+// setConst applies the tag const. It has the text of a string, or the JSON of another value.
+func (f *Field) setConst(value string) {
+	f.Const = value
+	goType := f.Type.Go
+	if goType.Kind() == reflect.Pointer {
+		goType = goType.Elem()
+	}
+	if goType.Kind() != reflect.String || goType == reflect.TypeFor[json.Number]() {
+		return
+	}
+	quoted, _ := json.Marshal(value) // cannot fail for a string
+	f.Const = string(quoted)
+	if goType == f.Type.Go { // its method MarshalJSON would only fill in the same value
+		f.Type = &Type{Kind: String, Go: goType}
+	}
 }

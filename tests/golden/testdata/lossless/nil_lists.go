@@ -69,8 +69,8 @@ func setNil(v reflect.Value) {
 			setNil(v.Elem())
 		}
 	case reflect.Struct:
-		for _, field := range v.Fields() {
-			if field.CanSet() {
+		for declared, field := range v.Fields() {
+			if field.CanSet() && !strings.Contains(declared.Tag.Get("json"), "omitzero") { // there, nil means absent
 				setNil(field)
 			}
 		}

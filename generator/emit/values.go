@@ -1,0 +1,204 @@
+package emit
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/oapi"
+	"github.com/onceberg/onceberg/generator/plan"
+)
+
+// constant is a Go constant for a value of an enum.
+type constant struct{ Name, Literal string }
+
+// extractEnums returns the constants that the repairs have named, by Go type. It hides their values from oapi-codegen, which
+// rounds large numbers.
+func extractEnums(d *document.Document) map[string][]constant {
+	enums := map[string][]constant{}
+	for name, schema := range d.Root.At("components", "schemas").Members() {
+		for goName, value := range schema.Get(extension.Constants).Members() {
+			literal := value.Text
+			if value.Kind == document.String || schema.Has("x-go-type") { // json.Number is a string
+				literal = strconv.Quote(literal)
+			}
+			enums[oapi.TypeName(name)] = append(enums[oapi.TypeName(name)], constant{goName, literal})
+			schema.Delete("enum", "const")
+		}
+	}
+	return enums
+}
+
+// structs has the functions that the template for types calls.
+type structs struct{ idiomatic bool }
+
+// markValues passes the constants and defaults of properties through oapi-codegen to the template.
+func markValues(d *document.Document, p *plan.Plan, idiomatic bool) structs {
+	for at, values := range p.Values {
+		property := d.Lookup(at)
+		if property != nil && values.Const != "" {
+			property.Set(extension.Const, document.NewString(values.Const))
+		}
+		if property != nil && values.Default != "" {
+			property.Set(extension.Default, document.NewString(values.Default))
+			if !property.Has("$ref") { // for structs without a name, which declaration does not change
+				property.Set("description", document.NewString(withDefault(property.Get("description").Str(), values.Default)))
+			}
+		}
+	}
+	return structs{idiomatic}
+}
+
+// withDefault adds the default to the description of a property. The doc comment begins with the name of the field.
+func withDefault(description, value string) string {
+	switch sentence := "defaults to " + inComment(value) + "."; {
+	case description == "":
+		return sentence
+	case strings.Contains(description, sentence):
+		return description
+	default:
+		return strings.TrimSpace(description) + "\nIt " + sentence
+	}
+}
+
+// inComment returns JSON without the characters that end a Go comment or are invalid in it.
+var inComment = strings.NewReplacer("\ufeff", `\ufeff`, "\n", " ", "\r", " ").Replace
+
+func isStruct(t codegen.TypeDefinition) bool {
+	return !t.IsAlias() && strings.HasPrefix(t.Schema.TypeDecl(), "struct {")
+}
+
+// isString reports whether the Go type of a schema is string, or is defined as string.
+func isString(s codegen.Schema) bool {
+	schema := s.OAPISchema
+	for schema != nil && len(schema.AllOf) == 1 {
+		schema = schema.AllOf[0].Value
+	}
+	return s.TypeDecl() == "string" || schema != nil && schema.Type.Is("string")
+}
+
+// declaration returns the Go type in a type declaration. It adds the tags that package gotype of the runtime reads. Nested
+// structs get none, because programs spell these types, and tags are a part of them.
+func (s structs) declaration(t codegen.TypeDefinition) string {
+	if !isStruct(t) {
+		return t.Schema.TypeDecl()
+	}
+	t.Schema.Properties = slices.Clone(t.Schema.Properties)
+	for i := range t.Schema.Properties {
+		p := &t.Schema.Properties[i]
+		if value, ok := p.Extensions[extension.Default].(string); ok {
+			p.Description = withDefault(p.Description, value)
+		}
+		if value, ok := p.Extensions[extension.Const].(string); ok {
+			if isString(p.Schema) {
+				value = unquote(value)
+			}
+			quoted := strings.ReplaceAll(strconv.Quote(value), "`", `\x60`)
+			p.Extensions = maps.Clone(p.Extensions)
+			p.Extensions["x-oapi-codegen-extra-tags"] = map[string]any{"const": quoted[1 : len(quoted)-1]}
+		}
+	}
+	text := codegen.GenStructFromSchema(t.Schema)
+	switch {
+	case s.idiomatic && len(t.Schema.UnionElements) > 0:
+		return strings.TrimSuffix(text, "\n}") + " `models:\"2\"`\n}"
+	case s.idiomatic && t.Schema.HasAdditionalProperties:
+		return strings.TrimSuffix(text, "`\n}") + " models:\"2\"`\n}"
+	}
+	return text
+}
+
+// onlyValue returns the Go literal of the only value of a string type, if the type must fill it in. Otherwise it returns "".
+// Without Options.Idiomatic, structs have no method MarshalJSON, because it would change the structs that embed them.
+func (s structs) onlyValue(t codegen.TypeDefinition) string {
+	values := slices.Collect(maps.Values(t.Schema.EnumValues))
+	if s.idiomatic || t.IsAlias() || len(values) != 1 || t.Schema.TypeDecl() != "string" {
+		return ""
+	}
+	return strconv.Quote(values[0])
+}
+
+// unquote returns the text of a JSON string. It returns other JSON unchanged.
+func unquote(value string) string {
+	_ = json.Unmarshal([]byte(value), &value) // leaves value unchanged if it fails
+	return value
+}
+
+// getter is a method that returns a field, or its default if the field is nil.
+type getter struct {
+	Receiver, Name, Field, Type string
+	// Dereference is true if the field is a pointer to Type.
+	Dereference bool
+	// JSON is the default as in the spec, and Default is its Go expression.
+	JSON, Default string
+}
+
+// newGetter returns the getter for a field with a default. fields has the names of all fields of the receiver.
+func newGetter(receiver string, f field, fields []string) getter {
+	g := getter{Receiver: receiver, Name: "Get" + f.Name, Field: f.Name, JSON: inComment(f.Default), Default: f.Default}
+	for slices.Contains(fields, g.Name) {
+		g.Name += "OrDefault"
+	}
+	g.Type, g.Dereference = strings.CutPrefix(f.Type, "*")
+	_, notInt32 := strconv.ParseInt(f.Default, 10, 32)
+	_, notFloat := strconv.ParseFloat(f.Default, 64)
+	switch {
+	case g.Dereference && f.IsString:
+		g.Default = strconv.Quote(unquote(f.Default))
+	case g.Type == "bool" && (f.Default == "true" || f.Default == "false"):
+	case (g.Type == "int64" || g.Type == "int32") && notInt32 == nil, g.Type == "float64" && notFloat == nil:
+	case g.Type == "[]string":
+		elements := []json.RawMessage{[]byte(f.Default)} // a parameter may be a list or a single value of any type
+		_ = json.Unmarshal([]byte(f.Default), &elements)
+		texts := make([]string, len(elements))
+		for i, element := range elements {
+			texts[i] = unquote(string(element))
+		}
+		g.Default = fmt.Sprintf("%#v", texts)
+	default:
+		g.Default = fmt.Sprintf("codec.Default[%s](%#q)", g.Type, f.Default)
+	}
+	return g
+}
+
+// getters returns the getters for the fields that have a default.
+func getters(receiver string, fields []field) []getter {
+	var names []string
+	for _, f := range fields {
+		names = append(names, f.Name)
+	}
+	var list []getter
+	for _, f := range fields {
+		if f.Default != "" {
+			g := newGetter(receiver, f, names)
+			list, names = append(list, g), append(names, g.Name)
+		}
+	}
+	return list
+}
+
+// fieldGetters returns the getters of a model.
+func fieldGetters(t codegen.TypeDefinition) []getter {
+	if !isStruct(t) {
+		return nil
+	}
+	var fields []field
+	for _, p := range t.Schema.Properties {
+		f := field{Name: p.GoFieldName(), Type: p.GoTypeDef(), IsString: isString(p.Schema)}
+		if p.Extensions["x-go-type-skip-optional-pointer"] == true {
+			f.Type = strings.TrimPrefix(f.Type, "*")
+		}
+		if !p.Required || p.ReadOnly || p.WriteOnly {
+			f.Default, _ = p.Extensions[extension.Default].(string)
+		}
+		fields = append(fields, f)
+	}
+	return getters(t.TypeName, fields)
+}

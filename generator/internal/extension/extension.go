@@ -1,0 +1,17 @@
+// Package extension names the extensions with which a stage of the generator passes facts about a schema to later stages.
+package extension
+
+// The extensions of schemas.
+const (
+	// Enum is the list of the values of an enum. Unlike the keyword, it may have values that oapi-codegen does not support.
+	Enum = "x-onceberg-enum"
+	// Constants is an object with the Go name and the value of each constant of an enum.
+	Constants = "x-onceberg-constants"
+	// Const and Default are strings with the JSON of a property's only value, and of its default.
+	Const   = "x-onceberg-const"
+	Default = "x-onceberg-default"
+	// Union is the pointer of a union without a discriminator.
+	Union = "x-onceberg-union"
+	// Mapping lists the values of a discriminator in the order of the spec.
+	Mapping = "x-onceberg-mapping"
+)

@@ -1,0 +1,137 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// Overlap describes the variants of a union that only a check of the whole value can distinguish.
+type Overlap struct {
+	// Variants has their indexes in Plan.Unions.
+	Variants []int
+	// Shape is a name in Plan.ExactShapes. The AnyOf of that shape has these variants, in the same order.
+	Shape string
+}
+
+// exactBuilder builds Plan.ExactShapes.
+type exactBuilder struct {
+	shapeBuilder
+	roots        []string // the shapes that the generated code names
+	hasWriteOnly bool     // anywhere in the spec
+}
+
+func (b *shapeBuilder) newExactBuilder() *exactBuilder {
+	e := &exactBuilder{shapeBuilder: *b}
+	e.flattener = &flattener{doc: b.doc, opts: Options{Validate: true, Optional: b.opts.Optional}, discriminated: b.discriminated}
+	e.byName, e.names, e.warned = map[string]Shape{}, map[string]string{}, map[document.Pointer]bool{}
+	e.warn = func(at document.Pointer, format string, args ...any) {
+		if at == schemasPointer { // the other warnings are about the setting validate
+			b.warn(at, format, args...)
+		}
+	}
+	b.doc.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		e.hasWriteOnly = e.hasWriteOnly || n.Get("writeOnly").True()
+	})
+	return e
+}
+
+// addAnyOf adds a shape that lists other shapes, and returns its name.
+func (e *exactBuilder) addAnyOf(at document.Pointer, shapes []string) string {
+	name := "variants of " + cmp.Or(componentName(at), string(at))
+	e.byName[name] = Shape{Name: name, AnyOf: shapes}
+	return name
+}
+
+// overlaps returns the value of Plan.Overlaps.
+func (e *exactBuilder) overlaps(unions map[document.Pointer][][]Variant) map[document.Pointer]Overlap {
+	overlaps, used := map[document.Pointer]Overlap{}, e.repaired.doc.UsedComponents(nil)
+	for _, at := range slices.Sorted(maps.Keys(unions)) {
+		var o Overlap
+		var shapes []string
+		for i, variant := range typedVariants(schemaAt{e.repaired.doc.Lookup(at), at}) {
+			others := slices.Concat(slices.Concat(unions[at][:i], unions[at][i+1:])...)
+			if !used[at.Component()] || !slices.ContainsFunc(unions[at][i], func(v Variant) bool { return slices.ContainsFunc(others, v.overlaps) }) {
+				continue
+			}
+			shape := ""
+			if original, ok := e.originalVariant(variant); ok {
+				shape = e.addShape(e.flatten(original))
+			}
+			o.Variants, shapes = append(o.Variants, i), append(shapes, shape)
+		}
+		if shapes != nil {
+			o.Shape = e.addAnyOf(at, shapes)
+			overlaps[at], e.roots = o, append(e.roots, o.Shape)
+		}
+	}
+	return overlaps
+}
+
+// originalVariant is like originalOf, but prefers a $ref to its target, because there may be limits next to it.
+func (e *exactBuilder) originalVariant(at document.Pointer) (document.Pointer, bool) {
+	if found := e.originals[positionOf(e.repaired.doc.Lookup(at))]; len(found) > 0 {
+		return found[0].at, true
+	}
+	return e.originalOf(at)
+}
+
+// overlaps reports whether a value may fit both descriptions.
+func (v Variant) overlaps(other Variant) bool {
+	differentValues := v.Tag == other.Tag && v.Values != nil && other.Values != nil &&
+		!slices.ContainsFunc(v.Values, func(value string) bool { return slices.Contains(other.Values, value) })
+	requiresTag := slices.Contains(v.Required, v.Tag) || slices.Contains(other.Required, v.Tag)
+	return slices.ContainsFunc(jsonTypes, func(name string) bool {
+		distinct := differentValues && (name == "string" && v.Tag == "" || name == "object" && requiresTag)
+		return allows(v.Types, name) && allows(other.Types, name) && !distinct
+	})
+}
+
+// responseShapes returns the value of Operation.ResponseShapes.
+func (e *exactBuilder) responseShapes(responses document.Pointer) map[string]string {
+	if !e.hasWriteOnly {
+		return nil
+	}
+	byStatus, roots := map[string]string{}, len(e.roots)
+	for status := range e.doc.Lookup(responses).Members() {
+		at, response := e.doc.ResolveAt(responses.To(status))
+		var shapes []string
+		for mediaType := range response.Get("content").Members() {
+			if IsJSON(mediaType) {
+				shapes = append(shapes, e.addShape(e.flatten(at.To("content", mediaType, "schema"))))
+			}
+		}
+		name := ""
+		if slices.ContainsFunc(e.reachable(shapes...), func(s Shape) bool { return s.WriteOnly != nil }) {
+			if name = shapes[0]; len(shapes) > 1 {
+				name = e.addAnyOf(at, shapes)
+			}
+			e.roots = append(e.roots, name)
+		}
+		byStatus[strings.ToUpper(status)] = name
+	}
+	if len(e.roots) == roots {
+		return nil
+	}
+	return byStatus
+}
+
+// reachable returns the named shapes and all shapes within them, sorted by name.
+func (e *exactBuilder) reachable(names ...string) []Shape {
+	found := map[string]Shape{}
+	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
+		s, exists := e.byName[queue[0]]
+		if _, seen := found[s.Name]; seen || !exists {
+			continue
+		}
+		found[s.Name] = s
+		queue = append(append(queue, s.Items, s.Values, s.NullOr), s.AnyOf...)
+		for _, member := range slices.Concat(s.Members, s.Variants) {
+			queue = append(queue, member.Shape)
+		}
+	}
+	return sortShapes(found)
+}

@@ -1,0 +1,81 @@
+package plan
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// Values has the JSON of the values that the spec states for a property. Each may be empty.
+type Values struct {
+	// Const is the only valid value of a required property.
+	Const string
+	// Default applies if the property is absent.
+	Default string
+}
+
+// propertyValues returns the value of Plan.Values. It also reads the original schemas, because the repairs remove the
+// keywords next to a $ref, and constants that are no strings.
+func (b *shapeBuilder) propertyValues() map[document.Pointer]Values {
+	all := map[document.Pointer]Values{}
+	b.repaired.doc.WalkSchemas(func(at document.Pointer, n *document.Node) {
+		var original flatSchema
+		if from, ok := b.originalOf(at); ok && n.Has("properties") {
+			original = b.flatten(from)
+		}
+		for name := range n.Get("properties").Members() {
+			repaired := b.repaired.flatten(at.To("properties", name))
+			before, after := b.values(b.child(original, "properties", name)), b.repaired.values(repaired)
+			v := Values{Default: cmp.Or(before.Default, after.Default)}
+			if slices.Contains(n.Get("required").Strings(), name) && !repaired.null {
+				v.Const = cmp.Or(after.Const, before.Const)
+			}
+			if v != (Values{}) {
+				all[at.To("properties", name)] = v
+			}
+		}
+	})
+	return all
+}
+
+// values returns the constant and the default of a schema.
+func (f *flattener) values(s flatSchema) Values {
+	var v Values
+	var defaultAt document.Pointer
+	for _, part := range s.parts {
+		if allowed := allowedValues(part.Node); len(allowed) == 1 && !s.null {
+			v.Const = cmp.Or(v.Const, f.valueJSON(s, allowed[0]))
+		}
+		// A subtype's part of an allOf follows the schema that it extends, and replaces its default.
+		overrides := strings.Contains(string(part.at), "/allOf/") && strings.Contains(string(part.at), "/properties/")
+		if part.Has("default") && (defaultAt == "" || overrides) {
+			v.Default, defaultAt = f.valueJSON(s, part.Get("default")), part.at
+		}
+	}
+	return v
+}
+
+// valueJSON returns the JSON of a value of a schema. It corrects missing and needless quotes. It returns "" for null, and for
+// a value of the wrong type.
+func (f *flattener) valueJSON(s flatSchema, value *document.Node) string {
+	types, text := f.types(s), s.asDeclared(value).JSON()
+	if value.Kind == document.String && !allows(types, "string") {
+		text = []byte(strings.TrimSpace(value.Text))
+	}
+	if !json.Valid(text) {
+		return ""
+	}
+	name := map[byte]string{'"': "string", '[': "array", '{': "object", 't': "boolean", 'f': "boolean", 'n': "null"}[text[0]]
+	if name == "" {
+		if text, name = []byte(strings.TrimSuffix(string(text), ".0")), "integer"; strings.ContainsAny(string(text), ".eE") {
+			name = "number"
+		}
+	}
+	if name == "null" || !allows(types, name) {
+		return ""
+	}
+	return string(text)
+}

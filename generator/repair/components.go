@@ -1,0 +1,169 @@
+package repair
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+// componentNamer moves inline schemas to the components. oapi-codegen would name them with underscores and with their
+// positions in a union, or not at all.
+type componentNamer struct {
+	*repairer
+	taken map[string]bool // Go names
+}
+
+// nameAllTypes makes each inline struct, union, variant and enum a component, and names the constants of all enums.
+func (r *repairer) nameAllTypes() {
+	t := &componentNamer{r, r.operationGoNames()}
+	for _, name := range declaredNames {
+		t.taken[name] = true
+	}
+	sortFields(r.schemas())
+	for name := range r.schemas().Members() {
+		t.taken[oapi.TypeName(name)] = true
+	}
+	for _, schema := range r.listSchemas() {
+		t.nameParts(schema.Value, oapi.TypeName(schema.Name))
+	}
+	t.nameParameterEnums()
+	for _, schema := range r.listSchemas() {
+		if schema.Value.Has(extension.Enum) {
+			t.nameEnumValues(schema)
+		}
+	}
+}
+
+// claim returns a Go name that was not taken. It adds the suffix if necessary.
+func (t *componentNamer) claim(name, suffix string) string {
+	if t.taken[name] {
+		name = uniqueName(name+suffix, func(name string) bool { return t.taken[name] })
+	}
+	t.taken[name] = true
+	return name
+}
+
+// nameSchema moves a schema to the components if its Go type has methods or constants.
+func (t *componentNamer) nameSchema(n *document.Node, name string) {
+	if hasProperties(n) || isUnion(n) && !isNullableVariant(n) || n.Has(extension.Enum) {
+		t.move(n, name)
+	} else if n != nil {
+		t.nameParts(n, name)
+	}
+}
+
+func (t *componentNamer) move(n *document.Node, name string) {
+	component := t.moveToComponent(n, t.claim(oapi.TypeName(name), "Inline"))
+	t.nameParts(component.Value, component.Name)
+}
+
+// nameParts names the inline schemas within a schema. Their names begin with prefix.
+func (t *componentNamer) nameParts(n *document.Node, prefix string) {
+	sortFields(n.Get("properties"))
+	for name, property := range n.Get("properties").Members() {
+		t.nameSchema(property, prefix+t.goName(name))
+	}
+	t.nameSchema(n.Get("items"), prefix+"Item")
+	t.nameSchema(n.Get("additionalProperties"), prefix+"Value")
+	if isNullableVariant(n) {
+		t.nameSchema(variants(n)[0], prefix)
+		return
+	}
+	inline := slices.DeleteFunc(variants(n), func(variant *document.Node) bool { return variant.Has("$ref") })
+	slices.SortFunc(inline, func(a, b *document.Node) int { return bytes.Compare(sortKey(a), sortKey(b)) })
+	candidates, count := make([][]string, len(inline)), map[string]int{}
+	for i, variant := range inline {
+		candidates[i] = t.variantNames(variant, prefix)
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(candidates[i]))) {
+			count[name]++
+		}
+	}
+	for i, variant := range inline {
+		unique := slices.IndexFunc(candidates[i], func(name string) bool { return count[name] == 1 })
+		t.move(variant, prefix+candidates[i][max(0, unique)])
+	}
+}
+
+// sortKey returns a text for a schema that does not depend on the order of its keywords and lists.
+func sortKey(n *document.Node) []byte {
+	var parts [][]byte
+	for name, value := range n.Members() {
+		parts = append(parts, append([]byte(name), sortKey(value)...))
+	}
+	for _, element := range n.Elements() {
+		parts = append(parts, sortKey(element))
+	}
+	slices.SortFunc(parts, bytes.Compare)
+	return append(bytes.Join(parts, []byte(",")), n.Text...)
+}
+
+// variantNames returns the words that describe an inline variant of a union, the best first.
+func (t *componentNamer) variantNames(n *document.Node, union string) []string {
+	var names []string
+	if title := n.Get("title").Str(); title != "" {
+		names = append(names, t.goName(title))
+	}
+	sortFields(n.Get("properties"))
+	for _, property := range n.Get("properties").Members() {
+		if values := enumValues(property); len(values) == 1 {
+			names = append(names, valueName(values[0], false))
+		}
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(union, name) })
+	names = append(names, t.typeWord(n))
+	if n.Has("items") {
+		names = append(names, t.typeWord(n.Get("items"))+"List")
+	}
+	if n.Has(extension.Enum) {
+		names = append(names, "Enum")
+	}
+	if format := n.Get("format").Str(); format != "" {
+		names = append(names, t.goName(format))
+	}
+	for _, name := range slices.Sorted(slices.Values(n.Get("required").Strings())) {
+		names = append(names, "With"+t.goName(name))
+	}
+	for name := range n.Get("properties").Members() {
+		names = append(names, "With"+t.goName(name))
+	}
+	return names
+}
+
+// typeWord returns a word for the type of a schema, such as String, List or the name of a component.
+func (t *componentNamer) typeWord(n *document.Node) string {
+	n, _ = unwrap(n)
+	if ref, ok := n.Ref(); ok {
+		return oapi.TypeName(ref.Last())
+	}
+	if typeOf(n) == "array" {
+		return "List"
+	}
+	return t.goName(cmp.Or(typeOf(n), "variant"))
+}
+
+// nameParameterEnums names the inline enums of parameters after their component, or after the operation and the parameter.
+func (t *componentNamer) nameParameterEnums() {
+	schemas := map[[2]string]*document.Node{} // by name and place
+	for at, op := range t.Operations() {
+		item := t.Root.At("paths", at.Tokens()[1])
+		for _, parameter := range slices.Concat(item.Get("parameters").Elements(), op.Get("parameters").Elements()) {
+			name := t.goName(op.Get("operationId").Str() + " " + parameter.Get("name").Str())
+			if ref, ok := parameter.Ref(); ok {
+				name = t.goName(ref.Last())
+			}
+			parameter = t.Resolve(parameter)
+			schemas[[2]string{name, parameter.Get("in").Str()}] = cmp.Or(parameter.At("schema", "items"), parameter.Get("schema"))
+		}
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(schemas), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+		if schemas[key].Has(extension.Enum) {
+			t.move(schemas[key], key[0])
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+// listedValues returns the const or the enum of a schema.
+func listedValues(n *document.Node) []*document.Node {
+	if value := n.Get("const"); value != nil {
+		return []*document.Node{value}
+	}
+	return n.Get("enum").Elements()
+}
+
+func isScalar(n *document.Node) bool {
+	return slices.Contains([]string{"string", "integer", "number"}, typeOf(n))
+}
+
+// convertToEnums gives two other spellings of an enum the usual form: values next to the $ref of a plain type, and a union of
+// constants.
+func (r *repairer) convertToEnums() {
+	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		ref, _ := unwrap(n)
+		if target := r.Resolve(ref); target != ref && listedValues(n) != nil && listedValues(target) == nil && isScalar(target) {
+			n.Delete("$ref", "allOf")
+			for _, keyword := range []string{"type", "format", "nullable"} {
+				if target.Has(keyword) && !n.Has(keyword) {
+					n.Set(keyword, target.Get(keyword).Clone())
+				}
+			}
+		}
+		values := document.NewArray()
+		for _, variant := range variants(n) {
+			if variant.Has("$ref") || listedValues(variant) == nil || declaresNull(variant) {
+				return
+			}
+			values.Items = append(values.Items, listedValues(variant)...)
+		}
+		if len(variants(n)) > 1 && len(valueTypes(document.NewObject("enum", values))) == 1 {
+			if declaresNull(n) {
+				values.Items = append(values.Items, &document.Node{Kind: document.Null, Text: "null"})
+			}
+			n.Delete("oneOf", "anyOf")
+			n.Set("enum", values)
+		}
+	})
+}
+
+// markEnums records the values of each enum that can be Go constants of its type.
+func (r *repairer) markEnums() {
+	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		values := document.NewArray()
+		for _, value := range listedValues(n) {
+			switch {
+			case typeOf(n) == "string" && slices.Contains([]document.Kind{document.String, document.Number, document.Bool}, value.Kind):
+				values.Items = append(values.Items, document.NewString(value.Text))
+			case isScalar(n) && value.Kind == document.Number:
+				values.Items = append(values.Items, value.Clone())
+			}
+		}
+		if len(values.Items) > 0 {
+			n.Set(extension.Enum, values)
+		}
+	})
+}
+
+// nameEnumValues names the constants of an enum. If values differ only in their symbols, the names spell these.
+func (t *componentNamer) nameEnumValues(enum document.Field) {
+	values := slices.Clone(enum.Value.Get(extension.Enum).Elements())
+	slices.SortFunc(values, func(a, b *document.Node) int { return strings.Compare(a.Text, b.Text) })
+	values = slices.CompactFunc(values, func(a, b *document.Node) bool { return a.Text == b.Text })
+	count, constants := map[string]int{}, document.NewObject()
+	for _, value := range values {
+		count[valueName(value.Text, false)]++
+	}
+	for _, value := range values {
+		name := oapi.TypeName(enum.Name) + valueName(value.Text, count[valueName(value.Text, false)] > 1)
+		constants.Set(t.claim(name, "Value"), value)
+	}
+	enum.Value.Delete(extension.Enum)
+	enum.Value.Set(extension.Constants, constants)
+}
+
+var symbolNames = map[rune]string{
+	'+': "Plus", '-': "Minus", '*': "Star", '/': "Slash", '.': "Dot", ',': "Comma", ':': "Colon", ';': "Semicolon", '_': "Underscore",
+	'<': "Less", '>': "Greater", '=': "Equal", '!': "Not", '&': "And", '|': "Or", '#': "Hash", '%': "Percent", '$': "Dollar",
+	'@': "At", '?': "Question", '~': "Tilde", '^': "Caret", ' ': "Space", '\t': "Tab", '\n': "Newline",
+}
+
+// valueName returns the end of a constant's name: InProgress for IN_PROGRESS, and APlus for A+. If exact is true, it keeps
+// upper case and also spells the symbols between words.
+func valueName(value string, exact bool) string {
+	if !exact && value == strings.ToUpper(value) {
+		value = strings.ToLower(value)
+	}
+	isSymbol := func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }
+	var name strings.Builder
+	for rest := value; rest != ""; {
+		end := strings.IndexFunc(rest+" ", isSymbol)
+		if word := []rune(rest[:end]); end > 0 {
+			word[0] = unicode.ToUpper(word[0])
+			if idiomatic := oapi.IdiomaticName(string(word)); strings.EqualFold(idiomatic, string(word)) {
+				word = []rune(idiomatic)
+			}
+			name.WriteString(string(word))
+		}
+		next := strings.TrimLeftFunc(rest[end:], isSymbol)
+		symbols := rest[end : len(rest)-len(next)]
+		if exact || end == 0 || next == "" || symbols == "." && unicode.IsDigit(rune(next[0])) {
+			for _, symbol := range symbols {
+				name.WriteString(cmp.Or(symbolNames[symbol], fmt.Sprintf("U%04X", symbol)))
+			}
+		}
+		rest = next
+	}
+	return cmp.Or(name.String(), "Empty")
+}

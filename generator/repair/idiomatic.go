@@ -1,0 +1,69 @@
+package repair
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+// goName returns the usual Go name of a schema, a property or an operation.
+func (r *repairer) goName(name string) string {
+	if r.idiomatic {
+		return oapi.IdiomaticName(name)
+	}
+	return oapi.TypeName(name)
+}
+
+// sortNames sorts the maps whose entries get Go names. If names collide, the first entry keeps its name.
+func (r *repairer) sortNames() {
+	r.WalkStructure(func(_ document.Pointer, n *document.Node) {
+		for _, keyword := range []string{"properties", "responses", "content"} {
+			sortFields(n.Get(keyword))
+		}
+	})
+	sortFields(r.schemas())
+}
+
+func sortFields(object *document.Node) {
+	if object != nil {
+		slices.SortFunc(object.Fields, func(a, b document.Field) int { return strings.Compare(a.Name, b.Name) })
+	}
+}
+
+// addInitialisms renames component schemas such as AssertRefSnapshotId. It keeps the names that the user has chosen.
+func (r *repairer) addInitialisms(renames map[string]string) {
+	chosen := slices.Collect(maps.Values(renames))
+	for _, schema := range r.listSchemas() {
+		isChosen := slices.Contains(chosen, schema.Name) || r.useGoNames && r.goNameOf(schema.Value) != ""
+		if name := r.goName(schema.Name); name != oapi.TypeName(schema.Name) && !isChosen && !r.schemas().Has(name) {
+			r.renameSchema(schema.Name, name)
+		}
+	}
+}
+
+// completeStructs gives each struct a field for unknown members, and removes the pointers from its optional lists and maps.
+// It uses extensions, because oapi-codegen's option for these pointers ignores a $ref and omits an empty list.
+func (r *repairer) completeStructs() {
+	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		if hasProperties(n) && !allowsMoreProperties(n) && !isUnion(n) { // a union stores its text
+			n.Set("additionalProperties", document.NewObject())
+			makeRawJSON(n.Get("additionalProperties"))
+		}
+		for name, property := range n.Get("properties").Members() {
+			schema := r.Resolve(property)
+			isOptional := !slices.Contains(n.Get("required").Strings(), name) || schema.Get("readOnly").True() || schema.Get("writeOnly").True()
+			for isWrappedRef(schema) {
+				schema = r.allOfMembers(schema)[0]
+			}
+			isContainer := typeOf(schema) == "array" || typeOf(schema) == "object" && !hasProperties(schema) && !isUnion(schema)
+			if isOptional && isContainer && !r.allowsNull(property) {
+				property.Set("x-go-type-skip-optional-pointer", document.NewBool(true))
+				property.Set("x-omitempty", document.NewBool(false))
+				property.Set("x-omitzero", document.NewBool(true))
+			}
+		}
+	})
+}

@@ -1,0 +1,83 @@
+package codec
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+// From stores the JSON of a variant in a union. Unless tag is empty, that member gets one of the values: the variant's own, or
+// else the first. If there are several values and the variant has a different one, From returns an error.
+func From[T any](union *json.RawMessage, value T, tag string, values ...string) error {
+	// Setting the field saves a pass over the text, which may have megabytes.
+	field, constant := tagField(reflect.ValueOf(&value).Elem(), tag)
+	if field.IsValid() {
+		if field.IsZero() && constant != "" {
+			field.SetString(jsoncodec.Unquote([]byte(constant)))
+		}
+		chosen, err := chooseTag(tag, field.String(), values)
+		if err != nil {
+			return err
+		}
+		field.SetString(chosen)
+	}
+	text, err := jsoncodec.Marshal(&value)
+	if err == nil && tag != "" && !field.IsValid() {
+		text, err = withTag(text, tag, values)
+	}
+	if err == nil {
+		*union = text
+	}
+	return err
+}
+
+// tagField returns the string field of a struct that holds a member, and the JSON of its constant. It returns the zero
+// Value if there is no such field.
+func tagField(v reflect.Value, tag string) (field reflect.Value, constant string) {
+	t := gotype.Of(v.Type())
+	i := t.FieldIndex([]byte(tag))
+	if i < 0 || t.Kind != gotype.Struct || t.Fields[i].Type.Kind != gotype.String ||
+		t.Additional != nil && v.Field(t.Additional.Index).MapIndex(reflect.ValueOf(tag)).IsValid() {
+		return reflect.Value{}, ""
+	}
+	return v.Field(t.Fields[i].Index), t.Fields[i].Const
+}
+
+func chooseTag(tag, own string, values []string) (string, error) {
+	switch {
+	case slices.Contains(values, own):
+		return own, nil
+	case own == "" || len(values) == 1:
+		return values[0], nil
+	}
+	return "", fmt.Errorf("%s is %q, but the variant needs one of %q", tag, shorten(own), values)
+}
+
+// withTag sets the discriminator in the text of an object.
+func withTag(text []byte, tag string, values []string) ([]byte, error) {
+	own, _ := Discriminator(text, tag) // a value of another type is replaced
+	chosen, err := chooseTag(tag, own, values)
+	if err != nil || chosen == own && own != "" {
+		return text, err
+	}
+	members, err := membersOf(text)
+	if err != nil {
+		return nil, err
+	}
+	members[tag] = quote(chosen)
+	return jsoncodec.Marshal(members)
+}
+
+// membersOf returns the members of an object. An empty text and null have no members.
+func membersOf(text []byte) (map[string]json.RawMessage, error) {
+	members := map[string]json.RawMessage{}
+	if len(text) == 0 || string(text) == "null" {
+		return members, nil
+	}
+	err := Unmarshal(text, &members)
+	return members, err
+}

@@ -1,0 +1,106 @@
+package codec
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+// The functions in this file are for unions whose schema has properties next to its variants. Their struct, the holder,
+// has a field for each property, and the text of the whole object.
+
+// MarshalWithFields returns the text of a union, with the current values of the holder's fields.
+func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
+	if string(union) == "null" {
+		return union, nil
+	}
+	members, err := membersOf(union)
+	if err != nil {
+		return nil, err
+	}
+	t, v := describeHolder(holder)
+	for _, field := range t.Fields {
+		switch value := v.Field(field.Index); {
+		case field.Const != "" && value.IsZero():
+			members[field.Name] = []byte(field.Const)
+		case (field.OmitEmpty || field.OmitNil) && value.IsZero():
+			if string(members[field.Name]) != "null" {
+				delete(members, field.Name)
+			}
+		default:
+			if members[field.Name], err = jsoncodec.Marshal(value.Interface()); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if t.Additional != nil {
+		for name, value := range v.Field(t.Additional.Index).Seq2() {
+			if members[name.String()], err = jsoncodec.Marshal(value.Interface()); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return jsoncodec.Marshal(members)
+}
+
+// UnmarshalWithFields stores a text in a union, and decodes the holder's fields from it.
+func UnmarshalWithFields[U any](text []byte, union *json.RawMessage, holder *U) error {
+	t, v := describeHolder(holder)
+	asStruct := *t
+	asStruct.Kind, asStruct.Required = gotype.Struct, 0
+	v.SetZero()
+	if err := decodeAs(text, nil, &asStruct, v); err != nil {
+		return err
+	}
+	*union = bytes.Clone(bytes.TrimSpace(text))
+	return nil
+}
+
+// FromWithFields is like From. It also updates the holder's fields for the members that the variant has, and removes the
+// members of the previous variant. In a new union, a field that the caller has set is not replaced by a zero value.
+func FromWithFields[U, T any](holder *U, union *json.RawMessage, value T, tag string, values ...string) error {
+	var text json.RawMessage
+	if err := From(&text, value, tag, values...); err != nil {
+		return err
+	}
+	members, err := membersOf(text)
+	if err != nil {
+		return err
+	}
+	changed := *holder
+	t, v := describeHolder(&changed)
+	variant := gotype.Of(reflect.TypeFor[T]())
+	for _, field := range t.Fields {
+		decoded := reflect.New(field.Type.Go).Elem()
+		if member, ok := members[field.Name]; ok {
+			if err := decode(member, nil, decoded); err != nil {
+				return err.within(field.Name)
+			}
+		} else if variant.FieldIndex([]byte(field.Name)) < 0 {
+			continue
+		}
+		if len(*union) > 0 || !decoded.IsZero() {
+			v.Field(field.Index).Set(decoded)
+		}
+	}
+	if t.Additional != nil {
+		previous, _ := membersOf(*union) // it was checked when it was stored
+		kept := reflect.MakeMap(t.Additional.Type.Go)
+		for name, entry := range v.Field(t.Additional.Index).Seq2() {
+			if previous[name.String()] == nil && members[name.String()] == nil {
+				kept.SetMapIndex(name, entry)
+			}
+		}
+		v.Field(t.Additional.Index).Set(kept)
+	}
+	*holder = changed
+	*union = text
+	return nil
+}
+
+func describeHolder[U any](holder *U) (*gotype.Type, reflect.Value) {
+	return gotype.Of(reflect.TypeFor[U]()), reflect.ValueOf(holder).Elem()
+}
