@@ -96,8 +96,6 @@ func (c Config) Validate() error {
 		return fmt.Errorf("package: %q is not a Go package name", c.Package)
 	case !slices.Contains([]string{"echo", "echo5", "http"}, c.Router):
 		return fmt.Errorf("router: %q is not one of echo, echo5, http", c.Router)
-	case c.Models < 0 || c.Models > 2:
-		return fmt.Errorf("models: %d is not 1 or 2", c.Models)
 	case !headerName.MatchString(c.Header):
 		return fmt.Errorf("header: %q is not a header name", c.Header)
 	case c.DocComments != FromSpec && c.DocComments != FromSummaries && c.DocComments != NoComments:
@@ -107,6 +105,13 @@ func (c Config) Validate() error {
 	}
 	if err := module.CheckImportPath(c.Runtime); err != nil {
 		return fmt.Errorf("runtime: %w", err)
+	}
+	return c.checkModels()
+}
+
+func (c Config) checkModels() error {
+	if c.Models < 0 || c.Models > 2 {
+		return fmt.Errorf("models: %d is not 1 or 2", c.Models)
 	}
 	return nil
 }

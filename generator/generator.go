@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -67,7 +68,13 @@ func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c,
 // AnalyzeForComparison is like Analyze, for one of two versions of a spec. It uses only the settings that select operations and
 // Go types, and the header. The version need not have all operations in c.Only.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
-	a, err := analyze(spec, Config{Spec: c.Spec, Header: c.Header, Only: c.Only, Raw: c.Raw, Optional: c.Optional}, true)
+	used := DefaultConfig()
+	used.Spec, used.Header, used.Only, used.Raw, used.Optional = c.Spec, c.Header, c.Only, c.Raw, c.Optional
+	used.Models, used.GoNames, used.Renames = c.Models, c.GoNames, maps.Clone(c.Renames)
+	if err := used.checkModels(); err != nil {
+		return nil, err
+	}
+	a, err := analyze(spec, used, true)
 	if err == nil && len(c.Only) > 0 {
 		a.Read.RemoveUnusedComponents()
 	}
@@ -84,6 +91,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	missing := a.removeUnlistedOperations()
 	if allowMissing {
 		missing = nil
+		maps.DeleteFunc(c.Renames, func(name, _ string) bool { return read.Lookup(document.SchemaPointer(name)) == nil })
 	}
 	a.warn(slices.DeleteFunc(renamed, func(e *document.Error) bool { return read.Lookup(e.Pointer) == nil })...)
 	if err := c.replaceDescriptions(read); err != nil {

@@ -118,11 +118,11 @@ func newDiffCommand(c *config) *cobra.Command {
 	var exitCode bool
 	cmd := &cobra.Command{
 		Use:   "diff OLD NEW",
-		Short: "List the differences between two specs",
-		Long: "diff lists the operations, keys, parameters, statuses and schema fields that were\n" +
-			"added, removed or changed, and whether a change may break clients or servers that use\n" +
-			"the other spec. It ignores descriptions, examples and the order of fields.\n" +
-			"Of the configuration it uses header, only, raw, optional, also and except.",
+		Short: "List what another version of the spec changes in your Go code",
+		Long: "diff lists the operations that gain or lose the key, then each Go symbol that is added,\n" +
+			"removed, or changes its type or value, and then the changes of the spec. It marks those\n" +
+			"that may break clients or servers. It ignores descriptions and examples.\n" +
+			"Of the configuration it uses header, models, go-names, only, raw, optional, also and except.",
 		Example: "  gen diff rest-catalog-1.10.yaml rest-catalog-1.11.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -134,13 +134,16 @@ func newDiffCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			diff, err := report.CompareWithCode(specs[0], specs[1])
+			if err != nil {
+				return err
+			}
 			printWarnings(cmd, specs[1])
 			warnAboutNewMutations(cmd.ErrOrStderr(), specs[0].Plan, specs[1].Plan, settings)
-			diff := report.Compare(specs[0], specs[1])
 			if err := writeResult(cmd, format, diff); err != nil {
 				return err
 			}
-			if exitCode && len(diff.Changes) > 0 {
+			if exitCode && len(diff.Changes)+len(diff.Go) > 0 {
 				return errFindings
 			}
 			return nil

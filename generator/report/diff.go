@@ -13,9 +13,11 @@ import (
 
 // Diff lists the differences between two specs.
 type Diff struct {
-	Old     Spec     `json:"old"`
-	New     Spec     `json:"new"`
-	Changes []Change `json:"changes"`
+	Old     Spec        `json:"old"`
+	New     Spec        `json:"new"`
+	Keys    []KeyChange `json:"keys"`
+	Go      []GoChange  `json:"go"` // nil unless CompareWithCode has set it
+	Changes []Change    `json:"changes"`
 
 	usages map[string]*usage // by place
 }
@@ -32,7 +34,7 @@ type Change struct {
 // Compare lists the differences between the interfaces that two specs define. It ignores descriptions,
 // examples, extensions, and the order of fields, parameters and values. It also lists the schemas that become raw JSON in Go.
 func Compare(old, new *generator.Analysis) Diff {
-	d := Diff{Old: Describe(old), New: Describe(new), Changes: []Change{}}
+	d := Diff{Old: Describe(old), New: Describe(new), Keys: compareKeys(old.Plan, new.Plan), Changes: []Change{}}
 	oldInterface, newInterface := operationsAndComponents(old), operationsAndComponents(new)
 	d.usages = map[string]*usage{}
 	d.addUsages(oldInterface)
@@ -188,6 +190,7 @@ func findChild(list []child, key string) *document.Node {
 // WriteText writes the comparison for a terminal, a line for each change.
 func (d Diff) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "old  %s\nnew  %s\n\n", d.Old, d.New)
+	d.writeCode(w)
 	breaking := 0
 	for _, c := range d.Changes {
 		line := fmt.Sprintf("changed  %s: %s -> %s", c.Place, shorten(c.Old), shorten(c.New))
@@ -201,6 +204,9 @@ func (d Diff) WriteText(w io.Writer) error {
 			line += fmt.Sprintf("\n         may break %s: %s", strings.Join(c.Breaks, " and "), strings.Join(c.Operations, ", "))
 		}
 		fmt.Fprintln(w, line)
+	}
+	if len(d.Go) > 0 {
+		fmt.Fprintf(w, "%d Go symbols differ, %d may break your code\n", len(d.Go), d.breakingGoChanges())
 	}
 	_, err := fmt.Fprintf(w, "%d differences, %d may break clients or servers\n", len(d.Changes), breaking)
 	return err

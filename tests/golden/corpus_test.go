@@ -107,7 +107,8 @@ func readFolder(t testing.TB, dir string) map[string][]byte {
 	return files
 }
 
-// TestCorpusCompiles generates code from each public spec, with all checks of requests, and compiles it.
+// TestCorpusCompiles generates code from each public spec, with all checks of requests and both versions of the
+// models, and compiles it.
 func TestCorpusCompiles(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
@@ -117,7 +118,13 @@ func TestCorpusCompiles(t *testing.T) {
 			c.ValidateRequests = true
 			pkg := fmt.Sprint("spec", i)
 			a := m.generate(t, pkg, upstream.Spec(t, name), c)
-			m.runGo(t, "build", "./"+pkg)
+			c.Models = 2
+			for _, warning := range m.generate(t, pkg+"v2", upstream.Spec(t, name), c).Warnings {
+				if strings.Contains(warning, "would not compile") || strings.Contains(warning, "two Go types") {
+					t.Errorf("models 2: %s", warning)
+				}
+			}
+			m.runGo(t, "build", "./"+pkg, "./"+pkg+"v2")
 			if strings.HasPrefix(name, "corpus/prs/") && len(a.Warnings) > 0 {
 				t.Errorf("a proposed version of Iceberg's spec has warnings: %q", a.Warnings)
 			}

@@ -50,7 +50,7 @@ func buildHarness(t *testing.T, m *module, packages map[string][]subject) string
 	t.Helper()
 	var imports, entries strings.Builder
 	for _, pkg := range sortedKeys(packages) {
-		for _, file := range []string{"exchange.go", "nil_lists.go"} {
+		for _, file := range []string{"exchange.go", "nil_lists.go", "inspect.go"} {
 			text := read(t, filepath.Join("testdata", "lossless", file))
 			m.write(t, pkg+"/"+file, bytes.Replace(text, []byte("package generated"), []byte("package "+pkg), 1))
 		}

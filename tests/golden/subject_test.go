@@ -23,6 +23,7 @@ type subject struct {
 	schema *document.Node // before the repairs
 	make   string         // the Go expression that makes a pointer to a new value
 	shape  string         // the name of the shape, if request bodies contain the schema
+	funcs  string         // the Go expression for the struct of functions of a union, or "nil"
 }
 
 // subjects returns the schemas that have a Go type, and that request bodies or success responses can
@@ -62,7 +63,11 @@ func subjects(t testing.TB, a *generator.Analysis, dir string) []subject {
 		if received.seen[schema] && shapes[name] {
 			shape = name
 		}
-		found = append(found, subject{name, schema, "new(" + oapi.TypeName(name) + ")", shape})
+		funcs := "nil"
+		if types[oapi.TypeName(name)+"Funcs"] {
+			funcs = oapi.TypeName(name) + "Funcs{}"
+		}
+		found = append(found, subject{name, schema, "new(" + oapi.TypeName(name) + ")", shape, funcs})
 	}
 	return found
 }
@@ -168,7 +173,7 @@ func subjectsFile(pkg string, list []subject) []byte {
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "package %s\n\nvar subjects = map[string]subject{\n", pkg)
 	for _, s := range list {
-		fmt.Fprintf(&out, "\t%q: {func() any { return %s }, %q},\n", s.name, s.make, s.shape)
+		fmt.Fprintf(&out, "\t%q: {func() any { return %s }, %q, %s},\n", s.name, s.make, s.shape, s.funcs)
 	}
 	out.WriteString("}\n")
 	return out.Bytes()

@@ -21,12 +21,15 @@ import (
 type subject struct {
 	New   func() any
 	Shape string
+	Funcs any // the struct of functions, for a union
 }
 
 // call is a line of input.
 type call struct {
 	Type string          `json:"type"`
 	JSON json.RawMessage `json:"json"`
+	// Inspect asks for an inspection instead of the response of a handler.
+	Inspect bool `json:"inspect"`
 }
 
 // result is a line of output.
@@ -56,6 +59,9 @@ func Exchange(in io.Reader, out io.Writer) error {
 			handlers[c.Type] = newEchoHandler(subjects[c.Type])
 		}
 		text, err := handlers[c.Type].roundTrip(string(c.JSON))
+		if c.Inspect {
+			text, err = inspect(subjects[c.Type], c.JSON)
+		}
 		r := result{JSON: text}
 		if err != nil {
 			r = result{Error: err.Error()}

@@ -1,0 +1,183 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/plan"
+)
+
+// KeyChange is an operation for which the spec declares the idempotency key differently, or a new mutation.
+type KeyChange struct {
+	Operation string `json:"operation"`
+	// Old and New are "none", "optional" or "required". They are empty if a spec lacks the operation.
+	Old string `json:"old"`
+	New string `json:"new"`
+}
+
+// GoChange is an exported symbol of the generated package that is added, removed, or changes its type or value.
+type GoChange struct {
+	Symbol string   `json:"symbol"` // such as "Snapshot" or "Snapshot.SchemaID"
+	Kind   string   `json:"kind"`   // type, field, method, func, const or var
+	Old    string   `json:"old"`    // empty if the symbol was added
+	New    string   `json:"new"`    // empty if the symbol was removed
+	Breaks []string `json:"breaks"` // Servers if existing code may stop compiling or change its meaning
+}
+
+// CompareWithCode is like Compare. It also generates the code for both specs, and sets Diff.Go.
+func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
+	before, err := readSymbols(old)
+	if err != nil {
+		return Diff{}, err
+	}
+	after, err := readSymbols(new)
+	if err != nil {
+		return Diff{}, err
+	}
+	d := Compare(old, new)
+	d.Go = compareSymbols(before, after)
+	return d, nil
+}
+
+func compareKeys(old, new *plan.Plan) []KeyChange {
+	describe := func(op plan.Operation, exists bool) string {
+		switch {
+		case !exists || !op.Mutates():
+			return ""
+		case op.KeyRequired:
+			return "required"
+		case op.Idempotent:
+			return "optional"
+		}
+		return "none"
+	}
+	changes := []KeyChange{}
+	for _, op := range slices.Concat(new.Operations, old.Operations) {
+		c := KeyChange{op.ID, describe(old.Find(op.ID)), describe(new.Find(op.ID))}
+		if c.Old != c.New && (c.Old != "none" || c.New != "") && !slices.Contains(changes, c) {
+			changes = append(changes, c)
+		}
+	}
+	return changes
+}
+
+// String returns the change as a line for a terminal.
+func (c KeyChange) String() string {
+	switch {
+	case c.Old == "" && c.New == "none":
+		return c.Operation + " is new and has no key: a retry runs it again"
+	case c.Old == "":
+		return c.Operation + " is new and has the key (" + c.New + ")"
+	case c.New == "":
+		return c.Operation + " had the key and is removed"
+	case c.New == "none":
+		return c.Operation + " loses the key: a retry runs it again, unless you list it under also"
+	case c.Old == "none":
+		return c.Operation + " gains the key (" + c.New + ")"
+	}
+	return c.Operation + ": the key becomes " + c.New
+}
+
+// compareSymbols returns the changes between two packages, the breaking changes first.
+func compareSymbols(before, after map[string]symbol) []GoChange {
+	changes := []GoChange{}
+	for name, old := range before {
+		c := GoChange{Symbol: name, Kind: old.kind, Old: old.String(), Breaks: []string{Servers}}
+		switch new, exists := after[name]; {
+		case !exists:
+		case old.kind != new.kind:
+			c.New = new.kind + " " + new.String()
+		case old.resolved != new.resolved && old.declared == new.declared:
+			c.Old, c.New = old.resolved, new.resolved
+		case old.resolved != new.resolved:
+			c.New = new.String()
+		case old.value != new.value:
+			c.Old, c.New = old.value, new.value
+		case old.comparable && !new.comparable:
+			c.Old, c.New = "comparable with ==", "not comparable"
+		default:
+			continue
+		}
+		changes = append(changes, c)
+	}
+	for name, new := range after {
+		if _, existed := before[name]; !existed {
+			c := GoChange{Symbol: name, Kind: new.kind, New: new.String(), Breaks: []string{}}
+			if owner, _, _ := strings.Cut(name, "."); before[owner].declared == "interface" { // its implementations lack the method
+				c.Breaks = []string{Servers}
+			}
+			changes = append(changes, c)
+		}
+	}
+	slices.SortFunc(changes, func(a, b GoChange) int {
+		return cmp.Or(len(b.Breaks)-len(a.Breaks), strings.Compare(a.Symbol, b.Symbol))
+	})
+	return changes
+}
+
+// String returns the value of a constant, or the type of another symbol.
+func (s symbol) String() string {
+	if s.kind == "const" {
+		return strings.TrimSpace(s.declared + " = " + s.value)
+	}
+	return s.declared
+}
+
+// writeCode writes the sections about keys and Go code, if they have changes.
+func (d Diff) writeCode(w io.Writer) {
+	var keys []string
+	for _, c := range d.Keys {
+		keys = append(keys, c.String())
+	}
+	breaking := d.breakingGoChanges()
+	for _, section := range []struct {
+		title string
+		lines []string
+	}{
+		{d.New.KeyHeader, keys},
+		{"Go changes that may break your code", goLines(d.Go[:breaking])},
+		{"Other Go changes", goLines(d.Go[breaking:])},
+	} {
+		if len(section.lines) > 0 {
+			fmt.Fprintf(w, "%s:\n%s\n\n", section.title, strings.Join(section.lines, "\n"))
+		}
+	}
+	if len(d.Keys)+len(d.Go) > 0 && len(d.Changes) > 0 {
+		fmt.Fprintln(w, "Changes of the spec:")
+	}
+}
+
+// breakingGoChanges returns the number of breaking changes, which are at the start of d.Go.
+func (d Diff) breakingGoChanges() int {
+	if i := slices.IndexFunc(d.Go, func(c GoChange) bool { return len(c.Breaks) == 0 }); i >= 0 {
+		return i
+	}
+	return len(d.Go)
+}
+
+// goLines returns the lines for sorted changes. The fields and methods of an added or removed type share lines below it.
+func goLines(changes []GoChange) []string {
+	const width, indent = 120, "         "
+	var lines []string
+	whole := "" // the last symbol that was added or removed
+	for _, c := range changes {
+		member, isMember := strings.CutPrefix(c.Symbol, whole+".")
+		switch last := len(lines) - 1; {
+		case isMember && strings.HasPrefix(lines[last], indent) && len(lines[last])+len(member) < width:
+			lines[last] += ", " + member
+		case isMember:
+			lines = append(lines, indent+"with "+member)
+		case c.Old == "":
+			lines, whole = append(lines, fmt.Sprintf("added    %s %s %s", c.Kind, c.Symbol, c.New)), c.Symbol
+		case c.New == "":
+			lines, whole = append(lines, fmt.Sprintf("removed  %s %s %s", c.Kind, c.Symbol, c.Old)), c.Symbol
+		default:
+			lines = append(lines, fmt.Sprintf("changed  %s %s: %s -> %s", c.Kind, c.Symbol, c.Old, c.New))
+		}
+	}
+	return lines
+}

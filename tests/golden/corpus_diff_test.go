@@ -1,0 +1,72 @@
+//go:build corpus
+
+package golden
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/report"
+	"github.com/onceberg/onceberg/internal/upstream"
+)
+
+// incompatibleSymbol matches the symbol in a line of apidiff, such as "- (*Term).FromReference: removed".
+var incompatibleSymbol = regexp.MustCompile(`(?m)^- (?:\(\*)?(\w+)\)?(\.\w+)?.*`)
+
+// TestCorpusDiffAgreesWithApidiff compares the code for each ordered pair of Iceberg's specs. gen diff must mark each symbol
+// as breaking that apidiff reports as incompatible.
+func TestCorpusDiffAgreesWithApidiff(t *testing.T) {
+	t.Parallel()
+	apidiff := strings.TrimSpace(output(t, filepath.Join(projectRoot(t), "tools/release"), "go", "tool", "-n", "apidiff"))
+	names := slices.Concat(upstream.Files, upstream.Find(t, "corpus/prs"),
+		[]string{"corpus/family/lakekeeper-rest-catalog.yaml", "corpus/family/duckdb-vendored.yaml"})
+	for _, models := range []int{1, 2} {
+		m, breaks := newModule(t), 0
+		var analyses []*generator.Analysis
+		for i, name := range names {
+			c := specConfig(upstream.Path(t, name))
+			c.Router, c.Models = "http", models
+			analyses = append(analyses, m.generate(t, "api", upstream.Spec(t, name), c))
+			m.runGo(t, "build", "./api")
+			output(t, m.dir, apidiff, "-w", fmt.Sprint(i), "./api")
+		}
+		for pair := range len(names) * len(names) {
+			old, new := pair/len(names), pair%len(names)
+			if old == new {
+				continue
+			}
+			d, err := report.CompareWithCode(analyses[old], analyses[new])
+			if err != nil {
+				t.Fatal(err)
+			}
+			incompatible := output(t, m.dir, apidiff, "-incompatible", fmt.Sprint(old), fmt.Sprint(new))
+			for _, match := range incompatibleSymbol.FindAllStringSubmatch(incompatible, -1) {
+				breaks++
+				if !slices.ContainsFunc(d.Go, func(c report.GoChange) bool { return c.Symbol == match[1]+match[2] && len(c.Breaks) > 0 }) {
+					t.Errorf("models %d, %s to %s: gen diff misses %s", models, names[old], names[new], match[0])
+				}
+			}
+		}
+		if t.Logf("models %d: %d specs, %d breaks", models, len(names), breaks); breaks == 0 {
+			t.Error("apidiff has found no break")
+		}
+	}
+}
+
+func output(t *testing.T, dir, program string, args ...string) string {
+	t.Helper()
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOWORK=off"), t.Output()
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s %q: %v", program, args, err)
+	}
+	return string(out)
+}

@@ -1,0 +1,151 @@
+package golden
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"maps"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"pgregory.net/rapid"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+var seeds = flag.Int("seeds", 20, "number of values for each schema in TestModelsLoseNothing; unions get five times as many")
+
+// TestModelsLoseNothing sends seeded random values with unknown members through the models of version 2: through a handler,
+// through encoding/json, and through Visit and FromX. They must return unchanged. An independent validator must accept the
+// value for the variant that Visit chooses.
+func TestModelsLoseNothing(t *testing.T) {
+	t.Parallel()
+	m := newModule(t)
+	analyses, packages := map[string]*generator.Analysis{}, map[string][]subject{}
+	for pkg, file := range map[string]string{
+		"iceberg": filepath.Join(projectRoot(t), "spec/rest-catalog-open-api.yaml"), "models": "testdata/models/openapi.yaml",
+	} {
+		c := specConfig(file)
+		c.Router, c.Models = "http", 2
+		analyses[pkg] = m.generate(t, pkg, read(t, file), c)
+		packages[pkg] = subjects(t, analyses[pkg], m.path(pkg))
+	}
+	program := buildHarness(t, m, packages)
+	for pkg, a := range analyses {
+		h, validators := startHarness(t, program, pkg), newVariantValidators(t, a)
+		values, judged := 0, 0
+		for _, s := range packages[pkg] {
+			random := rapid.Custom(func(t *rapid.T) []byte {
+				rapid.Bool().Draw(t, "unused") // rapid needs a draw, and a constant has none
+				return encodeJSON(withUnknown(instances{doc: a.Read, otherCase: true}.draw(t, s.schema, 0)))
+			})
+			count := *seeds
+			if s.funcs != "nil" {
+				count *= 5
+			}
+			for seed := range count {
+				if text := random.Example(seed); string(text) != "null" {
+					values++
+					judged += checkVariant(t, validators[s.name], checkUnchanged(t, h, s.name, text), text)
+				}
+			}
+		}
+		if t.Logf("%s: %d values; the validator has judged %d calls of Visit", pkg, values, judged); judged < *seeds {
+			t.Error("too few values are valid")
+		}
+	}
+}
+
+// checkUnchanged sends a text through a Go type in all ways. For a union, it returns the variant that Visit has chosen.
+func checkUnchanged(t *testing.T, h *harness, name string, text json.RawMessage) string {
+	t.Helper()
+	var served struct {
+		JSON  json.RawMessage
+		Error string
+	}
+	var inspected struct {
+		JSON struct {
+			JSON, Rebuilt json.RawMessage
+			Variant       string
+		}
+		Error string
+	}
+	if err := h.exchange(members{"type": name, "json": text}, &served); err != nil || served.Error != "" {
+		t.Fatalf("%s %s: %v %s", name, text, err, served.Error)
+	}
+	if err := h.exchange(members{"type": name, "json": text, "inspect": true}, &inspected); err != nil || inspected.Error != "" {
+		t.Fatalf("%s %s: %v %s", name, text, err, inspected.Error)
+	}
+	results := map[string][]byte{"a handler": served.JSON, "encoding/json": inspected.JSON.JSON}
+	if inspected.JSON.Variant != "" {
+		results["From"+inspected.JSON.Variant] = inspected.JSON.Rebuilt
+	}
+	for way, result := range results {
+		if problem := difference(normalize(text), result); problem != "" {
+			t.Fatalf("%s through %s: %s\nsent %s", name, way, problem, text)
+		}
+	}
+	return inspected.JSON.Variant
+}
+
+// checkVariant fails the test if a text is invalid for the chosen variant, but valid for another. It returns 1 if it is valid
+// for any variant. Random values ignore limits such as patterns, so that some are not.
+func checkVariant(t *testing.T, variants map[string]*jsonschema.Schema, chosen string, text json.RawMessage) int {
+	t.Helper()
+	value := normalize(text)
+	valid := slices.DeleteFunc(slices.Sorted(maps.Keys(variants)), func(name string) bool { return variants[name].Validate(value) != nil })
+	if len(valid) > 0 && !slices.Contains(valid, chosen) {
+		t.Fatalf("Visit chooses %q, but only %q allow %s", chosen, valid, text)
+	}
+	return min(1, len(valid))
+}
+
+// newVariantValidators returns a validator for the original schema of each variant, by the names of union and variant. They
+// read oneOf as anyOf, because in Iceberg's spec each string fits several variants of PrimitiveTypeValue.
+func newVariantValidators(t *testing.T, a *generator.Analysis) map[string]map[string]*jsonschema.Schema {
+	t.Helper()
+	spec, pointers := a.Read.Clone(), map[*document.Node]document.Pointer{}
+	spec.WalkSchemas(func(_ document.Pointer, n *document.Node) { n.Rename("oneOf", "anyOf") })
+	spec.WalkSchemas(func(at document.Pointer, n *document.Node) { pointers[n] = at })
+	compiler := jsonschema.NewCompiler()
+	compiler.AssertFormat()
+	decoded, err := jsonschema.UnmarshalJSON(bytes.NewReader(spec.Root.JSON()))
+	if err == nil {
+		err = compiler.AddResource("spec.json", decoded)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	validators := map[string]map[string]*jsonschema.Schema{}
+	for name, union := range a.Repaired.Root.At("components", "schemas").Members() {
+		validators[name] = map[string]*jsonschema.Schema{}
+		for _, variant := range slices.Concat(union.Get("oneOf").Elements(), union.Get("anyOf").Elements()) {
+			if ref, ok := variant.Ref(); ok {
+				at := pointers[originalSchema(maps.Keys(pointers), a.Repaired.Resolve(variant))]
+				validators[name][oapi.TypeName(ref.Last())] = compiler.MustCompile("spec.json" + at.Ref())
+			}
+		}
+	}
+	return validators
+}
+
+// TestModelMethods runs the tests in testdata/models against the code for the spec in that folder.
+func TestModelMethods(t *testing.T) {
+	t.Parallel()
+	m := newModule(t)
+	for i, files := range [][]string{{"both_test.go"}, {"both_test.go", "version2_test.go"}} {
+		c, dir := specConfig("openapi.yaml"), []string{"one", "two"}[i]
+		c.Router, c.Models, c.Out = "http", i+1, m.path(dir)
+		if _, err := generator.Generate(read(t, "testdata/models/openapi.yaml"), c); err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range files {
+			m.write(t, dir+"/"+file, read(t, "testdata/models/"+file))
+		}
+	}
+	m.runGo(t, "test", "-vet=off", "./...")
+}

@@ -1,0 +1,95 @@
+package generated
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+func parse[T any](t *testing.T, text string) (value T) {
+	t.Helper()
+	if err := json.Unmarshal([]byte(text), &value); err != nil {
+		t.Fatal(err)
+	}
+	return value
+}
+
+func wantJSON(t *testing.T, err error, value any, want string) {
+	t.Helper()
+	if got, failed := jsoncodec.Marshal(value); err != nil || failed != nil || string(got) != want {
+		t.Errorf("%v, %v\ngot  %s\nwant %s", err, failed, got, want)
+	}
+}
+
+func TestVisitChoosesTheValidVariant(t *testing.T) {
+	var got []string
+	note := func(variant string) error { got = append(got, variant); return nil }
+	films := parse[Items](t, `[{"reel":"7"}]`)
+	wantJSON(t, errors.Join(
+		films.Visit(ItemsFuncs{Other: note}),
+		parse[Form](t, `{"version":2}`).Visit(FormFuncs{Other: note}),
+		parse[Form](t, `{"version":3,"until":"May"}`).Visit(FormFuncs{Other: note}), // possible without validate
+		parse[Contact](t, `{"number":"1"}`).Visit(ContactFuncs{Other: note}),
+		parse[Code](t, `"ab"`).Visit(CodeFuncs{Other: note}),
+		parse[Code](t, `"abc"`).Visit(CodeFuncs{Other: note}),
+	), &got, `["Films","New","New","Phone","Short","Text"]`)
+	if _, err := films.AsBooks(); !errors.Is(err, codec.ErrOtherVariant) {
+		t.Errorf("AsBooks: %v", err)
+	}
+	if err := films.Visit(ItemsFuncs{}); !errors.Is(err, codec.ErrUnhandledVariant) {
+		t.Errorf("without a function: %v", err)
+	}
+}
+
+func TestFromSetsExactlyTheValue(t *testing.T) {
+	var pet Pet
+	wantJSON(t, pet.FromCat(Cat{Chip: new(int64(9007199254740993))}), &pet, `{"chip":9007199254740993,"kind":"cat"}`)
+	wantJSON(t, pet.FromDog(Dog{}), &pet, `{"kind":"puppy"}`)
+	wantJSON(t, pet.FromDog(Dog{Kind: "dog"}), &pet, `{"kind":"dog"}`)
+	wantJSON(t, pet.FromFish(Fish{}), &pet, `{"kind":"fish"}`)
+	wantJSON(t, pet.FromBird(Bird{}), &pet, `{"kind":"Bird"}`)
+	if err := pet.FromDog(Dog{Kind: "cat"}); err == nil {
+		t.Error("a dog has become a cat")
+	}
+	named := parse[Named](t, `{"name":"old","address":"a"}`)
+	wantJSON(t, named.FromPhone(Phone{Name: new("new")}), &named, `{"name":"new"}`)
+	wantJSON(t, named.FromPhone(Phone{Number: new("1")}), &named, `{"number":"1"}`)
+}
+
+func TestConstantsAndDefaults(t *testing.T) {
+	wantJSON(t, nil, Receipt{}, `{"final":true,"part":{"type":"part"},"type":"a \"`+"`receipt`"+`\"","unit":"day","version":3}`)
+	in, o := LendInput{}, Options{}
+	wantJSON(t, nil, []any{in.GetLimit(), in.GetSort(), in.GetTags()}, `[20,"asc",["a","b"]]`)
+	wantJSON(t, nil, []any{o.GetExact(), o.GetLabel(), o.GetSizes(), o.GetRate(), o}, `[true,"none",[1,2],0.5,{}]`)
+	o = parse[Options](t, `{"exact":false,"sizes":[]}`)
+	wantJSON(t, nil, []any{o.GetExact(), o.GetSizes()}, `[false,[]]`)
+}
+
+func TestWriteOnlyIsNotSent(t *testing.T) {
+	const depth = 20
+	form := `{"logins":{"a":{"card":"c"%[1]s},"b":{"wall":"w","pin":"red"}},"readers":[` +
+		strings.Repeat(`{"card":"c","parent":`, depth) + `{"card":"c"%[1]s}` + strings.Repeat("}", depth) + "]}"
+	sent := fmt.Sprintf(form, `,"pin":"4711"`)
+	records, _ := memory.New(memory.Options{})
+	guard, _ := runtime.NewGuard(records, runtime.Config{})
+	handler := Handler(API{Lend: func(_ context.Context, in LendInput) (*Loan, error) {
+		wantJSON(t, nil, in.Body, sent) // the function can save the value
+		return &in.Body, nil
+	}}, guard)
+	for range 2 {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/loans", strings.NewReader(sent))
+		r.Header.Set("Content-Type", "application/json")
+		r.Header.Set(KeyHeader, "019b2c6e-79b0-7cc3-98c4-dc0c0c07398f")
+		handler.ServeHTTP(w, r)
+		wantJSON(t, nil, json.RawMessage(w.Body.Bytes()), fmt.Sprintf(form, ""))
+	}
+}
