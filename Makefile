@@ -49,7 +49,7 @@ corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_
 
 .PHONY: drivers
 drivers: deps ## the store's tests on each PostgreSQL driver and behind PgBouncer
-	go test -count=1 -timeout 20m ./store/sqlstore -run TestDrivers -drivers
+	go test -count=1 -timeout 20m ./store/bunstore -run TestDrivers -drivers
 
 .PHONY: attacks
 attacks: ## tests with requests that try to exhaust the server

@@ -154,6 +154,14 @@ type Exclusive interface {
 	RunInTransaction(ctx context.Context, mutation func(ctx context.Context) error) error
 }
 
+// Durable is a store whose database can show a change that a crash or a failover would still lose.
+// Such a store returns a final record only when it is durable, and a held reservation until then.
+type Durable interface {
+	// AwaitDurable waits until all changes that are visible in the store's database are durable. Call
+	// it before you report a success that only a read has shown. Call it outside of transactions.
+	AwaitDurable(ctx context.Context) error
+}
+
 // Mutation runs the handler of the backend and returns its outcome.
 type Mutation func(ctx context.Context) (Outcome, Decision, error)
 

@@ -20,6 +20,7 @@ var (
 	iceberg        = []string{"github.com/apache/iceberg-go", "github.com/apache/arrow-go", "google.golang.org/grpc"}
 	generators     = []string{"github.com/oapi-codegen/oapi-codegen", "github.com/getkin/kin-openapi"}
 	databases      = []string{"github.com/uptrace/bun", "github.com/go-sql-driver/mysql", "modernc.org/sqlite", "mellium.im/sasl", "github.com/jackc"}
+	drivers        = []string{"github.com/uptrace/bun/driver", "github.com/go-sql-driver/mysql", "modernc.org/sqlite", "github.com/jackc"}
 	routers        = []string{"github.com/labstack/echo"}
 )
 
@@ -29,7 +30,7 @@ func TestDependencies(t *testing.T) {
 	const (
 		runtime   = "runtime runtime/internal/... runtime/jsoncodec internal/secretname store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
-		sqlstore  = "store/sqlstore internal/migration internal/sqldialect internal/sqltx internal/dsntext internal/pgconnect"
+		sqlstore  = "store/sqlstore store/bunstore internal/sqlpool internal/migration internal/sqldialect internal/sqltx internal/dsntext internal/pgconnect"
 		engine    = "commitcheck internal/isotime internal/metadata/... "
 		catalog   = engine + "cmd/server/internal/work cmd/server/catalog/internal/... "
 	)
@@ -47,6 +48,7 @@ func TestDependencies(t *testing.T) {
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/purge", "store", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/storetest", "store", [][]string{iceberg, clouds, databases, generators, routers}},
+		{"runtime/bunguard", "store/purge " + sqlstore + " " + runtime, [][]string{iceberg, clouds, drivers, generators, routers}},
 		{"store/sqlstore", "store " + sqlstore, [][]string{iceberg, clouds, generators, routers}},
 
 		{"runtime", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
@@ -86,7 +88,7 @@ func TestDependencies(t *testing.T) {
 func TestForbiddenNamesExist(t *testing.T) {
 	t.Parallel()
 	all := dependencies(t, ".", "-tags=gcs,azure", module+"/cmd/server", module+"/cmd/gen")
-	for _, name := range slices.Concat(iceberg, clouds, generators, databases, routers) {
+	for _, name := range slices.Concat(iceberg, clouds, generators, databases, drivers, routers) {
 		if !slices.ContainsFunc(all, func(dependency string) bool { return includes(name, dependency) }) {
 			t.Errorf("no command depends on %s", name)
 		}

@@ -11,16 +11,10 @@ import (
 	"io"
 	"net"
 	"slices"
-	"strconv"
-	"strings"
 	"syscall"
 
-	"github.com/go-sql-driver/mysql"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect"
-	"github.com/uptrace/bun/driver/pgdriver"
 )
 
 // Dialect describes a kind of database.
@@ -59,18 +53,7 @@ var Postgres = &Dialect{
 	ForUpdate: " FOR UPDATE",
 	ForShare:  " FOR SHARE",
 	readOnly:  "SHOW transaction_read_only",
-	code: func(err error) string {
-		if e, ok := errors.AsType[pgdriver.Error](err); ok {
-			return e.Field('C')
-		}
-		if e, ok := errors.AsType[interface {
-			error
-			SQLState() string
-		}](err); ok {
-			return e.SQLState()
-		}
-		return ""
-	},
+	code:      postgresCode,
 	// Conflicts, deferred constraints, and exceptions of deferred triggers.
 	rollbacks: []string{"40001", "40P01", "23000", "23001", "23502", "23503", "23505", "23514", "23P01", "P0001"},
 	conditions: map[string]condition{
@@ -99,12 +82,7 @@ var MySQL = &Dialect{
 	ForUpdate: " FOR UPDATE",
 	ForShare:  " LOCK IN SHARE MODE", // MariaDB has no FOR SHARE
 	readOnly:  "SELECT IF(@@read_only, 'on', 'off')",
-	code: func(err error) string {
-		if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
-			return strconv.Itoa(int(e.Number))
-		}
-		return ""
-	},
+	code:      mysqlCode,
 	conditions: map[string]condition{
 		"1213": transient,    // deadlock
 		"1205": transient,    // lock wait timeout
@@ -125,22 +103,10 @@ var MySQL = &Dialect{
 	},
 }
 
-// SQLite is the dialect of modernc.org/sqlite.
+// SQLite is the dialect of SQLite with any driver.
 var SQLite = &Dialect{
-	Name: "sqlite",
-	code: func(err error) string {
-		e, ok := errors.AsType[interface {
-			error
-			Code() int
-		}](err)
-		switch {
-		case !ok:
-			return ""
-		case strings.Contains(e.Error(), noSuchTable):
-			return noSuchTable
-		}
-		return strconv.Itoa(e.Code() & 0xff) // the primary result code
-	},
+	Name:      "sqlite",
+	code:      sqliteCode,
 	rollbacks: []string{"5", "6", "19"}, // busy, locked, and a deferred constraint
 	conditions: map[string]condition{
 		"5":         transient,   // SQLITE_BUSY
@@ -178,7 +144,7 @@ func (d *Dialect) IsMissingTable(err error) bool { return d.condition(err) == mi
 
 // IsTooLarge reports whether a statement exceeded max_allowed_packet of the server.
 func (d *Dialect) IsTooLarge(err error) bool {
-	return d.condition(err) == tooLarge || errors.Is(err, mysql.ErrPktTooLarge)
+	return d.condition(err) == tooLarge || hasCause(err, mysqlPacketTooLarge)
 }
 
 // IsUnprepared reports whether a prepared statement is missing, exists already, or is out
@@ -189,14 +155,13 @@ func (d *Dialect) IsUnprepared(err error) bool { return d.condition(err) == unpr
 // not have run. A refused connection does not count, because an immediate retry is useless.
 func (d *Dialect) IsConnectionLost(err error) bool {
 	for _, lost := range []error{
-		driver.ErrBadConn, mysql.ErrInvalidConn, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE,
-		pgconn.ErrConnClosed,
+		driver.ErrBadConn, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE,
 	} {
 		if errors.Is(err, lost) {
 			return true
 		}
 	}
-	return d.condition(err) == disconnected
+	return d.condition(err) == disconnected || hasCause(err, mysqlInvalidConn) || hasCause(err, pgxConnClosed)
 }
 
 // ErrReadOnly means that the database accepts no changes, for example because another server has
@@ -250,5 +215,5 @@ func (d *Dialect) IsUnavailable(err error) bool {
 // After every other error the outcome is unknown. For example, a proxy can respond with an error
 // after it has forwarded the COMMIT, and a context can end while the server commits.
 func (d *Dialect) IsRolledBack(err error) bool {
-	return slices.Contains(d.rollbacks, d.code(err)) || errors.Is(err, pgx.ErrTxCommitRollback)
+	return slices.Contains(d.rollbacks, d.code(err)) || hasCause(err, pgxCommitRollback)
 }

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/uptrace/bun/driver/pgdriver"
 	"go.uber.org/goleak"
 	_ "modernc.org/sqlite"
@@ -150,6 +152,8 @@ func TestDriverErrors(t *testing.T) {
 		{errors.New("the backend's own"), ""},
 		{driver.ErrBadConn, "lost, unavailable"},
 		{mysql.ErrInvalidConn, "lost, unavailable"},
+		{pgconn.ErrConnClosed, "lost, unavailable"},
+		{pgx.ErrTxCommitRollback, "rolled back"},
 		{io.EOF, "lost, unavailable"},
 		{io.ErrUnexpectedEOF, "lost, unavailable"},
 		{&net.OpError{Op: "read", Err: syscall.ECONNRESET}, "lost, unavailable"},

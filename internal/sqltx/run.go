@@ -100,7 +100,7 @@ func (t *Tx) prepareCommit(work Work) (err error) {
 		err = errors.New("the handler has not closed its pgx.Rows or pgx.BatchResults")
 	case work.Finish != nil:
 		err = work.Finish(t.ctx, t.tx)
-	case t.dialect == sqldialect.Postgres && t.pgx == nil && !work.ReturnsAllErrors:
+	case t.dialect == sqldialect.Postgres && !sqldialect.UsesPgx(t.db.DB) && !work.ReturnsAllErrors:
 		// After a failed statement, PostgreSQL turns COMMIT into a rollback, which pgdriver reports
 		// as a success.
 		_, err = t.tx.ExecContext(t.ctx, "SELECT 1")

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/schema"
 
@@ -36,7 +35,7 @@ type Tx struct {
 
 	mu       sync.Mutex
 	conn     bun.Conn
-	pgx      *pgx.Conn // the same connection; nil for other drivers
+	native   any // the same connection, as the driver has it
 	tx       bun.Tx
 	errBegin error
 	ended    bool // Work.Do has returned
@@ -44,7 +43,7 @@ type Tx struct {
 	// abort rolls back and frees the connection. It runs when ctx ends, unless stopWatch was called.
 	abort     func()
 	stopWatch func() bool
-	usesPgx   bool // Pgx has called stopWatch
+	isBusy    func(driverConn any) bool // not nil if Native has called stopWatch
 	failing   *bun.DB
 }
 
@@ -80,12 +79,10 @@ func (t *Tx) tryBegin() error {
 		return err
 	}
 	_ = conn.Raw(func(driverConn any) error {
-		if c, ok := driverConn.(interface{ Conn() *pgx.Conn }); ok {
-			t.pgx = c.Conn()
-		}
+		t.native = driverConn
 		return nil
 	})
-	// The transaction has its own context, so that Pgx can postpone the rollback.
+	// The transaction has its own context, so that Native can postpone the rollback.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.ctx))
 	abort := func() {
 		cancel()
@@ -123,23 +120,22 @@ func (t *Tx) DB() bun.IDB {
 	return t.failing
 }
 
-// Pgx begins the transaction and returns its connection, which is valid until Work.Do returns.
-// The transaction then stays open when its context ends, because database/sql would roll it back
-// while the caller uses the connection.
-func (t *Tx) Pgx() (*pgx.Conn, error) {
+// Native begins the transaction and returns the driver's connection, which is valid until Work.Do
+// returns. isBusy must report whether open results block that connection. The transaction then stays
+// open when its context ends, because database/sql would roll it back while the caller uses it.
+func (t *Tx) Native(isBusy func(driverConn any) bool) (driverConn any, err error) {
 	if _, err := t.Begin(); err != nil {
 		return nil, err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch {
-	case t.ended:
+	if t.ended {
 		return nil, sql.ErrTxDone
-	case t.pgx == nil:
-		return nil, errors.New("the store's database does not use pgx; open it with stdlib.OpenDBFromPool")
 	}
-	t.usesPgx = t.usesPgx || t.stopWatch()
-	return t.pgx, t.ctx.Err()
+	if t.isBusy == nil && t.stopWatch() {
+		t.isBusy = isBusy
+	}
+	return t.native, t.ctx.Err()
 }
 
 // OnRollback registers a function that undoes an effect outside of the database. The functions run
@@ -164,9 +160,9 @@ func (t *Tx) endUse() (begun bool, errBegin error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = true
-	if t.usesPgx {
-		t.openRows = t.pgx.PgConn().IsBusy()
-		t.usesPgx, t.stopWatch = false, context.AfterFunc(t.ctx, t.abort)
+	if t.isBusy != nil {
+		t.openRows = t.isBusy(t.native)
+		t.isBusy, t.stopWatch = nil, context.AfterFunc(t.ctx, t.abort)
 	}
 	if t.failing != nil {
 		t.failing.Close()

@@ -7,19 +7,12 @@ package sqlguard
 import (
 	"context"
 	"errors"
-	"sync"
-	"time"
 
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/store/purge"
+	"github.com/onceberg/onceberg/runtime/bunguard"
 	"github.com/onceberg/onceberg/store/sqlstore"
-)
-
-const (
-	purgeInterval = 10 * time.Minute
-	closeTimeout  = 30 * time.Second
 )
 
 // Open is like [New], but opens the database itself. [sqlstore.OpenDB] describes the DSN.
@@ -37,33 +30,8 @@ func Open(ctx context.Context, dsn string, cfg runtime.Config) (guard *runtime.G
 	return guard, func() error { return errors.Join(stop(), db.Close()) }, nil
 }
 
-// New returns a guard that stores its records in db. ctx limits only the time of this call.
-//
-// Call closeGuard after the HTTP server has stopped. It waits up to 30 seconds for running
-// requests, and stops the background work.
+// New returns a guard that stores its records in db. It equals [bunguard.New], whose package links
+// no database driver.
 func New(ctx context.Context, db *bun.DB, cfg runtime.Config) (guard *runtime.Guard, closeGuard func() error, err error) {
-	records, err := sqlstore.New(db, sqlstore.Options{Logger: cfg.Logger})
-	if err != nil {
-		return nil, nil, err
-	}
-	purger, err := purge.New(records, purgeInterval, purge.Options{Logger: cfg.Logger})
-	if err == nil {
-		guard, err = runtime.NewGuard(records, cfg)
-	}
-	if err == nil {
-		err = records.Migrate(ctx)
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, guard.Close(ctx), records.Close())
-	}
-	background, stopPurging := context.WithCancel(context.Background())
-	var purging sync.WaitGroup
-	purging.Go(func() { purger.Run(background) })
-	return guard, func() error {
-		stopPurging()
-		purging.Wait()
-		closing, cancel := context.WithTimeout(context.Background(), closeTimeout)
-		defer cancel()
-		return errors.Join(guard.Close(closing), records.Close())
-	}, nil
+	return bunguard.New(ctx, db, cfg)
 }

@@ -1,69 +1,7 @@
 package sqlstore
 
-import (
-	"context"
-	"fmt"
-	"time"
-
-	"github.com/uptrace/bun"
-
-	"github.com/onceberg/onceberg/store"
-)
-
-// Base returns the database under the store.
-func (s *Store) Base() *bun.DB { return s.base }
-
-// SetSkew moves the database's clock by d for this store.
-func (s *Store) SetSkew(d time.Duration) {
-	s.prepared.Store(false) // prepared statements contain the clock
-	s.db = s.base.WithNamedArg("now", bun.Safe(fmt.Sprintf("(%s + %d)", nowSQL[s.dialect], d.Milliseconds())))
-}
-
-// Prepared reports whether the store runs prepared statements.
-func (s *Store) Prepared() bool { return s.prepared.Load() }
-
-// Now returns the time of the database.
-func (s *Store) Now(ctx context.Context) (time.Time, error) {
-	var millis int64
-	err := s.db.NewRaw("SELECT ?now").Scan(ctx, &millis)
-	return time.UnixMilli(millis).UTC(), err
-}
-
-// SetResolveTimeout sets how long the store looks for the record of a lost commit.
-func (s *Store) SetResolveTimeout(d time.Duration) { s.resolveTimeout = d }
-
 // Internal functions for tests.
 var (
-	SQLiteName   = sqliteURI
-	MySQLConfig  = mysqlConfig
-	EncodeHeader = encodeHeader
-	DecodeHeader = decodeHeader
-	Preparations = preparations
+	SQLiteName  = sqliteURI
+	MySQLConfig = mysqlConfig
 )
-
-// Row is a record as the table holds it.
-type Row = row
-
-// Find reads the row of a key.
-func (s *Store) Find(ctx context.Context, key string) (*Row, error) { return s.find(ctx, key) }
-
-// Record decodes a row.
-func Record(r *Row) (*store.Record, error) { return r.decode() }
-
-// RowOfZeros returns a row with zero in every column that can be NULL.
-func RowOfZeros() *Row {
-	var zero int64
-	empty := ""
-	return &Row{
-		Key: "zeros", Status: &zero, LeaseExpiresAt: &zero, FinalizedAt: &zero,
-		Header: &empty, Encoding: &empty, Payload: []byte{},
-	}
-}
-
-// RowOfNulls returns a row with NULL in every column that can be NULL.
-func RowOfNulls() *Row { return &Row{Key: "nulls"} }
-
-// PurgeableKeysSQL returns the query that finds the records to purge.
-func PurgeableKeysSQL(s *Store) string {
-	return s.db.QueryGen().FormatQuery(purgeableKeysSQL, bun.Safe("?"))
-}

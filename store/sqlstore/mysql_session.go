@@ -9,17 +9,9 @@ import (
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
-	"github.com/uptrace/bun"
-	"github.com/uptrace/bun/dialect"
+
+	"github.com/onceberg/onceberg/internal/sqldialect"
 )
-
-// harmfulModes are the values of sql_mode that change the meaning of the store's statements: of
-// backslashes and empty strings in bun's literals, and of the order of assignments.
-var harmfulModes = []string{"NO_BACKSLASH_ESCAPES", "EMPTY_STRING_IS_NULL", "SIMULTANEOUS_ASSIGNMENT", "ORACLE"}
-
-// losslessCharsets return any text as it was written. A connection keeps latin1, because utf8mb4
-// would read the text of earlier connections differently.
-var losslessCharsets = []string{"utf8mb4", "latin1", "binary"}
 
 // mysqlConnector sets the session variables that the store depends on. The server's defaults, its
 // init_connect and the DSN can all change them.
@@ -66,7 +58,7 @@ func (c mysqlConnector) configureSession(ctx context.Context, conn driver.Conn) 
 
 func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []string {
 	modes := slices.DeleteFunc(strings.Split(sqlMode, ","), func(mode string) bool {
-		return mode == "" || slices.Contains(harmfulModes, mode)
+		return mode == "" || slices.Contains(sqldialect.HarmfulMySQLModes, mode)
 	})
 	modes = append(modes, "STRICT_ALL_TABLES") // a value that does not fit must fail instead of being cut
 	assignments := []string{
@@ -80,7 +72,7 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 		assignments = append(assignments, fmt.Sprintf("wait_timeout = CAST(LEAST(@@wait_timeout, %.0f) AS UNSIGNED)", frozenSessionTimeout.Seconds()))
 	}
 	statements := []string{"SET " + strings.Join(assignments, ", ")}
-	if len(slices.Compact(charsets)) > 1 || !slices.Contains(losslessCharsets, charsets[0]) {
+	if len(slices.Compact(charsets)) > 1 || !slices.Contains(sqldialect.LosslessMySQLCharsets, charsets[0]) {
 		statements = append(statements, "SET NAMES utf8mb4")
 	}
 	// At the default level, inserts and deletes lock the gaps between keys, and other inserts wait.
@@ -89,38 +81,4 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 		statements = append(statements, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
 	}
 	return statements
-}
-
-// checkMySQLSession returns an error if the connections of a MySQL pool would lose or change records.
-// That can only happen to a pool that OpenDB has not opened.
-func checkMySQLSession(ctx context.Context, db *bun.DB) error {
-	if db.Dialect().Name() != dialect.MySQL {
-		return nil
-	}
-	var autocommit bool
-	var completion, sqlMode, charset string
-	err := db.QueryRowContext(ctx, "SELECT @@autocommit, @@completion_type, @@sql_mode, @@character_set_client LIMIT 1").
-		Scan(&autocommit, &completion, &sqlMode, &charset)
-	if err != nil {
-		return fmt.Errorf("sqlstore: read the session variables: %w", err)
-	}
-	var needed []string
-	if !autocommit {
-		needed = append(needed, "autocommit=1")
-	}
-	if completion != "NO_CHAIN" {
-		needed = append(needed, "completion_type=0")
-	}
-	for mode := range strings.SplitSeq(sqlMode, ",") {
-		if slices.Contains(harmfulModes, mode) {
-			needed = append(needed, "a sql_mode without "+mode)
-		}
-	}
-	if !slices.Contains(losslessCharsets, charset) && !strings.HasPrefix(charset, "utf8") {
-		needed = append(needed, "charset=utf8mb4")
-	}
-	if len(needed) > 0 {
-		return fmt.Errorf("sqlstore: the MySQL connections need %s; change the DSN, or use OpenDB", strings.Join(needed, " and "))
-	}
-	return nil
 }

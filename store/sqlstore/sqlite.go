@@ -12,6 +12,8 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/sqlitedialect"
 	_ "modernc.org/sqlite" // the driver "sqlite"
+
+	"github.com/onceberg/onceberg/internal/sqldialect"
 )
 
 // memoryDSN is a database that exists as long as its connection.
@@ -56,22 +58,15 @@ func openSQLite(ctx context.Context, dsn string, options Options) (*bun.DB, erro
 }
 
 // readResolver sends reads outside of transactions to the pool for reads: the SELECT queries of
-// bun, and raw queries with a context from withReadOnly.
+// bun, and raw queries with a context from sqldialect.MarkRead.
 type readResolver struct{ *sql.DB }
 
 // ResolveConn implements bun.ConnResolver. Nil is the connection for writes.
 func (r readResolver) ResolveConn(ctx context.Context, query bun.Query) bun.IConn {
-	if _, ok := query.(*bun.SelectQuery); ok || ctx.Value(readOnlyKey{}) != nil {
+	if _, ok := query.(*bun.SelectQuery); ok || sqldialect.IsRead(ctx) {
 		return r.DB
 	}
 	return nil
-}
-
-type readOnlyKey struct{}
-
-// withReadOnly marks the context of a raw query that only reads.
-func withReadOnly(ctx context.Context) context.Context {
-	return context.WithValue(ctx, readOnlyKey{}, true)
 }
 
 // sqliteURI returns the URI for the driver. It adds the default of each option that the DSN does not

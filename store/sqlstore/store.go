@@ -3,26 +3,18 @@ package sqlstore
 import (
 	"context"
 	"database/sql"
-	"embed"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
-	"sync/atomic"
-	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/migration"
-	"github.com/onceberg/onceberg/internal/sqldialect"
-	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/bunstore"
 )
 
 // ErrNotMigrated means that the table does not exist or that migrations of this release
 // are missing. [Migrate] applies them.
-var ErrNotMigrated = errors.New("sqlstore: the database has not been migrated")
+var ErrNotMigrated = bunstore.ErrNotMigrated
 
 // Options configures [Open] and [OpenDB]. The zero value is a working configuration.
 type Options struct {
@@ -51,25 +43,11 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Store keeps records in a table of a SQL database. It implements store.Exclusive.
+// Store is a [bunstore.Store] that can own its database.
 type Store struct {
-	base       *bun.DB   // as passed to New
-	db         *bun.DB   // base that replaces ?now in statements
-	conn       bun.IConn // runs the queries of the store outside of transactions
-	statements *reservationStatements
-	dialect    *sqldialect.Dialect
-	logger     *slog.Logger
-	owned      bool // Close closes the database
-	closed     atomic.Bool
-
-	// prepared is true while PostgreSQL runs prepared statements.
-	prepared atomic.Bool
-	// resolveTimeout limits the time for finding out whether a commit was applied after its
-	// response was lost.
-	resolveTimeout time.Duration
+	*bunstore.Store
+	owned *bun.DB // nil after New
 }
-
-var _ store.Exclusive = (*Store)(nil)
 
 // Open connects to a database with [OpenDB] and returns a store on it. Close closes the
 // connections.
@@ -83,131 +61,46 @@ func Open(ctx context.Context, dsn string, options Options) (*Store, error) {
 		db.Close()
 		return nil, err
 	}
-	s.owned = true
+	s.owned = db
 	return s, nil
 }
 
-// New returns a store on a database that the caller has opened, with [OpenDB] or otherwise. For
-// PostgreSQL the driver can be pgdriver, pgx or lib/pq.
-// The caller can use the database, too, and share transactions with [Store.Transact].
-// Close does not close it. New uses only Options.Logger.
+// New returns a store on a database that the caller has opened, with [OpenDB] or otherwise; see
+// [bunstore.New]. Close does not close the database. New uses only Options.Logger.
 func New(db *bun.DB, options Options) (*Store, error) {
-	d, err := sqldialect.Of(db)
+	s, err := bunstore.New(db, bunstore.Options{Logger: options.Logger})
 	if err != nil {
-		return nil, fmt.Errorf("sqlstore: %w", err)
+		return nil, err
 	}
-	s := &Store{
-		base:           db,
-		db:             db.WithNamedArg("now", bun.Safe(nowSQL[d])),
-		conn:           db,
-		statements:     statementsByDialect[d],
-		dialect:        d,
-		logger:         options.withDefaults().Logger,
-		resolveTimeout: 10 * time.Second, // enough for a restart of the database
-	}
-	s.prepared.Store(d == sqldialect.Postgres)
-	if _, ok := db.Driver().(*stdlib.Driver); ok {
-		s.conn = uncachedPgx{db.DB}
-	}
-	return s, nil
+	return &Store{Store: s}, nil
 }
 
-// uncachedPgx sends queries past the statement cache of pgx. Their texts contain their arguments,
-// so each would cost a second round trip and displace a statement of the pool's owner.
-type uncachedPgx struct{ *sql.DB }
-
-// QueryContext implements bun.IConn.
-func (db uncachedPgx) QueryContext(ctx context.Context, query string, _ ...any) (*sql.Rows, error) {
-	return db.DB.QueryContext(ctx, query, pgx.QueryExecModeSimpleProtocol)
-}
-
-// Close makes all later calls fail with store.ErrClosed.
+// Close makes all later calls fail with store.ErrClosed. After [Open], it also closes the database.
 func (s *Store) Close() error {
-	if s.closed.Swap(true) || !s.owned {
-		return nil
+	err := s.Store.Close()
+	if s.owned != nil {
+		err = errors.Join(err, s.owned.Close())
 	}
-	return s.base.Close()
+	return err
 }
 
-//go:embed migrations
-var files embed.FS
+// Migrate creates or upgrades the table; see [bunstore.Migrate].
+func Migrate(ctx context.Context, db *bun.DB) error { return bunstore.Migrate(ctx, db) }
 
-var migrations = &migration.Set{
-	Component:      "sqlstore",
-	Prefix:         "iceberg_idempotency",
-	Files:          files,
-	ErrNotMigrated: ErrNotMigrated,
+// CheckMigrations returns nil if this release can use the database; see [bunstore.CheckMigrations].
+func CheckMigrations(ctx context.Context, db *bun.DB) error { return bunstore.CheckMigrations(ctx, db) }
+
+// PrintMigrations writes the SQL of all migrations; see [bunstore.PrintMigrations].
+func PrintMigrations(w io.Writer, database string) error {
+	return bunstore.PrintMigrations(w, database)
 }
 
-// Migrate creates or upgrades the table. Several nodes can call it at the same time: the first node
-// migrates, and the rest wait. It needs two connections and enlarges a smaller pool until it
-// returns.
-func Migrate(ctx context.Context, db *bun.DB) error {
-	if err := checkMySQLSession(ctx, db); err != nil {
-		return err
-	}
-	return migrations.Migrate(ctx, db)
-}
+// DB returns the transaction of the mutation that runs with ctx, or else fallback; see [bunstore.DB].
+func DB(ctx context.Context, fallback bun.IDB) bun.IDB { return bunstore.DB(ctx, fallback) }
 
-// CheckMigrations returns nil if all migrations of this release have been applied, and [ErrNotMigrated] if
-// some are missing. It returns a different error if a newer release has changed the table so that
-// this release cannot use it, or if a MySQL setting such as autocommit=0 would lose records.
-func CheckMigrations(ctx context.Context, db *bun.DB) error {
-	if err := migrations.CheckMigrations(ctx, db); err != nil {
-		return err
-	}
-	return checkMySQLSession(ctx, db)
-}
+// Tx returns the same transaction as [DB] for database/sql, or else nil; see [bunstore.Tx].
+func Tx(ctx context.Context) (*sql.Tx, error) { return bunstore.Tx(ctx) }
 
-// PrintMigrations writes the SQL of all migrations, for an administrator who runs it on an
-// empty database. After that, [Migrate] has no effect. The database is "postgres", "mysql" (also
-// for MariaDB) or "sqlite".
-func PrintMigrations(w io.Writer, database string) error { return migrations.Print(w, database) }
-
-// Migrate calls [Migrate] with the database of the store.
-func (s *Store) Migrate(ctx context.Context) error { return Migrate(ctx, s.base) }
-
-// CheckMigrations calls [CheckMigrations] with the database of the store.
-func (s *Store) CheckMigrations(ctx context.Context) error { return CheckMigrations(ctx, s.base) }
-
-// wrapError turns errors of the database into errors of the store. If the context is done, the
-// error also matches the context's error.
-func (s *Store) wrapError(ctx context.Context, operation string, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case s.closed.Load():
-		return store.ErrClosed
-	case s.dialect.IsMissingTable(err):
-		err = fmt.Errorf("%w: %w", ErrNotMigrated, err)
-	case s.dialect.IsTooLarge(err):
-		err = fmt.Errorf("the server's max_allowed_packet is too small for this record: %w", err)
-	}
-	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= 0 {
-		<-ctx.Done() // a driver that puts the deadline on its socket fails a moment earlier
-	}
-	if done := ctx.Err(); done != nil && !errors.Is(err, done) {
-		err = fmt.Errorf("%w: %w", done, err)
-	}
-	return fmt.Errorf("sqlstore: %s: %w", operation, err)
-}
-
-// isTransient reports whether a statement or transaction was rolled back and can run again.
-//
-// That includes a missing prepared statement: a pooler may have changed the session of the
-// connection. The store then stops using prepared statements.
-func (s *Store) isTransient(err error) bool {
-	if s.dialect.IsUnprepared(err) {
-		if s.prepared.Swap(false) {
-			s.logger.Info("continuing without prepared statements, which is normal on your own pool or behind a pooler", "error", err)
-		}
-		return true
-	}
-	return s.dialect.IsTransient(err)
-}
-
-// isRetryable is like isTransient, and also returns true after the loss of a connection. It
-// is for calls that can safely run twice.
-func (s *Store) isRetryable(err error) bool {
-	return s.isTransient(err) || s.dialect.IsConnectionLost(err)
-}
+// OnRollback registers a function that runs if the transaction in ctx is rolled back; see
+// [bunstore.OnRollback].
+func OnRollback(ctx context.Context, undo func()) bool { return bunstore.OnRollback(ctx, undo) }

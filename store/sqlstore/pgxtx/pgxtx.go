@@ -2,11 +2,12 @@
 // transaction of a request. The store must use pgx too:
 //
 //	db := bun.NewDB(stdlib.OpenDBFromPool(pool), pgdialect.New())
-//	records, err := sqlstore.New(db, sqlstore.Options{})
+//	records, err := bunstore.New(db, bunstore.Options{})
 package pgxtx
 
 import (
 	"context"
+	"errors"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -23,7 +24,7 @@ type Querier interface {
 	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error)
 }
 
-// DB returns the same transaction as sqlstore.DB. If ctx has no transaction, it returns fallback.
+// DB returns the same transaction as bunstore.DB. If ctx has no transaction, it returns fallback.
 // The transaction begins with the first statement. Statements fail after the handler has returned.
 //
 // Like a pgx.Tx, the result is not safe for concurrent use, and rows must be closed before the next
@@ -37,8 +38,26 @@ func DB(ctx context.Context, fallback Querier) Querier {
 
 type querier struct{ t *sqltx.Tx }
 
+// stdlibConn is a connection of database/sql that uses pgx.
+type stdlibConn interface{ Conn() *pgx.Conn }
+
+func (q querier) conn() (*pgx.Conn, error) {
+	native, err := q.t.Native(func(driverConn any) bool {
+		c, ok := driverConn.(stdlibConn)
+		return ok && c.Conn().PgConn().IsBusy()
+	})
+	if err != nil {
+		return nil, err
+	}
+	c, ok := native.(stdlibConn)
+	if !ok {
+		return nil, errors.New("the store's database does not use pgx; open it with stdlib.OpenDBFromPool")
+	}
+	return c.Conn(), nil
+}
+
 func (q querier) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	conn, err := q.t.Pgx()
+	conn, err := q.conn()
 	if err != nil {
 		return pgconn.CommandTag{}, err
 	}
@@ -46,7 +65,7 @@ func (q querier) Exec(ctx context.Context, sql string, args ...any) (pgconn.Comm
 }
 
 func (q querier) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	conn, err := q.t.Pgx()
+	conn, err := q.conn()
 	if err != nil {
 		return failedRows{err: err}, err
 	}
@@ -54,7 +73,7 @@ func (q querier) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, 
 }
 
 func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	conn, err := q.t.Pgx()
+	conn, err := q.conn()
 	if err != nil {
 		return failedRows{err: err}
 	}
@@ -62,7 +81,7 @@ func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 }
 
 func (q querier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
-	conn, err := q.t.Pgx()
+	conn, err := q.conn()
 	if err != nil {
 		return failedBatch{err: err}
 	}
@@ -70,7 +89,7 @@ func (q querier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResul
 }
 
 func (q querier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
-	conn, err := q.t.Pgx()
+	conn, err := q.conn()
 	if err != nil {
 		return 0, err
 	}

@@ -1,4 +1,4 @@
-package sqlstore
+package bunstore
 
 import (
 	"context"
@@ -44,10 +44,10 @@ func postgresStatements() *reservationStatements {
 	// If the expiry of the reservation is almost right, it stays, and PostgreSQL changes no index.
 	const finalExpiry = `CASE WHEN (` + expiry + `) - expires_at BETWEEN 0 AND LEAST(?retain / 1000, 1000) THEN expires_at ELSE ` + expiry + ` END`
 	st := newReservationStatements(`'`+sessionPrefix+`' || pg_backend_pid()`, `ON CONFLICT DO NOTHING`, finalExpiry)
-	st.insert = newPreparedStatement("reserve", st.insert.text+withoutSync)
+	st.insert.text += withoutSync
 	st.heartbeat.text += withoutSync
 	// If the node freezes before its COMMIT, the server unlocks the record.
-	st.finalize = newPreparedStatement("commit", st.finalize.text+` RETURNING set_config('idle_in_transaction_session_timeout', '10s', true)`)
+	st.finalize.text += ` RETURNING set_config('idle_in_transaction_session_timeout', '10s', true)`
 	return st
 }
 
@@ -76,7 +76,7 @@ func (s *Store) insertReservation(ctx context.Context, a *arguments) (inserted b
 	case sqldialect.SQLite:
 		// A duplicate must not wait for the write lock, which the first attempt may hold.
 		var rows int
-		if err := s.newQuery(countRows, a).Scan(withReadOnly(ctx), &rows); err != nil || rows > 0 {
+		if err := s.newQuery(countRows, a).Scan(sqldialect.MarkRead(ctx), &rows); err != nil || rows > 0 {
 			return false, err
 		}
 		return s.insertWithoutSync(ctx, a)

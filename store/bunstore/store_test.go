@@ -1,4 +1,4 @@
-package sqlstore_test
+package bunstore_test
 
 import (
 	"context"
@@ -352,7 +352,7 @@ func TestPurgeUsesIndex(t *testing.T) {
 		ID, Parent, Notused int
 		Detail              string
 	}
-	if err := s.Base().NewRaw("EXPLAIN QUERY PLAN "+sqlstore.PurgeableKeysSQL(s), bun.Safe("10")).Scan(t.Context(), &plan); err != nil {
+	if err := s.Base().NewRaw("EXPLAIN QUERY PLAN "+s.PurgeableKeysSQL(), bun.Safe("10")).Scan(t.Context(), &plan); err != nil {
 		t.Fatal(err)
 	}
 	if len(plan) == 0 || plan[0].Detail != "SEARCH iceberg_idempotency_key_meta USING INDEX iceberg_idempotency_key_meta_expires_at (expires_at<?)" {

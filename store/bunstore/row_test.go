@@ -1,4 +1,4 @@
-package sqlstore_test
+package bunstore_test
 
 import (
 	"errors"
@@ -11,16 +11,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/onceberg/onceberg/store"
-	"github.com/onceberg/onceberg/store/sqlstore"
+	"github.com/onceberg/onceberg/store/bunstore"
 )
 
 // Zero is not stored as NULL or as a default value, and NULL is not stored as zero.
 func TestZeroAndNull(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)
-		zeros := sqlstore.RowOfZeros()
-		nulls := sqlstore.RowOfNulls()
-		for _, written := range []*sqlstore.Row{zeros, nulls} {
+		zeros := bunstore.RowOfZeros()
+		nulls := bunstore.RowOfNulls()
+		for _, written := range []*bunstore.Row{zeros, nulls} {
 			if _, err := s.Base().NewInsert().Model(written).Exec(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -132,7 +132,7 @@ func FuzzRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, key, principal, request, owner string, status int64, nulls byte,
 		header, encoding string, payload []byte, lease, expires int64,
 	) {
-		r := &sqlstore.Row{Key: key, Principal: principal, Request: request, Owner: owner, Payload: payload, ExpiresAt: expires}
+		r := &bunstore.Row{Key: key, Principal: principal, Request: request, Owner: owner, Payload: payload, ExpiresAt: expires}
 		if nulls&1 == 0 {
 			r.Status = &status
 		}
@@ -148,7 +148,7 @@ func FuzzRecord(f *testing.F) {
 		if nulls&16 == 0 {
 			r.LeaseExpiresAt = &lease
 		}
-		rec, err := sqlstore.Record(r)
+		rec, err := bunstore.Record(r)
 		if err != nil {
 			if !errors.Is(err, store.ErrCorrupt) {
 				t.Fatalf("error %v, want %v", err, store.ErrCorrupt)
@@ -172,11 +172,11 @@ func TestHeaderRoundTrip(t *testing.T) {
 	text := rapid.Custom(func(t *rapid.T) string { return string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes")) })
 	rapid.Check(t, func(t *rapid.T) {
 		header := http.Header(rapid.MapOf(text, rapid.SliceOf(text)).Draw(t, "header"))
-		encoded, err := sqlstore.EncodeHeader(header)
+		encoded, err := bunstore.EncodeHeader(header)
 		if err != nil {
 			t.Fatal(err)
 		}
-		decoded, err := sqlstore.DecodeHeader(encoded)
+		decoded, err := bunstore.DecodeHeader(encoded)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -188,7 +188,7 @@ func TestHeaderRoundTrip(t *testing.T) {
 
 func TestHeaderIsReadable(t *testing.T) {
 	t.Parallel()
-	encoded, err := sqlstore.EncodeHeader(http.Header{"ETag": {`"5"`}, "Location": {"/v1/t"}})
+	encoded, err := bunstore.EncodeHeader(http.Header{"ETag": {`"5"`}, "Location": {"/v1/t"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package sqlstore_test
+package bunstore_test
 
 import (
 	"context"

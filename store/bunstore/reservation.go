@@ -1,4 +1,4 @@
-package sqlstore
+package bunstore
 
 import (
 	"context"
@@ -136,16 +136,9 @@ func (r *reservation) finalize(ctx context.Context, tx bun.Tx, outcome store.Out
 		return err
 	}
 	st := r.s.statements.finalize
-	if _, isPgx := r.s.conn.(uncachedPgx); !isPgx {
-		// Only pgx recognises a pooler, behind which a prepared statement could fail the transaction.
-		st = &statement{text: st.text}
-	}
 	changed, err := r.s.change(ctx, tx, st, a)
 	switch {
 	case err != nil:
-		if r.s.dialect.IsUnprepared(err) { // the retry then succeeds
-			r.s.prepared.Store(false)
-		}
 		return fmt.Errorf("record the outcome: %w", err)
 	case !changed:
 		return store.ErrLeaseLost

@@ -1,4 +1,4 @@
-package sqlstore
+package bunstore
 
 import (
 	"context"

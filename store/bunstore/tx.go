@@ -1,4 +1,4 @@
-package sqlstore
+package bunstore
 
 import (
 	"context"
@@ -27,7 +27,7 @@ func DB(ctx context.Context, fallback bun.IDB) bun.IDB {
 // sqlc. Without a transaction it returns nil and no error. The caller must neither
 // commit the transaction nor roll it back.
 //
-// The isolation level is the default of the connection. For databases opened by [OpenDB] that is
+// The isolation level is the default of the connection. For databases opened by sqlstore.OpenDB that is
 // READ COMMITTED on PostgreSQL, MySQL and MariaDB, unless the DSN or the server changes it, and
 // serializable on SQLite.
 //

@@ -1,4 +1,4 @@
-package sqlstore
+package bunstore
 
 import (
 	"context"
@@ -133,25 +133,21 @@ const (
 
 // statement is a SQL statement with named arguments.
 type statement struct {
-	text    string
-	execute string // runs the prepared statement on PostgreSQL; empty if it is not prepared
+	text string
 }
 
 // newQuery returns a query that runs the statement with the arguments.
 func (s *Store) newQuery(st *statement, a *arguments) *bun.RawQuery {
-	if s.prepared.Load() && st.execute != "" {
-		return s.db.NewRaw(st.execute, a)
-	}
 	return s.db.NewRaw(st.text, a)
 }
 
 var (
-	findRow = newPreparedStatement("find", `SELECT idempotency_key, operation_binding, principal_hash, request_hash, owner,
+	findRow = &statement{text: `SELECT idempotency_key, operation_binding, principal_hash, request_hash, owner,
 		attempt, lease_expires_at, http_status, response_headers, response_encoding, response_summary,
 		audit_info, created_at, finalized_at, expires_at, ?now AS read_at
-		FROM `+table+` WHERE idempotency_key = ?key`)
+		FROM ` + table + ` WHERE idempotency_key = ?key`}
 
-	finalizeRow = newPreparedStatement("finalize", `UPDATE `+table+` SET `+setOutcome+`, expires_at = `+expiry+` WHERE `+ownReservation)
+	finalizeRow = &statement{text: `UPDATE ` + table + ` SET ` + setOutcome + `, expires_at = ` + expiry + ` WHERE ` + ownReservation}
 
 	releaseRow = &statement{text: `DELETE FROM ` + table + ` WHERE ` + ownReservation}
 
@@ -188,16 +184,16 @@ func assignColumns(template string) string {
 // reservation of the same request whose lease has expired. It returns the number of the attempt, or
 // no row if the old row holds the key. EXCLUDED is the new row, so EXCLUDED.created_at is the
 // current time.
-var putRow = newPreparedStatement("put", `INSERT INTO `+table+` AS r`+insertValues+`
+var putRow = &statement{text: `INSERT INTO ` + table + ` AS r` + insertValues + `
 	ON CONFLICT (idempotency_key) DO UPDATE SET
 	owner = EXCLUDED.owner,
 	attempt = CASE WHEN r.expires_at <= EXCLUDED.created_at THEN 1 ELSE r.attempt + 1 END,
 	created_at = CASE WHEN r.expires_at <= EXCLUDED.created_at THEN EXCLUDED.created_at ELSE r.created_at END,
-	`+assignColumns("$ = EXCLUDED.$")+`
+	` + assignColumns("$ = EXCLUDED.$") + `
 	WHERE r.expires_at <= EXCLUDED.created_at
 	OR (r.http_status IS NULL AND r.lease_expires_at <= EXCLUDED.created_at AND NOT ?keep_reservation
 		AND r.principal_hash = EXCLUDED.principal_hash AND r.request_hash = EXCLUDED.request_hash)
-	RETURNING attempt`)
+	RETURNING attempt`}
 
 // MySQL has no RETURNING and no condition for ON DUPLICATE KEY UPDATE. Its statements return the
 // result as insert ID: 0 for a new row, or these numbers.
@@ -283,7 +279,7 @@ func (s *Store) find(ctx context.Context, key string) (*row, error) {
 	if s.dialect != sqldialect.SQLite { // the resolver of another database could choose a replica
 		query.Conn(s.conn)
 	}
-	err := query.Scan(withReadOnly(ctx), r)
+	err := query.Scan(sqldialect.MarkRead(ctx), r)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, nil
 	}

@@ -1,0 +1,55 @@
+// Package bunguard sets up a guard with its records in a database that the caller has opened, in a
+// single call. It creates or upgrades the table of records, and deletes expired records in the
+// background. Unlike package sqlguard, it links no database driver.
+//
+// For other settings, use the packages bunstore and purge with runtime.NewGuard.
+package bunguard
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store/bunstore"
+	"github.com/onceberg/onceberg/store/purge"
+)
+
+const (
+	purgeInterval = 10 * time.Minute
+	closeTimeout  = 30 * time.Second
+)
+
+// New returns a guard that stores its records in db. ctx limits only the time of this call.
+//
+// Call closeGuard after the HTTP server has stopped. It waits up to 30 seconds for running
+// requests, and stops the background work.
+func New(ctx context.Context, db *bun.DB, cfg runtime.Config) (guard *runtime.Guard, closeGuard func() error, err error) {
+	records, err := bunstore.New(db, bunstore.Options{Logger: cfg.Logger})
+	if err != nil {
+		return nil, nil, err
+	}
+	purger, err := purge.New(records, purgeInterval, purge.Options{Logger: cfg.Logger})
+	if err == nil {
+		guard, err = runtime.NewGuard(records, cfg)
+	}
+	if err == nil {
+		err = records.Migrate(ctx)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, guard.Close(ctx), records.Close())
+	}
+	background, stopPurging := context.WithCancel(context.Background())
+	var purging sync.WaitGroup
+	purging.Go(func() { purger.Run(background) })
+	return guard, func() error {
+		stopPurging()
+		purging.Wait()
+		closing, cancel := context.WithTimeout(context.Background(), closeTimeout)
+		defer cancel()
+		return errors.Join(guard.Close(closing), records.Close())
+	}, nil
+}

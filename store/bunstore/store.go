@@ -1,0 +1,147 @@
+package bunstore
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/migration"
+	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/store"
+)
+
+// ErrNotMigrated means that the table does not exist or that migrations of this release
+// are missing. [Migrate] applies them.
+var ErrNotMigrated = errors.New("sqlstore: the database has not been migrated")
+
+// Options configures [New]. The zero value is a working configuration.
+type Options struct {
+	// Logger is optional. The store never logs the content of a record.
+	Logger *slog.Logger
+}
+
+// Store keeps records in a table of a SQL database. It implements store.Exclusive.
+type Store struct {
+	base       *bun.DB   // as passed to New
+	db         *bun.DB   // base that replaces ?now in statements
+	conn       bun.IConn // runs the queries of the store outside of transactions
+	statements *reservationStatements
+	dialect    *sqldialect.Dialect
+	logger     *slog.Logger
+	closed     atomic.Bool
+
+	// resolveTimeout limits the time for finding out whether a commit was applied after its
+	// response was lost.
+	resolveTimeout time.Duration
+}
+
+var _ store.Exclusive = (*Store)(nil)
+
+// New returns a store on the caller's database. For PostgreSQL the driver can be pgdriver, pgx or
+// lib/pq. The caller can use the database, too, and share transactions with [Store.Transact].
+// Close does not close it.
+func New(db *bun.DB, options Options) (*Store, error) {
+	d, err := sqldialect.Of(db)
+	if err != nil {
+		return nil, fmt.Errorf("sqlstore: %w", err)
+	}
+	s := &Store{
+		base:           db,
+		db:             db.WithNamedArg("now", bun.Safe(nowSQL[d])),
+		conn:           db,
+		statements:     statementsByDialect[d],
+		dialect:        d,
+		logger:         cmp.Or(options.Logger, slog.Default()),
+		resolveTimeout: 10 * time.Second, // enough for a restart of the database
+	}
+	return s, nil
+}
+
+// Close makes all later calls fail with store.ErrClosed.
+func (s *Store) Close() error {
+	s.closed.Store(true)
+	return nil
+}
+
+//go:embed migrations
+var files embed.FS
+
+var migrations = &migration.Set{
+	Component:      "sqlstore",
+	Prefix:         "iceberg_idempotency",
+	Files:          files,
+	ErrNotMigrated: ErrNotMigrated,
+}
+
+// Migrate creates or upgrades the table. Several nodes can call it at the same time: the first node
+// migrates, and the rest wait. It needs two connections and enlarges a smaller pool until it
+// returns.
+func Migrate(ctx context.Context, db *bun.DB) error {
+	if err := checkMySQLSession(ctx, db); err != nil {
+		return err
+	}
+	return migrations.Migrate(ctx, db)
+}
+
+// CheckMigrations returns nil if all migrations of this release have been applied, and [ErrNotMigrated] if
+// some are missing. It returns a different error if a newer release has changed the table so that
+// this release cannot use it, or if a MySQL setting such as autocommit=0 would lose records.
+func CheckMigrations(ctx context.Context, db *bun.DB) error {
+	if err := migrations.CheckMigrations(ctx, db); err != nil {
+		return err
+	}
+	return checkMySQLSession(ctx, db)
+}
+
+// PrintMigrations writes the SQL of all migrations, for an administrator who runs it on an
+// empty database. After that, [Migrate] has no effect. The database is "postgres", "mysql" (also
+// for MariaDB) or "sqlite".
+func PrintMigrations(w io.Writer, database string) error { return migrations.Print(w, database) }
+
+// Migrate calls [Migrate] with the database of the store.
+func (s *Store) Migrate(ctx context.Context) error { return Migrate(ctx, s.base) }
+
+// CheckMigrations calls [CheckMigrations] with the database of the store.
+func (s *Store) CheckMigrations(ctx context.Context) error { return CheckMigrations(ctx, s.base) }
+
+// wrapError turns errors of the database into errors of the store. If the context is done, the
+// error also matches the context's error.
+func (s *Store) wrapError(ctx context.Context, operation string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case s.closed.Load():
+		return store.ErrClosed
+	case s.dialect.IsMissingTable(err):
+		err = fmt.Errorf("%w: %w", ErrNotMigrated, err)
+	case s.dialect.IsTooLarge(err):
+		err = fmt.Errorf("the server's max_allowed_packet is too small for this record: %w", err)
+	}
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= 0 {
+		<-ctx.Done() // a driver that puts the deadline on its socket fails a moment earlier
+	}
+	if done := ctx.Err(); done != nil && !errors.Is(err, done) {
+		err = fmt.Errorf("%w: %w", done, err)
+	}
+	return fmt.Errorf("sqlstore: %s: %w", operation, err)
+}
+
+// isTransient reports whether a statement or transaction was rolled back and can run again. That
+// includes an outdated prepared statement, which the driver prepares again.
+func (s *Store) isTransient(err error) bool {
+	return s.dialect.IsTransient(err) || s.dialect.IsUnprepared(err)
+}
+
+// isRetryable is like isTransient, and also returns true after the loss of a connection. It
+// is for calls that can safely run twice.
+func (s *Store) isRetryable(err error) bool {
+	return s.isTransient(err) || s.dialect.IsConnectionLost(err)
+}

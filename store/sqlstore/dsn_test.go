@@ -1,0 +1,100 @@
+package sqlstore_test
+
+import (
+	"errors"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+func TestMySQLConfig(t *testing.T) {
+	t.Parallel()
+	for _, dsn := range []string{
+		"mysql://us%40er:p%2Fw%3A@db.example:3307/cat?readTimeout=7s",
+		"mariadb://us%40er:p%2Fw%3A@db.example:3307/cat?readTimeout=7s",
+		"us@er:p/w:@tcp(db.example:3307)/cat?readTimeout=7s",
+	} {
+		config, err := sqlstore.MySQLConfig(dsn)
+		if err != nil {
+			t.Fatalf("%s: %v", dsn, err)
+		}
+		if config.User != "us@er" || config.Passwd != "p/w:" || config.Addr != "db.example:3307" || config.DBName != "cat" {
+			t.Errorf("%s: user %q, password %q, address %q, database %q", dsn, config.User, config.Passwd, config.Addr, config.DBName)
+		}
+		if config.ReadTimeout != 7*time.Second || config.Timeout == 0 || config.WriteTimeout == 0 {
+			t.Errorf("%s: timeouts %v, %v, %v", dsn, config.Timeout, config.ReadTimeout, config.WriteTimeout)
+		}
+	}
+}
+
+// Every connection waits for a lock, and a transaction locks the database when it begins.
+func TestSQLiteName(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		dsn         string
+		readOnly    bool
+		path        string
+		has, hasNot []string
+	}{
+		{
+			"sqlite:/var/lib/a b.db", false, "file:/var/lib/a b.db",
+			[]string{"_pragma=busy_timeout(1000)", "_pragma=journal_mode(WAL)", "_pragma=synchronous(FULL)", "_txlock=immediate"},
+			nil,
+		},
+		{
+			"sqlite:/var/lib/x.db", true, "file:/var/lib/x.db",
+			[]string{"_pragma=busy_timeout(1000)", "_pragma=query_only(1)"},
+			[]string{"_txlock", "journal_mode"},
+		},
+		{
+			"file:x.db?_pragma=busy_timeout(9)&cache=private", false, "file:x.db",
+			[]string{"_pragma=busy_timeout(9)", "cache=private"},
+			[]string{"busy_timeout(1000)"},
+		},
+		{":memory:", false, "file::memory:", []string{"_txlock=immediate"}, nil},
+	} {
+		name, err := sqlstore.SQLiteName(c.dsn, c.readOnly)
+		if err != nil {
+			t.Fatalf("%s: %v", c.dsn, err)
+		}
+		path, query, _ := strings.Cut(name, "?")
+		query, err = url.QueryUnescape(query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if path != c.path {
+			t.Errorf("%s: path %q, want %q", c.dsn, path, c.path)
+		}
+		for _, want := range c.has {
+			if !strings.Contains(query, want) {
+				t.Errorf("%s: no %q in %q", c.dsn, want, query)
+			}
+		}
+		for _, no := range c.hasNot {
+			if strings.Contains(query, no) {
+				t.Errorf("%s: %q in %q", c.dsn, no, query)
+			}
+		}
+	}
+}
+
+func TestDatabaseOf(t *testing.T) {
+	t.Parallel()
+	for dsn, want := range map[string]string{
+		"postgres://u@h/d": "postgres", "postgresql://h/d": "postgres", "postgres:": "postgres", "host=h password=a@/b": "postgres",
+		"mysql://h/d": "mysql", "mariadb://h/d": "mysql", "mysql:": "mysql", "u:p@tcp(h:1)/d": "mysql", "tcp(h)/d": "mysql",
+		"sqlite:x.db": "sqlite", "sqlite:/x.db?mode=ro": "sqlite", "file:x.db": "sqlite", ":memory:": "sqlite", "file::memory:": "sqlite",
+	} {
+		if got, err := sqlstore.DatabaseOf(dsn); got != want || err != nil {
+			t.Errorf("%q: %q, %v", dsn, got, err)
+		}
+	}
+	for _, dsn := range []string{"", "x", "x.db", "oracle://u:p@h/d", "oracle:x", "sqlite:", "sqlite", "file:?mode=ro", ":memory:?x=y", "Postgres://h/d"} {
+		if got, err := sqlstore.DatabaseOf(dsn); got != "" || !errors.As(err, new(*sqlstore.DSNError)) {
+			t.Errorf("%q: %q, %v", dsn, got, err)
+		}
+	}
+}
