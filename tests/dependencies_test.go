@@ -56,6 +56,7 @@ func TestDependencies(t *testing.T) {
 		{"runtime/otelmetrics", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"generated", generated, [][]string{iceberg, clouds, databases, generators}},
 
+		{"metadata", engine + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"commitcheck", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
 		{"client", "commitcheck " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},

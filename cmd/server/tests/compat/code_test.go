@@ -22,7 +22,8 @@ func testGoAPI(t *testing.T, baseline release) {
 		before, after := filepath.Join(t.TempDir(), "before"), filepath.Join(t.TempDir(), "after")
 		run(t, baseline.source, apidiff, "-m", "-w", before, path)
 		run(t, current.source, apidiff, "-m", "-w", after, path)
-		if changes := run(t, ".", apidiff, "-m", "-incompatible", before, after); changes != "" {
+		changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
+		if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
 			t.Errorf("%s has incompatible changes since %s:\n%s", path, baseline.commit, changes)
 		}
 	}

@@ -1,8 +1,6 @@
 package files
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -10,17 +8,16 @@ import (
 	"io/fs"
 
 	iceio "github.com/apache/iceberg-go/io"
-	"github.com/klauspost/compress/zstd"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/compression"
 )
 
 // MaxMetadata is the maximum size of a metadata file in bytes, before and after decompression.
-const MaxMetadata = 512 << 20
+const MaxMetadata = compression.MaxSize
 
 var (
 	errContent  = errors.New("unreadable")
-	errTooLarge = fmt.Errorf("%w: it has more than %d bytes", errContent, MaxMetadata)
 	errNotAFile = fmt.Errorf("%w: it is not a regular file", errContent)
 )
 
@@ -51,43 +48,17 @@ func (s *Store) Read(ctx context.Context, location string) ([]byte, error) {
 }
 
 func readFile(file iceio.File, size int64) ([]byte, error) {
-	raw, err := readAll(file, size)
-	if err != nil {
+	raw, err := compression.ReadAll(file, size)
+	if errors.Is(err, compression.ErrTooLarge) {
+		return nil, fmt.Errorf("%w: %w", errContent, err)
+	} else if err != nil {
 		return nil, err
 	}
-	var text []byte
-	switch { // writers do not agree on the names of compressed files
-	case bytes.HasPrefix(raw, []byte{0x1f, 0x8b}):
-		var decoder *gzip.Reader
-		if decoder, err = gzip.NewReader(bytes.NewReader(raw)); err == nil {
-			text, err = readAll(decoder, 0)
-		}
-	case bytes.HasPrefix(raw, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		var decoder *zstd.Decoder
-		decoder, err = zstd.NewReader(bytes.NewReader(raw), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(MaxMetadata))
-		if err == nil {
-			defer decoder.Close()
-			text, err = readAll(decoder, 0)
-		}
-	default:
-		return raw, nil
-	}
+	text, err := compression.Decompress(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%w: decompress: %w", errContent, err)
 	}
 	return text, nil
-}
-
-// readAll reads up to MaxMetadata bytes. It allocates memory for the expected size, which is 0 if it is unknown.
-func readAll(r io.Reader, expectedSize int64) ([]byte, error) {
-	text := bytes.NewBuffer(make([]byte, 0, min(max(expectedSize, 0), MaxMetadata)+bytes.MinRead))
-	if _, err := text.ReadFrom(io.LimitReader(r, MaxMetadata+1)); err != nil {
-		return nil, err
-	}
-	if text.Len() > MaxMetadata {
-		return nil, errTooLarge
-	}
-	return text.Bytes(), nil
 }
 
 // Fingerprint changes if another file replaces a metadata file. Compare fingerprints with ==.

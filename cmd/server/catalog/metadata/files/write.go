@@ -1,16 +1,15 @@
 package files
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/onceberg/onceberg/internal/metadata/compression"
 )
 
 // Write creates a metadata file. It compresses the text for names such as "t.gz.metadata.json". If the file exists, Write
@@ -23,14 +22,7 @@ func (s *Store) Write(ctx context.Context, location string, text []byte) error {
 	if err != nil {
 		return writeError(location, err)
 	}
-	if strings.HasSuffix(location, ".gz.metadata.json") || strings.HasSuffix(location, ".metadata.json.gz") {
-		var compressed bytes.Buffer
-		encoder := gzip.NewWriter(&compressed)
-		_, _ = encoder.Write(text) // a buffer returns no errors
-		_ = encoder.Close()
-		text = compressed.Bytes()
-	}
-	return writeError(location, storage.create(ctx, file, text))
+	return writeError(location, storage.create(ctx, file, compression.Compress(location, text)))
 }
 
 // MakeFolder creates a local folder and its parents. It ignores locations in object stores, because folders need

@@ -1,144 +1,108 @@
 package tables_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+	"github.com/apache/iceberg-go/view"
+	"pgregory.net/rapid"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/schemas"
+	"github.com/onceberg/onceberg/metadata"
 )
 
-// stored returns a table that an earlier release has stored without today's checks.
-func stored(text string) *tables.Table {
-	return tables.NewTable("file:/x/00003-a.metadata.json", []byte(text))
-}
-
-// withColumns returns a schema with the column id and further columns.
-func withColumns(columns ...string) string {
-	return `{"type":"struct","fields":[{"id":1,"name":"id","type":"long","required":true},` + join(columns...) + `]}`
-}
-
-func optionalColumn(id int, name, kind, more string) string {
-	return fmt.Sprintf(`{"id":%d,"name":%q,"type":%q,"required":false%s}`, id, name, kind, more)
-}
-
-func TestDefaults(t *testing.T) {
+// The engine and iceberg-go agree on the valid types, their names, and their transforms.
+func TestTypesAndTransforms(t *testing.T) {
 	t.Parallel()
-	base := create(t, 3)
-	update := func(kind, value string) string {
-		return addSchema(withColumns(optionalColumn(3, "c", kind, `,"write-default":`+value)))
+	const names = "boolean;int;long;float;double;date;time;timestamp;timestamptz;timestamp_ns;timestamptz_ns;string;uuid;binary;unknown;" +
+		"variant;INT;fixed[0];fixed[16];fixed[ 1];Fixed[1];decimal( 9,2);decimal(0,0);decimal(2,3);decimal(39,0);DECIMAL(9,2);Geometry;" +
+		"geometry(srid:1);geometry(a,b);geometry();geography;geography(srid:1);geography(a b);geography(OGC:CRS84, Karney);geography(a, flat)"
+	types := []string{
+		`{"type":"struct","fields":[{"id":2,"name":"x","required":true,"type":"int"}]}`,
+		`{"type":"list","element-id":2,"element":"int","element-required":true}`,
+		`{"type":"map","key-id":2,"key":"int","value-id":3,"value":"date","value-required":false}`,
+		`"int","ID":"x"`, `"text","type":"int"`, `"double","write-default":1e400`, `"double","write-default":1.5`,
 	}
-	for _, c := range []struct{ kind, valid, invalid string }{
-		{"int", `2147483647`, `3000000000`},
-		{"long", `9007199254740993`, `1.0`},
-		{"float", `1e3`, `"NaN"`},
-		{"decimal(9,2)", `"1.50"`, `"1.5"`},
-		{"date", `"+10000-01-01"`, `"infinity"`},
-		{"date", `"2024-02-29"`, `"2023-02-29"`},
-		{"time", `"10:30"`, `"24:00:00"`},
-		{"timestamp", `"2024-01-15T10:30:00"`, `"2024-01-15 10:30:00"`},
-		{"timestamptz", `"2024-01-15T10:30:00Z"`, `"2024-01-15T10:30:00+02:00"`},
-		{"timestamp_ns", `"2262-01-01T00:00:00"`, `"2263-01-01T00:00:00"`},
-		{"uuid", `"f79c3e09-677c-4bbd-a479-3f349cb785e7"`, `"x"`},
-		{"binary", `"0aFF"`, `"aGk="`},
-		{"fixed[2]", `"00ff"`, `"00"`},
-	} {
-		expect(t, apply(t, base, update(c.kind, c.valid)), c.valid, "schemas", 1, "fields", 1, "write-default")
-		checkRefused(t, base, update(c.kind, c.invalid), fault.Invalid, "Invalid default for c")
+	for name := range strings.SplitSeq(names, ";") {
+		types = append(types, `"`+name+`"`)
 	}
-	expect(t, apply(t, base, update("double", "0")), "0.0", "schemas", 1, "fields", 1, "write-default")
-}
-
-func TestUpdatesThatJavaCannotRead(t *testing.T) {
-	t.Parallel()
-	base := apply(t, create(t, 3), addSpec(`{"name":"d","transform":"day","source-id":2}`))
-	long := strings.Repeat("k", 50_001)
-	for update, message := range map[string]string{
-		join(addSchema(withColumns(optionalColumn(2, "ts", "string", ""))), currentIsLast):                                     "Invalid source type string for transform: day",
-		addSchema(withColumns(optionalColumn(0, "a", "int", ""), optionalColumn(0, "b", "int", ""))):                           "multiple fields for id 0",
-		addSchema(withColumns(`{"ID":3,"name":"c","type":"int","required":false}`)):                                            `column "c": id`,
-		addSchema(withColumns(`{"id":3,"name":"c","type":{"type":"struct","fields":[]},"required":false,"write-default":{}}`)): "no default for this type",
-		addSpec(`{"name":"z","transform":"zorder","source-ids":[1,2]}`):                                                        "field z has no source-id",
-		snapshotV3(-1, 0, 1, start, 0, 1):                            "means no snapshot",
-		`{"action":"set-properties","updates":{"` + long + `":"v"}}`: "more than 50000 bytes",
-		join(snapshotV3(1, 0, 1, start, 0, 1), setRef(long, 1, "")):  "more than 50000 bytes",
-		join(snapshotV3(1, 0, 1, start, 0, 1), `{"action":"add-encryption-key","encryption-key":{"key-id":"k","encrypted-key-metadata":"AA\nAA"}}`): "base64",
-	} {
-		checkRefused(t, base, update, fault.Invalid, message)
-	}
-	conflict := addSchema(withColumns(optionalColumn(2, "ts", "timestamp", ""), optionalColumn(3, "d", "int", "")))
-	checkRefused(t, base, join(conflict, currentIsLast), fault.IllegalArgument, "sourced from different field in schema: d")
-}
-
-// The log lacks a snapshot that was current only within a commit. The remaining entries must be in order.
-func TestSkewDoesNotAddUp(t *testing.T) {
-	t.Parallel()
-	base := apply(t, create(t, 2), join(snapshot(1, 0, 1, start), setRef("main", 1, "")))
-	checkRefused(t, base, join(snapshot(2, 1, 2, start-50_000), setRef("main", 2, ""), snapshot(3, 2, 3, start-100_000), setRef("main", 3, "")),
-		fault.Invalid, "before last snapshot log entry")
-}
-
-func TestRepairOfSchemas(t *testing.T) {
-	t.Parallel()
-	valid := string(apply(t, create(t, 3), addSpec(`{"name":"d","transform":"day","source-id":2}`)).Metadata)
-	corrected := join(addSchema(withColumns(optionalColumn(2, "ts", "timestamp", ""))), currentIsLast)
-	for _, c := range []struct{ old, new, repair string }{
-		{`"name":"ts"`, `"name":"ts","write-default":"infinity"`, corrected + `,{"action":"remove-schemas","schema-ids":[0]}`},
-		{`"name":"id"`, `"name":"d"`, corrected},
-		{`"source-id":2`, `"source-ids":[2]`, `{"action":"remove-partition-specs","spec-ids":[1]}`},
-	} {
-		broken := stored(strings.Replace(valid, c.old, c.new, 1))
-		if _, err := tables.ParseFile("x", broken.Metadata); err == nil {
-			t.Errorf("%s was registered", c.new)
+	for _, typ := range types {
+		text := fmt.Appendf(nil, `{"type":"struct","fields":[{"id":1,"name":"c","required":false,"type":%s}]}`, typ)
+		want := new(iceberg.Schema)
+		got, err := schemas.Parse(text)
+		if wantErr := json.Unmarshal(text, want); err != nil || wantErr != nil {
+			if err == nil || wantErr == nil {
+				t.Errorf("%s: got error %v, want %v", typ, err, wantErr)
+			}
+			continue
 		}
-		broken = apply(t, broken, join(snapshotV3(1, 0, 1, start, 0, 1), setRef("main", 1, "")))
-		if _, err := broken.ScanMetadata(); err != nil {
-			t.Error(err)
+		if !icebergtypes.Schema(got).Equals(want) || got.Fields[0].Type.String() != want.Field(0).Type.String() {
+			t.Errorf("got %s, want %s", got.Fields[0].Type, want)
 		}
-		register(t, string(apply(t, broken, c.repair).Metadata))
+		for name := range strings.FieldsSeq("identity void year month DAY hour bucket[4] Truncate[04] bucket bucket[x] Zorder[2]") {
+			ours, _ := schemas.ParseTransform(name)
+			theirs, _ := iceberg.ParseTransform(name)
+			if string(ours) != theirs.String() || ours.CanTransform(got.Fields[0].Type) != theirs.CanTransform(want.Field(0).Type) {
+				t.Errorf("%s of %s differs from %s", ours, typ, theirs)
+			}
+		}
 	}
 }
 
-func TestRepairOfFutureTimes(t *testing.T) {
+// iceberg-go can read each part that the engine accepts in a commit.
+func TestAcceptedPartsAreReadable(t *testing.T) {
 	t.Parallel()
-	base := apply(t, create(t, 2), join(snapshot(1, 0, 1, start), setRef("main", 1, "")))
-	base = apply(t, base, join(snapshot(2, 1, 2, start+5000), setRef("main", 2, "")))
-	base = apply(t, base, `{"action":"set-properties","updates":{"a":"b"}}`)
-	broken := stored(strings.ReplaceAll(string(base.Metadata), fmt.Sprint(start+5000), fmt.Sprint(start+8*3_600_000)))
-	for _, repair := range []string{join(snapshot(3, 2, 3, start), setRef("main", 3, "")), setRef("main", 1, ""), setRef("main", 2, "")} {
-		repaired := register(t, string(apply(t, broken, repair).Metadata))
-		expect(t, repaired, fmt.Sprint(start+1000), "last-updated-ms")
-		expect(t, repaired, fmt.Sprint(start), "snapshot-log", 0, "timestamp-ms")
+	base := newTestCatalog(t, "3").current
+	for _, part := range []struct {
+		name, valid string
+		decoded     any
+	}{
+		{"schema", twoColumns, new(iceberg.Schema)},
+		{"spec", `{"spec-id":1,"fields":[{"name":"a","transform":"bucket[4]","source-id":1,"field-id":1000},
+			{"name":"b","transform":"bucket[4]","source-id":2,"field-id":1001}]}`, new(iceberg.PartitionSpec)},
+		{"sort-order", `{"order-id":1,"fields":[{"transform":"day","source-id":2,"direction":"asc","null-order":"nulls-last"}]}`, new(table.SortOrder)},
+		{"snapshot", `{"snapshot-id":1,"sequence-number":1,"timestamp-ms":1,"manifest-list":"l","manifests":["m"],"schema-id":0,
+			"first-row-id":0,"added-rows":1,"summary":{"operation":"append"}}`, new(table.Snapshot)},
+		{"encryption-key", `{"key-id":"k","encrypted-key-metadata":"AAAA","encrypted-by-id":"j","properties":{"a":"b"}}`, new(table.EncryptionKey)},
+	} {
+		const update = `{"action":"add-%s","%[1]s":%s}`
+		apply(t, base, fmt.Sprintf(update, part.name, part.valid))
+		rapid.Check(t, func(r *rapid.T) {
+			result, err := tryApply(base, fmt.Sprintf(update, part.name, metadatatest.Mutate(r, part.valid)))
+			if err != nil {
+				return
+			}
+			var items []json.RawMessage
+			err = json.Unmarshal([]byte(metadatatest.Member(t, result.Table.Metadata, strings.Replace(part.name, "spec", "partition-spec", 1)+"s")), &items)
+			if err == nil {
+				err = json.Unmarshal(items[len(items)-1], part.decoded)
+			}
+			if err != nil {
+				r.Fatalf("%v\n%s", err, result.Table.Metadata)
+			}
+		})
 	}
 }
 
-func TestVersion1WithoutCurrentIDs(t *testing.T) {
+func TestAcceptedViewsAreReadable(t *testing.T) {
 	t.Parallel()
-	base := apply(t, create(t, 1), join(addSchema(threeColumns), currentIsLast, addSpec(byDay), specIsLast))
-	for name, want := range map[string]string{"current-schema-id": "1", "default-spec-id": "1", "default-sort-order-id": "0"} {
-		text := strings.Replace(string(base.Metadata), name, "other", 1)
-		expect(t, register(t, text), want, name)
-		expect(t, stored(text), want, name)
-	}
-}
-
-// Paimon numbers columns from 0. iceberg-go cannot read such a table.
-func TestSourceIDZero(t *testing.T) {
-	t.Parallel()
-	result, err := tryApply(create(t, 2), `{"updates":[`+join(addSchema(withColumns(optionalColumn(0, "c", "int", ""))), currentIsLast,
-		addSpec(`{"name":"c","transform":"identity","source-id":0}`), specIsLast, `{"action":"upgrade-format-version","format-version":3}`)+`]}`)
-	if err != nil {
+	const request = `{"name":"v","schema":` + twoColumns + `,"view-version":%s}`
+	const version = `{"timestamp-ms":1,"summary":{"a":"b"},"default-catalog":"c","default-namespace":["n"],
+		"representations":[{"type":"sql","sql":"select 1","dialect":"spark"},{"type":"sql","sql":"select 1","dialect":" x"}]}`
+	if _, err := metadata.CreateView(fmt.Appendf(nil, request, version), "/v"); err != nil {
 		t.Fatal(err)
 	}
-	scanned, err := register(t, string(result.Table.Metadata)).ScanMetadata()
-	if err != nil || scanned.PartitionSpecByID(1).NumFields() != 1 {
-		t.Errorf("got %v, %v", scanned, err)
-	}
-}
-
-func TestLastColumnIDWithEmptyStruct(t *testing.T) {
-	t.Parallel()
-	created := build(t, `{"name":"t","schema":`+withColumns(`{"id":2,"name":"s","required":false,"type":{"type":"struct","fields":[]}}`)+`}`)
-	expect(t, created, "2", "last-column-id")
+	rapid.Check(t, func(t *rapid.T) {
+		if created, err := metadata.CreateView(fmt.Appendf(nil, request, metadatatest.Mutate(t, version)), "/v"); err == nil {
+			if _, err := view.ParseMetadataBytes(created.JSON()); err != nil {
+				t.Fatalf("%v\n%s", err, created.JSON())
+			}
+		}
+	})
 }

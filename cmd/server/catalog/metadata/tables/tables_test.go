@@ -1,3 +1,4 @@
+// These tests need iceberg-go. The other tests of the engine are in the root module.
 package tables_test
 
 import (
@@ -9,124 +10,52 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
 )
 
-// start is the time at which tests create tables, in milliseconds since 1970.
-const start = int64(1_700_000_000_000)
+const (
+	start      = int64(1_700_000_000_000)
+	twoColumns = `{"type":"struct","schema-id":7,"fields":[
+		{"id":10,"name":"id","type":"long","required":true},{"id":20,"name":"ts","type":"timestamp","required":false}]}`
+)
 
 func at(ms int64) time.Time { return time.UnixMilli(ms) }
 
-const (
-	twoColumns = `{"type":"struct","schema-id":7,"fields":[
-		{"id":10,"name":"id","type":"long","required":true},
-		{"id":20,"name":"ts","type":"timestamp","required":false}]}`
-	location = "file:/tmp/ns/tbl"
-)
+func join(updates ...string) string { return strings.Join(updates, ",") }
 
-// create returns a table with two columns.
-func create(t testing.TB, version int) *tables.Table {
-	t.Helper()
-	return build(t, fmt.Sprintf(`{"name":"t","schema":%s,"properties":{"format-version":"%d"}}`, twoColumns, version))
+func setRef(name string, id int64, more string) string {
+	return fmt.Sprintf(`{"action":"set-snapshot-ref","ref-name":%q,"type":"branch","snapshot-id":%d%s}`, name, id, more)
 }
 
-func build(t testing.TB, body string) *tables.Table {
-	t.Helper()
-	request, err := tables.ParseCreate([]byte(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	created, err := request.Build(location, at(start), metadatatest.UUIDs())
-	if err != nil {
-		t.Fatal(err)
-	}
-	mustParse(t, created)
-	return created
-}
-
-// mustParse parses a table with iceberg-go.
-func mustParse(t testing.TB, created *tables.Table) table.Metadata {
-	t.Helper()
-	metadata, err := table.ParseMetadataBytes(created.Metadata)
-	if err != nil {
-		t.Fatalf("iceberg-go cannot read the table: %v\n%s", err, created.Metadata)
-	}
-	return metadata
-}
-
-// apply applies updates, a second after the creation of the table.
-func apply(t testing.TB, base *tables.Table, updates string) *tables.Table {
-	t.Helper()
-	result, err := tryApply(base, `{"requirements":[],"updates":[`+updates+`]}`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !result.Changed {
-		t.Fatalf("%s changed nothing", updates)
-	}
-	mustParse(t, result.Table)
-	return result.Table
-}
-
-func tryApply(base *tables.Table, body string) (*tables.Result, error) {
-	commit, err := tables.ParseCommit([]byte(body))
+func tryApply(base *tables.Table, updates string) (*tables.Result, error) {
+	commit, err := tables.ParseCommit([]byte(`{"updates":[` + updates + `]}`))
 	if err != nil {
 		return nil, err
 	}
 	return commit.Apply(context.Background(), base, at(start+1000), metadatatest.UUIDs())
 }
 
-// checkUnchanged checks that updates change nothing.
-func checkUnchanged(t testing.TB, base *tables.Table, updates string) {
+// apply applies updates, and checks that iceberg-go can read the result.
+func apply(t *testing.T, base *tables.Table, updates string) *tables.Table {
 	t.Helper()
-	result, err := tryApply(base, `{"updates":[`+updates+`]}`)
+	result, err := tryApply(base, updates)
+	if err == nil {
+		_, err = result.Table.Iceberg()
+	}
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%s: %v", updates, err)
 	}
-	if result.Changed || result.Table != base {
-		t.Errorf("%s changed the table to %s", updates, result.Table.Metadata)
+	return result.Table
+}
+
+// BenchmarkParse measures how long iceberg-go parses a table, for comparison with the benchmarks of the engine.
+func BenchmarkParse(b *testing.B) {
+	text := metadatatest.WithSnapshots("file:/t", 2, 1000)
+	b.SetBytes(int64(len(text)))
+	for b.Loop() {
+		if _, err := table.ParseMetadataBytes(text); err != nil {
+			b.Fatal(err)
+		}
 	}
-}
-
-// checkRefused checks that updates fail with an error of a kind.
-func checkRefused(t testing.TB, base *tables.Table, updates string, kind fault.Kind, text string) {
-	t.Helper()
-	_, err := tryApply(base, `{"updates":[`+updates+`]}`)
-	metadatatest.CheckError(t, err, kind, text)
-}
-
-// snapshot returns an add-snapshot update for format versions 1 and 2. The parent 0 means no parent.
-func snapshot(id, parent, sequence, at int64) string {
-	return fmt.Sprintf(`{"action":"add-snapshot","snapshot":%s}`, snapshotText(id, parent, sequence, at, ""))
-}
-
-// snapshotV3 returns an add-snapshot update for format version 3.
-func snapshotV3(id, parent, sequence, at, first, added int64) string {
-	more := fmt.Sprintf(`,"first-row-id":%d,"added-rows":%d`, first, added)
-	return fmt.Sprintf(`{"action":"add-snapshot","snapshot":%s}`, snapshotText(id, parent, sequence, at, more))
-}
-
-func snapshotText(id, parent, sequence, at int64, more string) string {
-	if parent != 0 {
-		more += fmt.Sprintf(`,"parent-snapshot-id":%d`, parent)
-	}
-	if sequence != 0 {
-		more += fmt.Sprintf(`,"sequence-number":%d`, sequence)
-	}
-	return fmt.Sprintf(`{"snapshot-id":%d,"timestamp-ms":%d,"manifest-list":"%s/metadata/snap-%d.avro",`+
-		`"summary":{"operation":"append"},"schema-id":0%s}`, id, at, location, id, more)
-}
-
-func setRef(name string, id int64, more string) string {
-	return fmt.Sprintf(`{"action":"set-snapshot-ref","ref-name":%q,"type":"branch","snapshot-id":%d%s}`, name, id, more)
-}
-
-func join(updates ...string) string { return strings.Join(updates, ",") }
-
-// expect checks a member of a table's metadata.
-func expect(t testing.TB, created *tables.Table, want string, path ...any) {
-	t.Helper()
-	metadatatest.CheckMember(t, created.Metadata, want, path...)
 }

@@ -8,10 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 func TestIdentity(t *testing.T) {
@@ -28,17 +28,6 @@ func TestIdentity(t *testing.T) {
 		if _, err := (&tables.Table{Metadata: []byte(damaged)}).Identity(); err == nil {
 			t.Errorf("%q was accepted", damaged)
 		}
-	}
-}
-
-func TestIceberg(t *testing.T) {
-	t.Parallel()
-	metadata, err := register(t, newest).Iceberg()
-	if err != nil || len(metadata.Snapshots()) != 2 {
-		t.Errorf("got %v, %v", metadata, err)
-	}
-	if _, err := (&tables.Table{Metadata: []byte(`{}`)}).Iceberg(); err == nil {
-		t.Error("an empty object was accepted")
 	}
 }
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 const createRequired = `"requirements":[{"type":"assert-create"}]`

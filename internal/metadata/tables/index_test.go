@@ -2,6 +2,7 @@ package tables_test
 
 import (
 	"bytes"
+	"fmt"
 	"runtime"
 	"sync"
 	"testing"
@@ -9,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 // A node that has cached the result of a commit, and a node that reads its file, write the same next file.
@@ -46,10 +47,10 @@ func TestConcurrentUseOfOneTable(t *testing.T) {
 	var group sync.WaitGroup
 	for id := range int64(8) {
 		group.Go(func() {
-			next := mustParse(t, apply(t, base, appendAfter(3, id+1)))
-			if len(next.Snapshots()) != 4 || next.CurrentSnapshot().SnapshotID != id+1 {
-				t.Errorf("append of %d: got %v", id+1, next.Snapshots())
-			}
+			next := apply(t, base, appendAfter(3, id+1))
+			expect(t, next, fmt.Sprint(id+1), "current-snapshot-id")
+			expect(t, next, fmt.Sprint(id+1), "snapshots", 3, "snapshot-id")
+			expect(t, next, "", "snapshots", 4)
 			if _, err := base.MetadataFor(tables.ReferencedSnapshots); err != nil {
 				t.Error(err)
 			}

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 func TestAddSnapshot(t *testing.T) {

@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/apache/iceberg-go/table"
-
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 // tableWithSnapshots returns a table with n snapshots.
@@ -73,17 +71,6 @@ func BenchmarkMetadataFor(b *testing.B) {
 				}
 			}
 		})
-	}
-}
-
-// BenchmarkParse measures how long iceberg-go parses the same table, for comparison.
-func BenchmarkParse(b *testing.B) {
-	base := tableWithSnapshots(b, 1000)
-	b.SetBytes(int64(len(base.Metadata)))
-	for b.Loop() {
-		if _, err := table.ParseMetadataBytes(base.Metadata); err != nil {
-			b.Fatal(err)
-		}
 	}
 }
 

@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/views"
+	"github.com/onceberg/onceberg/internal/metadata"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/views"
 )
 
 const dropAllowed = `{"action":"set-properties","updates":{"replace.drop-dialect.allowed":"true"}}`

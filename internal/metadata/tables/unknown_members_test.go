@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 func register(t testing.TB, text string) *tables.Table {

@@ -7,11 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/apache/iceberg-go/view"
-
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/views"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/views"
 )
 
 // start is the time at which tests create views, in milliseconds since 1970.
@@ -55,13 +53,11 @@ func build(t testing.TB, body string) *views.View {
 	return created
 }
 
-func mustParse(t testing.TB, created *views.View) view.Metadata {
+func mustParse(t testing.TB, created *views.View) {
 	t.Helper()
-	metadata, err := view.ParseMetadataBytes(created.Metadata)
-	if err != nil {
-		t.Fatalf("iceberg-go cannot read the view: %v\n%s", err, created.Metadata)
+	if _, err := views.ParseFile("result", created.Metadata); err != nil {
+		t.Fatalf("%v\n%s", err, created.Metadata)
 	}
-	return metadata
 }
 
 func tryApply(base *views.View, body string) (*views.Result, error) {

@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 // validUpdates returns updates that change at least one of the base tables.
@@ -128,7 +128,7 @@ func TestMutatedFiles(t *testing.T) {
 		if _, err := registered.Identity(); err != nil {
 			t.Fatalf("%s: identity: %v", text, err)
 		}
-		if _, err := registered.ScanMetadata(); err != nil {
+		if err := checkSchemaForScan(registered); err != nil {
 			t.Fatalf("%s: scan: %v", text, err)
 		}
 		if _, err := registered.MetadataFor(tables.ReferencedSnapshots); err != nil {

@@ -1,0 +1,114 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"go/importer"
+	gotoken "go/token"
+	"go/types"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// forwards has the packages below cmd/server/catalog/metadata with aliases for types that are now in the library.
+// apidiff does not follow an alias into another package, and reports each use of it as a change of the type.
+var forwards = []string{"", "/fault", "/metadatatest", "/rawjson", "/schemas", "/tables", "/views"}
+
+var typeChangeInForward = regexp.MustCompile(`(?m)^- \./catalog/metadata(` + strings.Join(forwards, "|") + `)\.\S+: changed from .*\n`)
+
+// TestForwards compiles a program that needs each released name of the forwards with its released type.
+func TestForwards(t *testing.T) {
+	t.Parallel()
+	forEachBaseline(t, func(t *testing.T, baseline release) {
+		released := importer.ForCompiler(gotoken.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+			return os.Open(strings.TrimSpace(run(t, baseline.source, "go", "list", "-export", "-f", "{{.Export}}", path)))
+		})
+		p := &apiUser{imports: map[string]string{}}
+		for _, name := range forwards {
+			pkg, err := released.Import(module + "/cmd/server/catalog/metadata" + name)
+			check(t, err)
+			for _, name := range pkg.Scope().Names() {
+				if gotoken.IsExported(name) {
+					p.use(pkg.Scope().Lookup(name))
+				}
+			}
+		}
+		head := "package user\n"
+		for path, name := range p.imports {
+			head += fmt.Sprintf("import %s %q\n", name, path)
+		}
+		file := filepath.Join(t.TempDir(), "user.go")
+		writeFile(t, file, head+p.code.String())
+		run(t, current.source, "go", "build", file)
+	})
+}
+
+// apiUser writes Go code that uses the names of packages.
+type apiUser struct {
+	imports map[string]string
+	code    strings.Builder
+}
+
+func (p *apiUser) qualify(pkg *types.Package) string {
+	if p.imports[pkg.Path()] == "" {
+		p.imports[pkg.Path()] = fmt.Sprint(pkg.Name(), len(p.imports))
+	}
+	return p.imports[pkg.Path()]
+}
+
+func (p *apiUser) use(object types.Object) {
+	name, parameters := p.qualify(object.Pkg())+"."+object.Name(), ""
+	if generic, ok := object.Type().(interface{ TypeParams() *types.TypeParamList }); ok && generic.TypeParams().Len() > 0 {
+		name, parameters = name+"[", "["
+		for parameter := range generic.TypeParams().TypeParams() {
+			name += parameter.String() + ","
+			parameters += parameter.String() + " " + types.TypeString(parameter.Constraint(), p.qualify) + ","
+		}
+		name, parameters = name+"]", parameters+"]"
+	}
+	fmt.Fprintf(&p.code, "func _%s() {\n", parameters)
+	switch object := object.(type) {
+	case *types.Const:
+		fmt.Fprintf(&p.code, "_ = map[bool]int{false: 0, %s == %s: 0}\n", name, object.Val().ExactString()) // keys must differ
+	case *types.TypeName:
+		p.useType(name, object.Type())
+	default:
+		p.require(name, object.Type())
+	}
+	p.code.WriteString("}\n")
+}
+
+func (p *apiUser) useType(name string, t types.Type) {
+	fmt.Fprintf(&p.code, "var v %s\n_ = v\n", name)
+	if types.Comparable(t) {
+		p.code.WriteString("_ = v == v\n")
+	}
+	for method := range types.NewMethodSet(types.NewPointer(t)).Methods() {
+		if method.Obj().Exported() && strings.HasPrefix(method.Obj().Pkg().Path(), module) {
+			p.require("v."+method.Obj().Name(), method.Type())
+		}
+	}
+	structure, ok := t.Underlying().(*types.Struct)
+	if !ok {
+		fmt.Fprintf(&p.code, "_ = (*%s)(&v)\n", types.TypeString(t.Underlying(), p.qualify))
+		return
+	}
+	for field := range structure.Fields() {
+		if field.Exported() {
+			p.require("&v."+field.Name(), types.NewPointer(field.Type()))
+		}
+	}
+}
+
+// require writes a statement that compiles only if an expression has a type.
+func (p *apiUser) require(expression string, t types.Type) {
+	if f, ok := t.(*types.Signature); ok { // the type of a variable has no type parameters
+		t = types.NewSignatureType(nil, nil, nil, f.Params(), f.Results(), f.Variadic())
+	}
+	fmt.Fprintf(&p.code, "var _ %s = %s\n", types.TypeString(t, p.qualify), expression)
+}

@@ -1,0 +1,79 @@
+package metadata
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+)
+
+// Commit has the requirements and updates for one table. It can be applied several times, also concurrently.
+type Commit struct{ engine *tables.Commit }
+
+// ParseCommit parses an updateTable request, or one table's change in a commitTransaction request.
+func ParseCommit(request any) (*Commit, error) {
+	parsed, err := parseRequest(request, tables.ParseCommit)
+	if err != nil {
+		return nil, responseError(err)
+	}
+	return &Commit{parsed}, nil
+}
+
+// Creates reports whether the commit creates its table.
+func (c *Commit) Creates() bool { return c.engine.Creates() }
+
+// Apply checks the requirements and returns the next version of a table. If the table does not exist, current is nil.
+// If the commit changes nothing, or was applied before and is still in effect, Apply returns current itself.
+//
+// If the table may use files of the commit, the error is "commit state unknown", because clients delete them after a 4xx.
+func (c *Commit) Apply(ctx context.Context, current *Table) (*Table, error) {
+	return new(Transaction).Apply(ctx, c, current)
+}
+
+// Transaction applies the commits of one commitTransaction request. The zero value is ready for use. After an error, the
+// catalog must discard the results of all commits.
+type Transaction struct{ repeated, changed bool }
+
+// Apply is like [Commit.Apply]. It also fails if one table shows that the transaction was applied before, while another
+// table would change. That change would undo the work of a later commit.
+func (t *Transaction) Apply(ctx context.Context, commit *Commit, current *Table) (*Table, error) {
+	var base *tables.Table
+	if current != nil {
+		base = current.engine
+	}
+	result, err := commit.engine.Apply(ctx, base, time.Now(), uuid.NewString)
+	if err != nil {
+		return nil, responseError(t.refusal(commit, base, err))
+	}
+	t.repeated, t.changed = t.repeated || result.Repeated, t.changed || result.Changed
+	switch {
+	case t.repeated && t.changed:
+		return nil, responseError(errMayBeApplied)
+	case !result.Changed:
+		return current, nil
+	}
+	return newTable(result.Table, nil)
+}
+
+var errMayBeApplied = fault.New(fault.StateUnknown, "The commit may have been applied before, but not all of its updates are in effect")
+
+// refusal returns the error for a commit that cannot be applied.
+func (t *Transaction) refusal(commit *Commit, base *tables.Table, cause error) (err error) {
+	if problem, ok := errors.AsType[*fault.Error](cause); !ok || problem.Kind == fault.StateUnknown {
+		return cause
+	}
+	keepFiles := t.repeated
+	if !keepFiles && base != nil {
+		if keepFiles, err = commit.engine.MayBeIn(base); err != nil {
+			return err
+		}
+	}
+	if keepFiles {
+		return errMayBeApplied
+	}
+	return cause
+}

@@ -1,0 +1,87 @@
+// Package metadata parses and creates the metadata of Iceberg tables and views, and applies commits to it. It follows the
+// rules of Iceberg's Java library, and keeps the members that it does not know. It uses neither files nor a database.
+//
+// To commit to a table, a catalog
+//
+//   - reads the current metadata file and calls [LoadTable], or takes the [Table] from its cache,
+//   - calls [ParseCommit] and [Commit.Apply],
+//   - writes [File.Content] to [File.FileLocation],
+//   - stores that location in its database, under a lock or by compare-and-swap.
+//
+// # Requests
+//
+// A parameter named request is the body of a REST request: a value of a generated type, or JSON text as []byte or
+// [json.RawMessage]. Generated types keep unknown members only with the setting "models: 2".
+//
+// # Errors
+//
+// If the request causes an error, it is a [*runtime.Error] with the status and the type that Iceberg's clients expect.
+// A handler returns it unchanged.
+package metadata
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+// File is the metadata file of a [Table] or a [View].
+type File struct {
+	fileLocation, location, uuid string
+	text                         []byte
+}
+
+// FileLocation returns the location of the metadata file. It is empty for a staged table. Clients can choose its folder,
+// so a catalog must check it before it writes the file.
+func (f *File) FileLocation() string { return f.fileLocation }
+
+// Location returns the base location of the table or view.
+func (f *File) Location() string { return f.location }
+
+// UUID returns the UUID of the table or view. It may be empty for a table of format version 1.
+func (f *File) UUID() string { return f.uuid }
+
+// JSON returns the metadata for a response. The text must not be changed.
+func (f *File) JSON() json.RawMessage { return f.text }
+
+// Content returns the bytes to write to FileLocation. They are compressed if the name of the file requires it, and must
+// not be changed.
+func (f *File) Content() []byte { return compression.Compress(f.fileLocation, f.text) }
+
+// parseRequest calls parse with the JSON of a request.
+func parseRequest[T any](request any, parse func([]byte) (*T, error)) (_ *T, err error) {
+	var text []byte
+	switch request := request.(type) {
+	case []byte:
+		text = request
+	case json.RawMessage:
+		text = request
+	default:
+		if text, err = jsoncodec.Marshal(request); err != nil {
+			return nil, fmt.Errorf("encode the request: %w", err)
+		}
+	}
+	return parse(text)
+}
+
+// parseFile calls parse with the text of a file that a client has named.
+func parseFile[T any](location string, content []byte, parse func(string, []byte) (*T, error)) (*T, error) {
+	text, err := compression.Decompress(content)
+	if err != nil {
+		return nil, fault.New(fault.Invalid, "Cannot decompress %s: %w", location, err)
+	}
+	return parse(location, text)
+}
+
+// responseError converts an error that a request has caused. It returns other errors unchanged.
+func responseError(err error) error {
+	if problem, ok := errors.AsType[*fault.Error](err); ok {
+		return runtime.Errorf(problem.Kind.Status(), problem.Kind.Type(), "%s", problem.Message)
+	}
+	return err
+}

@@ -1,0 +1,101 @@
+package metadata_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
+	"github.com/onceberg/onceberg/metadata"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+const schema = `"schema": {"type": "struct", "fields": [{"id": 1, "name": "a", "type": "int", "required": false}]}`
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// status returns the status of an error response, 200 for success, and 0 for other errors.
+func status[T any](_ T, err error) int {
+	if response, ok := errors.AsType[*runtime.Error](err); ok {
+		return response.Status
+	} else if err != nil {
+		return 0
+	}
+	return 200
+}
+
+func commitOf(format string, args ...any) *metadata.Commit {
+	return must(metadata.ParseCommit(fmt.Appendf(nil, `{"updates": [`+format+`]}`, args...)))
+}
+
+func appendSnapshot(id int) *metadata.Commit {
+	return commitOf(`{"action": "add-snapshot", "snapshot": {"snapshot-id": %d, "parent-snapshot-id": %d, "sequence-number": %[1]d,
+		"timestamp-ms": 1, "manifest-list": "%[1]d.avro"}},
+		{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": %[1]d}`, id, id-1)
+}
+
+func TestCompressedFiles(t *testing.T) {
+	t.Parallel()
+	request := json.RawMessage(`{"name": "t", "location": "/own", "properties": {"write.metadata.compression-codec": "gzip"}, ` + schema + `,
+		"view-version": {"default-namespace": [], "representations": [{"type": "sql", "sql": "select 1", "dialect": "spark"}]}}`)
+	table, view := must(metadata.CreateTable(request, "/default")), must(metadata.CreateView(request, "/default"))
+	for _, files := range [][2]metadata.File{
+		{table.File, must(metadata.LoadTable("f", table.Content())).File},
+		{table.File, must(metadata.ParseTable("f", table.Content())).File},
+		{view.File, must(metadata.LoadView("f", view.Content())).File},
+		{view.File, must(metadata.ParseView("f", view.Content())).File},
+	} {
+		written, read := files[0], files[1]
+		if json.Valid(written.Content()) || !bytes.Equal(read.JSON(), written.JSON()) || read.Location() != "/own" || len(read.UUID()) != 36 {
+			t.Errorf("wrote %q, read %s", written.Content(), read.JSON())
+		}
+	}
+}
+
+// A damaged file is the client's fault only if the client has named it.
+func TestDamagedFiles(t *testing.T) {
+	t.Parallel()
+	for _, content := range [][]byte{nil, []byte(`{}`), {0x1f, 0x8b, 0}, metadatatest.WithSnapshots("/t", 1, 2)[:900]} {
+		got := [...]int{
+			status(metadata.ParseTable("f", content)), status(metadata.ParseView("f", content)),
+			status(metadata.LoadTable("f", content)), status(metadata.LoadView("f", content)),
+		}
+		if got != [...]int{400, 400, 0, 0} {
+			t.Errorf("%q: got %v", content, got)
+		}
+	}
+}
+
+func TestRepeatedCommits(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	empty := must(metadata.CreateTable([]byte(`{"name": "t", `+schema+`}`), "/t"))
+	table := must(appendSnapshot(1).Apply(ctx, empty))
+	if must(appendSnapshot(1).Apply(ctx, table)) != table {
+		t.Error("a repeated commit has changed the table")
+	}
+	for update, want := range map[string]int{
+		`{"action": "remove-properties", "removals": ["a"]}`:  200,
+		`{"action": "set-properties", "updates": {"a": "b"}}`: 500,
+		`{"action": "set-current-schema", "schema-id": 9}`:    500,
+	} {
+		var tx metadata.Transaction
+		must(tx.Apply(ctx, appendSnapshot(1), table))
+		if got := status(tx.Apply(ctx, commitOf("%s", update), empty)); got != want {
+			t.Errorf("%s in a repeated transaction: got %d, want %d", update, got, want)
+		}
+	}
+	for _, commit := range []*metadata.Commit{appendSnapshot(2), appendSnapshot(3), commitOf(`{"action": "remove-snapshots", "snapshot-ids": [1, 2]}`)} {
+		table = must(commit.Apply(ctx, table))
+	}
+	if got := status(appendSnapshot(1).Apply(ctx, table)); got != 500 {
+		t.Errorf("the repeat of an expired commit got %d", got)
+	}
+}

@@ -1,0 +1,70 @@
+package metadata
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+)
+
+// Table is one version of a table's metadata. It never changes, and is safe for concurrent use. A commit passes the parsed
+// parts on to the next version, so a catalog that caches its tables parses only the first file of each.
+type Table struct {
+	File
+	engine *tables.Table
+}
+
+func newTable(t *tables.Table, err error) (*Table, error) {
+	if err != nil {
+		return nil, responseError(err)
+	}
+	identity, err := t.Identity()
+	if err != nil {
+		return nil, err
+	}
+	return &Table{File{t.MetadataLocation, identity.Location, identity.UUID, t.Metadata}, t}, nil
+}
+
+// CreateTable returns the table for a createTable request. It has defaultLocation unless the request has a location.
+func CreateTable(request any, defaultLocation string) (*Table, error) {
+	parsed, err := parseRequest(request, tables.ParseCreate)
+	if err != nil {
+		return nil, responseError(err)
+	}
+	return newTable(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
+}
+
+// ParseTable parses the file of a registerTable request. It accepts the files that Iceberg's Java library can read.
+// The content may be compressed, and must not be changed afterwards.
+func ParseTable(fileLocation string, content []byte) (*Table, error) {
+	return newTable(parseFile(fileLocation, content, tables.ParseFile))
+}
+
+// LoadTable is like [ParseTable] for a file that the catalog has stored. It does not check the rules of the table spec, so
+// it is faster, and a commit can repair a table that breaks them.
+func LoadTable(fileLocation string, content []byte) (*Table, error) {
+	text, err := compression.Decompress(content)
+	if err != nil {
+		return nil, fmt.Errorf("decompress %s: %w", fileLocation, err)
+	}
+	return newTable(tables.NewTable(fileLocation, text), nil)
+}
+
+// SelectSnapshots returns the metadata and the header ETag for a response of loadTable. The mode is the query parameter
+// snapshots: "all", "refs" or empty. The text must not be changed.
+func (t *Table) SelectSnapshots(mode string) (text json.RawMessage, etag string, err error) {
+	parsed, err := tables.ParseSnapshotMode(mode)
+	if err != nil {
+		return nil, "", responseError(err)
+	}
+	text, err = t.engine.MetadataFor(parsed)
+	return text, tables.ETag(t.fileLocation, parsed), err
+}
+
+// ETag returns the header ETag for a response with all snapshots.
+func (t *Table) ETag() string { return tables.ETag(t.fileLocation, tables.AllSnapshots) }

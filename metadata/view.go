@@ -1,0 +1,67 @@
+package metadata
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/metadata/views"
+)
+
+// View is one version of a view's metadata. It never changes, and is safe for concurrent use.
+type View struct{ File }
+
+func newView(v *views.View, err error) (*View, error) {
+	if err != nil {
+		return nil, responseError(err)
+	}
+	identity, err := v.Identity()
+	if err != nil {
+		return nil, err
+	}
+	return &View{File{v.MetadataLocation, identity.Location, identity.UUID, v.Metadata}}, nil
+}
+
+// CreateView returns the view for a createView request. It has defaultLocation unless the request has a location.
+func CreateView(request any, defaultLocation string) (*View, error) {
+	parsed, err := parseRequest(request, views.ParseCreate)
+	if err != nil {
+		return nil, responseError(err)
+	}
+	return newView(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
+}
+
+// ParseView is like [ParseTable], for the file of a registerView request.
+func ParseView(fileLocation string, content []byte) (*View, error) {
+	return newView(parseFile(fileLocation, content, views.ParseFile))
+}
+
+// LoadView is like [LoadTable], for the stored file of a view.
+func LoadView(fileLocation string, content []byte) (*View, error) {
+	text, err := compression.Decompress(content)
+	if err != nil {
+		return nil, fmt.Errorf("decompress %s: %w", fileLocation, err)
+	}
+	return newView(&views.View{MetadataLocation: fileLocation, Metadata: text}, nil)
+}
+
+// Replace applies a replaceView request and returns the next version of the view. If the request changes nothing, Replace
+// returns v itself.
+func (v *View) Replace(ctx context.Context, request any) (*View, error) {
+	commit, err := parseRequest(request, views.ParseCommit)
+	if err != nil {
+		return nil, responseError(err)
+	}
+	result, err := commit.Apply(ctx, &views.View{MetadataLocation: v.fileLocation, Metadata: v.text}, time.Now(), uuid.NewString)
+	switch {
+	case err != nil:
+		return nil, responseError(err)
+	case !result.Changed:
+		return v, nil
+	}
+	return newView(result.View, nil)
+}
