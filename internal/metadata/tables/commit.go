@@ -190,8 +190,12 @@ func (c *Commit) Apply(ctx context.Context, current *Table, now time.Time, newUU
 	}
 	s.newUUID, s.oldLocation, s.clock = newUUID, s.Location, now.UnixMilli()
 	s.Now = max(s.clock, s.lastUpdated, s.lastSnapshotLogTime()) // the clocks of servers and writers differ
-	if current != nil && c.isAppliedTo(s) {
-		return c.resultIfStillInEffect(ctx, s, current)
+	if current != nil {
+		if repeated, err := c.isRepeated(current, s); err != nil {
+			return nil, err
+		} else if repeated {
+			return &Result{Table: current, Repeated: true}, nil
+		}
 	}
 	if err := c.parsed.Run(ctx, s); err != nil {
 		return nil, err

@@ -58,7 +58,6 @@ func (c content) newState() *state {
 // list is a [metadata.List] with any type of ID.
 type list interface {
 	Elements(yield func(*rawjson.Value) bool)
-	WriteTo(object *rawjson.Object, name string)
 	Freeze()
 }
 

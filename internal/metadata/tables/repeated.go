@@ -2,7 +2,6 @@ package tables
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"slices"
 
@@ -53,16 +52,23 @@ func (c *Commit) MayBeIn(t *Table) (bool, error) {
 	return result.KeepFiles, err
 }
 
-// isAppliedTo reports whether Apply must treat the commit as repeated. That includes a different snapshot with a used ID.
-func (c *Commit) isAppliedTo(s *state) bool {
+// isRepeated reports whether the commit was applied to a table and is still in effect. s is the table's state. If only a
+// part of the commit is in the table, the error has the kind [fault.StateUnknown].
+func (c *Commit) isRepeated(t *Table, s *state) (bool, error) {
 	if !c.needsCheck(s) {
-		return false
+		return false, nil
 	}
-	if c.addsSnapshot(func(added *snapshot) bool { return s.snapshots.Has(added.id) }) {
-		return true
+	var found commitcheck.Resolution
+	request, err := commitcheck.ParseUpdateTable(c.text())
+	if err == nil {
+		found, err = request.Resolve(func(commitcheck.Change) ([]byte, error) { return t.Metadata, nil })
 	}
-	result, err := commitcheck.Check(c.text(), s.Object.Text())
-	return err == nil && result.State == commitcheck.Applied
+	hasUsedID := c.addsSnapshot(func(added *snapshot) bool { return s.snapshots.Has(added.id) })
+	if !found.InEffect && (found.State == commitcheck.Applied || found.Partial || hasUsedID) {
+		return false, fault.Wrap(err, fault.StateUnknown,
+			"The table contains a snapshot of this commit, or was created by it, but not all of its updates are in effect")
+	}
+	return found.InEffect, nil
 }
 
 // needsCheck returns false for a new commit and for an ordinary conflict, so that they do not decode all snapshots.
@@ -97,76 +103,4 @@ func (s *state) hasSequenceNumber(number int64) bool {
 
 func addedSnapshot(update step) *snapshot {
 	return metadata.Read(update.Members, "snapshot", readSnapshot)
-}
-
-// resultIfStillInEffect returns the result for a commit that was applied before. If an update is no longer in effect, the
-// error has the kind [fault.StateUnknown].
-func (c *Commit) resultIfStillInEffect(ctx context.Context, s *state, current *Table) (*Result, error) {
-	currentState, err := readTable(current)
-	if err != nil {
-		return nil, err
-	}
-	for _, update := range c.parsed.Updates {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		switch update.Name {
-		case "add-snapshot":
-			added := addedSnapshot(update)
-			if s.snapshots.Has(added.id) && !rawjson.Equal(s.snapshots.Find(added.id), added.text) { // it may have expired
-				return nil, stateUnknownError(nil)
-			}
-		case "set-snapshot-ref":
-			err = s.setRefOfRepeatedCommit(update.Members.String("ref-name"), readRef(update.Members), currentState)
-		default:
-			err = update.Run(s)
-		}
-		if err != nil {
-			return nil, stateUnknownError(err)
-		}
-	}
-	s.writeToObject()
-	currentState.writeToObject()
-	for _, compared := range []*state{s, currentState} {
-		compared.Object.Delete("snapshot-log") // setting main again adds an entry
-	}
-	if !rawjson.Equal(s.Object.Text(), currentState.Object.Text()) {
-		return nil, stateUnknownError(nil)
-	}
-	return &Result{Table: current, Repeated: true}, nil
-}
-
-func stateUnknownError(cause error) error {
-	return fault.Wrap(cause, fault.StateUnknown,
-		"The table contains a snapshot of this commit, or was created by it, but not all of its updates are in effect")
-}
-
-// setRefOfRepeatedCommit sets a ref to the snapshot in a repeated commit. If later commits have moved the ref to a
-// descendant of that snapshot, the ref keeps the descendant. current is the current state of the table.
-func (s *state) setRefOfRepeatedCommit(name string, to *ref, current *state) error {
-	now := current.ref(name)
-	if now == nil || !current.isDescendant(now.snapshot, to.snapshot) {
-		return s.setRef(name, to)
-	}
-	object, err := rawjson.SplitObject(to.text)
-	if err != nil {
-		return err
-	}
-	object.Set("snapshot-id", rawjson.OfInt(now.snapshot))
-	return s.setRef(name, &ref{now.snapshot, to.kind, object.Text()})
-}
-
-// isDescendant reports whether a snapshot has the ID of an ancestor, or descends from it.
-func (s *state) isDescendant(id, ancestor int64) bool {
-	for range s.snapshots.Len() + 1 {
-		if id == ancestor {
-			return true
-		}
-		parent, err := rawjson.AsInt64(rawjson.Member(s.snapshots.Find(id), "parent-snapshot-id"))
-		if err != nil {
-			return false
-		}
-		id = parent
-	}
-	return false
 }

@@ -2,6 +2,7 @@ package tables_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -28,7 +29,8 @@ func TestAddSnapshot(t *testing.T) {
 func TestInvalidSnapshots(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(snapshot(1, 0, 5, start), setRef("main", 1, "")))
-	checkRefused(t, base, snapshot(1, 0, 6, start), fault.StateUnknown, "The table contains a snapshot of this commit")
+	checkUnchanged(t, base, snapshot(1, 0, 6, start)) // the same files
+	checkRefused(t, base, strings.Replace(snapshot(1, 0, 6, start), "snap-", "other-", 1), fault.StateUnknown, "The table contains a snapshot of this commit")
 	checkRefused(t, base, join(snapshot(2, 0, 6, start), snapshot(2, 0, 6, start)), fault.IllegalArgument, "Snapshot already exists for id: 2")
 	const stale = "Validation failed, please retry: Cannot add snapshot with sequence number 5 older than last sequence number 5"
 	checkRefused(t, base, snapshot(2, 1, 5, start), fault.CommitFailed, stale)

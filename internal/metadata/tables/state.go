@@ -169,16 +169,6 @@ func (s *state) readCurrentParts(r *metadata.Reader) {
 	}
 }
 
-// writeToObject writes the state to its object. Members that did not change keep their text.
-func (s *state) writeToObject() {
-	s.writeMembers()
-	for name, list := range s.lists() {
-		if s.Object.Get(name) != nil {
-			list.WriteTo(s.Object, name)
-		}
-	}
-}
-
 // writeMembers writes the state to its object, except for the items of lists.
 func (s *state) writeMembers() {
 	if s.UUID != "" {

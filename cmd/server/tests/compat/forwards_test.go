@@ -43,7 +43,7 @@ func TestForwards(t *testing.T) {
 			head += fmt.Sprintf("import %s %q\n", name, path)
 		}
 		file := filepath.Join(t.TempDir(), "user.go")
-		writeFile(t, file, head+p.code.String())
+		writeFile(t, file, head+regexp.MustCompile(`#rv\d+`).ReplaceAllString(p.code.String(), "_")) // the compiler names some results
 		run(t, current.source, "go", "build", file)
 	})
 }

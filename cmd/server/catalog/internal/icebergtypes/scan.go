@@ -20,8 +20,8 @@ import (
 type ScanMetadata struct {
 	parts  *tables.Parts
 	schema *iceberg.Schema
-	// schemas is nil until its first use.
-	schemas []*iceberg.Schema
+	// schemas is nil until its first use. A pointer keeps the struct comparable.
+	schemas *[]*iceberg.Schema
 }
 
 // NewScanMetadata returns the metadata for planning a scan.
@@ -55,13 +55,14 @@ func (m *ScanMetadata) CurrentSchema() *iceberg.Schema { return m.schema }
 // Schemas decodes all valid schemas.
 func (m *ScanMetadata) Schemas() []*iceberg.Schema {
 	if m.schemas == nil {
+		m.schemas = new([]*iceberg.Schema)
 		for _, item := range m.parts.Schemas.Items() {
 			if schema, err := schemas.ParseStored(item.Text); err == nil {
-				m.schemas = append(m.schemas, Schema(schema))
+				*m.schemas = append(*m.schemas, Schema(schema))
 			}
 		}
 	}
-	return slices.Clone(m.schemas)
+	return slices.Clone(*m.schemas)
 }
 
 // PartitionSpecByID returns a partition spec, or nil.
