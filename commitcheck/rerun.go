@@ -26,7 +26,11 @@ func MayRunAgain(operation string, body []byte) bool {
 		return false
 	}
 	request, err := parse(body)
-	return err == nil && slices.ContainsFunc(request.Changes, func(c Change) bool { return c.Commit.isConditional() })
+	if err != nil {
+		return false
+	}
+	hasUpdates := slices.ContainsFunc(request.Changes, func(c Change) bool { return len(c.Commit.actions) > 0 })
+	return !hasUpdates || slices.ContainsFunc(request.Changes, func(c Change) bool { return c.Commit.isConditional() })
 }
 
 // protectedActions change values that a requirement can assert, or have no effect the second time.

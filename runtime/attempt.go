@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
@@ -39,24 +40,62 @@ type attempt struct {
 	errLevel slog.Level
 	aborted  bool // the handler wants the connection to be closed
 	state    responseState
+
+	succeeded bool
+	isSilent  bool // the handler has returned without a response
+	timedOut  bool
+	// mayRunFor is how much longer the handler may run, after a timeout middleware has responded for it.
+	mayRunFor time.Duration
+
+	// A handler behind a timeout middleware can set these values after the attempt has ended.
+	recorded  atomic.Pointer[error] // see RecordError
+	principal *principalWatch
+}
+
+type attemptKey struct{}
+
+// failedAttempt returns an attempt whose response is an error of the guard.
+func (x *exchange) failedAttempt(ctx context.Context, err error) *attempt {
+	a := &attempt{}
+	x.fail(ctx, a, err)
+	return a
+}
+
+// fail replaces the response of an attempt by an error.
+func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
+	a.state.cause, a.aborted = err, isAbort(err)
+	a.err = toError(err)
+	a.errLevel = errorLevel(ctx, a.err)
+	a.header, a.status, a.encode = x.w.Header().Clone(), 0, nil
+	a.body.Reset()
+	writeError(a, x.r, x.state.op, a.err)
 }
 
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	a := &attempt{header: x.w.Header().Clone()}
-	r := x.requestWithContext(ctx)
-	x.state.response = responseState{}
-	err := callHandler(h, a, r)
-	a.state = x.state.response
-	if err != nil {
-		a.state.cause, a.aborted = err, isAbort(err)
-		a.err = toError(err)
-		a.errLevel = errorLevel(ctx, a.err)
-		a.header, a.status, a.encode = x.w.Header().Clone(), 0, nil
-		a.body.Reset()
-		writeError(a, r, x.state.op, a.err)
+	if x.state.wrapped {
+		ctx, a.principal = watchPrincipal(context.WithValue(ctx, attemptKey{}, a))
 	}
+	x.state.response = responseState{}
+	start := time.Now()
+	err := callHandler(h, a, x.requestWithContext(ctx))
+	a.state, a.timedOut = x.state.response, ctx.Err() != nil
+	if recorded := a.recorded.Load(); recorded != nil {
+		a.state.cause = *recorded
+	}
+	if err != nil {
+		x.fail(ctx, a, err)
+	}
+	if elapsed := time.Since(start); x.state.wrapped && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
+		a.mayRunFor = max(min(5*elapsed, x.g.cfg.ExecutionTimeout-elapsed), time.Millisecond)
+	}
+	if err := x.misleadingResponse(ctx, a.status); err != nil {
+		x.fail(ctx, a, err)
+	}
+	a.isSilent = a.status == 0
 	a.WriteHeader(http.StatusOK)
+	a.succeeded = x.state.isSuccessStatus(a.status)
 	if etag, ok := a.header["Etag"]; ok {
 		delete(a.header, "Etag")
 		a.header["ETag"] = etag // the only spelling that Iceberg's Java client finds
@@ -128,56 +167,6 @@ func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]b
 	return true
 }
 
-// IsFinal reports whether a response with this status is stored and replayed. This is true of 2xx
-// and of most 4xx. The errors 401, 403, 408, 419, 421, 425 and 429 depend on the time, the
-// credentials or the connection, and a 5xx is a failure of the server. After these, a retry runs
-// the handler again.
-func IsFinal(status int) bool {
-	switch status {
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, statusAuthenticationTimeout,
-		http.StatusMisdirectedRequest, http.StatusTooEarly, http.StatusTooManyRequests:
-		return false
-	}
-	return isSuccess(status) || isClientError(status)
-}
-
-func isSuccess(status int) bool     { return status >= 200 && status <= 299 }
-func isClientError(status int) bool { return status >= 400 && status <= 499 }
-
-// attemptResult tells whether an attempt changed data.
-type attemptResult int
-
-const (
-	resultFinal      attemptResult = iota // the response is recorded
-	resultNotApplied                      // no change was made, so a retry runs like the first request
-	resultUnknown                         // the changes may have been applied, so a retry runs as after a lost attempt
-)
-
-// classify derives from the response whether the attempt changed data. If onlyAttempt is false, an
-// earlier attempt may have been applied. Then only a success is final, because the earlier attempt
-// may have caused an error: the second attempt to drop a table does not find it.
-func (a *attempt) classify(onlyAttempt bool) attemptResult {
-	switch {
-	case isSuccess(a.status):
-		return resultFinal
-	case !onlyAttempt:
-		return resultUnknown
-	case IsFinal(a.status):
-		return resultFinal
-	case isClientError(a.status), a.status == http.StatusNotImplemented, a.status == http.StatusServiceUnavailable:
-		return resultNotApplied
-	case a.state.cause != nil && toError(a.state.cause).NotApplied:
-		return resultNotApplied
-	}
-	return resultUnknown
-}
-
-// looksLikeFailure reports whether clients conclude from the response that the request was not
-// applied. They may then delete files.
-func (a *attempt) looksLikeFailure() bool {
-	return !isSuccess(a.status) && (a.status < http.StatusInternalServerError || a.status == http.StatusNotImplemented)
-}
-
 // sendResponse sends the client the response that the handler wrote into memory. It panics with
 // http.ErrAbortHandler if the handler aborted the connection.
 func (x *exchange) sendResponse(a *attempt) error {
@@ -215,6 +204,9 @@ func (k *keyedRequest) sendUnknownOutcome(a *attempt) error {
 		return k.sendResponse(a)
 	}
 	k.logUnsentError(a)
+	if a.status == http.StatusTooManyRequests {
+		return throttledRetryError(a.state.cause)
+	}
 	return stateUnknownError("An earlier attempt of this request was lost; it is unknown whether it was applied", a.state.cause)
 }
 

@@ -1,6 +1,7 @@
 package runtime_test
 
 import (
+	"context"
 	"encoding/hex"
 	"net/http"
 	"strings"
@@ -73,7 +74,9 @@ func TestRecordsOfOtherReleases(t *testing.T) {
 	t.Parallel()
 	for _, mode := range modes {
 		for _, test := range releasedHashes {
-			server := newServerWithStore(t, newTransactionalStore(t), respondWith(200, "{}"), withMode(mode))
+			server := newServerWithStore(t, newTransactionalStore(t), respondWith(200, "{}"), withMode(mode), func(cfg *runtime.Config) {
+				cfg.RefuseRerun = func(context.Context, *runtime.Request) bool { return false }
+			})
 			r := test.request
 			r.key = newKey()
 			server.send(r).want(200, "{}")

@@ -56,7 +56,7 @@ type Config struct {
 	Mode Mode
 	// ReadOnly has the operations that accept a key although they only read, such as
 	// planTableScan. Their handlers run outside of the transaction that stores the outcome.
-	// Their keys may be UUIDs of any version, because DuckDB sends version 4 for scans.
+	// Their keys may be UUIDs of any version, as those of Iceberg's scans always may.
 	// The list may also have a POST without keys. It gets no transaction, so it can stream its response.
 	ReadOnly []*Operation
 	// RequireKey has operations that need a key although the spec makes it optional. A request
@@ -70,17 +70,20 @@ type Config struct {
 	// Authorize decides whether a request is allowed. It is called for every request, also for
 	// retries, before the record is read. So the table in the request may no longer exist. An
 	// Error is sent to the client. Any other error becomes a 403 without its text. For the
-	// retry of a commit, see Guard.Refuse. Nil allows all requests.
+	// retry of a commit, see Guard.Refuse. A commit that has waited for its key is authorized again.
+	// Nil allows all requests. With Authorize and WithPrincipal, a replay needs no right to read.
 	Authorize func(ctx context.Context, req *Request) error
 	// Reconcile finds out whether a lost attempt was applied, and returns the response body if
 	// it was. It can set headers with SetHeader and call Summarize. It is called in two-phase
-	// mode before the request runs again, and once more if the request then fails. It is
-	// optional.
+	// mode before the request runs again, and once more if the request then fails. It is also called
+	// for a refused commit if the snapshots that would show a repetition have expired. It is optional:
+	// the guard itself looks for Iceberg's operations with reads.
 	Reconcile func(ctx context.Context, req *Request) (result ReconcileResult, body any, err error)
 	// RefuseRerun reports whether a request must not run again after a lost attempt. For example,
 	// a second dropTable could drop a new table of the same name. The client then gets "commit
-	// state unknown". It is called only if the lost attempt may have been applied, and Reconcile
-	// cannot tell. Nil lets every request run again.
+	// state unknown". It is called only if the lost attempt may have been applied, and neither
+	// Reconcile nor a read can tell. If it is nil, commitcheck.MayRunAgain decides for Iceberg's
+	// operations. Other operations run again, with TakenOver, except behind Protect.
 	RefuseRerun func(ctx context.Context, req *Request) bool
 	// Replay returns the response body that belongs to a summary; see Summarize. It may contain
 	// a newer state and new credentials. It can set headers with SetHeader. If it fails, the
@@ -100,8 +103,8 @@ type Config struct {
 type InProgressStatus string
 
 // After a 409, Iceberg's Java client deletes the files of a commit, which may still succeed.
-// After a 503 it sends the request again. InProgressAuto is 503 for commits and 409 for other
-// operations.
+// After a 503 it sends the request again. InProgressAuto is 503 for commits, and for all requests of
+// the Java client, which reads a 409 as "already exists". It is 409 for other requests.
 const (
 	InProgressAuto InProgressStatus = "auto"
 	InProgress409  InProgressStatus = "409"
@@ -172,10 +175,10 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
-func (cfg *Config) isReadOnly(op *Operation) bool { return slices.Contains(cfg.ReadOnly, op) }
+func (cfg *Config) isReadOnly(op *Operation) bool { return containsOperation(cfg.ReadOnly, op) }
 
 func (cfg *Config) requiresKey(op *Operation) bool {
-	return op.KeyRequired || slices.Contains(cfg.RequireKey, op)
+	return op.KeyRequired || containsOperation(cfg.RequireKey, op)
 }
 
 func (cfg *Config) maxRequestBody(op *Operation) int64 {

@@ -20,10 +20,14 @@ type Guard struct {
 	store         store.Store         // nil if keys are ignored
 	transactional store.Transactional // the same store in ModeTransactional, else nil
 	exclusive     store.Exclusive     // the same store if it implements this interface too, else nil
+	durable       store.Durable       // likewise, in both modes
 	createdAt     time.Time
 
-	calls   inFlightCalls
-	waiting atomic.Int64
+	served   servedOperations
+	arrivals arrivals
+	commits  recentCommits
+	calls    inFlightCalls
+	waiting  atomic.Int64
 
 	mu       sync.Mutex
 	closed   bool
@@ -50,6 +54,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		closing:   make(chan struct{}),
 	}
+	g.durable, _ = s.(store.Durable)
 	if cfg.Mode == ModeTransactional {
 		g.transactional, _ = g.store.(store.Transactional)
 		g.exclusive, _ = s.(store.Exclusive)
@@ -136,24 +141,33 @@ func (g *Guard) Waiting() int {
 // but has no valid KeyHeader, because retries would be applied again.
 func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	if g == nil {
-		g = &Guard{cfg: Config{}.withDefaults()}
+		return (&Guard{cfg: Config{}.withDefaults()}).handler(endpoint{op: op}, path, h)
 	}
 	if err := op.checkKey(); err != nil && op.Idempotent && g.store != nil {
 		panic(err)
 	}
-	template := strings.Split(path, "/")
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	e := newEndpoint(op)
+	g.served.add(e)
+	return &guardedHandler{g.handler(e, path, h), g}
+}
+
+func (g *Guard) handler(e endpoint, path string, h Handler) http.HandlerFunc {
+	op, template := e.op, strings.Split(path, "/")
+	return func(w http.ResponseWriter, r *http.Request) {
 		pathValues, ok := matchPath(template, escapedPath(r))
 		if !ok {
 			g.sendError(&responseWriter{ResponseWriter: w}, r, op, RouteNotFound(r))
+			return
+		}
+		if endsAtGuard(r) {
 			return
 		}
 		if g.isWrapping(r, op) {
 			g.serveBehindMiddleware(w, r, op, h)
 			return
 		}
-		g.serveOperation(w, r, &requestState{op: op, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}, h)
-	})
+		g.serveOperation(w, r, &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}, h)
+	}
 }
 
 // serveOperation serves a request whose path matches the operation in state.
@@ -183,7 +197,14 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestStat
 		}
 	}()
 	op := state.op
+	state.entry = g.claimEntry(r, state)
 	r = r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state))
+	r, leave := g.arrive(r, op)
+	defer leave()
+	x := &exchange{g: g, w: w, r: r, state: state, handler: h}
+	if err := x.authenticateLargeRequest(); err != nil {
+		return err
+	}
 	keys := r.Header[http.CanonicalHeaderKey(op.KeyHeader)]
 	if op.Idempotent && len(keys) > 0 && g.store != nil {
 		if !g.startWork() {
@@ -192,13 +213,13 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestStat
 		defer g.endWork()
 		return g.serveKeyed(w, r, state, h, keys)
 	}
-	if r, err = g.authorize(r, state); err != nil {
+	if x.r, err = g.authorize(r, state); err != nil {
 		return err
 	}
 	if g.store != nil && g.cfg.requiresKey(op) {
 		return Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader)
 	}
-	return (&exchange{g: g, w: w, r: r, state: state, handler: h}).runWithoutKey()
+	return x.runWithoutKey()
 }
 
 // authorize calls Config.Authorize. It returns the request with the values of Request.SetValue, or

@@ -11,10 +11,14 @@ type Handler func(w http.ResponseWriter, r *http.Request) error
 
 type principalKey struct{}
 
-// WithPrincipal returns a context with the principal of a request. The authentication layer
-// calls it before the generated handlers run. The name must identify the user or service, and
+// WithPrincipal returns a context with the principal of a request. If your authentication calls it, a
+// key belongs to its principal. Otherwise a caller gets a replay only with the credentials of the
+// first request, or if it can read the same object. The name must identify the user or service, and
 // not its token, because tokens are renewed between retries.
 func WithPrincipal(ctx context.Context, name string) context.Context {
+	if watch, ok := ctx.Value(principalWatchKey{}).(*principalWatch); ok {
+		watch.seen.CompareAndSwap(nil, &name)
+	}
 	return context.WithValue(ctx, principalKey{}, name)
 }
 

@@ -17,6 +17,7 @@ import (
 //	runOrAwaitOtherNode   wait if another node holds the key
 //	tryTwoPhase           two-phase mode: reserve the key, run the handler, store the outcome
 //	tryTransactional      transactional mode: the same, with the changes and the outcome in one transaction
+//	verify, correctCommit after a failure, read the catalog to find the true outcome
 //	sendResponse          send the response, or replay the response of an earlier attempt
 //
 // The record of a key has these states. In transactional mode a lost attempt was rolled back.
@@ -38,6 +39,13 @@ type keyedRequest struct {
 	waited    bool
 	wasHeld   bool // the request has seen the reservation of another attempt
 	wasLost   bool // the lease of that reservation had expired
+	// wasUnobserved is true if no read right after that attempt has shown that it changed nothing.
+	// Other requests may have undone its change since, so an unchanged catalog is no proof.
+	wasUnobserved bool
+	// isUnobserved is the same for this attempt.
+	isUnobserved bool
+	mayRunFor    time.Duration // see attempt.mayRunFor
+	before       reading       // the object before this attempt; see collectEvidence
 }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
@@ -47,7 +55,7 @@ func (g *Guard) serveKeyed(w http.ResponseWriter, r *http.Request, state *reques
 	if k.r, err = g.authorize(r, state); err != nil {
 		return g.Refuse(r, state.op, err)
 	}
-	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op)
+	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || state.iceberg.isPlanning() // DuckDB plans with version 4
 	if k.claim.Key, err = parseKey(state.op.KeyHeader, keys, anyVersion); err != nil {
 		k.observe(EventInvalidKey)
 		return err
@@ -86,6 +94,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	if done, err := k.checkStaleKey(); done {
 		return err
 	}
+	k.collectEvidence()
 	return k.runOrAwaitOtherNode()
 }
 
@@ -118,6 +127,9 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		if holder.LeaseExpired && !k.wasLost {
 			// The record may have another version of the hash, and stores compare only hashes.
 			k.claim.Binding, k.claim.NoTakeover, k.wasLost = holder.Binding, false, true
+			if k.g.transactional == nil {
+				k.adoptEvidence(holder)
+			}
 			continue
 		}
 		next := time.Now().Add(jitter(delay))
@@ -150,9 +162,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 		return true, k.notReplayableError("a newer release has written it", err)
 	}
 	if !same {
-		k.observe(EventMismatch)
-		return true, Errorf(http.StatusUnprocessableEntity, TypeKeyReused,
-			"%s was used before with another request", k.state.op.KeyHeader)
+		return true, k.keyReusedError()
 	}
 	if !record.Final() {
 		return false, nil
@@ -161,20 +171,30 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	return true, k.replay(record.Outcome)
 }
 
+func (k *keyedRequest) keyReusedError() error {
+	k.observe(EventMismatch)
+	return Errorf(http.StatusUnprocessableEntity, TypeKeyReused, "%s was used before with another request", k.state.op.KeyHeader)
+}
+
 // inProgressError returns the error for a request while an earlier attempt is running. For commits
 // it is a 503, after which Iceberg's clients send the request again. After a 409 they would delete
 // the files of the commit.
 func (k *keyedRequest) inProgressError() error {
 	k.observe(EventInProgress)
 	status := http.StatusConflict
-	if k.g.cfg.InProgressStatus == InProgress503 || k.g.cfg.InProgressStatus == InProgressAuto && k.state.op.StateUnknown {
+	if k.g.cfg.InProgressStatus == InProgress503 || k.g.cfg.InProgressStatus == InProgressAuto && (k.state.op.StateUnknown || isJavaClient(k.r)) {
 		status = http.StatusServiceUnavailable
 	}
 	e := Errorf(status, TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
 	// The client should return before the end of the key's lifetime. The age of the key
 	// depends on the client's clock, so it may be wrong.
 	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
-	e.RetryAfter = max(min(k.g.cfg.WaitTimeout, remaining).Truncate(time.Second), time.Second)
+	pause := k.g.cfg.WaitTimeout
+	if k.wasHeld && k.g.transactional == nil && isJavaClient(k.r) {
+		// The other node may have crashed. Java's five retries must outlast its lease.
+		pause = max(pause, min(k.keyAge(), k.claim.Lease/2))
+	}
+	e.RetryAfter = max(min(pause, remaining).Truncate(time.Second), time.Second)
 	return e
 }
 

@@ -11,38 +11,58 @@ import (
 func (x *exchange) runWithoutKey() error {
 	g, op, ctx := x.g, x.state.op, x.r.Context()
 	isRead := isOneOf(x.r.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
+	isCommit := x.state.iceberg.isTableCommit() && x.state.entry != nil
 	isMutation := op.Idempotent || g.exclusive != nil && !isRead
-	if g.store == nil || !isMutation || g.cfg.isReadOnly(op) {
+	if !isCommit && (g.store == nil || !isMutation || g.cfg.isReadOnly(op)) {
 		if x.state.body != nil { // Config.Authorize has read it
 			x.r = x.requestWithContext(ctx)
 		}
 		return x.handler(x.w, x.r)
 	}
-	if !op.Idempotent && !x.state.wrapped && !x.state.bodyRead && x.r.Body != nil {
+	if !isCommit && !op.Idempotent && !x.state.wrapped && !x.state.bodyRead && x.r.Body != nil {
 		x.handler = withRepeatableBody(x.handler, x.r.Body, x.state.maxBody)
 	} else if _, err := x.state.readBody(x.r); err != nil {
 		return err
 	}
-	if op.Idempotent {
+	if op.Idempotent && g.store != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = x.detachedContext(g.cfg.ExecutionTimeout)
 		defer cancel()
 	}
+	run := x.runInTransaction
 	if g.exclusive == nil || ctx.Value(transactionKey{}) != nil {
-		return x.handler(x.w, x.requestWithContext(ctx))
+		if !isCommit {
+			return x.runUnbuffered(ctx)
+		}
+		run = func(ctx context.Context) *attempt { return x.runHandler(ctx, x.handler) }
 	}
-	return x.runInTransaction(ctx)
+	if !isCommit {
+		return x.sendResponse(run(ctx))
+	}
+	x.state.commit = newCommitID(x.r, x.state.body)
+	finish := g.commits.start(x.state.commit)
+	a := run(ctx)
+	finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown, succeeded: a.succeeded && !a.isSilent})
+	return x.sendResponse(x.correctCommit(a, false))
 }
 
-// runInTransaction runs the handler in a transaction, and sends its response after the commit.
-func (x *exchange) runInTransaction(ctx context.Context) error {
+// runUnbuffered lets the handler write to the client, so that it can stream.
+func (x *exchange) runUnbuffered(ctx context.Context) error {
+	w := &responseWriter{ResponseWriter: x.w}
+	if err := x.handler(w, x.requestWithContext(ctx)); err != nil || w.started {
+		return err
+	}
+	return x.misleadingResponse(ctx, 0)
+}
+
+// runInTransaction runs the handler in a transaction, and returns the response to send.
+func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 	var a *attempt
 	start := time.Now()
 	err := storeFailure(x.g.exclusive.RunInTransaction(ctx, func(ctx context.Context) error {
 		x.logUnsentError(a)
 		a = x.runHandler(markTransaction(ctx), x.handler)
-		// With a key, a redirect is not final and is rolled back.
-		if isSuccess(a.status) || !x.state.op.Idempotent && a.status < http.StatusBadRequest {
+		if a.succeeded {
 			return nil
 		}
 		return a.rollbackError()
@@ -52,9 +72,9 @@ func (x *exchange) runInTransaction(ctx context.Context) error {
 	}
 	if err != nil {
 		x.logUnsentError(a)
-		return transactionError(err)
+		return x.failedAttempt(ctx, transactionError(err))
 	}
-	return x.sendResponse(a)
+	return a
 }
 
 type transactionKey struct{}

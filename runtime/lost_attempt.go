@@ -1,9 +1,12 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
+
+	"github.com/onceberg/onceberg/commitcheck"
 )
 
 // ReconcileResult tells whether a lost attempt was applied.
@@ -11,8 +14,8 @@ type ReconcileResult int
 
 // The results of Config.Reconcile.
 const (
-	// ReconcileUnknown means that the attempt may have been applied. The request runs again,
-	// unless Config.RefuseRerun prevents that. If it then fails, the client gets "commit state unknown".
+	// ReconcileUnknown means that the attempt may have been applied. The request runs again if that is
+	// safe; see Config.RefuseRerun. If it then fails, the client gets "commit state unknown".
 	ReconcileUnknown ReconcileResult = iota
 	// ReconcileNotApplied means that the attempt has made no change and never will. The
 	// request runs as if it were the first.
@@ -23,57 +26,87 @@ const (
 	ReconcileApplied
 )
 
-// runAfterLostAttempt runs a request after its earlier attempt was lost. onlyAttempt is true if
-// Config.Reconcile has found that the earlier attempt was not applied.
+// runAfterLostAttempt runs a request after its earlier attempt was lost. onlyAttempt is true if the
+// earlier attempt was not applied and never will be.
 func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) (a *attempt, onlyAttempt bool) {
+	found := k.findLostAttempt(ctx)
+	switch {
+	case found.success != nil:
+		return found.success, false
+	case found.state == commitcheck.NotApplied:
+	case found.read == readFailed:
+		return k.failedAttempt(ctx, unavailableError("An earlier attempt of this request was lost, and the catalog cannot be read", nil)), false
+	case found.mustNotRun && k.g.cfg.RefuseRerun == nil || k.refusesRerun(ctx):
+		return k.failedAttempt(ctx, rerunRefusedError()), false
+	}
+	k.state.takenOver = !found.isSuperseded
+	if a = k.runHandler(ctx, k.handler); a.succeeded && !a.isSilent {
+		return a, found.isSuperseded
+	}
+	if !isClientError(a.status) || !a.isFinal() {
+		_, a = k.verify(ctx, a)
+		return a, found.isSuperseded
+	}
+	// The lost attempt may have been applied in the meantime.
+	if found = k.findLostAttempt(ctx); found.success != nil {
+		k.logUnsentError(a)
+		return found.success, false
+	}
+	// A handler that still runs has the same conflict as this attempt.
+	return a, found.isSuperseded || found.state == commitcheck.NotApplied && a.status == http.StatusConflict
+}
+
+// findLostAttempt asks Config.Reconcile, and then the catalog, whether an earlier attempt was applied.
+func (k *keyedRequest) findLostAttempt(ctx context.Context) finding {
+	if k.g.cfg.Reconcile != nil && k.g.cfg.Authorize == nil { // the hook's response needs the same right as a replay
+		_, path := k.objectPaths()
+		if result := k.read(cmp.Or(path, namespacesPath)).result; result == readDenied || result == readFailed {
+			return finding{read: result}
+		}
+	}
 	result, body, response := k.reconcile(ctx)
-	if result == ReconcileUnknown && k.refusesRerun(ctx) {
-		return k.runHandler(ctx, func(http.ResponseWriter, *http.Request) error { return rerunRefusedError() }), false
+	switch result {
+	case ReconcileNotApplied:
+		return finding{state: commitcheck.NotApplied, isSuperseded: true}
+	case ReconcileApplied:
+		return finding{state: commitcheck.Applied, success: k.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
+			k.state.response = response
+			if body == nil && (k.state.op.Status == 0 || bodyAllowed(k.state.op.Status)) {
+				return stateUnknownError("An earlier attempt of this request was applied, but its response is lost", nil)
+			}
+			return writeBody(w, r, body)
+		})}
 	}
-	if result != ReconcileApplied {
-		k.state.takenOver = result == ReconcileUnknown
-		a = k.runHandler(ctx, k.handler)
-		if isSuccess(a.status) || !IsFinal(a.status) {
-			return a, result == ReconcileNotApplied
-		}
-		// The lost attempt may have been applied in the meantime.
-		result, body, response = k.reconcile(ctx)
-	}
-	if result != ReconcileApplied {
-		return a, result == ReconcileNotApplied
-	}
-	k.logUnsentError(a)
-	return k.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
-		k.state.response = response
-		if body == nil && (k.state.op.Status == 0 || bodyAllowed(k.state.op.Status)) {
-			return stateUnknownError("An earlier attempt of this request was applied, but its response is lost", nil)
-		}
-		return writeBody(w, r, body)
-	}), false
+	return k.inspect(ctx)
 }
 
 // reconcile calls Config.Reconcile. If that fails, the result is ReconcileUnknown. response has the
 // headers and the summary that Config.Reconcile has set.
-func (k *keyedRequest) reconcile(ctx context.Context) (result ReconcileResult, body any, response responseState) {
-	if k.g.cfg.Reconcile == nil {
+func (x *exchange) reconcile(ctx context.Context) (result ReconcileResult, body any, response responseState) {
+	if x.g.cfg.Reconcile == nil {
 		return ReconcileUnknown, nil, response
 	}
-	k.state.response = response
+	x.state.response = response
 	err := callHandler(func(http.ResponseWriter, *http.Request) (err error) {
-		result, body, err = k.g.cfg.Reconcile(ctx, newRequest(k.r.WithContext(ctx), k.state))
+		result, body, err = x.g.cfg.Reconcile(ctx, newRequest(x.r.WithContext(ctx), x.state))
 		return err
 	}, nil, nil)
 	if err != nil {
-		k.log().Error("could not find out whether a lost attempt was applied", slog.Any("cause", err))
+		x.g.cfg.Logger.Error("could not find out whether a lost attempt was applied", slog.String("operation", x.state.op.ID), slog.Any("cause", err))
 		return ReconcileUnknown, nil, responseState{}
 	}
-	return result, body, k.state.response
+	return result, body, x.state.response
 }
 
-// refusesRerun calls Config.RefuseRerun.
+// refusesRerun reports whether a request that may have been applied must not run again.
 func (k *keyedRequest) refusesRerun(ctx context.Context) bool {
-	refuse := k.g.cfg.RefuseRerun
-	return refuse != nil && refuse(ctx, newRequest(k.r.WithContext(ctx), k.state))
+	switch {
+	case k.g.cfg.RefuseRerun != nil:
+		return k.g.cfg.RefuseRerun(ctx, newRequest(k.r.WithContext(ctx), k.state))
+	case k.state.iceberg != "":
+		return !k.mayRunAgain()
+	}
+	return k.state.outermost && !k.g.cfg.isReadOnly(k.state.op)
 }
 
 func rerunRefusedError() error {

@@ -28,7 +28,7 @@ func TestRetryAfterCrash(t *testing.T) {
 			{403, 500, runtime.TypeStateUnknown},
 			{404, 500, runtime.TypeStateUnknown},
 			{409, 500, runtime.TypeStateUnknown},
-			{429, 500, runtime.TypeStateUnknown},
+			{429, 503, "ServiceUnavailableException"},
 			{501, 500, runtime.TypeStateUnknown},
 			{500, 500, "X"},
 			{503, 503, "X"},

@@ -4,10 +4,13 @@ import (
 	"context"
 	"net/http"
 	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Middleware returns a middleware that adds idempotency keys to an existing server. operations is
-// the variable Operations of the generated package:
+// Middleware returns the guard as a middleware, for a position after your authentication. Prefer
+// Protect, which also corrects the refusals of the authentication; the two can be combined.
+// operations is IcebergOperations(), or the variable Operations of a generated package:
 //
 //	handler = runtime.Middleware(guard, catalog.Operations)(handler)
 //
@@ -16,11 +19,16 @@ import (
 // Config.Authorize, and applies a request with a key once. It adds the lifetime of keys to the
 // response to GET /v1/config. It passes all other requests on unchanged, without Config.Authorize.
 //
-// A retry does not reach the wrapped handler. So authenticate requests before the middleware, and
-// call WithPrincipal. A nil guard passes all requests on.
+// The reads that Protect describes go to the handler of the http.Server, because next may be the
+// handler of a single route. A nil guard passes all requests on.
 //
 // Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {
+	return g.middleware(operations, false)
+}
+
+// middleware implements Middleware, and Protect if outermost is true.
+func (g *Guard) middleware(operations []*Operation, outermost bool) func(next http.Handler) http.Handler {
 	if err := g.CheckOperations(operations); err != nil {
 		panic(err)
 	}
@@ -28,15 +36,29 @@ func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.
 		operations = append(slices.Clone(operations), configOperation)
 	}
 	routes := newRoutes(operations)
+	if g == nil {
+		return func(next http.Handler) http.Handler { return next }
+	}
+	for _, route := range routes {
+		g.served.add(route.endpoint)
+	}
 	return func(next http.Handler) http.Handler {
+		_, isMux := next.(*http.ServeMux)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			op, pathValues := routes.find(r.Method, escapedPath(r))
-			if g == nil || op == nil || g.isWrapping(r, op) {
+			route, pathValues := routes.find(r.Method, escapedPath(r))
+			if route == nil || g.isWrapping(r, route.op) {
 				next.ServeHTTP(w, r)
 				return
 			}
-			state := &requestState{op: op, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op), wrapped: true}
-			g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, op})), state, next)
+			if endsAtGuard(r) && !outermost {
+				return
+			}
+			if outermost || isMux {
+				r = entry.Mark(r, routerOf(next, r))
+			}
+			e := g.served.prefer(*route)
+			state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), wrapped: true, outermost: outermost}
+			g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, next)
 		})
 	}
 }
@@ -82,7 +104,9 @@ func RecordError(ctx context.Context, err error) bool {
 	if state == nil || !state.wrapped || !state.op.isMutation() {
 		return false
 	}
-	state.response.cause = err
+	if a, ok := ctx.Value(attemptKey{}).(*attempt); ok {
+		a.recorded.CompareAndSwap(nil, &err)
+	}
 	return true
 }
 
@@ -90,14 +114,15 @@ type wrappingKey struct{}
 
 // wrapping is in the context of a request that has passed Middleware.
 type wrapping struct {
-	guard *Guard
-	op    *Operation
+	guard       *Guard
+	op, matched *Operation // they differ after servedOperations.prefer
 }
 
 // isWrapping reports whether the guard already serves the request in Middleware. A second pass
 // through the guard would wait for the request's own key.
 func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
-	return r.Context().Value(wrappingKey{}) == wrapping{g, op}
+	outer, _ := r.Context().Value(wrappingKey{}).(wrapping)
+	return outer.guard == g && (isSameOperation(outer.op, op) || outer.matched == op)
 }
 
 // serveBehindMiddleware runs a generated handler for a request that Middleware already guards.

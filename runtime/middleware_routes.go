@@ -14,7 +14,7 @@ import (
 // route has the path template of an operation, as the segments before and after {prefix}. Without
 // {prefix}, all segments are in tail.
 type route struct {
-	op         *Operation
+	endpoint
 	hasPrefix  bool
 	head, tail []string
 }
@@ -26,7 +26,7 @@ type routeTable []route
 // "namespaces" would look like createNamespace with a long prefix.
 func newRoutes(operations []*Operation) (routes routeTable) {
 	for _, op := range operations {
-		r := route{op: op, tail: strings.Split(op.Path, "/")[1:]}
+		r := route{endpoint: newEndpoint(op), tail: strings.Split(op.Path, "/")[1:]}
 		if i := slices.Index(r.tail, "{prefix}"); i >= 0 {
 			r.hasPrefix, r.head, r.tail = true, r.tail[:i], r.tail[i+1:]
 		}
@@ -49,14 +49,14 @@ func (r route) variableSegments() int {
 
 // find returns the operation of a request and its path parameters, or nil. It also accepts the
 // variants of a request that routers commonly accept, because their keys must not be ignored.
-func (routes routeTable) find(method, escaped string) (*Operation, []pathValue) {
+func (routes routeTable) find(method, escaped string) (*endpoint, []pathValue) {
 	segments := strings.Split(escaped, "/")[1:]
-	for _, r := range routes {
+	for i, r := range routes {
 		if r.op.Method != method {
 			continue
 		}
 		if values, ok := r.match(segments); ok {
-			return r.op, values
+			return &routes[i].endpoint, values
 		}
 	}
 	if clean := path.Clean("/" + escaped); clean != escaped {

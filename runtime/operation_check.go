@@ -35,7 +35,7 @@ func (g *Guard) CheckOperations(operations []*Operation) error {
 		return nil
 	}
 	for _, op := range slices.Concat(g.cfg.ReadOnly, g.cfg.RequireKey) {
-		if ids[op.ID] && !slices.Contains(operations, op) {
+		if ids[op.ID] && !containsOperation(operations, op) {
 			return fmt.Errorf("runtime: Config has the operation %q of another generated package", op.ID)
 		}
 	}

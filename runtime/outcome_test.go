@@ -35,6 +35,8 @@ func TestOutcomes(t *testing.T) {
 		{"nothing written", func(http.ResponseWriter, *http.Request) error { return nil }, 200, executed},
 		{"not implemented", failWith(runtime.NotImplemented(createTable)), 501, released},
 		{"500, not applied", failWith(&runtime.Error{Status: 500, Message: "m", NotApplied: true}), 500, released},
+		{"503 with Retry-After", failWith(&runtime.Error{Status: 503, Message: "m", RetryAfter: 1}), 503, released},
+		{"307", respondWith(307, ""), 307, released},
 		{"other error", failWith(errors.New("m")), 500, unknown},
 		{"panic", panickingHandler, 500, unknown},
 		{"error with status 200", failWithStatus(200), 500, unknown},
@@ -45,8 +47,8 @@ func TestOutcomes(t *testing.T) {
 	}
 	for event, statuses := range map[runtime.Event][]int{
 		executed: {400, 404, 406, 409, 422},
-		released: {401, 403, 408, 419, 421, 425, 429, 503},
-		unknown:  {500, 502, 504},
+		released: {401, 403, 419, 421, 425, 429},
+		unknown:  {408, 499, 500, 502, 503, 504},
 	} {
 		for _, status := range statuses {
 			tests = append(tests, test{fmt.Sprint("error ", status), failWithStatus(status), status, event})

@@ -9,9 +9,9 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// Refuse returns the error to send for a request that is refused before its handler. Call it in
-// your authentication layer, with the 401 as an Error. The guard calls it for the errors of
-// Config.Authorize.
+// Refuse returns the error to send for a request that is refused before its handler. Protect and the
+// generated Register call it for you, and the guard calls it for the errors of Config.Authorize.
+// Without them, call it in your authentication layer, with the 401 as an Error.
 //
 // Usually the result is refusal itself. But Iceberg's Java client deletes the files of a commit
 // after 401 and 403. So if an earlier attempt with the request's key may have applied the commit,
@@ -20,11 +20,22 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	if g == nil || g.store == nil || !op.Idempotent || !op.StateUnknown || !isClientError(toError(refusal).Status) {
 		return refusal
 	}
+	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and judges its response
+		return refusal
+	}
 	key, err := parseKey(op.KeyHeader, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
 	if err != nil || !g.mayBeApplied(r, op, key) {
 		return refusal
 	}
+	if toError(refusal).Status == http.StatusTooManyRequests {
+		return throttledRetryError(refusal)
+	}
 	return stateUnknownError("This request is refused, but an earlier attempt may have been applied: "+toError(refusal).Message, refusal)
+}
+
+// throttledRetryError replaces a 429 for a retry. The client tries again after both.
+func throttledRetryError(cause error) *Error {
+	return unavailableError("Too many requests; an earlier attempt of this request may have been applied", cause)
 }
 
 // mayBeApplied reports whether an attempt with the key may have applied the request, or may still
@@ -32,12 +43,13 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) bool {
 	ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
 	defer cancel()
+	hasDuplicate := g.hasDuplicate(r, op) // first, because a duplicate writes its record before it leaves
 	record, err := g.store.Load(ctx, key)
 	if err != nil {
-		return !errors.Is(err, store.ErrNotFound)
+		return hasDuplicate || !errors.Is(err, store.ErrNotFound)
 	}
-	if name := Principal(ctx); name != "" && record.Binding.Principal != sha256.Sum256([]byte(name)) {
+	if name := Principal(ctx); name != "" && !isOneOf(record.Binding.Principal, sha256.Sum256([]byte(name)), sha256.Sum256(nil)) {
 		return false
 	}
-	return hasSamePath(record.Binding, r, op) && (!record.Final() || isSuccess(record.Outcome.Status))
+	return hasSamePath(record.Binding, r, op) && (!record.Final() || !isClientError(record.Outcome.Status))
 }

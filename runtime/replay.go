@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -21,8 +20,8 @@ import (
 var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
 
 // outcomeOf returns the outcome to store for an attempt. It contains the handler's summary, or else
-// the response body without secrets. If the body is too large, the outcome has the kind
-// store.KindOmitted and no body.
+// the response body without secrets. If the body is too large, or has large metadata that a replay
+// can load, the outcome has the kind store.KindOmitted and no body.
 func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	o := &store.Outcome{Status: a.status, Header: http.Header{}, Kind: store.KindBody}
 	for name, values := range a.header {
@@ -32,13 +31,23 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	}
 	o.Header.Del("Content-Encoding")
 	o.Header.Del("Content-Length")
-	if a.state.summarized && isSuccess(a.status) {
+	note := k.newNote(a)
+	defer func() { note.addTo(o) }()
+	if a.state.summarized && a.succeeded {
 		o.Kind, o.Payload = store.KindSummary, a.state.summary
 		return o
 	}
-	body, err := decodeResponse(a.header, k.w.Header(), a.body.Bytes(), k.g.cfg.MaxStoredBody)
+	body, err := decodeResponse(a.header, k.w.Header(), a.body.Bytes(), maxStoredBody)
 	ok := err == nil
-	if ok && isSuccess(a.status) && len(body) > 0 && len(k.state.op.Secrets) > 0 {
+	if id := k.state.iceberg; a.succeeded && (id.returnsObject() || id == "unregisterTable" || id == "planTableScan") {
+		response := splitObject(body)
+		note.uuid, note.hadSecrets = response.uuid(), len(k.state.op.Secrets) > 0 && k.hasSecrets(response)
+		if len(body) > maxStoredMetadata && k.canRebuild(response) {
+			o.Kind = store.KindOmitted
+			return o
+		}
+	}
+	if ok && a.succeeded && len(body) > 0 && len(k.state.op.Secrets) > 0 {
 		body, ok = removeSecrets(body, k.state.op.Secrets)
 	}
 	if !ok || int64(len(body)) > k.g.cfg.MaxStoredBody {
@@ -85,40 +94,47 @@ var (
 	})
 )
 
-// replay sends a recorded response. If the record is damaged, the client gets an error: the
-// request must not run again.
-func (k *keyedRequest) replay(o *store.Outcome) error {
-	if !IsFinal(o.Status) {
-		return k.notReplayableError("its status is invalid", fmt.Errorf("status %d", o.Status))
-	}
-	var body []byte
-	var err error
+// storedBody returns the body in an outcome, or the reason why it has no usable body.
+func storedBody(o *store.Outcome) ([]byte, error) {
 	switch o.Kind {
 	case store.KindBody:
-		body = o.Payload
-		// A compressed body has a checksum.
-		if hasInvalidJSON(o) {
-			return k.notReplayableError("its body is not valid JSON", nil)
+		if hasInvalidJSON(o) { // a compressed body has a checksum
+			return nil, errors.New("its body is not valid JSON")
 		}
+		return o.Payload, nil
 	case store.KindZstd:
-		if body, err = decoder().DecodeAll(o.Payload, nil); len(o.Payload) == 0 {
-			err = io.ErrUnexpectedEOF
+		body, err := decoder().DecodeAll(o.Payload, nil)
+		if err != nil || len(o.Payload) == 0 {
+			return nil, errors.New("its body cannot be decompressed")
 		}
-		if err != nil {
-			return k.notReplayableError("its body cannot be decompressed", err)
-		}
-	case store.KindSummary:
-		return k.replaySummary(o)
+		return body, nil
 	case store.KindOmitted:
-		return k.notReplayableError("the response was too large to be stored", nil)
-	default:
-		return k.notReplayableError("its kind is unknown", fmt.Errorf("kind %q", o.Kind))
+		return nil, errors.New("the response was too large to be stored")
+	}
+	return nil, errors.New("its kind is unknown")
+}
+
+// replayStored sends a recorded response. If the record is damaged, the client gets an error: the
+// request must not run again.
+func (k *keyedRequest) replayStored(o *store.Outcome) error {
+	if !IsFinal(o.Status) && (!isRedirect(o.Status) || k.state.iceberg != "") {
+		return k.notReplayableError("its status is invalid", fmt.Errorf("status %d", o.Status))
+	}
+	if o.Kind == store.KindSummary {
+		return k.replaySummary(o)
+	}
+	body, err := storedBody(o)
+	if err != nil {
+		return k.notReplayableError(err.Error(), fmt.Errorf("kind %q", o.Kind))
 	}
 	if len(body) > 0 && !bodyAllowed(o.Status) {
 		return k.notReplayableError("it has a body, which its status does not allow", nil)
 	}
 	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
 	a.body.Write(body)
+	if isClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
+		a = k.correctCommit(a, k.isKeyFresh())
+	}
 	return k.sendReplay(a, o.Header)
 }
 
@@ -156,7 +172,7 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 func (k *keyedRequest) sendReplay(a *attempt, stored http.Header) error {
 	k.observe(EventReplayed)
 	for name, values := range stored {
-		if _, exists := a.header[name]; !exists && (name != "Content-Type" || bodyAllowed(a.status)) {
+		if _, exists := a.header[name]; !exists && name != noteHeader && (name != "Content-Type" || bodyAllowed(a.status)) {
 			a.header[name] = values
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
@@ -54,10 +55,13 @@ func (r *Request) SetValue(key, value any) {
 // requestState is shared by the guard, the codecs and the handler of a request. It is in
 // the request's context.
 type requestState struct {
-	op         *Operation
+	endpoint
 	pathValues []pathValue
 	maxBody    int64
-	wrapped    bool // the handler is an existing server, which decodes content codings itself
+	wrapped    bool         // the handler is an existing server, which decodes content codings itself
+	outermost  bool         // the guard runs in Protect, before the server's authentication
+	entry      *entry.Point // where the guard sends its reads; nil if it sends none
+	commit     commitID     // set for a commit without a key
 
 	bodyRead bool
 	body     []byte
@@ -122,10 +126,14 @@ func escapedPath(r *http.Request) string {
 	if path == "" {
 		path = r.URL.EscapedPath()
 	}
-	if !strings.HasPrefix(r.Header.Get("X-Client-Version"), "Apache Iceberg ") {
+	if !isJavaClient(r) {
 		path = strings.ReplaceAll(path, "+", "%2B")
 	}
 	return path
+}
+
+func isJavaClient(r *http.Request) bool {
+	return strings.HasPrefix(r.Header.Get("X-Client-Version"), "Apache Iceberg ")
 }
 
 func (s *requestState) rawPathValue(name string) (string, bool) {

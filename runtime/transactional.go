@@ -27,16 +27,20 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	var outcome *store.Outcome
 	holder, err = k.g.transactional.Transact(ctx, k.claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
 		if !k.g.cfg.isReadOnly(k.state.op) {
+			handler := k.handler
+			if a == nil {
+				handler = k.unlessAbandoned()
+			}
 			k.logUnsentError(a)
-			a = k.runHandler(markTransaction(txCtx), k.handler)
+			a = k.runHandler(markTransaction(txCtx), handler)
 		} else if a == nil {
 			a = k.runHandler(ctx, k.handler)
 		}
-		if !IsFinal(a.status) {
+		if !a.isFinal() {
 			return store.Outcome{}, store.Abort, a.rollbackError()
 		}
 		outcome = k.outcomeOf(a)
-		if isSuccess(a.status) {
+		if a.succeeded {
 			return *outcome, store.Commit, nil
 		}
 		return *outcome, store.Reject, nil
@@ -53,7 +57,7 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 // respondAfterTransaction responds to a request whose handler has run. holder and err are the
 // results of Transact.
 func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcome, holder *store.Record, err error) error {
-	if err == nil && holder == nil && a.looksLikeFailure() && !IsFinal(a.status) {
+	if err == nil && holder == nil && a.looksLikeFailure() && !a.isFinal() {
 		// The client may clean up after this response. Check that no other attempt was applied.
 		holder, err = k.loadRecord()
 	}
@@ -66,18 +70,18 @@ func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcom
 		if done, err := k.respondFromRecord(holder); done {
 			return err
 		}
-		if holder.LeaseExpired && !isSuccess(a.status) {
+		if holder.LeaseExpired && !a.succeeded {
 			return k.sendUnknownOutcome(a)
 		}
 		return k.inProgressError()
-	case !IsFinal(a.status):
+	case !a.isFinal():
 		k.observe(EventReleased)
 		k.shareOutcome(nil)
-		return k.sendResponse(a)
+		return k.sendResponse(k.correctCommit(a, k.isKeyFresh()))
 	}
 	k.observe(EventExecuted)
 	k.shareOutcome(outcome)
-	return k.sendResponse(a)
+	return k.sendResponse(k.correctCommit(a, k.isKeyFresh()))
 }
 
 // handleTransactionError reports the events of a failed transaction and returns its error response.
@@ -111,7 +115,7 @@ var errHandlerFailed = errors.New("the handler failed")
 // rollbackError returns the error that makes the store roll back the attempt. Unless the response
 // is final, it wraps the handler's error, in which the store recognises a deadlock.
 func (a *attempt) rollbackError() error {
-	if a.state.cause == nil || IsFinal(a.status) {
+	if a.state.cause == nil || a.isFinal() {
 		return errHandlerFailed
 	}
 	return fmt.Errorf("%w: %w", errHandlerFailed, a.state.cause)

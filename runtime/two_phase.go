@@ -43,38 +43,43 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	defer cancel()
 	k.state.key = k.claim.Key
 
-	var a *attempt
+	var a, stored *attempt
 	onlyAttempt := true // no earlier attempt can have been applied
 	if takenOver {
 		k.observe(EventTakenOver)
+		if !k.wasLost { // the store has ignored NoTakeover, so the evidence is that of this attempt
+			k.claim.Audit = ""
+		}
 	}
 	if takenOver || k.keyPredatesGuard() {
 		a, onlyAttempt = k.runAfterLostAttempt(ctx)
+		stored = a
 	} else {
-		a = k.runHandler(ctx, k.handler)
+		a, stored = k.verify(ctx, k.runHandler(ctx, k.unlessAbandoned()))
 	}
 	if lease.stop() {
 		return k.sendAfterLostLease(a)
 	}
-	return k.storeAndSend(a, onlyAttempt)
+	return k.storeAndSend(a, stored, onlyAttempt)
 }
 
-// storeAndSend stores the result of an attempt, and sends its response.
-func (k *keyedRequest) storeAndSend(a *attempt, onlyAttempt bool) error {
+// storeAndSend sends the response of a, after it has stored the result for retries. stored is
+// usually the same attempt.
+func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool) error {
 	key, token := k.claim.Key, k.claim.Token
 	var outcome *store.Outcome
 	var write func(context.Context) error
-	result := a.classify(onlyAttempt)
+	result := stored.classify(onlyAttempt)
 	switch result {
 	case resultFinal:
-		outcome = k.outcomeOf(a)
+		outcome = k.outcomeOf(stored)
 		write = func(ctx context.Context) error {
 			return k.g.store.Finalize(ctx, key, token, *outcome, k.claim.Retain)
 		}
 	case resultNotApplied:
 		write = func(ctx context.Context) error { return k.g.store.Release(ctx, key, token) }
 	case resultUnknown:
-		write = func(ctx context.Context) error { return k.g.store.Renew(ctx, key, token, 0) }
+		write = k.endLease
 	}
 	ctx, cancel := k.detachedContext(storeTimeout)
 	err := write(ctx)
@@ -92,6 +97,21 @@ func (k *keyedRequest) storeAndSend(a *attempt, onlyAttempt bool) error {
 	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[result])
 	k.shareOutcome(outcome)
 	return k.sendResponse(a)
+}
+
+// endLease lets a retry take the key over, as soon as the handler has probably ended.
+func (k *keyedRequest) endLease(ctx context.Context) error {
+	claim := k.claim
+	if k.isUnobserved && !k.wasUnobserved { // only a new reservation can change the evidence
+		if err := k.g.store.Renew(ctx, claim.Key, claim.Token, 0); err != nil {
+			return err
+		}
+		claim.Token, claim.Audit, claim.NoTakeover = store.NewToken(), unobservedMark+claim.Audit, false
+		if reservation, err := k.g.store.Reserve(ctx, claim); err != nil || !reservation.Acquired {
+			return err
+		}
+	}
+	return k.g.store.Renew(ctx, claim.Key, claim.Token, k.mayRunFor)
 }
 
 // sendAfterLostLease sends the response of an attempt whose key was taken over while the handler

@@ -28,7 +28,7 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "runtime runtime/internal/... runtime/jsoncodec internal/secretname store"
+		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/secretname store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/sqlpool internal/migration internal/sqldialect internal/sqltx internal/dsntext internal/pgconnect"
 		engine    = "commitcheck internal/isotime internal/metadata/... "

@@ -112,7 +112,6 @@ func newGuard(s *settings.Settings, sv *server) (*runtime.Guard, error) {
 		Volatile:         i.StoreType == settings.StoreMemory,
 		Replay:           sv.backend.Replay,
 		Reconcile:        sv.backend.Reconcile,
-		RefuseRerun:      catalog.RefuseRerun,
 		Authorize:        sv.authorize(),
 		Lifetime:         i.KeyLifetime,
 		Grace:            i.Grace,

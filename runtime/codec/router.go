@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // router finds the route of a request by its escaped path. http.ServeMux cannot do this: it
@@ -61,6 +62,9 @@ func (r *router) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 	var allowed []string
 	if handler := r.root.find(strings.Split(path, "/"), request.Method, &allowed); handler != nil {
+		if _, isGuarded := handler.(entry.Guarded); isGuarded {
+			request = entry.Mark(request, r)
+		}
 		handler.ServeHTTP(w, request)
 		return
 	}

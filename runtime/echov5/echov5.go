@@ -8,13 +8,21 @@ import (
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Register adds the routes to e, and sets its HTTPErrorHandler to HandleError.
+// Register adds the routes to e, and sets its HTTPErrorHandler to HandleError. The routes get the
+// protection that Protect describes.
 func Register(e *echo.Echo, routes []codec.Route) {
 	e.HTTPErrorHandler = HandleError
 	for _, route := range codec.JoinRoutes(routes) {
 		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(route.Handler))
+	}
+	for _, route := range routes {
+		if guarded, ok := route.Handler.(entry.Guarded); ok {
+			wrapEcho(e, guarded.WrapServer)
+			return
+		}
 	}
 }
 

@@ -6,9 +6,11 @@ import (
 	"github.com/labstack/echo/v5"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Middleware is runtime.Middleware for Echo. Add it after your authentication:
+// Middleware is runtime.Middleware for Echo. Prefer Protect, which needs no position. Add Middleware
+// after your authentication:
 //
 //	e.Use(echov5.Middleware(guard, catalog.Operations))
 //
@@ -18,14 +20,18 @@ func Middleware(guard *runtime.Guard, operations []*runtime.Operation) echo.Midd
 	wrap := runtime.Middleware(guard, operations)
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) (err error) {
-			request, response := c.Request(), c.Response()
+			request, response := entry.Mark(c.Request(), c.Echo()), c.Response()
 			wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				c.SetRequest(r)
-				if r != request {
-					c.SetResponse(echo.NewResponse(w, c.Logger()))
-					defer c.SetResponse(response)
-					defer c.SetRequest(request) // the context of r ends with its transaction
+				if r == request { // the guard passes the request on
+					if err = next(c); err != nil {
+						runtime.RecordError(r.Context(), err)
+					}
+					return
 				}
+				c.SetRequest(r)
+				c.SetResponse(echo.NewResponse(w, c.Logger()))
+				defer c.SetResponse(response)
+				defer c.SetRequest(request) // the context of r ends with its transaction
 				if err = next(c); err != nil && runtime.RecordError(r.Context(), err) {
 					c.Echo().HTTPErrorHandler(c, err)
 					HandleError(c, err) // if the error handler has written no response

@@ -1,0 +1,104 @@
+package runtime
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+)
+
+// This file covers the time before a commit has reserved its key. If a retry is refused in that time,
+// its client deletes the commit's files. So either the retry gets no 4xx, or the commit must not run.
+
+// arrivals counts the commits that are in this process, by key.
+type arrivals struct {
+	mu    sync.Mutex
+	byKey map[string]int
+}
+
+func (a *arrivals) add(key string, n int) (count int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.byKey == nil {
+		a.byKey = map[string]int{}
+	}
+	if a.byKey[key] += n; a.byKey[key] == 0 {
+		delete(a.byKey, key)
+	}
+	return a.byKey[key]
+}
+
+// arrivalKey is the context key for the time at which a commit was counted.
+type arrivalKey struct {
+	guard *Guard
+	key   string
+}
+
+func (g *Guard) arrivalOf(r *http.Request, op *Operation) (id arrivalKey, at time.Time, isCounted bool) {
+	id = arrivalKey{g, strings.ToLower(r.Header.Get(op.KeyHeader))}
+	at, isCounted = r.Context().Value(id).(time.Time)
+	return id, at, isCounted
+}
+
+// arrive counts a commit with a key until leave is called, unless an outer layer counts it.
+func (g *Guard) arrive(r *http.Request, op *Operation) (_ *http.Request, leave func()) {
+	id, _, isCounted := g.arrivalOf(r, op)
+	if !op.StateUnknown || id.key == "" || isCounted {
+		return r, func() {}
+	}
+	g.arrivals.add(id.key, 1)
+	return r.WithContext(context.WithValue(r.Context(), id, time.Now())), func() { g.arrivals.add(id.key, -1) }
+}
+
+// hasDuplicate reports whether another commit with the key of r is in this process.
+func (g *Guard) hasDuplicate(r *http.Request, op *Operation) bool {
+	id, _, isCounted := g.arrivalOf(r, op)
+	count := g.arrivals.add(id.key, 0)
+	return count > 1 || count == 1 && !isCounted
+}
+
+const (
+	// lateAfter is half of the shortest pause before a retry of Iceberg's Java client.
+	lateAfter = 500 * time.Millisecond
+	// recheckTimeout is short, because the reservation may occupy the pool's only connection.
+	recheckTimeout = time.Second
+)
+
+// unlessAbandoned returns the handler for a request that has just reserved its key. Another node may
+// have refused the retry of a late commit. Such a commit runs only if its client still waits, and
+// still has the right.
+func (k *keyedRequest) unlessAbandoned() Handler {
+	_, at, isCounted := k.g.arrivalOf(k.r, k.state.op)
+	if !isCounted || time.Since(at) < lateAfter || k.r.Context().Err() == nil && !k.hasLostRight() {
+		return k.handler
+	}
+	return func(http.ResponseWriter, *http.Request) error {
+		e := unavailableError("The request has waited too long, and was not executed", nil)
+		e.NotApplied = true
+		return e
+	}
+}
+
+func (k *keyedRequest) hasLostRight() bool {
+	if k.state.outermost { // the server's authentication has not run yet
+		return false
+	}
+	ctx, cancel := k.detachedContext(recheckTimeout)
+	defer cancel()
+	if _, err := k.g.authorize(k.r.WithContext(ctx), k.state); err != nil && ctx.Err() == nil {
+		return true
+	}
+	if len(k.credentials()) == 0 {
+		return false
+	}
+	x := k.exchange
+	if x.state.entry == nil { // the hooks of Config replace all other reads
+		x.state = &requestState{endpoint: k.state.endpoint, body: k.state.body, entry: &entry.Point{Request: k.r}}
+	}
+	_, path := x.objectPaths()
+	found := x.readFor(forAuthentication, path)
+	return found.result == readDenied && (found.status != http.StatusForbidden || k.g.cfg.Authorize == nil)
+}

@@ -1,0 +1,128 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+)
+
+// IsFinal reports whether a response with this status is stored and replayed. This is true of 2xx
+// and of most 4xx. The errors 401, 403, 408, 419, 421, 425, 429 and 499 depend on the time, the
+// credentials or the connection, and a 5xx is a failure of the server. After these, a retry runs
+// the handler again. A 3xx is stored too if it is the success response of its operation.
+func IsFinal(status int) bool {
+	switch status {
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, statusAuthenticationTimeout,
+		http.StatusMisdirectedRequest, http.StatusTooEarly, http.StatusTooManyRequests, statusClientClosed:
+		return false
+	}
+	return isSuccess(status) || isClientError(status)
+}
+
+func isSuccess(status int) bool     { return status >= 200 && status <= 299 }
+func isClientError(status int) bool { return status >= 400 && status <= 499 }
+
+func isRedirect(status int) bool { return status >= 300 && status <= 399 }
+
+// statusClientClosed is the status that some frameworks send when the context of a request ends.
+const statusClientClosed = 499
+
+func isTimeout(status int) bool {
+	return status == http.StatusRequestTimeout || status == statusClientClosed
+}
+
+// isSuccessStatus reports whether a status means that the handler has applied the request. A wrapped
+// server also redirects requests before their handler, for example to remove a slash.
+func (s *requestState) isSuccessStatus(status int) bool {
+	if !isRedirect(status) || s.iceberg != "" {
+		return isSuccess(status)
+	}
+	return !s.wrapped || !s.op.Idempotent || isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther)
+}
+
+// misleadingResponse returns an error to send instead of a response that would mislead the client, or nil.
+// Many handlers return without a response when their context ends, and net/http then sends 200.
+func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
+	isLate := errors.Is(ctx.Err(), context.DeadlineExceeded)
+	switch {
+	case status == 0 && ctx.Err() != nil, x.state.op.StateUnknown && (isTimeout(status) || isLate && isClientError(status)):
+		return timeoutError()
+	case status == 0 && x.state.outermost && x.state.iceberg.returnsObject():
+		return silenceError()
+	}
+	return nil
+}
+
+func timeoutError() *Error {
+	return stateUnknownError("The request has timed out; it is unknown whether it was applied", nil)
+}
+
+func silenceError() *Error {
+	return stateUnknownError("The handler has sent no response; it is unknown whether the request was applied", nil)
+}
+
+// isFinal reports whether the response of the only attempt is stored.
+func (a *attempt) isFinal() bool { return a.succeeded || IsFinal(a.status) && !a.timedOut }
+
+// isMarkedNotApplied reports whether the handler's error rules out a change.
+func (a *attempt) isMarkedNotApplied() bool {
+	if a.state.cause == nil {
+		return false
+	}
+	e := toError(a.state.cause)
+	return e.NotApplied || e.Status == http.StatusNotImplemented
+}
+
+// attemptResult tells whether an attempt changed data.
+type attemptResult int
+
+const (
+	resultFinal      attemptResult = iota // the response is recorded
+	resultNotApplied                      // no change was made, so a retry runs like the first request
+	resultUnknown                         // the changes may have been applied, so a retry runs as after a lost attempt
+)
+
+// classify derives from the response whether the attempt changed data. If onlyAttempt is false, an
+// earlier attempt may have been applied. Then only a success is final, because the earlier attempt
+// may have caused an error: the second attempt to drop a table does not find it.
+func (a *attempt) classify(onlyAttempt bool) attemptResult {
+	switch {
+	case a.succeeded:
+		return resultFinal
+	case !onlyAttempt:
+		return resultUnknown
+	case a.isFinal():
+		return resultFinal
+	case a.isMarkedNotApplied():
+		return resultNotApplied
+	case a.timedOut, isTimeout(a.status):
+		return resultUnknown
+	case isClientError(a.status), a.asksForRetry(),
+		isOneOf(a.status, http.StatusMovedPermanently, http.StatusTemporaryRedirect, http.StatusPermanentRedirect):
+		return resultNotApplied
+	}
+	return resultUnknown
+}
+
+// asksForRetry reports whether the response is a 503 with Retry-After. By Iceberg's spec, a 503
+// without the header can follow a change.
+func (a *attempt) asksForRetry() bool {
+	return a.status == http.StatusServiceUnavailable && a.header.Get("Retry-After") != ""
+}
+
+// isFromTimeoutMiddleware reports whether the response looks like that of http.TimeoutHandler or a similar
+// middleware, whose handler continues in another goroutine. elapsed is the duration of the attempt.
+func (a *attempt) isFromTimeoutMiddleware(elapsed time.Duration) bool {
+	if a.state.cause != nil || !isOneOf(a.status, http.StatusRequestTimeout, http.StatusServiceUnavailable, http.StatusGatewayTimeout) {
+		return false
+	}
+	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
+	return elapsed >= time.Second || len(body) > 0 && splitObject(body) == nil
+}
+
+// looksLikeFailure reports whether clients conclude from the response that the request was not
+// applied. They may then delete files.
+func (a *attempt) looksLikeFailure() bool {
+	return !a.succeeded && (a.status < http.StatusInternalServerError || a.status == http.StatusNotImplemented)
+}

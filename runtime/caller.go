@@ -1,0 +1,96 @@
+package runtime
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/onceberg/onceberg/internal/secretname"
+)
+
+// This file recognises the sender of a request if WithPrincipal has not run before the guard.
+
+// principalWatch receives the principal of an authentication that runs after the guard.
+type principalWatch struct{ seen atomic.Pointer[string] }
+
+type principalWatchKey struct{}
+
+func watchPrincipal(ctx context.Context) (context.Context, *principalWatch) {
+	watch := &principalWatch{}
+	return context.WithValue(ctx, principalWatchKey{}, watch), watch
+}
+
+func (w *principalWatch) name() string {
+	if w != nil && w.seen.Load() != nil {
+		return *w.seen.Load()
+	}
+	return ""
+}
+
+// processSecret is a part of the digests of passwords. Without it, a copy of the records would let
+// an attacker test guesses.
+var processSecret = rand.Text()
+
+// credentialsOf returns the headers, query parameters and certificate of a request that identify its sender.
+func credentialsOf(r *http.Request) (credentials []string) {
+	add := func(fields map[string][]string) {
+		for name, values := range fields {
+			if name = strings.ToLower(name); !isCredential(name) {
+				continue
+			}
+			credentials = append(credentials, name+"\n"+strings.Join(values, "\n"))
+			if strings.Contains(name, "pass") || len(values) > 0 && schemeOf(values[0]) == "basic" {
+				credentials = append(credentials, processSecret)
+			}
+		}
+	}
+	add(r.Header)
+	if r.URL.RawQuery != "" {
+		add(r.URL.Query())
+	}
+	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
+		credentials = append(credentials, string(r.TLS.PeerCertificates[0].Raw))
+	}
+	slices.Sort(credentials)
+	return credentials
+}
+
+// isCredential judges a header or a parameter by its name in lower case.
+func isCredential(name string) bool {
+	if name == "user-agent" || strings.Contains(name, "idempot") || strings.HasPrefix(name, "content-") || strings.HasPrefix(name, "accept") {
+		return false
+	}
+	isPart := func(word string) bool { return strings.Contains(name, word) }
+	return slices.ContainsFunc([]string{"auth", "user", "principal", "identity", "tenant", "email", "cert", "key"}, isPart) || secretname.Matches(name)
+}
+
+func schemeOf(authorization string) string {
+	scheme, _, _ := strings.Cut(authorization, " ")
+	return strings.ToLower(scheme)
+}
+
+// isSigned reports whether the credentials of a request are valid only for this request.
+func isSigned(r *http.Request) bool {
+	scheme := schemeOf(r.Header.Get("Authorization"))
+	return strings.HasPrefix(scheme, "aws4-") || isOneOf(scheme, "dpop", "digest", "negotiate", "signature")
+}
+
+// digest returns a hash that differs for each key, so that records cannot be linked by it.
+func (k *keyedRequest) digest(values ...string) string {
+	h := fieldHash{sha256.New()}
+	h.add(k.claim.Key, values...)
+	return hex.EncodeToString(h.Sum(nil)[:12])
+}
+
+// credentials returns the credentials that the request had when it entered the server.
+func (x *exchange) credentials() []string {
+	if x.state.entry != nil {
+		return credentialsOf(x.state.entry.Request)
+	}
+	return credentialsOf(x.r)
+}

@@ -1,0 +1,132 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/onceberg/onceberg/commitcheck"
+)
+
+// This file finds the true outcome of a commit whose handler has not reported a success. Clients
+// delete the files of a commit after a 4xx, and DuckDB after any error.
+
+// commitState is the state of a commit in the server's tables.
+type commitState struct {
+	commitcheck.Resolution
+	last reading // of the last table
+}
+
+var errNotRead = errors.New("the table cannot be read")
+
+// parseCommit returns nil if the request is no commit to tables, or if its body is invalid.
+func (x *exchange) parseCommit() *commitcheck.Request {
+	if !x.state.iceberg.isTableCommit() {
+		return nil
+	}
+	parse := commitcheck.ParseUpdateTable
+	if x.state.iceberg == "commitTransaction" {
+		parse = commitcheck.ParseTransaction
+	}
+	request, _ := parse(x.decodedBody())
+	return request
+}
+
+// decodedBody returns the request body without its content codings.
+func (x *exchange) decodedBody() []byte {
+	body, _ := decodeResponse(x.r.Header, nil, x.state.body, x.state.maxBody)
+	return body
+}
+
+// findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
+func (x *exchange) findCommit(request *commitcheck.Request) (state commitState) {
+	state.Resolution, _ = request.Resolve(func(change commitcheck.Change) ([]byte, error) {
+		path := identifier{change.Namespace, change.Name}.path("tables")
+		if change.Name == "" {
+			_, path = x.objectPaths()
+		}
+		switch state.last = x.readPatiently(path); {
+		case state.last.result == readFailed:
+			return nil, errNotRead
+		case !state.last.object.isCommitted(): // the other tables of a transaction may still have a proof
+			return nil, nil
+		}
+		return state.last.object["metadata"], nil
+	})
+	return state
+}
+
+// readPatiently repeats a read that fails quickly, because some clients do not retry.
+func (x *exchange) readPatiently(path string) reading {
+	start := time.Now()
+	for pause := 20 * time.Millisecond; ; pause *= 5 {
+		found := x.read(path)
+		if found.result != readFailed || time.Since(start)+pause > time.Second/2 || !sleep(x.r.Context(), pause) {
+			return found
+		}
+	}
+}
+
+// commitSuccess returns the response for a commit that is in its tables.
+func (x *exchange) commitSuccess(ctx context.Context, state commitState) *attempt {
+	if x.g.durable != nil { // a change is visible before it is replicated
+		limited, cancel := x.detachedContext(storeTimeout)
+		defer cancel()
+		if err := x.g.durable.AwaitDurable(limited); err != nil {
+			return x.failedAttempt(ctx, stateUnknownError("The commit was applied, but the database has not confirmed it", err))
+		}
+	}
+	if x.state.iceberg == "commitTransaction" {
+		return x.newSuccess(http.StatusNoContent, nil)
+	}
+	return x.loadedSuccess(state.last.object)
+}
+
+// correctCommit returns the response to send for an attempt of a commit: a success if the commit is in
+// its tables, and no 4xx if it may be. isFirst is true if a key proves that the request is no retry.
+// The attempt's transaction must have ended.
+func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
+	if a.succeeded && !a.isSilent || x.state.entry == nil {
+		return a
+	}
+	if isOneOf(a.status, http.StatusUnauthorized, statusAuthenticationTimeout) && x.state.key == "" && !isJavaClient(x.r) {
+		return a // DuckDB and PyIceberg renew their token, and send the commit again
+	}
+	request := x.parseCommit()
+	if request == nil || !request.IsRecognizable() {
+		return a
+	}
+	ctx, state, earlier := x.r.Context(), x.findCommit(request), x.g.commits.others(x.state.commit)
+	// The snapshots that would prove the commit have expired, but this node has seen its success.
+	isRemembered := earlier.succeeded && state.State == commitcheck.Unknown && state.KeepFiles && !state.Partial && state.last.result == readFound
+	var err error
+	switch {
+	case state.InEffect || isRemembered:
+		x.logUnsentError(a)
+		success := x.commitSuccess(ctx, state)
+		success.principal = a.principal
+		return success
+	case a.succeeded && state.State != commitcheck.Applied && state.last.result != readUnsupported:
+		err = silenceError()
+	case !a.looksLikeFailure(), state.Superseded, state.State == commitcheck.NotApplied && a.status == http.StatusConflict:
+		return a
+	case state.State == commitcheck.Applied || state.Partial:
+		err = stateUnknownError("This commit was applied before, but not all of its updates are in effect", a.state.cause)
+	case isFirst && !earlier.mayBeApplied:
+		return a
+	case state.last.result == readFailed, earlier.mayBeApplied && a.status == http.StatusTooManyRequests:
+		err = unavailableError("The commit is refused, but the table cannot be read to find out whether it was applied before", a.state.cause)
+	case earlier.mayBeApplied, state.KeepFiles && !x.hookFindsNoCommit():
+		err = stateUnknownError("The commit is refused, but it may have been applied before", a.state.cause)
+	default:
+		return a
+	}
+	return x.failedAttempt(ctx, err)
+}
+
+// hookFindsNoCommit calls Config.Reconcile, which may know the history of expired snapshots.
+func (x *exchange) hookFindsNoCommit() bool {
+	result, _, _ := x.reconcile(x.r.Context())
+	return result == ReconcileNotApplied
+}

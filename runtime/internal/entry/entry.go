@@ -1,0 +1,63 @@
+// Package entry records where a request has entered a server. The guard sends its own reads to the
+// same place, so that they pass the server's authentication and routing.
+package entry
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+)
+
+// Point is a handler that routes all requests of a server, and the request that it has received.
+type Point struct {
+	// Server is nil if the handler is not known to be a router.
+	Server http.Handler
+	// Request is a copy, because middlewares may change the path or remove credentials.
+	Request *http.Request
+
+	claimed atomic.Bool
+}
+
+type pointKey struct{}
+
+// Mark returns the request with an entry point in its context. It keeps the point of an outer layer.
+// Reads get no point.
+func Mark(r *http.Request, server http.Handler) *http.Request {
+	if r.Method == http.MethodGet || r.Method == http.MethodHead || Of(r.Context()) != nil {
+		return r
+	}
+	return r.WithContext(context.WithValue(r.Context(), pointKey{}, &Point{Server: server, Request: r.Clone(r.Context())}))
+}
+
+// Of returns the entry point of a request that has not reached the guard yet, or nil.
+func Of(ctx context.Context) *Point {
+	if p, ok := ctx.Value(pointKey{}).(*Point); ok && !p.IsClaimed() {
+		return p
+	}
+	return nil
+}
+
+// Claim records that the request has reached the guard. If its handler sends another request with the
+// same context, that request gets its own point.
+func (p *Point) Claim() { p.claimed.Store(true) }
+
+// IsClaimed reports whether Claim was called.
+func (p *Point) IsClaimed() bool { return p.claimed.Load() }
+
+// Guarded is the handler of an operation with a guard.
+type Guarded interface {
+	// WrapServer adds the guard's outer layer to the server that contains this handler.
+	WrapServer(server http.Handler) http.Handler
+}
+
+// SecondPass sends requests to a router again. With it, the first middleware of a router can wrap
+// the whole router.
+type SecondPass struct{ Router http.Handler }
+
+// ServeHTTP implements http.Handler.
+func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.Router.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), s, true)))
+}
+
+// HasSent reports whether a request has passed ServeHTTP.
+func (s *SecondPass) HasSent(r *http.Request) bool { return r.Context().Value(s) != nil }

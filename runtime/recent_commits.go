@@ -1,0 +1,60 @@
+package runtime
+
+import (
+	"hash/maphash"
+	"net/http"
+	"sync"
+)
+
+// recentCommits remembers the commits without a key that this node has run. The table usually shows
+// that a commit is repeated, but not after a rename or an expiry of snapshots.
+type recentCommits struct {
+	mu           sync.Mutex
+	running      map[commitID]int
+	newer, older map[commitID]commitHistory // older is dropped when newer is full
+}
+
+const maxRecentCommits = 1 << 15
+
+// commitID is a hash of the URL and the body of a commit. Zero means no commit.
+type commitID uint64
+
+type commitHistory struct{ mayBeApplied, succeeded bool }
+
+var commitSeed = maphash.MakeSeed()
+
+func newCommitID(r *http.Request, body []byte) commitID {
+	return commitID(maphash.String(commitSeed, r.Host+fullPath(r)+"?"+r.URL.RawQuery)^maphash.Bytes(commitSeed, body)) | 1
+}
+
+// start records that a commit runs. The caller must call finish with its result.
+func (c *recentCommits) start(id commitID) (finish func(commitHistory)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.running == nil {
+		c.running = map[commitID]int{}
+	}
+	c.running[id]++
+	return func(result commitHistory) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.running[id]--; c.running[id] == 0 {
+			delete(c.running, id)
+		}
+		if !result.mayBeApplied {
+			return
+		}
+		if c.newer == nil || len(c.newer) == maxRecentCommits {
+			c.newer, c.older = map[commitID]commitHistory{}, c.newer
+		}
+		c.newer[id] = commitHistory{true, result.succeeded || c.newer[id].succeeded}
+	}
+}
+
+// others returns the history of the running and finished attempts of a commit.
+func (c *recentCommits) others(id commitID) commitHistory {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	newer, older := c.newer[id], c.older[id]
+	return commitHistory{c.running[id] > 0 || newer.mayBeApplied || older.mayBeApplied, newer.succeeded || older.succeeded}
+}
