@@ -27,6 +27,7 @@ type linkedShape struct {
 	members               []linkedMember // the required members first
 	required              int            // the number of required members
 	items, values, nullOr *linkedShape
+	allowsAllStrings      bool
 	open, closed          bool
 	limits                []limitCheck
 	enums                 []limitCheck // those of the limits that list the values
@@ -88,6 +89,7 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 		types: s.Types, items: linked[s.Items], values: linked[s.Values], nullOr: linked[s.NullOr], open: s.Open, closed: s.Closed,
 		anyOf: list(s.AnyOf...), tag: s.Tag, tagged: map[string][]*linkedShape{},
 	}
+	l.allowsAllStrings = s.Types&JSONString != 0 && s.Limits == nil && s.AnyOf == nil && s.Variants == nil
 	addMembers := func(names []string) {
 		for _, name := range names {
 			shape, declared := s.Members[name]

@@ -2,10 +2,12 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"reflect"
 	"strconv"
+	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 	"github.com/onceberg/onceberg/runtime/internal/jsonread"
@@ -54,6 +56,8 @@ type decoder struct {
 	unionResults map[unionAt]unionResult
 	// otherCase has the positions of unknown members such as "Name" in a shape that has "name".
 	otherCase []span
+
+	block strings.Builder // see newString
 
 	strictness strictness
 	isResponse bool // writeOnly members are not required
@@ -131,7 +135,7 @@ func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, f
 		value.size, err = d.readArray(s, t, v)
 	case JSONString:
 		if value.text = d.Text(); t != nil {
-			v.SetString(string(value.text))
+			v.SetString(d.newString(value.text))
 		}
 	default:
 		d.Skip()
@@ -164,8 +168,10 @@ func setLiteral(s *linkedShape, t *gotype.Type, v reflect.Value, text []byte) *s
 	case t.Kind == gotype.Bool:
 		v.SetBool(string(text) == "true")
 	case t.Kind == gotype.Int:
-		var number int64
-		number, err = strconv.ParseInt(string(text), 10, t.Go.Bits())
+		number, ok := smallInteger(text)
+		if !ok || v.Kind() != reflect.Int64 {
+			number, err = strconv.ParseInt(string(text), 10, t.Go.Bits())
+		}
 		v.SetInt(number)
 	case t.Kind == gotype.Uint:
 		var number uint64
@@ -182,6 +188,17 @@ func setLiteral(s *linkedShape, t *gotype.Type, v reflect.Value, text []byte) *s
 		return outOfRange()
 	}
 	return nil
+}
+
+// smallInteger parses up to 15 digits without a sign, faster than strconv. A float64 can hold the result exactly.
+func smallInteger(text []byte) (number int64, ok bool) {
+	for _, c := range text {
+		if c-'0' > 9 {
+			return 0, false
+		}
+		number = number*10 + int64(c-'0')
+	}
+	return number, len(text) <= 15
 }
 
 func (d *decoder) readNull(t *gotype.Type, v reflect.Value) *shapeError {
@@ -235,6 +252,9 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 	return &shapeError{problem: "has the wrong type or is out of range"}
 }
 
+// maxFirstCapacity limits the memory that a short list wastes after a long one.
+const maxFirstCapacity = 32
+
 // readArray returns the number of elements.
 func (d *decoder) readArray(s *linkedShape, t *gotype.Type, v reflect.Value) (size int, err *shapeError) {
 	var elementType *gotype.Type
@@ -246,7 +266,7 @@ func (d *decoder) readArray(s *linkedShape, t *gotype.Type, v reflect.Value) (si
 	for more := d.Open(']'); more; more = d.More(']') {
 		if t != nil {
 			if size == v.Cap() {
-				v.Grow(max(4, size))
+				v.Grow(cmp.Or(size, int(t.LastLen.Load()), 4))
 			}
 			v.SetLen(size + 1)
 			element = v.Index(size)
@@ -258,6 +278,8 @@ func (d *decoder) readArray(s *linkedShape, t *gotype.Type, v reflect.Value) (si
 	}
 	if t != nil && size == 0 {
 		v.Set(reflect.MakeSlice(t.Go, 0, 0))
+	} else if last := int32(min(size, maxFirstCapacity)); t != nil && t.LastLen.Load() != last {
+		t.LastLen.Store(last)
 	}
 	return size, nil
 }

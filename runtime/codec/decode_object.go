@@ -16,6 +16,10 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 	if t != nil && t.Kind == gotype.Map && v.IsNil() {
 		v.Set(reflect.MakeMap(t.Go))
 	}
+	var entries map[string]string
+	if t != nil && t.IsStringMap {
+		entries = gotype.AsStringMap(v)
+	}
 	for more := d.Open('}'); more; more = d.More('}') {
 		start, name := d.Offset(), d.Name()
 		shape, mayBeNull := s.values, false
@@ -30,10 +34,19 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		case !s.open:
 			d.misfit++
 		}
-		if j := t.FieldIndex(name); j >= 0 {
+		switch j, isPlain := t.FieldIndex(name), d.isPlainString(shape); {
+		case j >= 0:
 			decoded |= 1 << j
-			err = d.readValue(shape, t.Fields[j].Type, v.Field(t.Fields[j].Index), mayBeNull)
-		} else {
+			if field, value := &t.Fields[j], v.Field(t.Fields[j].Index); !isPlain || !d.readPlainString(field.Type, value) {
+				err = d.readValue(shape, field.Type, value, mayBeNull)
+			}
+		case t == nil && isPlain:
+			d.Skip()
+		case t == nil:
+			err = d.readValue(shape, nil, v, mayBeNull)
+		case entries != nil && isPlain:
+			entries[d.newString(name)] = d.newString(d.Text())
+		default:
 			err = d.readOtherMember(shape, t, v, name, mayBeNull)
 		}
 		if err != nil {
@@ -73,13 +86,11 @@ func recordAbsent(t *gotype.Type, v reflect.Value, decoded uint64) {
 
 // readOtherMember reads the value of a member that has no field. s is the shape of that value, and v is the struct or map.
 func (d *decoder) readOtherMember(s *linkedShape, t *gotype.Type, v reflect.Value, name []byte, mayBeNull bool) *shapeError {
-	if t != nil {
-		switch {
-		case t.Kind == gotype.Map:
-			return d.readEntry(s, t, v, string(name))
-		case t.Additional != nil:
-			return d.readEntry(s, t.Additional.Type, v.Field(t.Additional.Index), string(name))
-		}
+	switch {
+	case t.Kind == gotype.Map:
+		return d.readEntry(s, t, v, string(name))
+	case t.Additional != nil:
+		return d.readEntry(s, t.Additional.Type, v.Field(t.Additional.Index), string(name))
 	}
 	return d.readValue(s, nil, reflect.Value{}, mayBeNull)
 }
@@ -89,9 +100,8 @@ func (d *decoder) readEntry(s *linkedShape, t *gotype.Type, v reflect.Value, nam
 	if v.IsNil() {
 		v.Set(reflect.MakeMap(t.Go))
 	}
-	if t.Go == gotype.StringMap && d.Peek() == '"' && (s == nil || s.types == JSONString && s.limits == nil && s.anyOf == nil) {
-		entries, _ := reflect.TypeAssert[map[string]string](v)
-		entries[name] = string(d.Text())
+	if t.IsStringMap && d.isPlainString(s) {
+		gotype.AsStringMap(v)[name] = d.newString(d.Text())
 		return nil
 	}
 	value := reflect.New(t.Elem.Go).Elem()

@@ -111,7 +111,11 @@ func (l Limit) rangeCheck(relation string, allowed ...int) limitCheck {
 	bound := l.number()
 	roundedBound, _ := bound.Float64()
 	return newCheck(JSONNumber, "must be "+relation+" "+l.Value, func(v limitedValue) bool {
-		rounded, _ := strconv.ParseFloat(string(v.json), 64) // too large a number becomes infinity
+		small, isSmall := smallInteger(v.json)
+		rounded := float64(small)
+		if !isSmall {
+			rounded, _ = strconv.ParseFloat(string(v.json), 64) // too large a number becomes infinity
+		}
 		if rounded != roundedBound || string(v.json) == l.Value {
 			return slices.Contains(allowed, cmp.Compare(rounded, roundedBound))
 		}

@@ -49,8 +49,7 @@ func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
 // UnmarshalWithFields stores a text in a union, and decodes the holder's fields from it.
 func UnmarshalWithFields[U any](text []byte, union *json.RawMessage, holder *U) error {
 	t, v := describeHolder(holder)
-	asStruct := *t
-	asStruct.Kind, asStruct.Required = gotype.Struct, 0
+	asStruct := gotype.Type{Kind: gotype.Struct, Go: t.Go, Fields: t.Fields, Additional: t.Additional}
 	v.SetZero()
 	if err := decodeAs(text, nil, &asStruct, v); err != nil {
 		return err

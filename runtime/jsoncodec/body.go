@@ -174,11 +174,15 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 		if !isConst && (field.OmitEmpty && isEmpty(value) || field.OmitNil && value.IsNil()) || hasAdditional && isReplaced(t, v, field) {
 			continue
 		}
-		if out = append(append(append(out, '"'), field.Name...), '"', ':'); isConst {
-			out = append(append(out, field.Const...), ',')
-		} else {
-			out = append(e.appendValue(out, field.Type, value, depth), ',')
+		switch out = append(out, field.Prefix...); {
+		case isConst:
+			out = append(out, field.Const...)
+		case field.Type.Kind == gotype.String:
+			out = appendString(out, value.String())
+		default:
+			out = e.appendValue(out, field.Type, value, depth)
 		}
+		out = append(out, ',')
 	}
 	if !hasAdditional {
 		return out
@@ -219,8 +223,8 @@ func isEmpty(v reflect.Value) bool {
 // appendEntries appends the entries of a map, each with a comma. They are sorted, so that equal values
 // have the same text.
 func (e *encoder) appendEntries(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
-	if t.Go == gotype.StringMap {
-		entries, _ := reflect.TypeAssert[map[string]string](v)
+	if t.IsStringMap {
+		entries := gotype.AsStringMap(v)
 		names := make([]string, 0, 32)
 		for name := range entries {
 			names = append(names, name)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // Kind is a group of Go types that map to JSON in the same way.
@@ -49,11 +50,16 @@ type Type struct {
 	// Required has a bit for each of the first 64 fields that is written even if it is zero. It is set if the struct
 	// records that a decoded object lacked such a member, by a nil entry in Additional.
 	Required uint64
+	// IsStringMap is true if a map can be converted to StringMap.
+	IsStringMap bool
+	// LastLen is the length of the last decoded slice, up to a limit. The next one is often similar.
+	LastLen atomic.Int32
 }
 
 // Field is a field of a struct.
 type Field struct {
 	Name      string // of the member; it needs no escapes
+	Prefix    string // the name with quotes and a colon
 	Index     int
 	Type      *Type
 	OmitEmpty bool
@@ -64,6 +70,15 @@ type Field struct {
 
 // StringMap is the most frequent type of maps. Callers handle it without reflection.
 var StringMap = reflect.TypeFor[map[string]string]()
+
+// AsStringMap returns a map for which IsStringMap is true.
+func AsStringMap(v reflect.Value) map[string]string {
+	if v.Type() != StringMap {
+		v = v.Convert(StringMap)
+	}
+	entries, _ := reflect.TypeAssert[map[string]string](v)
+	return entries
+}
 
 // RawMap is the type of the unknown members of a struct.
 var RawMap = reflect.TypeFor[map[string]json.RawMessage]()
@@ -83,7 +98,7 @@ func Of(goType reflect.Type) *Type {
 func (t *Type) FieldIndex(name []byte) int {
 	if t != nil {
 		for i := range t.Fields {
-			if t.Fields[i].Name == string(name) {
+			if own := t.Fields[i].Name; len(own) == len(name) && own[0] == name[0] && own == string(name) { // the first byte saves a call
 				return i
 			}
 		}
@@ -104,6 +119,7 @@ func describe(goType reflect.Type, seen map[reflect.Type]*Type) *Type {
 	switch t.Kind {
 	case Pointer, Nullable, Slice, Map:
 		t.Elem = describe(goType.Elem(), seen)
+		t.IsStringMap = goType.ConvertibleTo(StringMap)
 	case Struct:
 		if !t.addFields(seen) {
 			t.Kind = Other
@@ -192,6 +208,7 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 			return false
 		default:
 			f := Field{Name: name, Index: i, Type: describe(field.Type, seen), OmitEmpty: option == "omitempty", OmitNil: option == "omitzero"}
+			f.Prefix = `"` + name + `":`
 			if value, ok := field.Tag.Lookup("const"); ok {
 				f.setConst(value)
 			} else if option == "" {

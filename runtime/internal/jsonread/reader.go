@@ -42,6 +42,9 @@ func (r *Reader) Done() bool { return r.Peek() == 0 && r.pos == len(r.text) && !
 // Offset returns the number of bytes read so far.
 func (r *Reader) Offset() int { return r.pos }
 
+// Remaining returns the number of bytes that are not read yet.
+func (r *Reader) Remaining() int { return len(r.text) - r.pos }
+
 // Since returns the text from an earlier offset to the current one.
 func (r *Reader) Since(offset int) []byte { return r.text[offset:r.pos] }
 

@@ -17,6 +17,16 @@ func (r *Reader) Text() []byte {
 		return nil
 	}
 	start := r.pos + 1
+	// Most strings have only plain bytes.
+	for text, i := r.text, start; i+8 <= len(text); i += 8 {
+		if plain := PlainBytes(binary.LittleEndian.Uint64(text[i:])); plain < 8 {
+			if i += plain; text[i] != '"' {
+				break
+			}
+			r.pos = i + 1
+			return text[start:i]
+		}
+	}
 	escaped := r.skipString()
 	switch {
 	case r.failed:

@@ -1,0 +1,43 @@
+package codec
+
+import (
+	"reflect"
+
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
+)
+
+// Most values in a body are strings without limits. The functions in this file read them with few calls and allocations.
+
+// stringBlockSize is small, because a string that the application keeps holds its whole block in memory.
+const stringBlockSize = 256
+
+// newString copies a text. Short strings share a block of memory.
+func (d *decoder) newString(text []byte) string {
+	if len(text) > stringBlockSize/4 {
+		return string(text)
+	}
+	if d.block.Cap()-d.block.Len() < len(text) {
+		d.block.Reset()
+		d.block.Grow(min(stringBlockSize, len(text)+d.Remaining()))
+	}
+	d.block.Write(text)
+	return d.block.String()[d.block.Len()-len(text):]
+}
+
+// isPlainString reports whether the next value is a string, and the shape allows all strings.
+func (d *decoder) isPlainString(s *linkedShape) bool {
+	return (s == nil || s.allowsAllStrings) && d.Peek() == '"'
+}
+
+// readPlainString reads a value for which isPlainString is true. If t needs more than a copy, it returns false instead.
+func (d *decoder) readPlainString(t *gotype.Type, v reflect.Value) bool {
+	switch {
+	case t.Kind == gotype.String:
+		v.SetString(d.newString(d.Text()))
+	case t.Go == reflect.TypeFor[*string]():
+		v.Set(reflect.ValueOf(new(d.newString(d.Text()))))
+	default:
+		return false
+	}
+	return true
+}
