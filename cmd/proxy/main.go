@@ -24,6 +24,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/client"
+	"github.com/onceberg/onceberg/internal/proxy"
 	"github.com/onceberg/onceberg/internal/version"
 )
 
@@ -64,11 +65,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 				fmt.Fprintln(stderr, "proxy: warning: --catalog ends in /v1, and engines add another /v1")
 			}
 			exitCode = exitFailure
-			p, err := newProxy(catalog, s.options, slog.New(slog.NewTextHandler(stderr, nil)))
+			base := proxy.NewBase()
+			defer base.CloseIdleConnections()
+			s.options.Base = base
+			p, err := proxy.New(catalog, s.options, slog.New(slog.NewTextHandler(stderr, nil)))
 			if err != nil {
 				return err
 			}
-			defer p.transport.CloseIdleConnections()
 			return serve(ctx, s.listen, p, stdout)
 		},
 	}
@@ -98,7 +101,7 @@ func (s *settings) validate() (*url.URL, error) {
 		return nil, errors.New("--catalog must be a URL such as https://catalog.example/api")
 	case strings.ContainsAny(s.catalog, "@?#"):
 		return nil, errors.New("--catalog must have no user, query or fragment; set credentials and warehouse in the engine")
-	case !isLoopback(host):
+	case !proxy.IsLoopback(host):
 		return nil, fmt.Errorf("--listen must be a loopback address such as 127.0.0.1:8182, because a network could lose the proxy's responses too: %q", s.listen)
 	case catalog.Host == s.listen:
 		return nil, errors.New("--catalog must not be the address of the proxy")

@@ -1,4 +1,4 @@
-package main
+package proxy
 
 import (
 	"bytes"
@@ -14,7 +14,7 @@ import (
 
 const maxConfigSize = 1 << 20
 
-func (p *proxy) rewriteRequest(r *httputil.ProxyRequest) {
+func (p *Handler) rewriteRequest(r *httputil.ProxyRequest) {
 	// Nessie's prefix contains "|". With it, net/url would encode the path anew, and turn %2F into "/".
 	r.Out.URL.RawPath = strings.ReplaceAll(r.Out.URL.RawPath, "|", "%7C")
 	r.SetURL(p.catalog)
@@ -23,7 +23,7 @@ func (p *proxy) rewriteRequest(r *httputil.ProxyRequest) {
 }
 
 // rewriteResponse keeps the engine on the proxy, and web pages away from the responses.
-func (p *proxy) rewriteResponse(response *http.Response) error {
+func (p *Handler) rewriteResponse(response *http.Response) error {
 	response.Header.Del("Access-Control-Allow-Origin")
 	if target, err := response.Location(); err == nil && response.StatusCode/100 == 3 {
 		path, isInCatalog := strings.CutPrefix(target.String(), p.catalog.String()+"/")
@@ -39,7 +39,7 @@ func (p *proxy) rewriteResponse(response *http.Response) error {
 }
 
 // rewriteConfig removes the property uri, with which Nessie and Lakekeeper send the engine to their own URL.
-func (p *proxy) rewriteConfig(response *http.Response) error {
+func (p *Handler) rewriteConfig(response *http.Response) error {
 	defer response.Body.Close()
 	var config map[string]json.RawMessage
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxConfigSize)).Decode(&config); err != nil {

@@ -1,4 +1,5 @@
-package main
+// Package proxy is the HTTP handler of cmd/proxy.
+package proxy
 
 import (
 	"encoding/json"
@@ -16,20 +17,25 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// proxy forwards the requests of engines through a client.Transport.
-type proxy struct {
+// Handler forwards the requests of engines through a client.Transport.
+type Handler struct {
 	catalog   *url.URL
 	hidesKeys bool
 	log       *slog.Logger
-	transport *client.Transport
 	forward   *httputil.ReverseProxy
 	origins   *http.CrossOriginProtection
 }
 
-func newProxy(catalog *url.URL, options client.Options, log *slog.Logger) (*proxy, error) {
+// NewBase returns the transport for the connections to the catalog.
+func NewBase() *http.Transport {
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	base.MaxIdleConnsPerHost = base.MaxIdleConns
-	options.Operations, options.Base, options.ResolveCommits = generated.Operations, base, true
+	return base
+}
+
+// New returns the Handler for a catalog. The caller sets options.Base; see NewBase.
+func New(catalog *url.URL, options client.Options, log *slog.Logger) (*Handler, error) {
+	options.Operations, options.ResolveCommits = generated.Operations, true
 	options.OnAttempt = func(a client.Attempt) {
 		if a.Pause > 0 {
 			log.Info("retrying with the same key", "operation", a.Operation.ID, "attempt", a.Number, "status", a.Status)
@@ -42,7 +48,7 @@ func newProxy(catalog *url.URL, options client.Options, log *slog.Logger) (*prox
 	if err != nil {
 		return nil, err
 	}
-	p := &proxy{catalog: catalog, hidesKeys: options.DisableKeys, log: log, transport: transport, origins: http.NewCrossOriginProtection()}
+	p := &Handler{catalog: catalog, hidesKeys: options.DisableKeys, log: log, origins: http.NewCrossOriginProtection()}
 	p.forward = &httputil.ReverseProxy{
 		Rewrite: p.rewriteRequest, Transport: transport, ModifyResponse: p.rewriteResponse, ErrorHandler: p.writeFailure,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
@@ -52,11 +58,11 @@ func newProxy(catalog *url.URL, options client.Options, log *slog.Logger) (*prox
 
 // ServeHTTP refuses web pages, which could otherwise reach the catalog through the user's browser.
 // The check of the host covers a page whose name resolves to loopback (DNS rebinding).
-func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case p.origins.Check(r) != nil:
 		writeError(w, http.StatusForbidden, "ForbiddenException", "Web pages of other origins must not use this proxy")
-	case !isLoopback((&url.URL{Host: r.Host}).Hostname()):
+	case !IsLoopback((&url.URL{Host: r.Host}).Hostname()):
 		writeError(w, http.StatusForbidden, "ForbiddenException", fmt.Sprintf("The host %.100q is not localhost or a loopback address", r.Host))
 	case strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-") || r.URL.Query().Has("X-Amz-Signature"):
 		writeError(w, http.StatusBadRequest, "BadRequestException",
@@ -66,12 +72,13 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func isLoopback(host string) bool {
+// IsLoopback reports whether a host is localhost or a loopback address.
+func IsLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 // writeFailure responds to a request that has no final response of the catalog.
-func (p *proxy) writeFailure(w http.ResponseWriter, r *http.Request, err error) {
+func (p *Handler) writeFailure(w http.ResponseWriter, r *http.Request, err error) {
 	p.log.Warn("request failed", "method", r.Method, "path", r.URL.EscapedPath(), "error", err)
 	message := "onceberg proxy: " + strings.TrimPrefix(err.Error(), "client: ")
 	failure, isMutation := errors.AsType[*client.Error](err)
