@@ -12,6 +12,14 @@ import (
 	"time"
 )
 
+// send sends a mutation, and retries it if it has a key.
+func (l *retryLoop) send() (*http.Response, error) {
+	if l.keyed {
+		return l.sendUntilFinal()
+	}
+	return l.sendWithoutKey()
+}
+
 // sendWithoutKey sends a mutation once, to a server that would apply a retry again.
 func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	a := l.sendOnce()
@@ -21,7 +29,7 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	if refusal, ok := errors.AsType[*StatusError](a.err); ok && !l.unprotected {
 		// Iceberg's clients have their own errors for a 5xx of the catalog.
 		isCatalogFailure := refusal.Status >= 500 && refusal.Type+refusal.Message != "" && !l.options.ResolveCommits
-		if isCatalogFailure || !l.mayHaveApplied {
+		if isCatalogFailure || !l.mayHaveApplied || l.options.ResolveCommits && isDeclined(a.response) {
 			return a.response, nil
 		}
 	}
@@ -31,7 +39,7 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 // sendOnce sends a copy of the request once and classifies the result.
 func (l *retryLoop) sendOnce() (a attempt) {
 	l.attempts++
-	defer func() { l.lastResponse, l.mayHaveApplied = a.response, l.mayHaveApplied || a.mayHaveApplied }()
+	defer l.record(&a)
 	var connected atomic.Bool
 	var sent atomic.Int32
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), &httptrace.ClientTrace{
@@ -46,7 +54,7 @@ func (l *retryLoop) sendOnce() (a attempt) {
 		cancel(nil)
 		return attempt{err: err}
 	}
-	response, err := l.options.Base.RoundTrip(request) //nolint:bodyclose // read closes it, or the caller
+	response, err := l.options.roundTrip(request) //nolint:bodyclose // read closes it, or the caller
 	if err != nil {
 		cancel(nil)
 		return networkFailure(err, connected.Load())
@@ -60,6 +68,19 @@ func (l *retryLoop) sendOnce() (a attempt) {
 	}
 	response.Request = request.WithContext(l.request.Context())
 	return a
+}
+
+// record keeps the result of an attempt for later decisions.
+func (l *retryLoop) record(a *attempt) {
+	l.lastResponse, l.mayHaveApplied = a.response, l.mayHaveApplied || a.mayHaveApplied
+	if l.attempts == 1 {
+		l.first = *a
+	}
+	if l.forDuckDB && l.op.ID == updateTable && a.cutSuccess != nil {
+		l.cutSuccess = a.cutSuccess
+	} else if l.cutSuccess != nil { // further retries could outlast DuckDB's timeout
+		a.retry = false
+	}
 }
 
 func (l *retryLoop) copyRequest(ctx context.Context) (*http.Request, error) {

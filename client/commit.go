@@ -19,130 +19,178 @@ const (
 	commitTransaction = "commitTransaction"
 )
 
+// looksBeforeBlindSend is the number of failed loads after which a commit is sent again without one.
+const looksBeforeBlindSend = 3
+
 // commitLoop sends a commit, and loads its tables until they prove the outcome.
 type commitLoop struct {
 	*retryLoop
-	lookup *commitLookup
-	sent   *recentSet
-	digest string
+	lookup    *commitLookup
+	transport *Transport
+	digest    string
+	// isRepeated is true if the caller has sent the commit before, as engines do after a timeout or a 5xx.
+	isRepeated bool
+	history    commitcheck.Attempts
+	// pending is the last response, if it refuses or declines the commit. The caller gets it only after a load.
+	pending *http.Response
+	cause   error // why the last attempt was no success
 }
 
-// newCommitLoop returns nil if the tables cannot prove the outcome of the commit. The catalog
-// reports an invalid body.
-func (t *Transport) newCommitLoop(l *retryLoop, config catalogConfig) *commitLoop {
-	if l.request.GetBody == nil {
-		return nil
-	}
-	body, err := l.request.GetBody()
-	if err != nil {
-		return nil
-	}
-	defer body.Close()
-	text, err := io.ReadAll(io.LimitReader(body, t.options.MaxBuffer))
-	if err != nil {
-		return nil
-	}
-	lookup := newCommitLookup(l, text, config.separator)
-	if lookup == nil {
-		return nil
-	}
+func (t *Transport) newCommitLoop(l *retryLoop, lookup *commitLookup, body []byte) *commitLoop {
 	l.timeout = t.options.AttemptTimeout
-	digest := sha256.Sum256(append(text, l.request.URL.String()...))
-	return &commitLoop{retryLoop: l, lookup: lookup, sent: &t.sentCommits, digest: string(digest[:])}
+	digest := sha256.Sum256(append(body, l.request.URL.String()...))
+	return &commitLoop{retryLoop: l, lookup: lookup, transport: t, digest: string(digest[:]), cause: errSentBefore}
 }
 
 var errSentBefore = errors.New("the same commit was sent before")
 
 // resolve returns the response of the catalog, or a response that the tables prove.
 func (c *commitLoop) resolve() (*http.Response, error) {
-	// Engines repeat a commit after a timeout or a 5xx. Only their own key protects such a request.
-	isRepeated := c.sent.add(c.digest)
-	if isRepeated {
-		if c.mayHaveApplied = true; !c.keyed || !c.hasCallersKey {
-			return c.lookUntilProven(errSentBefore)
-		}
+	c.isRepeated = c.transport.sentCommits.add(c.digest)
+	c.mayHaveApplied = c.mayHaveApplied || c.isRepeated
+	wasDeclined := c.transport.declinedCommits.remove(c.digest)
+	hasSameKey := c.keyed && !c.unprotected && (c.hasCallersKey || !c.isRepeated)
+	c.history = commitcheck.Attempts{MayHaveApplied: c.mayHaveApplied && !wasDeclined, AreKnown: hasSameKey || wasDeclined}
+	if c.isRepeated && !hasSameKey {
+		return c.lookUntilProven()
 	}
-	response, err := c.sendAndWatch()
-	switch {
-	case err == nil && isSuccess(response.StatusCode):
+	if response := c.sendCommit(); response != nil {
 		return response, nil
-	case err != nil && c.mayHaveApplied:
-		return c.lookUntilProven(err)
-	case err == nil && !isCallerSpecific(response.StatusCode):
-		// A gateway or another process may have sent the commit before.
-		found, lookErr := c.lookup.look(c.request.Context())
-		if found.State == commitcheck.Applied {
-			response.Body.Close()
-			return c.respond(found), nil
+	}
+	if !c.mayHaveApplied && (c.pending == nil || isDenied(c.cause)) && c.forget() { // no load can tell more
+		if c.pending == nil {
+			return nil, c.cause
 		}
-		// Some servers with keys refuse a retry while the first attempt still runs.
-		if found.Partial || c.mayHaveApplied && !isReplayed(response) && (lookErr != nil || !found.Superseded) {
-			return c.lookUntilProven(closeAsError(response))
-		}
+		return c.pending, nil
 	}
-	if c.sent.removeIfSingle(c.digest) || isRepeated {
-		return response, err
-	}
-	// The caller has repeated the commit meanwhile, and that request may have applied it.
-	if err == nil {
-		err = closeAsError(response)
-	}
-	return c.lookUntilProven(err)
+	return c.lookUntilProven()
 }
 
-// closeAsError closes a refusal, and returns it as an error.
-func closeAsError(response *http.Response) error {
-	defer response.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorSize))
-	return newStatusError(response, text)
+// forget removes a commit that was not applied from the sent commits. It returns false if the caller
+// has repeated the commit meanwhile, because that request may apply it.
+func (c *commitLoop) forget() bool {
+	if c.transport.sentCommits.removeIfSingle(c.digest) || c.isRepeated || c.history.MayHaveApplied {
+		return true
+	}
+	c.history = commitcheck.Attempts{MayHaveApplied: true}
+	return false
 }
 
-// lookUntilProven resolves a commit that may have been applied, or may still be applied. cause is the
-// reason why its outcome is unknown.
-func (c *commitLoop) lookUntilProven(cause error) (*http.Response, error) {
+// sendCommit returns the response after a success. Otherwise it records the failure.
+func (c *commitLoop) sendCommit() *http.Response {
+	response, err := c.sendAndWatch()
+	if err == nil && isSuccess(response.StatusCode) {
+		return response
+	}
+	if c.pending, c.cause = response, err; err == nil {
+		defer response.Body.Close()
+		text, _ := io.ReadAll(io.LimitReader(response.Body, max(c.options.MaxBuffer, maxErrorSize)))
+		response.Body, c.cause = io.NopCloser(bytes.NewReader(text)), newStatusError(response, text)
+	}
+	switch {
+	case err == nil && isReplayed(response) && c.history.AreKnown: // the outcome of all attempts
+		c.history.MayHaveApplied = false
+	case err != nil || c.keyed:
+		c.history.MayHaveApplied = c.mayHaveApplied
+		c.history.AreKnown = c.history.AreKnown && c.keyed
+	}
+	return nil
+}
+
+// lookUntilProven resolves a commit that may have been applied, or may still be applied.
+func (c *commitLoop) lookUntilProven() (*http.Response, error) {
 	ctx := c.request.Context()
-	c.unprotected, c.mayHaveApplied = true, true
-	maySend := c.lookup.isSafeToRepeat && (!c.keyed || c.attempts == 0) // retries with a key are used up
+	c.mayHaveApplied = true
 	for n := 1; ; n++ {
-		found, err := c.lookup.look(ctx)
-		if found.State == commitcheck.Applied || found.Superseded {
-			return c.respond(found), nil
+		found := c.lookup.look(ctx)
+		if response := c.conclude(found, n); response != nil {
+			return response, nil
 		}
-		refusal, isRefused := errors.AsType[*StatusError](err)
-		if found.KeepFiles || isRefused && isCallerSpecific(refusal.Status) {
-			return nil, c.unresolved(err, cause)
+		maySend := c.maySend(found, n)
+		if found.KeepFiles && found.err == nil && !maySend && !c.mayBeHalfway(found) || isDenied(found.err) || c.cutSuccess != nil {
+			return nil, c.unresolved(found.err, c.cause)
 		}
 		pause, stop := c.nextPause(n, attempt{retry: true, response: c.lastResponse})
 		if c.lastResponse = nil; stop == nil {
 			stop = c.options.Clock.Wait(ctx, pause)
 		}
-		if stop != nil {
-			return nil, c.unresolved(errors.Join(stop, err), cause)
-		}
-		if maySend && found.State == commitcheck.NotApplied {
-			response, err := c.sendAndWatch()
-			if err == nil { // c.unprotected makes each refusal an error, unless it is replayed
-				if isSuccess(response.StatusCode) {
-					return response, nil
-				}
-				response.Body.Close()
-			} else {
-				cause = err
+		switch {
+		case stop != nil && c.isDeclined() && !found.KeepFiles:
+			return c.pending, nil
+		case stop != nil:
+			return nil, c.unresolved(errors.Join(stop, found.err), c.cause)
+		case maySend:
+			if response := c.sendCommit(); response != nil {
+				return response, nil
 			}
-			maySend = !c.keyed && (c.lastResponse == nil || isTemporary(c.lastResponse.StatusCode))
 		}
 	}
 }
 
-// unresolved returns the error for a commit without proof. limit may be nil.
-func (c *commitLoop) unresolved(limit, cause error) error {
-	if failure, ok := errors.AsType[*Error](cause); ok {
-		cause = failure.Cause
+// mayBeHalfway reports whether a running attempt may be between two tables of a transaction.
+func (c *commitLoop) mayBeHalfway(found finding) bool {
+	return c.history.MayHaveApplied && len(c.lookup.commit.Changes) > 1 && found.hasPart()
+}
+
+func (c *commitLoop) isDeclined() bool { return c.pending != nil && isDeclined(c.pending) }
+
+// conclude returns the response for the caller after look number n, or nil without proof.
+func (c *commitLoop) conclude(found finding, n int) *http.Response {
+	switch {
+	case found.InEffect, found.Superseded && (c.pending == nil || c.isDeclined()):
+		return c.respond(found)
+	case c.pending == nil || found.hasPart():
+		return nil
+	case !c.isDeclined():
+		c.history.IsConflict = c.pending.StatusCode == http.StatusConflict
+		if c.lookup.confirmsRefusal(found, c.history) && c.forget() {
+			return c.pending
+		}
+		return nil
+	case found.err != nil && !isDenied(found.err) && n < looksBeforeBlindSend,
+		found.State == commitcheck.NotApplied && c.pending.StatusCode == http.StatusServiceUnavailable && c.attempts == 1:
+		return nil
 	}
+	// The caller decides about a retry, as on a direct connection.
+	if isSameTable := found.State == commitcheck.NotApplied || found.KeepFiles; isSameTable && !c.history.MayHaveApplied {
+		c.transport.declinedCommits.add(c.digest)
+	}
+	return c.pending
+}
+
+// maySend reports whether the commit may be sent again after look number n.
+func (c *commitLoop) maySend(found finding, n int) bool {
+	isAbsent := found.State == commitcheck.NotApplied
+	failure, hasStatus := errors.AsType[*StatusError](c.cause)
+	switch {
+	case found.hasPart(), found.err != nil && n < looksBeforeBlindSend:
+		return false
+	case c.attempts == 0: // on a direct connection, the catalog would get the caller's repetition
+		return !found.KeepFiles || c.history.AreKnown
+	case c.keyed, hasStatus && !isTemporary(failure.Status) && !failure.Unrecognized: // retries with a key are used up
+		return false
+	case c.pending != nil:
+		return isAbsent && c.isDeclined()
+	case c.forDuckDB && c.attempts == 1 && !c.isRepeated: // it would repeat the commit after the last look
+		return !found.KeepFiles
+	}
+	return c.lookup.commit.IsSafeToRepeat() && (isAbsent || found.err != nil)
+}
+
+// unresolved returns the error for a request without proof. limit may be nil.
+func (l *retryLoop) unresolved(limit, cause error) error {
 	if limit == nil {
-		return c.newError(c.attempts, ErrUnresolved, cause)
+		return l.newError(l.attempts, ErrUnresolved, causeOf(cause))
 	}
-	return c.newError(c.attempts, fmt.Errorf("%w (%w)", ErrUnresolved, limit), cause)
+	return l.newError(l.attempts, fmt.Errorf("%w (%w)", ErrUnresolved, limit), causeOf(cause))
+}
+
+// causeOf returns the Cause of an *Error, and other errors unchanged.
+func causeOf(err error) error {
+	if failure, ok := errors.AsType[*Error](err); ok {
+		return failure.Cause
+	}
+	return err
 }
 
 // sendAndWatch sends the commit. If the response is late, it loads the tables meanwhile. A short
@@ -154,20 +202,16 @@ func (c *commitLoop) sendAndWatch() (*http.Response, error) {
 	watched := make(chan finding, 1)
 	go func() {
 		found := c.watch(watching)
-		if found.State == commitcheck.Applied {
+		if found.InEffect {
 			stopSending()
 		}
 		watched <- found
 	}()
-	send := c.sendWithoutKey
-	if c.keyed {
-		send = c.sendUntilFinal
-	}
 	c.request = request.WithContext(sending)
-	response, err := send()
+	response, err := c.send()
 	c.request = request
 	stopWatching()
-	if found := <-watched; found.State == commitcheck.Applied {
+	if found := <-watched; found.InEffect {
 		if err == nil {
 			response.Body.Close()
 		}
@@ -185,7 +229,7 @@ func (c *commitLoop) watch(ctx context.Context) finding {
 			return finding{}
 		case <-time.After(c.options.CheckInterval):
 		}
-		if found, _ := c.lookup.look(ctx); found.State == commitcheck.Applied {
+		if found := c.lookup.look(ctx); found.InEffect {
 			return found
 		}
 	}
@@ -203,7 +247,7 @@ func (c *commitLoop) respond(found finding) *http.Response {
 	case c.op.ID == commitTransaction:
 		return newResponse(c.request, http.StatusNoContent, nil)
 	}
-	return newResponse(c.request, http.StatusOK, found.table.commitResponse())
+	return newResponse(c.request, http.StatusOK, found.tables[c.lookup.commit.Changes[0].Commit].commitResponse())
 }
 
 func newResponse(r *http.Request, status int, body []byte) *http.Response {

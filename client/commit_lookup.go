@@ -1,160 +1,66 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/onceberg/onceberg/commitcheck"
-	"github.com/onceberg/onceberg/runtime"
 )
 
 // commitLookup looks for a commit in its tables. It is safe for concurrent use.
 type commitLookup struct {
-	options *Options
-	op      *runtime.Operation
-	request *http.Request
-	changes []tableChange // only those that a table can prove
-	// isSafeToRepeat is true if the requirements of every change prevent a second application.
-	isSafeToRepeat bool
+	*reader
+	commit *commitcheck.Request
 }
 
-// tableChange is the part of a commit for one table.
-type tableChange struct {
-	tableURL string
-	commit   *commitcheck.Commit
-}
-
-// newCommitLookup returns nil if the body is invalid, or if no table can prove the commit.
-func newCommitLookup(l *retryLoop, body []byte, separator string) *commitLookup {
-	var transaction struct {
-		Changes []json.RawMessage `json:"table-changes"`
+// parseCommit returns nil for other operations, and for an invalid body.
+func parseCommit(operation string, body []byte) (commit *commitcheck.Request) {
+	switch operation { // the catalog reports an invalid body
+	case updateTable:
+		commit, _ = commitcheck.ParseUpdateTable(body)
+	case commitTransaction:
+		commit, _ = commitcheck.ParseTransaction(body)
 	}
-	if l.op.ID == updateTable {
-		transaction.Changes = []json.RawMessage{body}
-	} else if json.Unmarshal(body, &transaction) != nil {
-		return nil
-	}
-	lookup := &commitLookup{options: l.options, op: l.op, request: l.request, isSafeToRepeat: true}
-	for _, change := range transaction.Changes {
-		commit, err := commitcheck.Parse(change)
-		if err != nil {
-			return nil
-		}
-		target := origin(l.request) + l.request.URL.EscapedPath()
-		if l.op.ID == commitTransaction {
-			path, ok := tablePath(change, separator)
-			if !ok {
-				return nil
-			}
-			target = strings.TrimSuffix(target, "/transactions/commit") + path
-		}
-		if query := l.request.URL.RawQuery; query != "" { // it may select the tenant
-			target += "?" + query
-		}
-		lookup.isSafeToRepeat = lookup.isSafeToRepeat && commit.IsSafeToRepeat()
-		if commit.IsRecognizable() {
-			lookup.changes = append(lookup.changes, tableChange{target, commit})
-		}
-	}
-	if len(lookup.changes) == 0 {
-		return nil
-	}
-	return lookup
-}
-
-// tablePath returns the path, after the prefix, of the table in a change of a transaction.
-func tablePath(change []byte, separator string) (string, bool) {
-	var body struct {
-		Identifier struct {
-			Namespace []string
-			Name      string
-		}
-	}
-	if json.Unmarshal(change, &body) != nil || body.Identifier.Name == "" {
-		return "", false
-	}
-	// Some servers read "+" as a space and others do not, so both are encoded.
-	escape := func(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
-	namespace := strings.Join(body.Identifier.Namespace, cmp.Or(separator, "\x1f"))
-	return "/namespaces/" + escape(namespace) + "/tables/" + escape(body.Identifier.Name), true
+	return commit
 }
 
 // finding is the state of a commit in all of its tables.
 type finding struct {
-	commitcheck.Result
-	table loadedTable // the last one
+	commitcheck.Resolution
+	tables map[*commitcheck.Commit]loadedObject
+	err    error // of a load
 }
 
-// look loads the tables. The state is unknown unless all of them agree, because some catalogs
-// apply a transaction table by table. The result is then Partial if any table has its change.
-func (l *commitLookup) look(ctx context.Context) (finding, error) {
-	var found, unknown finding
-	agree := true
-	for i, change := range l.changes {
-		table, err := l.loadTable(ctx, change.tableURL)
-		if err != nil {
-			return unknown, fmt.Errorf("loading the table: %w", err)
-		}
-		result, err := change.commit.Check(table.Metadata)
-		if err != nil {
-			return unknown, err
-		}
-		unknown.Partial = unknown.Partial || result.Partial || result.State == commitcheck.Applied
-		agree = agree && (i == 0 || result.State == found.State && result.Partial == found.Partial)
-		result.Superseded = result.Superseded || found.Superseded
-		found = finding{result, table}
-	}
-	if !agree {
-		return unknown, nil
-	}
-	return found, nil
+// hasPart reports whether the tables have the commit, or a part of it.
+func (f finding) hasPart() bool { return f.Partial || f.State == commitcheck.Applied }
+
+// look loads the tables.
+func (l *commitLookup) look(ctx context.Context) finding {
+	found := finding{tables: map[*commitcheck.Commit]loadedObject{}}
+	found.Resolution, found.err = l.commit.Resolve(func(change commitcheck.Change) ([]byte, error) {
+		table, err := l.load(ctx, l.pathOf(change))
+		found.tables[change.Commit] = table
+		return table.Metadata, err
+	})
+	return found
 }
 
-// loadedTable has the members that the responses of loadTable and updateTable share.
-type loadedTable struct {
-	Location json.RawMessage `json:"metadata-location"`
-	Metadata json.RawMessage `json:"metadata"`
+// confirmsRefusal reports whether the caller may get the catalog's refusal, and delete the commit's files.
+func (l *commitLookup) confirmsRefusal(found finding, attempts commitcheck.Attempts) bool {
+	if found.err != nil || found.Superseded {
+		return found.Superseded
+	}
+	isConfirmed, err := l.commit.ConfirmsRefusal(attempts, func(change commitcheck.Change) ([]byte, error) {
+		return found.tables[change.Commit].Metadata, nil
+	})
+	return isConfirmed && err == nil
 }
 
-func (t loadedTable) commitResponse() []byte {
-	return fmt.Appendf(nil, `{"metadata-location":%s,"metadata":%s}`, t.Location, t.Metadata)
-}
-
-func (l *commitLookup) loadTable(ctx context.Context, target string) (table loadedTable, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, l.options.AttemptTimeout, timeoutError{l.options.AttemptTimeout})
-	defer cancel()
-	request, err := newRead(ctx, l.request, l.op, target)
-	if err != nil {
-		return table, err
+// pathOf returns the path of the table of a change.
+func (r *reader) pathOf(change commitcheck.Change) string {
+	path := r.mutation.URL.EscapedPath()
+	if r.op.ID == updateTable {
+		return path
 	}
-	request.Header.Set("Cache-Control", "no-cache")
-	request.Header.Del("X-Iceberg-Access-Delegation") // storage credentials are slow to make
-	response, err := l.options.Base.RoundTrip(request)
-	if err != nil {
-		return table, err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, l.options.MaxBuffer))
-	switch {
-	case err != nil:
-		return table, err
-	case response.StatusCode != http.StatusOK:
-		return table, newStatusError(response, text)
-	case int64(len(text)) == l.options.MaxBuffer:
-		return table, fmt.Errorf("the response has %d bytes or more", len(text))
-	}
-	if err := json.Unmarshal(text, &table); err != nil {
-		return table, err
-	}
-	if len(table.Location) == 0 || string(table.Location) == "null" { // a staged table has the UUID of its commit
-		return table, errors.New("the response has no metadata-location")
-	}
-	return table, nil
+	return strings.TrimSuffix(path, "/transactions/commit") + r.objectPath(change.Namespace, "tables", change.Name)
 }

@@ -43,3 +43,13 @@ func (s *recentSet) has(text string) bool {
 	defer s.mu.Unlock()
 	return s.newer[text]+s.older[text] > 0
 }
+
+// remove removes a text, and reports whether the set had it.
+func (s *recentSet) remove(text string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	count := s.newer[text] + s.older[text]
+	delete(s.newer, text)
+	delete(s.older, text)
+	return count > 0
+}

@@ -33,6 +33,7 @@ type attempt struct {
 	err            error          // why the response is not final; nil if it is
 	retry          bool           // a retry may succeed
 	mayHaveApplied bool           // the server may have applied the mutation
+	cutSuccess     []byte         // the beginning of the JSON in an incomplete 200
 }
 
 // readResponse reads up to limit bytes of a response and calls classify. The body of a
@@ -54,7 +55,11 @@ func readResponse(response *http.Response, limit int64, classify func(a *attempt
 	text, err := io.ReadAll(io.LimitReader(body, limit))
 	if err != nil {
 		_ = body.Close()
-		return attempt{err: fmt.Errorf("incomplete response with status %d: %w", status, err), retry: true, mayHaveApplied: true}
+		a = attempt{err: fmt.Errorf("incomplete response with status %d: %w", status, err), retry: true, mayHaveApplied: true}
+		if status == http.StatusOK && strings.Contains(response.Header.Get("Content-Type"), "json") {
+			a.cutSuccess = append([]byte{}, text...)
+		}
+		return a
 	}
 	if int64(len(text)) < limit {
 		_ = body.Close()
@@ -117,6 +122,13 @@ func isTemporary(status int) bool {
 		return false
 	}
 	return status >= 500
+}
+
+// isDeclined reports whether a response allows a retry without a key, by Iceberg's spec or by HTTP.
+func isDeclined(response *http.Response) bool {
+	status := response.StatusCode
+	return status == http.StatusTooEarly || status == http.StatusTooManyRequests ||
+		status == http.StatusServiceUnavailable && response.Header.Get("Retry-After") != ""
 }
 
 // isCallerSpecific reports whether a status depends on the credentials or the connection

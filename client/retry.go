@@ -38,6 +38,11 @@ type retryLoop struct {
 	unprotected  bool
 	attempts     int
 	lastResponse *http.Response // of the last attempt; nil after a network error
+	first        attempt
+	stopAt       time.Time // no attempt begins later; optional
+	// forDuckDB is true if ResolveCommits forwards a request of DuckDB.
+	forDuckDB  bool
+	cutSuccess []byte // of any attempt of DuckDB's commit
 }
 
 // newRetryLoop prepares a mutation. lifetime is 0 if the server does not support keys.
@@ -118,6 +123,9 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	next := now.Add(pause)
 	if l.keyExpired(next) {
 		return 0, ErrLifetime
+	}
+	if !l.stopAt.IsZero() && next.After(l.stopAt) {
+		return 0, errDeadline
 	}
 	if deadline, ok := ctx.Deadline(); ok && !next.Before(deadline) {
 		return 0, errDeadline

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"sync"
@@ -19,6 +20,8 @@ type Transport struct {
 	created     time.Time
 	unknownKeys recentSet // keys of requests that have ended with StateUnknown
 	sentCommits recentSet // digests of commits that may have been applied
+	// declinedCommits has the sent commits whose attempts have all ended with a request to retry later.
+	declinedCommits recentSet
 }
 
 var _ http.RoundTripper = (*Transport)(nil)
@@ -67,28 +70,62 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	}
 	l := t.newRetryLoop(r, m.op, config.lifetime)
 	isCommit := t.options.ResolveCommits && (m.op.ID == updateTable || m.op.ID == commitTransaction)
-	if isCommit || l.keyed {
+	l.forDuckDB = t.options.ResolveCommits && isFromDuckDB(r)
+	if isCommit || l.forDuckDB || l.keyed {
 		if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
 			return nil, l.newError(0, nil, err)
 		}
 		l.buffered = true
 		l.request.Header.Del("Accept-Encoding") // net/http decompresses responses only without it
 	}
-	send := l.sendWithoutKey
 	if l.keyed {
 		l.addKey()
-		send = l.sendUntilFinal
 	}
-	if isCommit {
-		if c := t.newCommitLoop(l, config); c != nil {
-			send = c.resolve
-		}
+	send := l.send
+	if isCommit || l.forDuckDB {
+		send = func() (*http.Response, error) { return t.sendAndResolve(l, config) }
 	}
 	response, err := send()
 	if l.mayHaveApplied && (err != nil || isTemporary(response.StatusCode)) && l.key != "" {
 		t.unknownKeys.add(l.key)
 	}
 	return response, err
+}
+
+// sendAndResolve sends a mutation with the protection of Options.ResolveCommits.
+func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response *http.Response, err error) {
+	body, err := readBuffered(l.request, t.options.MaxBuffer)
+	if err != nil {
+		return nil, l.newError(0, nil, fmt.Errorf("reading the request body: %w", err))
+	}
+	r := &reader{options: l.options, op: l.op, mutation: l.request, separator: config.separator}
+	commit := parseCommit(l.op.ID, body)
+	isRecognizable := commit != nil && commit.IsRecognizable()
+	switch {
+	case isRecognizable:
+		response, err = t.newCommitLoop(l, &commitLookup{r, commit}, body).resolve()
+	case l.forDuckDB:
+		response, err = l.sendForDuckDB(r, body)
+	default:
+		return l.send()
+	}
+	if err != nil && l.forDuckDB {
+		return l.respondToDuckDB(err, isRecognizable)
+	}
+	return response, err
+}
+
+// readBuffered returns up to limit bytes of a request's body, after bufferBody.
+func readBuffered(r *http.Request, limit int64) ([]byte, error) {
+	if r.GetBody == nil {
+		return nil, nil
+	}
+	body, err := r.GetBody()
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	return io.ReadAll(io.LimitReader(body, limit))
 }
 
 // cancelAfterBody calls cancel as soon as the body of a response no longer needs the connection.
@@ -104,11 +141,7 @@ func cancelAfterBody(response *http.Response, cancel func()) {
 
 // CloseIdleConnections closes the idle connections of Options.Base.
 // http.Client.CloseIdleConnections calls it.
-func (t *Transport) CloseIdleConnections() {
-	if base, ok := t.options.Base.(interface{ CloseIdleConnections() }); ok {
-		base.CloseIdleConnections()
-	}
-}
+func (t *Transport) CloseIdleConnections() { t.options.closeIdleConnections() }
 
 // sendUnchanged sends a request once, without adding a key. It caches the server's
 // configuration if the response contains it.

@@ -39,6 +39,13 @@ func TestCommits(t *testing.T) {
 		"only the newest snapshot":     {mutations: replies{lost}, loads: replies{table(snapshot(30, "null"))}, status: 500, sent: 1},
 		"renamed":                      {mutations: replies{lost}, loads: replies{failure(404)}, status: 500, sent: 1},
 		"name has another table":       {mutations: replies{lost}, loads: replies{otherTable}, status: 500, sent: 1},
+		"refusal, one load fails":      {mutations: replies{failure(409)}, loads: replies{failure(503), applied}, status: 200, sent: 1},
+		"conflict, one load fails":     {mutations: replies{failure(409)}, loads: replies{lost, overtaken}, status: 409, sent: 1},
+		"refusal, all loads fail":      {mutations: replies{failure(409)}, loads: replies{failure(503)}, status: 500, sent: 1},
+		"refusal, 404 of an ingress":   {mutations: replies{failure(409)}, loads: replies{{404, "<html>"}}, status: 500, sent: 1},
+		"refusal, load is denied":      {mutations: replies{failure(409)}, loads: replies{failure(403)}, status: 500, sent: 1},
+		"table was dropped":            {mutations: replies{failure(404)}, loads: replies{failure(404)}, status: 404, sent: 1},
+		"rolled back":                  {mutations: replies{lost}, loads: replies{table(snapshot(20, "10"), snapshot(10, "null"))}, status: 500, sent: 1},
 
 		"first append is late":         {commit: firstAppend, mutations: replies{lost}, loads: replies{table(), before}, status: 200, sent: 1},
 		"first append is not repeated": {commit: firstAppend, mutations: replies{lost}, loads: replies{table()}, status: 500, sent: 1},
@@ -152,7 +159,7 @@ func TestTransactionWithPrefixAndSeparator(t *testing.T) {
 			mutations: []reply{lost}, loads: []reply{applied, second},
 		}
 		url := startProxy(t, catalog.start(t), "--attempts=1")
-		got, _ := send(t, "POST", url+prefix+"/transactions/commit", `{"table-changes":[`+secondAppend+","+secondAppend+"]}")
+		got, _ := send(t, "POST", url+prefix+"/transactions/commit", twoTables)
 		if _, read := catalog.requests(); got.status != status || read[0] != "/api"+prefix+"/namespaces/a.b%20c/tables/t%2F%2B" {
 			t.Errorf("%v after loading %v", got, read)
 		}
@@ -163,7 +170,6 @@ func TestTransactionWithPrefixAndSeparator(t *testing.T) {
 func TestRefusalOfPartlyAppliedCommit(t *testing.T) {
 	t.Parallel()
 	twoAppends := strings.Replace(secondAppend, `"updates":[`, `"updates":[{"action":"add-snapshot","snapshot":`+snapshot(10, "null")+`},`, 1)
-	twoTables := `{"table-changes":[` + secondAppend + "," + secondAppend + "]}"
 	for _, c := range []struct {
 		path, commit string
 		loads        []reply

@@ -147,12 +147,18 @@ func appendCommit(id int, parent string) string {
 }
 
 func table(snapshots ...string) reply {
-	return reply{200, `{"metadata-location":"m.json","metadata":{"format-version":2,"table-uuid":"u","snapshots":[` + strings.Join(snapshots, ",") + `]}}`}
+	current := -1
+	if len(snapshots) > 0 {
+		fmt.Sscanf(snapshots[len(snapshots)-1], `{"snapshot-id":%d`, &current)
+	}
+	return reply{200, fmt.Sprintf(`{"metadata-location":"m.json","metadata":{"format-version":2,"table-uuid":"u","current-snapshot-id":%d,"snapshots":[%s]}}`,
+		current, strings.Join(snapshots, ","))}
 }
 
 // The table before the second append, after it, and after the append of another writer.
 var (
 	firstAppend, secondAppend = appendCommit(10, "null"), appendCommit(20, "10")
+	twoTables                 = `{"table-changes":[` + secondAppend + "," + strings.Replace(secondAppend, "t/+", "other", 1) + "]}"
 
 	before    = table(snapshot(10, "null"))
 	applied   = table(snapshot(10, "null"), snapshot(20, "10"))

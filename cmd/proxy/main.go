@@ -1,4 +1,4 @@
-// Command proxy makes the commits of any engine safe against lost responses, on any Iceberg REST
+// Command proxy makes the commits of an engine safe against lost responses of an Iceberg REST
 // catalog. It runs on the engine's machine and has no database:
 //
 //	proxy --catalog https://catalog.example/api
@@ -51,10 +51,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	exitCode := exitBadInput
 	command := &cobra.Command{
 		Use: "proxy --catalog URL",
-		Long: "proxy makes the commits of any engine safe against lost responses, on any Iceberg REST catalog.\n" +
+		Long: "proxy makes the commits of an engine safe against lost responses of an Iceberg REST catalog.\n" +
 			"Run it on the engine's machine, and give the engine the URL that it prints.\n\n" +
 			"If the catalog supports Idempotency-Key, proxy adds keys and retries. Otherwise it loads the\n" +
-			"table and looks for the commit. It forwards the engine's credentials and has no database.",
+			"table and looks for the commit. It forwards the engine's credentials and has no database.\n" +
+			"It cannot forward requests with SigV4, which AWS Glue and S3 Tables need.",
 		Version: version.String(), Args: cobra.NoArgs, SilenceErrors: true, SilenceUsage: true,
 		RunE: func(*cobra.Command, []string) error {
 			catalog, err := s.validate()

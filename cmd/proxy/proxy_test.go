@@ -35,6 +35,37 @@ func TestEngineStaysOnTheProxy(t *testing.T) {
 	}
 }
 
+// Executors on other machines renew credentials and sign requests, but cannot reach the proxy.
+func TestStorageClientsGetTheCatalogsURL(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ request, config, body, want string }{
+		{"GET " + tablePath, `{}`, `{"metadata": {}, "config": {"a": "b"}}`, `{"metadata": {}, "config": {"a": "b"}}`},
+		{
+			"GET " + tablePath, `{}`, `{"metadata":{"id":9007199254740993},"config":{"client.refresh-credentials-endpoint":"v1/a%2Fb"}}`,
+			`{"config":{"client.refresh-credentials-endpoint":"URL/v1/a%2Fb","uri":"URL"},"metadata":{"id":9007199254740993}}`,
+		},
+		{
+			"POST " + tablePath + "/plan", `{}`, `{"storage-credentials":[null,{"config":{"adls.refresh-credentials-endpoint":"/v1/c"}}]}`,
+			`{"storage-credentials":[null,{"config":{"adls.refresh-credentials-endpoint":"URL/v1/c","uri":"URL"}}]}`,
+		},
+		{
+			"POST /v1/namespaces/n/register", `{}`, `{"config":{"gcs.oauth2.refresh-credentials-endpoint":"https://a.test/c","uri":"https://b.test"},"metadata":{}}`,
+			`{"config":{"gcs.oauth2.refresh-credentials-endpoint":"https://a.test/c","uri":"https://b.test"},"metadata":{}}`,
+		},
+		{"POST /v1/namespaces/n/tables", `{"defaults":{"s3.remote-signing-enabled":"true"}}`, `{"metadata":{}}`, `{"config":{"uri":"URL"},"metadata":{}}`},
+		{"GET /v1/config", `{"overrides":{"client.refresh-credentials-endpoint":"c"}}`, "", `{"overrides":{"client.refresh-credentials-endpoint":"URL/c"}}`},
+	} {
+		replies := []reply{{200, c.body}}
+		catalog := (&scriptedCatalog{config: reply{200, c.config}, loads: replies, mutations: replies}).start(t)
+		url := startProxy(t, catalog)
+		send(t, "GET", url+"/v1/config", "")
+		method, path, _ := strings.Cut(c.request, " ")
+		if got, _ := send(t, method, url+path, ""); got.body != strings.ReplaceAll(c.want, "URL", catalog) {
+			t.Errorf("%s: got %v, want %s", c.request, got, c.want)
+		}
+	}
+}
+
 func TestRefusedRequests(t *testing.T) {
 	t.Parallel()
 	catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied}}

@@ -11,6 +11,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync/atomic"
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/generated"
@@ -24,12 +25,17 @@ type Handler struct {
 	log       *slog.Logger
 	forward   *httputil.ReverseProxy
 	origins   *http.CrossOriginProtection
+	// configCallsCatalog is true if the configuration lets the storage clients of all tables call the catalog.
+	configCallsCatalog atomic.Bool
 }
 
-// NewBase returns the transport for the connections to the catalog.
+// NewBase returns the transport for the connections to the catalog. It uses HTTP/1.1, as engines do.
+// With HTTP/2, one dead connection would take the responses of all requests with it.
 func NewBase() *http.Transport {
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	base.MaxIdleConnsPerHost = base.MaxIdleConns
+	base.Protocols, base.TLSClientConfig, base.TLSNextProto = &http.Protocols{}, nil, nil // the clone offers HTTP/2
+	base.Protocols.SetHTTP1(true)
 	return base
 }
 

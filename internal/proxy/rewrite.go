@@ -35,36 +35,46 @@ func (p *Handler) rewriteResponse(response *http.Response) error {
 	if response.StatusCode == http.StatusOK && response.Request.Method == http.MethodGet && strings.HasSuffix(response.Request.URL.Path, "/v1/config") {
 		return p.rewriteConfig(response)
 	}
+	if response.StatusCode == http.StatusOK && mayHaveStorageSettings(response.Request) {
+		return p.rewriteStorageSettings(response)
+	}
 	return nil
 }
 
 // rewriteConfig removes the property uri, with which Nessie and Lakekeeper send the engine to their own URL.
 func (p *Handler) rewriteConfig(response *http.Response) error {
-	defer response.Body.Close()
-	var config map[string]json.RawMessage
+	var config object
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxConfigSize)).Decode(&config); err != nil {
 		return fmt.Errorf("the response to /v1/config is no configuration; is --catalog right? %w", err)
 	}
 	for _, name := range []string{"defaults", "overrides"} {
-		var properties map[string]json.RawMessage
-		var uri string
-		if json.Unmarshal(config[name], &properties) != nil || json.Unmarshal(properties["uri"], &uri) != nil {
+		properties := config.child(name)
+		if len(properties) == 0 {
 			continue
 		}
-		if other, err := url.Parse(strings.TrimRight(uri, "/")); err == nil && other.String() != p.catalog.String() {
+		if callsCatalog(config[name]) {
+			p.configCallsCatalog.Store(true)
+		}
+		uri := properties.text("uri")
+		if other, err := url.Parse(strings.TrimRight(uri, "/")); uri != "" && err == nil && other.String() != p.catalog.String() {
 			p.log.Warn("the catalog names another URL for itself; the proxy stays with --catalog", "uri", withoutSecrets(other))
 		}
 		delete(properties, "uri")
-		config[name], _ = json.Marshal(properties) // they are valid JSON
+		resolveEndpoints(properties, p.catalog.String())
+		config[name] = encode(properties)
 	}
 	if p.hidesKeys {
 		delete(config, "idempotency-key-lifetime") // Java would retry with its own keys
 	}
-	text, err := json.Marshal(config)
+	replaceBody(response, encode(config))
+	response.Header.Del("ETag")
+	return nil
+}
+
+func replaceBody(response *http.Response, text []byte) {
+	response.Body.Close()
 	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
 	response.Header.Set("Content-Length", strconv.Itoa(len(text)))
-	response.Header.Del("ETag")
-	return err
 }
 
 func withoutSecrets(u *url.URL) string { return u.Scheme + "://" + u.Host + u.EscapedPath() }

@@ -1,0 +1,128 @@
+package client
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/commitcheck"
+)
+
+// DuckDB repeats every mutation without a key, unless it gets a 502. It also renews its token after
+// a 401, and accepts a commit's 200 without its body. Behind a proxy it must succeed wherever these
+// habits let it succeed on a direct connection, but it must not drop or overwrite newer work.
+
+// duckDBPatience ends retries before DuckDB's timeout of 30 seconds, after which it repeats a request.
+const duckDBPatience = 15 * time.Second
+
+func isFromDuckDB(r *http.Request) bool {
+	return strings.Contains(strings.ToLower(r.UserAgent()), "duckdb")
+}
+
+// duckDBRepeats reports whether DuckDB would repeat a request after an attempt.
+func duckDBRepeats(a attempt) bool {
+	if a.response == nil {
+		return a.cutSuccess == nil
+	}
+	return slices.Contains([]int{408, 429, 500, 503, 504}, a.response.StatusCode)
+}
+
+// respondToDuckDB replaces the error of a mutation with a response that lets DuckDB continue.
+func (l *retryLoop) respondToDuckDB(err error, isProtected bool) (*http.Response, error) {
+	refusal, isRefusal := errors.AsType[*StatusError](err)
+	switch {
+	case l.cutSuccess != nil:
+		return newResponse(l.request, http.StatusOK, l.cutSuccess), nil
+	case isRefusal && refusal.Status == http.StatusUnauthorized && (isProtected || duckDBRepeats(l.first)):
+		return newResponse(l.request, refusal.Status, []byte(`{"error":{"code":401,"type":"NotAuthorizedException",`+
+			`"message":"The catalog no longer accepts the token. The request may have been applied."}}`)), nil
+	}
+	return nil, err
+}
+
+// sendForDuckDB sends a mutation that no snapshot identifies. If the outcome is unknown and a
+// repetition is harmless, the error has the reason ErrUnresolved.
+func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error) {
+	ctx := l.request.Context()
+	var subjects []subject
+	mayRunAgain := commitcheck.MayRunAgain(l.op.ID, body)
+	if !mayRunAgain {
+		subjects = r.subjectsOf(body)
+	}
+	for i := range subjects {
+		subjects[i].before, _ = r.load(ctx, subjects[i].path) // after an error, the subject counts as changed
+	}
+	l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
+	response, err := l.send()
+	if err == nil || !l.mayHaveApplied || !duckDBRepeats(l.first) || !mayRunAgain && subjects == nil {
+		return response, err
+	}
+	for _, s := range subjects {
+		now, loadErr := r.load(ctx, s.path)
+		if loadErr != nil && !isDenied(loadErr) {
+			now, loadErr = r.load(ctx, s.path)
+		}
+		if loadErr != nil {
+			return nil, l.newError(l.attempts, loadErr, causeOf(err))
+		}
+		if !now.isSameVersion(s.before) && (s.isInEffect == nil || !s.isInEffect(now)) {
+			return nil, err
+		}
+	}
+	return nil, l.unresolved(nil, err)
+}
+
+// subject is an object that a mutation changes.
+type subject struct {
+	path       string
+	before     loadedObject
+	isInEffect func(loadedObject) bool // optional
+}
+
+func (o loadedObject) isSameVersion(other loadedObject) bool {
+	exists := o.Location != nil || o.Namespace != nil && other.Namespace != nil
+	return exists && bytes.Equal(o.Location, other.Location) && maps.Equal(o.Properties, other.Properties)
+}
+
+// subjectsOf returns nil for an unknown operation.
+func (r *reader) subjectsOf(body []byte) (subjects []subject) {
+	if commit := parseCommit(r.op.ID, body); commit != nil {
+		for _, change := range commit.Changes {
+			subjects = append(subjects, subject{path: r.pathOf(change), isInEffect: func(table loadedObject) bool {
+				inEffect, err := change.Commit.IsInEffect(table.Metadata)
+				return inEffect && err == nil
+			}})
+		}
+		return subjects
+	}
+	var request struct {
+		Source struct {
+			Namespace []string
+			Name      string
+		}
+		Updates  map[string]string
+		Removals []string
+	}
+	_ = json.Unmarshal(body, &request) // a drop has no body, and the catalog reports an invalid one
+	switch target := r.mutation.URL.EscapedPath(); r.op.ID {
+	case "dropTable", "dropView", "dropNamespace":
+		return []subject{{path: target}}
+	case "renameTable", "renameView":
+		prefix, collection := path.Split(strings.TrimSuffix(target, "/rename"))
+		return []subject{{path: strings.TrimSuffix(prefix, "/") + r.objectPath(request.Source.Namespace, collection, request.Source.Name)}}
+	case "updateProperties":
+		return []subject{{path: strings.TrimSuffix(target, "/properties"), isInEffect: func(namespace loadedObject) bool {
+			updated := maps.Collect(maps.All(namespace.Properties))
+			maps.Copy(updated, request.Updates)
+			maps.DeleteFunc(updated, func(name, _ string) bool { return slices.Contains(request.Removals, name) })
+			return namespace.Namespace != nil && maps.Equal(updated, namespace.Properties)
+		}}}
+	}
+	return nil
+}

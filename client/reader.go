@@ -1,0 +1,106 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// firstLoadTimeout lets three loads end within DuckDB's 30 seconds. The limit doubles after
+// each timeout, up to Options.AttemptTimeout.
+const firstLoadTimeout = 4 * time.Second
+
+// reader loads the objects of a mutation, with its credentials. It is safe for concurrent use.
+type reader struct {
+	options   *Options
+	op        *runtime.Operation
+	mutation  *http.Request
+	separator string
+	timeouts  atomic.Int32
+}
+
+// objectPath returns the path of a table or view, after the prefix.
+func (r *reader) objectPath(namespace []string, collection, name string) string {
+	// Some servers read "+" as a space and others do not, so both are encoded.
+	escape := func(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
+	return "/namespaces/" + escape(strings.Join(namespace, cmp.Or(r.separator, "\x1f"))) + "/" + collection + "/" + escape(name)
+}
+
+// loadedObject is a table, a view or a namespace. The zero value is an object that does not exist.
+type loadedObject struct {
+	Location   json.RawMessage   `json:"metadata-location"`
+	Metadata   json.RawMessage   `json:"metadata"`
+	Namespace  []string          `json:"namespace"`
+	Properties map[string]string `json:"properties"`
+}
+
+func (o loadedObject) commitResponse() []byte {
+	return fmt.Appendf(nil, `{"metadata-location":%s,"metadata":%s}`, o.Location, o.Metadata)
+}
+
+func (r *reader) load(ctx context.Context, path string) (loadedObject, error) {
+	timeout := timeoutError{min(firstLoadTimeout<<min(r.timeouts.Load(), 16), r.options.AttemptTimeout)}
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout.after, timeout)
+	defer cancel()
+	object, err := r.get(ctx, path)
+	if err == nil {
+		return object, nil
+	}
+	if errors.Is(context.Cause(ctx), timeout) {
+		r.timeouts.Add(1)
+	}
+	return loadedObject{}, fmt.Errorf("loading %s: %w", path, err)
+}
+
+func (r *reader) get(ctx context.Context, path string) (object loadedObject, err error) {
+	request, err := newRead(ctx, r.mutation, r.op, origin(r.mutation)+path)
+	if err != nil {
+		return object, err
+	}
+	request.URL.RawQuery = r.mutation.URL.RawQuery // it may select the tenant
+	request.Header.Set("Cache-Control", "no-cache")
+	request.Header.Del("X-Iceberg-Access-Delegation") // storage credentials are slow to make
+	response, err := r.options.roundTrip(request)
+	if err != nil {
+		return object, err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(response.Body, r.options.MaxBuffer))
+	switch {
+	case err != nil:
+		return object, err
+	case response.StatusCode != http.StatusOK:
+		// An ingress responds with its own 404 while the catalog restarts.
+		if refusal := newStatusError(response, text); refusal.Status != http.StatusNotFound || refusal.Unrecognized {
+			return object, refusal
+		}
+		return object, nil
+	case int64(len(text)) == r.options.MaxBuffer:
+		return object, fmt.Errorf("the response has %d bytes or more", len(text))
+	}
+	switch err := json.Unmarshal(text, &object); {
+	case err != nil || object.Namespace != nil:
+		return object, err
+	case object.Metadata == nil:
+		return object, errors.New("the response has no metadata")
+	case len(object.Location) == 0 || string(object.Location) == "null": // a staged table has the UUID of its commit
+		return loadedObject{}, nil
+	}
+	return object, nil
+}
+
+// isDenied reports whether an error is a response that refuses the caller's credentials.
+func isDenied(err error) bool {
+	refusal, ok := errors.AsType[*StatusError](err)
+	return ok && isCallerSpecific(refusal.Status)
+}

@@ -1,0 +1,44 @@
+package commitcheck_test
+
+import (
+	"testing"
+
+	"github.com/onceberg/onceberg/commitcheck"
+)
+
+func TestConfirmsRefusal(t *testing.T) {
+	t.Parallel()
+	request, err := commitcheck.ParseUpdateTable([]byte(`{"requirements":[{"type":"assert-table-uuid","uuid":"u"},
+		{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":null},{"type":"assert-current-schema-id","current-schema-id":0}],
+		"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":7,"sequence-number":1,"timestamp-ms":100}}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const rival = `"table-uuid":"u","current-snapshot-id":8,"snapshots":[{"snapshot-id":8,`
+	attempts := [4]commitcheck.Attempts{{}, {IsConflict: true}, {MayHaveApplied: true}, {MayHaveApplied: true, AreKnown: true}}
+	for name, c := range map[string]struct {
+		members string
+		want    [4]bool // for each of attempts
+	}{
+		"applied":             {`"table-uuid":"u","snapshots":[{"snapshot-id":7,"sequence-number":1}]`, [4]bool{}},
+		"no table":            {"", [4]bool{true, false, false, false}},
+		"another table":       {`"table-uuid":"other"`, [4]bool{true, true, false, false}},
+		"unchanged":           {`"table-uuid":"u","current-schema-id":0`, [4]bool{true, true, false, false}},
+		"new schema":          {`"table-uuid":"u","current-schema-id":1`, [4]bool{true, true, true, true}},
+		"rival":               {rival + `"sequence-number":1}]`, [4]bool{true, true, true, true}},
+		"gap, older snapshot": {rival + `"sequence-number":5,"timestamp-ms":99}]`, [4]bool{true, true, true, true}},
+		"gap, newer snapshot": {rival + `"sequence-number":5,"timestamp-ms":101}]`, [4]bool{false, false, false, true}},
+	} {
+		for i, a := range attempts {
+			got, err := request.ConfirmsRefusal(a, func(commitcheck.Change) ([]byte, error) {
+				if c.members == "" {
+					return nil, nil
+				}
+				return []byte(`{"format-version":2,` + c.members + `}`), nil
+			})
+			if got != c.want[i] || err != nil {
+				t.Errorf("%s after %+v: %t, %v", name, a, got, err)
+			}
+		}
+	}
+}

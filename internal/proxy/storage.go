@@ -1,0 +1,113 @@
+package proxy
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// The storage clients of an engine call the catalog to renew credentials, to sign requests and to get
+// tokens. They take its URL from the property uri, and they also run on machines without the proxy.
+
+const (
+	refreshSuffix = "refresh-credentials-endpoint" // for S3, Google Cloud Storage and Azure
+	// maxTableSize limits the memory for a response. A larger response stays unchanged.
+	maxTableSize = 1 << 30
+)
+
+// object is a JSON object whose members keep their values.
+type object map[string]json.RawMessage
+
+// text returns a member that is a string, or "".
+func (o object) text(name string) (text string) {
+	_ = json.Unmarshal(o[name], &text)
+	return text
+}
+
+// child returns a member that is an object, or an empty object.
+func (o object) child(name string) object {
+	var child object
+	if json.Unmarshal(o[name], &child) != nil || child == nil {
+		return object{}
+	}
+	return child
+}
+
+func encode[T string | object | []object](value T) json.RawMessage {
+	text, _ := json.Marshal(value) // all members are valid JSON
+	return text
+}
+
+// callsCatalog reports whether a response may have settings with which storage clients call the catalog.
+func callsCatalog(text []byte) bool {
+	return slices.ContainsFunc([]string{refreshSuffix, "storage-credentials", "remote-signing", "signer"}, func(word string) bool {
+		return bytes.Contains(text, []byte(word))
+	})
+}
+
+// rewriteStorageSettings puts the catalog's own URL into the settings of a table, a scan or a
+// credential. Engines send no commits to this URL.
+func (p *Handler) rewriteStorageSettings(response *http.Response) error {
+	var buffer bytes.Buffer
+	buffer.Grow(int(min(max(response.ContentLength, 0), maxConfigSize)) + bytes.MinRead)
+	size, err := buffer.ReadFrom(io.LimitReader(response.Body, maxTableSize))
+	if err != nil {
+		return fmt.Errorf("reading the catalog's response: %w", err)
+	}
+	var body object
+	if size == maxTableSize || !p.configCallsCatalog.Load() && !callsCatalog(buffer.Bytes()) || json.Unmarshal(buffer.Bytes(), &body) != nil {
+		response.Body = struct {
+			io.Reader
+			io.Closer
+		}{io.MultiReader(&buffer, response.Body), response.Body}
+		return nil
+	}
+	uri := p.catalog.String()
+	if body["metadata"] != nil {
+		uri = setURI(body, uri)
+	}
+	var credentials []object
+	if json.Unmarshal(body["storage-credentials"], &credentials) == nil {
+		for _, credential := range credentials {
+			if credential != nil {
+				setURI(credential, uri)
+			}
+		}
+		body["storage-credentials"] = encode(credentials)
+	}
+	replaceBody(response, encode(body))
+	return nil
+}
+
+// setURI sets uri in the member config, unless the catalog has set it. It returns the value.
+func setURI(parent object, uri string) string {
+	config := parent.child("config")
+	if config.text("uri") == "" {
+		config["uri"] = encode(uri)
+	}
+	resolveEndpoints(config, config.text("uri"))
+	parent["config"] = encode(config)
+	return config.text("uri")
+}
+
+// resolveEndpoints makes the endpoints for new credentials absolute, by the rule of Iceberg's Java library.
+func resolveEndpoints(properties object, uri string) {
+	for name := range properties {
+		path := properties.text(name)
+		if strings.HasSuffix(name, refreshSuffix) && path != "" && !strings.HasPrefix(path, "http://") && !strings.HasPrefix(path, "https://") {
+			properties[name] = encode(strings.TrimRight(uri, "/") + "/" + strings.TrimPrefix(path, "/"))
+		}
+	}
+}
+
+// mayHaveStorageSettings is true for the requests about tables, except commits.
+func mayHaveStorageSettings(r *http.Request) bool {
+	_, rest, _ := strings.Cut(r.URL.EscapedPath(), "/namespaces/")
+	segments := strings.Split(rest, "/")
+	isCommit := r.Method == http.MethodPost && len(segments) == 3 && segments[1] == "tables"
+	return !isCommit && (slices.Contains(segments, "tables") || slices.Contains(segments, "register"))
+}
