@@ -42,14 +42,16 @@ type Engine struct {
 // Outcome is the effect of a write command on the table.
 type Outcome string
 
-// Outcomes. Only WrittenOnce is correct.
+// Outcomes. Only WrittenOnce and FailedNotWritten are correct.
 const (
 	WrittenOnce Outcome = "written once"
+	// FailedNotWritten means that the commit did not reach the catalog, and the command failed.
+	FailedNotWritten Outcome = "reported as failed and not written"
 	// WrittenTwice means that the table has more rows than without faults.
 	WrittenTwice Outcome = "written twice"
 	// FailedAlthoughWritten means that the command failed, and the table has all rows.
 	FailedAlthoughWritten Outcome = "reported as failed although written"
-	// Lost means that rows are missing, although the catalog applied the commit.
+	// Lost means that rows are missing, although the catalog applied the commit or the command succeeded.
 	Lost Outcome = "lost"
 	// Unreadable means that the engine or the catalog cannot read the table any more.
 	Unreadable Outcome = "table unreadable"

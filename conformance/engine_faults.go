@@ -16,7 +16,7 @@ type engineFault struct {
 }
 
 // engineFaults contains the fault of each run. The first run has no fault. In the other runs, the
-// fault affects the response to one commit that adds a snapshot.
+// fault affects one commit that adds a snapshot: first its response, then the request itself.
 var engineFaults = []engineFault{
 	{"none", "no fault", clienttest.Fault{}},
 	{"disconnect", "the connection breaks", clienttest.Fault{Kind: clienttest.DropResponse}},
@@ -26,6 +26,10 @@ var engineFaults = []engineFault{
 	{"503", "503", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 503}},
 	{"503-retry-after", "503 with Retry-After", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 503, RetryAfter: "1"}},
 	{"delay", "a long delay", clienttest.Fault{Kind: clienttest.DelayResponse}},
+	{"unapplied-disconnect", "not applied: the connection breaks", clienttest.Fault{Kind: clienttest.DropRequest}},
+	{"unapplied-502", "not applied: 502", clienttest.Fault{Kind: clienttest.RejectRequest, Status: 502}},
+	{"unapplied-503", "not applied: 503", clienttest.Fault{Kind: clienttest.RejectRequest, Status: 503}},
+	{"unapplied-503-retry-after", "not applied: 503 with Retry-After", clienttest.Fault{Kind: clienttest.RejectRequest, Status: 503, RetryAfter: "1"}},
 }
 
 // secondPrefix is the beginning of EngineResult.Fault for the runs that disturb the second append.
@@ -100,7 +104,7 @@ func (t *engineTest) runWithFault(scenario enginerun.Scenario, f engineFault, no
 		f.fault.Delay = t.engine.Delay
 	}
 	if scenario.Append == 2 {
-		f.id, f.title = secondPrefix+f.id, "second append: "+f.title
+		f.id, f.title = secondPrefix+f.id, strings.Replace("second append: "+f.title, ": not applied", ", not applied", 1)
 	}
 	started := time.Now()
 	o, err := t.commands.Run("t_"+strings.ReplaceAll(f.id, "-", "_"), scenario, f.fault)
@@ -112,11 +116,13 @@ func (t *engineTest) runWithFault(scenario enginerun.Scenario, f engineFault, no
 	return result, cmp.Or(t.commands.Catalog.Ctx.Err(), err)
 }
 
-// countApplied returns the number of successful commits, without retries.
+// countApplied returns the number of successful commits. The first commit and its retries count once.
 func countApplied(commits []Exchange) (n int) {
-	for _, c := range commits {
-		if c.Status/100 == 2 && c.Note != enginerun.SentAgain {
-			n++
+	hasFirst := false
+	for i, c := range commits {
+		isFirst := i == 0 || c.Note == enginerun.SentAgain
+		if c.Status/100 == 2 && !(isFirst && hasFirst) {
+			n, hasFirst = n+1, hasFirst || isFirst
 		}
 	}
 	return n
@@ -126,13 +132,16 @@ func countApplied(commits []Exchange) (n int) {
 func (r *EngineResult) setOutcome(normal *EngineResult) {
 	r.Retry = classifyRetry(r.Commits, len(normal.Commits))
 	applied := len(r.Commits) > 0 && r.Commits[0].Status/100 == 2
+	isWithheld := len(r.Commits) > 0 && r.Commits[0].Error == enginerun.Withheld
 	switch {
 	case len(r.Commits) == 0:
 		r.Outcome, r.Finding = NotTested, "the write command sent no commit with a snapshot to CONFORM_URL"
 		if r.writeError != nil {
 			r.Finding += ": " + r.writeError.Error()
 		}
-	case !applied:
+	case isWithheld && countApplied(r.Commits) == 0:
+		r.setOutcomeWithoutCommit()
+	case !applied && !isWithheld:
 		r.Outcome, r.Finding = NotTested, "the catalog did not apply the commit: "+r.Commits[0].String()
 	case r.Snapshots < 0:
 		r.Outcome, r.Finding = Lost, "the catalog no longer has the table"
@@ -154,6 +163,20 @@ func (r *EngineResult) setOutcome(normal *EngineResult) {
 		case strings.TrimPrefix(r.Fault, secondPrefix) == "delay" && r.Retry == NoRetry:
 			r.Finding = "the engine did not send the commit again, probably because it waited for the response"
 		}
+	}
+}
+
+// setOutcomeWithoutCommit judges a run in which the catalog has applied no attempt of the commit.
+func (r *EngineResult) setOutcomeWithoutCommit() {
+	switch {
+	case r.writeError == nil:
+		r.Outcome, r.Finding = Lost, "the write command succeeded, but the catalog did not apply its commit"
+	case r.Snapshots >= 0 && r.checkError != nil:
+		r.Outcome, r.Finding = Unreadable, r.checkError.Error()
+	case r.Snapshots < 1 && strings.HasPrefix(r.Fault, secondPrefix):
+		r.Outcome, r.Finding = Lost, "the catalog no longer has the first append"
+	default: // the table is missing if the commit would have created it
+		r.Outcome = FailedNotWritten
 	}
 }
 

@@ -17,7 +17,8 @@ type EngineReport struct {
 	Started  time.Time     `json:"started"`
 	Duration time.Duration `json:"duration_ns"`
 	// Results contains the run without a fault, and then a run for each fault. The same runs for the second
-	// append follow; their Fault begins with "second-".
+	// append follow; their Fault begins with "second-". If Fault contains "unapplied-", the catalog does
+	// not get the first attempt.
 	Results []EngineResult `json:"results"`
 	// NoSecondAppend is the reason why no second append was tested, or "".
 	NoSecondAppend string `json:"no_second_append,omitempty"`
@@ -50,10 +51,10 @@ type EngineResult struct {
 	writeError, checkError error
 }
 
-// Status returns Pass for WrittenOnce, Inconclusive for NotTested, and Fail for other outcomes.
+// Status returns Pass for WrittenOnce and FailedNotWritten, Inconclusive for NotTested, and Fail for other outcomes.
 func (r EngineResult) Status() Status {
 	switch r.Outcome {
-	case WrittenOnce:
+	case WrittenOnce, FailedNotWritten:
 		return Pass
 	case NotTested:
 		return Inconclusive

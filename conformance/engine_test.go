@@ -223,14 +223,16 @@ func TestRunEngine(t *testing.T) {
 		outcome  conformance.Outcome
 		retry    conformance.Retry
 		exitCode int
+		// unapplied is the outcome if the catalog does not get the first attempt.
+		unapplied conformance.Outcome
 	}{
-		"same key":        {conformance.WrittenOnce, conformance.RetrySameKey, conformance.ExitPass},
-		"no timeout":      {conformance.WrittenOnce, conformance.RetrySameKey, conformance.ExitPass},
-		"new commit":      {conformance.WrittenTwice, conformance.RetryNewCommit, conformance.ExitFail},
-		"no retry":        {conformance.FailedAlthoughWritten, conformance.NoRetry, conformance.ExitFail},
-		"drop":            {conformance.Lost, conformance.NoRetry, conformance.ExitFail},
-		"without a key":   {conformance.Unreadable, conformance.RetryNoKey, conformance.ExitFail},
-		"broken metadata": {conformance.Unreadable, conformance.RetryNewCommit, conformance.ExitFail},
+		"same key":        {conformance.WrittenOnce, conformance.RetrySameKey, conformance.ExitPass, conformance.WrittenOnce},
+		"no timeout":      {conformance.WrittenOnce, conformance.RetrySameKey, conformance.ExitPass, conformance.WrittenOnce},
+		"new commit":      {conformance.WrittenTwice, conformance.RetryNewCommit, conformance.ExitFail, conformance.WrittenOnce},
+		"no retry":        {conformance.FailedAlthoughWritten, conformance.NoRetry, conformance.ExitFail, conformance.FailedNotWritten},
+		"drop":            {conformance.Lost, conformance.NoRetry, conformance.ExitFail, conformance.Lost},
+		"without a key":   {conformance.Unreadable, conformance.RetryNoKey, conformance.ExitFail, conformance.WrittenOnce},
+		"broken metadata": {conformance.Unreadable, conformance.RetryNewCommit, conformance.ExitFail, conformance.Unreadable},
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()
@@ -238,19 +240,22 @@ func TestRunEngine(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if report.ExitCode() != want.exitCode || len(report.Results) != 16 || len(report.Leftovers) > 0 {
+			if report.ExitCode() != want.exitCode || len(report.Results) != 24 || len(report.Leftovers) > 0 {
 				t.Errorf("%d results, exit code %d, leftovers %v", len(report.Results), report.ExitCode(), report.Leftovers)
 			}
 			for i, r := range report.Results {
 				outcome, retry := want.outcome, want.retry
+				if strings.Contains(r.Fault, "unapplied-") {
+					outcome = want.unapplied
+				}
 				waits := behaviour == "no timeout" && strings.HasSuffix(r.Fault, "delay")
-				if i%8 == 0 || waits {
+				if i%12 == 0 || waits {
 					outcome, retry = conformance.WrittenOnce, conformance.NoRetry
 				}
 				if waits != strings.Contains(r.Finding, "waited for the response") {
 					t.Errorf("%s: finding %q", r.Title, r.Finding)
 				}
-				if behaviour == "no retry" && i%8 > 0 && (!strings.Contains(r.Output, "the commit failed") || strings.Contains(r.Output, "Commit.java")) {
+				if behaviour == "no retry" && i%12 > 0 && (!strings.Contains(r.Output, "the commit failed") || strings.Contains(r.Output, "Commit.java")) {
 					t.Errorf("%s: output %q", r.Title, r.Output)
 				}
 				if r.Outcome != outcome || r.Retry != retry {
@@ -265,16 +270,20 @@ func TestRunEngine(t *testing.T) {
 // table has no second append.
 func TestSecondAppend(t *testing.T) {
 	t.Parallel()
-	for script, want := range map[string]int{"APPEND && APPEND": 16, "mkdir " + t.TempDir() + "/$CONFORM_TABLE && APPEND": 8} {
+	for script, want := range map[string]int{"APPEND && APPEND": 24, "mkdir " + t.TempDir() + "/$CONFORM_TABLE && APPEND": 12} {
 		report, err := runFakeEngine(t, "no retry", script)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(report.Results) != want || (report.NoSecondAppend != "") != (want == 8) {
+		if len(report.Results) != want || (report.NoSecondAppend != "") != (want == 12) {
 			t.Errorf("%s: %d results, %q", script, len(report.Results), report.NoSecondAppend)
 		}
 		for i, r := range report.Results {
-			if i%8 > 0 && (r.Outcome != conformance.FailedAlthoughWritten || r.Rows != 3*(1+i/8)) {
+			outcome, rows := conformance.FailedAlthoughWritten, 3*(1+i/12)
+			if strings.Contains(r.Fault, "unapplied-") {
+				outcome, rows = conformance.FailedNotWritten, rows-3
+			}
+			if i%12 > 0 && (r.Outcome != outcome || r.Rows != rows) {
 				t.Errorf("%s: %s: %s, %d rows", script, r.Title, r.Summary(), r.Rows)
 			}
 		}

@@ -17,8 +17,8 @@ func newEngineCommand(exitCode *int) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "engine --catalog URL --check 'QUERY COMMAND' -- WRITE COMMAND",
 		Short: "Test whether a query engine writes its rows once after a lost response",
-		Long: "conform engine runs the write command several times. Each time the catalog applies the\n" +
-			"commit, but another fault affects the response. Then it counts the rows.\n\n" +
+		Long: "conform engine runs the write command several times. Each time another fault affects the\n" +
+			"commit, before or after the catalog applies it. Then it counts the rows.\n\n" +
 			"The write command creates a table and writes rows to it. The check command reads the table\n" +
 			"with the same engine and prints the number of rows in its last line. It must fetch the rows,\n" +
 			"because engines can run count(*) without the data files.\n\n" +
@@ -29,8 +29,8 @@ func newEngineCommand(exitCode *int) *cobra.Command {
 			"  CONFORM_NAMESPACE  a namespace, which exists\n" +
 			"  CONFORM_TABLE      the name of the table, which does not exist at first\n\n" +
 			"The exit code is 0 if all rows are written once in each run, 1 if rows are written twice or\n" +
-			"lost, the table is unreadable, or the write command reports a failure, and 2 if the test is\n" +
-			"inconclusive.",
+			"lost, the table is unreadable, or the write command fails although it has written them, and 2\n" +
+			"if the test is inconclusive. A command may fail if its commit did not reach the catalog.",
 		Example:       "  conform engine --catalog http://localhost:8181 --check 'python count.py' -- python write.py",
 		SilenceErrors: true,
 		SilenceUsage:  true,

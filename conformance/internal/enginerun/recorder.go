@@ -20,6 +20,9 @@ import (
 // SentAgain is the rest.Exchange.Note of a retry: a commit with the same body as the first commit.
 const SentAgain = "sent again"
 
+// Withheld is the rest.Exchange.Error of a commit that a fault has kept from the catalog.
+const Withheld = "the catalog did not get this request"
+
 // addsSnapshot reports whether a request is a commit that adds a snapshot to a table.
 func addsSnapshot(r *http.Request, body []byte) bool {
 	return r.Method == http.MethodPost && bytes.Contains(body, []byte(`"add-snapshot"`))

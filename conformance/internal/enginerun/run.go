@@ -1,4 +1,4 @@
-// Package enginerun runs the commands of a query engine behind a proxy that disturbs the response to a commit.
+// Package enginerun runs the commands of a query engine behind a proxy that disturbs a commit or its response.
 package enginerun
 
 import (
@@ -65,6 +65,9 @@ func (e *Engine) Run(table string, scenario Scenario, fault clienttest.Fault) (o
 	proxy, err := clienttest.NewProxy(recorder.url, func(q *http.Request) (chosen clienttest.Fault) {
 		if body, err := io.ReadAll(q.Body); err == nil && addsSnapshot(q, body) && recorder.isRecording() {
 			once.Do(func() { chosen = fault })
+			if chosen.Kind == clienttest.DropRequest || chosen.Kind == clienttest.RejectRequest {
+				recorder.recordCommit(q, body, rest.Exchange{Error: Withheld})
+			}
 		}
 		return chosen
 	})
