@@ -46,10 +46,12 @@
 // With Options.ResolveCommits, that 5xx also becomes an *Error. And if a commit adds a snapshot or
 // creates a table, Transport loads the table after an unknown outcome or a refusal:
 //
-//   - If the table has the commit, RoundTrip returns a success with the current metadata.
+//   - If the whole commit is in effect, RoundTrip returns a success with the current metadata.
 //   - If another snapshot has the commit's sequence number, it returns 409.
+//   - A refusal is returned only if the table does not use the files of the commit.
 //   - Otherwise the commit can still be applied. Transport sends it again if its requirements
-//     prevent a second application, and loads the table again. The end is ErrUnresolved.
+//     prevent a second application, or after a 503 with Retry-After, and loads the table again.
+//     The end is ErrUnresolved.
 //
 // On a server with keys, the retries come first.
 //
