@@ -6,7 +6,7 @@
 //     that the server plans with those of the client (java/src/test/java/onceberg/interop);
 //   - tests with PyIceberg (python) and iceberg-go (gocatalog);
 //   - logins of all three clients, by the server's token endpoint and by an identity provider;
-//   - SQL statements with DuckDB and Spark, and conform engine with both and with PyIceberg (engines).
+//   - SQL statements with DuckDB and Spark, and conform engine with both, PyIceberg and Trino (engines).
 //
 // The servers are cmd/server on SQLite and on PostgreSQL, and Apache's RESTCatalogServer as the
 // reference. Known failures of Apache's server are listed with their reasons. An unexpected skip is
@@ -18,6 +18,7 @@
 //	go test -tags interop -v -count=1 ./cmd/server/tests/interop -run 'TestInterop/postgres/java-lost'
 //	go test -tags interop -v -count=1 ./cmd/server/tests/interop -url http://127.0.0.1:8181 -run TestInterop/given
 //
-// The tests need Java 17 with Maven, and Python 3. The first run downloads packages. Logs and reports
+// The tests need Java 17 with Maven, and Python 3. Trino needs JDK 25 too, in /usr/lib/jvm or
+// JAVA25_HOME. The first run downloads packages. Logs and reports
 // are in the folder of -out, by default bin/interop.
 package interop

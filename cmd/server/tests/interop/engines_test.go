@@ -24,7 +24,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testproc"
 )
 
-// outcomes contains the expected results of conform engine by fault. Default: WrittenOnce.
+// outcomes contains the expected results of conform engine by fault. An entry also holds for the
+// second append, unless that has its own entry. Default: WrittenOnce.
 type outcomes map[string]conformance.Outcome
 
 // engine is a client whose programs are in the folder engines. docs/engines.md lists the outcomes.
@@ -42,9 +43,11 @@ var (
 		"disconnect": conformance.FailedAlthoughWritten, "half": conformance.FailedAlthoughWritten,
 		"500": conformance.FailedAlthoughWritten, "502": conformance.FailedAlthoughWritten,
 		"503": conformance.FailedAlthoughWritten, "503-retry-after": conformance.FailedAlthoughWritten,
+		"unapplied-disconnect": conformance.FailedNotWritten, "unapplied-502": conformance.FailedNotWritten,
+		"unapplied-503": conformance.FailedNotWritten, "unapplied-503-retry-after": conformance.FailedNotWritten,
 	}}
 	duckDB = engine{name: "duckdb", requirements: "engines/duckdb.txt", tests: 5, secondAppend: true, outcomes: outcomes{
-		"502": conformance.Unreadable,
+		"502": conformance.Unreadable, "unapplied-502": conformance.FailedNotWritten,
 	}}
 	spark = engine{name: "spark", requirements: "engines/spark.txt", tests: 7, outcomes: outcomes{
 		"half": conformance.FailedAlthoughWritten, "delay": conformance.FailedAlthoughWritten,
@@ -72,6 +75,7 @@ func TestConflict(t *testing.T) {
 	e.outcomes = outcomes{
 		"disconnect": conformance.Unreadable, "500": conformance.Unreadable, "502": conformance.Unreadable,
 		"503": conformance.Unreadable, "503-retry-after": conformance.Unreadable, "delay": conformance.Unreadable,
+		"unapplied-502": conformance.FailedNotWritten,
 	}
 	e.runConform(t, subject{name: "conflict", start: startOnSQLiteWithConflicts})
 }
@@ -96,7 +100,7 @@ var buildConform = testproc.Program("conform")
 
 // runConform runs conform engine as a suite, in which each fault is a test.
 func (e engine) runConform(t *testing.T, s subject) {
-	runSuite(t, s, suite{name: e.name + "-lost", atLeast: 8, run: func(ctx context.Context, _ *testing.T, r run) (tests []report.Test, err error) {
+	runSuite(t, s, suite{name: e.name + "-lost", atLeast: 12, run: func(ctx context.Context, _ *testing.T, r run) (tests []report.Test, err error) {
 		conform, err := buildConform()
 		if err != nil {
 			return nil, err
@@ -127,7 +131,7 @@ func (e engine) runConform(t *testing.T, s subject) {
 		}
 		for _, got := range result.Results {
 			test := report.Test{Name: got.Fault, Outcome: report.Passed}
-			if want := cmp.Or(e.outcomes[strings.TrimPrefix(got.Fault, "second-")], conformance.WrittenOnce); got.Outcome != want {
+			if want := cmp.Or(e.outcomes[got.Fault], e.outcomes[strings.TrimPrefix(got.Fault, "second-")], conformance.WrittenOnce); got.Outcome != want {
 				test.Outcome, test.Detail = report.Failed, fmt.Sprintf("%s; want %s", got.Summary(), want)
 			}
 			tests = append(tests, test)

@@ -1,0 +1,34 @@
+"""Writes and counts rows with the Trino server at TRINO_URL, for conform engine:
+
+conform engine --catalog URL --check 'python trino_rows.py count' -- python trino_rows.py write
+"""
+
+import os
+import sys
+import uuid
+
+import trino
+
+cursor = trino.dbapi.connect(os.environ["TRINO_URL"], user="conform").cursor()
+
+
+def run(statement: str) -> list[list[object]]:
+    return cursor.execute(statement).fetchall()
+
+
+# Each run has another CONFORM_URL, and so needs its own catalog.
+lake = f"lake_{uuid.uuid4().hex}"
+table = f"{lake}.{os.environ['CONFORM_NAMESPACE']}.{os.environ['CONFORM_TABLE']}"
+run(f"""CREATE CATALOG {lake} USING iceberg WITH (
+    "iceberg.catalog.type" = 'rest', "iceberg.rest-catalog.uri" = '{os.environ["CONFORM_URL"]}',
+    "fs.local.enabled" = 'true', "local.location" = '/')""")
+try:
+    if sys.argv[1] == "count":
+        print(len(run(f"SELECT id FROM {table}")))
+    elif [os.environ["CONFORM_TABLE"]] in run(f"SHOW TABLES FROM {lake}.{os.environ['CONFORM_NAMESPACE']}"):
+        run(f"INSERT INTO {table} VALUES 1, 2, 3")
+    else:
+        # A plain CREATE TABLE would commit an empty snapshot, and that commit would get the fault.
+        run(f"CREATE TABLE {table} (id) AS VALUES 1, 2, 3")
+finally:
+    run(f"DROP CATALOG {lake}")

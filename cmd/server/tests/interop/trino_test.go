@@ -1,0 +1,59 @@
+//go:build interop
+
+package interop
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/apache"
+)
+
+// TestTrino runs conform engine with Trino, directly and through the proxy. Its first commit creates
+// the table, and the second is an append.
+func TestTrino(t *testing.T) {
+	t.Setenv("TRINO_URL", startTrino(t))
+	trino := engine{name: "trino", requirements: "engines/trino.txt", secondAppend: true, outcomes: maps.Clone(pyIceberg.outcomes)}
+	trino.outcomes["503-retry-after"], trino.outcomes["unapplied-503-retry-after"] = conformance.WrittenOnce, conformance.WrittenOnce
+	t.Run("direct", func(t *testing.T) { trino.runConform(t, subject{name: "sqlite", start: startOnSQLite}) })
+	trino.runThroughProxy(t)
+}
+
+// startTrino returns the URL of a Trino server that ends with the test.
+func startTrino(t *testing.T) string {
+	java, dir := findJava25(t), t.TempDir()
+	file := filepath.Join(dir, "classpath")
+	maven := command(t.Context(), "trino", "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
+	if err := runToFile(maven, filepath.Join(dir, "maven.log")); err != nil {
+		t.Fatal(err)
+	}
+	classPath, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	port, err := apache.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := launch(t, dir, "trino", []string{"AWS_EC2_METADATA_DISABLED=true"}, java, "-Xmx3g", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+dir,
+		"--add-modules=jdk.incubator.vector", "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
+		"-Djdk.attach.allowAttachSelf=true", "-cp", strings.TrimSpace(string(classPath)), "trino/Server.java", strconv.Itoa(port))
+	return p.awaitLog(t, regexp.MustCompile(`Trino listens on (http://\S+)\s`))
+}
+
+func findJava25(t *testing.T) string {
+	if home := os.Getenv("JAVA25_HOME"); home != "" {
+		return filepath.Join(home, "bin", "java")
+	}
+	found, _ := filepath.Glob("/usr/lib/jvm/*-25*/bin/java")
+	if len(found) == 0 {
+		t.Fatal("Trino needs JDK 25: set JAVA25_HOME to its folder")
+	}
+	return found[0]
+}
