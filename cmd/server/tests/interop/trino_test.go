@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/apache"
+	apacheserver "github.com/onceberg/onceberg/internal/apache"
 )
 
 // TestTrino runs conform engine with Trino, directly and through the proxy. Its first commit creates
@@ -37,7 +37,7 @@ func startTrino(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	port, err := apache.FreePort()
+	port, err := apacheserver.FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}
