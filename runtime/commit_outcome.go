@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/commitcheck"
@@ -98,8 +99,10 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 		return a
 	}
 	ctx, state, earlier := x.r.Context(), x.findCommit(request), x.g.commits.others(x.state.commit)
-	// The snapshots that would prove the commit have expired, but this node has seen its success.
-	isRemembered := earlier.succeeded && state.State == commitcheck.Unknown && state.KeepFiles && !state.Partial && state.last.result == readFound
+	isRemembered := earlier.succeeded && !state.InEffect && state.State != commitcheck.NotApplied && deletesAfterAnyError(x.r)
+	if isRemembered { // the name may belong to another table now, so the response shows no table
+		state.last.object = nil
+	}
 	var err error
 	switch {
 	case state.InEffect || isRemembered:
@@ -123,6 +126,12 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 		return a
 	}
 	return x.failedAttempt(ctx, err)
+}
+
+// deletesAfterAnyError reports whether the client is a DuckDB that keeps its files only after a
+// success. These versions ignore the body of the response.
+func deletesAfterAnyError(r *http.Request) bool {
+	return strings.HasPrefix(r.UserAgent(), "duckdb/v1.4.") || strings.HasPrefix(r.UserAgent(), "duckdb/v1.5.")
 }
 
 // hookFindsNoCommit calls Config.Reconcile, which may know the history of expired snapshots.

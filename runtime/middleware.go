@@ -72,7 +72,7 @@ func (g *Guard) serveWrapped(w http.ResponseWriter, r *http.Request, state *requ
 		return
 	}
 	// A read keeps its writer, so that it can stream, and the server handles its panics.
-	authorized, err := g.authorize(r.WithContext(context.WithValue(r.Context(), requestStateKey{}, state)), state)
+	authorized, err := g.authorize(r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state)), state)
 	switch {
 	case err != nil:
 		g.sendError(&responseWriter{ResponseWriter: w}, r, state.op, err)

@@ -1,0 +1,247 @@
+package middleware
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	echo4 "github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+// Package matrix tests the faults. These tests cover what a final state does not show.
+
+const (
+	tableURL    = "/v1/namespaces/n/tables/t"
+	updateTable = "POST " + tableURL
+)
+
+func newRecords(t *testing.T) store.Store {
+	records, err := memory.New(memory.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return records
+}
+
+func guardOn(t *testing.T, records store.Store, cfg runtime.Config) *runtime.Guard {
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	guard, err := runtime.NewGuard(records, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { guard.Close(context.Background()) })
+	return guard
+}
+
+func tableJSON(uuid, text string) string {
+	return fmt.Sprintf(`{"metadata":{"format-version":2,"table-uuid":%q,"text":%q},"metadata-location":"m.json"}`, uuid, text)
+}
+
+// authenticate accepts tokens such as "alice-1", whose principal is alice.
+func authenticate(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		name, _, ok := strings.Cut(r.Header.Get("Authorization"), "-")
+		if !ok {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		r.Header.Del("Authorization")
+		next.ServeHTTP(w, r.WithContext(runtime.WithPrincipal(r.Context(), name)))
+	})
+}
+
+func TestIcebergOperationsFollowTheSpec(t *testing.T) {
+	if diff := cmp.Diff(generated.Operations, runtime.IcebergOperations()); diff != "" {
+		t.Errorf("update runtime/iceberg_operations.go (-generated +runtime):\n%s", diff)
+	}
+}
+
+func TestLargeResponseIsRebuilt(t *testing.T) {
+	records, key, runs := newRecords(t), newKey(), map[string]int{}
+	table := tableJSON("a", strings.Repeat("x", 4<<20))
+	server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		runs[r.Method]++
+		w.Header().Set("Content-Type", "application/json")
+		io.WriteString(w, table)
+	}), guardOn(t, records, runtime.Config{}))
+	send(server, updateTable, key, "Authorization", "Bearer private")
+	record, err := records.Load(t.Context(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := fmt.Sprint(*record, *record.Outcome)
+	if t.Logf("the record has %d bytes as text", len(text)); len(text) > 1000 || runs["GET"] > 0 || strings.Contains(text, "private") {
+		t.Errorf("%d reads, record %.1000s", runs["GET"], text)
+	}
+	table = tableJSON("a", "newer")
+	retry := send(server, updateTable, key, "Authorization", "Bearer private")
+	wantResponse(t, retry, 200, table, true)
+	table = tableJSON("b", "another table")
+	if got := send(server, updateTable, key, "Authorization", "Bearer private"); got.Code != 500 || runs["POST"] != 1 || len(retry.Header()) != 3 {
+		t.Errorf("got %d after %d runs; headers of the replay: %v", got.Code, runs["POST"], retry.Header())
+	}
+}
+
+func TestPrincipalInsideProtect(t *testing.T) {
+	mux, key := http.NewServeMux(), newKey()
+	mux.HandleFunc(updateTable, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") })
+	server := runtime.Protect(authenticate(mux), guardOn(t, newRecords(t), runtime.Config{}))
+	send(server, updateTable, key, "Authorization", "alice-1")
+	wantResponse(t, send(server, updateTable, key, "Authorization", "alice-2"), 200, "{}", true)
+	for token, want := range map[string]int{"bob-1": 422, "expired": 500} {
+		if got := send(server, updateTable, key, "Authorization", token); got.Code != want {
+			t.Errorf("%s got %d, want %d", token, got.Code, want)
+		}
+	}
+	if got := send(server, updateTable, newKey()); got.Code != 401 {
+		t.Errorf("a first request without a token got %d", got.Code)
+	}
+	large, w := httptest.NewRequest("POST", tableURL, iotest.ErrReader(errors.New("the body was read"))), httptest.NewRecorder()
+	if server.ServeHTTP(w, large); w.Code != 401 {
+		t.Errorf("a large request without a token got %d", w.Code)
+	}
+}
+
+// The wrapped handler would take a read for the drop.
+func TestGuardOnSingleRoute(t *testing.T) {
+	guard := guardOn(t, newRecords(t), runtime.Config{})
+	for _, wrap := range []func(http.Handler) http.Handler{
+		runtime.Middleware(guard, generated.Operations),
+		func(h http.Handler) http.Handler { return runtime.Protect(h, guard) },
+	} {
+		mux, key, drops := http.NewServeMux(), newKey(), 0
+		mux.Handle("DELETE "+tableURL, wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			drops++
+			w.WriteHeader(http.StatusNoContent)
+		})))
+		send(mux, "DELETE "+tableURL, key, "X-Api-Key", "1")
+		wantResponse(t, send(mux, "DELETE "+tableURL, key, "X-Api-Key", "1"), 204, "", true)
+		if got := send(mux, "DELETE "+tableURL, key); got.Code != 401 || drops != 1 {
+			t.Errorf("without credentials: %d, after %d drops", got.Code, drops)
+		}
+	}
+}
+
+func TestEchoMiddlewaresKeepTheirErrors(t *testing.T) {
+	e, key := echo4.New(), newKey()
+	e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
+		return func(c echo4.Context) error {
+			err := next(c)
+			if errors.Is(err, io.EOF) {
+				return c.String(http.StatusConflict, "exists")
+			}
+			return err
+		}
+	})
+	echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
+	e.POST("/v1/namespaces", func(echo4.Context) error { return io.EOF })
+	for _, isReplay := range []bool{false, true} {
+		wantResponse(t, send(e, "POST /v1/namespaces", key), 409, "exists", isReplay)
+	}
+}
+
+func TestAuthorizeWithProtect(t *testing.T) {
+	guard := guardOn(t, newRecords(t), runtime.Config{Authorize: func(_ context.Context, r *runtime.Request) error {
+		if r.Principal == "guest" {
+			return errors.New("no right")
+		}
+		return nil
+	}})
+	if text := panicOf(func() { runtime.Protect(http.NewServeMux(), guard) }); !strings.Contains(text, "Config.Authorize") {
+		t.Errorf("without an inner layer: %q", text)
+	}
+	e, key := echo4.New(), newKey()
+	e.Use(echo4.WrapMiddleware(authenticate))
+	echov4.Protect(e, guard)
+	e.POST(tableURL, func(c echo4.Context) error { return c.String(200, "{}") })
+	var got []int
+	for _, token := range []string{"guest-1", "expired", "alice-1", "expired", "alice-2"} {
+		got = append(got, send(e, updateTable, key, "Authorization", token).Code)
+	}
+	if diff := cmp.Diff([]int{403, 401, 200, 500, 200}, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func panicOf(f func()) (text string) {
+	defer func() { text = fmt.Sprint(recover()) }()
+	f()
+	return ""
+}
+
+// slowStore is the store of a node whose pool is busy.
+type slowStore struct{ store.Store }
+
+func (s slowStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
+	<-time.After(3 * time.Second)
+	return s.Store.Reserve(ctx, claim)
+}
+
+// A token ends while a commit waits for its reservation. The retry gets no 4xx, or the commit does not run.
+func TestRefusalBeforeReservation(t *testing.T) {
+	for retryNode, want := range []int{500, 401} {
+		synctest.Test(t, func(t *testing.T) {
+			records, key, runs, expiry := slowStore{newRecords(t)}, newKey(), 0, time.Now().Add(time.Second)
+			nodes := []*echo4.Echo{echo4.New(), echo4.New()}
+			for _, e := range nodes {
+				e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
+					return func(c echo4.Context) error {
+						if time.Now().After(expiry) {
+							return echo4.ErrUnauthorized
+						}
+						return next(c)
+					}
+				})
+				echov4.Protect(e, guardOn(t, records, runtime.Config{Authorize: func(context.Context, *runtime.Request) error { return nil }}))
+				e.POST(tableURL, func(c echo4.Context) error { runs++; return c.String(200, "{}") })
+			}
+			first := make(chan int)
+			go func() { first <- send(nodes[0], updateTable, key, "Authorization", "Bearer a").Code }()
+			<-time.After(2 * time.Second)
+			retry := send(nodes[retryNode], updateTable, key, "Authorization", "Bearer a")
+			if status := <-first; status != 503 || retry.Code != want || runs != 0 {
+				t.Errorf("node %d: first %d, retry %d, %d runs", retryNode, status, retry.Code, runs)
+			}
+		})
+	}
+}
+
+func TestSilenceAtDeadline(t *testing.T) {
+	forEachServer(t, runtime.Config{ExecutionTimeout: 20 * time.Millisecond}, func(t *testing.T, wrap wrapper) {
+		server, key := wrap(func(_ http.ResponseWriter, r *http.Request) error {
+			if r.Method == http.MethodPost {
+				<-r.Context().Done()
+			}
+			return nil
+		}), newKey()
+		for _, key := range []string{key, key, ""} {
+			if got := send(server, "POST /v1/tables/rename", key); got.Code < 500 {
+				t.Errorf("key %q: got %d", key, got.Code)
+			}
+		}
+	})
+}
+
+func TestPlanWithVersion4Key(t *testing.T) {
+	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
+		key := newKey()
+		key = key[:14] + "4" + key[15:]
+		wantResponse(t, send(wrap(succeed), updateTable+"/plan", key), 200, "", false)
+	})
+}
