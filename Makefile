@@ -36,6 +36,7 @@ RACE   := CGO_ENABLED=1 go test -race $(NORACE) -exec 'env CGO_ENABLED=0' -timeo
 test: deps ## test the libraries and the generator, with the race detector
 	$(RACE) $$(go list ./... | grep -v tests/golden)
 	go test -timeout 30m ./tests/golden # without the race detector: it has no concurrency
+	go test -timeout 30m ./tests/matrix # with the race detector, only a sample of its cells has run
 
 .PHONY: test-server
 test-server: deps ## test the catalog server, with the race detector

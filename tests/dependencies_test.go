@@ -108,8 +108,8 @@ func TestRootModule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(goMod.Require); n > 70 {
-		t.Errorf("go.mod lists %d modules, more than 70", n)
+	if n := len(goMod.Require); n > 75 {
+		t.Errorf("go.mod lists %d modules, more than 75", n)
 	}
 	for _, required := range goList(t, "..", "-m", "-f", "{{.Path}}", "all") {
 		if slices.ContainsFunc(slices.Concat(iceberg, clouds), func(name string) bool { return includes(name, required) }) {

@@ -1,0 +1,193 @@
+package matrix
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// catalog is a plain Iceberg catalog. It checks requirements, and knows nothing of keys or retries.
+type catalog struct {
+	objects map[string]*object // by name; a cell has only one kind of object
+	created int
+	// history has each mutation that a request has applied.
+	history []application
+	// stopsHalfway makes the next transaction fail after its first table.
+	stopsHalfway bool
+}
+
+type application struct {
+	uuid      string
+	hasEffect bool // false if the object had the requested state already
+}
+
+// call is a request, after the router.
+type call struct {
+	route *route
+	name  string // of the object in the path
+	token string
+	body  []byte
+}
+
+// reply is a response of the catalog. The zero value is a handler that writes no response.
+type reply struct {
+	status     int
+	body       string
+	errorType  string
+	retryAfter bool
+}
+
+func refuse(status int, errorType string) reply {
+	return reply{status: status, errorType: errorType, body: fmt.Sprintf(`{"error":{"code":%d,"type":"%s","message":"refused"}}`, status, errorType)}
+}
+
+func success(members string) reply { return reply{status: 200, body: "{" + members + "}"} }
+
+var (
+	noContent     = reply{status: 204}
+	conflict      = refuse(409, "CommitFailedException")
+	alreadyExists = refuse(409, "AlreadyExistsException")
+	notFound      = map[kind]reply{
+		tables: refuse(404, "NoSuchTableException"), views: refuse(404, "NoSuchViewException"), namespaces: refuse(404, "NoSuchNamespaceException"),
+	}
+)
+
+type route struct {
+	method, path string
+	kind         kind
+	serve        func(*catalog, call) reply
+}
+
+const inNamespace = "/v1/{prefix}/namespaces/{namespace}"
+
+var routes = map[string]*route{
+	"getConfig":         {"GET", "/v1/config", "", func(*catalog, call) reply { return success(`"defaults":{},"overrides":{}`) }},
+	"createNamespace":   {"POST", "/v1/{prefix}/namespaces", namespaces, (*catalog).create},
+	"loadNamespace":     {"GET", inNamespace, namespaces, (*catalog).load},
+	"dropNamespace":     {"DELETE", inNamespace, namespaces, (*catalog).drop},
+	"updateProperties":  {"POST", inNamespace + "/properties", namespaces, (*catalog).updateProperties},
+	"createTable":       {"POST", inNamespace + "/tables", tables, (*catalog).create},
+	"registerTable":     {"POST", inNamespace + "/register", tables, (*catalog).create},
+	"loadTable":         {"GET", inNamespace + "/tables/{name}", tables, (*catalog).load},
+	"updateTable":       {"POST", inNamespace + "/tables/{name}", tables, (*catalog).update},
+	"dropTable":         {"DELETE", inNamespace + "/tables/{name}", tables, (*catalog).drop},
+	"unregisterTable":   {"POST", inNamespace + "/tables/{name}/unregister", tables, (*catalog).drop},
+	"renameTable":       {"POST", "/v1/{prefix}/tables/rename", tables, (*catalog).rename},
+	"commitTransaction": {"POST", "/v1/{prefix}/transactions/commit", tables, (*catalog).transact},
+	"createView":        {"POST", inNamespace + "/views", views, (*catalog).create},
+	"registerView":      {"POST", inNamespace + "/register-view", views, (*catalog).create},
+	"loadView":          {"GET", inNamespace + "/views/{name}", views, (*catalog).load},
+	"replaceView":       {"POST", inNamespace + "/views/{name}", views, (*catalog).update},
+	"dropView":          {"DELETE", inNamespace + "/views/{name}", views, (*catalog).drop},
+	"renameView":        {"POST", "/v1/{prefix}/views/rename", views, (*catalog).rename},
+}
+
+func fromJSON[T any](text []byte) (value T) {
+	if err := json.Unmarshal(text, &value); err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func (c *catalog) newObject(k kind) *object {
+	c.created++
+	o := &object{
+		kind: k, uuid: fmt.Sprintf("00000000-0000-4000-8000-%012d", c.created), times: []int64{now()},
+		properties: map[string]string{}, schemas: []json.RawMessage{[]byte(emptySchema)},
+	}
+	switch k {
+	case views:
+		o.versions = []json.RawMessage{[]byte(viewVersion(1, "SELECT 0"))}
+	case namespaces:
+		o.properties["location"] = warehouse
+	}
+	return o
+}
+
+const credentials = `,"storage-credentials":[{"prefix":"s3://","config":{"s3.secret-access-key":"` + storageSecret + `"}}]`
+
+func (c *catalog) load(in call) reply {
+	switch o := c.objects[in.name]; {
+	case in.route.kind == namespaces && in.name == "n": // of all tables and views
+		return success(`"namespace":["n"],"properties":{}`)
+	case o == nil || o.kind != in.route.kind:
+		return notFound[in.route.kind]
+	case o.kind == namespaces:
+		return success(fmt.Sprintf(`"namespace":[%q],"properties":%s`, in.name, toJSON(o.properties)))
+	case o.kind == views:
+		return success(o.members())
+	default:
+		return success(o.members() + credentials)
+	}
+}
+
+func (c *catalog) create(in call) reply {
+	body := fromJSON[struct {
+		Name       string
+		Namespace  []string
+		Properties map[string]string
+		Staged     bool            `json:"stage-create"`
+		File       string          `json:"metadata-location"`
+		Version    json.RawMessage `json:"view-version"`
+	}](in.body)
+	if in.name = body.Name; in.route.kind == namespaces {
+		in.name = body.Namespace[0]
+	}
+	if c.objects[in.name] != nil {
+		return alreadyExists
+	}
+	o := c.newObject(in.route.kind)
+	maps.Copy(o.properties, body.Properties)
+	if o.registered = body.File; body.File != "" {
+		o.times[0] -= 24 * 60 * 60 * 1000
+	}
+	if body.Version != nil {
+		o.versions[0] = body.Version
+	}
+	c.history = append(c.history, application{o.uuid, !body.Staged})
+	if body.Staged {
+		return success(`"metadata":` + o.metadata() + credentials)
+	}
+	c.objects[in.name] = o
+	return c.load(in)
+}
+
+func (c *catalog) drop(in call) reply {
+	o := c.objects[in.name]
+	if o == nil {
+		return notFound[in.route.kind]
+	}
+	delete(c.objects, in.name)
+	c.history = append(c.history, application{o.uuid, true})
+	if in.route.method == "POST" {
+		return success(o.members())
+	}
+	return noContent
+}
+
+func (c *catalog) rename(in call) reply {
+	body := fromJSON[struct{ Source, Destination struct{ Name string } }](in.body)
+	o := c.objects[body.Source.Name]
+	switch {
+	case o == nil:
+		return notFound[in.route.kind]
+	case c.objects[body.Destination.Name] != nil:
+		return alreadyExists
+	}
+	delete(c.objects, body.Source.Name)
+	c.objects[body.Destination.Name] = o
+	c.history = append(c.history, application{o.uuid, true})
+	return noContent
+}
+
+func (c *catalog) updateProperties(in call) reply {
+	o := c.objects[in.name]
+	if o == nil {
+		return notFound[namespaces]
+	}
+	before, updates := maps.Clone(o.properties), fromJSON[struct{ Updates map[string]string }](in.body).Updates
+	maps.Copy(o.properties, updates)
+	c.history = append(c.history, application{o.uuid, !maps.Equal(before, o.properties)})
+	return success(fmt.Sprintf(`"updated":%s,"removed":[]`, toJSON(slices.Sorted(maps.Keys(updates)))))
+}

@@ -1,0 +1,96 @@
+package matrix
+
+import (
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/onceberg/onceberg/client"
+)
+
+// engine has the rules of a client. The tests in cmd/server/tests/interop run the real clients.
+type engine struct {
+	name      string
+	header    http.Header
+	timeout   time.Duration
+	sendsKeys bool // if the server advertises them
+	// retry returns the pause before the same request is sent again, after n attempts.
+	retry func(r *http.Request, got response, n int) (time.Duration, bool)
+	// renewsToken is true if the client gets a new token after a 401, and sends the request once more.
+	renewsToken bool
+	// ignoresBody is true if the status is enough for the success of a commit.
+	ignoresBody bool
+	rebases     bool
+	// looksBeforeValidation is true if a rebase first looks for the client's own snapshot.
+	looksBeforeValidation bool
+	// reconciles is true if the client looks for its snapshot after a 5xx.
+	reconciles bool
+	// deletes reports whether the client deletes the files of a commit after its last response.
+	deletes func(got response) bool
+}
+
+// patience ends the requests of clients that have no timeout.
+const patience = 5 * time.Minute
+
+var engines = []*engine{java("1.12", true), java("1.11", false), duckDB, pyIceberg}
+
+// java follows ExponentialHttpRequestRetryStrategy, RESTTableOperations, ErrorHandlers and
+// SnapshotProducer. Its retries keep their token. Trino 483 has version 1.11.
+func java(version string, retriesWithKey bool) *engine {
+	return &engine{
+		name: "java" + version, timeout: patience, sendsKeys: true, rebases: true, reconciles: true,
+		header: http.Header{"User-Agent": {"Apache-HttpClient/5.6"}, "X-Client-Version": {"Apache Iceberg " + version + ".0"}, "Accept-Encoding": {"gzip"}},
+		retry: func(r *http.Request, got response, n int) (time.Duration, bool) {
+			isSafe := r.Method != "POST" || retriesWithKey && r.Header.Get("Idempotency-Key") != ""
+			if got.status == 0 {
+				return 0, n <= 5 && isSafe && !got.isTimeout
+			}
+			pause := time.Second << (n - 1)
+			if seconds, _ := strconv.Atoi(got.retryAfter); seconds > 0 {
+				pause = time.Duration(seconds) * time.Second
+			}
+			return pause, n <= 5 && (got.is(429) || got.is(503) && got.retryAfter != "" || isSafe && got.is(408, 500, 502, 503, 504))
+		},
+		deletes: func(got response) bool { return got.is(400, 401, 403, 404, 409) },
+	}
+}
+
+// duckDB follows HTTPUtil, OAuth2Authorization and IcebergTransaction of version 1.5.
+var duckDB = &engine{
+	name: "duckdb", timeout: 30 * time.Second, renewsToken: true, ignoresBody: true,
+	header: http.Header{"User-Agent": {"duckdb/v1.5.5(linux_amd64) python/3.11"}},
+	retry: func(_ *http.Request, got response, n int) (time.Duration, bool) {
+		pauses := []time.Duration{0, 100 * time.Millisecond, 400 * time.Millisecond}
+		return pauses[min(n, 3)-1], n <= 3 && got.is(0, 408, 418, 429, 500, 503, 504)
+	},
+	deletes: func(response) bool { return true },
+}
+
+// pyIceberg follows RestCatalog and Transaction.commit_transaction of version 0.12.
+var pyIceberg = &engine{
+	name: "pyiceberg", timeout: patience, renewsToken: true, rebases: true, looksBeforeValidation: true, retry: never,
+	header:  http.Header{"User-Agent": {"PyIceberg/0.12.0"}, "X-Client-Version": {"PyIceberg 0.12.0"}, "Accept-Encoding": {"gzip"}},
+	deletes: func(got response) bool { return got.is(409) },
+}
+
+// goProgram follows docs/client.md.
+var goProgram = &engine{
+	name: "go", timeout: patience, retry: never, header: http.Header{},
+	deletes: func(got response) bool {
+		return got.status/100 == 4 || got.status == 0 && !client.IsStateUnknown(got.err)
+	},
+}
+
+func never(*http.Request, response, int) (time.Duration, bool) { return 0, false }
+
+// response is the result of a request, as the client sees it.
+type response struct {
+	status     int // 0 without a response
+	retryAfter string
+	body       []byte
+	err        error
+	isTimeout  bool
+}
+
+func (r response) is(statuses ...int) bool { return slices.Contains(statuses, r.status) }

@@ -1,0 +1,122 @@
+package matrix
+
+import (
+	"net/http"
+	"net/url"
+	"testing"
+
+	"github.com/onceberg/onceberg/client"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/proxy"
+)
+
+// place is where a server checks tokens and rights.
+type place string
+
+const (
+	beforeRouter place = "pre"    // Echo's Pre
+	onRouter     place = "router" // Echo's Use, or around a ServeMux
+	onGroup      place = "group"
+	inHandler    place = "handler"
+)
+
+// backend is the part of a deployment that is not onceberg's.
+type backend struct {
+	name       string
+	auth       place
+	isStock    bool // it has the usual timeout and recovery middlewares
+	compresses bool
+	hasTLS     bool
+	hasHTTP2   bool
+}
+
+func serverBackends(places ...place) (all []backend) {
+	for _, at := range places {
+		all = append(all,
+			backend{name: string(at) + "-stock", auth: at, isStock: true},
+			backend{name: string(at) + "-bare", auth: at},
+			backend{name: string(at) + "-gzip", auth: at, isStock: true, compresses: true})
+	}
+	return all
+}
+
+var (
+	httpBackends = serverBackends(onRouter, onGroup, inHandler)
+	echoBackends = serverBackends(onRouter, beforeRouter, onGroup, inHandler)
+	networks     = []backend{
+		{name: "memory", auth: onRouter, isStock: true},
+		{name: "tls-http1", auth: onRouter, isStock: true, hasTLS: true, compresses: true},
+		{name: "tls-http2", auth: onRouter, isStock: true, hasTLS: true, hasHTTP2: true},
+	}
+)
+
+// entry is a way to use onceberg.
+type entry struct {
+	name            string
+	server, control builder
+	backends        []backend
+	// isInside is true if the router's middlewares run before all code of onceberg.
+	isInside bool
+	// The client or the proxy stands between the engine and the network. The control connects directly.
+	client  *client.Options
+	isProxy bool
+}
+
+var entries = []*entry{
+	{name: "echo4", server: onEcho4(protect), control: onEcho4(plain), backends: echoBackends},
+	{name: "echo4-first", server: onEcho4(protectFirst), control: onEcho4(plain), backends: echoBackends},
+	{name: "echo5", server: onEcho5(protect), control: onEcho5(plain), backends: echoBackends},
+	{name: "echo5-first", server: onEcho5(protectFirst), control: onEcho5(plain), backends: echoBackends},
+	{name: "http", server: onHTTP(protect), control: onHTTP(plain), backends: httpBackends},
+	{name: "register", server: onEcho4(generatedHandlers), control: onEcho4(plain), backends: serverBackends(onRouter, beforeRouter, inHandler)},
+	{name: "handler", server: onHTTP(protectedHandlers), control: onHTTP(plain), backends: serverBackends(onRouter, inHandler)},
+	{name: "handler-alone", server: onHTTP(generatedHandlers), control: onHTTP(plain), backends: serverBackends(inHandler, onRouter), isInside: true},
+	{name: "echo4-middleware", server: onEcho4(middleware), control: onEcho4(plain), backends: httpBackends, isInside: true},
+	{name: "echo5-middleware", server: onEcho5(middleware), control: onEcho5(plain), backends: httpBackends, isInside: true},
+	{name: "http-middleware", server: onHTTP(middleware), control: onHTTP(plain), backends: httpBackends, isInside: true},
+	{name: "client", server: onEcho4(plain), control: onEcho4(plain), backends: networks, client: &client.Options{ResolveCommits: true}},
+	{name: "client-keys", server: onEcho4(protect), control: onEcho4(protect), backends: networks, client: &client.Options{ResolveCommits: true}},
+	{name: "client-defaults", server: onEcho4(protect), control: onEcho4(protect), backends: networks, client: &client.Options{}},
+	{name: "proxy", server: onEcho4(plain), control: onEcho4(plain), backends: networks, isProxy: true},
+	{name: "proxy-keys", server: onEcho4(protect), control: onEcho4(protect), backends: networks, isProxy: true},
+}
+
+func (e *entry) isBesideEngine() bool { return e.client != nil || e.isProxy }
+
+// deployment is a server, and the way of an engine to it.
+type deployment struct {
+	*server
+	url       string
+	transport http.RoundTripper
+	cells     int
+	hasKeys   bool
+}
+
+func (e *entry) deploy(t *testing.T, b backend) *deployment {
+	d := &deployment{server: newServer(t, b, e.server), url: "https://" + catalogHost}
+	d.transport = inProcess{d.server}
+	if b.hasTLS {
+		base := http.DefaultTransport.(*http.Transport).Clone()
+		if e.isProxy {
+			base = proxy.NewBase()
+		}
+		serveTLS(t, d.server, b.hasHTTP2, base)
+		d.transport = base
+	}
+	switch {
+	case e.isProxy:
+		d.transport = inProcess{must(proxy.New(must(url.Parse(d.url)), client.Options{Base: d.transport}, noLog))}
+		d.url = "http://localhost"
+	case e.client != nil:
+		options := *e.client
+		options.Operations, options.Base = generated.Operations, d.transport
+		d.transport = must(client.NewTransport(options))
+	}
+	return d
+}
+
+// deployControl has no TLS, because an engine opens a new connection after each fault.
+func (e *entry) deployControl(t *testing.T, b backend) *deployment {
+	b.hasTLS = false
+	return (&entry{server: e.control}).deploy(t, b)
+}

@@ -1,0 +1,73 @@
+package matrix
+
+import (
+	"cmp"
+	"time"
+)
+
+// event happens right after the fault, before any retry or check.
+type event struct {
+	name    string
+	happen  func(*world)
+	isRival bool                  // another writer changes the catalog
+	only    func(*operation) bool // optional
+	// onNetwork is true if the event hits reads on the network. Only the client and the proxy send these.
+	onNetwork bool
+}
+
+func addsFile(op *operation) bool { return op.addsFile }
+
+var (
+	noEvent = &event{name: "nothing", happen: func(*world) {}}
+	// strangerRetries sends the client's request at the end, without a token and with a token without rights.
+	strangerRetries = &event{name: "stranger-retries", happen: func(*world) {}}
+)
+
+var events = []*event{
+	noEvent,
+	strangerRetries,
+	{name: "token-expires", happen: func(w *world) { w.isExpired = true }},
+	{name: "right-revoked", happen: func(w *world) { w.isRevoked = true }},
+	{name: "read-fails", happen: func(w *world) { w.failingReads = 1 }},
+	{name: "reads-fail", only: addsFile, happen: func(w *world) { w.readsFailUntil = time.Now().Add(time.Hour) }},
+	{name: "read-is-silent", onNetwork: true, happen: func(w *world) { w.silentReads = 1 }},
+	{name: "rival-commits", isRival: true, happen: commitAsRival},
+	{name: "snapshots-expire", isRival: true, only: addsFile, happen: func(w *world) {
+		for range 3 { // then no sequence number or parent shows whether the client's snapshot has existed
+			commitAsRival(w)
+		}
+		if o := w.objects[subject]; o != nil {
+			o.snapshots = o.snapshots[len(o.snapshots)-1:]
+		}
+	}},
+	{name: "name-reused", isRival: true, happen: func(w *world) {
+		moveAway(w)
+		w.objects[subject] = w.newObject(w.op.route.kind)
+	}},
+	{name: "renamed", isRival: true, happen: moveAway},
+}
+
+func commitAsRival(w *world) {
+	o := cmp.Or(w.objects[subject], w.objects[destination])
+	if o == nil {
+		return
+	}
+	o.properties["owner"] = "rival"
+	switch o.kind {
+	case tables:
+		o.appendFile()
+	case views:
+		o.versions, o.times = append(o.versions, []byte(viewVersion(len(o.versions)+1, "SELECT 2"))), append(o.times, now())
+	}
+}
+
+// moveAway frees the names of the operation. A table keeps its files under the new name. For a
+// namespace, which has no rename, it is a drop.
+func moveAway(w *world) {
+	for _, name := range []string{subject, destination} {
+		if o := w.objects[name]; o != nil {
+			w.objects["moved-"+name] = o
+			delete(w.objects, name)
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package matrix
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// fault hits the first attempt of the mutation. Names end in "before" or "after" the change.
+type fault struct {
+	name             string
+	inGateway        func(exchange)
+	inAuthentication func(*world)
+	inHandler        func(context.Context, attempt) reply
+	// isImpatient makes the gateway respond with 504 after a second, while the server continues.
+	isImpatient bool
+	only        func(*operation) bool // optional
+}
+
+// attempt is a run of a handler.
+type attempt struct {
+	*world
+	node  *node
+	apply func() reply
+}
+
+const (
+	// serverTimeout is the limit of the stock timeout middlewares.
+	serverTimeout = 10 * time.Second
+	// shortDelay is longer than the first retries of all clients.
+	shortDelay = 6 * time.Second
+	// longDelay is longer than serverTimeout and DuckDB's timeout.
+	longDelay = 40 * time.Second
+)
+
+// noFault has the event between the client's load of the table and its request.
+var noFault = &fault{name: "none"}
+
+var faults = append(gatewayFaults(), serverFaults()...)
+
+func retryLater(status int) reply {
+	r := refuse(status, "SlowDownException")
+	r.retryAfter = true
+	return r
+}
+
+func gatewayFaults() []*fault {
+	all := []*fault{
+		noFault,
+		{name: "gateway-429-before", inGateway: func(x exchange) { x.runEvent(); retryLater(429).write(x.writer) }},
+		{name: "gateway-repeats-after", inGateway: func(x exchange) { x.forward(); x.runEvent(); x.respond(x.forward()) }},
+		{name: "partial-after", inGateway: func(x exchange) { response := x.forward(); x.runEvent(); x.respondHalf(response) }},
+		{name: "overtaken-before", inGateway: func(x exchange) {
+			time.AfterFunc(shortDelay, func() { x.detached().forward() })
+			x.runEvent()
+			http.Error(x.writer, "gateway", 504)
+		}},
+	}
+	add := func(name string, fail func(exchange)) {
+		all = append(all,
+			&fault{name: name + "-before", inGateway: func(x exchange) { x.runEvent(); fail(x) }},
+			&fault{name: name + "-after", inGateway: func(x exchange) { x.forward(); x.runEvent(); fail(x) }})
+	}
+	add("lost", func(x exchange) { x.disconnect() })
+	add("silent", func(x exchange) { x.goSilent() })
+	add("gateway-503-retry", func(x exchange) { retryLater(503).write(x.writer) })
+	for _, status := range []int{500, 502, 503, 504} {
+		add(fmt.Sprint("gateway-", status), func(x exchange) { http.Error(x.writer, "gateway", status) })
+	}
+	return all
+}
+
+func serverFaults() []*fault {
+	all := []*fault{
+		{name: "503-retry-before", inHandler: func(_ context.Context, a attempt) reply { a.runEvent(); return retryLater(503) }},
+		{name: "slow-login-before", isImpatient: true, inAuthentication: func(w *world) { w.runEvent(); sleep(shortDelay) }},
+		{name: "half-transaction", only: func(op *operation) bool { return op.name == "transaction" }, inHandler: func(_ context.Context, a attempt) reply {
+			a.locked(func() { a.stopsHalfway = true })
+			defer a.runEvent()
+			return a.apply()
+		}},
+	}
+	// fail may call a.apply to end as the handler would without the fault.
+	add := func(name string, isImpatient bool, fail func(context.Context, attempt) reply) {
+		before := func(ctx context.Context, a attempt) reply { a.runEvent(); return fail(ctx, a) }
+		after := func(ctx context.Context, a attempt) reply {
+			result := a.apply()
+			a.apply = func() reply { return result }
+			return before(ctx, a)
+		}
+		all = append(all,
+			&fault{name: name + "-before", isImpatient: isImpatient, inHandler: before},
+			&fault{name: name + "-after", isImpatient: isImpatient, inHandler: after})
+	}
+	for _, status := range []int{500, 502, 503, 504} {
+		add(fmt.Sprint(status), false, func(context.Context, attempt) reply { return refuse(status, "ServiceFailureException") })
+	}
+	add("running", true, func(_ context.Context, a attempt) reply { sleep(shortDelay); return a.apply() })
+	add("slow", false, func(_ context.Context, a attempt) reply { sleep(longDelay); return a.apply() })
+	add("deadline", false, func(ctx context.Context, _ attempt) reply { <-ctx.Done(); return reply{} })
+	add("panic", false, func(context.Context, attempt) reply { panic("fault") })
+	add("crash", false, func(_ context.Context, a attempt) reply { a.node.crash(); return refuse(500, "InternalServerError") })
+	return all
+}

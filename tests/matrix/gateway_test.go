@@ -1,0 +1,155 @@
+package matrix
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"time"
+)
+
+// exchange is a request at the gateway, which stands before the server and causes the network's faults.
+type exchange struct {
+	*world
+	server  *server
+	writer  http.ResponseWriter
+	request *http.Request
+	body    []byte
+}
+
+// ServeHTTP is the gateway.
+func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, err := io.ReadAll(r.Body)
+	x := exchange{s.world.Load(), s, w, r, body}
+	if err != nil {
+		x.disconnect()
+	}
+	var isFirst, isSilent bool
+	x.locked(func() {
+		if isSilent = r.Method == "GET" && x.silentReads > 0; isSilent {
+			x.silentReads--
+		}
+		if isFirst = r.Method == x.op.route.method && x.firstRequest == nil; isFirst {
+			x.firstRequest = x.detached().copyRequest()
+		}
+	})
+	switch {
+	case isSilent:
+		x.goSilent()
+	case isFirst && x.fault.inGateway != nil:
+		x.fault.inGateway(x)
+	case isFirst && x.fault.isImpatient:
+		go x.detached().forward()
+		sleep(time.Second)
+		http.Error(w, "gateway", 504)
+	default:
+		x.respond(x.forward())
+	}
+}
+
+// detached returns an exchange that continues after the client has left.
+func (x exchange) detached() exchange {
+	x.request = x.request.WithContext(context.Background())
+	return x
+}
+
+func (x exchange) copyRequest() *http.Request {
+	r := must(http.NewRequestWithContext(x.request.Context(), x.request.Method, x.request.URL.RequestURI(), bytes.NewReader(x.body)))
+	r.Header, r.Host, r.RequestURI = x.request.Header.Clone(), catalogHost, x.request.URL.RequestURI()
+	return r
+}
+
+// forward returns the server's response, or nil if the server has closed the connection.
+func (x exchange) forward() *httptest.ResponseRecorder {
+	r := x.copyRequest()
+	token, key := r.Header.Get("Authorization"), r.Header.Get("Idempotency-Key")
+	hasRight := x.checkToken(token).status == 0
+	x.logf("  server gets %s %s, %q, key %q", r.Method, r.URL, token, key)
+	n, response, isComplete := x.server.liveNode(), httptest.NewRecorder(), make(chan bool, 1)
+	r = r.WithContext(context.WithValue(r.Context(), http.ServerContextKey, &http.Server{Handler: n.handler}))
+	go func() { isComplete <- serveAndRecover(n.handler, response, r) }()
+	select {
+	case <-n.crashed:
+		return nil
+	case ok := <-isComplete:
+		if !ok || n.hasCrashed.Load() {
+			return nil
+		}
+	}
+	if !hasRight || *showSteps {
+		text, _ := readBody(response.Header(), bytes.NewReader(response.Body.Bytes()))
+		x.logf("  server sends %d, Retry-After %q: %.200s", response.Code, response.Header().Get("Retry-After"), bytes.TrimSpace(text))
+		if !hasRight && (bytes.Contains(text, []byte(warehouse)) || bytes.Contains(text, []byte(storageSecret))) {
+			x.locked(func() { x.hasLeaked = true })
+		}
+	}
+	return response
+}
+
+// serveAndRecover returns false after a panic, for which net/http closes the connection.
+func serveAndRecover(h http.Handler, w http.ResponseWriter, r *http.Request) (isComplete bool) {
+	defer func() { isComplete = recover() == nil }()
+	h.ServeHTTP(w, r)
+	return true
+}
+
+func readBody(header http.Header, body io.Reader) (_ []byte, err error) {
+	if header.Get("Content-Encoding") == "gzip" {
+		if body, err = gzip.NewReader(body); err != nil {
+			return nil, err
+		}
+	}
+	return io.ReadAll(body)
+}
+
+func (x exchange) respond(response *httptest.ResponseRecorder) {
+	if response == nil {
+		x.disconnect()
+		return
+	}
+	maps.Copy(x.writer.Header(), response.Header())
+	x.writer.WriteHeader(response.Code)
+	x.writer.Write(response.Body.Bytes())
+}
+
+// respondHalf cuts a response in its body, or else in its header.
+func (x exchange) respondHalf(response *httptest.ResponseRecorder) {
+	if size := response.Body.Len(); size > 0 {
+		response.Header().Set("Content-Length", strconv.Itoa(size))
+		response.Body.Truncate(size / 2)
+		x.respond(response)
+		http.NewResponseController(x.writer).Flush()
+	}
+	x.disconnect()
+}
+
+func (x exchange) disconnect() {
+	if c, ok := x.request.Context().Value(wireKey{}).(*wire); ok {
+		c.Close()
+	}
+	panic(http.ErrAbortHandler)
+}
+
+// goSilent discards all that the server sends on this connection. New connections work.
+func (x exchange) goSilent() {
+	if c, ok := x.request.Context().Value(wireKey{}).(*wire); ok {
+		c.isSilent.Store(true)
+	}
+	<-x.request.Context().Done()
+	panic(http.ErrAbortHandler)
+}
+
+// retryAsStranger sends the first request again, with its key and without its rights.
+func (s *server) retryAsStranger(w *world) {
+	x := exchange{world: w, server: s}
+	w.locked(func() { x.request = w.firstRequest })
+	x.body = must(io.ReadAll(x.request.Body))
+	x.request.Header.Del("Authorization")
+	x.forward()
+	x.request.Header.Set("Authorization", strangerToken)
+	x.forward()
+}

@@ -1,0 +1,76 @@
+package matrix
+
+import (
+	"slices"
+	"strings"
+)
+
+// limit is a kind of cell that no response can save.
+type limit struct {
+	reason string
+	harm   harm // the most that the limit excuses
+	covers func(cell) bool
+	// mayExceedControl is true if the harm can be greater than in the control.
+	mayExceedControl bool
+}
+
+func oneOf(name, names string) bool { return slices.Contains(strings.Fields(names), name) }
+
+var limits = []*limit{
+	{
+		reason: "DuckDB deletes its files after the 502 of a gateway, and sends no further request",
+		harm:   filesLost,
+		covers: func(c cell) bool {
+			return c.engine == duckDB && c.fault.name == "gateway-502-after" && !c.entry.isProxy
+		},
+	},
+	{
+		reason: "DuckDB deletes its files after every failure, and no read can prove the success",
+		harm:   filesLost,
+		covers: func(c cell) bool {
+			return c.engine == duckDB && (c.fault.name == "half-transaction" || oneOf(c.event.name, "right-revoked reads-fail snapshots-expire name-reused renamed"))
+		},
+	},
+	{
+		reason: "without a key or a snapshot, a repeated request looks like a new one",
+		harm:   appliedTwice | falseRefusal,
+		covers: func(c cell) bool { return !c.ours.hasKey && !c.op.addsFile },
+	},
+	{
+		reason: "without a key, the repeated creation of a table that has another name now looks like a new one",
+		harm:   appliedTwice,
+		covers: func(c cell) bool { return !c.ours.hasKey && c.op.creates && c.event.name == "renamed" },
+	},
+	{
+		reason: "the client or the proxy gets only the refusal of a gateway's repetition, which equals that of a first attempt",
+		harm:   filesLost | falseRefusal,
+		covers: func(c cell) bool {
+			return c.entry.isBesideEngine() && oneOf(c.fault.name, "gateway-repeats-after half-transaction") &&
+				oneOf(c.event.name, "token-expires right-revoked name-reused renamed")
+		},
+	},
+	{
+		reason: "a gateway breaks the promise of 503 with Retry-After, and the snapshots that would show it have expired",
+		harm:   filesLost | appliedTwice,
+		covers: func(c cell) bool {
+			return c.entry.isProxy && !c.ours.hasKey && c.fault.name == "gateway-503-retry-after" && c.event.name == "snapshots-expire"
+		},
+	},
+	{
+		reason: "newer snapshots expire during a commit without a key; its 409 has no proof, and becomes an unknown state",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return !c.ours.hasKey && c.fault.name == "slow-before" && c.event.name == "snapshots-expire"
+		},
+	},
+}
+
+// findLimit returns the limit that excuses the harm of a cell, or nil.
+func (c cell) findLimit() *limit {
+	for _, l := range limits {
+		if c.ours.harm&^l.harm == 0 && (l.mayExceedControl || !c.isWorse()) && l.covers(c) {
+			return l
+		}
+	}
+	return nil
+}

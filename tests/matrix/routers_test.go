@@ -1,0 +1,202 @@
+package matrix
+
+import (
+	"cmp"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/klauspost/compress/gzhttp"
+	echo4 "github.com/labstack/echo/v4"
+	middleware4 "github.com/labstack/echo/v4/middleware"
+	echo5 "github.com/labstack/echo/v5"
+	middleware5 "github.com/labstack/echo/v5/middleware"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/runtime/echov5"
+)
+
+// builder returns the handler of a node, as a team would write it.
+type builder func(*node) http.Handler
+
+// adoption is the way in which a server uses onceberg.
+type adoption int
+
+const (
+	plain adoption = iota
+	protect
+	protectFirst // before the team adds its middlewares and routes
+	middleware   // after the middlewares of the router, and before those of a group
+	generatedHandlers
+	protectedHandlers // generated handlers, and Protect around the middlewares
+)
+
+func (r reply) write(w http.ResponseWriter) {
+	if r.status == 0 {
+		return
+	}
+	if r.retryAfter {
+		w.Header().Set("Retry-After", "1")
+	}
+	if r.body == "" {
+		w.WriteHeader(r.status)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(r.status)
+	io.WriteString(w, r.body)
+}
+
+// serve returns the error of the context if the handler has written no response.
+func (n *node) serve(w http.ResponseWriter, r *http.Request, rt *route, parameter func(string) string) error {
+	in := call{route: rt, name: cmp.Or(parameter("name"), parameter("namespace")), token: r.Header.Get("Authorization")}
+	if rt.method == "POST" {
+		in.body = must(io.ReadAll(r.Body))
+	}
+	result := n.world.Load().handle(r.Context(), n, in, r.Header.Get("Idempotency-Key"))
+	if result.write(w); result.status == 0 && n.backend.isStock {
+		return r.Context().Err()
+	}
+	return nil
+}
+
+// admit checks the token if the backend does so at this place. It writes the refusal.
+func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) bool {
+	if n.backend.auth != at {
+		return true
+	}
+	refusal := n.world.Load().authenticate(r.Method, r.Header.Get("Authorization"))
+	refusal.write(w)
+	return refusal.status == 0
+}
+
+func (n *node) withLogin(at place, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if n.admit(at, w, r) {
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+func onHTTP(a adoption) builder {
+	return func(n *node) (h http.Handler) {
+		if a == generatedHandlers || a == protectedHandlers {
+			h = generated.Handler(n.api(), n.guard)
+		} else {
+			mux := http.NewServeMux()
+			for _, rt := range routes {
+				serve := func(w http.ResponseWriter, r *http.Request) { n.serve(w, r, rt, r.PathValue) }
+				mux.Handle(rt.method+" "+rt.path, n.withLogin(onGroup, http.HandlerFunc(serve)))
+			}
+			h = mux
+		}
+		if a == middleware {
+			h = runtime.Middleware(n.guard, generated.Operations)(h)
+		}
+		h = n.withLogin(onRouter, h)
+		if n.backend.isStock {
+			h = withRecovery(http.TimeoutHandler(h, serverTimeout, "timeout"))
+		}
+		if n.backend.compresses {
+			h = must(gzhttp.NewWrapper(gzhttp.MinSize(1)))(h)
+		}
+		if a == protect || a == protectedHandlers {
+			h = runtime.Protect(h, n.guard)
+		}
+		return h
+	}
+}
+
+func withRecovery(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !serveAndRecover(next, w, r) {
+			w.WriteHeader(500)
+		}
+	})
+}
+
+var colonPath = strings.NewReplacer("/v1", "", "{", ":", "}", "").Replace
+
+func onEcho4(a adoption) builder {
+	return func(n *node) http.Handler {
+		login := func(at place) echo4.MiddlewareFunc {
+			return func(next echo4.HandlerFunc) echo4.HandlerFunc {
+				return func(c echo4.Context) error {
+					if !n.admit(at, c.Response(), c.Request()) {
+						return nil
+					}
+					return next(c)
+				}
+			}
+		}
+		e := echo4.New()
+		e.Logger.SetOutput(io.Discard)
+		if a == protectFirst {
+			echov4.Protect(e, n.guard)
+		}
+		if n.backend.compresses {
+			e.Use(middleware4.Gzip())
+		}
+		if n.backend.isStock {
+			e.Use(middleware4.RecoverWithConfig(middleware4.RecoverConfig{DisablePrintStack: true}), middleware4.ContextTimeout(serverTimeout))
+		}
+		e.Pre(login(beforeRouter))
+		e.Use(login(onRouter))
+		if a == generatedHandlers {
+			generated.Register(e, n.api(), n.guard)
+			return e
+		}
+		group := e.Group("/v1", login(onGroup))
+		for _, rt := range routes {
+			group.Add(rt.method, colonPath(rt.path), func(c echo4.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) })
+		}
+		switch a {
+		case protect:
+			echov4.Protect(e, n.guard)
+		case middleware:
+			e.Use(echov4.Middleware(n.guard, generated.Operations))
+		}
+		return e
+	}
+}
+
+func onEcho5(a adoption) builder {
+	return func(n *node) http.Handler {
+		login := func(at place) echo5.MiddlewareFunc {
+			return func(next echo5.HandlerFunc) echo5.HandlerFunc {
+				return func(c *echo5.Context) error {
+					if !n.admit(at, c.Response(), c.Request()) {
+						return nil
+					}
+					return next(c)
+				}
+			}
+		}
+		e := echo5.New()
+		e.Logger = noLog
+		if a == protectFirst {
+			echov5.Protect(e, n.guard)
+		}
+		if n.backend.compresses {
+			e.Use(middleware5.Gzip())
+		}
+		if n.backend.isStock {
+			e.Use(middleware5.RecoverWithConfig(middleware5.RecoverConfig{DisablePrintStack: true}), middleware5.ContextTimeout(serverTimeout))
+		}
+		e.Pre(login(beforeRouter))
+		e.Use(login(onRouter))
+		group := e.Group("/v1", login(onGroup))
+		for _, rt := range routes {
+			group.Add(rt.method, colonPath(rt.path), func(c *echo5.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) })
+		}
+		switch a {
+		case protect:
+			echov5.Protect(e, n.guard)
+		case middleware:
+			e.Use(echov5.Middleware(n.guard, generated.Operations))
+		}
+		return e
+	}
+}

@@ -1,0 +1,113 @@
+package matrix
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+var noLog = slog.New(slog.DiscardHandler)
+
+// server serves one cell after the other. Its records and its catalog survive the crash of a node.
+type server struct {
+	backend backend
+	build   builder
+	records *memory.Store
+	world   atomic.Pointer[world]
+
+	mu   sync.Mutex
+	node *node
+}
+
+// node is a process of the server.
+type node struct {
+	*server
+	guard      *runtime.Guard
+	handler    http.Handler
+	hasCrashed atomic.Bool
+	crashed    chan struct{}
+}
+
+func newServer(t *testing.T, b backend, build builder) *server {
+	s := &server{backend: b, build: build, records: must(memory.New(memory.Options{}))}
+	t.Cleanup(func() { s.liveNode().crash() })
+	return s
+}
+
+// liveNode returns the current node, or starts a new one after a crash.
+func (s *server) liveNode() *node {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.node == nil || s.node.hasCrashed.Load() {
+		n := &node{server: s, crashed: make(chan struct{})}
+		n.guard = must(runtime.NewGuard(nodeStore{s.records, n}, runtime.Config{Logger: noLog}))
+		n.handler, s.node = s.build(n), n
+	}
+	return s.node
+}
+
+// crash cuts the node off from its clients, the records and the catalog.
+func (n *node) crash() {
+	n.hasCrashed.Store(true)
+	close(n.crashed)
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	n.guard.Close(ended)
+}
+
+// nodeStore refuses the writes of a node that has crashed.
+type nodeStore struct {
+	*memory.Store
+	node *node
+}
+
+var errCrashed = errors.New("the node has crashed")
+
+func (s nodeStore) Finalize(ctx context.Context, key string, token store.Token, outcome store.Outcome, retain time.Duration) error {
+	if s.node.hasCrashed.Load() {
+		return errCrashed
+	}
+	return s.Store.Finalize(ctx, key, token, outcome, retain)
+}
+
+func (s nodeStore) Release(ctx context.Context, key string, token store.Token) error {
+	if s.node.hasCrashed.Load() {
+		return errCrashed
+	}
+	return s.Store.Release(ctx, key, token)
+}
+
+func (s nodeStore) Renew(ctx context.Context, key string, token store.Token, lease time.Duration) error {
+	if s.node.hasCrashed.Load() {
+		return errCrashed
+	}
+	return s.Store.Renew(ctx, key, token, lease)
+}
+
+// startCompression stores and replays a large response. The guard's zstd encoder creates a channel at
+// its first use, and that channel must not belong to the fake clock of a single test.
+func startCompression(t *testing.T) {
+	guard := must(runtime.NewGuard(must(memory.New(memory.Options{})), runtime.Config{}))
+	defer guard.Close(t.Context())
+	h := runtime.Middleware(guard, generated.Operations)(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		success(`"namespace":["` + strings.Repeat("a", 10_000) + `"]`).write(w)
+	}))
+	key := newKey()
+	for range 2 {
+		r := httptest.NewRequest("POST", "/v1/namespaces", strings.NewReader(`{"namespace":["a"]}`))
+		r.Header.Set("Idempotency-Key", key)
+		h.ServeHTTP(httptest.NewRecorder(), r)
+	}
+}

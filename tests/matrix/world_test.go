@@ -1,0 +1,153 @@
+package matrix
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// The values of the header Authorization.
+const (
+	firstToken    = "Bearer first"
+	renewedToken  = "Bearer renewed"
+	strangerToken = "Bearer stranger" // valid, but without rights
+)
+
+// world is the state of one cell.
+type world struct {
+	scenario
+	started time.Time
+
+	mu sync.Mutex
+	catalog
+	hasFault, hasEvent   bool // they have happened
+	isExpired, isRevoked bool
+	failingReads         int
+	readsFailUntil       time.Time
+	silentReads          int
+	hasLeaked            bool
+	running              map[string]int // handlers by key
+	hasOverlapped        bool
+	firstRequest         *http.Request
+	steps                []string
+}
+
+// objectAge is the time between the last change of the subject and the operation.
+const objectAge = 10 * time.Minute
+
+func newWorld(s scenario) *world {
+	w := &world{scenario: s, catalog: catalog{objects: map[string]*object{}}, running: map[string]int{}}
+	if k := s.op.route.kind; !s.op.creates {
+		w.objects[subject], w.objects[secondTable] = w.newObject(k), w.newObject(k)
+		if k == tables && !s.op.isEmpty {
+			w.objects[subject].appendFile()
+		}
+	}
+	sleep(objectAge)
+	w.started = time.Now()
+	return w
+}
+
+// sleep waits on the fake clock.
+func sleep(d time.Duration) { <-time.After(d) }
+
+func (w *world) locked(do func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	do()
+}
+
+func (w *world) logf(format string, args ...any) {
+	if *showSteps {
+		w.locked(func() {
+			w.steps = append(w.steps, fmt.Sprintf("%8.3fs ", time.Since(w.started).Seconds())+fmt.Sprintf(format, args...))
+		})
+	}
+}
+
+// takeFault returns true for its first call.
+func (w *world) takeFault() (isFirst bool) {
+	w.locked(func() { isFirst, w.hasFault = !w.hasFault, true })
+	return isFirst
+}
+
+// runEvent lets the event of the cell happen. Each fault calls it once.
+func (w *world) runEvent() {
+	sleep(10 * time.Millisecond)
+	w.logf("fault %s, event %s", w.fault.name, w.event.name)
+	w.locked(func() {
+		w.hasEvent = true
+		w.event.happen(w)
+	})
+	sleep(10 * time.Millisecond)
+}
+
+// changes returns how often the client's request has changed the catalog.
+func (w *world) changes() (n int) {
+	for _, a := range w.history {
+		if a.hasEffect {
+			n++
+		}
+	}
+	return n
+}
+
+// checkToken returns the refusal for a token, or the zero reply.
+func (w *world) checkToken(token string) reply {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case token == "" || token == firstToken && w.isExpired:
+		return refuse(401, "NotAuthorizedException")
+	case token == strangerToken || w.isRevoked:
+		return refuse(403, "ForbiddenException")
+	}
+	return reply{}
+}
+
+// authenticate is the server's check of a token.
+func (w *world) authenticate(method, token string) reply {
+	refusal := w.checkToken(token)
+	if w.fault.inAuthentication != nil && method != "GET" && w.takeFault() {
+		w.fault.inAuthentication(w)
+	}
+	return refusal
+}
+
+// handle is the handler of all operations.
+func (w *world) handle(ctx context.Context, n *node, in call, key string) (result reply) {
+	defer func() { w.logf("    handler: %s %s: %d %s", in.route.method, in.name, result.status, result.errorType) }()
+	if n.hasCrashed.Load() {
+		return refuse(500, "InternalServerError")
+	}
+	if n.backend.auth == inHandler {
+		if refusal := w.authenticate(in.route.method, in.token); refusal.status != 0 {
+			return refusal
+		}
+	}
+	apply := func() reply { return w.serve(in) }
+	if in.route.method == "GET" {
+		return apply()
+	}
+	w.locked(func() {
+		w.running[key]++
+		w.hasOverlapped = w.hasOverlapped || key != "" && w.running[key] > 1
+	})
+	defer w.locked(func() { w.running[key]-- })
+	if w.fault.inHandler != nil && w.takeFault() {
+		return w.fault.inHandler(ctx, attempt{w, n, apply})
+	}
+	return apply()
+}
+
+func (w *world) serve(in call) reply {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if in.route.method == "GET" && (w.failingReads > 0 || time.Now().Before(w.readsFailUntil)) {
+		w.failingReads--
+		return refuse(503, "ServiceUnavailableException")
+	}
+	return in.route.serve(&w.catalog, in)
+}
