@@ -48,8 +48,8 @@ func removeSecret(value any, path []string, entries bool) (removed bool) {
 			removed = removeSecret(child, path[1:], entries) || removed
 		case child == nil:
 		case entries && isObject:
-			for name := range settings {
-				if secretname.Matches(name) {
+			for name, setting := range settings {
+				if text, _ := setting.(string); secretname.Matches(name) || secretname.InURL(text) {
 					delete(settings, name)
 					removed = true
 				}

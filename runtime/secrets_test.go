@@ -46,6 +46,7 @@ func TestRemoveSecrets(t *testing.T) {
 		{"array elements", field("/l/*"), `{"l":["x",null,"y"]}`, `{"l":[null,null,null]}`},
 		{"field of object members", field("/m/*/t"), `{"m":{"a":{"t":1},"b":{"u":2}}}`, `{"m":{"a":{},"b":{"u":2}}}`},
 		{"settings", entries("/c"), `{"c":{"a.token":"x","a.url":"y"}}`, `{"c":{"a.url":"y"}}`},
+		{"URL with a password", entries("/c"), `{"c":{"a":"http://u:p@h","b":"http://h"}}`, `{"c":{"b":"http://h"}}`},
 		{"settings of array elements", entries("/l/*/c"), `{"l":[{"c":{"sas":"x"}},{"c":{"z":"y"}}]}`, `{"l":[{"c":{}},{"c":{"z":"y"}}]}`},
 		{"settings that are a string", entries("/c"), `{"c":"token=x"}`, `{}`},
 		{"two fields", append(field("/a"), field("/b")...), `{"a":1,"b":2,"c":3}`, `{"c":3}`},

@@ -1,33 +1,66 @@
-// Package secretname recognises the names of settings and headers that contain secrets.
+// Package secretname recognises the settings and headers that contain secrets.
 package secretname
 
-import "strings"
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
 
 // secretWords are parts of names of settings with secrets. Removing too much loses a setting
 // in the replay. Removing too little stores a credential in the database.
 var secretWords = []string{
 	"token", "secret", "password", "passwd", "passphrase", "credential", "private", "session", "signature", "bearer",
 	"authorization", "accesskey", "accountkey", "sharedkey", "apikey", "encryptionkey", "decryptionkey", "signingkey",
-	"ssekey", "connectionstring", "cookie",
+	"ssekey", "ssemd5", "customerkey", "jsonkey", "keyjson", "clientkey", "masterkey", "subscriptionkey",
+	"roleexternalid", "connectionstring", "cookie",
+}
+
+// harmlessNames are settings of Iceberg's libraries that contain one of secretWords, but no secret.
+// The guard must not take them for the credentials that a replay needs.
+var harmlessNames = []string{
+	"adls.refresh-credentials-enabled", "adls.refresh-credentials-endpoint", "adls.token-credential-provider",
+	"auth.session-timeout-ms", "client.assume-role.session-name", "client.credentials-provider",
+	"client.refresh-credentials-enabled", "client.refresh-credentials-endpoint", "client.role-session-name",
+	"credentials.uri", "gcp.auth.credentials-path", "gcp.bigquery.credential-file",
+	"gcs.oauth2.refresh-credentials-enabled", "gcs.oauth2.refresh-credentials-endpoint", "rest.authorization-url",
+	"s3.role-session-name", "token-exchange-enabled", "token-expires-in-ms", "token-refresh-enabled",
 }
 
 // Matches reports whether a setting contains a secret, judging by the names that the
 // clients of object stores use: s3.secret-access-key, gcs.oauth2.token, adls.sas-token.account.
 func Matches(name string) bool {
+	if name == "auth" || name == "rest.remote-signing.config" { // groups of settings, with passwords or headers
+		return true
+	}
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9')
 	})
 	for _, word := range words {
 		switch word {
-		case "sas", "sig", "jwt", "pat":
+		case "sas", "sig", "jwt", "pat", "ugi":
 			return true
 		}
 	}
 	joined := strings.Join(words, "")
 	for _, word := range secretWords {
 		if strings.Contains(joined, word) {
-			return true
+			return !slices.Contains(harmlessNames, name)
 		}
 	}
 	return false
+}
+
+// url.Parse cannot find these parts in JDBC URLs. A user without a password is no secret: in
+// abfss://container@account, it is the container.
+var (
+	urlPassword  = regexp.MustCompile(`://[^/?#@:]*:[^/?#]+@`)
+	urlParameter = regexp.MustCompile(`[?&;]([\w.-]+)=`)
+)
+
+// InURL reports whether a value is a URL with a password or a secret parameter. Settings with
+// harmless names, such as s3.proxy-uri, can have such a value.
+func InURL(value string) bool {
+	return urlPassword.MatchString(value) ||
+		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) })
 }
