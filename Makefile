@@ -62,12 +62,13 @@ deps: ## install the programs that the tests need
 
 .PHONY: generate
 generate: ## regenerate the code in generated/ and examples/catalog/ from spec/
-	go generate ./generated ./examples/catalog
+	go generate ./generated ./examples/catalog/...
 
 .PHONY: check
 check: ## compare the generated code with spec/
 	go run ./cmd/gen check
 	go run ./cmd/gen check --config examples/catalog/onceberg.yaml
+	go run ./cmd/gen check --config examples/catalog/catalog/onceberg.yaml
 
 .PHONY: report
 report: ## list the operations, their idempotency keys, and the repairs

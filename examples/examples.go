@@ -5,5 +5,5 @@ import "embed"
 
 // Catalog has the files of the folder catalog, without the generated code.
 //
-//go:embed catalog/*.go catalog/internal catalog/README.md catalog/onceberg.yaml catalog/.gitignore
+//go:embed catalog/*.go catalog/README.md catalog/onceberg.yaml catalog/.gitignore
 var Catalog embed.FS

@@ -68,3 +68,6 @@ func (t *Table) SelectSnapshots(mode string) (text json.RawMessage, etag string,
 
 // ETag returns the header ETag for a response with all snapshots.
 func (t *Table) ETag() string { return tables.ETag(t.fileLocation, tables.AllSnapshots) }
+
+// Size returns an estimate of the table's memory in bytes, for the limit of a cache.
+func (t *Table) Size() int { return int(t.engine.Size()) }

@@ -44,18 +44,21 @@ func checkRepeatedCommit(t *testing.T, url string) {
 	}
 }
 
-// checkLocations checks that a client cannot make the server write outside of its folder.
+// checkLocations checks that a client cannot make the server read or write outside of its folder.
 func checkLocations(t *testing.T, url string) {
 	t.Helper()
-	url += "/v1/namespaces/team/tables"
-	_, inside, _ := strings.Cut(send(t, http.MethodPost, url, "", `{"name": "moved", `+oneColumn+`}`).body, `"location":"`)
+	url += "/v1/namespaces/team"
+	_, inside, _ := strings.Cut(send(t, http.MethodPost, url+"/tables", "", `{"name": "moved", `+oneColumn+`}`).body, `"location":"`)
 	inside, _, _ = strings.Cut(inside, `"`)
 	outside := t.TempDir()
 	for _, location := range []string{outside, "file://" + outside, inside + "/../../other", inside + "/../catalog.db-journal"} {
 		for body, path := range map[string]string{
-			`{"name": "new", "location": %q, ` + oneColumn + `}`:                            "",
-			`{"name": "new", "stage-create": true, "location": %q, ` + oneColumn + `}`:      "",
-			`{"requirements": [], "updates": [{"action": "set-location", "location": %q}]}`: "/moved",
+			`{"name": "new", "location": %q, ` + oneColumn + `}`:                                                      "/tables",
+			`{"name": "new", "stage-create": true, "location": %q, ` + oneColumn + `}`:                                "/tables",
+			`{"requirements": [], "updates": [{"action": "set-location", "location": %q}]}`:                           "/tables/moved",
+			`{"requirements": [], "updates": [{"action": "set-properties", "updates": {"write.metadata.path": %q}}]}`: "/tables/moved",
+			`{"name": "new", "metadata-location": %q}`:                                                                "/register",
+			`{"name": "view", "metadata-location": %q}`:                                                               "/register-view",
 		} {
 			if got := send(t, http.MethodPost, url+path, "", fmt.Sprintf(body, location)); got.status != 400 || !strings.Contains(got.body, "must be below") {
 				t.Errorf("%s with %s: %+v", body, location, got)

@@ -38,14 +38,22 @@ func TestInit(t *testing.T) {
 			}
 			binary := filepath.Join(folder, "catalog-server")
 			execute(t, folder, "go", "build", "-ldflags=-s", "-o", binary, ".")
-			url := startServer(t, binary)
+			data := t.TempDir()
+			url := startServer(t, binary, data)
 			checkConfig(t, url)
 			checkRetries(t, url)
 			checkInvalidRequests(t, url)
 			checkClient(t, url)
 			checkRepeatedCommit(t, url)
+			checkPartialRepeats(t, url, data)
 			checkLocations(t, url)
-			conformance.Test(t, conformance.Target{URL: url})
+			checkUnknownMembers(t, url)
+			if router == "echo" {
+				checkLargeTable(t, url, data)
+			}
+			if router != "echo" { // examples/catalog has its own test
+				conformance.Test(t, conformance.Target{URL: url})
+			}
 		})
 	}
 }
@@ -68,7 +76,7 @@ func checkRetries(t *testing.T, url string) {
 	if got := send(t, http.MethodGet, url+"/v1/namespaces", "", ""); got.status != http.StatusOK || !strings.Contains(got.body, `["team"]`) {
 		t.Fatalf("listing namespaces got %+v", got)
 	}
-	unimplemented := send(t, http.MethodGet, url+"/v1/namespaces/team/views", "", "")
+	unimplemented := send(t, http.MethodGet, url+"/v1/namespaces/team/functions", "", "")
 	var problem struct {
 		Error struct{ Code int }
 	}
@@ -158,9 +166,9 @@ func execute(t *testing.T, folder, name string, args ...string) {
 }
 
 // startServer runs a server until the test ends, and returns the URL that the server prints.
-func startServer(t *testing.T, binary string) string {
+func startServer(t *testing.T, binary, folder string) string {
 	t.Helper()
-	cmd := exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", t.TempDir())
+	cmd := exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", folder)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	stdout, err := cmd.StdoutPipe()
@@ -205,6 +213,7 @@ func send(t *testing.T, method, url, key, body string) response {
 		request.Header.Set("Idempotency-Key", key)
 	}
 	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("X-Iceberg-Access-Delegation", "future-mechanism") // an offer that a server may ignore
 	resp, err := http.DefaultClient.Do(request)
 	if err != nil {
 		t.Fatal(err)

@@ -18,9 +18,9 @@ func newInitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Create an Iceberg catalog server, or add onceberg to an existing server",
-		Long: "In a folder without Go code, init writes a catalog server with namespaces and tables.\n" +
-			"In a folder with Go code, it writes only the configuration, the spec and the generated\n" +
-			"package, and prints the lines to add to the server.\n" +
+		Long: "In a folder without Go code, init writes a catalog server with namespaces, tables and views.\n" +
+			"In a folder with Go code, it prints the lines to add to the server. With --generate, --spec\n" +
+			"or an existing configuration, it also writes the spec and the generated package.\n" +
 			"It adds onceberg to go.mod, and keeps your other files. Only --spec replaces a file:\n" +
 			"the copy of the spec. To choose the name of the module, run \"go mod init\" first.",
 		Example: "  gen init --dir catalog-server && cd catalog-server && go run .",
@@ -31,6 +31,7 @@ func newInitCommand() *cobra.Command {
 	cmd.Flags().StringVar(&options.Router, "router", "",
 		"echo, echo5, or http for net/http (default: the router of "+generator.ConfigFile+" or of the existing code, or else echo)")
 	cmd.Flags().StringVar(&options.Spec, "spec", "", "spec of Iceberg 1.11.0 or later (default: the spec that gen contains)")
+	cmd.Flags().BoolVar(&options.Generate, "generate", false, "write the generated package also for an existing server")
 	return cmd
 }
 

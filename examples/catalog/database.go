@@ -33,15 +33,6 @@ type namespaceRow struct {
 	Properties map[string]string
 }
 
-// tableRow is an Iceberg table. A commit writes a new metadata file and changes MetadataLocation.
-type tableRow struct {
-	bun.BaseModel `bun:"table:tables"`
-
-	Namespace        string `bun:",pk"`
-	Name             string `bun:",pk"`
-	MetadataLocation string
-}
-
 // openDatabase opens a database and creates its tables. An empty DSN means SQLite in the folder.
 func openDatabase(ctx context.Context, folder, dsn string) (*bun.DB, error) {
 	if dsn == "" {
@@ -72,52 +63,48 @@ func createTables(ctx context.Context, tx bun.Tx) error {
 	if _, err := tx.NewCreateTable().Model((*namespaceRow)(nil)).IfNotExists().Exec(ctx); err != nil {
 		return err
 	}
-	_, err := tx.NewCreateTable().Model((*tableRow)(nil)).IfNotExists().
-		ForeignKey("(namespace) REFERENCES namespaces (name)").Exec(ctx)
-	return err
+	for _, k := range kinds {
+		if _, err := tx.ExecContext(ctx, `CREATE TABLE IF NOT EXISTS ? (namespace VARCHAR NOT NULL REFERENCES namespaces (name),
+			name VARCHAR NOT NULL, metadata_location VARCHAR, PRIMARY KEY (namespace, name))`, k.sqlTable()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // conn returns the transaction of a request that changes the catalog, and the database for other
 // requests. The guard commits the transaction if the handler succeeds.
 func (s *server) conn(ctx context.Context) bun.IDB { return sqlstore.DB(ctx, s.db) }
 
-// selectRow reads a row by its primary key. In a transaction, it locks the row until the request
-// ends. Lock a namespace before a table, so that requests cannot deadlock.
-func (s *server) selectRow(ctx context.Context, row any) (found bool, err error) {
+func (s *server) exec(ctx context.Context, statement string, args ...any) error {
+	_, err := s.conn(ctx).ExecContext(ctx, statement, args...)
+	return err
+}
+
+// selectLocked begins a query. In a transaction, the query locks its rows until the request ends.
+// Lock a namespace before its tables, to avoid deadlocks.
+func (s *server) selectLocked(ctx context.Context) *bun.SelectQuery {
 	tx, err := sqlstore.Tx(ctx)
-	if err != nil {
-		return false, err
-	}
-	query := s.conn(ctx).NewSelect().Model(row).WherePK()
+	query := s.conn(ctx).NewSelect().Err(err)
 	if tx != nil && s.db.Dialect().Name() == dialect.PG { // a transaction of SQLite locks the whole database
-		query = query.For("UPDATE")
+		return query.For("UPDATE")
 	}
-	if err = query.Scan(ctx); errors.Is(err, sql.ErrNoRows) {
-		return false, nil
-	}
-	return err == nil, err
+	return query
 }
 
 // findNamespace returns a namespace or a 404. In a transaction, it locks the namespace.
 func (s *server) findNamespace(ctx context.Context, name string) (*namespaceRow, error) {
 	row := &namespaceRow{Name: name}
 	if checkName(name) == nil {
-		if found, err := s.selectRow(ctx, row); found || err != nil {
+		if err := s.selectLocked(ctx).Model(row).WherePK().Scan(ctx); !errors.Is(err, sql.ErrNoRows) {
 			return row, err
 		}
 	}
 	return nil, runtime.Errorf(http.StatusNotFound, "NoSuchNamespaceException", "Namespace does not exist: %s", withDots(name))
 }
 
-// findTable returns a table or a 404. In a transaction, it locks the table.
-func (s *server) findTable(ctx context.Context, namespace, name string) (*tableRow, error) {
-	row := &tableRow{Namespace: namespace, Name: name}
-	if checkName(namespace) == nil && checkName(name) == nil {
-		if found, err := s.selectRow(ctx, row); found || err != nil {
-			return row, err
-		}
-	}
-	return nil, runtime.Errorf(http.StatusNotFound, "NoSuchTableException", "Table does not exist: %s.%s", withDots(namespace), name)
+func alreadyExists(format string, args ...any) error {
+	return runtime.Errorf(http.StatusConflict, "AlreadyExistsException", format, args...)
 }
 
 func isNotFound(err error) bool {

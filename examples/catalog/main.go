@@ -1,5 +1,5 @@
-// Command catalog-server is an Iceberg REST catalog with namespaces and tables. It stores them in
-// SQLite or PostgreSQL, and in a folder with metadata files.
+// Command catalog-server is an Iceberg REST catalog with namespaces, tables and views. It stores them
+// in SQLite or PostgreSQL, and in a folder with metadata files.
 package main
 
 //go:generate go tool gen
@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"time"
 )
@@ -21,11 +22,12 @@ import (
 func main() {
 	listen := flag.String("listen", "127.0.0.1:8181", "address to listen on")
 	folder := flag.String("folder", "data", "folder for the tables and the SQLite database")
+	locations := flag.String("locations", "", "more folders in which clients may create and register tables, separated as in PATH")
 	dsn := flag.String("dsn", "", "database, such as postgres://user@host/catalog (default $CATALOG_DSN, or SQLite in the folder)")
 	flag.Parse()
 	err := errors.New("the server takes only flags; -help lists them")
 	if flag.NArg() == 0 {
-		err = run(*listen, *folder, cmp.Or(*dsn, os.Getenv("CATALOG_DSN")))
+		err = run(*listen, cmp.Or(*dsn, os.Getenv("CATALOG_DSN")), append([]string{*folder}, filepath.SplitList(*locations)...))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -34,10 +36,10 @@ func main() {
 }
 
 // run serves requests until the process gets a signal to stop.
-func run(listen, folder, dsn string) error {
+func run(listen, dsn string, folders []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	s, err := openServer(ctx, folder, dsn)
+	s, err := openServer(ctx, dsn, folders...)
 	if err != nil {
 		return err
 	}

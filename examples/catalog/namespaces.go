@@ -12,7 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/catalog/catalog"
+	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
 )
 
 func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
@@ -21,7 +21,7 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 	if slices.Contains(levels, "") || strings.Count(row.Name, separator) != len(levels)-1 {
 		return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid namespace: %q", levels)
 	}
-	if err := cmp.Or(checkName(row.Name), row.setProperties(valueOf(in.Body.Properties))); err != nil {
+	if err := cmp.Or(checkName(row.Name), row.setProperties(in.Body.Properties)); err != nil {
 		return nil, err
 	}
 	if parent := strings.Join(levels[:len(levels)-1], separator); parent != "" {
@@ -36,9 +36,9 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 		return nil, err
 	}
 	if rows, _ := result.RowsAffected(); rows == 0 {
-		return nil, runtime.Errorf(http.StatusConflict, "AlreadyExistsException", "Namespace already exists: %s", withDots(row.Name))
+		return nil, alreadyExists("Namespace already exists: %s", withDots(row.Name))
 	}
-	return &catalog.CreateNamespaceResponse{Namespace: levels, Properties: &row.Properties}, nil
+	return &catalog.CreateNamespaceResponse{Namespace: levels, Properties: row.Properties}, nil
 }
 
 func (s *server) listNamespaces(ctx context.Context, in catalog.ListNamespacesInput) (*catalog.ListNamespacesResponse, error) {
@@ -51,7 +51,7 @@ func (s *server) listNamespaces(ctx context.Context, in catalog.ListNamespacesIn
 	for _, name := range page {
 		namespaces = append(namespaces, strings.Split(name, separator))
 	}
-	return &catalog.ListNamespacesResponse{Namespaces: &namespaces, NextPageToken: next}, err
+	return &catalog.ListNamespacesResponse{Namespaces: namespaces, NextPageToken: next}, err
 }
 
 // childNamespaces returns the namespaces directly below a parent. An empty parent is the top level.
@@ -87,8 +87,8 @@ func (s *server) updateProperties(ctx context.Context, in catalog.UpdateProperti
 	if err != nil {
 		return nil, err
 	}
-	updates, removed, missing := valueOf(in.Body.Updates), []string{}, []string{}
-	for _, name := range valueOf(in.Body.Removals) {
+	updates, removed, missing := in.Body.Updates, []string{}, []string{}
+	for _, name := range in.Body.Removals {
 		if _, ok := updates[name]; ok {
 			return nil, runtime.Errorf(http.StatusUnprocessableEntity, "", "Property is in both updates and removals: %s", name)
 		}
@@ -119,15 +119,18 @@ func (row *namespaceRow) setProperties(properties map[string]string) error {
 }
 
 func (s *server) dropNamespace(ctx context.Context, in catalog.DropNamespaceInput) error {
-	tables, err := s.tableNames(ctx, in.Namespace)
-	if err != nil {
-		return err
-	}
 	children, err := s.childNamespaces(ctx, in.Namespace)
 	if err != nil {
 		return err
 	}
-	if len(tables)+len(children) > 0 {
+	for _, k := range kinds {
+		names, err := s.entryNames(ctx, k, in.Namespace)
+		if err != nil {
+			return err
+		}
+		children = append(children, names...)
+	}
+	if len(children) > 0 {
 		return runtime.Errorf(http.StatusConflict, "NamespaceNotEmptyException", "Namespace is not empty: %s", withDots(in.Namespace))
 	}
 	_, err = s.conn(ctx).NewDelete().Model(&namespaceRow{Name: in.Namespace}).WherePK().Exec(ctx)

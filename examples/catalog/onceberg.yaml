@@ -1,9 +1,15 @@
 # Configuration of the generator. "go tool gen" writes the code again.
 # All settings: go tool gen --help
 spec: ../../spec/rest-catalog-open-api.yaml
-out: catalog
+out: internal/catalog
 package: catalog
-router: http
+router: echo
+
+# Models have Go's usual names and types, and keep members that the spec does not know.
+models: 2
+
+# Stored metadata can have megabytes. It passes through as JSON text.
+raw: [TableMetadata, ViewMetadata]
 
 # Requests that violate an enum, a pattern or a range of the spec get a 400.
 validate: true

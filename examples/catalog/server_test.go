@@ -1,20 +1,18 @@
 package main
 
 import (
-	"encoding/json"
 	"net/http/httptest"
 	"os"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/catalog/catalog"
+	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
 )
 
 func newTestServer(t *testing.T, dsn string) *server {
 	t.Helper()
-	s, err := openServer(t.Context(), t.TempDir(), dsn)
+	s, err := openServer(t.Context(), dsn, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,13 +40,8 @@ func TestStagedTable(t *testing.T) {
 	if _, err := s.createNamespace(ctx, catalog.CreateNamespaceInput{Body: sales}); err != nil {
 		t.Fatal(err)
 	}
-	body := []byte(`{"name": "orders", "stage-create": true,
-		"schema": {"type": "struct", "fields": [{"id": 1, "name": "id", "type": "long", "required": true}]}}`)
-	in := catalog.CreateTableInput{Namespace: "sales"}
-	if err := json.Unmarshal(body, &in.Body); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.createTable(runtime.WithRawBody(ctx, body), in); err != nil {
+	orders := catalog.CreateTableRequest{Name: "orders", StageCreate: new(true)}
+	if _, err := s.createTable(ctx, catalog.CreateTableInput{Namespace: "sales", Body: orders}); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.tableExists(ctx, catalog.TableExistsInput{Namespace: "sales", Table: "orders"}); !isNotFound(err) {

@@ -1,108 +1,111 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"net/http"
 	"strings"
 
+	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/catalog/catalog"
+	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
 )
 
-// create serves createTable. newMetadata returns the metadata of the table at a location.
-func (s *server) create(ctx context.Context, in catalog.CreateTableInput, newMetadata func(location string) ([]byte, error)) (*catalog.LoadTableResult, error) {
-	location := strings.TrimRight(cmp.Or(valueOf(in.Body.Location), s.newLocation()), "/")
-	metadata, err := newMetadata(location)
+func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
+	table, err := metadata.CreateTable(in.Body, s.files.newLocation())
 	if err != nil {
 		return nil, err
 	}
-	if err := s.reserveTableName(ctx, in.Namespace, in.Body.Name); err != nil {
-		return nil, err
-	}
-	result := &catalog.LoadTableResult{}
-	if err := json.Unmarshal(metadata, &result.Metadata); err != nil {
+	e := entry{kindTable, in.Namespace, in.Body.Name}
+	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
 	if valueOf(in.Body.StageCreate) { // the client writes its files, and creates the table with a commit
-		return result, s.createFolders(location)
+		return &catalog.LoadTableResult{Metadata: table.JSON()}, s.files.createFolders(table.Location())
 	}
-	row := &tableRow{Namespace: in.Namespace, Name: in.Body.Name}
-	if err := s.saveTable(ctx, row, metadata); err != nil {
+	return tableResult(ctx, table), s.save(ctx, e, &table.File)
+}
+
+func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInput) (*catalog.LoadTableResult, error) {
+	e := entry{kindTable, in.Namespace, in.Body.Name}
+	if err := s.reserveName(ctx, e, valueOf(in.Body.Overwrite)); err != nil {
 		return nil, err
 	}
-	result.MetadataLocation.Set(row.MetadataLocation)
-	runtime.SetHeader(ctx, "ETag", etag(row, allSnapshots))
-	return result, nil
-}
-
-// reserveTableName checks that a name is valid and free. It locks the namespace, so that the name
-// stays free until the request ends.
-func (s *server) reserveTableName(ctx context.Context, namespace, name string) error {
-	if _, err := s.findNamespace(ctx, namespace); err != nil {
-		return err
-	}
-	switch _, err := s.findTable(ctx, namespace, name); {
-	case err == nil:
-		return runtime.Errorf(http.StatusConflict, "AlreadyExistsException", "Table already exists: %s.%s", withDots(namespace), name)
-	case !isNotFound(err):
-		return err
-	}
-	return checkName(name)
-}
-
-func (s *server) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {
-	names, err := s.tableNames(ctx, in.Namespace)
+	content, err := s.files.readForClient(in.Body.MetadataLocation)
 	if err != nil {
 		return nil, err
 	}
-	page, next, err := selectPage(names, in.PageToken, in.PageSize)
-	tables := []catalog.TableIdentifier{}
-	for _, name := range page {
-		tables = append(tables, catalog.TableIdentifier{Namespace: strings.Split(in.Namespace, separator), Name: name})
-	}
-	return &catalog.ListTablesResponse{Identifiers: &tables, NextPageToken: next}, err
-}
-
-func (s *server) tableNames(ctx context.Context, namespace string) (names []string, err error) {
-	if _, err := s.findNamespace(ctx, namespace); err != nil {
+	table, err := metadata.ParseTable(in.Body.MetadataLocation, content)
+	if err != nil {
 		return nil, err
 	}
-	err = s.conn(ctx).NewSelect().Table("tables").Column("name").Where("namespace = ?", namespace).Scan(ctx, &names)
-	return names, err
+	return tableResult(ctx, table), s.setFile(ctx, e, &table.File)
+}
+
+// tableResult returns the response with a table, and sets the header ETag.
+func tableResult(ctx context.Context, table *metadata.Table) *catalog.LoadTableResult {
+	runtime.SetHeader(ctx, "ETag", table.ETag())
+	result := &catalog.LoadTableResult{Metadata: table.JSON()}
+	result.MetadataLocation.Set(table.FileLocation())
+	return result
+}
+
+func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*catalog.LoadTableResult, error) {
+	location, err := s.findFile(ctx, entry{kindTable, in.Namespace, in.Table})
+	if err != nil {
+		return nil, err
+	}
+	table, err := s.readTable(location)
+	if err != nil {
+		return nil, missingAs404(location, err)
+	}
+	text, etag, err := table.SelectSnapshots(string(valueOf(in.Snapshots)))
+	if err != nil {
+		return nil, err
+	}
+	runtime.SetHeader(ctx, "ETag", etag)
+	if strings.Contains(valueOf(in.IfNoneMatch), etag) {
+		runtime.SetStatus(ctx, http.StatusNotModified)
+		return nil, nil
+	}
+	result := &catalog.LoadTableResult{Metadata: text}
+	result.MetadataLocation.Set(location)
+	return result, nil
+}
+
+// readTable returns the table in a metadata file, from the cache if possible.
+func (s *server) readTable(location string) (*metadata.Table, error) {
+	version, err := s.files.stat(location)
+	if err != nil {
+		return nil, err
+	}
+	if table := s.cache.get(location, version); table != nil {
+		return table, nil
+	}
+	content, err := s.files.read(location)
+	if err != nil {
+		return nil, err
+	}
+	table, err := metadata.LoadTable(location, content)
+	if err == nil {
+		s.cache.put(table, version)
+	}
+	return table, err
+}
+
+func (s *server) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {
+	return s.list(ctx, kindTable, in.Namespace, in.PageToken, in.PageSize)
 }
 
 func (s *server) tableExists(ctx context.Context, in catalog.TableExistsInput) error {
-	_, err := s.findTable(ctx, in.Namespace, in.Table)
+	_, err := s.findFile(ctx, entry{kindTable, in.Namespace, in.Table})
 	return err
 }
 
 func (s *server) renameTable(ctx context.Context, in catalog.RenameTableInput) error {
-	from, to := in.Body.Source, in.Body.Destination
-	toNamespace := strings.Join(to.Namespace, separator)
-	if _, err := s.findNamespace(ctx, toNamespace); err != nil {
-		return err
-	}
-	row, err := s.findTable(ctx, strings.Join(from.Namespace, separator), from.Name)
-	if err != nil || row.Namespace == toNamespace && row.Name == to.Name {
-		return err
-	}
-	if err := s.reserveTableName(ctx, toNamespace, to.Name); err != nil {
-		return err
-	}
-	_, err = s.conn(ctx).NewUpdate().Model(row).WherePK().Set("namespace = ?, name = ?", toNamespace, to.Name).Exec(ctx)
-	return err
+	return s.rename(ctx, kindTable, in.Body)
 }
 
-// dropTable removes a table from the catalog. Its files remain, even if the client requests a
-// purge: other tables may use them.
 func (s *server) dropTable(ctx context.Context, in catalog.DropTableInput) error {
-	row, err := s.findTable(ctx, in.Namespace, in.Table)
-	if err != nil {
-		return err
-	}
-	_, err = s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx)
-	return err
+	return s.drop(ctx, entry{kindTable, in.Namespace, in.Table})
 }

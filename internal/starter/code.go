@@ -61,6 +61,20 @@ func (c existingCode) router() string {
 	return "http"
 }
 
+// framework is like router, but it also recognises the routers for which the generator has no output.
+func (c existingCode) framework() string {
+	switch {
+	case c.router() != "http":
+	case c.imports["github.com/gofiber/fiber/v3"]:
+		return "fiber3"
+	case c.imports["github.com/gofiber/fiber/v2"]:
+		return "fiber2"
+	case c.imports["github.com/gin-gonic/gin"]:
+		return "gin"
+	}
+	return c.router()
+}
+
 // isGenerated reports whether a folder contains only files that onceberg has generated.
 func isGenerated(folder string) bool {
 	entries, err := os.ReadDir(folder)

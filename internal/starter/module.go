@@ -49,7 +49,7 @@ func findModule(ctx context.Context, folder string) (*module, error) {
 		return nil, fmt.Errorf("%s is in a checkout of onceberg; choose a folder outside with --dir", folder)
 	}
 	m := &module{parsed}
-	return m, errors.Join(m.requireOnceberg(ctx), m.AddTool(onceberg+"/cmd/gen"))
+	return m, m.requireOnceberg(ctx)
 }
 
 // requireOnceberg requires onceberg in at least the version of this program, which the generated code
@@ -90,21 +90,4 @@ func (m *module) importPath(folder string) (string, error) {
 	}
 	importPath := path.Join(m.Module.Mod.Path, below)
 	return importPath, gomodule.CheckImportPath(importPath)
-}
-
-// tidy runs "go mod tidy". It also updates a vendor folder, because the module would not build otherwise.
-func (m *module) tidy(ctx context.Context) error {
-	commands := []string{"tidy"}
-	if exists(filepath.Join(m.folder(), "vendor", "modules.txt")) {
-		commands = append(commands, "vendor")
-	}
-	for _, command := range commands {
-		cmd := exec.CommandContext(ctx, "go", "mod", command)
-		cmd.Dir = m.folder()
-		cmd.Env = append(cmd.Environ(), "GOWORK=off")
-		if text, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("all files are written, but \"go mod %s\" failed in %s: %w\n%s", command, cmd.Dir, err, text)
-		}
-	}
-	return nil
 }

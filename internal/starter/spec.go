@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/spec"
 )
@@ -48,7 +47,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 		v.Summaries = summariesFile
 		p.addIfMissing(summariesFile, spec.Summaries())
 	}
-	p.files[p.ConfigFile], err = render(generator.ConfigFile, v)
+	p.files[p.ConfigFile], err = newConfig(v)
 	return err
 }
 

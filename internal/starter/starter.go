@@ -1,14 +1,12 @@
-// Package starter prepares the files of "gen init": a new catalog server, or the generator's
-// configuration for an existing server.
-//
-// The files of examples/catalog that have a template in this package are its output. After a change
-// of a template, "go test ./internal/starter -update" writes them again.
+// Package starter prepares the files of "gen init": a new catalog server, which is a copy of
+// examples/catalog, or the requirements and instructions for an existing server.
 package starter
 
 import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -22,11 +20,13 @@ type Options struct {
 	Folder string
 	Router string // optional
 	Spec   string // path of a spec; empty for the embedded spec
+	// Generate requests the generated package for an existing server.
+	Generate bool
 }
 
 // Project is a folder with the files that "gen init" adds to it.
 type Project struct {
-	// ConfigFile is the path of the generator's configuration.
+	// ConfigFile is the path of the generator's configuration. It is empty if the project needs no generated package.
 	ConfigFile string
 	// NextSteps is the text for the user after the files are written.
 	NextSteps string
@@ -34,6 +34,9 @@ type Project struct {
 	folder string
 	module *module
 	files  map[string][]byte // by absolute path
+	// adoption is nil unless the project is an existing server that does not use onceberg yet.
+	adoption *adoption
+	hasCode  bool
 }
 
 // Plan reads a folder and decides which files it needs. It writes nothing.
@@ -61,18 +64,33 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if v.GeneratedPath, err = p.module.importPath(config.Out); err != nil {
 		return nil, fmt.Errorf("folder for the generated code: %w", err)
 	}
-	if v.ImportPath, err = p.module.importPath(folder); err != nil {
-		return nil, err
+	if p.hasCode = code.found; !code.found {
+		return p, p.addServer(o.Spec, config, v)
+	}
+	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
+		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.folder)
+	} else {
+		p.adoption = &adoption{Router: cmp.Or(o.Router, code.framework())}
+	}
+	if !o.Generate && o.Spec == "" && !exists(p.ConfigFile) && !code.imports[v.GeneratedPath] {
+		p.ConfigFile = ""
+		return p, nil
+	}
+	if p.adoption != nil {
+		p.adoption.Generated = &v
+	}
+	return p, p.addGenerator(o.Spec, config, v)
+}
+
+// addGenerator adds the generator to go.mod, and the files that it needs. source is the flag --spec.
+func (p *Project) addGenerator(source string, config generator.Config, v values) error {
+	if err := p.module.AddTool(onceberg + "/cmd/gen"); err != nil {
+		return err
 	}
 	if exists(p.ConfigFile) {
-		err = p.addConfiguredSpec(o.Spec, config.Spec)
-	} else {
-		err = p.addSpecAndConfig(o.Spec, v)
+		return p.addConfiguredSpec(source, config.Spec)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return p, p.addServer(v, code)
+	return p.addSpecAndConfig(source, v)
 }
 
 // chooseConfig returns the configuration of the folder, or the main settings of a new configuration.
@@ -104,22 +122,24 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 	return config, nil
 }
 
-// addServer adds the source files of a server if the folder has no code, and sets NextSteps.
-func (p *Project) addServer(v values, code existingCode) error {
-	switch {
-	case code.imports[v.GeneratedPath]:
-		p.NextSteps = fmt.Sprintf("The code in %s already uses the generated package, and is unchanged.\n", p.folder)
-		return nil
-	case code.found:
-		text, err := render("instructions.txt", v)
-		p.NextSteps = string(text)
+// addServer adds the files of a new server.
+func (p *Project) addServer(source string, config generator.Config, v values) error {
+	if _, err := p.module.importPath(p.folder); err != nil {
 		return err
+	}
+	if err := p.addGenerator(source, config, v); err != nil {
+		return err
+	}
+	if exists(p.ConfigFile) {
+		if err := p.completeConfig(config); err != nil {
+			return fmt.Errorf("%s: %w", p.ConfigFile, err)
+		}
 	}
 	files, err := serverFiles(v)
 	for name, text := range files {
 		p.addIfMissing(name, text)
 	}
-	p.NextSteps = fmt.Sprintf("Start the server in %s with: go run .\n", p.folder)
+	p.NextSteps += fmt.Sprintf("Start the server in %s with: go run .\n", p.folder)
 	return err
 }
 
@@ -129,12 +149,57 @@ func (p *Project) addIfMissing(name string, text []byte) {
 	}
 }
 
-// Write writes the files and calls generate. If that fails, it restores the files. At the end it
-// adds the modules that the code needs to go.mod.
+// Write writes the files, and calls generate if the project has a generated package. If that fails,
+// it restores the files. At the end it adds the modules that the code needs to go.mod.
 func (p *Project) Write(ctx context.Context, generate func() error) error {
+	if p.ConfigFile == "" {
+		generate = func() error { return nil }
+	}
 	p.files[p.module.Syntax.Name] = p.module.text()
-	if err := writeFiles(p.files, generate); err != nil {
+	if !p.hasCode {
+		if err := writeFiles(p.files, generate); err != nil {
+			return err
+		}
+		if err := p.module.tidy(ctx); err != nil {
+			return fmt.Errorf("all files are written, but %w", err)
+		}
+		return p.module.updateVendorAndWorkspace(ctx)
+	}
+	// The team's code must still build with the versions that onceberg needs.
+	builtBefore := p.module.build(ctx, "./...") == nil
+	sums := filepath.Join(p.module.folder(), "go.sum")
+	p.files[sums], _ = os.ReadFile(sums) // so that it is restored; it may be missing
+	err := writeFiles(p.files, func() error {
+		if err := p.require(ctx, builtBefore); err != nil {
+			return fmt.Errorf("init has changed nothing, because %w", err)
+		}
+		return generate()
+	})
+	if err != nil {
 		return err
 	}
-	return p.module.tidy(ctx)
+	return p.module.withImports(p.adoption.libraryImports(), func() error {
+		if err := p.module.tidy(ctx); err != nil {
+			return fmt.Errorf("all files are written, but %w", err)
+		}
+		return p.module.updateVendorAndWorkspace(ctx)
+	})
+}
+
+// require raises the versions in go.mod to those of onceberg, and chooses the lines for the team.
+func (p *Project) require(ctx context.Context, mustBuild bool) (err error) {
+	if p.adoption != nil {
+		if p.adoption.Driver, err = p.module.conflictingDriver(ctx); err != nil {
+			return err
+		}
+		text, err := render("instructions.txt", p.adoption)
+		if err != nil {
+			return err
+		}
+		p.NextSteps = string(text)
+	}
+	if !mustBuild {
+		return nil
+	}
+	return p.module.withImports(p.adoption.libraryImports(), func() error { return p.module.repairBuild(ctx) })
 }

@@ -36,19 +36,21 @@ func TestPlan(t *testing.T) {
 	for name, test := range map[string]struct {
 		files     files
 		dir, spec string
+		generate  bool
 		want      files // a part of each file; empty if the file must not be written
 	}{
 		"empty folder": {want: files{
-			"server.go": "labstack/echo/v4", "README.md": "go run .", "internal/metadata/table.go": "package metadata",
-			"onceberg.yaml": "validate: true", summariesFile: "createTable", specFile: "openapi", next: "go run .",
+			"router.go": "labstack/echo/v4", "README.md": "go run .",
+			"onceberg.yaml": "models: 2", summariesFile: "createTable", specFile: "openapi", next: "go run .",
 		}},
 		"new folder in a module": {
 			files: files{"go.mod": goMod, "team.go": "package team"}, dir: "cmd/lake",
-			want: files{"cmd/lake/metadata.go": `"acme/lake/cmd/lake/internal/metadata"`},
+			want: files{"cmd/lake/tables.go": `"acme/lake/cmd/lake/catalog"`},
 		},
 		"configuration decides": {
-			files: files{"go.mod": goMod, "README.md": "ours", "onceberg.yaml": "spec: s.yaml\nout: gen/api\npackage: api\nrouter: echo5"},
-			want:  files{"server.go": "echo/v5", "tables.go": `catalog "acme/lake/gen/api"`, "s.yaml": "openapi", "onceberg.yaml": "", "README.md": ""},
+			files: files{"go.mod": goMod, "README.md": "ours", "onceberg.yaml": "spec: s.yaml\nout: gen/api\npackage: api\nrouter: echo5 # ours\nraw: [Schema, CommitTableRequest]"},
+			want: files{"router.go": "echo/v5", "tables.go": `catalog "acme/lake/gen/api"`, "s.yaml": "openapi", "README.md": "",
+				"onceberg.yaml": "# ours\nraw: [Schema, TableMetadata, ViewMetadata]\nalso: [createView]\nmodels: 2", next: "models: 2"},
 		},
 		"own spec has the doc comments": {
 			files: files{"own.yaml": string(spec.Document()) + "# own"}, spec: "own.yaml",
@@ -56,15 +58,23 @@ func TestPlan(t *testing.T) {
 		},
 		"existing server": {
 			files: files{"go.mod": goMod, "app.go": program},
-			want:  files{"main.go": "", "README.md": "", "onceberg.yaml": "router: http", next: "runtime.Middleware(guard, catalog.Operations)"},
+			want:  files{"main.go": "", "README.md": "", "onceberg.yaml": "", specFile: "", next: "runtime.Protect(handler, guard)"},
+		},
+		"existing server on Fiber": {
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v3\""},
+			want:  files{next: "fiber/v3/middleware/adaptor"},
+		},
+		"existing server that imports the generated package": {
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"acme/lake/catalog\""},
+			want:  files{"onceberg.yaml": "out: catalog", next: "unchanged"},
 		},
 		"existing server in subfolders, with a package catalog": {
-			files: files{"go.mod": goMod, "catalog/routes.go": "package catalog\nimport \"github.com/labstack/echo/v5\""},
-			want:  files{"main.go": "", "onceberg.yaml": "out: catalogapi", next: "echov5.Middleware(guard, catalogapi.Operations)"},
+			files: files{"go.mod": goMod, "catalog/routes.go": "package catalog\nimport \"github.com/labstack/echo/v5\""}, generate: true,
+			want: files{"main.go": "", "onceberg.yaml": "out: catalogapi", next: "echov5.Protect(e, guard, catalogapi.Operations...)"},
 		},
 		"existing server with a spec from before the keys": {
-			files: files{"go.mod": goMod, "app.go": program, specFile: "openapi: 3.0.3"},
-			want:  files{specFile: "", "onceberg-" + specFile: "Idempotency-Key", "onceberg.yaml": "spec: onceberg-" + specFile},
+			files: files{"go.mod": goMod, "app.go": program, specFile: "openapi: 3.0.3"}, generate: true,
+			want: files{specFile: "", "onceberg-" + specFile: "Idempotency-Key", "onceberg.yaml": "spec: onceberg-" + specFile},
 		},
 		"spec in several files": {
 			files: files{"api/main.yaml": "paths: {$ref: './paths.yaml'}"}, spec: "api/main.yaml",
@@ -82,7 +92,7 @@ func TestPlan(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			folder := newFolder(t, test.files)
-			options := Options{Folder: filepath.Join(folder, test.dir)}
+			options := Options{Folder: filepath.Join(folder, test.dir), Generate: test.generate}
 			if test.spec != "" {
 				options.Spec = filepath.Join(folder, test.spec)
 			}
@@ -91,6 +101,9 @@ func TestPlan(t *testing.T) {
 				t.Fatal(err)
 			}
 			p.files[filepath.Join(folder, next)] = []byte(p.NextSteps)
+			if p.adoption != nil {
+				p.files[filepath.Join(folder, next)], _ = render("instructions.txt", p.adoption)
+			}
 			for file, want := range test.want {
 				if got, written := p.files[filepath.Join(folder, file)]; written != (want != "") || !strings.Contains(string(got), want) {
 					t.Errorf("%s: want %q in %.2000q; files: %v", file, want, got, slices.Sorted(maps.Keys(p.files)))

@@ -199,7 +199,7 @@ func (api *API) handleCreateTable(w http.ResponseWriter, r *http.Request) error 
 	in := CreateTableInput{
 		Prefix:                   codec.Required[string](request.Path("prefix")),
 		Namespace:                codec.Required[string](request.Path("namespace")),
-		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation").Check("[]/components/parameters/data-access/schema/items")),
+		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 		Body:                     codec.Body[CreateTableRequest](request, "CreateTableRequest"),
 	}
 	if err := request.Err(); err != nil {
@@ -265,7 +265,7 @@ func (api *API) handlePlanTableScan(w http.ResponseWriter, r *http.Request) erro
 		Prefix:                   codec.Required[string](request.Path("prefix")),
 		Namespace:                codec.Required[string](request.Path("namespace")),
 		Table:                    codec.Required[string](request.Path("table")),
-		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation").Check("[]/components/parameters/data-access/schema/items")),
+		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 		Body:                     codec.OptionalBody[PlanTableScanRequest](request, "PlanTableScanRequest"),
 	}
 	if err := request.Err(); err != nil {
@@ -289,7 +289,7 @@ func (api *API) handleFetchPlanningResult(w http.ResponseWriter, r *http.Request
 		Namespace:                codec.Required[string](request.Path("namespace")),
 		Table:                    codec.Required[string](request.Path("table")),
 		PlanId:                   codec.Required[string](request.Path("plan-id")),
-		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation").Check("[]/components/parameters/data-access/schema/items")),
+		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -312,7 +312,7 @@ func (api *API) handleCancelPlanning(w http.ResponseWriter, r *http.Request) err
 		Namespace:                codec.Required[string](request.Path("namespace")),
 		Table:                    codec.Required[string](request.Path("table")),
 		PlanId:                   codec.Required[string](request.Path("plan-id")),
-		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation").Check("[]/components/parameters/data-access/schema/items")),
+		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -354,7 +354,7 @@ func (api *API) handleRegisterTable(w http.ResponseWriter, r *http.Request) erro
 	in := RegisterTableInput{
 		Prefix:                   codec.Required[string](request.Path("prefix")),
 		Namespace:                codec.Required[string](request.Path("namespace")),
-		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation").Check("[]/components/parameters/data-access/schema/items")),
+		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 		Body:                     codec.Body[RegisterTableRequest](request, "RegisterTableRequest"),
 	}
 	if err := request.Err(); err != nil {
@@ -379,7 +379,7 @@ func (api *API) handleLoadTable(w http.ResponseWriter, r *http.Request) error {
 		Table:                    codec.Required[string](request.Path("table")),
 		Snapshots:                codec.Optional[string](request.Query("snapshots").Check("/paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}/get/parameters/2/schema")),
 		ReferencedBy:             codec.Optional[string](request.Query("referenced-by")),
-		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation").Check("[]/components/parameters/data-access/schema/items")),
+		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 		IfNoneMatch:              codec.Optional[string](request.Header("If-None-Match")),
 	}
 	if err := request.Err(); err != nil {

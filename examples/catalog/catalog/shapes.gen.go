@@ -12,12 +12,6 @@ var shapeChecker = codec.NewChecker(shapes)
 // shapes describe the valid bodies and parameters. Handlers need them because a Go type
 // cannot distinguish a missing field from a zero value.
 var shapes = codec.Shapes{
-	"/components/parameters/data-access/schema/items": {
-		Types: codec.JSONString,
-		Limits: []codec.Limit{
-			{Keyword: "enum", Value: `["vended-credentials","remote-signing"]`},
-		},
-	},
 	"/components/schemas/Apply/properties/function": {
 		Types: codec.JSONString | codec.JSONArray | codec.JSONObject,
 		AnyOf: []string{"=string minLength 1", "CatalogObjectIdentifier", "/components/schemas/Apply/properties/function/oneOf/2"},
@@ -1361,10 +1355,6 @@ var shapes = codec.Shapes{
 			"timestamp-ms":      "=integer",
 			"version-id":        "=integer",
 		},
-	},
-	"[]/components/parameters/data-access/schema/items": {
-		Types: codec.JSONArray,
-		Items: "/components/parameters/data-access/schema/items",
 	},
 	"[]=integer": {
 		Types: codec.JSONArray,

@@ -1,93 +1,46 @@
+// Package tables_test runs the code of docs/iceberg-go.md.
 package tables_test
 
 import (
 	"context"
-	"encoding/json"
-	"net/http"
+	"errors"
+	"fmt"
+	"os"
+	"testing"
 
-	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
-	catalog "github.com/onceberg/onceberg/generated" // your generated package
-	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
+	"github.com/onceberg/onceberg/metadata"
 )
 
-func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
-	return s.create(ctx, in, func(location string) ([]byte, error) {
-		var request struct {
-			Schema     *iceberg.Schema        `json:"schema"`
-			Spec       *iceberg.PartitionSpec `json:"partition-spec"`
-			Order      *table.SortOrder       `json:"write-order"`
-			Properties iceberg.Properties     `json:"properties"`
-		}
-		if err := json.Unmarshal(runtime.RawBody(ctx), &request); err != nil || request.Schema == nil {
-			return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid table: %v", err)
-		}
-		order := table.UnsortedSortOrder
-		if request.Order != nil {
-			order = *request.Order
-		}
-		metadata, err := table.NewMetadata(request.Schema, request.Spec, order, location, request.Properties)
-		if err != nil {
-			return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid table: %v", err)
-		}
-		return writeMetadata(metadata)
-	})
+// dataFiles returns the data files of a table's current snapshot.
+func dataFiles(ctx context.Context, t *metadata.Table) ([]table.FileScanTask, error) {
+	parsed, err := table.ParseMetadataBytes(t.JSON())
+	if err != nil {
+		return nil, err
+	}
+	return table.New(nil, parsed, t.FileLocation(), io.LoadFSFunc(nil, t.Location()), nil).Scan().PlanFiles(ctx)
 }
 
-func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*catalog.CommitTableResponse, error) {
-	return s.commit(ctx, in, func(body, current []byte, file string) ([]byte, error) {
-		var commit struct {
-			Requirements table.Requirements
-			Updates      table.Updates
-		}
-		if err := json.Unmarshal(body, &commit); err != nil {
-			return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid commit: %v", err)
-		}
-		var base table.Metadata // nil if the commit creates the table
-		builder, err := table.NewMetadataBuilder(1)
-		if current != nil {
-			if base, err = table.ParseMetadataBytes(current); err == nil {
-				builder, err = table.MetadataBuilderFromBase(base, file)
-			}
-		}
-		if err != nil {
-			return nil, err
-		}
-		for _, requirement := range commit.Requirements {
-			if err := requirement.Validate(base); err != nil {
-				return nil, runtime.Errorf(http.StatusConflict, "CommitFailedException", "%v", err)
-			}
-		}
-		for _, update := range commit.Updates {
-			err = update.Apply(builder)
-			if err == nil && update.Action() == "add-schema" && builder.CurrentSchema() == nil {
-				err = builder.SetCurrentSchemaID(-1) // add-spec needs it, but DuckDB sets it last
-			}
-			if err != nil {
-				return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid %s: %v", update.Action(), err)
-			}
-		}
-		metadata, err := builder.Build()
-		if err != nil {
-			return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid commit: %v", err)
-		}
-		return writeMetadata(metadata)
-	})
-}
-
-// writeMetadata returns the JSON of metadata. It first checks two rules that iceberg-go does not check.
-func writeMetadata(metadata table.Metadata) ([]byte, error) {
-	schema, spec := metadata.CurrentSchema(), metadata.PartitionSpec()
-	for _, id := range schema.IdentifierFieldIDs {
-		if column, _ := schema.FindFieldByID(id); !column.Required {
-			return nil, runtime.Errorf(http.StatusBadRequest, "", "Identifier field %d must be a required column", id)
-		}
+func TestDataFiles(t *testing.T) {
+	folder := t.TempDir()
+	orders, err := metadata.CreateTable([]byte(`{"name": "orders",
+		"schema": {"type": "struct", "fields": [{"id": 1, "name": "amount", "type": "decimal(38,2)", "required": true}]},
+		"partition-spec": {"fields": [{"name": "amount", "transform": "identity", "source-id": 1}]}}`), folder)
+	commit, parseErr := metadata.ParseCommit(fmt.Appendf(nil, `{"updates": [
+		{"action": "add-snapshot", "snapshot": {"snapshot-id": 1, "sequence-number": 1, "timestamp-ms": 1, "manifest-list": %q}},
+		{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 1}]}`, folder+"/list.avro"))
+	if err := errors.Join(err, parseErr,
+		os.WriteFile(folder+"/manifest.avro", metadatatest.Manifest(t, make([]byte, 16)), 0o600),
+		os.WriteFile(folder+"/list.avro", metadatatest.ManifestList(t, folder+"/manifest.avro", 1), 0o600)); err != nil {
+		t.Fatal(err)
 	}
-	for _, field := range spec.Fields() {
-		if source, ok := schema.FindTypeByID(field.SourceID()); ok && !field.Transform.CanTransform(source) {
-			return nil, runtime.Errorf(http.StatusBadRequest, "", "Partition field %s: invalid transform for %s", field.Name, source)
-		}
+	if orders, err = commit.Apply(t.Context(), orders); err != nil {
+		t.Fatal(err)
 	}
-	return json.Marshal(metadata)
+	if files, err := dataFiles(t.Context(), orders); err != nil || len(files) != 1 || files[0].File.FilePath() != "/w/data/1.parquet" {
+		t.Errorf("got %v, %v", files, err)
+	}
 }

@@ -35,8 +35,9 @@ var deliberate = []struct {
 	{"Against the spec", onlyWeRefuse, regexp.MustCompile(`Cannot set main to a tag|Encryption keys are not supported|no representations|` +
 		`Invalid location: empty|too many rows|Invalid sequence number|means no snapshot|version-id must be positive|Cannot assign an ID|` +
 		`format version: v(0|-)|name: must not be empty|without assert-create|to unknown (spec|schema)`)},
-	{"Unreadable for iceberg-go", onlyWeRefuse, regexp.MustCompile(`invalid partition spec: |invalid schema fields: |has id -|empty transform|` +
-		`Invalid view metadata: |found empty operation|illegal base64|invalid sort direction|invalid null order`)},
+	{"Unreadable for iceberg-go", onlyWeRefuse, regexp.MustCompile(`only Java can read it|has an empty name|has id -|too large for a double|` +
+		`redundant partition field|duplicate field ID|spec-id must be 0 or|either source-id or source-ids|must not be negative|` +
+		`transform must not be empty|expected lower case|empty operation|Invalid view metadata: `)},
 	{"Wrong JSON types", onlyWeRefuse, wrongType},
 	{"Wrong JSON types", notRegistered, wrongType},
 	{"Unusable files", notRegistered, regexp.MustCompile(`location: must not be empty|to unknown (spec|sort order)|` +

@@ -1,27 +1,20 @@
-package main
+package tests
 
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 )
 
-// A commit with a known snapshot gets 200 only if all its updates are in effect, and never a 4xx.
-func TestRepeatedCommit(t *testing.T) {
-	s := newTestServer(t, "")
-	handler := s.handler()
+// checkPartialRepeats checks that a commit with a known snapshot gets 200 only if all its updates are in effect, and never a 4xx.
+func checkPartialRepeats(t *testing.T, url, folder string) {
+	t.Helper()
 	post := func(want int, path, body string) {
 		t.Helper()
-		got, request := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
-		request.Header.Set("Content-Type", "application/json")
-		for token := range users { // any user
-			request.Header.Set("Authorization", "Bearer "+token)
-		}
-		if handler.ServeHTTP(got, request); got.Code != want {
-			t.Fatalf("got %d, want %d: %s", got.Code, want, got.Body)
+		if got := send(t, http.MethodPost, url+path, "", body); got.status != want {
+			t.Fatalf("got %+v, want %d", got, want)
 		}
 	}
 	commit := func(want int, requirement string, updates ...string) {
@@ -41,7 +34,7 @@ func TestRepeatedCommit(t *testing.T) {
 		{"action":"set-current-schema","schema-id":-1},
 		{"action":"add-spec","spec":{"spec-id":0,"fields":[]}},{"action":"set-default-spec","spec-id":-1},
 		{"action":"add-sort-order","sort-order":{"order-id":0,"fields":[]}},{"action":"set-default-sort-order","sort-order-id":-1}`
-	setLocation := fmt.Sprintf(`{"action":"set-location","location":%q}`, s.newLocation())
+	setLocation := fmt.Sprintf(`{"action":"set-location","location":%q}`, folder+"/t")
 	first, second := add(1, ""), add(2, `"parent-snapshot-id":1,`)
 
 	post(200, "/v1/namespaces", `{"namespace":["n"]}`)

@@ -1,0 +1,44 @@
+package bench
+
+import (
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+// BenchmarkStarter compares the CPU time of the server of "gen init" with that of cmd/server, at 5,000 snapshots.
+func BenchmarkStarter(b *testing.B) {
+	s, program := newStorage(b.TempDir(), ""), filepath.Join(b.TempDir(), "starter")
+	if out, err := exec.CommandContext(b.Context(), "go", "build", "-ldflags=-s", "-o", program, "../../../../examples/catalog").CombinedOutput(); err != nil {
+		b.Fatalf("%v\n%s", err, out)
+	}
+	url, process := testproc.Serve(b, exec.Command(program, "-listen=127.0.0.1:0", "-folder", s.location))
+	servers := map[string]server{"starter": {url: url, process: process, storage: s, keys: true}, "server": startOnceberg(b, s)}
+	all := map[string]samples{}
+	for b.Loop() {
+		for _, name := range slices.Sorted(maps.Keys(servers)) {
+			server := servers[name]
+			t := server.register(b, 5000)
+			for request, send := range map[string]func(){
+				"append": func() { t.appendSnapshot(b, plain) },
+				"load":   func() { server.send(b, "GET", t.url, "", plain) },
+			} {
+				const requests = 8
+				send() // fills the cache
+				before := server.cpuTime(b)
+				for range requests {
+					send()
+				}
+				unit := name + "-ms/" + request
+				all[unit] = append(all[unit], (server.cpuTime(b)-before).Seconds()*1000/requests)
+			}
+		}
+	}
+	for unit, times := range all {
+		b.ReportMetric(times.quartile(2), unit)
+	}
+}

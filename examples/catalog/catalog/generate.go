@@ -1,0 +1,6 @@
+package catalog
+
+// The example's server uses the package in ../internal/catalog. This package has the first version of the models, and
+// remains for the programs that import it.
+
+//go:generate go tool gen

@@ -1,0 +1,17 @@
+package main
+
+import (
+	"net/http"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+)
+
+// handler returns the handler for all requests.
+func (s *server) handler() http.Handler {
+	e := echo.New()
+	e.Use(echo.WrapMiddleware(authenticate))
+	catalog.Register(e, s.api(), s.guard)
+	return e
+}

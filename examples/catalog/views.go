@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+
+	"github.com/onceberg/onceberg/metadata"
+
+	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+)
+
+func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*catalog.LoadViewResult, error) {
+	view, err := metadata.CreateView(in.Body, s.files.newLocation())
+	if err != nil {
+		return nil, err
+	}
+	e := entry{kindView, in.Namespace, in.Body.Name}
+	if err := s.reserveName(ctx, e, false); err != nil {
+		return nil, err
+	}
+	return viewResult(view), s.save(ctx, e, &view.File)
+}
+
+func (s *server) registerView(ctx context.Context, in catalog.RegisterViewInput) (*catalog.LoadViewResult, error) {
+	e := entry{kindView, in.Namespace, in.Body.Name}
+	if err := s.reserveName(ctx, e, false); err != nil {
+		return nil, err
+	}
+	content, err := s.files.readForClient(in.Body.MetadataLocation)
+	if err != nil {
+		return nil, err
+	}
+	view, err := metadata.ParseView(in.Body.MetadataLocation, content)
+	if err != nil {
+		return nil, err
+	}
+	return viewResult(view), s.setFile(ctx, e, &view.File)
+}
+
+func (s *server) loadView(ctx context.Context, in catalog.LoadViewInput) (*catalog.LoadViewResult, error) {
+	view, err := s.findView(ctx, entry{kindView, in.Namespace, in.View})
+	if err != nil {
+		return nil, err
+	}
+	return viewResult(view), nil
+}
+
+func (s *server) replaceView(ctx context.Context, in catalog.ReplaceViewInput) (*catalog.LoadViewResult, error) {
+	e := entry{kindView, in.Namespace, in.View}
+	current, err := s.findView(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	next, err := current.Replace(ctx, in.Body)
+	if err != nil {
+		return nil, err
+	}
+	if next != current {
+		err = s.save(ctx, e, &next.File)
+	}
+	return viewResult(next), err
+}
+
+// findView returns a view or a 404. In a transaction, it locks the view.
+func (s *server) findView(ctx context.Context, e entry) (*metadata.View, error) {
+	location, err := s.findFile(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	content, err := s.files.read(location)
+	if err != nil {
+		return nil, missingAs404(location, err)
+	}
+	return metadata.LoadView(location, content)
+}
+
+func viewResult(view *metadata.View) *catalog.LoadViewResult {
+	return &catalog.LoadViewResult{Metadata: view.JSON(), MetadataLocation: view.FileLocation()}
+}
+
+func (s *server) listViews(ctx context.Context, in catalog.ListViewsInput) (*catalog.ListTablesResponse, error) {
+	return s.list(ctx, kindView, in.Namespace, in.PageToken, in.PageSize)
+}
+
+func (s *server) viewExists(ctx context.Context, in catalog.ViewExistsInput) error {
+	_, err := s.findFile(ctx, entry{kindView, in.Namespace, in.View})
+	return err
+}
+
+func (s *server) renameView(ctx context.Context, in catalog.RenameViewInput) error {
+	return s.rename(ctx, kindView, in.Body)
+}
+
+func (s *server) dropView(ctx context.Context, in catalog.DropViewInput) error {
+	return s.drop(ctx, entry{kindView, in.Namespace, in.View})
+}

@@ -1,0 +1,103 @@
+package starter
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/onceberg/onceberg/examples"
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/internal/textfile"
+)
+
+// newConfig returns the configuration of examples/catalog with the paths and the router of a project.
+func newConfig(v values) ([]byte, error) {
+	text, err := examples.Catalog.ReadFile("catalog/" + generator.ConfigFile)
+	if err != nil {
+		return nil, err
+	}
+	if v.Summaries == "" { // the last paragraph is about summaries
+		text = text[:bytes.LastIndex(text, []byte("\n\n"))+1]
+	}
+	for key, value := range map[string]string{"spec": v.Spec, "out": v.Package, "package": v.Package, "router": v.Router, "summaries": v.Summaries} {
+		line, err := yaml.Marshal(map[string]string{key: value})
+		if err != nil {
+			return nil, err
+		}
+		text = regexp.MustCompile(`(?m)^`+key+`: .*\n`).ReplaceAllLiteral(text, line)
+	}
+	return text, nil
+}
+
+// completeConfig gives the team's configuration the settings without which a new server does not work.
+func (p *Project) completeConfig(config generator.Config) error {
+	changes := map[string]string{}
+	if config.Models < 2 {
+		changes["models"] = "2"
+	}
+	typedCommits := slices.DeleteFunc(slices.Clone(config.Raw), func(name string) bool {
+		return name == "CommitTableRequest" || name == "CommitTransactionRequest"
+	})
+	if raw := union(typedCommits, "TableMetadata", "ViewMetadata"); !slices.Equal(raw, config.Raw) {
+		changes["raw"] = "[" + strings.Join(raw, ", ") + "]"
+	}
+	if optional := union(config.Optional, "CreateViewRequest.properties"); !slices.Equal(optional, config.Optional) {
+		changes["optional"] = "[" + strings.Join(optional, ", ") + "]"
+	}
+	if also := union(config.Also, "createView"); !slices.Equal(also, config.Also) && !slices.Contains(config.Except, "createView") {
+		changes["also"] = "[" + strings.Join(also, ", ") + "]"
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	var lines []string
+	for key, value := range changes {
+		lines = append(lines, key+": "+value)
+	}
+	slices.Sort(lines)
+	settings := strings.Join(lines, "\n")
+	if out, _ := filepath.Rel(p.folder, config.Out); !filepath.IsLocal(out) && exists(config.Out) {
+		return fmt.Errorf("other code may use %s; choose another folder for out, or set:\n%s", config.Out, settings)
+	}
+	text, err := textfile.Read(p.ConfigFile)
+	if err != nil {
+		return err
+	}
+	p.NextSteps = fmt.Sprintf("The server needs these settings, which are now in %s:\n%s\n\n", p.ConfigFile, settings)
+	p.files[p.ConfigFile], err = mergeSettings(text, settings)
+	return err
+}
+
+// union returns a list with the names that it lacks.
+func union(list []string, names ...string) []string {
+	return slices.Concat(list, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(list, name) }))
+}
+
+// mergeSettings adds the keys of one YAML mapping to another, or replaces their values. It keeps comments.
+func mergeSettings(text, settings string) ([]byte, error) {
+	var document, changes yaml.Node
+	if err := yaml.Unmarshal([]byte(text), &document); err != nil {
+		return nil, err
+	}
+	if err := yaml.Unmarshal([]byte(settings), &changes); err != nil {
+		return nil, err
+	}
+	mapping := document.Content[0]
+	for change := range slices.Chunk(changes.Content[0].Content, 2) {
+		found := false
+		for pair := range slices.Chunk(mapping.Content, 2) {
+			if pair[0].Value == change[0].Value {
+				pair[1], found = change[1], true
+			}
+		}
+		if !found {
+			mapping.Content = append(mapping.Content, change...)
+		}
+	}
+	return yaml.Marshal(&document)
+}

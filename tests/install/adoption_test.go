@@ -1,0 +1,101 @@
+//go:build install
+
+package install
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+// teamServer counts the requests that reach its handler, and responds with the count.
+const teamServer = `package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	%s
+	// IMPORTS
+)
+
+var calls int
+
+func count(w http.ResponseWriter, _ *http.Request) {
+	calls++
+	fmt.Fprint(w, calls)
+}
+
+func main() { panic(run(context.Background())) }
+
+func run(ctx context.Context) error {
+	%s
+	listener, _ := net.Listen("tcp", "127.0.0.1:0")
+	var handler http.Handler = %s
+	{
+		// LINES
+		fmt.Println("http://" + listener.Addr().String())
+		return http.Serve(listener, handler)
+	}
+}
+`
+
+// TestAdoption runs "gen init" in modules of teams, and pastes the printed lines into their servers.
+func TestAdoption(t *testing.T) {
+	t.Setenv("GEN", filepath.Join(t.TempDir(), "gen"))
+	run(t, "../..", `go build -ldflags=-s -o "$GEN" ./cmd/gen`)
+	const (
+		echo  = `e := echo.New(); e.POST("/v1/namespaces", echo.WrapHandler(http.HandlerFunc(count)))`
+		fiber = `app := fiber.New(); app.Post("/v1/namespaces", func(c *fiber.Ctx) error { calls++; return c.JSON(calls) })`
+		bun   = "github.com/uptrace/bun/dialect/mssqldialect"
+		otel  = "go.opentelemetry.io/otel/sdk/log"
+	)
+	for name, test := range map[string]struct{ modules, imports, routes, handler, prepare, flags string }{
+		"net/http and generated package": {handler: "http.HandlerFunc(count)", flags: "--generate"},
+		"Echo 4 and old dialect of bun": {
+			modules: "github.com/labstack/echo/v4@v4.13.4 " + bun + "@v1.2.18",
+			imports: `"github.com/labstack/echo/v4"; _ "` + bun + `"`, routes: echo, handler: "e",
+		},
+		"Echo 5 and old OpenTelemetry": {
+			modules: "github.com/labstack/echo/v5@v5.4.7 " + otel + "@v0.8.0",
+			imports: `"github.com/labstack/echo/v5"; _ "` + otel + `"`, routes: echo, handler: "e",
+		},
+		"Gin in a workspace": {
+			modules: "github.com/gin-gonic/gin@v1.10.1", imports: `"github.com/gin-gonic/gin"`, prepare: "go work init .; go work edit -go=1.25.0",
+			routes: `gin.SetMode("release"); router := gin.New(); router.POST("/v1/namespaces", gin.WrapF(count))`, handler: "router; _ = handler",
+		},
+		"Fiber and another SQLite driver": {
+			modules: "github.com/gofiber/fiber/v2@v2.52.9 github.com/glebarez/go-sqlite@v1.22.0",
+			imports: `"github.com/gofiber/fiber/v2"; _ "github.com/glebarez/go-sqlite"`, routes: fiber, handler: "nil; _ = handler",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			folder := t.TempDir()
+			t.Setenv("TEAM", folder)
+			write := func(source string) {
+				if err := os.WriteFile(filepath.Join(folder, "main.go"), []byte(source), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			source := fmt.Sprintf(teamServer, test.imports, test.routes, test.handler)
+			write(source)
+			run(t, folder, "go mod init acme/lake; go mod edit -go=1.25.0; go get "+test.modules+"; go mod tidy; "+test.prepare)
+			printed := strings.Split(run(t, "../..", `"$GEN" init --dir "$TEAM" `+test.flags), "\n\n")
+			if packages := run(t, folder, "go list -export ./..."); (packages == "acme/lake") != (test.flags == "") {
+				t.Errorf("the module has the packages %s", packages)
+			}
+			write(strings.NewReplacer("// IMPORTS", printed[1], "// LINES", printed[2]).Replace(source))
+			run(t, folder, "go build -ldflags=-s -o server .")
+			url, _ := testproc.Serve(t, shell(t, folder, "exec ./server"))
+			if got := run(t, folder, `for key in 1 1 2; do curl -fsS `+url+`/v1/namespaces -H 'Content-Type: application/json' \
+				-H "Idempotency-Key: 0199c82c-c000-7000-8000-00000000000$key" -d '{"namespace":["a"]}'; done`); got != "112" {
+				t.Errorf("a request, its retry and another request got %q", got)
+			}
+		})
+	}
+}
