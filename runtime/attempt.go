@@ -90,6 +90,9 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if elapsed := time.Since(start); x.state.wrapped && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
 		a.mayRunFor = max(min(5*elapsed, x.g.cfg.ExecutionTimeout-elapsed), time.Millisecond)
 	}
+	if x.state.mayBeSilence(a.status) && a.body.Len() == 0 && a.encode == nil {
+		a.status = 0
+	}
 	if err := x.misleadingResponse(ctx, a.status); err != nil {
 		x.fail(ctx, a, err)
 	}

@@ -54,6 +54,12 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	return nil
 }
 
+// mayBeSilence reports whether a status without a body counts as no response. Gin and Fiber send 200 for a
+// handler that has not responded, and no operation of Iceberg has an empty 200.
+func (s *requestState) mayBeSilence(status int) bool {
+	return status == http.StatusOK && s.wrapped && s.iceberg != ""
+}
+
 func timeoutError() *Error {
 	return stateUnknownError("The request has timed out; it is unknown whether it was applied", nil)
 }

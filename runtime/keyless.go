@@ -49,10 +49,23 @@ func (x *exchange) runWithoutKey() error {
 // runUnbuffered lets the handler write to the client, so that it can stream.
 func (x *exchange) runUnbuffered(ctx context.Context) error {
 	w := &responseWriter{ResponseWriter: x.w}
-	if err := x.handler(w, x.requestWithContext(ctx)); err != nil || w.started {
+	if err := x.handler(lateWriter{w, ctx, x.state}, x.requestWithContext(ctx)); err != nil || w.started {
 		return err
 	}
 	return x.misleadingResponse(ctx, 0)
+}
+
+// lateWriter sends a 200 after the end of ctx only if a body follows; see mayBeSilence.
+type lateWriter struct {
+	*responseWriter
+	ctx   context.Context
+	state *requestState
+}
+
+func (w lateWriter) WriteHeader(status int) {
+	if w.ctx.Err() == nil || !w.state.mayBeSilence(status) {
+		w.responseWriter.WriteHeader(status)
+	}
 }
 
 // runInTransaction runs the handler in a transaction, and returns the response to send.

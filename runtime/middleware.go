@@ -44,10 +44,15 @@ func (g *Guard) middleware(operations []*Operation, outermost bool) func(next ht
 	}
 	return func(next http.Handler) http.Handler {
 		_, isMux := next.(*http.ServeMux)
+		isFiber := isFiberMiddleware()
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			route, pathValues := routes.find(r.Method, escapedPath(r))
 			if route == nil || g.isWrapping(r, route.op) {
 				next.ServeHTTP(w, r)
+				return
+			}
+			if isFiber {
+				g.sendError(&responseWriter{ResponseWriter: w}, r, route.op, fiberMiddlewareError())
 				return
 			}
 			if endsAtGuard(r) && !outermost {
@@ -65,10 +70,11 @@ func (g *Guard) middleware(operations []*Operation, outermost bool) func(next ht
 
 func (g *Guard) serveWrapped(w http.ResponseWriter, r *http.Request, state *requestState, next http.Handler) {
 	if state.op.isMutation() {
-		g.serveOperation(w, r, state, func(w http.ResponseWriter, r *http.Request) error {
+		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
 			next.ServeHTTP(w, withSupportedCodings(r))
 			return nil
 		})
+		g.serveOperation(outer, r, state, handler)
 		return
 	}
 	// A read keeps its writer, so that it can stream, and the server handles its panics.

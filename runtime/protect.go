@@ -31,12 +31,12 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 		if len(operations) == 0 {
 			operations = icebergOperations()
 		}
-		return g.middleware(operations, true)(server)
+		return withSafeReads(g.middleware(operations, true)(server), server)
 	case len(g.served.list()) == 0:
 		panic("runtime: Protect would call Config.Authorize before your authentication; " +
 			"also add runtime.Middleware(guard, runtime.IcebergOperations()) after the authentication")
 	}
-	return g.wrapServer(server)
+	return withSafeReads(g.wrapServer(server), server)
 }
 
 // routerOf returns a server for the guard's reads. It returns nil if the server is mounted for a single
