@@ -52,6 +52,10 @@ corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_
 drivers: deps ## the store's tests on each PostgreSQL driver and behind PgBouncer
 	go test -count=1 -timeout 20m ./store/bunstore -run TestDrivers -drivers
 
+.PHONY: routers
+routers: ## test the recipes for Gin, Fiber, chi and net/http
+	cd tests/routers && GOWORK=off go test ./...
+
 .PHONY: attacks
 attacks: ## tests with requests that try to exhaust the server
 	go test -count=1 -timeout 20m ./cmd/server/tests/attacks
@@ -109,6 +113,7 @@ weight: build ## count modules, program sizes and lines; WEIGHT=build also measu
 .PHONY: vet
 vet: ## type-check and vet the code, and check the GitHub workflows
 	go vet ./... ./cmd/server/...
+	cd tests/routers && GOWORK=off go vet ./...
 	"$$(GOWORK=off go -C tools/release tool -n actionlint)" .github/workflows/*.yml
 
 .PHONY: fmt
@@ -120,6 +125,7 @@ lint: ## check the format, and run the linters
 	$(LINT) fmt --diff
 	$(LINT) run --allow-parallel-runners
 	cd cmd/server && $(LINT) run --allow-parallel-runners
+	cd tests/routers && GOWORK=off $(LINT) run --allow-parallel-runners
 
 BENCH := go test -run '^$$' -timeout 1h -bench
 
@@ -193,6 +199,7 @@ tidy: ## run go mod tidy in every module
 	go mod tidy
 	cd tools && go mod tidy
 	cd tools/release && go mod tidy
+	cd tests/routers && go mod tidy
 	cd tests/speed && GOFLAGS=-mod=mod go generate . && go mod tidy
 	cd cmd/server && trap 'go mod edit -dropreplace $(MODULE)' EXIT && go mod edit -replace $(MODULE)=../.. && go mod tidy
 	@echo "Commit the changes and run make pin: it restores the library's checksums in cmd/server/go.sum"

@@ -1,0 +1,87 @@
+package routers
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+func init() { gin.SetMode(gin.TestMode) }
+
+func onGin(b *backend, guard *runtime.Guard) *http.Server {
+	engine := newGin(b)
+	engine.UseRawPath = true // only for names that contain "/"
+	server := &http.Server{Handler: runtime.Protect(engine, guard)}
+	return server
+}
+
+func newGin(b *backend, middlewares ...gin.HandlerFunc) *gin.Engine {
+	engine := gin.New()
+	engine.Use(gin.Recovery())
+	engine.Use(middlewares...)
+	group := engine.Group("/v1", func(c *gin.Context) {
+		if !b.Accepts(c.GetHeader("Authorization")) {
+			c.AbortWithStatus(http.StatusUnauthorized)
+		}
+	})
+	for _, route := range b.routes() {
+		group.Handle(route.Method, withColons.Replace(route.Path), func(c *gin.Context) {
+			body, _ := c.GetRawData()
+			if status, response := b.serve(route, c.Request.Method, c.Param("namespace"), c.Param("table"), body); status != noResponse {
+				c.JSON(status, response)
+			}
+		})
+	}
+	return engine
+}
+
+// Gin sends 200 for a handler that returns at the guard's deadline.
+func TestGinAtDeadline(t *testing.T) {
+	t.Parallel()
+	records, err := memory.New(memory.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	guard, err := runtime.NewGuard(records, runtime.Config{ExecutionTimeout: time.Millisecond})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer guard.Close(t.Context())
+	engine := gin.New()
+	engine.DELETE("/v1/namespaces/:namespace", func(c *gin.Context) { <-c.Request.Context().Done() })
+	for _, header := range []http.Header{{}, {"Idempotency-Key": {newKey()}}} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("DELETE", "/v1/namespaces/sales", nil)
+		r.Header = header
+		if runtime.Protect(engine, guard).ServeHTTP(w, r); w.Code != 500 {
+			t.Errorf("with the headers %v: got %d, want 500", header, w.Code)
+		}
+	}
+}
+
+// Behind the usual adapter for middlewares of net/http, Gin's handlers write past the guard.
+func TestResponsePastTheGuard(t *testing.T) {
+	t.Parallel()
+	for _, guarded := range []guardMiddleware{useMiddleware, useProtect} {
+		s := start(t, "", plainName, func(b *backend, guard *runtime.Guard) *http.Server {
+			return &http.Server{Handler: newGin(b, func(c *gin.Context) {
+				guarded(guard)(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+					c.Request = r
+					c.Next()
+				})).ServeHTTP(c.Writer, c.Request)
+				c.Abort()
+			})}
+		})
+		create, commit := s.createRequest(), s.commitRequest(1)
+		s.send(create).wantTable()
+		s.send(create).want(500, "CommitStateUnknownException")
+		s.send(commit).wantTable()
+		s.send(commit).wantTable()
+		s.wantLog("runtime.Protect(router, guard)")
+	}
+}

@@ -1,0 +1,54 @@
+package routers
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"github.com/onceberg/onceberg/internal/plaincatalog"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+func onServeMux(b *backend, guard *runtime.Guard) *http.Server {
+	handler := newServeMux(b)
+	server := &http.Server{Handler: runtime.Protect(handler, guard)}
+	return server
+}
+
+func belowServeMux(b *backend, guard *runtime.Guard) *http.Server {
+	handler, outer := newServeMux(b), http.NewServeMux()
+	outer.Handle("/catalog/", http.StripPrefix("/catalog", runtime.Protect(handler, guard)))
+	return &http.Server{Handler: outer}
+}
+
+func newServeMux(b *backend) http.Handler {
+	group, mux := http.NewServeMux(), http.NewServeMux()
+	for _, route := range b.routes() {
+		group.Handle(route.Method+" /v1"+route.Path, b.httpHandler(route, (*http.Request).PathValue))
+	}
+	mux.Handle("/v1/", b.authenticate(group))
+	return mux
+}
+
+func (b *backend) authenticate(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !b.Accepts(r.Header.Get("Authorization")) {
+			http.Error(w, "invalid token", http.StatusUnauthorized)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func (b *backend) httpHandler(route plaincatalog.Route, parameter func(*http.Request, string) string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		status, response := b.serve(route, r.Method, parameter(r, "namespace"), parameter(r, "table"), body)
+		if status == noResponse {
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(status)
+		json.NewEncoder(w).Encode(response)
+	})
+}
