@@ -112,10 +112,15 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 		return success
 	case a.succeeded && state.State != commitcheck.Applied && state.last.result != readUnsupported:
 		err = silenceError()
+	case a.status == http.StatusBadGateway && deletesAfterAnyError(x.r): // it repeats a commit only after other errors
+		err = stateUnknownError("The commit has failed; it is unknown whether it was applied", a.state.cause)
 	case !a.looksLikeFailure(), state.Superseded, state.State == commitcheck.NotApplied && a.status == http.StatusConflict:
 		return a
 	case state.State == commitcheck.Applied || state.Partial:
 		err = stateUnknownError("This commit was applied before, but not all of its updates are in effect", a.state.cause)
+	case len(request.Changes) > 1 && x.g.transactional == nil && a.status == http.StatusConflict &&
+		(state.KeepFiles || isOneOf(state.last.result, readFailed, readDenied)):
+		err = stateUnknownError("The transaction is refused, but some of its tables may have been changed", a.state.cause)
 	case isFirst && !earlier.mayBeApplied:
 		return a
 	case state.last.result == readFailed, earlier.mayBeApplied && a.status == http.StatusTooManyRequests:

@@ -152,14 +152,14 @@ func createsTable(request *commitcheck.Request) bool {
 }
 
 // successOfChange returns the response to a request if the changed object shows its result, or nil.
+// No read shows the result of a drop: a missing table may have been renamed.
 func (k *keyedRequest) successOfChange(before string, now reading) *attempt {
-	isDone := false
 	switch k.state.iceberg {
-	case "dropTable", "dropView", "dropNamespace": // a read cannot show that the files were purged
-		isDone = now.result == readMissing && !strings.EqualFold(k.r.URL.Query().Get("purgeRequested"), "true")
 	case "renameTable", "renameView":
 		_, destination := k.objectPaths()
-		isDone = k.fingerprint(k.readPatiently(destination)) == before
+		if k.fingerprint(k.readPatiently(destination)) == before {
+			return k.newSuccess(http.StatusNoContent, nil)
+		}
 	case "replaceView":
 		if commit, err := commitcheck.Parse(k.decodedBody()); err == nil {
 			if inEffect, _ := commit.IsInEffect(now.object["metadata"]); inEffect {
@@ -175,10 +175,7 @@ func (k *keyedRequest) successOfChange(before string, now reading) *attempt {
 			return k.successOfProperties(propertiesOf(now.object))
 		}
 	}
-	if !isDone {
-		return nil
-	}
-	return k.newSuccess(http.StatusNoContent, nil)
+	return nil
 }
 
 // successOfProperties returns the response to updateProperties if its changes are in effect, or nil.
