@@ -16,7 +16,19 @@ import (
 // commitState is the state of a commit in the server's tables.
 type commitState struct {
 	commitcheck.Resolution
-	last reading // of the last table
+	last   reading // of the last table
+	tables map[*commitcheck.Commit][]byte
+}
+
+// mayUseFiles reports whether the tables may use the files of a commit that they do not show.
+func (s commitState) mayUseFiles(request *commitcheck.Request) bool {
+	if !s.KeepFiles {
+		return false
+	}
+	isAbsent, _ := request.ConfirmsRefusal(commitcheck.Attempts{}, func(change commitcheck.Change) ([]byte, error) {
+		return s.tables[change.Commit], nil
+	})
+	return !isAbsent
 }
 
 var errNotRead = errors.New("the table cannot be read")
@@ -42,6 +54,7 @@ func (x *exchange) decodedBody() []byte {
 
 // findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
 func (x *exchange) findCommit(request *commitcheck.Request) (state commitState) {
+	state.tables = map[*commitcheck.Commit][]byte{}
 	state.Resolution, _ = request.Resolve(func(change commitcheck.Change) ([]byte, error) {
 		path := identifier{change.Namespace, change.Name}.path("tables")
 		if change.Name == "" {
@@ -53,7 +66,8 @@ func (x *exchange) findCommit(request *commitcheck.Request) (state commitState) 
 		case !state.last.object.isCommitted(): // the other tables of a transaction may still have a proof
 			return nil, nil
 		}
-		return state.last.object["metadata"], nil
+		state.tables[change.Commit] = state.last.object["metadata"]
+		return state.tables[change.Commit], nil
 	})
 	return state
 }
@@ -119,13 +133,13 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 	case state.State == commitcheck.Applied || state.Partial:
 		err = stateUnknownError("This commit was applied before, but not all of its updates are in effect", a.state.cause)
 	case len(request.Changes) > 1 && x.g.transactional == nil && a.status == http.StatusConflict &&
-		(state.KeepFiles || isOneOf(state.last.result, readFailed, readDenied)):
+		(state.mayUseFiles(request) || isOneOf(state.last.result, readFailed, readDenied)):
 		err = stateUnknownError("The transaction is refused, but some of its tables may have been changed", a.state.cause)
 	case isFirst && !earlier.mayBeApplied:
 		return a
 	case state.last.result == readFailed, earlier.mayBeApplied && a.status == http.StatusTooManyRequests:
 		err = unavailableError("The commit is refused, but the table cannot be read to find out whether it was applied before", a.state.cause)
-	case earlier.mayBeApplied, state.KeepFiles && !x.hookFindsNoCommit():
+	case earlier.mayBeApplied, state.mayUseFiles(request) && !x.hookFindsNoCommit():
 		err = stateUnknownError("The commit is refused, but it may have been applied before", a.state.cause)
 	default:
 		return a

@@ -23,11 +23,12 @@ type Guard struct {
 	durable       store.Durable       // likewise, in both modes
 	createdAt     time.Time
 
-	served   servedOperations
-	arrivals arrivals
-	commits  recentCommits
-	calls    inFlightCalls
-	waiting  atomic.Int64
+	served    servedOperations
+	hasWarned atomic.Bool // see warnOfPosition
+	arrivals  arrivals
+	commits   recentCommits
+	calls     inFlightCalls
+	waiting   atomic.Int64
 
 	mu       sync.Mutex
 	closed   bool
@@ -199,6 +200,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestStat
 	op := state.op
 	state.entry = g.claimEntry(r, state)
 	r = r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state))
+	g.warnOfPosition(r, state)
 	r, leave := g.arrive(r, op)
 	defer leave()
 	x := &exchange{g: g, w: w, r: r, state: state, handler: h}

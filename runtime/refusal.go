@@ -53,3 +53,13 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) bool {
 	}
 	return hasSamePath(record.Binding, r, op) && (!record.Final() || !isClientError(record.Outcome.Status))
 }
+
+// warnOfPosition logs once that a commit has passed an authentication whose refusals the guard cannot see.
+func (g *Guard) warnOfPosition(r *http.Request, state *requestState) {
+	if g.store == nil || state.outermost || state.entry == nil || !state.op.StateUnknown || r.Header.Get("Authorization") == "" {
+		return
+	}
+	if id, _, hasOuterLayer := g.arrivalOf(r, state.op); id.key != "" && !hasOuterLayer && !g.hasWarned.Swap(true) {
+		g.cfg.Logger.Warn("wrap the server in Protect: if your authentication refuses the retry of a commit, clients delete files of the table")
+	}
+}

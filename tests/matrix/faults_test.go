@@ -74,6 +74,11 @@ func gatewayFaults() []*fault {
 func serverFaults() []*fault {
 	all := []*fault{
 		{name: "503-retry-before", inHandler: func(_ context.Context, a attempt) reply { a.runEvent(); return retryLater(503) }},
+		{
+			name:      "500-sent-after", // the event follows the response
+			inHandler: func(_ context.Context, a attempt) reply { a.apply(); return refuse(500, "ServiceFailureException") },
+			inGateway: func(x exchange) { response := x.forward(); x.runEvent(); x.respond(response) },
+		},
 		{name: "slow-login-before", isImpatient: true, inAuthentication: func(w *world) { w.runEvent(); sleep(shortDelay) }},
 		{name: "half-transaction", only: func(op *operation) bool { return op.name == "transaction" }, inHandler: func(_ context.Context, a attempt) reply {
 			a.locked(func() { a.stopsHalfway = true })

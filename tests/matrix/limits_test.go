@@ -63,6 +63,36 @@ var limits = []*limit{
 			return !c.ours.hasKey && c.fault.name == "slow-before" && c.event.name == "snapshots-expire"
 		},
 	},
+	{
+		reason: "the catalog applies half of a transaction and refuses it, while the changed table gets another name",
+		harm:   filesLost,
+		covers: func(c cell) bool {
+			return c.fault.name == "half-transaction" && oneOf(c.event.name, "name-reused renamed")
+		},
+	},
+	{
+		reason: "a rival restores the earlier state between a change and its handler's immediate failure; " +
+			"each read equals that after a failure before the change, whose retry must run",
+		harm: appliedTwice, mayExceedControl: true,
+		covers: func(c cell) bool {
+			isRestored := c.op.creates && c.event.name == "renamed" || c.op.route.kind == namespaces && c.event.name == "name-reused"
+			return isRestored && oneOf(c.fault.name, "500-after 502-after 503-after 504-after panic-after")
+		},
+	},
+	{
+		reason: "after a crash or a timeout, a drop does not run again, because a rival may have restored the object",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.ours.hasKey && c.op.route.method == "DELETE" && oneOf(c.fault.name, "crash-before deadline-before slow-before")
+		},
+	},
+	{
+		reason: "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
+		harm:   filesLost, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.entry.isInside && c.backend.auth == onRouter && oneOf(c.event.name, "token-expires right-revoked")
+		},
+	},
 }
 
 // findLimit returns the limit that excuses the harm of a cell, or nil.
