@@ -22,10 +22,11 @@ import (
 type evidence struct {
 	start  int64  // in Unix milliseconds, by the clock of the node
 	before string // see fingerprint
+	file   string // see fileDigest
 }
 
 const (
-	evidenceFormat = "start=%d before=%s"
+	evidenceFormat = "start=%d before=%q file=%q"
 	unobservedMark = "unobserved " // see keyedRequest.wasUnobserved
 	// slowAttempt is the duration from which other requests may have undone a change during its attempt.
 	slowAttempt = 5 * time.Second
@@ -38,7 +39,7 @@ func (k *keyedRequest) adoptEvidence(lost *store.Record) {
 }
 
 func (k *keyedRequest) evidence() (e evidence) {
-	_, _ = fmt.Sscanf(strings.TrimPrefix(k.claim.Audit, unobservedMark), evidenceFormat, &e.start, &e.before) // missing values prove nothing
+	_, _ = fmt.Sscanf(strings.TrimPrefix(k.claim.Audit, unobservedMark), evidenceFormat, &e.start, &e.before, &e.file) // missing values prove nothing
 	return e
 }
 
@@ -51,7 +52,7 @@ func (k *keyedRequest) collectEvidence() {
 		path, _ := k.objectPaths()
 		k.before = k.read(path)
 	}
-	k.claim.Audit = fmt.Sprintf(evidenceFormat, k.g.cfg.Now().UnixMilli(), k.fingerprint(k.before))
+	k.claim.Audit = fmt.Sprintf(evidenceFormat, k.g.cfg.Now().UnixMilli(), k.fingerprint(k.before), k.fileDigest(k.before))
 }
 
 func (x *exchange) mayRunAgain() bool {
@@ -82,6 +83,14 @@ func (k *keyedRequest) fingerprint(found reading) string {
 		return k.digest(object.uuid(), string(object["metadata-location"]))
 	}
 	return k.digest(object.uuid())
+}
+
+// fileDigest returns a digest of the metadata location of a table or view, or an empty string.
+func (k *keyedRequest) fileDigest(found reading) string {
+	if !found.object.isCommitted() {
+		return ""
+	}
+	return k.digest(string(found.object["metadata-location"]))
 }
 
 func propertiesOf(namespace jsonObject) (properties map[string]string) {
@@ -124,7 +133,9 @@ func (k *keyedRequest) inspect(ctx context.Context) finding {
 		if found.success = k.successOfChange(before, now); found.success != nil {
 			found.state = commitcheck.Applied
 		}
-	case !k.wasUnobserved:
+	case !k.wasUnobserved,
+		// With the same metadata file, it is exactly the table or view that the client wants to drop.
+		k.r.Method == http.MethodDelete && now.object.isCommitted() && k.fileDigest(now) == k.evidence().file:
 		found.state = commitcheck.NotApplied
 	}
 	return found

@@ -68,6 +68,9 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 		found = k.read(cmp.Or(path, namespacesPath))
 	}
 	switch {
+	case isOneOf(found.result, readFailed, readDenied) && k.state.iceberg.isTableCommit() && isSuccess(o.Status) &&
+		deletesAfterAnyError(k.r) && k.isFirstCaller(note, found): // a proxy has added the key
+		return k.sendReplay(k.commitSuccess(k.r.Context(), commitState{}), nil)
 	case found.result == readFailed:
 		k.observe(EventInProgress)
 		return unavailableError("This request was executed before, but the catalog cannot be read for its replay", nil)

@@ -80,15 +80,15 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "after a crash or a timeout, a drop does not run again, because a rival may have restored the object",
+		reason: "after a crash or a timeout, the drop of a namespace does not run again: no UUID shows that it is still the same",
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
-			return c.ours.hasKey && c.op.route.method == "DELETE" && oneOf(c.fault.name, "crash-before deadline-before slow-before")
+			return c.ours.hasKey && c.op.name == "drop-namespace" && oneOf(c.fault.name, "crash-before deadline-before slow-before")
 		},
 	},
 	{
 		reason: "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
-		harm:   filesLost, mayExceedControl: true,
+		harm:   filesLost | falseRefusal, mayExceedControl: true,
 		covers: func(c cell) bool {
 			return c.entry.isInside && c.backend.auth == onRouter && oneOf(c.event.name, "token-expires right-revoked")
 		},
