@@ -65,12 +65,13 @@ deps: ## install the programs that the tests need
 	@scripts/deps
 
 .PHONY: generate
-generate: ## regenerate the code in generated/ and examples/catalog/ from spec/
-	go generate ./generated ./examples/catalog/...
+generate: ## regenerate the code in generated/ and examples/ from their specs
+	go generate ./generated ./examples/...
 
 .PHONY: check
 check: ## compare the generated code with spec/
 	go run ./cmd/gen check
+	go run ./cmd/gen check --config examples/orders/onceberg.yaml
 	go run ./cmd/gen check --config examples/catalog/onceberg.yaml
 	go run ./cmd/gen check --config examples/catalog/catalog/onceberg.yaml
 

@@ -32,6 +32,10 @@ type Config struct {
 	DocComments  DocComments `yaml:"doc-comments"`
 	Summaries    string      `yaml:"summaries"` // file with one-line summaries, for FromSummaries
 
+	// ComparedHeaders and IgnoredHeaders correct the list of declared headers and cookies that a retry must repeat.
+	ComparedHeaders []string `yaml:"compared-headers"`
+	IgnoredHeaders  []string `yaml:"ignored-headers"`
+
 	// Models is the version of the Go types. With 2 they keep unknown members, and have Go's usual names and plain
 	// slices. 1 or 0 selects the types for which older programs were written.
 	Models int `yaml:"models"`

@@ -112,6 +112,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	}
 	a.Plan, err = plan.Build(read, a.Repaired, plan.Options{
 		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
+		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders,
 		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional,
 	})
 	if err != nil {

@@ -236,6 +236,9 @@ func writeBody(w http.ResponseWriter, r *http.Request, body any) error {
 	if err != nil {
 		return err
 	}
+	if state := requestStateOf(r.Context()); state != nil && state.op.FilterResponse != nil {
+		parts = [][]byte{state.op.FilterResponse(ResponseStatus(r.Context()), bytes.Join(parts, nil))}
+	}
 	WriteResponse(w, r, "application/json", parts[0])
 	for _, part := range parts[1:] {
 		_, _ = w.Write(part) // fails only if the client has disconnected or the status has no body

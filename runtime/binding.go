@@ -21,21 +21,37 @@ import (
 const (
 	versionPrefix = " hash="
 	hashVersion   = "2"
+	// Version 3 adds Operation.Selectors, and leaves out the credentials in the query. Only operations
+	// with such fields use it, so that earlier releases can read all other records.
+	hashVersionWithFields = "3"
 )
 
-// newBinding reads the body and returns the hashes that identify a request: the hash of its
-// operation, path parameters, query and body, and the hash of its principal.
+// newBinding reads the body and returns the hashes that identify a request and its principal.
 func newBinding(r *http.Request, state *requestState) (store.Binding, error) {
+	version := hashVersion
+	if len(state.op.Selectors) > 0 || slices.ContainsFunc(state.op.Credentials, func(f RequestField) bool { return f.In == "query" }) {
+		version = hashVersionWithFields
+	}
+	request, err := hashRequest(r, state, version)
+	return store.Binding{
+		Operation: state.op.ID + " " + fullPath(r) + versionPrefix + version,
+		Principal: sha256.Sum256([]byte(Principal(r.Context()))),
+		Request:   request,
+	}, err
+}
+
+// hashRequest returns the hash of a request's operation, path parameters, query, selectors and body.
+func hashRequest(r *http.Request, state *requestState, version string) (store.Hash, error) {
 	body, err := state.readBody(r)
 	if err != nil {
-		return store.Binding{}, err
+		return store.Hash{}, err
 	}
 	h := fieldHash{sha256.New()}
 	h.add("operation", state.op.ID)
 	for _, v := range state.pathValues {
 		value, _, err := state.pathValue(v.name)
 		if err != nil {
-			return store.Binding{}, err
+			return store.Hash{}, err
 		}
 		h.add("path", v.name, value)
 	}
@@ -43,7 +59,14 @@ func newBinding(r *http.Request, state *requestState) (store.Binding, error) {
 		h.add("raw query", r.URL.RawQuery)
 	} else {
 		for _, name := range slices.Sorted(maps.Keys(query)) {
-			h.add("query", append([]string{name}, query[name]...)...)
+			if version == hashVersion || !slices.Contains(state.op.Credentials, RequestField{"query", name}) {
+				h.add("query", append([]string{name}, query[name]...)...)
+			}
+		}
+	}
+	for _, field := range state.op.Selectors {
+		if values := field.values(r); version == hashVersionWithFields && len(values) > 0 {
+			h.add(field.In, field.Name, strings.Join(values, ", ")) // as a proxy may join them
 		}
 	}
 	canonical, ok := []byte(nil), false
@@ -55,11 +78,7 @@ func newBinding(r *http.Request, state *requestState) (store.Binding, error) {
 	} else {
 		h.addBytes("body", body)
 	}
-	return store.Binding{
-		Operation: state.op.ID + " " + fullPath(r) + versionPrefix + hashVersion,
-		Principal: sha256.Sum256([]byte(Principal(r.Context()))),
-		Request:   store.Hash(h.Sum(nil)),
-	}, nil
+	return store.Hash(h.Sum(nil)), nil
 }
 
 // isSameRequest reports whether the binding of a record belongs to this request. It returns an
@@ -70,10 +89,14 @@ func (k *keyedRequest) isSameRequest(stored store.Binding) (bool, error) {
 		return false, nil
 	}
 	_, version, _ := strings.Cut(stored.Operation, versionPrefix)
+	hasFields := strings.HasSuffix(own.Operation, hashVersionWithFields)
 	switch {
 	case stored.Request == own.Request, version == "" && stored.Request == hashV1(k.r, k.state):
 		return hasSamePath(stored, k.r, k.state.op), nil
-	case version == "", version == hashVersion:
+	case stored.Operation != "" && (version == "" || version == hashVersion) && hasFields:
+		earlier, err := hashRequest(k.r, k.state, hashVersion)
+		return stored.Request == earlier && hasSamePath(stored, k.r, k.state.op), err
+	case version == "", version == hashVersion, version == hashVersionWithFields && hasFields:
 		return false, nil
 	}
 	return false, fmt.Errorf("unknown version %q of the request hash", version)

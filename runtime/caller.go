@@ -89,8 +89,34 @@ func (k *keyedRequest) digest(values ...string) string {
 
 // credentials returns the credentials that the request had when it entered the server.
 func (x *exchange) credentials() []string {
-	if x.state.entry != nil {
-		return credentialsOf(x.state.entry.Request)
+	credentials := credentialsOf(x.entryRequest())
+	for _, declared := range x.declaredCredentials() {
+		if !slices.Contains(credentials, declared) {
+			credentials = append(credentials, declared)
+		}
 	}
-	return credentialsOf(x.r)
+	return credentials
+}
+
+// declaredCredentials returns the values for the security schemes of the spec.
+func (x *exchange) declaredCredentials() (credentials []string) {
+	for _, field := range x.state.op.Credentials {
+		if value := strings.Join(field.values(x.entryRequest()), "\n"); value != "" {
+			credentials = append(credentials, strings.ToLower(field.Name)+"\n"+value)
+		}
+	}
+	return credentials
+}
+
+// lacksRequiredAuth reports whether the spec requires authentication, and the request shows none.
+func (x *exchange) lacksRequiredAuth() bool {
+	hasCertificate := x.r.TLS != nil && len(x.r.TLS.PeerCertificates) > 0
+	return x.state.op.RequiresAuth && Principal(x.r.Context()) == "" && !hasCertificate && x.declaredCredentials() == nil
+}
+
+func (x *exchange) entryRequest() *http.Request {
+	if x.state.entry != nil {
+		return x.state.entry.Request
+	}
+	return x.r
 }

@@ -50,7 +50,8 @@ type Config struct {
 	// MaxRequestBodyOf returns the size in bytes of the largest request body of an operation.
 	// It is optional and replaces MaxRequestBody.
 	MaxRequestBodyOf func(op *Operation) int64
-	// AnyUUIDVersion allows keys that are UUIDs of other versions than 7.
+	// AnyUUIDVersion allows keys that are UUIDs of other versions than 7. It has no effect on an
+	// operation with CheckKey.
 	AnyUUIDVersion bool
 	// Mode is how changes and records are stored. The default is ModeTwoPhase.
 	Mode Mode
@@ -89,6 +90,10 @@ type Config struct {
 	// a newer state and new credentials. It can set headers with SetHeader. If it fails, the
 	// client gets a 503 or a 500, since the request was applied.
 	Replay func(ctx context.Context, req *Request, summary []byte) (body any, err error)
+	// ErrorBody returns the JSON body for an error without Error.Body, for a spec whose errors do not
+	// have Iceberg's form. This includes the errors of the guard and of invalid requests. op is nil if
+	// the request has reached no operation. It is optional, and a nil result keeps the default form.
+	ErrorBody func(op *Operation, e *Error) any
 	// Observer receives events and measurements. It is optional.
 	Observer Observer
 	// Logger receives errors with their causes. The default is slog.Default.

@@ -45,6 +45,10 @@ type Error struct {
 	NotApplied bool
 	// Cause is logged and not sent to the client.
 	Cause error
+	// Body is optional. It is sent as JSON instead of Iceberg's form, for a spec with its own errors.
+	// The default of MediaType is Operation.ErrorMediaType, or else application/json.
+	Body      any
+	MediaType string
 }
 
 // Errorf returns an Error with a formatted message. If typ is empty, the status determines the
@@ -124,7 +128,8 @@ var typeNames = map[int]string{
 const statusAuthenticationTimeout = 419
 
 // WriteError writes err as the response, in Iceberg's form, and logs it to slog.Default. It is
-// for middlewares and routers; handlers return their errors.
+// for middlewares and routers; handlers return their errors. Within the generated Register and
+// Handler, it applies Config.ErrorBody.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	var op *Operation
 	if state := requestStateOf(r.Context()); state != nil {
@@ -170,9 +175,10 @@ func writeError(w http.ResponseWriter, r *http.Request, op *Operation, e *Error)
 		w.WriteHeader(e.Status)
 		return
 	}
-	header["Content-Type"] = []string{"application/json"}
+	mediaType, body := encodeError(r, op, e)
+	header["Content-Type"] = []string{mediaType}
 	w.WriteHeader(e.Status)
-	_, _ = w.Write(errorBody(op, e)) // fails only if the client has disconnected
+	_, _ = w.Write(body) // fails only if the client has disconnected
 }
 
 func errorBody(op *Operation, e *Error) []byte {

@@ -149,12 +149,13 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	}
 	e := newEndpoint(op)
 	g.served.add(e)
-	return &guardedHandler{g.handler(e, path, h), g}
+	return &guardedHandler{g.handler(e, path, h), g, op}
 }
 
 func (g *Guard) handler(e endpoint, path string, h Handler) http.HandlerFunc {
 	op, template := e.op, strings.Split(path, "/")
 	return func(w http.ResponseWriter, r *http.Request) {
+		r = g.withErrorForm(r, op)
 		pathValues, ok := matchPath(template, escapedPath(r))
 		if !ok {
 			g.sendError(&responseWriter{ResponseWriter: w}, r, op, RouteNotFound(r))

@@ -29,7 +29,7 @@ func Principal(ctx context.Context) string {
 }
 
 // Key returns the idempotency key of a handler's request. It is empty if the request has no
-// key or if keys are ignored.
+// key or if keys are ignored. For a key that is no UUID, it is a hash of the key and the principal.
 func Key(ctx context.Context) string {
 	if state := requestStateOf(ctx); state != nil {
 		return state.key

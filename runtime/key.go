@@ -1,13 +1,58 @@
 package runtime
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"net/http"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/google/uuid"
 )
+
+// recordKey returns the key of a request's record. The error is a 400.
+func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool) (string, error) {
+	if op.CheckKey == nil || len(values) != 1 {
+		return parseKey(op.KeyHeader, values, anyVersion)
+	}
+	key := unquoteKey(values[0])
+	if key == "" {
+		return "", Errorf(http.StatusBadRequest, "", "%s must not be empty", op.KeyHeader)
+	}
+	if err := op.CheckKey(key); err != nil && op.CheckKey(values[0]) != nil { // a pattern may include the quotes
+		return "", Errorf(http.StatusBadRequest, "", "%s is invalid: %v", op.KeyHeader, err)
+	}
+	if id, err := parseKey(op.KeyHeader, []string{key}, true); err == nil {
+		return id, nil
+	}
+	return deriveKey(Principal(r.Context()), key), nil
+}
+
+// quotedKey matches a string of RFC 8941, which is the form of a key in the IETF draft.
+var (
+	quotedKey  = regexp.MustCompile(`^"([^"\\]|\\["\\])*"$`)
+	keyEscapes = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
+)
+
+func unquoteKey(key string) string {
+	if !quotedKey.MatchString(key) {
+		return key
+	}
+	return keyEscapes.Replace(key[1 : len(key)-1])
+}
+
+// deriveKey returns a text in the form of a UUID for a key such as order-1234, because stores keep only
+// that form. Several principals may choose the same key, so each gets another result. Records depend
+// on this function: it must not change.
+func deriveKey(principal, key string) string {
+	h := fieldHash{sha256.New()}
+	h.add("key", principal, key)
+	id := uuid.UUID(h.Sum(nil)[:16])
+	id[6] = id[6]&0x0f | 0x80 // version 8, which has no time
+	id[8] |= 0xe0             // a variant that parseKey refuses, so that no client can occupy another's key
+	return id.String()
+}
 
 // parseKey returns the idempotency key in lower case. The header must have a single value, which is
 // a UUID in the form 8-4-4-4-12. Its version must be 7 unless anyVersion is true.

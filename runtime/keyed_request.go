@@ -56,7 +56,7 @@ func (g *Guard) serveKeyed(w http.ResponseWriter, r *http.Request, state *reques
 		return g.Refuse(r, state.op, err)
 	}
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || state.iceberg.isPlanning() // DuckDB plans with version 4
-	if k.claim.Key, err = parseKey(state.op.KeyHeader, keys, anyVersion); err != nil {
+	if k.claim.Key, err = recordKey(k.r, state.op, keys, anyVersion); err != nil {
 		k.observe(EventInvalidKey)
 		return err
 	}

@@ -58,6 +58,7 @@ func (g *Guard) middleware(operations []*Operation, outermost bool) func(next ht
 			if endsAtGuard(r) && !outermost {
 				return
 			}
+			r = g.withErrorForm(r, route.op)
 			if outermost || isMux {
 				r = entry.Mark(r, routerOf(next, r))
 			}

@@ -1,5 +1,7 @@
 package runtime
 
+import "net/http"
+
 // Operation describes an operation of the spec. Generated code has a table of them,
 // which must not be changed.
 type Operation struct {
@@ -33,6 +35,49 @@ type Operation struct {
 	// FilterResponse returns a JSON response body without the properties that the spec marks as
 	// writeOnly. It is nil if the responses have no such properties.
 	FilterResponse func(status int, body []byte) []byte
+
+	// CheckKey returns an error if the spec does not allow a key. If it is nil, keys are UUIDs of
+	// version 7, as in Iceberg's spec.
+	CheckKey func(key string) error
+	// Selectors are the headers and cookies that belong to the request, as its path and body do. With
+	// other values, the same key gets a 422.
+	Selectors []RequestField
+	// Credentials are the fields of the spec's security schemes. They do not belong to the request.
+	Credentials []RequestField
+	// RequiresAuth is true if the spec allows no request without authentication.
+	RequiresAuth bool
+	// ErrorMediaType is the media type of the spec's error responses. With application/problem+json,
+	// errors have the form of RFC 9457 instead of Iceberg's. For other forms, see Config.ErrorBody.
+	ErrorMediaType string
+}
+
+// RequestField is a header, a cookie, or an entry of the query.
+type RequestField struct {
+	// In is "header", "cookie" or "query".
+	In   string
+	Name string
+}
+
+// values returns the values of the field in a request.
+func (f RequestField) values(r *http.Request) (values []string) {
+	switch f.In {
+	case "query":
+		return r.URL.Query()[f.Name]
+	case "cookie":
+		for _, cookie := range r.CookiesNamed(f.Name) {
+			values = append(values, cookie.Value)
+		}
+		return values
+	}
+	return r.Header.Values(f.Name)
+}
+
+// filter applies FilterResponse if the operation has it. op may be nil.
+func (op *Operation) filter(status int, body []byte) []byte {
+	if op == nil || op.FilterResponse == nil {
+		return body
+	}
+	return op.FilterResponse(status, body)
 }
 
 // Secret is a field of a response body that must not be stored.

@@ -115,11 +115,20 @@ func (w *refusalWriter) Write(p []byte) (int, error) {
 // guardedHandler is the result of Guard.Handler. Router adapters find the guard through it.
 type guardedHandler struct {
 	http.HandlerFunc
-	g *Guard
+	g  *Guard
+	op *Operation
 }
 
 // WrapServer implements entry.Guarded.
-func (h *guardedHandler) WrapServer(server http.Handler) http.Handler { return h.g.wrapServer(server) }
+func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
+	server = h.g.wrapServer(server)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { server.ServeHTTP(w, h.WithErrorForm(r)) })
+}
+
+// WithErrorForm implements entry.Guarded.
+func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
+	return h.g.withErrorForm(r, h.op)
+}
 
 // maxAnonymousBody is the size of the largest body that is read before the sender is authenticated.
 const maxAnonymousBody = 1 << 20

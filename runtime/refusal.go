@@ -23,7 +23,7 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and judges its response
 		return refusal
 	}
-	key, err := parseKey(op.KeyHeader, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
+	key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
 	if err != nil || !g.mayBeApplied(r, op, key) {
 		return refusal
 	}

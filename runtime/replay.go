@@ -39,6 +39,9 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	}
 	body, err := decodeResponse(a.header, k.w.Header(), a.body.Bytes(), maxStoredBody)
 	ok := err == nil
+	if ok && k.state.wrapped && isJSON(a.header) { // generated handlers have filtered their response
+		body = k.state.op.filter(a.status, body)
+	}
 	if id := k.state.iceberg; a.succeeded && (id.returnsObject() || id == "unregisterTable" || id == "planTableScan") {
 		response := splitObject(body)
 		note.uuid, note.hadSecrets = response.uuid(), len(k.state.op.Secrets) > 0 && k.hasSecrets(response)

@@ -16,11 +16,12 @@ type replayNote struct {
 	credentials, principal string // digests; empty if the sender had none, or if the binding has the principal
 	uuid                   string // of the table or view in the response
 	hadSecrets             bool
+	wasAnonymous           bool // the server has served it without the authentication that the spec requires
 }
 
 func noteOf(o *store.Outcome) replayNote {
 	values, _ := url.ParseQuery(o.Header.Get(noteHeader))
-	return replayNote{values.Get("credentials"), values.Get("principal"), values.Get("uuid"), values.Has("renew")}
+	return replayNote{values.Get("credentials"), values.Get("principal"), values.Get("uuid"), values.Has("renew"), values.Has("anonymous")}
 }
 
 func (n replayNote) addTo(o *store.Outcome) {
@@ -36,6 +37,9 @@ func (n replayNote) addTo(o *store.Outcome) {
 	if n.hadSecrets {
 		values.Set("renew", "1")
 	}
+	if n.wasAnonymous {
+		values.Set("anonymous", "1")
+	}
 	o.Header.Set(noteHeader, values.Encode())
 }
 
@@ -44,6 +48,7 @@ func (k *keyedRequest) newNote(a *attempt) (note replayNote) {
 	if Principal(k.r.Context()) != "" {
 		return note
 	}
+	note.wasAnonymous = k.lacksRequiredAuth()
 	if credentials := k.credentials(); len(credentials) > 0 {
 		note.credentials = k.digest(credentials...)
 	}
@@ -76,6 +81,8 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 		return unavailableError("This request was executed before, but the catalog cannot be read for its replay", nil)
 	case note.principal != "" && found.principal != "" && note.principal != k.digest(found.principal):
 		return k.keyReusedError()
+	case k.lacksRequiredAuth() && !note.wasAnonymous:
+		return k.refuseOtherCaller(o)
 	case isAuthorized:
 	case found.result == readDenied && (path != "" || found.status != http.StatusForbidden):
 		if found.status == http.StatusForbidden && isSuccess(o.Status) && k.isStagedCreate() {
@@ -122,7 +129,7 @@ func (k *keyedRequest) refuseOtherCaller(o *store.Outcome) error {
 		return k.repeatHarmless()
 	}
 	k.observe(EventRefused)
-	if len(k.credentials()) == 0 {
+	if len(k.credentials()) == 0 || k.lacksRequiredAuth() {
 		return k.g.Refuse(k.r, k.state.op, Errorf(http.StatusUnauthorized, "", "A retry needs the credentials of the first request"))
 	}
 	return stateUnknownError("This request was executed before with other credentials; its response is not replayed", nil)

@@ -45,6 +45,7 @@ func newGenerateCommand(c *config) *cobra.Command {
 			fmt.Fprintf(cmd.OutOrStdout(), "%s; written to %s\n", report.Describe(a), settings.Out)
 			printWarnings(cmd, a)
 			warnAboutKeys(cmd.ErrOrStderr(), a.Plan, settings)
+			warnAboutErrors(cmd.ErrOrStderr(), a.Plan, settings)
 			return nil
 		},
 	}
@@ -224,6 +225,21 @@ func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Config) {
 		fmt.Fprintf(w, "gen: warning: reads ignore %s, although the spec declares it on %s\n", p.KeyHeader, strings.Join(reads, ", "))
 	}
 	warnAboutNeedlessAlso(w, p, c)
+}
+
+// warnAboutErrors warns if the guard's errors would not have the form that the spec declares.
+func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Config) {
+	hasOwnForm := func(op plan.Operation) bool {
+		return op.ErrorMediaType != "" && !strings.HasPrefix(op.ErrorMediaType, plan.ProblemType)
+	}
+	if !slices.ContainsFunc(p.Operations, hasOwnForm) {
+		return
+	}
+	hint := ""
+	if c.Models != 2 {
+		hint = ", and models: 2 for their Go types"
+	}
+	fmt.Fprintf(w, "gen: note: the spec has its own error bodies; set runtime.Config.ErrorBody to give all errors this form%s\n", hint)
 }
 
 // warnAboutNeedlessAlso warns about the operations in c.Also for which the spec declares the key.

@@ -86,6 +86,8 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.StringSliceVar(&c.flags.Except, "except", nil, "operations that ignore the key; '' empties the list")
 	f.StringSliceVar(&c.flags.SecretFields, "secret-fields", nil, "more names of response properties that are never stored")
 	f.StringSliceVar(&c.flags.StoredFields, "stored-fields", nil, "names that are stored although they look like those of secrets")
+	f.StringSliceVar(&c.flags.ComparedHeaders, "compared-headers", nil, "declared headers that a retry must repeat although they look like credentials or tracing")
+	f.StringSliceVar(&c.flags.IgnoredHeaders, "ignored-headers", nil, "more declared headers that may differ in a retry")
 	f.StringSliceVar(&c.flags.Raw, "raw", nil, "schemas that become raw JSON in Go; '' empties the list")
 	f.StringSliceVar(&c.flags.Optional, "optional", nil, "properties (Schema.property) that are optional although the spec requires them")
 	f.IntVar(&c.flags.Models, "models", 0, "version of the Go types: 2 keeps unknown members and has Go's usual names (default 1, for existing code)")

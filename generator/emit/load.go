@@ -16,6 +16,11 @@ import (
 // ConvertForCodegen converts a repaired spec to the form that oapi-codegen reads. It removes the parts that need no Go
 // types: the parameter with the idempotency key, error responses, response headers, webhooks and callbacks.
 func ConvertForCodegen(d *document.Document, keyHeader string) (*openapi3.T, error) {
+	return convert(d, keyHeader, nil)
+}
+
+// convert is ConvertForCodegen, but keeps some error responses. typedErrors has them by operationId.
+func convert(d *document.Document, keyHeader string, typedErrors map[string][]plan.ErrorResponse) (*openapi3.T, error) {
 	spec := d.Clone()
 	spec.RemoveUnusedFields()
 	for _, item := range spec.PathItems() {
@@ -23,7 +28,7 @@ func ConvertForCodegen(d *document.Document, keyHeader string) (*openapi3.T, err
 		for _, method := range document.Methods {
 			if op := item.Get(method); op != nil {
 				simplifyParameters(spec, op, keyHeader)
-				pruneBodiesAndResponses(spec, op)
+				pruneBodiesAndResponses(spec, op, typedErrors[op.Get("operationId").Str()])
 			}
 		}
 	}
@@ -84,9 +89,9 @@ func simplifyParameters(spec *document.Document, holder *document.Node, keyHeade
 	}
 }
 
-// pruneBodiesAndResponses replaces the $ref of a request body or a response by a copy. It removes the error responses,
-// and the schemas of bodies that are neither JSON nor forms.
-func pruneBodiesAndResponses(spec *document.Document, op *document.Node) {
+// pruneBodiesAndResponses replaces the $ref of a request body or a response by a copy. It removes the error responses
+// except typedErrors, and the schemas of bodies that are neither JSON nor forms.
+func pruneBodiesAndResponses(spec *document.Document, op *document.Node, typedErrors []plan.ErrorResponse) {
 	if body := op.Get("requestBody"); body != nil {
 		body = spec.Resolve(body).Clone()
 		pruneContent(body)
@@ -94,7 +99,8 @@ func pruneBodiesAndResponses(spec *document.Document, op *document.Node) {
 	}
 	responses := document.NewObject()
 	for status, response := range op.Get("responses").Members() {
-		if strings.HasPrefix(status, "2") || status == "default" {
+		isTyped := slices.ContainsFunc(typedErrors, func(e plan.ErrorResponse) bool { return e.Status == status })
+		if strings.HasPrefix(status, "2") || status == "default" || isTyped {
 			response = spec.Resolve(response).Clone()
 			response.Delete("headers")
 			pruneContent(response)

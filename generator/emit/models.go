@@ -21,7 +21,13 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 	taken := takenNames(d, goNames)
 	unions, structs, enums := markUnions(d, p, taken), markValues(d, p, idiomatic), extractEnums(d)
 	removeUntypedInputs(d, p)
-	spec, err := ConvertForCodegen(d, p.KeyHeader)
+	typedErrors := map[string][]plan.ErrorResponse{}
+	if idiomatic { // otherwise their types could take the names of released types
+		for _, op := range p.Operations {
+			typedErrors[op.ID] = op.ErrorResponses
+		}
+	}
+	spec, err := convert(d, p.KeyHeader, typedErrors)
 	if err != nil {
 		return "", nil, err
 	}
@@ -44,6 +50,7 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 		}
 		defaultResponse := d.Root.At("paths", op.Path, strings.ToLower(op.Method), "responses", "default")
 		operations[i] = newOperation(p.Operations[i], op, defaultResponse.IsErrorResponse())
+		operations[i].ErrorFuncs = errorFuncs(op, typedErrors[p.Operations[i].ID], taken)
 	})
 	return code, operations, err
 }

@@ -27,8 +27,9 @@ type operation struct {
 	ContentTypes []string
 	// Results are the Go types of the bodies of success responses.
 	Results []string
-	// Errors are the Go types of a default response that describes errors.
-	Errors []string
+	// Errors are the Go types of error responses. ErrorFuncs return such responses.
+	Errors     []string
+	ErrorFuncs []errorFunc
 	// MediaTypes are the media types of the success responses.
 	MediaTypes []string
 }
@@ -59,7 +60,7 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsErr
 	o.Input = append(o.Input, bodies...)
 	for _, response := range op.Responses {
 		for _, content := range response.Contents {
-			if defaultIsError && response.StatusCode == "default" {
+			if defaultIsError && response.StatusCode == "default" || response.StatusCode >= "4" && response.StatusCode < "6" {
 				o.Errors = append(o.Errors, bodyType(content.ContentType, content.Schema))
 				continue
 			}
@@ -68,6 +69,34 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsErr
 		}
 	}
 	return o
+}
+
+// errorFunc is a function that returns an error response with a typed body.
+type errorFunc struct {
+	plan.ErrorResponse
+	Name, Type string
+	// IsRange is true if the caller chooses the status.
+	IsRange bool
+}
+
+// errorFuncs returns a function such as CreateOrderError409 for each of the responses.
+func errorFuncs(op codegen.OperationDefinition, responses []plan.ErrorResponse, taken map[string]bool) []errorFunc {
+	var funcs []errorFunc
+	for _, response := range op.Responses {
+		for _, content := range response.Contents {
+			f := errorFunc{ErrorResponse: plan.ErrorResponse{Status: response.StatusCode, MediaType: content.ContentType}}
+			if !slices.Contains(responses, f.ErrorResponse) {
+				continue
+			}
+			f.Name, f.Type = op.OperationId+"Error"+capitalize(f.Status), content.Schema.TypeDecl()
+			for taken[f.Name] {
+				f.Name += "Response"
+			}
+			f.IsRange = strings.ContainsFunc(f.Status, unicode.IsLetter)
+			funcs = append(funcs, f)
+		}
+	}
+	return funcs
 }
 
 func appendIfMissing(list []string, s string) []string {

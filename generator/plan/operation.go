@@ -58,6 +58,16 @@ type Operation struct {
 	NullResult bool
 	// ResponseShapes has a name in Plan.ExactShapes for each status, if a response has a writeOnly property.
 	ResponseShapes map[string]string
+
+	// The following fields are empty for Iceberg's own spec. Most have the same meaning as in runtime.Operation.
+
+	// KeyShape is the name of the key's shape in Plan.ExactShapes.
+	KeyShape               string
+	Selectors, Credentials []RequestField
+	RequiresAuth           bool
+	// ErrorResponses are the declared errors with a JSON body.
+	ErrorResponses []ErrorResponse
+	ErrorMediaType string
 }
 
 // Secret is a response field that must not be stored.
@@ -91,6 +101,9 @@ type builder struct {
 	exact     *exactBuilder
 	index     *secretIndex
 	warnings  []*document.Error
+
+	isIceberg   bool
+	headerNames map[string]bool // of the declared headers and cookies, in lower case
 }
 
 func (b *builder) newOperation(path, method string, item *document.Node) (Operation, error) {
@@ -104,7 +117,7 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	if err := b.setParameters(&op, at, method); err != nil {
 		return Operation{}, err
 	}
-	parameter := b.findKeyParameter(at, method)
+	parameter := findKeyParameter(b.doc, b.header, at, method)
 	op.DeclaredAt = string(parameter)
 	op.Idempotent = op.DeclaresKey()
 	if !op.Idempotent && slices.Contains(b.opts.Also, op.ID) {
@@ -116,9 +129,12 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	op.KeyRequired = op.Idempotent && b.doc.Resolve(b.doc.Lookup(parameter)).Get("required").True()
 	if op.Idempotent {
 		op.Headers = b.storedHeaders(node)
+		b.setCredentials(&op, at.To(method))
 	}
+	b.setSelectors(&op)
 	b.setStatuses(&op, node)
 	op.OAuthErrors = b.hasOAuthErrors(node)
+	b.setErrorResponses(&op, node)
 	op.NullResult = b.allowsNullBody(at.To(method, "responses", strconv.Itoa(op.Status)))
 	b.setBody(&op, at.To(method))
 	op.ResponseShapes = b.exact.responseShapes(at.To(method, "responses"))
@@ -128,10 +144,10 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 
 // findKeyParameter returns the JSON pointer of the parameter that declares the idempotency key, in the
 // operation or in its path item. It is empty if no parameter declares the key.
-func (b *builder) findKeyParameter(at document.Pointer, method string) document.Pointer {
+func findKeyParameter(d *document.Document, header string, at document.Pointer, method string) document.Pointer {
 	for _, p := range []document.Pointer{at.To(method, "parameters"), at.To("parameters")} {
-		for i, parameter := range b.doc.Lookup(p).Elements() {
-			if b.doc.IsHeader(parameter, b.header) {
+		for i, parameter := range d.Lookup(p).Elements() {
+			if d.IsHeader(parameter, header) {
 				return p.Index(i)
 			}
 		}
@@ -157,7 +173,7 @@ func (b *builder) setStatuses(op *Operation, node *document.Node) {
 			continue
 		}
 		switch final, known := isFinal(status); {
-		case known && final:
+		case known && final, status[0] == '3' && !b.isIceberg:
 			op.FinalStatuses = append(op.FinalStatuses, status)
 		case known:
 			op.ReleasedStatuses = append(op.ReleasedStatuses, status)
@@ -184,7 +200,7 @@ func isFinal(status string) (final, known bool) {
 		return status == "2XX", status == "2XX" || status == "5XX"
 	}
 	switch code {
-	case 401, 403, 408, 419, 421, 425, 429:
+	case 401, 403, 408, 419, 421, 425, 429, 499:
 		return false, true
 	}
 	return code >= 200 && code < 300 || code >= 400 && code < 500, true

@@ -50,6 +50,8 @@ type Options struct {
 	// SecretFields lists more names of response properties and headers that must not be stored.
 	// StoredFields lists names that are stored although they look like those of secrets.
 	SecretFields, StoredFields []string
+	// ComparedHeaders and IgnoredHeaders add names to Operation.Selectors, and remove names from it.
+	ComparedHeaders, IgnoredHeaders []string
 	// Validate adds the limits of values to the shapes, such as enum and maximum.
 	Validate bool
 	// Raw lists the schemas that get no shape. Optional lists the properties, as Schema.property,
@@ -65,6 +67,7 @@ const DefaultHeader = "Idempotency-Key"
 // operation or a property that the spec does not have, or if a router cannot match a path.
 func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	b := &builder{read: original, doc: repaired, opts: opts, header: cmp.Or(opts.Header, DefaultHeader), index: newSecretIndex(original, opts)}
+	b.isIceberg, b.headerNames = isIceberg(original), map[string]bool{}
 	b.shapes = b.newShapeBuilder()
 	b.exact = b.shapes.newExactBuilder()
 	p := &Plan{
@@ -88,12 +91,14 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		}
 	}
 	if len(problems) == 0 { // otherwise the plan lacks operations
-		problems = append(problems, b.checkAlsoAndExcept(p), b.checkSecretFields())
+		problems = append(problems, b.checkAlsoAndExcept(p), b.checkSecretFields(), b.checkHeaderOptions())
 	}
 	if err := errors.Join(append(problems, document.Join(RouteProblems(repaired)))...); err != nil {
 		return nil, err
 	}
 	b.warnAboutRequiredSecrets(p)
+	b.setKeyRules(p)
+	setErrorMediaTypes(p)
 	p.Warnings = b.warnings
 	p.Shapes, p.Unions = sortShapes(b.shapes.byName), b.shapes.plainUnions()
 	p.Overlaps, p.Values = b.exact.overlaps(p.Unions), b.shapes.propertyValues()

@@ -47,6 +47,8 @@ type Operation struct {
 	ReleasedStatuses []string `json:"released_statuses"`
 	StateUnknown     bool     `json:"state_unknown"`
 	SecretFields     []string `json:"secret_fields"`
+	// ComparedHeaders are the headers and cookies that a retry must repeat.
+	ComparedHeaders []string `json:"compared_headers,omitempty"`
 }
 
 // New returns the report on an analysed spec.
@@ -57,10 +59,14 @@ func New(a *generator.Analysis) Report {
 		for _, secret := range op.Secrets {
 			secrets = append(secrets, secret.Pointer)
 		}
+		var compared []string
+		for _, field := range op.Selectors {
+			compared = append(compared, field.Name)
+		}
 		r.Operations = append(r.Operations, Operation{
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
-			SecretFields: secrets,
+			SecretFields: secrets, ComparedHeaders: compared,
 		})
 	}
 	return r
@@ -109,6 +115,11 @@ func (r Report) WriteText(w io.Writer) error {
 	}
 	if err := table.Flush(); err != nil {
 		return err
+	}
+	for _, op := range r.Operations {
+		if op.ComparedHeaders != nil {
+			fmt.Fprintf(w, "A retry of %s must repeat %s\n", op.ID, strings.Join(op.ComparedHeaders, ", "))
+		}
 	}
 	fmt.Fprintf(w, "\nRepairs: %d\n", len(r.Repairs))
 	for _, repair := range r.Repairs {

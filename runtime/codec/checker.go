@@ -18,6 +18,16 @@ func NewChecker(shapes Shapes) *Checker {
 	return &Checker{sync.OnceValue(shapes.link)}
 }
 
+// KeyCheck returns a function for runtime.Operation.CheckKey, which allows the keys that have the named shape.
+func (c *Checker) KeyCheck(shape string) func(key string) error {
+	return func(key string) error {
+		if err := checkTexts([]string{key}, c.shape(shape)); err != nil {
+			return err
+		}
+		return nil
+	}
+}
+
 // shape returns the shape with a name, or nil.
 func (c *Checker) shape(name string) *linkedShape { return c.linked()[name] }
 

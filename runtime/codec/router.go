@@ -11,7 +11,10 @@ import (
 
 // router finds the route of a request by its escaped path. http.ServeMux cannot do this: it
 // redirects paths with "//" or "..", and has no parameters with names such as {plan-id}.
-type router struct{ root node }
+type router struct {
+	root    node
+	guarded entry.Guarded // the handler of any route; nil without a guard
+}
 
 // node is a path segment. A request takes the static child of a node before the parameter.
 type node struct {
@@ -24,6 +27,9 @@ type node struct {
 // form: 400 for an unknown path, and 405 for a known path with a wrong method.
 func NewRouter(routes []Route) http.Handler {
 	r := &router{}
+	if len(routes) > 0 {
+		r.guarded, _ = routes[0].Handler.(entry.Guarded)
+	}
 	for _, route := range JoinRoutes(routes) {
 		n := &r.root
 		for _, segment := range strings.Split(route.Path, "/") {
@@ -56,6 +62,9 @@ func (n *node) findOrAddChild(segment string) *node {
 }
 
 func (r *router) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	if r.guarded != nil {
+		request = r.guarded.WithErrorForm(request)
+	}
 	path := request.URL.RawPath
 	if path == "" {
 		path = request.URL.EscapedPath()

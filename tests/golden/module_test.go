@@ -8,6 +8,9 @@ import (
 	"regexp"
 	"testing"
 
+	// Code from earlier generators imports this module. A team's go.mod may get it only through ours.
+	_ "github.com/oapi-codegen/runtime"
+
 	"github.com/onceberg/onceberg/generator"
 
 	// Generated code uses the runtime. Because of this import, the go command runs the tests

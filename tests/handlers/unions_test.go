@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/examples/catalog/catalog"
@@ -72,5 +73,24 @@ func TestVisit(t *testing.T) {
 	err := u.apply(parse[[]catalog.TableUpdate](t, `[{"action":"set-location","location":"l"},{"action":"paint"}]`))
 	if u.location != "l" || err == nil || err.Error() != "unknown discriminator value: paint" {
 		t.Errorf("location %q, %v", u.location, err)
+	}
+}
+
+func TestVisitSomeVariants(t *testing.T) {
+	t.Parallel()
+	var location, failures string
+	for _, update := range parse[[]catalog.TableUpdate](t, `[{"action":"set-location","location":"l"},{"action":"assign-uuid","uuid":"u"}]`) {
+		err := update.Visit(catalog.TableUpdateFuncs{
+			SetLocationUpdate: func(u catalog.SetLocationUpdate) error {
+				location = u.Location
+				return nil
+			},
+		})
+		if err != nil {
+			failures += err.Error()
+		}
+	}
+	if location != "l" || !strings.HasPrefix(failures, "400 BadRequestException: This server does not support assign-uuid") {
+		t.Errorf("location %q, errors %q", location, failures)
 	}
 }

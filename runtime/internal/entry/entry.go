@@ -48,6 +48,8 @@ func (p *Point) IsClaimed() bool { return p.claimed.Load() }
 type Guarded interface {
 	// WrapServer adds the guard's outer layer to the server that contains this handler.
 	WrapServer(server http.Handler) http.Handler
+	// WithErrorForm returns a request for which runtime.WriteError writes the errors of this handler's spec.
+	WithErrorForm(r *http.Request) *http.Request
 }
 
 // SecondPass sends requests to a router again. With it, the first middleware of a router can wrap

@@ -1,0 +1,75 @@
+// Command orders is a small server for a spec that is not Iceberg's. It keeps all data in memory.
+// docs/other-apis.md explains it.
+package main
+
+import (
+	"cmp"
+	"crypto/rand"
+	"flag"
+	"fmt"
+	"log"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/examples/orders/internal/api"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+//go:generate go tool gen
+
+func main() {
+	listen := flag.String("listen", "127.0.0.1:8080", "address of the server")
+	token := flag.String("token", "", "token of the only customer (default random)")
+	flag.Parse()
+	if *token == "" {
+		*token = rand.Text()
+		fmt.Println("token:", *token)
+	}
+	records, err := memory.New(memory.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	guard, err := newGuard(records)
+	if err != nil {
+		log.Fatal(err)
+	}
+	handler := newRouter(&shop{}, guard, customers{*token: "customer"})
+	log.Fatal((&http.Server{Addr: *listen, Handler: handler, ReadHeaderTimeout: time.Minute}).ListenAndServe())
+}
+
+func newGuard(records store.Store) (*runtime.Guard, error) {
+	return runtime.NewGuard(records, runtime.Config{
+		ErrorBody: func(_ *runtime.Operation, e *runtime.Error) any { return api.Failure{Reason: e.Message} },
+	})
+}
+
+func newRouter(s *shop, guard *runtime.Guard, known customers) http.Handler {
+	e := echo.New()
+	e.Use(known.authenticate)
+	api.Register(e, s.functions(), guard)
+	return e
+}
+
+// customers has the name of the customer for each token.
+type customers map[string]string
+
+// authenticate accepts a token in each of the places that the spec's security schemes name.
+func (known customers) authenticate(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c echo.Context) error {
+		r := c.Request()
+		token := cmp.Or(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "), r.Header.Get("X-Badge"), c.QueryParam("link"))
+		if cookie, err := r.Cookie("visit"); err == nil {
+			token = cmp.Or(token, cookie.Value)
+		}
+		if known[token] == "" {
+			return runtime.Errorf(http.StatusUnauthorized, "", "Unknown token")
+		}
+		c.SetRequest(r.WithContext(runtime.WithPrincipal(r.Context(), known[token])))
+		return next(c)
+	}
+}

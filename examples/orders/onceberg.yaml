@@ -1,0 +1,5 @@
+spec: openapi.yaml
+out: internal/api
+package: api
+models: 2
+validate: true

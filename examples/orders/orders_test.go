@@ -1,0 +1,188 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/examples/orders/internal/api"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+const (
+	uuidKey = "019b2c6e-79b0-7cc3-98c4-dc0c0c07398f"
+	first   = `201 {"id":1,"item":"tea","shop":"north"}`
+	second  = `201 {"id":2,"item":"tea","shop":"north"}`
+	reused  = `422 {"reason":`
+	// lost as the wanted response closes the connection after the handler has run.
+	lost = "lost"
+)
+
+// step is a request, and the start of its response. Empty fields and missing headers have defaults.
+type step struct {
+	target, body string
+	headers      headers
+	want         string
+}
+
+// headers replace the default headers. An empty value removes one.
+type headers map[string]string
+
+func play(t *testing.T, handler http.Handler, steps ...step) {
+	t.Helper()
+	for i, s := range steps {
+		if got := s.send(t, handler); !strings.HasPrefix(got, s.want) {
+			t.Errorf("step %d: got %s, want %s", i+1, got, s.want)
+		}
+	}
+}
+
+func (s step) send(t *testing.T, handler http.Handler) string {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s.want == lost {
+			handler.ServeHTTP(httptest.NewRecorder(), r)
+			panic(http.ErrAbortHandler)
+		}
+		handler.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	body := strings.NewReader(cmp.Or(s.body, `{"item":"tea","door-code":"4711"}`))
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL+cmp.Or(s.target, "/orders"), body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer a1"}, "X-Shop": {"north"}, api.KeyHeader: {"order-1234"}}
+	for name, value := range s.headers {
+		if r.Header.Set(name, value); value == "" {
+			r.Header.Del(name)
+		}
+	}
+	response, err := server.Client().Transport.RoundTrip(r) // follows no redirect
+	if err != nil {
+		return lost
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("%d %s%s", response.StatusCode, response.Header.Get("Location"), text)
+}
+
+func start(t *testing.T) (*runtime.Guard, store.Store) {
+	t.Helper()
+	records, err := memory.New(memory.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	guard, err := newGuard(records)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return guard, records
+}
+
+func key(value string) headers { return headers{api.KeyHeader: value} }
+
+func TestOrders(t *testing.T) {
+	t.Parallel()
+	const tooMany, shortage = `{"item":"tea","quantity":11}`, `409 {"in-stock":10,"reason":"Too few items"}`
+	noBearer := headers{"Authorization": ""}
+	for name, steps := range map[string][]step{
+		"lost response": {{want: lost}, {want: first}, {headers: key("order-1235"), want: second}},
+		"quoted key":    {{headers: key(`a"b`), want: lost}, {headers: key(`"a\"b"`), want: first}, {headers: key(`A"b`), want: second}},
+		"invalid keys": {
+			{headers: key(strings.Repeat("k", 65)), want: `400 {"reason":"Idempotency-Key is invalid: the value must have at most 64 characters"}`},
+			{headers: key(`""`), want: `400 {"reason":"Idempotency-Key must not be empty"}`},
+			{headers: key(""), want: `400 {"reason":"Idempotency-Key is required"}`},
+		},
+		"two customers":   {{want: lost}, {headers: headers{"Authorization": "Bearer b"}, want: second}, {want: first}},
+		"another shop":    {{want: lost}, {headers: headers{"X-Shop": "south"}, want: reused}},
+		"a renewed token": {{want: lost}, {headers: headers{"Authorization": "Bearer a2", "Traceparent": "2"}, want: first}},
+		"a renewed link":  {{target: "/orders?link=a1", headers: noBearer, want: lost}, {target: "/orders?link=a2", headers: noBearer, want: first}},
+		"no token":        {{want: lost}, {headers: noBearer, want: `401 {"reason":"Unknown token"}`}},
+		"typed error":     {{body: tooMany, want: shortage}, {headers: key("other"), want: first}, {body: tooMany, want: shortage}},
+		"other errors":    {{body: "{}", want: `400 {"reason":"Field /item is required"}`}, {target: "/orders/1", want: `405 {"reason":`}},
+		"redirect": {
+			{headers: key("other"), want: first}, {target: "/orders/1/repeat", want: lost}, {target: "/orders/1/repeat", want: "303 /orders/2"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			guard, _ := start(t)
+			play(t, newRouter(&shop{}, guard, customers{"a1": "a", "a2": "a", "b": "b"}), steps...)
+		})
+	}
+}
+
+// Here no middleware authenticates, as in a server whose functions do it. A replay would not reach them.
+func TestReplayNeedsTheCredentials(t *testing.T) {
+	t.Parallel()
+	for name, with := range map[string]func(token, want string) step{
+		"bearer": func(token, want string) step {
+			return step{headers: headers{"Authorization": "Bearer " + token}, want: want}
+		},
+		"header": func(token, want string) step {
+			return step{headers: headers{"Authorization": "", "X-Badge": token}, want: want}
+		},
+		"cookie": func(token, want string) step {
+			return step{headers: headers{"Authorization": "", "Cookie": "visit=" + token}, want: want}
+		},
+		"query": func(token, want string) step {
+			return step{target: "/orders?link=" + token, headers: headers{"Authorization": ""}, want: want}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			guard, _ := start(t)
+			play(t, api.Handler(new(shop).functions(), guard),
+				with("a", lost), step{headers: headers{"Authorization": ""}, want: `401 {"reason":`}, with("b", `500 {"reason":`), with("a", first),
+				step{target: "/orders/1", want: `405 {"reason":`})
+		})
+	}
+}
+
+func TestWriteOnlyIsNotStored(t *testing.T) {
+	t.Parallel()
+	ownHandler := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusCreated)
+		fmt.Fprint(w, `{"door-code":"4711","item":"tea"}`)
+	})
+	for name, handler := range map[string]func(*runtime.Guard) http.Handler{
+		"generated": func(g *runtime.Guard) http.Handler { return api.Handler(new(shop).functions(), g) },
+		"own":       func(g *runtime.Guard) http.Handler { return runtime.Middleware(g, api.Operations)(ownHandler) },
+	} {
+		guard, records := start(t)
+		play(t, handler(guard), step{headers: key(uuidKey), want: "201"})
+		record, err := records.Load(t.Context(), uuidKey)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if body := string(record.Outcome.Payload); !strings.Contains(body, "tea") || strings.Contains(body, "4711") {
+			t.Errorf("%s handler: the record has %s", name, body)
+		}
+	}
+}
+
+// Code from an earlier generator has no selectors, so its records have a hash without X-Shop.
+func TestRecordFromBeforeRegeneration(t *testing.T) {
+	t.Parallel()
+	guard, _ := start(t)
+	earlier := &runtime.Operation{ID: "createOrder", Method: http.MethodPost, Path: "/orders", Status: 201, Idempotent: true, KeyHeader: api.KeyHeader}
+	play(t, guard.Handler(earlier, earlier.Path, func(w http.ResponseWriter, r *http.Request) error {
+		runtime.WriteResponse(w, r, "application/json", []byte(`{"id":7}`))
+		return nil
+	}), step{headers: key(uuidKey), want: lost})
+	play(t, api.Handler(new(shop).functions(), guard),
+		step{headers: key(uuidKey), want: `201 {"id":7}`},
+		step{headers: key(uuidKey), body: `{"item":"rice"}`, want: reused},
+		step{headers: headers{api.KeyHeader: uuidKey, "Authorization": ""}, want: "401"})
+}

@@ -1,0 +1,121 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// This file finds the parts of a request that identify it and its sender.
+
+// RequestField is a header, a cookie or an entry of the query. It has the fields of runtime.RequestField.
+type RequestField struct{ In, Name string }
+
+// isIceberg reports whether a spec is Iceberg's or extends it. That spec states its rules for keys only in prose.
+func isIceberg(d *document.Document) bool {
+	for path := range d.PathItems() {
+		if strings.Contains(path, "/{prefix}/namespaces") {
+			return true
+		}
+	}
+	return d.Lookup(schemasPointer.To("IcebergErrorResponse")) != nil
+}
+
+// setKeyRules sets KeyShape. An operation in Options.Also gets the schema that the spec has for other operations.
+func (b *builder) setKeyRules(p *Plan) {
+	if b.isIceberg {
+		return
+	}
+	common := ""
+	for i, op := range p.Operations {
+		if op.Idempotent && op.DeclaresKey() {
+			at, _ := b.read.ResolveAt(findKeyParameter(b.read, b.header, document.Pointer("/paths").To(op.Path), strings.ToLower(op.Method)))
+			p.Operations[i].KeyShape = b.exact.addShape(b.exact.flatten(at.To("schema")))
+			common = cmp.Or(common, p.Operations[i].KeyShape)
+		}
+	}
+	for i := range p.Operations {
+		if op := &p.Operations[i]; op.Idempotent {
+			if !op.DeclaresKey() {
+				op.KeyShape = common
+			}
+			if op.KeyShape == "" {
+				op.KeyShape, b.exact.byName["=string"] = "=string", Shape{Name: "=string", Types: []string{"string"}}
+			}
+			b.exact.roots = append(b.exact.roots, op.KeyShape)
+		}
+	}
+}
+
+// setCredentials sets op.Credentials and op.RequiresAuth from the security requirements.
+func (b *builder) setCredentials(op *Operation, at document.Pointer) {
+	authorization := RequestField{"header", "Authorization"}
+	alternatives := cmp.Or(b.read.Lookup(at.To("security")), b.read.Root.Get("security")).Elements()
+	op.RequiresAuth = len(alternatives) > 0 && !b.isIceberg // catalogs commonly run without authentication
+	for _, alternative := range alternatives {
+		op.RequiresAuth = op.RequiresAuth && len(alternative.Fields) > 0
+		for name := range alternative.Members() {
+			scheme, field := b.read.Resolve(b.read.Root.At("components", "securitySchemes", name)), authorization
+			if scheme.Get("type").Str() == "apiKey" {
+				field = newRequestField(scheme.Get("in").Str(), scheme.Get("name").Str())
+			}
+			if scheme.Get("type").Str() != "mutualTLS" && !slices.Contains(op.Credentials, field) && (!b.isIceberg || field != authorization) {
+				op.Credentials = append(op.Credentials, field)
+			}
+		}
+	}
+}
+
+func newRequestField(in, name string) RequestField {
+	if in == "header" {
+		name = canonicalHeader(name)
+	}
+	return RequestField{in, name}
+}
+
+// perAttemptName matches the names of headers that may differ in a retry, in lower case and without separators. The patterns
+// are narrow, because a wrong match would replay the response to another request.
+var perAttemptName = regexp.MustCompile(strings.Join([]string{
+	// credentials
+	`(authorization|authentication|auth|apikey|accesskey|subscriptionkey|secret|password|credentials?|jwt|signature|signatureinput|nonce)$`,
+	`(^x?|access|auth|api|bearer|id|refresh|security|session|user|csrf|xsrf)token$`, `^x?(cookie|dpop|otp|sid|j?session(id)?|csrf|xsrf)$`,
+	// tracing
+	`^x?(b3|datadog|sentry|forwarded|stainless)`, `(trace(id|parent|state|context)?|spanid|correlationid|interactionid|baggage)$`,
+	`^x?(ms|amzn?)?(client)?requestid$`, `^x?(amz|ms|request|signature)?(date|timestamp|timeout)$`, `^x?(retry|attempt)(count|number|attempt)?$`,
+	// transport, and the form of the response
+	`^(accept(charset|encoding|language)?|content(type|length|encoding|md5|digest)|digest|useragent|referer|via|xrealip|xicebergaccessdelegation)$`,
+}, "|"))
+
+// setSelectors sets op.Selectors to the declared headers and cookies, without those that may differ in a retry.
+func (b *builder) setSelectors(op *Operation) {
+	for _, key := range slices.Sorted(maps.Keys(op.Parameters)) {
+		in, name, _ := strings.Cut(key, " ")
+		if in != "header" && in != "cookie" {
+			continue
+		}
+		b.headerNames[strings.ToLower(name)] = true
+		field, hasName := newRequestField(in, name), func(listed string) bool { return strings.EqualFold(listed, name) }
+		isIgnored := slices.ContainsFunc(b.opts.IgnoredHeaders, hasName) || slices.Contains(op.Credentials, field) ||
+			perAttemptName.MatchString(strings.NewReplacer("-", "", "_", "", ".", "").Replace(strings.ToLower(name)))
+		if op.Idempotent && (!isIgnored || slices.ContainsFunc(b.opts.ComparedHeaders, hasName)) {
+			op.Selectors = append(op.Selectors, field)
+		}
+	}
+}
+
+// checkHeaderOptions returns an error for a name in the options ComparedHeaders and IgnoredHeaders that no operation declares.
+func (b *builder) checkHeaderOptions() error {
+	for i, names := range [][]string{b.opts.ComparedHeaders, b.opts.IgnoredHeaders} {
+		for _, name := range names {
+			if !b.headerNames[strings.ToLower(name)] {
+				return fmt.Errorf("%s: no operation declares the header or cookie %q", []string{"compared-headers", "ignored-headers"}[i], name)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package runtime
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+// errorForm is in the context of a request whose errors do not have Iceberg's form.
+type errorForm struct {
+	mediaType string
+	guard     *Guard
+}
+
+type errorFormKey struct{}
+
+// withErrorForm returns a request for which writeError uses Config.ErrorBody and op.ErrorMediaType.
+func (g *Guard) withErrorForm(r *http.Request, op *Operation) *http.Request {
+	if g.cfg.ErrorBody == nil && op.ErrorMediaType == "" {
+		return r
+	}
+	return r.WithContext(context.WithValue(r.Context(), errorFormKey{}, errorForm{op.ErrorMediaType, g}))
+}
+
+// problem is an error in the form of RFC 9457.
+type problem struct {
+	Type   string `json:"type"`
+	Title  string `json:"title"`
+	Status int    `json:"status"`
+	Detail string `json:"detail"`
+}
+
+// encodeError returns the media type and the body of an error response. op may be nil.
+func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, text []byte) {
+	form, _ := r.Context().Value(errorFormKey{}).(errorForm)
+	body, log := e.Body, slog.Default()
+	if form.guard != nil {
+		log = form.guard.cfg.Logger
+		if hook := form.guard.cfg.ErrorBody; body == nil && hook != nil && (op == nil || !op.OAuthErrors) {
+			complete := *e
+			complete.Type = e.typeName(op)
+			body = hook(op, &complete)
+		}
+	}
+	if body == nil && strings.HasPrefix(form.mediaType, "application/problem+json") {
+		body = problem{"about:blank", http.StatusText(e.Status), e.Status, e.Message}
+	}
+	if body != nil {
+		text, err := jsoncodec.Marshal(body)
+		if err == nil {
+			return cmp.Or(e.MediaType, form.mediaType, "application/json"), op.filter(e.Status, text)
+		}
+		log.ErrorContext(r.Context(), "cannot encode the body of an error", slog.Any("cause", err))
+	}
+	return "application/json", errorBody(op, e)
+}
