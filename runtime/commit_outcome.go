@@ -83,19 +83,24 @@ func (x *exchange) readPatiently(path string) reading {
 	}
 }
 
-// commitSuccess returns the response for a commit that is in its tables.
-func (x *exchange) commitSuccess(ctx context.Context, state commitState) *attempt {
-	if x.g.durable != nil { // a change is visible before it is replicated
+// whenDurable returns a success that a read has shown. A change is visible before it is replicated.
+func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
+	if x.g.durable != nil {
 		limited, cancel := x.detachedContext(storeTimeout)
 		defer cancel()
 		if err := x.g.durable.AwaitDurable(limited); err != nil {
-			return x.failedAttempt(ctx, stateUnknownError("The commit was applied, but the database has not confirmed it", err))
+			return x.failedAttempt(ctx, stateUnknownError("The request was applied, but the database has not confirmed it", err))
 		}
 	}
+	return success
+}
+
+// commitSuccess returns the response for a commit that is in its tables.
+func (x *exchange) commitSuccess(ctx context.Context, state commitState) *attempt {
 	if x.state.iceberg == "commitTransaction" {
-		return x.newSuccess(http.StatusNoContent, nil)
+		return x.whenDurable(ctx, x.newSuccess(http.StatusNoContent, nil))
 	}
-	return x.loadedSuccess(state.last.object)
+	return x.whenDurable(ctx, x.loadedSuccess(state.last.object))
 }
 
 // correctCommit returns the response to send for an attempt of a commit: a success if the commit is in

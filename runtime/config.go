@@ -31,6 +31,10 @@ type Config struct {
 	// ExecutionTimeout is how long the handler of an operation that accepts keys may run. Its
 	// context ends then, and not when the client disconnects. The default is 60 seconds.
 	ExecutionTimeout time.Duration
+
+	// Durable confirms a change that only a read has shown, before the guard reports it as a success.
+	// The default is the store. Set it if your data is in another database with synchronous replicas.
+	Durable store.Durable
 	// InProgressStatus is the status of the response while another attempt is running. The
 	// default is InProgressAuto.
 	InProgressStatus InProgressStatus

@@ -55,7 +55,9 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		closing:   make(chan struct{}),
 	}
-	g.durable, _ = s.(store.Durable)
+	if g.durable = cfg.Durable; g.durable == nil {
+		g.durable, _ = s.(store.Durable)
+	}
 	if cfg.Mode == ModeTransactional {
 		g.transactional, _ = g.store.(store.Transactional)
 		g.exclusive, _ = s.(store.Exclusive)

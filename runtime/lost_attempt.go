@@ -69,13 +69,13 @@ func (k *keyedRequest) findLostAttempt(ctx context.Context) finding {
 	case ReconcileNotApplied:
 		return finding{state: commitcheck.NotApplied, isSuperseded: true}
 	case ReconcileApplied:
-		return finding{state: commitcheck.Applied, success: k.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
+		return finding{state: commitcheck.Applied, success: k.whenDurable(ctx, k.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
 			k.state.response = response
 			if body == nil && (k.state.op.Status == 0 || bodyAllowed(k.state.op.Status)) {
 				return stateUnknownError("An earlier attempt of this request was applied, but its response is lost", nil)
 			}
 			return writeBody(w, r, body)
-		})}
+		}))}
 	}
 	return k.inspect(ctx)
 }

@@ -131,7 +131,7 @@ func (k *keyedRequest) inspect(ctx context.Context) finding {
 	case now.result != readFound && now.result != readMissing:
 	case k.fingerprint(now) != before:
 		if found.success = k.successOfChange(before, now); found.success != nil {
-			found.state = commitcheck.Applied
+			found.state, found.success = commitcheck.Applied, k.whenDurable(ctx, found.success)
 		}
 	case !k.wasUnobserved,
 		// With the same metadata file, it is exactly the table or view that the client wants to drop.

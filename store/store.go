@@ -51,7 +51,7 @@ var (
 	ErrUnknownOutcome = errors.New("store: outcome of the commit is unknown")
 
 	// ErrBusy means that a transaction could not begin, or that conflicts with other transactions
-	// rolled it back each time. It was not applied.
+	// or a temporary failure of the database rolled it back. It was not applied.
 	ErrBusy = errors.New("store: the database is busy or unavailable")
 
 	// ErrClosed means that the store has been closed.

@@ -35,7 +35,7 @@ func openBackend(ctx context.Context, s *settings.Settings, t *telemetry, log *s
 	if err := checkLocationSchemes(s); err != nil {
 		return nil, err
 	}
-	db, err := openCatalogDatabase(ctx, s, log)
+	db, err := openCatalogDatabase(ctx, s, sqlOptions(s.Catalog.SQL, log))
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func (b *backend) close() error {
 }
 
 // openCatalogDatabase connects to the catalog's database. For SQLite, it creates the data folder.
-func openCatalogDatabase(ctx context.Context, s *settings.Settings, log *slog.Logger) (*bun.DB, error) {
+func openCatalogDatabase(ctx context.Context, s *settings.Settings, options sqlstore.Options) (*bun.DB, error) {
 	key := "catalog.dsn"
 	if s.Catalog.SQL.DSN == "" {
 		key = "data-folder"
@@ -93,7 +93,7 @@ func openCatalogDatabase(ctx context.Context, s *settings.Settings, log *slog.Lo
 			return nil, fmt.Errorf("data-folder: %w", err)
 		}
 	}
-	db, err := sqlstore.OpenDB(ctx, s.CatalogDSN(), sqlOptions(s.Catalog.SQL, log))
+	db, err := sqlstore.OpenDB(ctx, s.CatalogDSN(), options)
 	if err != nil {
 		return nil, addSettingName(key, err)
 	}

@@ -60,7 +60,7 @@ func printMigrations(w io.Writer, s *settings.Settings) error {
 
 // migrate creates or updates the tables in the databases of the catalog and of the records.
 func migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error {
-	db, err := openCatalogDatabase(ctx, s, log)
+	db, err := openCatalogDatabase(ctx, s, migrationOptions(s.Catalog.SQL, log))
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error 
 	if err != nil || separate.DSN == "" {
 		return err
 	}
-	records, err := sqlstore.Open(ctx, separate.DSN, sqlOptions(separate, log))
+	records, err := sqlstore.Open(ctx, separate.DSN, migrationOptions(separate, log))
 	if err != nil {
 		return addSettingName("idempotency.sql.dsn", err)
 	}

@@ -59,7 +59,14 @@ func (r *records) close() error {
 }
 
 func sqlOptions(s settings.SQL, log *slog.Logger) sqlstore.Options {
-	return sqlstore.Options{MaxPoolSize: s.MaxPoolSize, User: s.User, Password: s.Password, Pgx: true, Logger: log}
+	return sqlstore.Options{MaxPoolSize: s.MaxPoolSize, User: s.User, Password: s.Password, Pgx: true, ShortTransactions: true, Logger: log}
+}
+
+// migrationOptions is sqlOptions for a migration, which holds a lock while it runs.
+func migrationOptions(s settings.SQL, log *slog.Logger) sqlstore.Options {
+	options := sqlOptions(s, log)
+	options.ShortTransactions = false
+	return options
 }
 
 // addSettingName adds the name of a setting to an error about its database.

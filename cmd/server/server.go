@@ -112,6 +112,7 @@ func newGuard(s *settings.Settings, sv *server) (*runtime.Guard, error) {
 		Volatile:         i.StoreType == settings.StoreMemory,
 		Replay:           sv.backend.Replay,
 		Reconcile:        sv.backend.Reconcile,
+		Durable:          sv.backend,
 		Authorize:        sv.authorize(),
 		Lifetime:         i.KeyLifetime,
 		Grace:            i.Grace,

@@ -16,6 +16,7 @@ import (
 	"github.com/uptrace/bun/migrate"
 
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // Set is the set of migrations of a component.
@@ -56,6 +57,9 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 	if err != nil {
 		return err
 	}
+	if s.checkApplied(ctx, db, d) == nil { // the user may lack the right to create tables
+		return nil
+	}
 	if err := s.createTables(ctx, db, d); err != nil {
 		return fmt.Errorf("create the migration tables: %w", err)
 	}
@@ -83,32 +87,39 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 // database is read-only. It returns a different error if a newer release has changed the tables so that
 // this release cannot use them.
 func (s *Set) CheckMigrations(ctx context.Context, db *bun.DB) error {
-	d, err := sqldialect.Of(db)
-	if err != nil {
+	pool, err := sqlpool.Of(db)
+	if err == nil {
+		if pool.Probes != nil { // a readiness check must not wait behind requests
+			db = pool.Wrap(pool.Probes)
+		}
+		err = s.checkApplied(ctx, db, pool.Dialect)
+	}
+	if err == nil {
+		err = s.checkWritable(ctx, pool)
+	}
+	if err != nil && !errors.Is(err, s.ErrNotMigrated) {
 		return fmt.Errorf("%s: %w", s.Component, err)
 	}
+	return err
+}
+
+// checkApplied is CheckMigrations without the check that the database accepts changes.
+func (s *Set) checkApplied(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) error {
 	m, err := s.migrator(db, d)
 	if err != nil {
-		return fmt.Errorf("%s: %w", s.Component, err)
+		return err
 	}
 	all, err := m.MigrationsWithStatus(ctx)
 	if d.IsMissingTable(err) {
 		return s.ErrNotMigrated
 	}
 	if err != nil {
-		return fmt.Errorf("%s: read the state of the migrations: %w", s.Component, err)
+		return fmt.Errorf("read the state of the migrations: %w", err)
 	}
 	if missing := all.Unapplied(); len(missing) > 0 {
 		return fmt.Errorf("%w: missing %s", s.ErrNotMigrated, missing)
 	}
-	err = checkNewerRelease(ctx, m)
-	if err == nil {
-		err = d.CheckWritable(ctx, db.DB)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", s.Component, err)
-	}
-	return nil
+	return checkNewerRelease(ctx, m)
 }
 
 // checkNewerRelease returns an error if a newer release has applied a migration that makes the

@@ -20,6 +20,7 @@ import (
 // config is a DSN, completed from the environment and the defaults.
 type config struct {
 	Options
+	dsn    string // as pgx gets it
 	parsed *pgx.ConnConfig
 	hosts  []*host
 	dialer net.Dialer
@@ -27,6 +28,8 @@ type config struct {
 	loginTimeout time.Duration
 	// settings are set after the login. PgBouncer refuses most of them in the startup message.
 	settings map[string]string
+	// keepsSessions is true if the DSN says that a pooler gives each client a session of its own.
+	keepsSessions bool
 }
 
 func newConfig(dsn string, options Options) (*config, error) {
@@ -46,7 +49,9 @@ func newConfig(dsn string, options Options) (*config, error) {
 	if p.get("sslmode", "PGSSLMODE") == "disable" {
 		p["sslrootcert"] = "" // pgx would read the file
 	}
-	if c.parsed, err = pgx.ParseConfig(p.keywordDSN()); err != nil {
+	c.keepsSessions = p.take("pool_mode", "") == "session"
+	c.dsn = p.keywordDSN()
+	if c.parsed, err = pgx.ParseConfig(c.dsn); err != nil {
 		return nil, withoutValues(err)
 	}
 	c.parsed.Database = cmp.Or(c.parsed.Database, c.parsed.User)
@@ -59,9 +64,6 @@ func newConfig(dsn string, options Options) (*config, error) {
 		if len(c.hosts) == 1 { // without another host to try, a slow login is better than none
 			c.loginTimeout += options.ReadTimeout
 		}
-	}
-	if !options.Pgx {
-		return c, c.adaptToPgdriver(p)
 	}
 	return c, nil
 }
@@ -85,6 +87,9 @@ func checkParameters(p parameters) error {
 		if !strings.HasSuffix(name, "password") && strings.Contains(strings.ToLower(value), "password=") {
 			return invalid(name, `contains "password="; is a value empty, or a separator wrong?`)
 		}
+	}
+	if mode := p["pool_mode"]; mode != "" && mode != "session" && mode != "transaction" {
+		return invalid("pool_mode", "must be session or transaction")
 	}
 	switch p.get("target_session_attrs", "PGTARGETSESSIONATTRS") {
 	case "", "any", "read-write", "primary":
@@ -227,11 +232,6 @@ func (c *config) readSettings(p parameters) error {
 	}
 	options := p.take("options", "")
 	c.settings = map[string]string{}
-	for name, value := range c.DefaultSettings {
-		if !strings.Contains(options, name) {
-			c.settings[name] = value
-		}
-	}
 	for _, m := range settingOption.FindAllStringSubmatch(options, -1) {
 		c.settings[strings.ToLower(m[1])] = escapeSequence.ReplaceAllString(m[2], "$1")
 	}

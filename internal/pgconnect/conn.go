@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -31,18 +31,20 @@ type conn struct {
 	connector *connector
 	host      *host
 	outages   int64 // of the host, at the time of the login
+	readOnly  bool  // likewise
 	socket    net.Conn
-	prepared  map[string]bool // the names of its prepared statements
 	lastCall  time.Time
 	unusable  bool
+
+	loggedIn      atomic.Bool
+	pooled        bool        // each transaction may run in another session
+	localSettings string      // the statements with which each transaction begins
+	unreplicated  atomic.Bool // the server has stopped a commit's wait for the standby
 }
 
 // ExecContext implements driver.ExecerContext.
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	return closeOnCancel(ctx, c, func(ctx context.Context) (driver.Result, error) {
-		if err := c.prepare(ctx, query); err != nil {
-			return nil, err
-		}
 		return c.session.ExecContext(ctx, query, args)
 	})
 }
@@ -50,16 +52,37 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 // QueryContext implements driver.QueryerContext.
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	return closeOnCancel(ctx, c, func(ctx context.Context) (driver.Rows, error) {
-		if err := c.prepare(ctx, query); err != nil {
-			return nil, err
-		}
 		return c.session.QueryContext(ctx, query, args)
 	})
 }
 
-// BeginTx implements driver.ConnBeginTx. Only the read timeout limits the commit and the rollback.
+// BeginTx implements driver.ConnBeginTx.
 func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
-	return closeOnCancel(ctx, c, func(ctx context.Context) (driver.Tx, error) { return c.session.BeginTx(ctx, options) })
+	tx, err := closeOnCancel(ctx, c, func(ctx context.Context) (driver.Tx, error) {
+		tx, err := c.session.BeginTx(ctx, options)
+		if err == nil && c.localSettings != "" {
+			_, err = c.session.ExecContext(ctx, c.localSettings, nil)
+			c.unusable = c.unusable || err != nil
+		}
+		return tx, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return cancelableTx{tx, ctx, c}, nil
+}
+
+// cancelableTx ends a commit with the context of its transaction. Only the read timeout limits a rollback.
+type cancelableTx struct {
+	driver.Tx
+	ctx  context.Context
+	conn *conn
+}
+
+// Commit implements driver.Tx.
+func (t cancelableTx) Commit() error {
+	_, err := closeOnCancel(t.ctx, t.conn, func(context.Context) (struct{}, error) { return struct{}{}, t.Tx.Commit() })
+	return err
 }
 
 // Ping implements driver.Pinger.
@@ -80,7 +103,7 @@ const (
 
 // ResetSession implements driver.SessionResetter. The pool calls it before it uses an idle connection.
 func (c *conn) ResetSession(ctx context.Context) error {
-	if c.unusable || c.outages != c.host.outages.Load() || !isReusable(c.socket) {
+	if c.unusable || c.outages != c.host.outages.Load() || c.readOnly != c.host.readOnly.Load() || !isReusable(c.socket) {
 		return driver.ErrBadConn
 	}
 	if time.Since(c.lastCall) > pingAfter && !c.responds(ctx) {
@@ -134,19 +157,4 @@ func isReadOnlyError(err error) bool {
 	}
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && refused.Code == readOnlyTransaction
-}
-
-// prepare prepares the statement that query executes, if the session has not done so.
-func (c *conn) prepare(ctx context.Context, query string) error {
-	rest, ok := strings.CutPrefix(query, "EXECUTE ")
-	name, _, _ := strings.Cut(rest, " (")
-	if !ok || c.connector.Preparations[name] == "" || c.prepared[name] {
-		return nil
-	}
-	if session, ok := c.session.(*pgxSession); ok && session.pooled {
-		return nil // the first EXECUTE fails, so the store stops using it before any transaction
-	}
-	_, err := c.session.ExecContext(ctx, c.connector.Preparations[name], nil)
-	c.prepared[name] = err == nil
-	return err
 }

@@ -25,9 +25,11 @@ func TestErrorTypes(t *testing.T) {
 	t.Parallel()
 	dsn := testdb.Postgres(t).Database(t)
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
-		_, err := open(t, dsn, options).Exec("SELECT 1/0")
-		if errors.As(err, new(*pgconn.PgError)) != options.Pgx || errors.As(err, new(pgdriver.Error)) == options.Pgx {
-			t.Errorf("%T", err)
+		for _, options.Password = range []string{"", "wrong"} {
+			_, err := open(t, dsn, options).Exec("SELECT 1/0")
+			if errors.As(err, new(*pgconn.PgError)) != options.Pgx || errors.As(err, new(pgdriver.Error)) == options.Pgx {
+				t.Errorf("%T", err)
+			}
 		}
 	})
 }
@@ -55,21 +57,6 @@ func TestStatementCacheAndPgBouncer(t *testing.T) {
 			}
 			if got := evaluate(db, "count(*) FROM pg_prepared_statements"); got != map[bool]string{true: "1", false: "0"}[cached] {
 				t.Errorf("%s prepared statements, want the cache: %v", got, cached)
-			}
-		}
-	})
-}
-
-func TestPreparations(t *testing.T) {
-	t.Parallel()
-	dsn := testdb.Postgres(t).Database(t)
-	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
-		options.Preparations = map[string]string{"next": "PREPARE next AS SELECT $1 + 1"}
-		db := open(t, dsn, options)
-		for range 2 {
-			var got int
-			if err := db.QueryRow("EXECUTE next (2)").Scan(&got); err != nil || got != 3 {
-				t.Error(got, err)
 			}
 		}
 	})

@@ -4,20 +4,18 @@
 package pgconnect
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/uptrace/bun/driver/pgdriver"
@@ -33,13 +31,9 @@ type Options struct {
 	User, Password string
 	// The timeouts apply unless the DSN sets its own. Zero is no limit.
 	DialTimeout, ReadTimeout, WriteTimeout time.Duration
-	// DefaultSettings are set in each session, unless the DSN sets them.
-	DefaultSettings map[string]string
-	// IdleTransactionTimeout is set in each session, unless the server or the DSN has such a limit.
-	IdleTransactionTimeout time.Duration
-	// Preparations maps names to PREPARE statements. A session runs such a statement before its
-	// first query that begins with "EXECUTE name (".
-	Preparations map[string]string
+	// Limits are timeouts of the server by name, such as lock_timeout. Each applies unless the DSN sets
+	// it, or the server has a shorter one.
+	Limits map[string]time.Duration
 }
 
 // host is a server in the DSN.
@@ -49,6 +43,8 @@ type host struct {
 	tlsConfigs []*tls.Config // in the order of the attempts; nil is no TLS
 	// outages counts how often the host has stopped responding. Older connections are not used again.
 	outages atomic.Int64
+	// readOnly is the state at the last login. Connections with another state may go to another server.
+	readOnly atomic.Bool
 }
 
 // connector connects to the first host that accepts changes. A single host may be read-only.
@@ -92,7 +88,7 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 			break
 		}
 	}
-	return nil, errors.Join(problems...)
+	return nil, fmt.Errorf("%w: %w", sqldialect.ErrNoConnection, errors.Join(problems...))
 }
 
 // tryLast makes later calls of Connect begin after h. Otherwise, callers with a short deadline would
@@ -102,82 +98,70 @@ func (c *connector) tryLast(h *host) {
 	c.first.CompareAndSwap(int32(index), int32((index+1)%len(c.hosts)))
 }
 
-// connectHost connects to a host with and without TLS, as sslmode allows.
+// connectHost logs in with pgx, for both drivers, and applies the settings.
 func (c *connector) connectHost(ctx context.Context, h *host) (driver.Conn, error) {
-	network, address := pgconn.NetworkAddress(h.name, h.port)
 	if c.loginTimeout > 0 {
-		timeout := &net.OpError{Op: "dial", Net: network, Err: fmt.Errorf("%s: %w", address, os.ErrDeadlineExceeded)}
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, c.loginTimeout, timeout)
+		ctx, cancel = context.WithTimeout(ctx, c.loginTimeout)
 		defer cancel()
 	}
-	var problem error
-	for _, tlsConfig := range h.tlsConfigs {
-		socket, err := c.dialer.DialContext(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		stop := context.AfterFunc(ctx, func() { socket.Close() })
-		conn, err := c.openSession(context.WithoutCancel(ctx), h, socket, tlsConfig)
-		if !stop() {
-			return nil, context.Cause(ctx)
-		}
-		if err == nil {
-			return conn, nil
-		}
-		socket.Close()
-		switch {
-		case errors.Is(err, sqldialect.ErrReadOnly):
-			return nil, err
-		case !isTLSRefused(err):
-			problem = errors.Join(problem, err)
-		case len(h.tlsConfigs) == 1:
-			problem = fmt.Errorf("%w; add ?sslmode=disable to the DSN to connect without TLS", err)
-		}
-	}
-	return nil, cmp.Or(problem, errors.New("the server does not support TLS"))
-}
-
-// isTLSRefused reports whether the server has no TLS. The drivers have no error value for this.
-func isTLSRefused(err error) bool {
-	return strings.Contains(err.Error(), "SSL is not enabled") || strings.Contains(err.Error(), "server refused TLS")
-}
-
-// openSession logs in on a socket and applies the settings.
-func (c *connector) openSession(ctx context.Context, h *host, socket net.Conn, tlsConfig *tls.Config) (driver.Conn, error) {
-	conn := &conn{connector: c, host: h, outages: h.outages.Load(), socket: socket, prepared: map[string]bool{}}
-	var err error
-	if c.Pgx {
-		conn.session, err = c.loginPgx(ctx, h, socket, tlsConfig)
-	} else {
-		conn.session, err = c.loginPgdriver(ctx, socket, tlsConfig)
-	}
+	conn := &conn{connector: c, host: h, outages: h.outages.Load()}
+	noPing := stdlib.OptionShouldPing(func(context.Context, stdlib.ShouldPingParams) bool { return false }) // conn pings with a timeout
+	opened, err := stdlib.GetConnector(c.loginConfig(conn), noPing).Connect(ctx)
 	if err != nil {
-		return nil, err
+		return nil, c.loginError(ctx, h, err)
 	}
-	query := "SELECT current_setting('transaction_read_only'), pg_backend_pid()"
-	if name := "idle_in_transaction_session_timeout"; c.settings[name] == "" {
-		query += fmt.Sprintf(", CASE current_setting('%s') WHEN '0' THEN set_config('%[1]s', '%d', false) END", name, c.IdleTransactionTimeout.Milliseconds())
+	conn.loggedIn.Store(true)
+	session := &pgxSession{Conn: opened.(*stdlib.Conn), owner: conn}
+	conn.session, conn.lastCall = session, time.Now()
+	err = conn.configure(ctx, session.Conn.Conn().PgConn())
+	if err == nil && !c.Pgx {
+		conn.session, err = c.handOverToPgdriver(ctx, session.Conn.Conn().PgConn())
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.settings)) {
-		query += fmt.Sprintf(", set_config('%s', '%s', false)", escapeQuotes(name), escapeQuotes(c.settings[name]))
-	}
-	rows, err := conn.QueryContext(ctx, query, nil)
-	if err != nil {
-		return nil, err
-	}
-	values := make([]driver.Value, len(rows.Columns()))
-	if err := errors.Join(rows.Next(values), rows.Close()); err != nil {
-		return nil, err
-	}
-	if len(c.hosts) > 1 && fmt.Sprintf("%s", values[0]) == "on" {
-		return nil, sqldialect.ErrReadOnly
-	}
-	if session, ok := conn.session.(*pgxSession); ok {
-		session.detectPooler(values[1])
+	switch {
+	case err != nil:
+		session.Close()
+		return nil, c.loginError(ctx, h, err)
+	case c.Pgx:
 		return pgxConn{conn, session}, nil
 	}
 	return conn, nil
 }
 
-func escapeQuotes(text string) string { return strings.ReplaceAll(text, "'", "''") }
+// loginConfig returns the configuration of pgx for the host of a new connection.
+func (c *connector) loginConfig(conn *conn) pgx.ConnConfig {
+	config, h := *c.parsed, conn.host
+	if current, err := pgconn.ParseConfig(c.dsn); err == nil { // reads .pgpass and the service file again
+		config.Password = current.Password
+	}
+	config.Host, config.Port, config.TLSConfig, config.Fallbacks, config.ValidateConnect = h.name, h.port, h.tlsConfigs[0], nil, nil
+	for _, tlsConfig := range h.tlsConfigs[1:] {
+		config.Fallbacks = append(config.Fallbacks, &pgconn.FallbackConfig{Host: h.name, Port: h.port, TLSConfig: tlsConfig})
+	}
+	config.LookupFunc = func(_ context.Context, name string) ([]string, error) { return []string{name}, nil }
+	config.DialFunc = func(ctx context.Context, network, address string) (_ net.Conn, err error) {
+		// When a connection breaks, pgx dials again to cancel the statement. That would end a commit's
+		// wait for the synchronous standby, and readers would see a change that a failover can lose.
+		if conn.loggedIn.Load() {
+			return nil, errors.New("cancel requests are disabled")
+		}
+		conn.socket, err = c.dialer.DialContext(ctx, network, address)
+		return conn.socket, err
+	}
+	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
+		if notice.Routine == "SyncRepWaitForLSN" {
+			conn.unreplicated.Store(true)
+		}
+	}
+	return config
+}
+
+func (c *connector) loginError(ctx context.Context, h *host, err error) error {
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !c.Pgx {
+		return c.pgdriverError(ctx, refused)
+	}
+	if len(h.tlsConfigs) == 1 && strings.Contains(err.Error(), "server refused TLS") { // pgx has no error value for this
+		return fmt.Errorf("%w; add ?sslmode=disable to the DSN to connect without TLS", err)
+	}
+	return err
+}

@@ -33,8 +33,8 @@ func onBothDrivers(t *testing.T, test func(t *testing.T, options pgconnect.Optio
 	for name, isPgx := range map[string]bool{"pgdriver": false, "pgx": true} {
 		t.Run(name, func(t *testing.T) {
 			test(t, pgconnect.Options{
-				Pgx: isPgx, DialTimeout: time.Minute, ReadTimeout: time.Minute, IdleTransactionTimeout: time.Hour,
-				DefaultSettings: map[string]string{"statement_timeout": "30s"},
+				Pgx: isPgx, DialTimeout: time.Minute, ReadTimeout: time.Minute,
+				Limits: map[string]time.Duration{"statement_timeout": 30 * time.Second, "idle_in_transaction_session_timeout": time.Hour},
 			})
 		})
 	}
@@ -151,7 +151,7 @@ func TestInvalidDSNs(t *testing.T) {
 		"postgres://h?connect_timeout=s3cret":      "connect_timeout",
 		"postgres://h?target_session_attrs=s3cret": "target_session_attrs",
 		"postgres://h?sslcrl=s3cret":               "sslcrl",
-		"postgres://h?channel_binding=require":     "Options.Pgx",
+		"postgres://h?pool_mode=s3cret":            "pool_mode",
 		"dbname=postgres://u:s3cret@h/c":           "dbname",
 		"host=u:s3cret@h":                          "host",
 		"host=h;uid=u;pwd=s3cret":                  "host",

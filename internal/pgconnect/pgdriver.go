@@ -2,51 +2,72 @@ package pgconnect
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
 
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/uptrace/bun/driver/pgdriver"
 )
 
-// adaptToPgdriver refuses the parameters that only pgx implements, and loads the client's certificate.
-func (c *config) adaptToPgdriver(p parameters) error {
-	for name, isSet := range map[string]bool{
-		"channel_binding":    c.parsed.ChannelBinding == "require",
-		"require_auth":       c.parsed.RequireAuth != "",
-		"sslcertmode":        c.parsed.SSLCertMode != "allow",
-		"sslnegotiation":     c.parsed.SSLNegotiation == "direct",
-		"options without -c": c.parsed.RuntimeParams["options"] != "",
-	} {
-		if isSet {
-			return invalid(name, "needs Options.Pgx")
-		}
+// handOverToPgdriver lets pgdriver continue a session of pgx. So both drivers have pgx's TLS modes,
+// certificates and methods of authentication.
+func (c *config) handOverToPgdriver(ctx context.Context, from *pgconn.PgConn) (session, error) {
+	if err := from.SyncConn(ctx); err != nil {
+		return nil, err
 	}
-	certificateFile, keyFile := p.get("sslcert", "PGSSLCERT"), p.get("sslkey", "PGSSLKEY")
-	for _, h := range c.hosts {
-		for _, tlsConfig := range h.tlsConfigs {
-			if tlsConfig == nil || certificateFile == "" {
-				continue
-			}
-			certificate, err := tls.LoadX509KeyPair(certificateFile, keyFile)
-			if err != nil {
-				return invalid("sslkey", "cannot be read; an encrypted key needs Options.Pgx")
-			}
-			tlsConfig.Certificates = []tls.Certificate{certificate}
-		}
+	taken, err := from.Hijack()
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	return c.startPgdriver(ctx, taken.Conn, &pgproto3.ReadyForQuery{TxStatus: taken.TxStatus})
 }
 
-func (c *config) loginPgdriver(ctx context.Context, socket net.Conn, tlsConfig *tls.Config) (session, error) {
+// pgdriverError converts the error of a login to a pgdriver.Error, which only pgdriver can create.
+func (c *config) pgdriverError(ctx context.Context, e *pgconn.PgError) error {
+	unused, _ := net.Pipe()
+	defer unused.Close()
+	_, err := c.startPgdriver(ctx, unused, &pgproto3.ErrorResponse{
+		Severity: e.Severity, SeverityUnlocalized: e.SeverityUnlocalized, Code: e.Code, Message: e.Message, Detail: e.Detail, Hint: e.Hint,
+	})
+	return err
+}
+
+// startPgdriver opens a connection of pgdriver, which gets result as the response to its login.
+func (c *config) startPgdriver(ctx context.Context, socket net.Conn, result pgproto3.BackendMessage) (session, error) {
+	response, err := result.Encode(nil)
+	if err != nil {
+		return nil, err
+	}
 	conn, err := pgdriver.NewConnector(func(to *pgdriver.Config) {
-		to.Dialer = func(context.Context, string, string) (net.Conn, error) { return socket, nil }
-		to.Addr, to.TLSConfig = socket.RemoteAddr().String(), tlsConfig
-		to.User, to.Password, to.Database = c.parsed.User, c.parsed.Password, c.parsed.Database
-		to.AppName = c.parsed.RuntimeParams["application_name"]
+		to.Dialer = func(context.Context, string, string) (net.Conn, error) { return &loggedInSocket{socket, response}, nil }
+		to.Addr, to.TLSConfig, to.ConnParams = socket.RemoteAddr().String(), nil, nil
+		to.User, to.Database = c.parsed.User, c.parsed.Database
 		to.ReadTimeout, to.WriteTimeout = c.ReadTimeout, c.WriteTimeout
 	}).Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return conn.(*pgdriver.Conn), nil
+}
+
+// loggedInSocket drops a startup message and responds to it. Then it is an ordinary socket.
+type loggedInSocket struct {
+	net.Conn
+	response []byte
+}
+
+func (s *loggedInSocket) Write(p []byte) (int, error) {
+	if len(s.response) > 0 {
+		return len(p), nil
+	}
+	return s.Conn.Write(p)
+}
+
+func (s *loggedInSocket) Read(p []byte) (int, error) {
+	if len(s.response) == 0 {
+		return s.Conn.Read(p)
+	}
+	n := copy(p, s.response)
+	s.response = s.response[n:]
+	return n, nil
 }

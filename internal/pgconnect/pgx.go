@@ -2,66 +2,34 @@ package pgconnect
 
 import (
 	"context"
-	"crypto/tls"
 	"database/sql/driver"
 	"errors"
-	"fmt"
-	"io"
-	"net"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 )
-
-func (c *config) loginPgx(ctx context.Context, h *host, socket net.Conn, tlsConfig *tls.Config) (session, error) {
-	single := *c.parsed
-	single.Host, single.Port, single.TLSConfig, single.Fallbacks, single.ValidateConnect = h.name, h.port, tlsConfig, nil, nil
-	single.LookupFunc = func(_ context.Context, name string) ([]string, error) { return []string{name}, nil }
-	// When a connection breaks, pgx dials again to cancel the statement. That would end a commit's
-	// wait for the synchronous standby, and a retry would replay a response that a failover can lose.
-	var dialed atomic.Bool
-	single.DialFunc = func(context.Context, string, string) (net.Conn, error) {
-		if dialed.Swap(true) {
-			return nil, errors.New("cancel requests are disabled")
-		}
-		return socket, nil
-	}
-	noPing := stdlib.OptionShouldPing(func(context.Context, stdlib.ShouldPingParams) bool { return false }) // conn pings with a timeout
-	conn, err := stdlib.GetConnector(single, noPing).Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return &pgxSession{Conn: conn.(*stdlib.Conn), config: c, socket: socket, mode: single.DefaultQueryExecMode}, nil
-}
 
 // pgxSession adds read and write timeouts to a connection of pgx, and chooses the protocol of each query.
 type pgxSession struct {
 	*stdlib.Conn
-	config *config
-	socket net.Conn
-	mode   pgx.QueryExecMode // for queries with arguments
-	pooled bool              // the connection goes to a pooler
-}
-
-// detectPooler turns the statement cache off behind a pooler, where each transaction may run in
-// another session. A pooler invents the process ID that it sends at the login.
-func (s *pgxSession) detectPooler(backendPID driver.Value) {
-	s.pooled = backendPID != int64(s.Conn.Conn().PgConn().PID())
-	if s.pooled && s.mode == pgx.QueryExecModeCacheStatement {
-		s.mode = pgx.QueryExecModeExec
-	}
+	owner *conn
 }
 
 // withMode puts the protocol before the arguments. The queries of bun have their values in the text.
-// Caching them would cost a round trip each.
+// Caching them would cost a round trip each. Behind a pooler, the next session would lack the cache.
 func (s *pgxSession) withMode(args []driver.NamedValue) []driver.NamedValue {
 	if len(args) == 0 {
 		return []driver.NamedValue{{Value: pgx.QueryExecModeSimpleProtocol}}
 	}
-	return append([]driver.NamedValue{{Value: s.mode}}, args...)
+	if s.owner.pooled && s.owner.connector.parsed.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
+		return append([]driver.NamedValue{{Value: pgx.QueryExecModeExec}}, args...)
+	}
+	return args
+}
+
+func (s *pgxSession) isInTransaction() bool {
+	return s.Conn.Conn().PgConn().TxStatus() != 'I'
 }
 
 // call runs a call with the timeouts. They stay set, because the caller of a query still reads its rows.
@@ -69,13 +37,11 @@ func (s *pgxSession) call(run func() error) error {
 	if s.Conn.Conn().IsClosed() {
 		return driver.ErrBadConn
 	}
-	_ = s.socket.SetReadDeadline(deadline(s.config.ReadTimeout)) // on a closed socket, the call fails too
-	_ = s.socket.SetWriteDeadline(deadline(s.config.WriteTimeout))
+	_ = s.owner.socket.SetReadDeadline(deadline(s.owner.connector.ReadTimeout)) // on a closed socket, the call fails too
+	_ = s.owner.socket.SetWriteDeadline(deadline(s.owner.connector.WriteTimeout))
 	err := run()
-	// pgx also returns these errors if the connection breaks after the statement was sent.
-	// database/sql would then run the statement again.
-	if errors.Is(err, driver.ErrBadConn) || errors.Is(err, pgconn.ErrConnClosed) {
-		return fmt.Errorf("the connection to PostgreSQL broke: %w", io.ErrUnexpectedEOF)
+	if s.owner.unreplicated.Swap(false) && err == nil { // the server reports a success with a warning
+		return errors.New("the wait for the synchronous standby was cancelled")
 	}
 	return err
 }
@@ -87,12 +53,18 @@ func deadline(timeout time.Duration) time.Time {
 	return time.Now().Add(timeout)
 }
 
-func (s *pgxSession) clearTimeouts() { _ = s.socket.SetDeadline(time.Time{}) }
+func (s *pgxSession) clearTimeouts() { _ = s.owner.socket.SetDeadline(time.Time{}) }
 
 // ExecContext implements driver.ExecerContext.
 func (s *pgxSession) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (result driver.Result, err error) {
 	defer s.clearTimeouts()
-	err = s.call(func() error { result, err = s.Conn.ExecContext(ctx, query, s.withMode(args)); return err })
+	if s.owner.localSettings != "" && len(args) > 0 && !s.isInTransaction() {
+		// The statements of one message are a transaction, so the timeouts cost no round trip.
+		query, args = s.owner.localSettings+query, append(s.withMode(nil), args...)
+	} else {
+		args = s.withMode(args)
+	}
+	err = s.call(func() error { result, err = s.Conn.ExecContext(ctx, query, args); return err })
 	return result, err
 }
 
@@ -124,7 +96,7 @@ func (s *pgxSession) IsValid() bool { return !s.Conn.Conn().IsClosed() }
 
 // Close implements driver.Conn. pgx would keep the socket of a broken connection for 15 seconds.
 func (s *pgxSession) Close() error {
-	defer s.socket.Close()
+	defer s.owner.socket.Close()
 	return s.Conn.Close()
 }
 
@@ -146,6 +118,9 @@ type pgxTx struct {
 
 // Commit implements driver.Tx.
 func (t pgxTx) Commit() error {
+	if !t.session.isInTransaction() { // see sqlpool.Extras.InlineCommit
+		return nil
+	}
 	defer t.session.clearTimeouts()
 	return t.session.call(t.tx.Commit)
 }

@@ -3,6 +3,7 @@
 package sqldialect
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -11,6 +12,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/uptrace/bun"
@@ -41,7 +43,7 @@ type condition int
 const (
 	transient    condition = iota + 1 // the statement or transaction was rolled back and can run again
 	disconnected                      // the server ended the session
-	unavailable                       // the server accepts no connections or no changes, or its disk is full
+	unavailable                       // the server accepts no connections or no changes, lacks a resource, or has timed out
 	missingTable
 	tooLarge
 	unprepared // a prepared statement is missing, exists already, or is out of date
@@ -65,9 +67,13 @@ var Postgres = &Dialect{
 		"08006": disconnected, // connection_failure
 		"25P03": disconnected, // idle_in_transaction_session_timeout
 		"57P05": disconnected, // idle_session_timeout
-		"57P03": unavailable,  // cannot_connect_now
-		"53300": unavailable,  // too_many_connections
-		"53100": unavailable,  // disk_full
+		"25P04": disconnected, // transaction_timeout
+		"08":    unavailable,  // the class of connection errors, which poolers use for their own errors
+		"28":    unavailable,  // the class of refused logins, for example while a password is rotated
+		"53":    unavailable,  // the class of missing resources: connections, memory, disk space
+		"57":    unavailable,  // the class of interventions, such as statement_timeout
+		"58":    unavailable,  // the class of I/O errors
+		"55P03": unavailable,  // lock_timeout
 		"25006": unavailable,  // read_only_sql_transaction
 		"42P01": missingTable, // undefined_table
 		"26000": unprepared,   // invalid_sql_statement_name
@@ -81,7 +87,7 @@ var MySQL = &Dialect{
 	Name:      "mysql",
 	ForUpdate: " FOR UPDATE",
 	ForShare:  " LOCK IN SHARE MODE", // MariaDB has no FOR SHARE
-	readOnly:  "SELECT IF(@@read_only, 'on', 'off')",
+	readOnly:  "SELECT IF(CONCAT(@@read_only, @@innodb_read_only) REGEXP '^(0|OFF)+$', 'off', 'on')",
 	code:      mysqlCode,
 	conditions: map[string]condition{
 		"1213": transient,    // deadlock
@@ -98,6 +104,19 @@ var MySQL = &Dialect{
 		"1290": unavailable,  // the server is read-only
 		"1792": unavailable,  // the transaction is read-only
 		"1836": unavailable,  // the server is read-only (MySQL)
+		"1036": unavailable,  // the table is read-only (innodb_read_only)
+		"1874": unavailable,  // InnoDB is read-only
+		"1037": unavailable,  // out of memory
+		"1041": unavailable,  // out of resources
+		"1045": unavailable,  // refused login
+		"1206": unavailable,  // the lock table is full
+		"1637": unavailable,  // too many transactions
+		"1317": unavailable,  // the query was killed
+		"1969": unavailable,  // max_statement_time (MariaDB)
+		"3024": unavailable,  // max_execution_time (MySQL)
+		"3572": unavailable,  // NOWAIT
+		"9001": unavailable,  // ProxySQL has no server
+		"4031": disconnected, // wait_timeout (MySQL)
 		"1146": missingTable,
 		"1153": tooLarge,
 	},
@@ -112,6 +131,11 @@ var SQLite = &Dialect{
 		"5":         transient,   // SQLITE_BUSY
 		"6":         transient,   // SQLITE_LOCKED
 		"13":        unavailable, // SQLITE_FULL
+		"7":         unavailable, // SQLITE_NOMEM
+		"8":         unavailable, // SQLITE_READONLY
+		"9":         unavailable, // SQLITE_INTERRUPT
+		"10":        unavailable, // SQLITE_IOERR
+		"14":        unavailable, // SQLITE_CANTOPEN
 		noSuchTable: missingTable,
 	},
 }
@@ -133,7 +157,13 @@ func Of(db *bun.DB) (*Dialect, error) {
 	}
 }
 
-func (d *Dialect) condition(err error) condition { return d.conditions[d.code(err)] }
+func (d *Dialect) condition(err error) condition {
+	code := d.code(err)
+	if d == Postgres && len(code) == 5 {
+		return cmp.Or(d.conditions[code], d.conditions[code[:2]])
+	}
+	return d.conditions[code]
+}
 
 // IsTransient reports whether the database rolled back a statement or transaction because
 // of a conflict, such as a deadlock. Running it again can succeed.
@@ -175,7 +205,7 @@ func (d *Dialect) CheckWritable(ctx context.Context, db *sql.DB) error {
 		return nil
 	}
 	for range db.Stats().Idle + 1 {
-		closed, err := d.closeIfReadOnly(ctx, db)
+		closed, err := d.CloseIfReadOnly(ctx, db)
 		if err != nil {
 			return fmt.Errorf("check whether the database accepts changes: %w", err)
 		}
@@ -186,8 +216,8 @@ func (d *Dialect) CheckWritable(ctx context.Context, db *sql.DB) error {
 	return ErrReadOnly
 }
 
-// closeIfReadOnly takes a connection from the pool, and closes it if its server is read-only.
-func (d *Dialect) closeIfReadOnly(ctx context.Context, db *sql.DB) (closed bool, err error) {
+// CloseIfReadOnly takes a connection from the pool, and closes it if its server is read-only.
+func (d *Dialect) CloseIfReadOnly(ctx context.Context, db *sql.DB) (closed bool, err error) {
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return false, err
@@ -208,7 +238,7 @@ func (d *Dialect) closeIfReadOnly(ctx context.Context, db *sql.DB) (closed bool,
 // changes, has no disk space left, or the connection broke.
 func (d *Dialect) IsUnavailable(err error) bool {
 	_, network := errors.AsType[*net.OpError](err)
-	return network || errors.Is(err, ErrReadOnly) || d.IsConnectionLost(err) || d.condition(err) == unavailable
+	return network || d.IsConnectionLost(err) || d.ReportsOutage(err)
 }
 
 // IsRolledBack reports whether the error of a COMMIT proves that the transaction had no effect.
@@ -216,4 +246,33 @@ func (d *Dialect) IsUnavailable(err error) bool {
 // after it has forwarded the COMMIT, and a context can end while the server commits.
 func (d *Dialect) IsRolledBack(err error) bool {
 	return slices.Contains(d.rollbacks, d.code(err)) || hasCause(err, pgxCommitRollback)
+}
+
+// ErrNoConnection means that a statement was not sent, because no connection was available.
+var ErrNoConnection = errors.New("no connection to the database")
+
+// ReportsOutage is like IsUnavailable, but only for errors that certainly come from the database. A
+// handler's network error can belong to any other service.
+func (d *Dialect) ReportsOutage(err error) bool {
+	c := d.condition(err)
+	return c == unavailable || c == disconnected || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrNoConnection) ||
+		errors.Is(err, driver.ErrBadConn) || hasCause(err, mysqlInvalidConn)
+}
+
+// IsDivisionByZero reports whether a statement of PostgreSQL has divided by zero.
+func (d *Dialect) IsDivisionByZero(err error) bool { return d.code(err) == "22012" }
+
+// IsRefused is IsRolledBack for a statement of PostgreSQL that commits itself. The server raises
+// these errors only before the commit, and PgBouncer only before it forwards the statement.
+func (d *Dialect) IsRefused(err error) bool {
+	code := d.code(err)
+	switch code {
+	case "55P03", "57014", "25006", "25P02":
+		return true
+	case "08P01":
+		return strings.Contains(err.Error(), "query_wait_timeout") || strings.Contains(err.Error(), "cannot connect to server")
+	case "53100": // a full disk for the log ends the server instead, perhaps after the commit
+		return strings.Contains(err.Error(), "could not extend file")
+	}
+	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "22") || d.IsUnprepared(err) || d.IsRolledBack(err)
 }

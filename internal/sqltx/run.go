@@ -5,12 +5,13 @@ package sqltx
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
-
-	"github.com/uptrace/bun"
+	"time"
 
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // Result tells how a transaction has ended.
@@ -26,11 +27,18 @@ const (
 )
 
 var (
-	// ErrBegin means that the transaction could not begin.
-	ErrBegin = errors.New("begin the transaction")
+	// ErrUnavailable means that the transaction could not begin, or that a temporary failure of the
+	// database has rolled it back.
+	ErrUnavailable = errors.New("the database is unavailable")
 	// ErrConflict means that conflicts with other transactions rolled back every run.
 	ErrConflict = errors.New("conflict with another transaction")
+	// ErrStale means that a compare-and-swap has failed. Run then runs the work again.
+	ErrStale = errors.New("another transaction has changed the row")
 )
+
+// staleTimeout limits the runs after ErrStale. Their number is not limited: each of them means that
+// another transaction has made progress.
+const staleTimeout = 10 * time.Second
 
 // Work is the content of a transaction.
 type Work struct {
@@ -40,92 +48,147 @@ type Work struct {
 	// ReturnsAllErrors is true if Do never ignores a failed statement. That can save a round trip.
 	ReturnsAllErrors bool
 	// Start runs the first statement after BEGIN. It is optional.
-	Start func(ctx context.Context, tx bun.Tx) error
-	// Finish runs the last statement before the commit. It is optional.
-	Finish func(ctx context.Context, tx bun.Tx) error
-	// Resolve finds out the result of a commit that was not confirmed. It is optional.
+	Start func(ctx context.Context, tx *sql.Tx) error
+	// Finish returns the last change of the transaction. It is optional.
+	Finish func() (sqlpool.Change, error)
+	// Resolve finds out the result of a commit that was not confirmed. The change of Finish may still
+	// be on its way to the database. Resolve is optional.
 	Resolve func(ctx context.Context) (Result, error)
 }
 
 // Run runs work in a transaction. The error is nil exactly if the result is Committed. An error of
-// Work.Do is returned unchanged, unless it is joined with ErrBegin or ErrConflict.
-func Run(ctx context.Context, db *bun.DB, dialect *sqldialect.Dialect, work Work) (Result, error) {
+// Work.Do is returned unchanged, unless it is joined with ErrUnavailable or ErrConflict.
+func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	var t *Tx
-	err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
-		t = &Tx{ctx: ctx, db: db, dialect: dialect, start: work.Start, result: RolledBack}
-		return t.run(work)
-	})
-	return t.result, err
+	var held holdings
+	defer held.release()
+	var deadline time.Time
+	for {
+		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
+			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack}
+			return t.run()
+		})
+		if t.result != RolledBack || !errors.Is(err, ErrStale) {
+			return t.result, err
+		}
+		if deadline.IsZero() {
+			deadline = time.Now().Add(staleTimeout)
+		}
+		if ctx.Err() != nil || time.Now().After(deadline) {
+			return t.result, errors.Join(ErrConflict, err)
+		}
+	}
 }
 
-// run runs work once, and sets t.result and t.mayRepeat.
-func (t *Tx) run(work Work) error {
+// run runs the work once, and sets t.result and t.mayRepeat.
+func (t *Tx) run() error {
 	defer func() { // also after a panic
 		t.close()
 		if t.result == RolledBack {
 			t.undoEffects()
 		}
 	}()
-	err := work.Do(context.WithValue(t.ctx, txKey{}, t))
-	if err == nil && work.Finish != nil {
+	d := t.pool.Dialect
+	err := t.work.Do(context.WithValue(t.ctx, txKey{}, t))
+	if err == nil && !t.pool.CanCommit() && t.work.Finish != nil {
 		_, _ = t.Begin() // endUse returns the error
 	}
 	begun, errBegin := t.endUse()
+	failure := t.failed()
 	switch {
 	case errBegin != nil && !errors.Is(err, errBegin):
 		return errors.Join(errBegin, err)
-	case t.conflict.Load() || begun && t.dialect.IsTransient(err):
+	case d.IsTransient(failure) || begun && d.IsTransient(err):
 		t.mayRepeat = true
 		return errors.Join(ErrConflict, err)
+	case failure != nil:
+		return errors.Join(ErrUnavailable, failure, err)
 	case err != nil:
-		return err
-	case !begun:
-		t.result = Committed
-		return nil
+		return t.workError(err)
 	}
-	if err = t.prepareCommit(work); err == nil {
-		err = t.commit(work)
-	}
-	t.mayRepeat = t.dialect.IsTransient(err) || t.dialect.IsConnectionLost(err)
-	if t.result == RolledBack && t.dialect.IsTransient(err) {
+	err = t.commit(begun)
+	t.mayRepeat = d.IsTransient(err) || d.IsConnectionLost(err) || d.IsUnprepared(err)
+	switch {
+	case t.result != RolledBack:
+	case d.IsTransient(err):
 		return fmt.Errorf("%w: %w", ErrConflict, err)
+	case d.IsUnavailable(err), t.ctx.Err() != nil:
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return err
 }
 
-// prepareCommit runs the last statement. After an error, COMMIT is never sent.
-func (t *Tx) prepareCommit(work Work) (err error) {
-	switch {
-	case t.openRows:
-		err = errors.New("the handler has not closed its pgx.Rows or pgx.BatchResults")
-	case work.Finish != nil:
-		err = work.Finish(t.ctx, t.tx)
-	case t.dialect == sqldialect.Postgres && !sqldialect.UsesPgx(t.db.DB) && !work.ReturnsAllErrors:
-		// After a failed statement, PostgreSQL turns COMMIT into a rollback, which pgdriver reports
-		// as a success.
-		_, err = t.tx.ExecContext(t.ctx, "SELECT 1")
+// workError rolls back, and adds ErrUnavailable to an error of Work.Do if the database has caused it.
+func (t *Tx) workError(err error) error {
+	t.close()
+	d := t.pool.Dialect
+	if d.ReportsOutage(err) || d.IsTransient(err) || t.discard && d.IsUnavailable(err) {
+		return errors.Join(ErrUnavailable, err)
 	}
-	if err != nil {
-		return err
-	}
-	return t.ctx.Err()
+	return err
 }
 
-func (t *Tx) commit(work Work) error {
+func (t *Tx) commit(begun bool) error {
+	changes := t.deferred
+	if t.work.Finish != nil {
+		last, err := t.work.Finish()
+		if err != nil {
+			return err
+		}
+		changes = append(changes, last)
+	}
+	switch {
+	case !begun && len(changes) == 0:
+		t.result = Committed
+		return nil
+	case !begun:
+		return t.send(func() error { return t.pool.Commit(t.ctx, changes...) })
+	case t.openRows:
+		return errors.New("the handler has not closed its pgx.Rows or pgx.BatchResults")
+	case t.pool.InlineCommit && len(changes) == 1:
+		return t.send(func() error { return t.pool.CommitInline(t.ctx, t.tx.Tx, changes[0]) })
+	}
+	if err := t.checkIntact(); err != nil {
+		return err
+	}
+	for _, change := range changes {
+		if err := t.pool.Apply(t.ctx, t.tx.Tx, change); err != nil {
+			return err
+		}
+	}
+	return t.send(func() error {
+		t.refuseCommits(t.conn, false)
+		err := t.tx.Commit()
+		if err != nil && !t.pool.Dialect.IsRolledBack(err) {
+			return fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, err)
+		}
+		return err
+	})
+}
+
+// send runs the call that commits, and sets t.result.
+func (t *Tx) send(commit func() error) error {
+	if err := t.ctx.Err(); err != nil {
+		return err
+	}
 	t.result = Unknown // also if a query hook panics
-	err := t.tx.Commit()
+	err := commit()
+	if err == nil && t.ctx.Err() != nil && t.pool.Dialect == sqldialect.Postgres && !t.pool.IsOwn {
+		// On another pool, a cancel request ends the wait for the standby, and the server reports a success.
+		err = fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, t.ctx.Err())
+	}
 	switch {
 	case err == nil:
 		t.result = Committed
-	case t.dialect.IsRolledBack(err):
+	case !errors.Is(err, sqlpool.ErrUnconfirmed):
 		t.result = RolledBack
 	default:
 		t.discard = true
 		t.close() // Resolve needs a connection, and waits for the locks of this transaction
 	}
-	if t.result == Unknown && work.Resolve != nil {
+	if t.result == Unknown && t.work.Resolve != nil {
 		var errResolve error
-		t.result, errResolve = work.Resolve(t.ctx)
+		t.result, errResolve = t.work.Resolve(t.ctx)
 		err = errors.Join(err, errResolve)
 	}
 	if t.result == Committed {

@@ -11,27 +11,28 @@ import (
 	"sync/atomic"
 
 	"github.com/uptrace/bun"
-	"github.com/uptrace/bun/schema"
 
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // Tx is the transaction of a single run of Work.Do. It is safe for concurrent use.
 type Tx struct {
-	ctx     context.Context // of Run
-	db      *bun.DB
-	dialect *sqldialect.Dialect
-	start   func(context.Context, bun.Tx) error // see Work.Start
+	ctx  context.Context // of Run
+	pool *sqlpool.Pool
+	work Work
+	held *holdings
 
 	// Only the goroutine of Run uses these fields.
 	result    Result
+	closed    bool
 	mayRepeat bool // another run can succeed
 	openRows  bool // Work.Do has left results of pgx open, which block the connection
 	discard   bool // the transaction may still be open, so its connection must not be used again
 
-	// conflict is true if the database has refused a statement because of a deadlock or a similar
-	// conflict. The transaction is not committed then, even if Work.Do ignores the error.
-	conflict atomic.Bool
+	// failure is the error of a statement that has ended the transaction. Nothing is committed then,
+	// even if Work.Do ignores the error.
+	failure atomic.Pointer[error]
 
 	mu       sync.Mutex
 	conn     bun.Conn
@@ -40,6 +41,8 @@ type Tx struct {
 	errBegin error
 	ended    bool // Work.Do has returned
 	undo     []func()
+	deferred []sqlpool.Change // at most one; see Defer
+	marked   bool             // the transaction has the savepoint of checkIntact
 	// abort rolls back and frees the connection. It runs when ctx ends, unless stopWatch was called.
 	abort     func()
 	stopWatch func() bool
@@ -62,19 +65,41 @@ func (t *Tx) Begin() (bun.Tx, error) {
 	if t.ended {
 		return bun.Tx{}, sql.ErrTxDone
 	}
-	if t.tx.Tx == nil && t.errBegin == nil {
-		retryable := func(err error) bool { return t.dialect.IsTransient(err) || t.dialect.IsConnectionLost(err) }
-		if err := sqldialect.Retry(t.ctx, retryable, t.tryBegin); err != nil {
-			t.errBegin = fmt.Errorf("%w: %w", ErrBegin, err)
-		}
-		t.conflict.Store(false) // a failed BEGIN has set it
+	if t.tx.Tx != nil || t.errBegin != nil {
+		return t.tx, t.errBegin
+	}
+	retryable := func(err error) bool { return t.pool.Dialect.IsTransient(err) || t.pool.Dialect.IsConnectionLost(err) }
+	err := sqldialect.Retry(t.ctx, retryable, t.tryBegin)
+	if err == nil && t.deferred != nil {
+		err, t.deferred = t.pool.Apply(t.ctx, t.tx.Tx, t.deferred[0]), nil
+	}
+	if err != nil {
+		t.errBegin = fmt.Errorf("%w: begin the transaction: %w", ErrUnavailable, err)
 	}
 	return t.tx, t.errBegin
 }
 
+// Defer postpones the first change of the transaction. If no other statement follows, it is sent
+// together with the commit. Defer returns false if the caller must run the change itself.
+func (t *Tx) Defer(change sqlpool.Change) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended || t.tx.Tx != nil || t.deferred != nil || !t.pool.CanCommit() {
+		return false
+	}
+	t.deferred = []sqlpool.Change{change}
+	return true
+}
+
+// HasChanges reports whether the transaction has begun or has a deferred change.
+func (t *Tx) HasChanges() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.tx.Tx != nil || t.deferred != nil
+}
+
 func (t *Tx) tryBegin() error {
-	t.conflict.Store(false)
-	conn, err := t.db.WithQueryHook(conflictHook{t}).Conn(t.ctx)
+	conn, err := t.pool.DB.WithQueryHook(failureHook{t}).Conn(t.ctx)
 	if err != nil {
 		return err
 	}
@@ -86,12 +111,14 @@ func (t *Tx) tryBegin() error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.ctx))
 	abort := func() {
 		cancel()
+		t.refuseCommits(conn, false)
 		conn.Close()
 	}
 	stop := context.AfterFunc(t.ctx, cancel)
+	t.pool.Yield()
 	tx, err := conn.BeginTx(ctx, nil)
-	if err == nil && t.start != nil {
-		if err = t.start(ctx, tx); err != nil {
+	if err == nil {
+		if err = t.start(ctx, conn, tx.Tx); err != nil {
 			_ = tx.Rollback()
 		}
 	}
@@ -112,7 +139,7 @@ func (t *Tx) DB() bun.IDB {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failing == nil {
-		t.failing = bun.NewDB(sql.OpenDB(failingConnector{err}), initializedDialect{t.db.Dialect()})
+		t.failing = t.pool.Wrap(sql.OpenDB(failingConnector{err}))
 	}
 	if t.ended {
 		t.failing.Close()
@@ -175,36 +202,16 @@ func (t *Tx) close() {
 	if begun, _ := t.endUse(); !begun {
 		return
 	}
-	if t.result == RolledBack && !t.discard {
-		err := t.tx.Rollback()
-		t.discard = err != nil && !errors.Is(err, sql.ErrTxDone)
+	if t.result != Committed && !t.closed {
+		t.closed = true
+		err := t.tx.Rollback() // has no effect after COMMIT
+		t.discard = t.discard || err != nil && !errors.Is(err, sql.ErrTxDone)
 	}
 	// SQLite's driver ends the transaction itself, and a database in memory ends with its connection.
-	if t.stopWatch() && t.discard && t.dialect != sqldialect.SQLite {
-		_ = t.conn.Raw(func(any) error { return driver.ErrBadConn })
+	if t.stopWatch() && t.discard && t.pool.Dialect != sqldialect.SQLite {
+		sqlpool.Discard(t.conn.Conn)
 	}
 	t.abort()
-}
-
-// conflictHook marks the transaction when the database refuses a statement because of a conflict.
-type conflictHook struct{ t *Tx }
-
-// BeforeQuery makes the statements after a conflict fail. MySQL has rolled the transaction back,
-// and would commit each of them separately.
-func (h conflictHook) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context {
-	if !h.t.conflict.Load() {
-		return ctx
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	cancel()
-	return ctx
-}
-
-// AfterQuery implements bun.QueryHook.
-func (h conflictHook) AfterQuery(_ context.Context, event *bun.QueryEvent) {
-	if event.Err != nil && h.t.dialect.IsTransient(event.Err) {
-		h.t.conflict.Store(true)
-	}
 }
 
 // failingConnector opens no connection and returns an error instead.
@@ -215,10 +222,3 @@ func (c failingConnector) Connect(context.Context) (driver.Conn, error) { return
 
 // Driver implements driver.Connector.
 func (c failingConnector) Driver() driver.Driver { return nil }
-
-// initializedDialect prevents a second Init of a dialect, which would query the
-// version of a MySQL server again.
-type initializedDialect struct{ schema.Dialect }
-
-// Init has no effect.
-func (initializedDialect) Init(*sql.DB) {}

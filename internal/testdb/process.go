@@ -93,6 +93,7 @@ type process struct {
 
 func (s *Server) startProcess() (*process, error) {
 	program, args := s.kind.command(s)
+	args = append(args, s.flags...)
 	cmd, err := s.command(context.Background(), program, args...)
 	if err != nil {
 		return nil, err

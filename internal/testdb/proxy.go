@@ -6,12 +6,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // Proxy is a fault proxy between a store and its database. It ends with the test.
 type Proxy struct {
-	database string // its address
-	running  sync.WaitGroup
+	database          string // its address
+	running           sync.WaitGroup
+	delay, roundTrips atomic.Int64
 
 	mu    sync.Mutex
 	cut   bool // refuse connections
@@ -56,6 +58,12 @@ func (s *Server) Proxy(tb testing.TB, dsn string) (*Proxy, string) {
 	})
 	return p, changed
 }
+
+// SetDelay makes each later round trip take longer.
+func (p *Proxy) SetDelay(d time.Duration) { p.delay.Store(int64(d)) }
+
+// RoundTrips returns how often a client has sent data after a response.
+func (p *Proxy) RoundTrips() int64 { return p.roundTrips.Load() }
 
 // Cut closes all connections and refuses new connections until Restore is called.
 func (p *Proxy) Cut() {
@@ -142,13 +150,21 @@ func (p *Proxy) serve(client net.Conn) {
 	defer database.Close()
 
 	var lost atomic.Pointer[fault] // loses the next response
+	var responded atomic.Bool
 	responses := make(chan struct{})
 	go func() {
 		defer close(responses)
 		defer client.Close()
-		forward(client, database, func([]byte) bool { return lost.Load() == nil })
+		forward(client, database, func([]byte) bool {
+			responded.Store(true)
+			return lost.Load() == nil
+		})
 	}()
 	forward(database, client, func(request []byte) bool {
+		if responded.Swap(false) {
+			p.roundTrips.Add(1)
+			<-time.After(time.Duration(p.delay.Load()))
+		}
 		f := p.takeFault(request)
 		if f != nil && f.loseResponse {
 			lost.Store(f)

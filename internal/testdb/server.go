@@ -63,7 +63,8 @@ type Server struct {
 	folder     string
 	credential *syscall.Credential // nil means the user of the tests
 	addr       string
-	standby    *Server // see Follow
+	standby    *Server  // see Follow
+	flags      []string // see Start
 
 	mu      sync.Mutex
 	process *process // nil if the server is stopped
@@ -210,8 +211,10 @@ func (s *Server) Kill(tb testing.TB) {
 }
 
 // Start starts a stopped or killed server on the same address and waits until it responds.
-func (s *Server) Start(tb testing.TB) {
+// The flags are added to its command line.
+func (s *Server) Start(tb testing.TB, flags ...string) {
 	tb.Helper()
+	s.flags = flags
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	var err error

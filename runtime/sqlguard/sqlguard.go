@@ -18,7 +18,8 @@ import (
 // Open is like [New], but opens the database itself. [sqlstore.OpenDB] describes the DSN.
 // closeGuard also closes the database.
 func Open(ctx context.Context, dsn string, cfg runtime.Config) (guard *runtime.Guard, closeGuard func() error, err error) {
-	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Logger: cfg.Logger})
+	// pgx is faster. But in transactional mode, handlers use the pool and expect the errors of pgdriver.
+	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Pgx: cfg.Mode != runtime.ModeTransactional, Logger: cfg.Logger})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -3,6 +3,7 @@ package bunstore
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/uptrace/bun"
@@ -11,17 +12,17 @@ import (
 )
 
 // Base returns the database under the store.
-func (s *Store) Base() *bun.DB { return s.base }
+func (s *Store) Base() *bun.DB { return s.pool.DB }
 
 // SetSkew moves the database's clock by d for this store.
 func (s *Store) SetSkew(d time.Duration) {
-	s.db = s.base.WithNamedArg("now", bun.Safe(fmt.Sprintf("(%s + %d)", nowSQL[s.dialect], d.Milliseconds())))
+	s.now = fmt.Sprintf("(%s + %d)", nowSQL[s.dialect], d.Milliseconds())
 }
 
 // Now returns the time of the database.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	var millis int64
-	err := s.db.NewRaw("SELECT ?now").Scan(ctx, &millis)
+	err := s.pool.DB.NewRaw("SELECT "+s.now).Scan(ctx, &millis)
 	return time.UnixMilli(millis).UTC(), err
 }
 
@@ -58,5 +59,8 @@ func RowOfNulls() *Row { return &Row{Key: "nulls"} }
 
 // PurgeableKeysSQL returns the query that finds the records to purge.
 func (s *Store) PurgeableKeysSQL() string {
-	return s.db.QueryGen().FormatQuery(purgeableKeysSQL, bun.Safe("?"))
+	return strings.Replace(s.withClock(purgeableKeysSQL), "?limit", "?", 1)
 }
+
+// StopHeartbeats makes all heartbeats fail, on a pool of sqlstore.OpenDB.
+func (s *Store) StopHeartbeats() { s.pool.Heartbeats.Close() }

@@ -2,11 +2,13 @@ package bunstore_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -75,4 +77,71 @@ func TestLaggingStandby(t *testing.T) {
 			}
 		})
 	}
+}
+
+// After a restart, the primary shows a commit that its synchronous standby does not have.
+func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
+	t.Parallel()
+	primary, standby := testdb.NewPostgres(t), testdb.NewPostgres(t)
+	standby.Follow(t, primary)
+	dsn := primary.Database(t)
+	s, claim, result := open(t, dsn), newClaim(), make(chan error, 1)
+	withPgx, _ := sqlstore.New(openDB(t, dsn, sqlstore.Options{Pgx: true}), sqlstore.Options{})
+	s.SetResolveTimeout(4 * time.Second)
+	mustMigrate(t, s)
+	createAccounts(t, s)
+	standby.Stop(t)
+	awaitCommit := func(expression string) {
+		eventually(t, "the wait for the standby", func() bool {
+			return s.Base().NewRaw("SELECT "+expression+" FROM pg_stat_activity WHERE wait_event = 'SyncRep'").Scan(t.Context(), new(bool)) == nil
+		})
+	}
+	go func() {
+		result <- withPgx.RunInTransaction(t.Context(), func(ctx context.Context) error { return deposit(ctx, sqlstore.DB(ctx, nil), "b") })
+	}()
+	awaitCommit("pg_cancel_backend(pid)")
+	if err := <-result; !errors.Is(err, store.ErrUnknownOutcome) {
+		t.Errorf("a cancelled wait: %v", err)
+	}
+	go func() {
+		_, err := s.Transact(t.Context(), claim, depositMutation)
+		result <- err
+	}()
+	awaitCommit("true")
+	primary.Stop(t)
+	primary.Start(t)
+	if n := balance(t, s, "a"); n != 1 {
+		t.Fatalf("the primary shows %d deposits", n)
+	}
+	reads := []func() (*store.Record, error){
+		func() (*store.Record, error) { return s.Load(t.Context(), claim.Key) },
+		func() (*store.Record, error) { return withPgx.Transact(t.Context(), retryOf(claim), depositMutation) },
+		func() (*store.Record, error) {
+			got, err := s.Reserve(t.Context(), retryOf(claim))
+			return got.Existing, err
+		},
+	}
+	check := func(durable bool) {
+		concurrently(len(reads)+1, func(i int) {
+			if i == len(reads) {
+				if err := withPgx.AwaitDurable(t.Context()); (err == nil) != durable {
+					t.Errorf("durable: %t: AwaitDurable: %v", durable, err)
+				}
+			} else if rec, err := reads[i](); rec == nil || rec.Final() != durable || rec.LeaseExpired {
+				t.Errorf("durable: %t: read %d: %+v, %v", durable, i, rec, err)
+			}
+		})
+	}
+	check(false)
+	if err := <-result; !errors.Is(err, store.ErrUnknownOutcome) {
+		t.Errorf("the first attempt: %v", err)
+	}
+	standby.Start(t)
+	eventually(t, "the standby", func() bool { return s.AwaitDurable(t.Context()) == nil })
+	check(true)
+}
+
+func retryOf(claim store.Claim) store.Claim {
+	claim.Retry = true
+	return newAttempt(claim)
 }

@@ -102,7 +102,7 @@ func mustMigrate(tb testing.TB, s *sqlstore.Store) {
 	}
 }
 
-// stall blocks the statements of the store until resume is called. On SQLite it uses the only
+// stall blocks the statements of the store until resume is called. On SQLite it also uses the only
 // connection for writes.
 func (d database) stall(tb testing.TB, s *sqlstore.Store, dsn string) (resume func()) {
 	tb.Helper()
@@ -122,7 +122,7 @@ func (d database) stall(tb testing.TB, s *sqlstore.Store, dsn string) (resume fu
 	}
 	tb.Cleanup(func() { conn.Close() })
 	if d.block == "" {
-		return func() { conn.Close() }
+		d.block, d.unblock = "BEGIN IMMEDIATE", "ROLLBACK"
 	}
 	mustExec(tb, conn, d.block)
 	return func() {

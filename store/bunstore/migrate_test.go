@@ -2,6 +2,7 @@ package bunstore_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"strings"
@@ -11,6 +12,10 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/migrate"
 
+	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/bunguard"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -113,6 +118,7 @@ func TestMigrateWaits(t *testing.T) {
 	t.Parallel()
 	for _, d := range databases[:2] {
 		s, _ := d.openMigrated(t)
+		mustExec(t, s.Base(), "DELETE FROM iceberg_idempotency_migrations")
 		tx, err := s.Base().BeginTx(t.Context(), nil)
 		if err != nil {
 			t.Fatal(err)
@@ -131,5 +137,48 @@ func TestMigrateWaits(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustMigrate(t, s)
+	}
+}
+
+func TestMigrateWithoutRightToCreateTables(t *testing.T) {
+	t.Parallel()
+	admin, dsn := databases[0].openMigrated(t)
+	user := "u" + strings.ToLower(rand.Text())
+	mustExec(t, admin.Base(), `REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE ?0 LOGIN PASSWORD 'p';
+		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO ?0`, bun.Ident(user))
+	db := openDB(t, dsn, sqlstore.Options{User: user, Password: "p"})
+	_, closeGuard, err := bunguard.New(t.Context(), db, runtime.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeGuard()
+	s, _ := sqlstore.New(db, sqlstore.Options{})
+	runStatements(t, s)
+}
+
+func TestFullSQLiteIsNotReady(t *testing.T) {
+	t.Parallel()
+	s := open(t, databases[2].newDSN(t)+"&_pragma=max_page_count(60)")
+	mustMigrate(t, s)
+	mustExec(t, s.Base(), "CREATE TABLE filler AS SELECT zeroblob(200000)")
+	if err := s.CheckMigrations(t.Context()); err == nil || !strings.Contains(err.Error(), "full") {
+		t.Errorf("full: %v", err)
+	}
+	mustExec(t, s.Base(), "DROP TABLE filler")
+	if err := s.CheckMigrations(t.Context()); err != nil {
+		t.Errorf("with free pages: %v", err)
+	}
+}
+
+func TestReadOnlyInnoDBIsNotReady(t *testing.T) {
+	t.Parallel()
+	server := testdb.NewMariaDB(t)
+	s := open(t, server.Database(t))
+	mustMigrate(t, s)
+	server.Stop(t)
+	server.Start(t, "--innodb-read-only")
+	defer server.Kill(t) // it could not drop the database
+	if err := s.CheckMigrations(t.Context()); !errors.Is(err, sqldialect.ErrReadOnly) {
+		t.Errorf("CheckMigrations: %v", err)
 	}
 }

@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"github.com/uptrace/bun"
-	"github.com/uptrace/bun/dialect"
 
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // checkMySQLSession returns an error if the connections of a MySQL pool would lose or change records.
 // That can only happen to a pool that OpenDB has not opened.
 func checkMySQLSession(ctx context.Context, db *bun.DB) error {
-	if db.Dialect().Name() != dialect.MySQL {
+	if pool, err := sqlpool.Of(db); err != nil || pool.Dialect != sqldialect.MySQL || pool.IsOwn {
 		return nil
 	}
 	var autocommit bool

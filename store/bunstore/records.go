@@ -11,6 +11,7 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -47,7 +48,7 @@ func (s *Store) reserve(ctx context.Context, claim store.Claim, readFirst bool) 
 			case r.ownedBy(claim.Token) && r.Status == nil: // the caller repeats the call
 				return store.Reservation{Acquired: true, TakenOver: r.Attempt > 1}, nil
 			default:
-				existing, err := r.decode()
+				existing, err := s.recordOf(ctx, r)
 				return store.Reservation{Existing: existing}, err
 			}
 		}
@@ -74,7 +75,7 @@ func (s *Store) Load(ctx context.Context, key string) (*store.Record, error) {
 		if r == nil || r.expired() {
 			return store.ErrNotFound
 		}
-		record, err = r.decode()
+		record, err = s.recordOf(ctx, r)
 		return err
 	})
 	return record, s.wrapError(ctx, "load", err)
@@ -86,19 +87,23 @@ func (s *Store) Finalize(ctx context.Context, key string, token store.Token, out
 	if err := a.setOutcome(outcome, retain); err != nil {
 		return fmt.Errorf("sqlstore: finalize: %w", err)
 	}
-	return s.changeReservation(ctx, "finalize", finalizeRow, a, func(r *row) bool { return r.Status != nil && *r.Status == *a.Status })
+	return s.changeReservation(ctx, s.writer, "finalize", finalizeRow, a, func(r *row) bool { return r.Status != nil && *r.Status == *a.Status })
 }
 
 // Renew implements store.Store.
 func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease time.Duration) error {
 	millis := max(lease, 0).Milliseconds()
+	db := s.writer
+	if s.pool.Heartbeats != nil && s.pool.IsFull() {
+		db = s.pool.Heartbeats
+	}
 	// MySQL may report no changed row if a lease is renewed twice in the same millisecond.
-	return s.changeReservation(ctx, "renew", renewRow, &arguments{Key: key, Owner: string(token), Lease: &millis}, func(r *row) bool { return r.Status == nil })
+	return s.changeReservation(ctx, db, "renew", renewRow, &arguments{Key: key, Owner: string(token), Lease: &millis}, func(r *row) bool { return r.Status == nil })
 }
 
 // Release implements store.Store.
 func (s *Store) Release(ctx context.Context, key string, token store.Token) error {
-	return s.changeReservation(ctx, "release", releaseRow, &arguments{Key: key, Owner: string(token)}, nil)
+	return s.changeReservation(ctx, s.writer, "release", releaseRow, &arguments{Key: key, Owner: string(token)}, nil)
 }
 
 // changeReservation runs a statement that changes the reservation of a token. If the token holds no
@@ -106,7 +111,7 @@ func (s *Store) Release(ctx context.Context, key string, token store.Token) erro
 //
 // After the loss of a connection, the statement may already have run. isDone then reports from the
 // row of the token whether it has. If isDone is nil, the statement is not repeated in this case.
-func (s *Store) changeReservation(ctx context.Context, operation string, st *statement, a *arguments, isDone func(*row) bool) error {
+func (s *Store) changeReservation(ctx context.Context, db *sql.DB, operation, st string, a *arguments, isDone func(*row) bool) error {
 	if s.closed.Load() {
 		return store.ErrClosed
 	}
@@ -115,14 +120,17 @@ func (s *Store) changeReservation(ctx context.Context, operation string, st *sta
 		retryable = s.isTransient
 	}
 	err := sqldialect.Retry(ctx, retryable, func() error {
-		n, err := rowsAffected(s.newQuery(st, a).Conn(s.base).Exec(ctx))
-		if err != nil || n > 0 {
+		changed, err := s.change(ctx, db, st, a)
+		if err != nil || changed {
 			return err
 		}
 		if isDone != nil {
 			r, err := s.find(ctx, a.Key)
-			if err != nil || r != nil && r.Owner == a.Owner && isDone(r) {
+			if err != nil {
 				return err
+			}
+			if r != nil && r.Owner == a.Owner && isDone(r) {
+				return s.confirm(ctx, r)
 			}
 		}
 		return store.ErrLeaseLost
@@ -170,14 +178,18 @@ func (s *Store) purge(ctx context.Context, limit int) (found, deleted int, err e
 	var keys []string
 	err = sqldialect.Retry(ctx, s.isRetryable, func() error {
 		keys = nil
-		return s.db.NewRaw(purgeableKeysSQL, limit).Conn(s.conn).Scan(ctx, &keys)
+		st := sqlpool.Statement{Text: s.withClock(purgeableKeysSQL), Args: sqlpool.Args{"limit": int64(limit)}}
+		return s.pool.Query(ctx, s.pool.Reader(), st, func(rows *sql.Rows) error {
+			keys = append(keys, "")
+			return rows.Scan(&keys[len(keys)-1])
+		})
 	})
 	if err != nil || len(keys) == 0 {
 		return 0, 0, err
 	}
 	slices.Sort(keys) // all nodes lock in the same order
 	err = sqldialect.Retry(ctx, s.isRetryable, func() (err error) {
-		deleted, err = rowsAffected(s.db.NewRaw(purgeSQL, bun.List(keys)).Conn(s.base).Exec(ctx))
+		deleted, err = rowsAffected(s.pool.DB.ExecContext(ctx, s.withClock(purgeSQL), bun.List(keys)))
 		return err
 	})
 	return len(keys), deleted, err

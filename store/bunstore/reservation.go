@@ -3,12 +3,10 @@ package bunstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
-	"github.com/uptrace/bun"
-
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 	"github.com/onceberg/onceberg/internal/sqltx"
 	"github.com/onceberg/onceberg/store"
 )
@@ -19,7 +17,7 @@ import (
 // Its row differs from that of Reserve in three columns:
 //
 //   - attempt is 0: if the attempt is lost, it was rolled back.
-//   - audit_info names the database session that wrote the row; see isAlive.
+//   - audit_info names the heartbeat of the node; see marker.
 //   - lease_expires_at is the end of the mutation's context. Reserve waits so long for a lost
 //     attempt. Transact waits only while the attempt sends heartbeats.
 type reservation struct {
@@ -27,8 +25,11 @@ type reservation struct {
 	claim   store.Claim
 	started time.Time
 	// lost is the expired reservation of Reserve that this one has taken over, or nil.
-	lost      *store.Record
-	heartbeat bool // the table may have a heartbeat of this attempt
+	lost *store.Record
+	// monitored is true if the heartbeats of this attempt never wait for a connection.
+	monitored bool
+	// epoch counts the probes for unconfirmed commits; see probeCommit.
+	epoch int
 }
 
 func (s *Store) newReservation(ctx context.Context, claim store.Claim) *reservation {
@@ -39,6 +40,19 @@ func (s *Store) newReservation(ctx context.Context, claim store.Claim) *reservat
 	return &reservation{s: s, claim: claim, started: time.Now()}
 }
 
+// row returns the arguments for the reservation.
+func (r *reservation) row() *arguments {
+	a := reservationRow(r.claim)
+	a.Marker = r.marker()
+	return a
+}
+
+// finalRow returns the arguments that make the reservation final.
+func (r *reservation) finalRow(outcome store.Outcome) (*arguments, error) {
+	a := r.row()
+	return a, a.setOutcome(outcome, r.claim.Retain)
+}
+
 // acquire reserves the key, or returns the record that holds it.
 func (r *reservation) acquire(ctx context.Context) (holder *store.Record, err error) {
 	readFirst := r.claim.Retry
@@ -46,7 +60,7 @@ func (r *reservation) acquire(ctx context.Context) (holder *store.Record, err er
 	err = sqldialect.Retry(ctx, retryable, func() error {
 		if !readFirst {
 			readFirst = true
-			if inserted, err := r.s.insertReservation(ctx, reservationRow(r.claim)); inserted || err != nil {
+			if inserted, err := r.s.insertReservation(ctx, r.row()); inserted || err != nil {
 				return err
 			}
 		}
@@ -69,13 +83,11 @@ func (r *reservation) readAndAcquire(ctx context.Context) (*store.Record, error)
 	case old.ownedBy(r.claim.Token) && old.Status == nil: // the response to the last statement was lost
 		return nil, nil
 	}
-	record, err := old.decode()
-	if err != nil || record.Final() {
+	record, err := r.s.recordOf(ctx, old)
+	if err != nil || old.Status != nil {
 		return record, err
 	}
-	if _, ok := old.session(); ok {
-		record.LeaseExpired = !r.s.isAlive(ctx, old)
-	}
+	record.LeaseExpired = !r.s.isAlive(ctx, old)
 	switch {
 	case !record.LeaseExpired || !record.Binding.Same(r.claim.Binding):
 		return record, nil
@@ -89,7 +101,7 @@ func (r *reservation) readAndAcquire(ctx context.Context) (*store.Record, error)
 
 func (r *reservation) insert(ctx context.Context) error {
 	r.lost = nil
-	inserted, err := r.s.insertReservation(ctx, reservationRow(r.claim))
+	inserted, err := r.s.insertReservation(ctx, r.row())
 	if err == nil && !inserted {
 		return errUnstableKey
 	}
@@ -97,8 +109,8 @@ func (r *reservation) insert(ctx context.Context) error {
 }
 
 // replace deletes the old row with the statement remove, and inserts the reservation.
-func (r *reservation) replace(ctx context.Context, remove *statement, old *row) error {
-	if _, err := r.s.change(ctx, r.s.base, remove, &arguments{Key: old.Key, Owner: old.Owner}); err != nil {
+func (r *reservation) replace(ctx context.Context, remove string, old *row) error {
+	if _, err := r.s.change(ctx, r.s.writer, remove, &arguments{Key: old.Key, Owner: old.Owner}); err != nil {
 		return err
 	}
 	return r.insert(ctx)
@@ -107,13 +119,13 @@ func (r *reservation) replace(ctx context.Context, remove *statement, old *row) 
 // takeOver takes the key from a lost attempt that may have been applied. The row stays, so that
 // later attempts know about the lost one.
 func (r *reservation) takeOver(ctx context.Context, lost *store.Record) error {
-	if err := r.sendHeartbeat(ctx); err != nil { // created_at does not show that this attempt is new
+	if err := r.s.heartbeats.send(ctx); err != nil { // created_at does not show that this attempt is new
 		return err
 	}
 	r.lost = lost
-	a := reservationRow(r.claim)
+	a := r.row()
 	a.Owner, a.NewOwner, a.OldLeaseEnd = string(lost.Token), a.Owner, lost.LeaseExpiresAt.UnixMilli()
-	changed, err := r.s.change(ctx, r.s.base, r.s.statements.takeOver, a)
+	changed, err := r.s.change(ctx, r.s.writer, takeOverRow, a)
 	if err == nil && !changed {
 		return errUnstableKey
 	}
@@ -129,30 +141,19 @@ func (r *reservation) checkHeld(ctx context.Context) error {
 	return err
 }
 
-// finalize stores the outcome in the transaction of the mutation.
-func (r *reservation) finalize(ctx context.Context, tx bun.Tx, outcome store.Outcome) error {
-	a, err := finalRow(r.claim, outcome)
-	if err != nil {
-		return err
-	}
-	st := r.s.statements.finalize
-	changed, err := r.s.change(ctx, tx, st, a)
-	switch {
-	case err != nil:
-		return fmt.Errorf("record the outcome: %w", err)
-	case !changed:
-		return store.ErrLeaseLost
-	}
-	return nil
+// finalChange returns the change that stores the outcome in the transaction of the mutation.
+func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error) {
+	a, err := r.finalRow(outcome)
+	return sqlpool.Change{Statement: r.s.bind(r.s.statements.finalize, a), ErrNoRow: store.ErrLeaseLost}, err
 }
 
 func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome) error {
 	const operation = "record the rejection"
-	a, err := finalRow(r.claim, outcome)
+	a, err := r.finalRow(outcome)
 	if err != nil {
 		return r.s.wrapError(ctx, operation, err)
 	}
-	return r.s.changeReservation(ctx, operation, r.s.statements.finalize, a, func(own *row) bool { return own.Status != nil })
+	return r.s.changeReservation(ctx, r.s.writer, operation, r.s.statements.finalize, a, func(own *row) bool { return own.Status != nil })
 }
 
 // release frees the key after a rollback, even if ctx is done. If that fails, the missing
@@ -160,12 +161,12 @@ func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome
 func (r *reservation) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.s.resolveTimeout)
 	defer cancel()
-	st, a := releaseRow, reservationRow(r.claim)
+	st, a := r.s.statements.release, r.row()
 	if r.lost != nil {
-		st, a.NewOwner = restoreRow, string(r.lost.Token)
+		st, a.NewOwner, a.Audit = restoreRow, string(r.lost.Token), r.lost.Audit
 	}
 	err := sqldialect.Retry(ctx, r.s.isRetryable, func() error {
-		_, err := r.s.change(ctx, r.s.base, st, a)
+		_, err := r.s.change(ctx, r.s.writer, st, a)
 		return err
 	})
 	if err != nil {
@@ -189,9 +190,10 @@ func (r *reservation) resolveCommit(ctx context.Context) (sqltx.Result, error) {
 
 // probeCommit changes the reservation, which succeeds only if the transaction was rolled back.
 // Unlike a read, the change waits for a commit that is still running, also on another node of a
-// cluster.
+// cluster. The new marker makes a commit fail that has not reached the record yet.
 func (r *reservation) probeCommit(ctx context.Context) (sqltx.Result, error) {
-	reserved, err := r.s.change(ctx, r.s.base, touchRow, reservationRow(r.claim))
+	r.epoch++
+	reserved, err := r.s.change(ctx, r.s.writer, markRow, r.row())
 	if err != nil {
 		return sqltx.Unknown, err
 	}
@@ -203,6 +205,9 @@ func (r *reservation) probeCommit(ctx context.Context) (sqltx.Result, error) {
 	case err != nil:
 		return sqltx.Unknown, err
 	case current != nil && current.ownedBy(r.claim.Token) && current.Status != nil:
+		if err := r.s.confirm(ctx, current); err != nil {
+			return sqltx.Unknown, err
+		}
 		return sqltx.Committed, nil
 	case time.Since(r.started) >= r.claim.Retain: // the record may have expired
 		return sqltx.Unknown, nil

@@ -66,10 +66,10 @@ func TestSilentNodeLosesKey(t *testing.T) {
 			claim.Lease = time.Minute
 			_, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 				sqlstore.OnRollback(ctx, func() { undone++ })
-				other.SetSkew(2 * time.Minute)
+				s.StopHeartbeats()
+				other.SetSkew(4 * time.Second)
 				if killed {
 					s.Base().Close()
-					other.SetSkew(4 * time.Second)
 				}
 				retry := newAttempt(claim)
 				retry.NoTakeover = true

@@ -34,7 +34,8 @@ type row struct {
 	FinalizedAt    *int64  `bun:"finalized_at"`
 	ExpiresAt      int64   `bun:"expires_at"`
 
-	ReadAt int64 `bun:"read_at,scanonly"` // the time of the database when it read the row
+	ReadAt    int64 `bun:"read_at,scanonly"` // the time of the database when it read the row
+	MayBeLost bool  `bun:"-"`                // the database can show rows before they are durable
 }
 
 // expired reports whether the row counts as absent.

@@ -28,7 +28,7 @@ func TestZeroAndNull(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			read.ReadAt = 0
+			read.ReadAt, read.MayBeLost = 0, false
 			if diff := cmp.Diff(written, read); diff != "" {
 				t.Errorf("written and read differ:\n%s", diff)
 			}

@@ -3,14 +3,12 @@ package bunstore
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/uptrace/bun"
-
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -41,6 +39,7 @@ type arguments struct {
 	Encoding        *string
 	Payload         []byte
 	Audit           string
+	Marker          string // see reservation.marker
 	Finalized       *int64 // 0 for a final record, nil for a reservation
 	Retain          int64
 	KeepReservation bool // do not replace a reservation, even if its lease has expired
@@ -83,13 +82,6 @@ func reservationRow(claim store.Claim) *arguments {
 	}
 }
 
-// finalRow returns the arguments that put a final record into the table.
-func finalRow(claim store.Claim, outcome store.Outcome) (*arguments, error) {
-	a := reservationRow(claim)
-	a.Lease = nil
-	return a, a.setOutcome(outcome, claim.Retain)
-}
-
 // replaceInvalidText replaces the bytes that some databases refuse in text. Names in request paths
 // can contain any byte.
 func replaceInvalidText(s string) string {
@@ -121,43 +113,47 @@ const (
 		response_summary = ?payload, lease_expires_at = NULL, finalized_at = ?now`
 
 	// purgeable selects the records that may be deleted. A running lease protects its record
-	// even if expires_at was edited.
-	purgeable = `expires_at <= ?now AND (http_status IS NOT NULL OR lease_expires_at <= ?now)`
+	// even if expires_at was edited. PostgreSQL searches the index only if the clock is in a subquery.
+	purgeable = `expires_at <= (SELECT ?now) AND (http_status IS NOT NULL OR lease_expires_at <= ?now)`
 
-	purgeableKeysSQL = `SELECT idempotency_key FROM ` + table + ` WHERE ` + purgeable + ` ORDER BY expires_at LIMIT ?`
+	purgeableKeysSQL = `SELECT idempotency_key FROM ` + table + ` WHERE ` + purgeable + ` ORDER BY expires_at LIMIT ?limit`
 	purgeSQL         = `DELETE FROM ` + table + ` WHERE idempotency_key IN (?) AND ` + purgeable
 
 	// ownReservation selects the reservation that a token holds.
 	ownReservation = `idempotency_key = ?key AND owner = ?owner AND http_status IS NULL`
 )
 
-// statement is a SQL statement with named arguments.
-type statement struct {
-	text string
+// bind returns a statement with its arguments.
+func (s *Store) bind(text string, a *arguments) sqlpool.Statement {
+	return sqlpool.Statement{Text: s.withClock(text), Args: sqlpool.Args{
+		"key": a.Key, "key_time": a.KeyTime, "operation": a.Operation, "principal": a.Principal, "request": a.Request,
+		"owner": a.Owner, "new_owner": a.NewOwner, "old_lease_end": a.OldLeaseEnd, "lease": a.Lease, "status": a.Status,
+		"header": a.Header, "encoding": a.Encoding, "payload": a.Payload, "audit": a.Audit, "marker": a.Marker,
+		"finalized": a.Finalized, "retain": a.Retain, "keep_reservation": a.KeepReservation,
+	}}
 }
 
-// newQuery returns a query that runs the statement with the arguments.
-func (s *Store) newQuery(st *statement, a *arguments) *bun.RawQuery {
-	return s.db.NewRaw(st.text, a)
+func (s *Store) withClock(text string) string { return strings.ReplaceAll(text, "?now", s.now) }
+
+// change runs a statement and reports whether it has changed a row.
+func (s *Store) change(ctx context.Context, conn sqlpool.Conn, text string, a *arguments) (bool, error) {
+	return s.pool.Change(ctx, conn, s.bind(text, a))
 }
 
-var (
-	findRow = &statement{text: `SELECT idempotency_key, operation_binding, principal_hash, request_hash, owner,
-		attempt, lease_expires_at, http_status, response_headers, response_encoding, response_summary,
-		audit_info, created_at, finalized_at, expires_at, ?now AS read_at
-		FROM ` + table + ` WHERE idempotency_key = ?key`}
+const (
+	finalizeRow = `UPDATE ` + table + ` SET ` + setOutcome + `, expires_at = ` + expiry + ` WHERE ` + ownReservation
 
-	finalizeRow = &statement{text: `UPDATE ` + table + ` SET ` + setOutcome + `, expires_at = ` + expiry + ` WHERE ` + ownReservation}
+	findOwner = `SELECT owner FROM ` + table + ` WHERE idempotency_key = ?key`
 
-	releaseRow = &statement{text: `DELETE FROM ` + table + ` WHERE ` + ownReservation}
+	releaseRow = `DELETE FROM ` + table + ` WHERE ` + ownReservation
 
 	// renewRow extends the retention by the same time as the lease, and never shortens it.
 	// MySQL assigns from left to right, and expires_at needs the old lease.
-	renewRow = &statement{text: `UPDATE ` + table + ` SET
+	renewRow = `UPDATE ` + table + ` SET
 		expires_at = expires_at + CASE WHEN ?now + ?lease > lease_expires_at
 			THEN ?now + ?lease - lease_expires_at ELSE 0 END,
 		lease_expires_at = ?now + ?lease
-		WHERE ` + ownReservation}
+		WHERE ` + ownReservation
 )
 
 const insertValues = ` (idempotency_key, operation_binding, principal_hash, request_hash, owner, attempt,
@@ -184,7 +180,7 @@ func assignColumns(template string) string {
 // reservation of the same request whose lease has expired. It returns the number of the attempt, or
 // no row if the old row holds the key. EXCLUDED is the new row, so EXCLUDED.created_at is the
 // current time.
-var putRow = &statement{text: `INSERT INTO ` + table + ` AS r` + insertValues + `
+var putRow = `INSERT INTO ` + table + ` AS r` + insertValues + `
 	ON CONFLICT (idempotency_key) DO UPDATE SET
 	owner = EXCLUDED.owner,
 	attempt = CASE WHEN r.expires_at <= EXCLUDED.created_at THEN 1 ELSE r.attempt + 1 END,
@@ -193,7 +189,7 @@ var putRow = &statement{text: `INSERT INTO ` + table + ` AS r` + insertValues + 
 	WHERE r.expires_at <= EXCLUDED.created_at
 	OR (r.http_status IS NULL AND r.lease_expires_at <= EXCLUDED.created_at AND NOT ?keep_reservation
 		AND r.principal_hash = EXCLUDED.principal_hash AND r.request_hash = EXCLUDED.request_hash)
-	RETURNING attempt`}
+	RETURNING attempt`
 
 // MySQL has no RETURNING and no condition for ON DUPLICATE KEY UPDATE. Its statements return the
 // result as insert ID: 0 for a new row, or these numbers.
@@ -203,14 +199,14 @@ const (
 )
 
 // insertRowMySQL inserts a row if the key has no row.
-var insertRowMySQL = &statement{text: `INSERT INTO ` + table + insertValues + `
-	ON DUPLICATE KEY UPDATE owner = IF(LAST_INSERT_ID(1), owner, owner)`}
+var insertRowMySQL = `INSERT INTO ` + table + insertValues + `
+	ON DUPLICATE KEY UPDATE owner = IF(LAST_INSERT_ID(1), owner, owner)`
 
 // replaceRowMySQL does the same as putRow if the key has the row of another token. MySQL assigns
 // from left to right. The first assignment changes the owner if the row is to be replaced. The
 // others change their column only if the row has the new owner. expires_at is the last column,
 // because the others need its old value.
-var replaceRowMySQL = &statement{text: `INSERT INTO ` + table + insertValues + `
+var replaceRowMySQL = `INSERT INTO ` + table + insertValues + `
 	ON DUPLICATE KEY UPDATE
 	owner = CASE LAST_INSERT_ID(CASE
 		WHEN expires_at <= VALUES(created_at) THEN 2
@@ -219,7 +215,7 @@ var replaceRowMySQL = &statement{text: `INSERT INTO ` + table + insertValues + `
 		ELSE 1 END) WHEN 1 THEN owner ELSE VALUES(owner) END,
 	attempt = IF(owner <> VALUES(owner), attempt, IF(expires_at <= VALUES(created_at), 1, attempt + 1)),
 	created_at = IF(owner = VALUES(owner) AND expires_at <= VALUES(created_at), VALUES(created_at), created_at),
-	` + assignColumns("$ = IF(owner = VALUES(owner), VALUES($), $)")}
+	` + assignColumns("$ = IF(owner = VALUES(owner), VALUES($), $)")
 
 // putResult is the result of putUnlessHeld.
 type putResult int
@@ -236,10 +232,8 @@ func (s *Store) putUnlessHeld(ctx context.Context, a *arguments) (putResult, err
 		return s.putUnlessHeldMySQL(ctx, a)
 	}
 	var attempt int
-	switch err := s.newQuery(putRow, a).Conn(s.conn).Scan(ctx, &attempt); {
-	case errors.Is(err, sql.ErrNoRows):
-		return held, nil
-	case err != nil:
+	switch found, err := s.pool.QueryRow(ctx, s.writer, s.bind(putRow, a), &attempt); {
+	case !found:
 		return held, err
 	case attempt > 1:
 		return takenOver, nil
@@ -248,12 +242,12 @@ func (s *Store) putUnlessHeld(ctx context.Context, a *arguments) (putResult, err
 }
 
 func (s *Store) putUnlessHeldMySQL(ctx context.Context, a *arguments) (putResult, error) {
-	id, err := lastInsertID(s.newQuery(insertRowMySQL, a).Conn(s.conn).Exec(ctx))
+	id, err := lastInsertID(s.pool.Exec(ctx, s.writer, s.bind(insertRowMySQL, a)))
 	if err == nil && id == mysqlHeld {
 		var owner string
-		err = s.db.NewRaw("SELECT owner FROM "+table+" WHERE idempotency_key = ?", a.Key).Conn(s.conn).Scan(ctx, &owner)
-		if err == nil && owner != a.Owner || errors.Is(err, sql.ErrNoRows) {
-			id, err = lastInsertID(s.newQuery(replaceRowMySQL, a).Conn(s.conn).Exec(ctx))
+		_, err = s.pool.QueryRow(ctx, s.writer, s.bind(findOwner, a), &owner)
+		if err == nil && owner != a.Owner {
+			id, err = lastInsertID(s.pool.Exec(ctx, s.writer, s.bind(replaceRowMySQL, a)))
 		}
 	}
 	switch {
@@ -275,13 +269,16 @@ func lastInsertID(result sql.Result, err error) (int64, error) {
 // find returns the row of a key, expired or not. It returns nil if the key has no row.
 func (s *Store) find(ctx context.Context, key string) (*row, error) {
 	r := new(row)
-	query := s.newQuery(findRow, &arguments{Key: key})
-	if s.dialect != sqldialect.SQLite { // the resolver of another database could choose a replica
-		query.Conn(s.conn)
+	st := sqlpool.Statement{Text: s.withClock(s.statements.find), Args: sqlpool.Args{"key": key}}
+	var payload sql.Null[[]byte]
+	found, err := s.pool.QueryRow(ctx, s.pool.Reader(), st, &r.Key, &r.Operation, &r.Principal, &r.Request, &r.Owner,
+		&r.Attempt, &r.LeaseExpiresAt, &r.Status, &r.Header, &r.Encoding, &payload,
+		&r.Audit, &r.CreatedAt, &r.FinalizedAt, &r.ExpiresAt, &r.ReadAt, &r.MayBeLost)
+	if !found {
+		return nil, err
 	}
-	err := query.Scan(sqldialect.MarkRead(ctx), r)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil, nil
+	if r.Payload = payload.V; payload.Valid && payload.V == nil { // some drivers return nil for no bytes
+		r.Payload = []byte{}
 	}
-	return r, err
+	return r, nil
 }

@@ -1,7 +1,9 @@
 package bunstore_test
 
 import (
+	"context"
 	"database/sql"
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"github.com/uptrace/bun/dialect/sqlitedialect"
 	"github.com/uptrace/bun/driver/pgdriver"
 
+	"github.com/onceberg/onceberg/internal/testdb"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -19,6 +22,9 @@ import (
 func runStatements(t *testing.T, s *sqlstore.Store) {
 	t.Helper()
 	one, two := newClaim(), newClaim()
+	if err := errors.Join(s.AwaitDurable(t.Context()), s.AwaitDurable(t.Context())); err != nil {
+		t.Errorf("AwaitDurable: %v", err)
+	}
 	mustReserve(t, s, one)
 	for range 3 { // within a millisecond, perhaps
 		if err := s.Renew(t.Context(), one.Key, one.Token, one.Lease); err != nil {
@@ -71,4 +77,55 @@ func TestDatabaseOfBackend(t *testing.T) {
 		mustMigrate(t, s)
 		runStatements(t, s)
 	})
+}
+
+// A key adds only the round trip of its reservation, and a session may lose its prepared statements.
+func TestRoundTrips(t *testing.T) {
+	t.Parallel()
+	direct, dsn := databases[0].openMigrated(t)
+	createAccounts(t, direct)
+	proxy, dsn := testdb.Postgres(t).Proxy(t, dsn)
+	fewest := func(call func() error) (n int64) { // the first call prepares, and a slow one sends heartbeats
+		n = 100
+		for range 5 {
+			before := proxy.RoundTrips()
+			if err := call(); err != nil {
+				t.Fatal(err)
+			}
+			n = min(n, proxy.RoundTrips()-before)
+		}
+		return n
+	}
+	for _, isPgx := range []bool{true, false} {
+		s, _ := sqlstore.New(openDB(t, dsn, sqlstore.Options{Pgx: isPgx, MaxPoolSize: 1}), sqlstore.Options{})
+		without := fewest(func() error {
+			return s.RunInTransaction(t.Context(), func(ctx context.Context) error { return deposit(ctx, sqlstore.DB(ctx, nil), "a") })
+		})
+		with := fewest(func() error {
+			_, err := s.Transact(t.Context(), newClaim(), depositMutation)
+			return err
+		})
+		if with != without+1 {
+			t.Errorf("pgx: %t: %d round trips with a key, %d without", isPgx, with, without)
+		}
+		runStatements(t, s)
+		mustExec(t, s.Base(), "DEALLOCATE ALL")
+		runStatements(t, s)
+	}
+	if n := balance(t, direct, "a"); n != 20 {
+		t.Errorf("%d deposits, want 20", n)
+	}
+}
+
+func TestPurgeReadsNoLiveRecordsOnPostgres(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[0].openMigrated(t)
+	mustExec(t, s.Base(), `INSERT INTO iceberg_idempotency_key_meta (idempotency_key, operation_binding, principal_hash,
+		request_hash, owner, attempt, http_status, audit_info, created_at, expires_at)
+		SELECT n, '', '', '', '', 1, 200, '', 0, 1e15 + n FROM generate_series(1, 5000) AS n; ANALYZE iceberg_idempotency_key_meta`)
+	var lines []string
+	err := s.Base().NewRaw("EXPLAIN ANALYZE "+s.PurgeableKeysSQL(), 500).Scan(t.Context(), &lines)
+	if plan := strings.Join(lines, "\n"); !strings.Contains(plan, "Index Cond") || strings.Contains(plan, "Rows Removed") {
+		t.Errorf("error %v, plan:\n%s", err, plan)
+	}
 }

@@ -3,6 +3,7 @@ package bunstore
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"embed"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/migration"
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -30,9 +32,10 @@ type Options struct {
 
 // Store keeps records in a table of a SQL database. It implements store.Exclusive.
 type Store struct {
-	base       *bun.DB   // as passed to New
-	db         *bun.DB   // base that replaces ?now in statements
-	conn       bun.IConn // runs the queries of the store outside of transactions
+	pool       *sqlpool.Pool
+	writer     *sql.DB // of the pool
+	now        string  // the SQL expression for ?now
+	heartbeats *heartbeats
 	statements *reservationStatements
 	dialect    *sqldialect.Dialect
 	logger     *slog.Logger
@@ -43,25 +46,29 @@ type Store struct {
 	resolveTimeout time.Duration
 }
 
-var _ store.Exclusive = (*Store)(nil)
+var (
+	_ store.Exclusive = (*Store)(nil)
+	_ store.Durable   = (*Store)(nil)
+)
 
 // New returns a store on the caller's database. For PostgreSQL the driver can be pgdriver, pgx or
 // lib/pq. The caller can use the database, too, and share transactions with [Store.Transact].
 // Close does not close it.
 func New(db *bun.DB, options Options) (*Store, error) {
-	d, err := sqldialect.Of(db)
+	pool, err := sqlpool.Of(db)
 	if err != nil {
 		return nil, fmt.Errorf("sqlstore: %w", err)
 	}
 	s := &Store{
-		base:           db,
-		db:             db.WithNamedArg("now", bun.Safe(nowSQL[d])),
-		conn:           db,
-		statements:     statementsByDialect[d],
-		dialect:        d,
+		pool:           pool,
+		writer:         db.DB,
+		now:            nowSQL[pool.Dialect],
+		statements:     statementsByDialect[pool.Dialect],
+		dialect:        pool.Dialect,
 		logger:         cmp.Or(options.Logger, slog.Default()),
 		resolveTimeout: 10 * time.Second, // enough for a restart of the database
 	}
+	s.heartbeats = newHeartbeats(s)
 	return s, nil
 }
 
@@ -83,7 +90,7 @@ var migrations = &migration.Set{
 
 // Migrate creates or upgrades the table. Several nodes can call it at the same time: the first node
 // migrates, and the rest wait. It needs two connections and enlarges a smaller pool until it
-// returns.
+// returns. If no migration is missing, it only reads, and needs no right to create tables.
 func Migrate(ctx context.Context, db *bun.DB) error {
 	if err := checkMySQLSession(ctx, db); err != nil {
 		return err
@@ -107,10 +114,10 @@ func CheckMigrations(ctx context.Context, db *bun.DB) error {
 func PrintMigrations(w io.Writer, database string) error { return migrations.Print(w, database) }
 
 // Migrate calls [Migrate] with the database of the store.
-func (s *Store) Migrate(ctx context.Context) error { return Migrate(ctx, s.base) }
+func (s *Store) Migrate(ctx context.Context) error { return Migrate(ctx, s.pool.DB) }
 
 // CheckMigrations calls [CheckMigrations] with the database of the store.
-func (s *Store) CheckMigrations(ctx context.Context) error { return CheckMigrations(ctx, s.base) }
+func (s *Store) CheckMigrations(ctx context.Context) error { return CheckMigrations(ctx, s.pool.DB) }
 
 // wrapError turns errors of the database into errors of the store. If the context is done, the
 // error also matches the context's error.

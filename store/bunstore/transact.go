@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/uptrace/bun"
-
+	"github.com/onceberg/onceberg/internal/sqlpool"
 	"github.com/onceberg/onceberg/internal/sqltx"
 	"github.com/onceberg/onceberg/store"
 )
@@ -25,6 +24,7 @@ func (s *Store) Transact(ctx context.Context, claim store.Claim, mutation store.
 		return nil, store.ErrClosed
 	}
 	r := s.newReservation(ctx, claim)
+	defer s.heartbeats.add(ctx, r)()
 	holder, err := r.acquire(ctx)
 	if err != nil || holder != nil {
 		return holder, s.wrapError(ctx, "reserve", err)
@@ -37,13 +37,14 @@ var errNoCommit = errors.New("the mutation is not to be committed")
 
 // run runs the mutation while r holds the key. Then it records the outcome or releases the key.
 func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.Record, error) {
-	held, stop := r.startHeartbeats(ctx)
+	held, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r.s.heartbeats.watch(r, cancel)
 	mayBeFinal := false
 	defer func() { // also after a panic
 		if !mayBeFinal {
 			r.release(ctx)
 		}
-		stop()
 	}()
 	var (
 		outcome  store.Outcome
@@ -51,7 +52,7 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 		own      error
 		runs     int
 	)
-	result, err := sqltx.Run(held, r.s.base, r.s.dialect, sqltx.Work{
+	result, err := sqltx.Run(held, r.s.pool, sqltx.Work{
 		Do: func(ctx context.Context) error {
 			if runs++; runs > 1 {
 				if err := r.checkHeld(ctx); err != nil {
@@ -64,7 +65,7 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 			return own
 		},
 		Start:   r.s.lockSQLite,
-		Finish:  func(ctx context.Context, tx bun.Tx) error { return r.finalize(ctx, tx, outcome) },
+		Finish:  func() (sqlpool.Change, error) { return r.finalChange(outcome) },
 		Resolve: r.resolveCommit,
 	})
 	mayBeFinal = result != sqltx.RolledBack
@@ -95,7 +96,7 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.
 		return errors.New("sqlstore: RunInTransaction: the context already has a transaction")
 	}
 	var own error
-	result, err := sqltx.Run(ctx, s.base, s.dialect, sqltx.Work{Do: func(ctx context.Context) error {
+	result, err := sqltx.Run(ctx, s.pool, sqltx.Work{Do: func(ctx context.Context) error {
 		own = mutation(ctx)
 		return own
 	}})
@@ -116,5 +117,5 @@ func (s *Store) transactionError(ctx context.Context, result sqltx.Result, err, 
 }
 
 func isBusy(err error) bool {
-	return errors.Is(err, sqltx.ErrBegin) || errors.Is(err, sqltx.ErrConflict)
+	return errors.Is(err, sqltx.ErrUnavailable) || errors.Is(err, sqltx.ErrConflict)
 }

@@ -229,7 +229,9 @@ func TestRepeatableRead(t *testing.T) {
 // cases the mutation is applied once.
 func TestLostCommit(t *testing.T) {
 	t.Parallel()
-	for _, d := range databases[:2] {
+	drivers := postgresDrivers()
+	withPgx := drivers[slices.IndexFunc(drivers, func(d database) bool { return d.name == "OpenDB-pgx" })]
+	for _, d := range []database{databases[0], databases[1], withPgx} {
 		for name, lose := range map[string]func(*testdb.Proxy) <-chan struct{}{
 			"answer":  func(p *testdb.Proxy) <-chan struct{} { return p.LoseResponse("COMMIT") },
 			"request": func(p *testdb.Proxy) <-chan struct{} { return p.LoseRequest("COMMIT") },
@@ -239,7 +241,7 @@ func TestLostCommit(t *testing.T) {
 				s, dsn := d.openMigrated(t)
 				createAccounts(t, s)
 				proxy, proxyDSN := d.server(t).Proxy(t, dsn)
-				remote := open(t, proxyDSN)
+				remote := d.open(t, proxyDSN)
 				remote.SetResolveTimeout(time.Minute)
 				lost := lose(proxy)
 				claim := newClaim()

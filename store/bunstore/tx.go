@@ -39,8 +39,7 @@ func Tx(ctx context.Context) (*sql.Tx, error) {
 	if t == nil {
 		return nil, nil
 	}
-	tx, err := t.Begin()
-	return tx.Tx, err
+	return t.SQL()
 }
 
 // OnRollback registers a function that undoes an effect of the mutation outside of

@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"database/sql"
 	"net"
 	"net/url"
 	"strings"
@@ -11,6 +10,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/mysqldialect"
+
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // minPacket is the max_allowed_packet that the largest default response needs: 16 MiB as
@@ -32,13 +33,13 @@ func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error
 	if err != nil {
 		return nil, dsnSyntaxError("MySQL")
 	}
-	sqldb := sql.OpenDB(mysqlConnector{connector, config})
+	// The server's timeout applies to all idle connections, so the pool closes them earlier.
+	sqldb := openPool(mysqlConnector{connector, config, options}, options.MaxPoolSize, options.frozenSessionTimeout()*2/3, sqlpool.Extras{})
 	if err := sqldb.PingContext(ctx); err != nil { // before the dialect reads the version
 		sqldb.Close()
 		return nil, err
 	}
 	db := bun.NewDB(sqldb, mysqldialect.New())
-	configurePool(db, options)
 	var packet int64
 	if err := db.QueryRowContext(ctx, "SELECT @@max_allowed_packet").Scan(&packet); err != nil {
 		db.Close()
@@ -78,8 +79,6 @@ func mysqlConfig(dsn string) (*mysql.Config, error) {
 		config.Params = map[string]string{}
 	}
 	setDefaultParam(config, "sql_mode", "'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'")
-	// Shorter than the read timeout, so that a lock gives an error instead of breaking the connection.
-	setDefaultParam(config, "innodb_lock_wait_timeout", "10")
 	return config, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -17,7 +18,8 @@ import (
 // init_connect and the DSN can all change them.
 type mysqlConnector struct {
 	driver.Connector
-	config *mysql.Config
+	config  *mysql.Config
+	options Options
 }
 
 // Connect implements driver.Connector.
@@ -68,8 +70,15 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 		"sql_select_limit = 18446744073709551615",
 		"sql_safe_updates = 0", "unique_checks = 1", "foreign_key_checks = 1",
 	}
-	if c.config.Params["wait_timeout"] == "" {
-		assignments = append(assignments, fmt.Sprintf("wait_timeout = CAST(LEAST(@@wait_timeout, %.0f) AS UNSIGNED)", frozenSessionTimeout.Seconds()))
+	// Shorter than the read timeout, so that a lock gives an error instead of breaking the connection.
+	limits := map[string]time.Duration{"innodb_lock_wait_timeout": 10 * time.Second, "wait_timeout": c.options.frozenSessionTimeout()}
+	if c.options.ShortTransactions {
+		limits["innodb_lock_wait_timeout"], limits["lock_wait_timeout"] = shortLockTimeout, shortLockTimeout
+	}
+	for name, limit := range limits {
+		if c.config.Params[name] == "" {
+			assignments = append(assignments, fmt.Sprintf("%[1]s = CAST(LEAST(@@%[1]s, %.0[2]f) AS UNSIGNED)", name, limit.Seconds()))
+		}
 	}
 	statements := []string{"SET " + strings.Join(assignments, ", ")}
 	if len(slices.Compact(charsets)) > 1 || !slices.Contains(sqldialect.LosslessMySQLCharsets, charsets[0]) {

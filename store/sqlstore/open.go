@@ -2,6 +2,8 @@ package sqlstore
 
 import (
 	"context"
+	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/dsntext"
 	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // The default timeouts of a connection. They end calls that have no context, such as a commit
@@ -22,13 +25,20 @@ const (
 	writeTimeout = 30 * time.Second
 )
 
-const (
-	// maxIdleTime is the time after which the pool closes an unused connection.
-	maxIdleTime = 5 * time.Minute
-	// frozenSessionTimeout is the time after which the database ends the transaction of a frozen node and
-	// releases its locks. MySQL applies it to all idle connections, so it is longer than maxIdleTime.
-	frozenSessionTimeout = maxIdleTime + time.Minute
-)
+// shortLockTimeout limits the wait for a lock with Options.ShortTransactions.
+const shortLockTimeout = 2 * time.Second
+
+// maxIdleTime is the time after which the pool closes an unused connection.
+const maxIdleTime = 5 * time.Minute
+
+// frozenSessionTimeout returns the time after which the database ends the transaction of a frozen
+// node and releases its locks.
+func (o Options) frozenSessionTimeout() time.Duration {
+	if o.ShortTransactions {
+		return 6 * time.Second
+	}
+	return 6 * time.Minute
+}
 
 // OpenDB connects to a database and sends a ping. It sets the timeouts, the isolation level and the
 // other options that the store needs. These are the forms of a DSN:
@@ -121,13 +131,22 @@ func (e hiddenError) Error() string {
 
 func (e hiddenError) Unwrap() error { return e.cause }
 
-// configurePool sets the size of a pool. Connections are replaced after a while, so that the pool
-// follows a database that moves to another machine.
-func configurePool(db *bun.DB, options Options) {
-	db.SetMaxOpenConns(options.MaxPoolSize)
-	db.SetMaxIdleConns(options.MaxPoolSize)
-	db.SetConnMaxLifetime(30 * time.Minute)
-	db.SetConnMaxIdleTime(maxIdleTime)
+// openPool opens the pool for a database server, with its connections for heartbeats and probes.
+// Connections are replaced after a while, so that they follow a database that moves to another machine.
+func openPool(connector driver.Connector, size int, idleTime time.Duration, extras sqlpool.Extras) *sql.DB {
+	extras.Heartbeats, extras.Probes = withSize(sql.OpenDB(connector), 1), withSize(sql.OpenDB(connector), 1)
+	pool := withSize(sqlpool.Open(connector, extras), size)
+	for _, db := range []*sql.DB{pool, extras.Heartbeats, extras.Probes} {
+		db.SetConnMaxLifetime(30 * time.Minute)
+		db.SetConnMaxIdleTime(idleTime)
+	}
+	return pool
+}
+
+func withSize(db *sql.DB, size int) *sql.DB {
+	db.SetMaxOpenConns(size)
+	db.SetMaxIdleConns(size)
+	return db
 }
 
 // pingOrClose closes the database if it does not respond.

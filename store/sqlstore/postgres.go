@@ -2,31 +2,34 @@ package sqlstore
 
 import (
 	"context"
-	"database/sql"
-	"strconv"
+	"time"
 
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/pgdialect"
 
 	"github.com/onceberg/onceberg/internal/pgconnect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 func openPostgres(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
+	limits := map[string]time.Duration{
+		// If a connection is closed while its statement waits for a lock, the server continues to wait,
+		// and the session still counts as a connection. This timeout ends it, before the driver gives up.
+		"statement_timeout":                   readTimeout - time.Second,
+		"idle_in_transaction_session_timeout": options.frozenSessionTimeout(),
+	}
+	if options.ShortTransactions {
+		limits["lock_timeout"] = shortLockTimeout
+	}
 	connector, err := pgconnect.NewConnector(dsn, pgconnect.Options{
 		Pgx:  options.Pgx,
 		User: options.User, Password: options.Password,
 		DialTimeout: dialTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		DefaultSettings: map[string]string{
-			// If a connection is closed while its statement waits for a lock, the server continues to wait,
-			// and the session still counts as a connection. This timeout ends it.
-			"statement_timeout": strconv.FormatInt(readTimeout.Milliseconds(), 10),
-		},
-		IdleTransactionTimeout: frozenSessionTimeout,
+		Limits: limits,
 	})
 	if err != nil {
 		return nil, &DSNError{err.Error()}
 	}
-	db := bun.NewDB(sql.OpenDB(connector), pgdialect.New())
-	configurePool(db, options)
-	return pingOrClose(ctx, db)
+	pool := openPool(connector, options.MaxPoolSize, maxIdleTime, sqlpool.Extras{InlineCommit: options.Pgx})
+	return pingOrClose(ctx, bun.NewDB(pool, pgdialect.New()))
 }

@@ -1,8 +1,10 @@
 package sqlstore
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"net/url"
@@ -11,9 +13,9 @@ import (
 
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/sqlitedialect"
-	_ "modernc.org/sqlite" // the driver "sqlite"
+	"modernc.org/sqlite"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // memoryDSN is a database that exists as long as its connection.
@@ -25,45 +27,66 @@ func openSQLite(ctx context.Context, dsn string, options Options) (*bun.DB, erro
 	if options.User != "" || options.Password != "" {
 		return nil, errors.New("SQLite has no user and no password")
 	}
-	name, err := sqliteURI(dsn, false)
-	if err != nil {
+	writes, errWrites := sqliteConnector(dsn, false)
+	reads, errReads := sqliteConnector(dsn, true)
+	if err := cmp.Or(errWrites, errReads); err != nil {
 		return nil, err
 	}
-	writer, err := sql.Open("sqlite", name)
-	if err != nil {
-		return nil, err
-	}
-	writer.SetMaxOpenConns(1)
+	extras := sqlpool.Extras{RefuseCommits: refuseCommits}
 	if strings.Contains(dsn, memoryDSN) || strings.Contains(dsn, "mode=memory") {
-		return pingOrClose(ctx, bun.NewDB(writer, sqlitedialect.New()))
+		return pingOrClose(ctx, bun.NewDB(withSize(sqlpool.Open(writes, extras), 1), sqlitedialect.New()))
 	}
-	if err := writer.PingContext(ctx); err != nil { // creates the file in WAL mode
-		writer.Close()
+	extras.Heartbeats = withSize(sql.OpenDB(writes), 1)
+	extras.Probes = withSize(sql.OpenDB(probeConnector{writes}), 1)
+	extras.Reads = withSize(sql.OpenDB(reads), options.MaxPoolSize)
+	writer := withSize(sqlpool.Open(writes, extras), 1)
+	// The ping creates the file in WAL mode.
+	db, err := pingOrClose(ctx, bun.NewDB(writer, sqlitedialect.New(), bun.WithConnResolver(readResolver{extras.Reads})))
+	if err != nil {
 		path, _, _ := strings.Cut(dsn, "?")
 		return nil, fmt.Errorf("%s: %w", path[strings.Index(path, ":")+1:], err) // the error does not name the file
 	}
-	name, err = sqliteURI(dsn, true)
-	if err != nil {
-		writer.Close()
-		return nil, err
-	}
-	reader, err := sql.Open("sqlite", name)
-	if err != nil {
-		writer.Close()
-		return nil, err
-	}
-	reader.SetMaxOpenConns(options.MaxPoolSize)
-	reader.SetMaxIdleConns(options.MaxPoolSize)
-	return bun.NewDB(writer, sqlitedialect.New(), bun.WithConnResolver(readResolver{reader})), nil
+	return db, nil
 }
 
-// readResolver sends reads outside of transactions to the pool for reads: the SELECT queries of
-// bun, and raw queries with a context from sqldialect.MarkRead.
+func sqliteConnector(dsn string, readOnly bool) (driver.Connector, error) {
+	name, err := sqliteURI(dsn, readOnly)
+	if err != nil {
+		return nil, err
+	}
+	return sqlite.NewConnector(name)
+}
+
+// probeConnector opens connections that hardly wait for the write lock.
+type probeConnector struct{ driver.Connector }
+
+// Connect implements driver.Connector.
+func (c probeConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.(driver.ExecerContext).ExecContext(ctx, "PRAGMA busy_timeout = 100", nil); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return conn, nil
+}
+
+// refuseCommits implements sqlpool.Extras.RefuseCommits.
+func refuseCommits(driverConn any, refuse bool) {
+	var hook sqlite.CommitHookFn
+	if refuse {
+		hook = func() int32 { return 1 }
+	}
+	driverConn.(sqlite.HookRegisterer).RegisterCommitHook(hook)
+}
+
+// readResolver sends the SELECT queries of bun outside of transactions to the pool for reads.
 type readResolver struct{ *sql.DB }
 
 // ResolveConn implements bun.ConnResolver. Nil is the connection for writes.
-func (r readResolver) ResolveConn(ctx context.Context, query bun.Query) bun.IConn {
-	if _, ok := query.(*bun.SelectQuery); ok || sqldialect.IsRead(ctx) {
+func (r readResolver) ResolveConn(_ context.Context, query bun.Query) bun.IConn {
+	if _, ok := query.(*bun.SelectQuery); ok {
 		return r.DB
 	}
 	return nil

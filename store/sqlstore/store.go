@@ -18,7 +18,8 @@ var ErrNotMigrated = bunstore.ErrNotMigrated
 
 // Options configures [Open] and [OpenDB]. The zero value is a working configuration.
 type Options struct {
-	// MaxPoolSize is the maximum number of open connections. Zero means 10.
+	// MaxPoolSize is the maximum number of connections for requests. Zero means 10. Heartbeats and
+	// [CheckMigrations] each open one more when they need it.
 	MaxPoolSize int
 
 	// User and Password replace the user and the password of the DSN, so that the DSN need not
@@ -28,6 +29,11 @@ type Options struct {
 	// Pgx makes [OpenDB] connect to PostgreSQL with pgx instead of bun's pgdriver. Errors of the
 	// server then have the type *pgconn.PgError.
 	Pgx bool
+
+	// ShortTransactions declares that no transaction waits for anything but the database. On PostgreSQL
+	// and MySQL, a wait for a lock then fails after 2 seconds, and the database ends a transaction that
+	// is idle for 6 seconds, such as that of a paused process. Do not run migrations on such a pool.
+	ShortTransactions bool
 
 	// Logger is optional. The store never logs the DSN or the content of a record.
 	Logger *slog.Logger

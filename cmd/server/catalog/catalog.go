@@ -214,6 +214,10 @@ func (c *Catalog) CheckDatabase(ctx context.Context) error {
 	return database.CheckMigrations(ctx, c.config.DB)
 }
 
+// AwaitDurable waits until all visible changes of the catalog are durable. Use the catalog as
+// runtime.Config.Durable.
+func (c *Catalog) AwaitDurable(ctx context.Context) error { return c.db.AwaitDurable(ctx) }
+
 // inTransaction runs do in a transaction and converts its error for the response.
 func (c *Catalog) inTransaction(ctx context.Context, do func(tx *database.Tx) error) error {
 	return responseError(c.db.Write(ctx, do))

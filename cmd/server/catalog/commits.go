@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 
 	"github.com/google/uuid"
 
@@ -27,9 +26,9 @@ func (c *Catalog) updateTable(ctx context.Context, _ generated.UpdateTableInput)
 		return nil, err
 	}
 	var result *tables.Result
-	err = c.inTransaction(ctx, func(tx *database.Tx) error {
-		result, err = c.commitTable(ctx, tx, commit)
-		return err
+	err = c.changeEntry(ctx, commit.id, func(tx *database.Tx, e *database.Entry) (ch change, err error) {
+		result, ch, err = c.prepareCommit(ctx, tx, e, commit)
+		return ch, err
 	})
 	if err != nil {
 		return nil, err
@@ -58,14 +57,12 @@ func (c *Catalog) replaceView(ctx context.Context, in generated.ReplaceViewInput
 		return nil, err
 	}
 	var view *views.View
-	err = c.inTransaction(ctx, func(tx *database.Tx) error {
-		return retryOnConflict(ctx, tx, id, func(e *database.Entry) (done bool, err error) {
-			if e == nil || e.Kind != database.View {
-				return false, noSuchEntry(id, database.View)
-			}
-			view, done, err = c.applyToView(ctx, tx, e, commit)
-			return done, err
-		})
+	err = c.changeEntry(ctx, id, func(tx *database.Tx, e *database.Entry) (ch change, err error) {
+		if e == nil || e.Kind != database.View {
+			return ch, noSuchEntry(id, database.View)
+		}
+		view, ch, err = c.applyToView(ctx, tx, e, commit)
+		return ch, err
 	})
 	if err != nil {
 		return nil, err
@@ -74,129 +71,96 @@ func (c *Catalog) replaceView(ctx context.Context, in generated.ReplaceViewInput
 	return viewResult(view), nil
 }
 
-// maxAttempts is the maximum number of attempts to apply a commit. The second attempt locks
-// the entry, so more attempts are only needed if the name is dropped and created again.
-const maxAttempts = 4
-
-// retryOnConflict calls apply with the current entry until apply returns true or an error.
-// The entry is nil if it does not exist. The first attempt does not lock the entry, so that
-// other requests need not wait while it reads and writes metadata files.
-func retryOnConflict(ctx context.Context, tx *database.Tx, id identifier, apply func(*database.Entry) (done bool, err error)) error {
-	lock := database.Unlocked
-	for range maxAttempts {
-		e, err := tx.Entry(ctx, id.namespace, id.name, lock)
-		if err != nil {
-			return err
-		}
-		if done, err := apply(e); done || err != nil {
-			return err
-		}
-		lock = database.Exclusive
+// prepareCommit applies a commit to the entry with its name, which is nil if it does not exist.
+func (c *Catalog) prepareCommit(ctx context.Context, tx *database.Tx, e *database.Entry, commit tableCommit) (*tables.Result, change, error) {
+	switch {
+	case e != nil && e.Kind == database.Table:
+		return c.applyToTable(ctx, tx, e, commit.Commit)
+	case !commit.Creates():
+		return nil, change{}, noSuchEntry(commit.id, database.Table)
+	case e != nil:
+		return nil, change{}, nameTakenError(commit.id, database.Table, e.Kind)
 	}
-	return fault.New(fault.CommitFailed, "Commit failed: %s changes too often", id)
+	return c.createTableFromCommit(ctx, tx, commit)
 }
 
-// commitTable applies a commit to the current version of a table.
-func (c *Catalog) commitTable(ctx context.Context, tx *database.Tx, commit tableCommit) (*tables.Result, error) {
-	var result *tables.Result
-	err := retryOnConflict(ctx, tx, commit.id, func(e *database.Entry) (done bool, err error) {
-		switch {
-		case e != nil && e.Kind == database.Table:
-			result, done, err = c.applyToTable(ctx, tx, e, commit.Commit)
-		case !commit.Creates():
-			err = noSuchEntry(commit.id, database.Table)
-		case e != nil:
-			err = nameTakenError(commit.id, database.Table, e.Kind)
-		default:
-			result, done, err = c.createTableFromCommit(ctx, tx, commit)
-		}
-		return done, err
-	})
-	return result, err
-}
-
-// createTableFromCommit creates the table that a commit describes. It returns false if another
-// request has taken the name meanwhile.
-func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, commit tableCommit) (_ *tables.Result, created bool, _ error) {
+// createTableFromCommit prepares the table that a commit describes.
+func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, commit tableCommit) (*tables.Result, change, error) {
 	n, err := getNamespace(ctx, &tx.Reader, commit.id.namespace, database.Unlocked)
 	if err != nil {
-		return nil, false, err
+		return nil, change{}, err
 	}
 	result, err := commit.Apply(ctx, nil, c.config.Now(), uuid.NewString)
 	if err != nil {
-		return nil, false, err
+		return nil, change{}, err
 	}
 	file, err := tableMetadataFile(result.Table)
 	if err != nil {
-		return nil, false, err
+		return nil, change{}, err
 	}
-	inserted, err := c.insertEntry(ctx, tx, commit.id, n, file)
-	if err == nil && !inserted {
-		c.deleteUnusedFile(ctx, file.metadataLocation)
-	}
-	return result, inserted, err
+	ch, err := c.prepareInsert(ctx, tx, commit.id, n, file)
+	return result, ch, err
 }
 
-// applyToTable applies a commit to a table. It returns false if the table has changed since
-// e was read.
-func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database.Entry, commit *tables.Commit) (_ *tables.Result, done bool, _ error) {
+// applyToTable applies a commit to a table, and writes the new metadata file.
+func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database.Entry, commit *tables.Commit) (*tables.Result, change, error) {
 	base, err := c.baseOfCommit(ctx, e)
 	if err != nil {
-		return nil, false, readErrorUnlessChanged(ctx, tx, e, err)
+		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
 	result, err := commit.Apply(ctx, base.table, c.config.Now(), uuid.NewString)
 	if isClientError(err) {
 		err = c.refusalUnlessApplied(ctx, commit, base.table, err)
 	}
 	if err != nil || !result.Changed {
-		return result, true, err
+		return result, change{base: e}, err
 	}
 	next, err := tableMetadataFile(result.Table)
 	if err != nil {
-		return nil, false, err
+		return nil, change{}, err
 	}
-	swapped, err := c.writeAndSwap(ctx, tx, e, next, result.Moved)
-	if err != nil || !swapped {
-		return nil, false, err
-	}
-	return result, true, c.scheduleDeletions(ctx, tx, e, next.location, result.Expired)
+	ch, err := c.prepareSwap(ctx, tx, e, next, result.Moved)
+	ch.expired = result.Expired
+	return result, ch, err
 }
 
-// applyToView applies a commit to a view. It returns false if the view has changed since e
-// was read.
-func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, e *database.Entry, commit *views.Commit) (_ *views.View, done bool, _ error) {
+// applyToView applies a commit to a view, and writes the new metadata file.
+func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, e *database.Entry, commit *views.Commit) (*views.View, change, error) {
 	base, err := c.baseOfCommit(ctx, e)
 	if err != nil {
-		return nil, false, readErrorUnlessChanged(ctx, tx, e, err)
+		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
 	before, err := viewMetadataFile(base.view)
 	if err != nil {
-		return nil, false, err
+		return nil, change{}, err
 	}
 	result, err := commit.Apply(ctx, base.view, c.config.Now(), uuid.NewString)
 	if err != nil {
-		return nil, false, err
+		return nil, change{}, err
 	}
 	if !result.Changed {
-		return result.View, true, nil
+		return result.View, change{base: e}, nil
 	}
 	next, err := viewMetadataFile(result.View)
 	if err != nil {
-		return nil, false, err
+		return nil, change{}, err
 	}
-	swapped, err := c.writeAndSwap(ctx, tx, e, next, before.location != next.location)
-	return result.View, swapped, err
+	ch, err := c.prepareSwap(ctx, tx, e, next, before.location != next.location)
+	return result.View, ch, err
 }
 
 // readErrorUnlessChanged returns the error for an entry whose metadata file cannot be read. If
-// the entry has changed since e was read, it returns nil, and the caller reads the entry again.
+// the entry has changed since e was read, it restarts the transaction.
 func readErrorUnlessChanged(ctx context.Context, tx *database.Tx, e *database.Entry, cause error) error {
 	if !fault.Is(cause, fault.NotFound) {
 		return cause
 	}
 	current, err := tx.EntryByID(ctx, e.ID)
-	if err != nil || current == nil || current.Version != e.Version {
+	if err != nil {
 		return err
+	}
+	if !isSameVersion(current, e) {
+		return tx.Restart()
 	}
 	return missingMetadataError(ctx, e.MetadataLocation)
 }
@@ -218,9 +182,7 @@ func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, e *dat
 	return nil
 }
 
-// commitTransaction commits all changes to several tables in a single transaction. It first
-// locks the tables in the order of their names, so that concurrent transactions do not
-// deadlock.
+// commitTransaction commits all changes to several tables in a single transaction.
 func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTransactionInput) error {
 	commits, err := c.parseRequestCommits(ctx, "commitTransaction")
 	if err != nil {
@@ -236,31 +198,25 @@ func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTrans
 	if err := c.checkTypeDepth(ctx); err != nil {
 		return err
 	}
-	sorted := slices.SortedFunc(slices.Values(commits), func(a, b tableCommit) int {
-		return slices.Compare([]string{database.EncodeNamespace(a.id.namespace), a.id.name}, []string{database.EncodeNamespace(b.id.namespace), b.id.name})
-	})
-	return c.inTransaction(ctx, func(tx *database.Tx) error {
-		for _, commit := range sorted {
-			if _, err := tx.Entry(ctx, commit.id.namespace, commit.id.name, database.Exclusive); err != nil {
-				return err
-			}
-		}
-		return c.commitAll(ctx, tx, commits)
-	})
+	ids := make([]identifier, len(commits))
+	for i, commit := range commits {
+		ids[i] = commit.id
+	}
+	return c.changeEntries(ctx, ids, func(tx *database.Tx, set *changeSet) error { return c.prepareCommits(ctx, tx, set, commits) })
 }
 
-// commitAll applies the commits of a transaction in their order. If one of them was applied
+// prepareCommits applies the commits of a transaction in their order. If one of them was applied
 // before, the whole transaction was applied before. If some of its updates are no longer in
 // effect, the error has the kind fault.StateUnknown, because after a 4xx, clients would delete
 // files that the tables use.
-func (c *Catalog) commitAll(ctx context.Context, tx *database.Tx, commits []tableCommit) error {
+func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) error {
 	stateUnknown := func(cause error) error {
 		return fault.Wrap(cause, fault.StateUnknown,
 			"This transaction was applied before, but not all of its updates are in effect")
 	}
 	repeated, changed := false, false
 	for i, commit := range commits {
-		result, err := c.commitTable(ctx, tx, commit)
+		result, ch, err := c.prepareCommit(ctx, tx, set.entry(commit.id), commit)
 		if isClientError(err) {
 			found, failed := c.anyApplied(ctx, &tx.Reader, commits[i+1:])
 			if failed != nil {
@@ -273,6 +229,8 @@ func (c *Catalog) commitAll(ctx context.Context, tx *database.Tx, commits []tabl
 		if err != nil {
 			return err
 		}
+		ch.id = commit.id
+		set.changes = append(set.changes, ch)
 		repeated, changed = repeated || result.Repeated, changed || result.Changed
 	}
 	if repeated && changed {

@@ -75,33 +75,23 @@ func viewMetadataFile(v *views.View) (metadataFile, error) {
 	return metadataFile{database.View, identity.UUID, identity.Location, v.MetadataLocation, content{view: v}, false}, nil
 }
 
-// insertEntry writes the metadata file of a new table or view if file.written is false. Then it
-// locks the namespace and adds the entry. It returns false if the name is taken.
-func (c *Catalog) insertEntry(ctx context.Context, tx *database.Tx, id identifier, n *database.Namespace, file metadataFile) (bool, error) {
+// prepareInsert prepares a new table or view. It writes the metadata file if file.written is false.
+func (c *Catalog) prepareInsert(ctx context.Context, tx *database.Tx, id identifier, n *database.Namespace, file metadataFile) (change, error) {
 	e := &database.Entry{Name: id.name, Kind: file.kind, MetadataLocation: file.metadataLocation, UUID: file.uuid}
-	if err := c.authorizeAndSetFolders(ctx, &tx.Reader, e, c.defaultFolder(id.namespace, n), file.location); err != nil {
-		return false, err
+	err := c.authorizeAndSetFolders(ctx, &tx.Reader, e, c.defaultFolder(id.namespace, n), file.location)
+	if err == nil && !file.written {
+		err = c.writeFile(ctx, tx, file.metadataLocation, file.content.text())
 	}
-	if !file.written {
-		if err := c.writeFile(ctx, tx, file.metadataLocation, file.content.text()); err != nil {
-			return false, err
-		}
-	}
-	locked, err := getNamespace(ctx, &tx.Reader, id.namespace, database.Shared)
-	if err != nil {
-		return false, err
-	}
-	e.NamespaceID = locked.ID
-	inserted, err := tx.Insert(ctx, e)
-	if inserted && !file.written {
-		c.cacheWritten(ctx, e, file.content)
-	}
-	return inserted, err
+	return change{id: id, next: e, file: file}, err
 }
 
-// createEntry adds a table or view like insertEntry, but returns an error if the name is taken.
+// createEntry adds a table or view. It returns an error if the name is taken.
 func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, id identifier, n *database.Namespace, file metadataFile) error {
-	inserted, err := c.insertEntry(ctx, tx, id, n, file)
+	ch, err := c.prepareInsert(ctx, tx, id, n, file)
+	if err != nil {
+		return err
+	}
+	inserted, err := c.storeChange(ctx, tx, ch, true)
 	if err != nil || inserted {
 		return err
 	}
@@ -115,11 +105,10 @@ func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, id identifie
 	return nameTakenError(id, file.kind, existing.Kind)
 }
 
-// writeAndSwap writes the metadata file of a new version of an entry, and updates the
-// entry by compare-and-swap. If the entry has changed since it was read, writeAndSwap
-// deletes the file and returns false. moved means that the location has changed.
-func (c *Catalog) writeAndSwap(ctx context.Context, tx *database.Tx, e *database.Entry, file metadataFile, moved bool) (bool, error) {
-	next := &database.Entry{ID: e.ID, Version: e.Version + 1, MetadataLocation: file.metadataLocation}
+// prepareSwap prepares a new version of an entry, and writes its metadata file. moved means that the
+// location has changed.
+func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, e *database.Entry, file metadataFile, moved bool) (change, error) {
+	next := &database.Entry{ID: e.ID, Kind: e.Kind, Version: e.Version + 1, MetadataLocation: file.metadataLocation}
 	var err error
 	switch {
 	case moved:
@@ -131,26 +120,14 @@ func (c *Catalog) writeAndSwap(ctx context.Context, tx *database.Tx, e *database
 	default:
 		err = c.setFolders(next, file.location)
 	}
-	if err != nil {
-		return false, err
+	if err == nil {
+		err = c.writeFile(ctx, tx, file.metadataLocation, file.content.text())
 	}
-	if err := c.writeFile(ctx, tx, file.metadataLocation, file.content.text()); err != nil {
-		return false, err
-	}
-	swapped, err := tx.Swap(ctx, e, file.metadataLocation, file.uuid)
-	if err != nil {
-		return false, err
-	}
-	if !swapped {
-		c.deleteUnusedFile(ctx, file.metadataLocation)
-		return false, nil
-	}
-	c.cacheWritten(ctx, next, file.content)
-	return true, c.replaceFolders(ctx, tx, e, next)
+	return change{base: e, next: next, file: file}, err
 }
 
 // dropEntry removes the table or view in the request's path from the catalog. It first calls
-// the function before, in the same transaction.
+// the function before, in the same transaction but without a lock.
 func (c *Catalog) dropEntry(
 	ctx context.Context, name string, kind database.Kind, before func(tx *database.Tx, e *database.Entry) error,
 ) (identifier, error) {
@@ -159,11 +136,18 @@ func (c *Catalog) dropEntry(
 		return id, err
 	}
 	return id, c.inTransaction(ctx, func(tx *database.Tx) error {
-		e, err := getEntry(ctx, &tx.Reader, id, kind, database.Exclusive)
+		if err := tx.AwaitTurn(ctx, id.namespace, id.name); err != nil {
+			return err
+		}
+		e, err := getEntry(ctx, &tx.Reader, id, kind, database.Unlocked)
 		if err != nil {
 			return err
 		}
 		if err := before(tx, e); err != nil {
+			return err
+		}
+		set := changeSet{ids: []identifier{id}, read: []*database.Entry{e}}
+		if err := set.verify(ctx, tx, database.Exclusive); err != nil {
 			return err
 		}
 		c.cache.remove(e)
@@ -183,6 +167,9 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 		return responseError(err)
 	}
 	return c.inTransaction(ctx, func(tx *database.Tx) error {
+		if err := tx.AwaitTurn(ctx, from.namespace, from.name); err != nil {
+			return err
+		}
 		if kind == database.View { // the reference implementation reports a missing namespace first
 			if _, err := getNamespace(ctx, &tx.Reader, to.namespace, database.Exclusive); err != nil {
 				return err

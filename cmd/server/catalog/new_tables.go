@@ -137,10 +137,8 @@ func (c *Catalog) registerTable(ctx context.Context, in generated.RegisterTableI
 		return nil, err
 	}
 	added := &addedTable{id: r.id, credentials: c.wantsCredentials(in.XIcebergAccessDelegation)}
-	err = c.inTransaction(ctx, func(tx *database.Tx) error {
-		return retryOnConflict(ctx, tx, r.id, func(e *database.Entry) (done bool, err error) {
-			return c.insertRegisteredTable(ctx, tx, r, added, e)
-		})
+	err = c.changeEntry(ctx, r.id, func(tx *database.Tx, e *database.Entry) (change, error) {
+		return c.prepareRegistration(ctx, tx, r, added, e)
 	})
 	if err != nil {
 		return nil, err
@@ -148,50 +146,45 @@ func (c *Catalog) registerTable(ctx context.Context, in generated.RegisterTableI
 	return added.respond(ctx), nil
 }
 
-// insertRegisteredTable adds a table, or replaces the entry with its name. It returns false if
-// another request has changed the entry since it was read.
-func (c *Catalog) insertRegisteredTable(
+// prepareRegistration prepares a new table, or the replacement of the entry with its name.
+func (c *Catalog) prepareRegistration(
 	ctx context.Context, tx *database.Tx, r registration, added *addedTable, replaced *database.Entry,
-) (done bool, _ error) {
+) (change, error) {
 	n, err := getNamespace(ctx, &tx.Reader, r.id.namespace, database.Unlocked)
 	if err != nil {
-		return false, err
+		return change{}, err
 	}
 	next := &database.Entry{MetadataLocation: r.location}
 	if replaced != nil {
 		if replaced.Kind == database.View || !r.overwrite {
-			return false, nameTakenError(r.id, database.Table, replaced.Kind)
+			return change{}, nameTakenError(r.id, database.Table, replaced.Kind)
 		}
 		next.ID = replaced.ID
 	}
 	if err := c.authorizeReadingFile(ctx, &tx.Reader, next.ID, r.location); err != nil {
-		return false, err
+		return change{}, err
 	}
 	text, err := c.files.Read(ctx, r.location) // never from the cache: the client may have replaced the file
 	if err != nil {
-		return false, err
+		return change{}, err
 	}
 	t, err := tables.ParseFile(r.location, text)
 	if err != nil {
-		return false, err
+		return change{}, err
 	}
 	file, err := tableMetadataFile(t)
 	if err != nil {
-		return false, err
+		return change{}, err
 	}
 	if err := c.prepareResponse(ctx, &tx.Reader, added, t); err != nil {
-		return false, err
+		return change{}, err
 	}
 	file.written = true
 	if replaced == nil {
-		return c.insertEntry(ctx, tx, r.id, n, file)
+		return c.prepareInsert(ctx, tx, r.id, n, file)
 	}
 	if err := c.authorizeAndSetFolders(ctx, &tx.Reader, next, c.defaultFolder(r.id.namespace, n), file.location); err != nil {
-		return false, err
+		return change{}, err
 	}
-	swapped, err := tx.Swap(ctx, replaced, r.location, file.uuid)
-	if err != nil || !swapped {
-		return false, err
-	}
-	return true, c.replaceFolders(ctx, tx, replaced, next)
+	return change{base: replaced, next: next, file: file}, nil
 }

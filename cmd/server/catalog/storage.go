@@ -89,6 +89,9 @@ func (c *Catalog) cacheWritten(ctx context.Context, e *database.Entry, file cont
 	}
 }
 
+// maxAttempts limits the reads of an entry whose metadata file is deleted before it can be read.
+const maxAttempts = 4
+
 // loadContent returns the current metadata of the table or view with a name in the namespace of the request's path.
 func (c *Catalog) loadContent(ctx context.Context, name string, kind database.Kind) (identifier, content, error) {
 	missing := ""

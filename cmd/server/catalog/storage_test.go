@@ -25,6 +25,7 @@ type testBucket struct {
 	*iceio.MemFS
 	failure atomic.Pointer[error] // returned by all calls
 	pause   atomic.Pointer[pause]
+	onCall  atomic.Pointer[func(name string)] // runs before each read and write
 }
 
 // pause stops Open. Open first sends to reached and then waits for resume.
@@ -32,7 +33,14 @@ type pause struct{ reached, resume chan struct{} }
 
 func (b *testBucket) fail(err error) { b.failure.Store(&err) }
 
+func (b *testBucket) notify(name string) {
+	if f := b.onCall.Load(); f != nil {
+		(*f)(name)
+	}
+}
+
 func (b *testBucket) Open(name string) (iceio.File, error) {
+	b.notify(name)
 	if err := b.failure.Load(); err != nil && *err != nil {
 		return nil, *err
 	}
@@ -44,6 +52,7 @@ func (b *testBucket) Open(name string) (iceio.File, error) {
 }
 
 func (b *testBucket) WriteFile(name string, content []byte) error {
+	b.notify(name)
 	if err := b.failure.Load(); err != nil && *err != nil {
 		return *err
 	}

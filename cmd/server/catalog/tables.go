@@ -9,7 +9,6 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -89,13 +88,13 @@ func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) er
 // metadata.
 func (c *Catalog) unregisterTable(ctx context.Context, in generated.UnregisterTableInput) (*generated.UnregisterTableResult, error) {
 	var t *tables.Table
-	id, err := c.dropEntry(ctx, in.Table, database.Table, func(_ *database.Tx, e *database.Entry) error {
+	id, err := c.dropEntry(ctx, in.Table, database.Table, func(tx *database.Tx, e *database.Entry) error {
 		file, err := c.contentOf(ctx, e)
-		if fault.Is(err, fault.NotFound) {
-			return missingMetadataError(ctx, e.MetadataLocation)
+		if err != nil {
+			return readErrorUnlessChanged(ctx, tx, e, err)
 		}
 		t = file.table
-		return err
+		return nil
 	})
 	if err != nil {
 		return nil, err

@@ -15,19 +15,19 @@ import (
 
 	catalog "github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/store/sqlstore"
+	"github.com/onceberg/onceberg/store/bunstore"
 	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
 )
 
 type server struct{ pool *pgxpool.Pool }
 
 // openRecords returns a store on the pool of the server.
-func openRecords(ctx context.Context, pool *pgxpool.Pool) (*sqlstore.Store, error) {
+func openRecords(ctx context.Context, pool *pgxpool.Pool) (*bunstore.Store, error) {
 	db := bun.NewDB(stdlib.OpenDBFromPool(pool), pgdialect.New())
-	if err := sqlstore.Migrate(ctx, db); err != nil {
+	if err := bunstore.Migrate(ctx, db); err != nil {
 		return nil, err
 	}
-	return sqlstore.New(db, sqlstore.Options{})
+	return bunstore.New(db, bunstore.Options{})
 }
 
 // createNamespace uses pgx. With sqlc, pass db to the generated function New.

@@ -18,6 +18,7 @@
 // The catalog uses row locks and does not depend on the isolation level. A transaction that adds an entry
 // to a namespace locks the namespace as [Shared]. A transaction that drops a namespace locks it as
 // [Exclusive]. A commit replaces the metadata location by a compare-and-swap on the version of the entry.
+// Within a process, changes of one entry take turns without a connection; see [Tx.AwaitTurn].
 // SQLite has no row locks. There a transaction must lock the whole database when it begins, as it does
 // after sqlstore.OpenDB.
 package database
@@ -31,7 +32,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
 	"github.com/onceberg/onceberg/internal/sqltx"
 )
 
@@ -39,7 +40,8 @@ var (
 	// ErrUnknownOutcome means that the database did not confirm a commit. The transaction may or may not have
 	// been applied.
 	ErrUnknownOutcome = errors.New("catalog: outcome of the commit is unknown")
-	// ErrBusy means that the database rolled back all attempts because of conflicts.
+	// ErrBusy means that the database rolled back all attempts because of conflicts, or that too many changes
+	// wait for the same table.
 	ErrBusy = errors.New("catalog: too many conflicts with other transactions")
 	// ErrUnreachable means that the database is unavailable. The transaction was not applied.
 	ErrUnreachable = errors.New("catalog: the database is unavailable")
@@ -62,7 +64,8 @@ type Config struct {
 // DB is the database of the catalog. It can be used concurrently.
 type DB struct {
 	config    Config
-	dialect   *sqldialect.Dialect
+	pool      *sqlpool.Pool
+	turns     *turns
 	scheduled chan struct{} // see DeletionsScheduled
 }
 
@@ -74,17 +77,17 @@ func New(config Config) (*DB, error) {
 	if (config.Tx == nil) != (config.OnRollback == nil) {
 		return nil, errors.New("catalog: Config.Tx and Config.OnRollback must be set together")
 	}
-	d, err := sqldialect.Of(config.DB)
+	pool, err := sqlpool.Of(config.DB)
 	if err != nil {
 		return nil, fmt.Errorf("catalog: %w", err)
 	}
-	return &DB{config: config, dialect: d, scheduled: make(chan struct{}, 1)}, nil
+	return &DB{config: config, pool: pool, turns: &turns{queues: map[string]*queue{}}, scheduled: make(chan struct{}, 1)}, nil
 }
 
 // Reader reads the database, in a transaction or without.
 type Reader struct {
-	db      bun.IDB
-	dialect *sqldialect.Dialect
+	db   bun.IDB
+	pool *sqlpool.Pool
 	// writer runs the writes of a Tx. It is nil until the transaction has begun.
 	writer bun.IDB
 	// begin begins the transaction of a Tx. It is nil for other readers.
@@ -92,7 +95,7 @@ type Reader struct {
 }
 
 // Read returns a Reader that uses no transaction.
-func (d *DB) Read() *Reader { return &Reader{db: d.config.DB, dialect: d.dialect} }
+func (d *DB) Read() *Reader { return &Reader{db: d.config.DB, pool: d.pool} }
 
 // beginOnce begins the transaction of a Tx if it has not begun. All later statements belong to it.
 func (r *Reader) beginOnce() error {
@@ -110,7 +113,7 @@ func (r *Reader) beginOnce() error {
 // wrapError adds the failed action to an error of a statement. It also adds ErrUnreachable if the database
 // is unavailable.
 func (r *Reader) wrapError(action string, err error) error {
-	if r.dialect.IsUnavailable(err) {
+	if d := r.pool.Dialect; d.IsUnavailable(err) || d.IsTransient(err) || d.IsUnprepared(err) || errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%s: %w: %w", action, ErrUnreachable, err)
 	}
 	return fmt.Errorf("%s: %w", action, err)
@@ -136,7 +139,7 @@ func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, a
 			return false, err
 		}
 	}
-	suffix := map[Lock]string{Shared: r.dialect.ForShare, Exclusive: r.dialect.ForUpdate}[lock]
+	suffix := map[Lock]string{Shared: r.pool.Dialect.ForShare, Exclusive: r.pool.Dialect.ForUpdate}[lock]
 	// The query names its columns, because a later release may add more.
 	query := r.db.NewSelect().Model(model).Where(where, args...)
 	var err error
@@ -157,6 +160,10 @@ type Tx struct {
 	Reader
 	onRollback       func(undo func())
 	schedulesDeletes bool
+	turns            *turns
+	// managed is nil if Config.Tx returns a transaction that no store of this project manages.
+	managed  *sqltx.Tx
+	releases []func() // end the turns of such a transaction
 }
 
 // OnRollback registers a function that undoes an effect outside of the database. The functions run in reverse
@@ -167,16 +174,20 @@ func (tx *Tx) OnRollback(undo func()) { tx.onRollback(undo) }
 // again after a conflict. If do returns an error, the transaction is rolled back, and Write returns the error.
 // Write can also return ErrUnknownOutcome, ErrBusy and ErrUnreachable.
 func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
-	tx := &Tx{Reader: *d.Read()}
+	tx := &Tx{Reader: *d.Read(), turns: d.turns, managed: sqltx.From(ctx)}
 	var err error
 	if d.config.OnRollback != nil && d.config.OnRollback(ctx, func() {}) { // ctx has a transaction
 		tx.begin = func() (bun.IDB, error) { return d.config.Tx(ctx, nil), nil }
 		tx.onRollback = func(undo func()) { d.config.OnRollback(ctx, undo) }
+		defer tx.endTurns()
+		if tx.managed != nil && tx.managed.HasChanges() { // do must read the changes of an earlier call
+			_ = tx.beginOnce() // statements return the error
+		}
 		err = do(tx)
 	} else {
 		err = d.runTransaction(ctx, func(ctx context.Context) error {
 			t := sqltx.From(ctx)
-			tx = &Tx{Reader: *d.Read(), onRollback: t.OnRollback}
+			tx = &Tx{Reader: *d.Read(), turns: d.turns, managed: t, onRollback: t.OnRollback}
 			tx.begin = func() (bun.IDB, error) { return t.Begin() }
 			return do(tx)
 		})
@@ -189,25 +200,16 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 
 // runTransaction runs do in a new transaction, and converts the result to an error of this package.
 func (d *DB) runTransaction(ctx context.Context, do func(context.Context) error) error {
-	result, err := sqltx.Run(ctx, d.config.DB, d.dialect, sqltx.Work{Do: do, ReturnsAllErrors: true})
+	result, err := sqltx.Run(ctx, d.pool, sqltx.Work{Do: do, ReturnsAllErrors: true})
 	switch {
 	case result == sqltx.Unknown:
 		return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
-	case errors.Is(err, sqltx.ErrConflict), d.dialect.IsTransient(err):
+	case errors.Is(err, sqltx.ErrConflict), d.pool.Dialect.IsTransient(err):
 		return fmt.Errorf("%w: %w", ErrBusy, err)
-	case errors.Is(err, sqltx.ErrBegin):
+	case errors.Is(err, sqltx.ErrUnavailable):
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	return err
-}
-
-// hasChangedRow reports whether a statement changed a row.
-func hasChangedRow(result sql.Result, err error) (bool, error) {
-	if err != nil {
-		return false, err
-	}
-	n, err := result.RowsAffected()
-	return n > 0, err
 }
 
 // newID returns a random ID. IDs increase with time, which keeps the indexes compact.

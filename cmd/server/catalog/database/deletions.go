@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // The kinds of deletions.
@@ -62,7 +64,7 @@ func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease
 	}
 	for _, deletion := range due {
 		end := now.Add(lease).UnixMilli()
-		ok, err := hasChangedRow(d.config.DB.NewUpdate().Table("iceberg_deletions").
+		ok, err := sqlpool.HasChangedRow(d.config.DB.NewUpdate().Table("iceberg_deletions").
 			Set("due_at = ?", end).Set("attempts = ?", deletion.Attempts+1).
 			Where("id = ?", deletion.ID).Where("due_at = ?", deletion.DueAt).Where("attempts = ?", deletion.Attempts).Exec(ctx))
 		if err != nil {

@@ -6,6 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // Kind is the kind of an entry.
@@ -38,8 +40,29 @@ type Entry struct {
 
 // Entry returns a table or view, or nil if it does not exist.
 func (r *Reader) Entry(ctx context.Context, namespace []string, name string, lock Lock) (*Entry, error) {
+	if lock == Unlocked && r.writer == nil {
+		return r.readEntry(ctx, namespace, name)
+	}
 	return r.findEntry(ctx, lock, "namespace_id = (SELECT n.id FROM iceberg_namespaces AS n WHERE n.name = ?) AND name = ?",
 		EncodeNamespace(namespace), name)
+}
+
+// readEntry is the most frequent query of the catalog, so it is a prepared statement.
+func (r *Reader) readEntry(ctx context.Context, namespace []string, name string) (*Entry, error) {
+	query := sqlpool.Statement{
+		Text: `SELECT id, namespace_id, name, kind, metadata_location, uuid, version FROM iceberg_tables
+			WHERE namespace_id = (SELECT n.id FROM iceberg_namespaces AS n WHERE n.name = ?namespace) AND name = ?name`,
+		Args: sqlpool.Args{"namespace": EncodeNamespace(namespace), "name": name},
+	}
+	e := new(Entry)
+	found, err := r.pool.QueryRow(ctx, r.pool.Reader(), query, &e.ID, &e.NamespaceID, &e.Name, &e.Kind, &e.MetadataLocation, &e.UUID, &e.Version)
+	if err != nil {
+		return nil, r.wrapError("read entry", err)
+	}
+	if !found {
+		return nil, nil
+	}
+	return e, nil
 }
 
 // EntryByID returns a table or view by its ID, or nil if it does not exist.
@@ -98,7 +121,7 @@ func (r *Reader) HasEntries(ctx context.Context, n *Namespace) (bool, error) {
 // must have locked the namespace, at least as Shared.
 func (tx *Tx) Insert(ctx context.Context, e *Entry) (bool, error) {
 	e.ID, e.Version = newID(), 1
-	inserted, err := hasChangedRow(tx.writer.NewInsert().Model(e).Ignore().Exec(ctx))
+	inserted, err := sqlpool.HasChangedRow(tx.writer.NewInsert().Model(e).Ignore().Exec(ctx))
 	if err != nil {
 		return false, tx.wrapError("insert entry", err)
 	}
@@ -106,21 +129,6 @@ func (tx *Tx) Insert(ctx context.Context, e *Entry) (bool, error) {
 		return inserted, nil
 	}
 	return true, tx.insertFolders(ctx, e)
-}
-
-// Swap replaces the metadata location and the UUID of an entry. It returns false if another transaction has changed
-// or dropped the entry since it was read.
-func (tx *Tx) Swap(ctx context.Context, e *Entry, metadataLocation, uuid string) (bool, error) {
-	if err := tx.beginOnce(); err != nil {
-		return false, err
-	}
-	swapped, err := hasChangedRow(tx.writer.NewUpdate().Table("iceberg_tables").
-		Set("metadata_location = ?", metadataLocation).Set("uuid = ?", uuid).Set("version = ?", e.Version+1).
-		Where("id = ?", e.ID).Where("version = ?", e.Version).Exec(ctx))
-	if err != nil {
-		return false, tx.wrapError("replace the metadata location", err)
-	}
-	return swapped, nil
 }
 
 // Rename changes the namespace and the name of an entry. The caller must have locked the entry and the new namespace as

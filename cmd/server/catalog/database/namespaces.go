@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/sqlpool"
 )
 
 // The maximum lengths of names in bytes. All databases can index names of these lengths.
@@ -107,7 +109,7 @@ func (tx *Tx) CreateNamespace(ctx context.Context, levels []string, properties m
 		return false, err
 	}
 	row := &namespaceRow{ID: newID(), Name: EncodeNamespace(levels), Properties: text}
-	created, err := hasChangedRow(tx.writer.NewInsert().Model(row).Ignore().Exec(ctx))
+	created, err := sqlpool.HasChangedRow(tx.writer.NewInsert().Model(row).Ignore().Exec(ctx))
 	if err != nil {
 		return false, tx.wrapError("create namespace", err)
 	}

@@ -193,3 +193,14 @@ func TestGalera(t *testing.T) {
 		t.Errorf("namespaces %q, %v; want %q without its parent", names, err, want)
 	}
 }
+
+func TestAwaitDurableLeavesNoRow(t *testing.T) {
+	onEach(t, func(t *testing.T, d *database.DB) {
+		if err := errors.Join(d.AwaitDurable(t.Context()), d.AwaitDurable(t.Context())); err != nil {
+			t.Error(err)
+		}
+		if due, err := d.LeaseDeletions(t.Context(), 10, time.Now(), time.Minute); err != nil || len(due) > 0 {
+			t.Errorf("%d deletions, error %v, want none", len(due), err)
+		}
+	})
+}

@@ -99,7 +99,7 @@ func (r *run) reservedKeys(leased bool) []string {
 		q = q.Where("attempt > 0 OR idempotency_key LIKE 'heartbeat-%'")
 		q = q.Where("lease_expires_at > ?", bun.Safe("(extract(epoch from clock_timestamp()) * 1000)::bigint"))
 	} else {
-		q = q.Where("idempotency_key NOT LIKE 'heartbeat-%'")
+		q = q.Where("idempotency_key NOT LIKE 'heartbeat-%' AND idempotency_key <> 'barrier'")
 	}
 	if err := q.Scan(r.t.Context(), &keys); err != nil {
 		r.t.Fatal(err)

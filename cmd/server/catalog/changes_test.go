@@ -1,0 +1,215 @@
+package catalog_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+// node is a catalog without background work, so only requests use its connections.
+type node struct {
+	t *testing.T
+	http.Handler
+}
+
+func newNode(t *testing.T, config catalog.Config, mode runtime.Mode) node {
+	handler, _ := newHandler(t, config, mode, newRecords(t, config.DB, mode), nil)
+	return node{t, handler}
+}
+
+func (n node) post(path, body string, headers ...string) response {
+	n.t.Helper()
+	r := send(n, "", "POST", path, body, headers...)
+	if r.status >= 300 {
+		n.t.Errorf("%s: %d %s", path, r.status, r.message())
+	}
+	return r
+}
+
+func (n node) createTables(names ...string) {
+	n.post("/v1/namespaces", `{"namespace":["ns"]}`)
+	for _, name := range names {
+		n.post(tablesPath, newTable(name))
+	}
+}
+
+// Another node commits during a call of the object store. So each request runs again, still without a connection.
+func TestNoConnectionDuringStorageCalls(t *testing.T) {
+	t.Parallel()
+	for kind := range databases {
+		for _, mode := range []runtime.Mode{"", runtime.ModeTransactional} {
+			t.Run(kind+string(mode), func(t *testing.T) {
+				t.Parallel()
+				bucket, warehouse := newBucket(t)
+				config := newConfig(t, catalog.Config{Warehouse: warehouse, CacheSize: -1}, kind)
+				n, rival := newNode(t, config, mode), newNode(t, config, mode)
+				n.createTables("a", "b")
+				var interferes bool
+				rivalCommits := 0
+				bucket.onCall.Store(new(func(name string) {
+					if inUse := config.DB.Stats().InUse; inUse > 0 {
+						t.Errorf("%d connections are in use during the call for %s", inUse, name)
+					}
+					if interferes {
+						interferes = false
+						rivalCommits++
+						rival.post(tablePath("b"), setProperty("rival", fmt.Sprint(rivalCommits)))
+					}
+				}))
+				defer bucket.onCall.Store(nil)
+				post := func(path, body string) response {
+					interferes = true
+					return n.post(path, body)
+				}
+				first := post(tablePath("b"), setProperty("p", "1"))
+				post(tablePath("b"), update())
+				post("/v1/namespaces/ns/register", registration("b", first.metadataLocation(), `"overwrite":true`))
+				post("/v1/transactions/commit", `{"table-changes":[`+tableChange("b", setProperty("q", "2"))+","+
+					tableChange("a", setProperty("q", "2"))+","+tableChange("b", setProperty("r", "3"))+`]}`)
+				got := post(tablePath("b")+"/unregister", "").properties()
+				if first.properties()["rival"] != "1" || got["p"] != "1" || got["q"] != "2" || got["r"] != "3" || got["rival"] != "5" {
+					t.Errorf("a change is lost: %v, then %v", first.properties(), got)
+				}
+			})
+		}
+	}
+}
+
+// While the storage of a table hangs, its queue is bounded, and other tables work. No commit writes its file twice.
+func TestHotTable(t *testing.T) {
+	t.Parallel()
+	const writers = 260
+	bucket, warehouse := newBucket(t)
+	config := newConfig(t, catalog.Config{Warehouse: warehouse}, "postgres")
+	config.DB.SetMaxOpenConns(1)
+	n := newNode(t, config, runtime.ModeTransactional)
+	n.createTables("hot", "other")
+	n.post(tablePath("hot"), setProperty("write.metadata.previous-versions-max", "1"))
+	var files sync.Map
+	resume, responses := make(chan struct{}), make(chan response, writers)
+	bucket.onCall.Store(new(func(name string) {
+		if strings.Contains(name, "/hot") {
+			files.Store(name, true)
+			<-resume
+		}
+	}))
+	defer bucket.onCall.Store(nil)
+	for i := range writers {
+		go func() { responses <- send(n, "", "POST", tablePath("hot"), setProperty("p", fmt.Sprint(i))) }()
+	}
+	if r := <-responses; r.status != 503 || r.header.Get("Retry-After") == "" {
+		t.Errorf("with a full queue: %d %s", r.status, r.message())
+	}
+	n.post(tablePath("other"), setProperty("p", "1"), newKey()...)
+	close(resume)
+	for range writers - 1 {
+		if r := <-responses; r.status == 200 {
+			files.Delete(r.metadataLocation())
+		} else if r.status != 503 {
+			t.Errorf("%d %s", r.status, r.message())
+		}
+	}
+	for name := range files.Range {
+		t.Errorf("%s was written in vain", name)
+	}
+}
+
+// postgresConfig returns the configuration of a catalog with the driver of the server.
+func postgresConfig(t *testing.T, dsn string) catalog.Config {
+	db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{Pgx: true})
+	if err == nil {
+		t.Cleanup(func() { db.Close() })
+		err = database.Migrate(t.Context(), db)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return catalog.Config{DB: db, Warehouse: "file:" + t.TempDir()}
+}
+
+func TestRoundTripsOfCommit(t *testing.T) {
+	t.Parallel()
+	proxy, dsn := testdb.Postgres(t).Proxy(t, testdb.Postgres(t).Database(t))
+	n := newNode(t, postgresConfig(t, dsn), runtime.ModeTransactional)
+	n.createTables("t")
+	for want, headers := range map[int64]func() []string{2: func() []string { return nil }, 3: newKey} {
+		var trips []int64
+		for range 5 { // the first commit prepares its statements, and a slow one sends heartbeats
+			before := proxy.RoundTrips()
+			n.post(tablePath("t"), setProperty("p", fmt.Sprint(before)), headers()...)
+			trips = append(trips, proxy.RoundTrips()-before)
+		}
+		if slices.Min(trips) != want {
+			t.Errorf("round trips: %v, want %d", trips, want)
+		}
+	}
+}
+
+func TestDatabaseTimeoutsGet503(t *testing.T) {
+	t.Parallel()
+	for _, setting := range []string{"lock_timeout", "statement_timeout"} {
+		dsn := testdb.Postgres(t).Database(t)
+		config := postgresConfig(t, dsn)
+		newNode(t, config, runtime.ModeTransactional).createTables("t")
+		limited := postgresConfig(t, dsn)
+		nodes := []node{newNode(t, limited, runtime.ModeTransactional), newNode(t, limited, runtime.ModeTwoPhase)}
+		limited.DB.SetMaxOpenConns(1)
+		lock, err := config.DB.BeginTx(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer lock.Rollback()
+		lock.Exec("LOCK iceberg_tables IN SHARE MODE")
+		limited.DB.Exec("SET " + setting + " = 50")
+		for _, n := range nodes {
+			for path, body := range map[string]string{tablePath("t"): setProperty("p", "1"), tablesPath: newTable("u")} {
+				for _, key := range [][]string{nil, newKey()} {
+					if r := send(n, "", "POST", path, body, key...); r.status != 503 || r.header.Get("Retry-After") == "" {
+						t.Errorf("%s: %s with %v: %d %s", setting, path, key, r.status, r.message())
+					}
+				}
+			}
+		}
+	}
+}
+
+// The repetition of a commit changes nothing. Its success still waits for the standby, which may lack the commit.
+func TestRepeatedCommitWaitsForStandby(t *testing.T) {
+	t.Parallel()
+	primary, standby := testdb.NewPostgres(t), testdb.NewPostgres(t)
+	standby.Follow(t, primary)
+	config := postgresConfig(t, primary.Database(t))
+	n, commit := newNode(t, config, ""), appendSnapshot(1)
+	n.createTables("t")
+	n.post(tablePath("t"), commit)
+	standby.Stop(t)
+	repeated := make(chan response, 1)
+	go func() { repeated <- n.post(tablePath("t"), commit) }()
+	eventually(t, "the wait for the standby", func() bool {
+		waits, _ := config.DB.NewSelect().Table("pg_stat_activity").Where("wait_event = 'SyncRep'").Exists(t.Context())
+		return waits || len(repeated) > 0
+	})
+	if len(repeated) > 0 {
+		t.Error("the repetition has a response without the standby")
+	}
+	c, _ := catalog.New(config)
+	short, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	if err := c.AwaitDurable(short); !errors.Is(err, database.ErrUnknownOutcome) {
+		t.Errorf("AwaitDurable without the standby: %v", err)
+	}
+	standby.Start(t)
+	<-repeated
+}

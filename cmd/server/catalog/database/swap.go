@@ -1,0 +1,49 @@
+package database
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/sqlpool"
+	"github.com/onceberg/onceberg/internal/sqltx"
+)
+
+func swapStatement(e *Entry, metadataLocation, uuid string) sqlpool.Statement {
+	return sqlpool.Statement{
+		Text: `UPDATE iceberg_tables SET metadata_location = ?location, uuid = ?uuid, version = version + 1 WHERE id = ?id AND version = ?version`,
+		Args: sqlpool.Args{"location": metadataLocation, "uuid": uuid, "id": e.ID, "version": e.Version},
+	}
+}
+
+// Swap replaces the metadata location and the UUID of an entry. It returns false if another transaction has changed
+// or dropped the entry since it was read.
+func (tx *Tx) Swap(ctx context.Context, e *Entry, metadataLocation, uuid string) (bool, error) {
+	if err := tx.beginOnce(); err != nil {
+		return false, err
+	}
+	swapped, err := sqlpool.HasChangedRow(tx.writer.ExecContext(ctx, "?", bun.Safe(tx.pool.Format(swapStatement(e, metadataLocation, uuid)))))
+	if err != nil {
+		return false, tx.wrapError("replace the metadata location", err)
+	}
+	return swapped, nil
+}
+
+// SwapAtCommit is Swap for the only change of a transaction. If the database allows it, the change is sent together with
+// the idempotency record and the commit. It then returns true, and a conflict has the effect of [Tx.Restart].
+func (tx *Tx) SwapAtCommit(ctx context.Context, e *Entry, metadataLocation, uuid string) (bool, error) {
+	if tx.managed != nil && tx.managed.Defer(sqlpool.Change{Statement: swapStatement(e, metadataLocation, uuid), ErrNoRow: sqltx.ErrStale}) {
+		return true, nil
+	}
+	return tx.Swap(ctx, e, metadataLocation, uuid)
+}
+
+// Restart makes the transaction roll back and run again, because a row has changed since it was read. So the new run holds
+// no lock while it reads and writes files. The caller must return the error, which matches ErrBusy.
+func (tx *Tx) Restart() error {
+	if tx.managed != nil {
+		tx.managed.Fail(sqltx.ErrStale)
+	}
+	return fmt.Errorf("%w: %w", ErrBusy, sqltx.ErrStale)
+}

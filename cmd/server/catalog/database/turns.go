@@ -1,0 +1,115 @@
+package database
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	// maxTurnWait and maxQueueLength bound the changes that wait for one entry.
+	maxTurnWait    = 15 * time.Second
+	maxQueueLength = 256
+	// A node with a queue begins each commit before other nodes notice the last one, and so would always win. After so many
+	// turns, and at least so much time, it leaves one turn to them.
+	longStreak     = 8
+	longStreakTime = time.Second
+	longestPause   = 2 * time.Second
+)
+
+// turns has a queue for each name that changes of this process use.
+type turns struct {
+	mu     sync.Mutex
+	queues map[string]*queue
+}
+
+type queue struct {
+	length int           // protected by turns.mu
+	turn   chan struct{} // has a value during a turn, and protects the other fields
+
+	streak      int
+	streakStart time.Time
+	lastTurn    time.Duration
+}
+
+// AwaitTurn waits until the earlier changes of this process to a table or view have ended. The turn lasts until the end of
+// the transaction. Without turns, all but one of them would write their files in vain, or hold a connection while they wait
+// for a lock. Call it before the transaction begins, and for several names in their sorted order.
+func (tx *Tx) AwaitTurn(ctx context.Context, namespace []string, name string) error {
+	if tx.writer != nil { // the holder of the turn may wait for this transaction
+		return nil
+	}
+	key := EncodeNamespace(namespace) + "\x00" + name
+	if tx.managed != nil {
+		return tx.managed.Hold(key, func() (func(), error) { return tx.turns.await(ctx, key) })
+	}
+	release, err := tx.turns.await(ctx, key)
+	if err == nil {
+		tx.releases = append(tx.releases, release)
+	}
+	return err
+}
+
+func (tx *Tx) endTurns() {
+	for _, release := range tx.releases {
+		release()
+	}
+}
+
+func (t *turns) await(ctx context.Context, key string) (release func(), err error) {
+	q := t.join(key)
+	if q == nil {
+		return nil, fmt.Errorf("%w: %d changes wait for the same table or view", ErrBusy, maxQueueLength)
+	}
+	waiting, cancel := context.WithTimeout(ctx, maxTurnWait)
+	defer cancel()
+	select {
+	case q.turn <- struct{}{}:
+	case <-waiting.Done():
+		t.leave(key, q)
+		return nil, fmt.Errorf("%w: wait for earlier changes of the same table or view: %w", ErrBusy, waiting.Err())
+	}
+	q.pauseAfterStreak(ctx)
+	start := time.Now()
+	return func() {
+		q.lastTurn = time.Since(start)
+		<-q.turn
+		t.leave(key, q)
+	}, nil
+}
+
+func (q *queue) pauseAfterStreak(ctx context.Context) {
+	if q.streak++; q.streak <= longStreak || time.Since(q.streakStart) < longStreakTime {
+		return
+	}
+	select {
+	case <-time.After(min(q.lastTurn+q.lastTurn/4, longestPause)):
+	case <-ctx.Done():
+	}
+	q.streak, q.streakStart = 0, time.Now()
+}
+
+// join returns nil if the queue is full.
+func (t *turns) join(key string) *queue {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	q := t.queues[key]
+	if q == nil {
+		q = &queue{turn: make(chan struct{}, 1), streakStart: time.Now()}
+		t.queues[key] = q
+	}
+	if q.length == maxQueueLength {
+		return nil
+	}
+	q.length++
+	return q
+}
+
+func (t *turns) leave(key string, q *queue) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if q.length--; q.length == 0 {
+		delete(t.queues, key)
+	}
+}

@@ -1,0 +1,165 @@
+package bunstore
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/sqlpool"
+)
+
+const (
+	// minLendingPool is the size of the smallest pool that can spare a connection. A handler may need
+	// two: its transaction, and a read beside it.
+	minLendingPool = 3
+	// A pool that hides its size must give minLendingPool connections within sizeTestTimeout. After a
+	// failure, the next test follows after sizeTestPause.
+	sizeTestTimeout = 500 * time.Millisecond
+	sizeTestPause   = time.Minute
+)
+
+// lenders has each *sql.DB that has lent a connection, so that several stores cannot exhaust it.
+var lenders sync.Map
+
+// heartbeatConn is the connection for heartbeats. A pool of sqlstore.OpenDB has an additional one.
+// Any other pool lends one of its connections while attempts run, if it is large enough.
+type heartbeatConn struct {
+	pool    *sqlpool.Pool
+	sending chan struct{} // has a value during use, which keeps the heartbeats in order
+
+	borrowing  chan struct{} // has a value during acquire, and protects the next two fields
+	isLarge    bool
+	sizeTested time.Time
+
+	mu       sync.Mutex
+	borrowed *sql.Conn
+	users    int
+}
+
+func newHeartbeatConn(pool *sqlpool.Pool) *heartbeatConn {
+	return &heartbeatConn{pool: pool, sending: make(chan struct{}, 1), borrowing: make(chan struct{}, 1)}
+}
+
+// acquire returns true if heartbeats have a connection of their own until release is called.
+func (c *heartbeatConn) acquire(ctx context.Context) bool {
+	if c.pool.Heartbeats != nil {
+		return true
+	}
+	select {
+	case c.borrowing <- struct{}{}:
+		defer func() { <-c.borrowing }()
+	case <-ctx.Done():
+		return false
+	}
+	c.mu.Lock()
+	c.users++
+	isFirst := c.users == 1
+	c.mu.Unlock()
+	if isFirst && !c.borrow(ctx) {
+		c.release()
+		return false
+	}
+	return true
+}
+
+func (c *heartbeatConn) borrow(ctx context.Context) bool {
+	if c.isUnlimited() {
+		return true
+	}
+	if _, hasLent := lenders.LoadOrStore(c.pool.DB.DB, c); hasLent || !c.canLend(ctx) {
+		return false
+	}
+	return c.connect(ctx) == nil
+}
+
+// isUnlimited reports whether the pool certainly opens a connection whenever none is free.
+func (c *heartbeatConn) isUnlimited() bool {
+	return c.pool.Dialect != sqldialect.Postgres && c.pool.DB.Stats().MaxOpenConnections == 0
+}
+
+// connect replaces the borrowed connection.
+func (c *heartbeatConn) connect(ctx context.Context) error {
+	conn, err := c.pool.DB.DB.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	if c.users > 0 {
+		c.borrowed, conn = conn, c.borrowed
+	}
+	c.mu.Unlock()
+	if conn != nil {
+		conn.Close()
+	}
+	return nil
+}
+
+func (c *heartbeatConn) release() {
+	if c.pool.Heartbeats != nil {
+		return
+	}
+	c.mu.Lock()
+	var conn *sql.Conn
+	if c.users--; c.users == 0 {
+		conn, c.borrowed = c.borrowed, nil
+		lenders.CompareAndDelete(c.pool.DB.DB, c)
+	}
+	c.mu.Unlock()
+	if conn != nil {
+		conn.Close()
+	}
+}
+
+// canLend reports whether the pool has at least minLendingPool connections.
+func (c *heartbeatConn) canLend(ctx context.Context) bool {
+	size := c.pool.DB.Stats().MaxOpenConnections
+	switch {
+	case size > 0:
+		return size >= minLendingPool
+	case c.isLarge:
+		return true
+	case time.Since(c.sizeTested) < sizeTestPause:
+		return false
+	}
+	c.sizeTested = time.Now()
+	ctx, cancel := context.WithTimeout(ctx, sizeTestTimeout)
+	defer cancel()
+	for range minLendingPool { // database/sql does not know the limit of a pgxpool below it
+		conn, err := c.pool.DB.DB.Conn(ctx)
+		if err != nil {
+			return false
+		}
+		defer conn.Close()
+	}
+	c.isLarge = true
+	return true
+}
+
+// use calls send with the connection for heartbeats, or else with the pool.
+func (c *heartbeatConn) use(ctx context.Context, send func(sqlpool.Conn) error) error {
+	select {
+	case c.sending <- struct{}{}:
+		defer func() { <-c.sending }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if c.pool.Heartbeats != nil || c.isUnlimited() {
+		return c.pool.WithPriority(func() error { return send(cmp.Or(c.pool.Heartbeats, c.pool.DB.DB)) })
+	}
+	c.mu.Lock()
+	conn := c.borrowed
+	c.mu.Unlock()
+	if conn == nil {
+		return send(c.pool.DB.DB)
+	}
+	err := c.pool.WithPriority(func() error { return send(conn) })
+	if err != nil && !c.pool.Dialect.IsTransient(err) {
+		sqlpool.Discard(conn)
+		err = errors.Join(err, c.connect(ctx))
+	}
+	return err
+}

@@ -1,0 +1,119 @@
+package bunstore_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// exhaust takes connections of a pool until none is left.
+func exhaust(t *testing.T, db *bun.DB) (release func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var holders sync.WaitGroup
+	for range 12 {
+		holders.Go(func() {
+			if conn, err := db.Conn(ctx); err == nil {
+				<-ctx.Done()
+				conn.Close()
+			}
+		})
+	}
+	return func() {
+		cancel()
+		holders.Wait()
+	}
+}
+
+// ownPool returns PostgreSQL with a team's pgxpool of some size.
+func ownPool(size int) database {
+	d := databases[0]
+	d.name = fmt.Sprint("pgxpool-", size)
+	d.connect = func(tb testing.TB, dsn string) *sql.DB {
+		pool, err := pgxpool.New(context.Background(), fmt.Sprint(dsn, "&pool_max_conns=", size, "&pool_min_conns=", size))
+		if err != nil {
+			tb.Fatal(err)
+		}
+		tb.Cleanup(pool.Close)
+		eventually(tb, "the connections", func() bool { return int(pool.Stat().IdleConns()) == size })
+		return stdlib.OpenDBFromPool(pool)
+	}
+	return d
+}
+
+// While other work has all connections, attempts keep their keys with one heartbeat, and the node is ready.
+func TestExhaustedPool(t *testing.T) {
+	t.Parallel()
+	for _, d := range append([]database{ownPool(1), ownPool(4)}, databases...) {
+		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
+			other, dsn := d.openMigrated(t)
+			s, claims, leased := d.open(t, dsn), []store.Claim{newClaim(), newClaim(), newClaim()}, newClaim()
+			mustReserve(t, s, leased)
+			var started, attempts sync.WaitGroup
+			finish := make(chan struct{})
+			for _, claim := range claims {
+				started.Add(1)
+				attempts.Go(func() {
+					rec, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+						started.Done()
+						<-finish
+						return emptyMutation(ctx)
+					})
+					if rec != nil || err != nil {
+						t.Errorf("Transact: record %v, error %v", rec, err)
+					}
+				})
+			}
+			started.Wait()
+			defer attempts.Wait()
+			defer close(finish)
+			defer exhaust(t, s.Base())()
+			if d.name != "pgxpool-1" {
+				eventually(t, "one heartbeat", func() bool { return rowsOfStore(t, other) == len(claims)+2 })
+			}
+			mustExec(t, other.Base(), "UPDATE iceberg_idempotency_key_meta SET created_at = 0")
+			for _, claim := range claims {
+				if rec, err := other.Transact(t.Context(), newAttempt(claim), emptyMutation); err != nil || rec == nil || rec.LeaseExpired {
+					t.Errorf("the duplicate: record %+v, error %v, want a held reservation", rec, err)
+				}
+			}
+			if d.connect == nil {
+				ctx, cancel := context.WithTimeout(t.Context(), cancelTimeout)
+				defer cancel()
+				if err := errors.Join(s.CheckMigrations(ctx), s.Renew(ctx, leased.Key, leased.Token, leased.Lease)); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+}
+
+// The heartbeat of a node does not protect a key that its attempt has failed to release.
+func TestHeartbeatCoversOnlyRunningAttempts(t *testing.T) {
+	t.Parallel()
+	s, dsn := databases[2].openMigrated(t)
+	other, ended := open(t, dsn), newClaim()
+	mustExec(t, s.Base(), "CREATE TRIGGER keep BEFORE DELETE ON iceberg_idempotency_key_meta BEGIN SELECT RAISE(ABORT, 'no'); END")
+	s.Transact(t.Context(), ended, func(context.Context) (store.Outcome, store.Decision, error) { return store.Outcome{}, store.Abort, nil })
+	mustExec(t, s.Base(), "DROP TRIGGER keep; UPDATE iceberg_idempotency_key_meta SET created_at = 0")
+	_, err := s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
+		eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, other) == 3 })
+		eventually(t, "the retry", func() bool {
+			rec, err := other.Transact(t.Context(), newAttempt(ended), emptyMutation)
+			return rec == nil && err == nil
+		})
+		return emptyMutation(ctx)
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,68 @@
+package bunstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/sqldialect"
+)
+
+// markerFormat is the audit_info of a reservation of Transact. Earlier releases do not know it, and
+// wait for the end of the lease. This release does the same with their reservations.
+const markerFormat = "transaction %d of %s monitored=%t"
+
+func (r *reservation) marker() string {
+	return fmt.Sprintf(markerFormat, r.epoch, r.s.heartbeats.key, r.monitored)
+}
+
+// isAlive reports whether the attempt of a reservation may still be running.
+func (s *Store) isAlive(ctx context.Context, reserved *row) bool {
+	var node string
+	var monitored bool
+	if _, err := fmt.Sscanf(reserved.Audit, markerFormat, new(int), &node, &monitored); err != nil {
+		return !reserved.leaseExpired()
+	}
+	switch {
+	case reserved.ReadAt < reserved.CreatedAt+heartbeatTimeout.Milliseconds():
+		return true
+	case node == s.heartbeats.key:
+		return slices.Contains(s.heartbeats.tokens(), reserved.Owner)
+	case !monitored && !reserved.leaseExpired():
+		return true
+	}
+	before, alive := s.lastHeartbeat(ctx, node, reserved)
+	if alive || !reserved.leaseExpired() && s.isWriterBusy(ctx) {
+		return true
+	}
+	// The database or a pooler may have held up all nodes until now.
+	select {
+	case <-ctx.Done():
+		return true
+	case <-time.After(heartbeatPeriod + heartbeatPeriod/10):
+	}
+	after, alive := s.lastHeartbeat(ctx, node, reserved)
+	return alive || after > before
+}
+
+// lastHeartbeat returns the end of a node's last heartbeat, or 0 if it does not list the attempt.
+func (s *Store) lastHeartbeat(ctx context.Context, node string, reserved *row) (end int64, alive bool) {
+	beat, err := s.find(ctx, node)
+	if beat == nil || beat.LeaseExpiresAt == nil || !strings.Contains(beat.Audit, reserved.Owner) {
+		return 0, err != nil
+	}
+	return *beat.LeaseExpiresAt, !beat.leaseExpired()
+}
+
+// isWriterBusy reports whether a long transaction of SQLite may block all heartbeats.
+func (s *Store) isWriterBusy(ctx context.Context) bool {
+	if s.dialect != sqldialect.SQLite {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, heartbeatPeriod)
+	defer cancel()
+	_, err := s.change(ctx, s.writer, markRow, &arguments{}) // changes no row, but needs the lock
+	return err != nil
+}
