@@ -125,7 +125,7 @@ func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 			a.err = newStatusError(response, text) // the earlier request may be the reason for this refusal
 		}
 	})
-	a.mayHaveApplied = a.mayHaveApplied || repeated
+	a.mayHaveApplied, a.wasResent = a.mayHaveApplied || repeated, repeated
 	return a
 }
 

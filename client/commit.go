@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -36,10 +35,9 @@ type commitLoop struct {
 	cause   error // why the last attempt was no success
 }
 
-func (t *Transport) newCommitLoop(l *retryLoop, lookup *commitLookup, body []byte) *commitLoop {
+func (t *Transport) newCommitLoop(l *retryLoop, lookup *commitLookup, digest string) *commitLoop {
 	l.timeout = t.options.AttemptTimeout
-	digest := sha256.Sum256(append(body, l.request.URL.String()...))
-	return &commitLoop{retryLoop: l, lookup: lookup, transport: t, digest: string(digest[:]), cause: errSentBefore}
+	return &commitLoop{retryLoop: l, lookup: lookup, transport: t, digest: digest, cause: errSentBefore}
 }
 
 var errSentBefore = errors.New("the same commit was sent before")
@@ -51,6 +49,9 @@ func (c *commitLoop) resolve() (*http.Response, error) {
 	wasDeclined := c.transport.declinedCommits.remove(c.digest)
 	hasSameKey := c.keyed && !c.unprotected && (c.hasCallersKey || !c.isRepeated)
 	c.history = commitcheck.Attempts{MayHaveApplied: c.mayHaveApplied && !wasDeclined, AreKnown: hasSameKey || wasDeclined}
+	if c.isRepeated && c.forDuckDB && c.keyed {
+		return c.repeatForDuckDB(hasSameKey)
+	}
 	if c.isRepeated && !hasSameKey {
 		return c.lookUntilProven()
 	}

@@ -25,12 +25,13 @@ func isFromDuckDB(r *http.Request) bool {
 	return strings.Contains(strings.ToLower(r.UserAgent()), "duckdb")
 }
 
-// duckDBRepeats reports whether DuckDB would repeat a request after an attempt.
-func duckDBRepeats(a attempt) bool {
+// duckDBRepeats reports whether DuckDB would repeat a request after its first attempt, or has repeated it.
+func (l *retryLoop) duckDBRepeats() bool {
+	a := l.first
 	if a.response == nil {
 		return a.cutSuccess == nil
 	}
-	return slices.Contains([]int{408, 429, 500, 503, 504}, a.response.StatusCode)
+	return l.hasCallersKey || a.wasResent || slices.Contains([]int{408, 429, 500, 503, 504}, a.response.StatusCode)
 }
 
 // respondToDuckDB replaces the error of a mutation with a response that lets DuckDB continue.
@@ -39,11 +40,31 @@ func (l *retryLoop) respondToDuckDB(err error, isProtected bool) (*http.Response
 	switch {
 	case l.cutSuccess != nil:
 		return newResponse(l.request, http.StatusOK, l.cutSuccess), nil
-	case isRefusal && refusal.Status == http.StatusUnauthorized && (isProtected || duckDBRepeats(l.first)):
+	case isRefusal && refusal.Status == http.StatusUnauthorized && (isProtected || l.duckDBRepeats()):
 		return newResponse(l.request, refusal.Status, []byte(`{"error":{"code":401,"type":"NotAuthorizedException",`+
 			`"message":"The catalog no longer accepts the token. The request may have been applied."}}`)), nil
 	}
 	return nil, err
+}
+
+// repeatForDuckDB sends DuckDB's repetition of a commit to a server with keys. Only a success saves
+// the files. So if the key brings none, the server gets the commit as on a direct connection.
+func (c *commitLoop) repeatForDuckDB(hasSameKey bool) (*http.Response, error) {
+	if hasSameKey {
+		c.stopAt = c.options.Clock.Now()
+		if response := c.sendCommit(); response != nil {
+			return response, nil
+		}
+	}
+	if found := c.lookup.look(c.request.Context()); found.InEffect {
+		return c.respond(found), nil
+	}
+	c.keyed, c.stopAt, c.history = false, time.Time{}, commitcheck.Attempts{MayHaveApplied: true}
+	c.request.Header.Del(c.op.KeyHeader)
+	if response := c.sendCommit(); response != nil {
+		return response, nil
+	}
+	return c.lookUntilProven()
 }
 
 // sendForDuckDB sends a mutation that no snapshot identifies. If the outcome is unknown and a
@@ -60,7 +81,7 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 	}
 	l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
 	response, err := l.send()
-	if err == nil || !l.mayHaveApplied || !duckDBRepeats(l.first) || !mayRunAgain && subjects == nil {
+	if err == nil || !l.mayHaveApplied || !l.duckDBRepeats() || !mayRunAgain && subjects == nil {
 		return response, err
 	}
 	for _, s := range subjects {

@@ -33,6 +33,7 @@ type attempt struct {
 	err            error          // why the response is not final; nil if it is
 	retry          bool           // a retry may succeed
 	mayHaveApplied bool           // the server may have applied the mutation
+	wasResent      bool           // by net/http, after a broken connection
 	cutSuccess     []byte         // the beginning of the JSON in an incomplete 200
 }
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net/http"
@@ -22,6 +23,7 @@ type Transport struct {
 	sentCommits recentSet // digests of commits that may have been applied
 	// declinedCommits has the sent commits whose attempts have all ended with a request to retry later.
 	declinedCommits recentSet
+	duckDBKeys      repetitionKeys
 }
 
 var _ http.RoundTripper = (*Transport)(nil)
@@ -98,12 +100,19 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	if err != nil {
 		return nil, l.newError(0, nil, fmt.Errorf("reading the request body: %w", err))
 	}
+	digest := fmt.Sprintf("%x", sha256.Sum256(append(body, l.request.URL.String()...)))
+	if l.forDuckDB && l.keyed && !l.hasCallersKey {
+		end := t.duckDBKeys.begin(l, digest)
+		defer func() {
+			end(l.request.Context().Err() != nil || l.mayHaveApplied && err == nil && response.StatusCode == http.StatusUnauthorized)
+		}()
+	}
 	r := &reader{options: l.options, op: l.op, mutation: l.request, separator: config.separator}
 	commit := parseCommit(l.op.ID, body)
 	isRecognizable := commit != nil && commit.IsRecognizable()
 	switch {
 	case isRecognizable:
-		response, err = t.newCommitLoop(l, &commitLookup{r, commit}, body).resolve()
+		response, err = t.newCommitLoop(l, &commitLookup{r, commit}, digest).resolve()
 	case l.forDuckDB:
 		response, err = l.sendForDuckDB(r, body)
 	default:

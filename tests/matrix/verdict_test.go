@@ -95,7 +95,7 @@ func (w *world) judge(r report) harm {
 
 func (w *world) isUsable(got response) bool {
 	if !got.is(200) || got.err != nil || len(got.body) == 0 || w.op.route.kind == namespaces ||
-		w.engine.ignoresBody && w.op.addsFile && string(got.body) == "{}" {
+		w.engine.ignoresBody && w.op.route == routes["updateTable"] && string(got.body) == "{}" {
 		return true
 	}
 	isOwn := slices.ContainsFunc(w.history, func(a application) bool { return bytes.Contains(got.body, []byte(a.uuid)) })
