@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	startTimeout = 2 * time.Minute
+	startTimeout = 10 * time.Minute // Trino needs minutes on a busy machine
 	stopTimeout  = 30 * time.Second
 	pollEvery    = 50 * time.Millisecond
 )

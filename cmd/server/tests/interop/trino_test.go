@@ -15,14 +15,13 @@ import (
 	apacheserver "github.com/onceberg/onceberg/internal/apache"
 )
 
-// TestTrino runs conform engine with Trino, directly and through the proxy. Its first commit creates
-// the table, and the second is an append.
+// TestTrino runs conform engine with Trino, directly and through the proxy.
 func TestTrino(t *testing.T) {
 	t.Setenv("TRINO_URL", startTrino(t))
-	trino := engine{name: "trino", requirements: "engines/trino.txt", secondAppend: true, outcomes: maps.Clone(pyIceberg.outcomes)}
+	trino := engine{name: "trino", requirements: "engines/trino.txt", outcomes: maps.Clone(pyIceberg.outcomes)}
 	trino.outcomes["503-retry-after"], trino.outcomes["unapplied-503-retry-after"] = conformance.WrittenOnce, conformance.WrittenOnce
-	t.Run("direct", func(t *testing.T) { trino.runConform(t, subject{name: "sqlite", start: startOnSQLite}) })
 	trino.runThroughProxy(t)
+	t.Run("direct", func(t *testing.T) { trino.runConform(t, subject{name: "sqlite", start: startOnSQLite}) })
 }
 
 // startTrino returns the URL of a Trino server that ends with the test.

@@ -7,6 +7,7 @@ import os
 import sys
 import uuid
 
+import requests
 import trino
 
 cursor = trino.dbapi.connect(os.environ["TRINO_URL"], user="conform").cursor()
@@ -14,6 +15,15 @@ cursor = trino.dbapi.connect(os.environ["TRINO_URL"], user="conform").cursor()
 
 def run(statement: str) -> list[list[object]]:
     return cursor.execute(statement).fetchall()
+
+
+def create_table_if_missing() -> None:
+    """Trino's CREATE TABLE would commit an empty snapshot, and that commit would get the fault."""
+    schema = {"type": "struct", "fields": [{"id": 1, "name": "id", "type": "int", "required": False}]}
+    url = f"{os.environ['CONFORM_URL']}/v1/namespaces/{os.environ['CONFORM_NAMESPACE']}/tables"
+    response = requests.post(url, json={"name": os.environ["CONFORM_TABLE"], "schema": schema}, timeout=60)
+    if response.status_code != 409:
+        response.raise_for_status()
 
 
 # Each run has another CONFORM_URL, and so needs its own catalog.
@@ -25,10 +35,8 @@ run(f"""CREATE CATALOG {lake} USING iceberg WITH (
 try:
     if sys.argv[1] == "count":
         print(len(run(f"SELECT id FROM {table}")))
-    elif [os.environ["CONFORM_TABLE"]] in run(f"SHOW TABLES FROM {lake}.{os.environ['CONFORM_NAMESPACE']}"):
-        run(f"INSERT INTO {table} VALUES 1, 2, 3")
     else:
-        # A plain CREATE TABLE would commit an empty snapshot, and that commit would get the fault.
-        run(f"CREATE TABLE {table} (id) AS VALUES 1, 2, 3")
+        create_table_if_missing()
+        run(f"INSERT INTO {table} VALUES 1, 2, 3")
 finally:
     run(f"DROP CATALOG {lake}")
