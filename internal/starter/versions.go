@@ -84,41 +84,45 @@ func (m *module) tidy(ctx context.Context) error {
 			upgrades = append(upgrades, path+"@"+newest)
 		}
 	}
-	return m.upgrade(ctx, upgrades)
-}
-
-// upgrade runs "go get" for queries such as path@version.
-func (m *module) upgrade(ctx context.Context, queries []string) (err error) {
-	if len(queries) > 0 {
-		if _, err = m.runGo(ctx, append([]string{"get"}, queries...)...); err == nil {
-			_, err = m.runGo(ctx, "mod", "tidy")
-		}
+	if len(upgrades) == 0 {
+		return nil
+	}
+	if err = m.get(ctx, upgrades); err == nil {
+		_, err = m.runGo(ctx, "mod", "tidy")
 	}
 	return err
 }
 
-var failedPackage = regexp.MustCompile(`(?m)^# (\S+)$`)
+// get runs "go get" for queries such as path@version.
+func (m *module) get(ctx context.Context, queries []string) error {
+	_, err := m.runGo(ctx, append([]string{"get"}, queries...)...)
+	return err
+}
+
+// failedPackage finds a package that does not compile, or that imports a package that no longer exists.
+var failedPackage = regexp.MustCompile(`(?m)^# (\S+)$|(\S+?)(?:\.test)? imports\n\s+\S+: module `)
 
 // repairBuild upgrades the dependencies that do not compile with the versions that onceberg needs.
 // For example, the exporters of OpenTelemetry must be as new as its SDK.
 func (m *module) repairBuild(ctx context.Context) error {
-	if err := m.tidy(ctx); err != nil {
-		return err
-	}
+	const publishedModule = "{{with .Module}}{{if not (or .Main .Replace)}}{{.Path}}{{end}}{{end}}"
 	for tried := map[string]bool{}; ; {
-		failure := m.build(ctx, "-mod=mod", "./...")
+		failure := m.tidy(ctx)
+		if failure == nil {
+			failure = m.build(ctx, "-mod=mod", "./...")
+		}
 		if failure == nil {
 			return nil
 		}
 		var upgrades []string
 		for _, match := range failedPackage.FindAllStringSubmatch(failure.Error(), -1) {
-			path, _ := m.runGo(ctx, "list", "-mod=mod", "-f", "{{with .Module}}{{if not (or .Main .Replace)}}{{.Path}}{{end}}{{end}}", match[1])
+			path, _ := m.runGo(ctx, "list", "-e", "-mod=mod", "-f", publishedModule, match[1]+match[2])
 			if path = strings.TrimSpace(path); path != "" && !tried[path] {
 				upgrades, tried[path] = append(upgrades, path+"@upgrade"), true
 			}
 		}
-		if len(upgrades) == 0 || m.upgrade(ctx, upgrades) != nil {
-			return fmt.Errorf("the module does not compile with the versions of libraries that onceberg needs: %w", failure)
+		if len(upgrades) == 0 || m.get(ctx, upgrades) != nil {
+			return fmt.Errorf("the module does not build with the libraries that onceberg needs: %w", failure)
 		}
 	}
 }

@@ -49,6 +49,7 @@ func run(ctx context.Context) error {
 func TestAdoption(t *testing.T) {
 	t.Setenv("GEN", filepath.Join(t.TempDir(), "gen"))
 	run(t, "../..", `go build -ldflags=-s -o "$GEN" ./cmd/gen`)
+	t.Run("code that needs an old library", keepsWorkingModule)
 	const (
 		echo  = `e := echo.New(); e.POST("/v1/namespaces", echo.WrapHandler(http.HandlerFunc(count)))`
 		fiber = `app := fiber.New(); app.Post("/v1/namespaces", func(c *fiber.Ctx) error { calls++; return c.JSON(calls) })`
@@ -56,7 +57,9 @@ func TestAdoption(t *testing.T) {
 		otel  = "go.opentelemetry.io/otel/sdk/log"
 	)
 	for name, test := range map[string]struct{ modules, imports, routes, handler, prepare, flags string }{
-		"net/http and generated package": {handler: "http.HandlerFunc(count)", flags: "--generate"},
+		"net/http and generated package": {
+			routes: `http.HandleFunc("POST /v1/namespaces", count)`, handler: "http.DefaultServeMux", flags: "--generate",
+		},
 		"Echo 4 and old dialect of bun": {
 			modules: "github.com/labstack/echo/v4@v4.13.4 " + bun + "@v1.2.18",
 			imports: `"github.com/labstack/echo/v4"; _ "` + bun + `"`, routes: echo, handler: "e",
@@ -98,4 +101,19 @@ func TestAdoption(t *testing.T) {
 			}
 		})
 	}
+}
+
+// keepsWorkingModule checks that init restores a module that cannot compile with the versions that onceberg needs.
+func keepsWorkingModule(t *testing.T) {
+	folder := t.TempDir()
+	t.Setenv("TEAM", folder)
+	const files = "ls; cat go.mod go.sum"
+	before := run(t, folder, `echo 'package lake; import "go.opentelemetry.io/otel/log"; var _ = new(log.EnabledParameters).SetSeverity' > lake.go
+		go mod init acme/lake; go get go.opentelemetry.io/otel/log@v0.8.0; go mod vendor; `+files)
+	printed := run(t, "../..", `! "$GEN" init --dir "$TEAM" --generate 2>&1`)
+	if after := run(t, folder, files); after != before || !strings.Contains(printed, "SetSeverity undefined") {
+		t.Errorf("%s\n%s", printed, after)
+	}
+	run(t, folder, `sed -i.old s/.SetSeverity// lake.go`)
+	run(t, "../..", `"$GEN" init --dir "$TEAM"; cd "$TEAM"; go build .; test -d vendor/`+module+`/runtime/sqlguard`)
 }
