@@ -32,7 +32,7 @@ func TestPanics(t *testing.T) {
 	e := newRouter(logger)
 	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
-			if c.Request().Method == http.MethodGet {
+			if c.Request().Method == http.MethodGet && c.Path() == "/v1/namespaces" {
 				panic("s3cr3t")
 			}
 			return next(c)

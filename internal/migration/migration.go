@@ -5,6 +5,7 @@ package migration
 
 import (
 	"context"
+	"database/sql"
 	"embed"
 	"errors"
 	"fmt"
@@ -89,18 +90,26 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 func (s *Set) CheckMigrations(ctx context.Context, db *bun.DB) error {
 	pool, err := sqlpool.Of(db)
 	if err == nil {
-		if pool.Probes != nil { // a readiness check must not wait behind requests
-			db = pool.Wrap(pool.Probes)
+		if err = s.check(ctx, pool, pool.Probes); pool.Dialect.IsOutOfConnections(err) {
+			err = s.check(ctx, pool, nil)
 		}
-		err = s.checkApplied(ctx, db, pool.Dialect)
-	}
-	if err == nil {
-		err = s.checkWritable(ctx, pool)
 	}
 	if err != nil && !errors.Is(err, s.ErrNotMigrated) {
 		return fmt.Errorf("%s: %w", s.Component, err)
 	}
 	return err
+}
+
+// check uses the connection probes, which does not wait behind requests. If it is nil, check uses the pool.
+func (s *Set) check(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) error {
+	db := pool.DB
+	if probes != nil {
+		db = pool.Wrap(probes)
+	}
+	if err := s.checkApplied(ctx, db, pool.Dialect); err != nil {
+		return err
+	}
+	return s.checkWritable(ctx, pool, probes)
 }
 
 // checkApplied is CheckMigrations without the check that the database accepts changes.

@@ -10,16 +10,16 @@ import (
 )
 
 // checkWritable returns an error if the database accepts no changes.
-func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool) error {
-	if pool.Dialect == sqldialect.SQLite && pool.Probes != nil {
+func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) error {
+	if pool.Dialect == sqldialect.SQLite && probes != nil {
 		// If the database is locked, another connection is writing.
-		if err := s.tryWrite(ctx, pool.Probes); err != nil && !pool.Dialect.IsTransient(err) {
+		if err := s.tryWrite(ctx, probes); err != nil && !pool.Dialect.IsTransient(err) {
 			return fmt.Errorf("check whether the database accepts changes: %w", err)
 		}
 		return nil
 	}
-	if pool.Probes != nil {
-		if closed, err := pool.Dialect.CloseIfReadOnly(ctx, pool.Probes); !closed {
+	if probes != nil {
+		if closed, err := pool.Dialect.CloseIfReadOnly(ctx, probes); !closed {
 			return err
 		}
 	}

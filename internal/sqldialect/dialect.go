@@ -276,3 +276,8 @@ func (d *Dialect) IsRefused(err error) bool {
 	}
 	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "22") || d.IsUnprepared(err) || d.IsRolledBack(err)
 }
+
+// IsOutOfConnections reports whether the server or the user has reached a limit of connections.
+func (d *Dialect) IsOutOfConnections(err error) bool {
+	return slices.Contains([]string{"53300", "1040", "1203", "1226"}, d.code(err))
+}

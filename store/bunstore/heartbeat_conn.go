@@ -148,7 +148,10 @@ func (c *heartbeatConn) use(ctx context.Context, send func(sqlpool.Conn) error) 
 		return ctx.Err()
 	}
 	if c.pool.Heartbeats != nil || c.isUnlimited() {
-		return c.pool.WithPriority(func() error { return send(cmp.Or(c.pool.Heartbeats, c.pool.DB.DB)) })
+		err := c.pool.WithPriority(func() error { return send(cmp.Or(c.pool.Heartbeats, c.pool.DB.DB)) })
+		if !c.pool.Dialect.IsOutOfConnections(err) {
+			return err
+		}
 	}
 	c.mu.Lock()
 	conn := c.borrowed

@@ -16,6 +16,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testdb"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/bunguard"
+	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -140,19 +141,27 @@ func TestMigrateWaits(t *testing.T) {
 	}
 }
 
-func TestMigrateWithoutRightToCreateTables(t *testing.T) {
+// The user may neither create tables nor open a second connection.
+func TestRestrictedUser(t *testing.T) {
 	t.Parallel()
 	admin, dsn := databases[0].openMigrated(t)
 	user := "u" + strings.ToLower(rand.Text())
-	mustExec(t, admin.Base(), `REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE ?0 LOGIN PASSWORD 'p';
+	mustExec(t, admin.Base(), `REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE ?0 LOGIN PASSWORD 'p' CONNECTION LIMIT 1;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO ?0`, bun.Ident(user))
-	db := openDB(t, dsn, sqlstore.Options{User: user, Password: "p"})
+	db := openDB(t, dsn, sqlstore.Options{User: user, Password: "p", MaxPoolSize: 1})
 	_, closeGuard, err := bunguard.New(t.Context(), db, runtime.Config{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer closeGuard()
 	s, _ := sqlstore.New(db, sqlstore.Options{})
+	_, err = s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
+		eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, admin) == 2 })
+		return successOutcome(), store.Commit, s.CheckMigrations(ctx)
+	})
+	if err != nil {
+		t.Error(err)
+	}
 	runStatements(t, s)
 }
 

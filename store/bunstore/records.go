@@ -179,7 +179,7 @@ func (s *Store) purge(ctx context.Context, limit int) (found, deleted int, err e
 	err = sqldialect.Retry(ctx, s.isRetryable, func() error {
 		keys = nil
 		st := sqlpool.Statement{Text: s.withClock(purgeableKeysSQL), Args: sqlpool.Args{"limit": int64(limit)}}
-		return s.pool.Query(ctx, s.pool.Reader(), st, func(rows *sql.Rows) error {
+		return s.pool.Query(ctx, s.writer, st, func(rows *sql.Rows) error {
 			keys = append(keys, "")
 			return rows.Scan(&keys[len(keys)-1])
 		})
