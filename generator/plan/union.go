@@ -176,14 +176,43 @@ func (b *shapeBuilder) plainUnions() map[document.Pointer][][]Variant {
 // because the repairs remove some constants.
 func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
 	var variants [][]outline
+	var own *document.Node // the union before its repairs
+	if original, ok := b.originalOf(s.at); ok {
+		own = b.doc.Lookup(original)
+	}
 	for _, at := range typedVariants(s) {
 		f := b.repaired
 		if original, ok := b.originalOf(at); ok {
 			f, at = b.flattener, original
 		}
-		variants = append(variants, f.outlines(f.flatten(at)))
+		flat := f.flatten(at)
+		outlines := f.outlines(flat)
+		if name := componentName(at); name != "" && len(outlines) == 1 {
+			outlines[0].addMappedValues(name, own.Get("discriminator"))
+			for _, base := range flat.parts {
+				outlines[0].addMappedValues(name, base.Get("discriminator"))
+			}
+		}
+		variants = append(variants, outlines)
 	}
 	return variants
+}
+
+// addMappedValues adds the values that a discriminator has for a component, unless the component lists its own. The Go type of
+// a union has no discriminator if it has inline variants, or subtypes that the mapping of their base lacks.
+func (o outline) addMappedValues(component string, discriminator *document.Node) {
+	tag := discriminator.Get("propertyName").Str()
+	if tag == "" || !slices.Contains(o.properties, tag) || o.memberStrings[tag] != nil {
+		return
+	}
+	for value, target := range discriminator.Get("mapping").Members() {
+		if document.SchemaName(target.Str()) == component {
+			o.memberStrings[tag] = append(o.memberStrings[tag], value)
+		}
+	}
+	if o.memberStrings[tag] == nil {
+		o.memberStrings[tag] = []string{component} // OpenAPI's default
+	}
 }
 
 // typedVariants returns a variant for each Go type in a repaired union.

@@ -236,8 +236,8 @@ func (in instances) subtypes(base *document.Node, seen map[*document.Node]bool) 
 }
 
 // baseOf returns the base schema of a subtype, and the value of the discriminator for the subtype.
-func (in instances) baseOf(n *document.Node) (base *document.Node, value string) {
-	n = in.doc.Resolve(n)
+func (in instances) baseOf(member *document.Node) (base *document.Node, value string) {
+	n := in.doc.Resolve(member)
 	for _, base := range in.doc.Root.At("components", "schemas").Members() {
 		if !base.Has("discriminator") || base.Has("oneOf") || base.Has("anyOf") || n.Has("discriminator") {
 			continue
@@ -247,6 +247,9 @@ func (in instances) baseOf(n *document.Node) (base *document.Node, value string)
 			if subtypes[value] == n {
 				return base, value
 			}
+		}
+		if ref, ok := member.Ref(); ok && in.extends(n, base) { // the mapping lacks the subtype
+			return base, in.discriminatorValue(n, base.At("discriminator", "propertyName").Str(), ref.Last())
 		}
 	}
 	return nil, ""

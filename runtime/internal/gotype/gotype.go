@@ -223,9 +223,9 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 	return true
 }
 
-// isPlainContainer reports whether a type is a slice or a map without methods, such as IsZero.
+// isPlainContainer reports whether a type is a slice or a map without the method IsZero.
 func isPlainContainer(t reflect.Type) bool {
-	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && reflect.PointerTo(t).NumMethod() == 0
+	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && !reflect.PointerTo(t).Implements(reflect.TypeFor[interface{ IsZero() bool }]())
 }
 
 // setConst applies the tag const. It has the text of a string, or the JSON of another value.

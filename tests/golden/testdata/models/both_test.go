@@ -60,6 +60,12 @@ func TestFromSetsExactlyTheValue(t *testing.T) {
 	if err := pet.FromDog(Dog{Kind: "cat"}); err == nil {
 		t.Error("a dog has become a cat")
 	}
+	var event Event
+	wantJSON(t, event.FromLost(Lost{}), &event, `{"what":"Lost"}`)
+	wantJSON(t, event.FromLent(Lent{}), &event, `{"what":"lent"}`)
+	if err := event.Visit(EventFuncs{Lent: func(Lent) error { return nil }}); err != nil {
+		t.Error(err)
+	}
 	named := parse[Named](t, `{"name":"old","address":"a"}`)
 	wantJSON(t, named.FromPhone(Phone{Name: new("new")}), &named, `{"name":"new"}`)
 	wantJSON(t, named.FromPhone(Phone{Number: new("1")}), &named, `{"number":"1"}`)

@@ -20,6 +20,7 @@ components:
         contact: {$ref: "#/components/schemas/Contact"}
         code: {$ref: "#/components/schemas/Code"}
         pet: {$ref: "#/components/schemas/Pet"}
+        event: {$ref: "#/components/schemas/Event"}
         named: {$ref: "#/components/schemas/Named"}
         receipt: {$ref: "#/components/schemas/Receipt"}
         options: {$ref: "#/components/schemas/Options"}
@@ -50,6 +51,10 @@ components:
     Dog: {required: [kind], properties: {kind: {type: string}}}
     Fish: {required: [kind], properties: {kind: {const: fish}}}
     Bird: {properties: {song: {type: string}}}
+    Event: {oneOf: [{$ref: "#/components/schemas/Lost"}, {$ref: "#/components/schemas/Lent"}]}
+    BaseEvent: {required: [what], properties: {what: {type: string}}, discriminator: {propertyName: what, mapping: {lent: Lent}}}
+    Lent: {allOf: [{$ref: "#/components/schemas/BaseEvent"}], properties: {day: {type: integer}}}
+    Lost: {allOf: [{$ref: "#/components/schemas/BaseEvent"}], properties: {day: {type: integer}}}
     Named: {properties: {name: {type: string}}, anyOf: [{$ref: "#/components/schemas/Mail"}, {$ref: "#/components/schemas/Phone"}]}
     Receipt:
       required: [type, version, final, unit, part]
