@@ -2,22 +2,27 @@ package conformance
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/catalog"
+	"github.com/onceberg/onceberg/conformance/internal/cluster"
 	"github.com/onceberg/onceberg/conformance/internal/keys"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
-// Baseline contains the known problems of a server. A key is OPERATION/CASE, and its value is Fail or
-// Inconclusive.
+// Baseline contains the results of an earlier run. A key is OPERATION/CASE, and its value is Pass, Fail or Inconclusive.
+//
+// A further key "OPERATION/CASE LEVEL HARM SYMPTOM..." with the value Fail limits the failures of the case that are
+// known. Without such a key, each failure of the case is known.
 type Baseline map[string]Status
 
-const baselineHeader = `# Known problems of the server. They do not fail a run of conform.
+const baselineHeader = `# Results of conform. A run fails if a case has a worse result than here.
 # Create this file again with --write-baseline.
 `
 
@@ -32,7 +37,7 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 		return nil, err
 	}
 	b := Baseline{}
-	cases := slices.Concat(keys.NewSuite().Cases(), catalog.Cases())
+	cases := slices.Concat(keys.NewSuite().Cases(), catalog.Cases(), new(cluster.Suite).Cases())
 	lines := bufio.NewScanner(strings.NewReader(decoded))
 	for n := 1; lines.Scan(); n++ {
 		text, _, _ := strings.Cut(lines.Text(), "#")
@@ -40,41 +45,121 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 		if len(fields) == 0 {
 			continue
 		}
-		if len(fields) != 2 || fields[0] != string(Fail) && fields[0] != string(Inconclusive) {
-			return nil, fmt.Errorf("line %d must be 'fail OPERATION/CASE' or 'inconclusive OPERATION/CASE': %q", n, lines.Text())
+		if !isBaselineEntry(fields) {
+			return nil, fmt.Errorf("line %d must be 'fail OPERATION/CASE [LEVEL HARM SYMPTOM...]', 'inconclusive OPERATION/CASE' or 'pass OPERATION/CASE': %q",
+				n, lines.Text())
 		}
 		if !slices.ContainsFunc(cases, func(c runner.Case) bool { return c.Name() == fields[1] }) {
 			return nil, fmt.Errorf("line %d: there is no case %q", n, fields[1])
 		}
-		b[fields[1]] = Status(fields[0])
+		b[fields[1]], b[strings.Join(fields[1:], " ")] = Status(fields[0]), Status(fields[0])
 	}
 	return b, lines.Err()
 }
 
-// WriteBaseline writes the failed and inconclusive cases to a baseline file, without Quality cases.
+func isBaselineEntry(fields []string) bool {
+	if len(fields) == 2 {
+		return slices.Contains([]Status{Pass, Fail, Inconclusive}, Status(fields[0]))
+	}
+	return len(fields) >= 4 && Status(fields[0]) == Fail && runner.Level(fields[2]).Rank() > 0 && runner.Harm(fields[3]).Rank() > 0
+}
+
+// WriteBaseline writes a baseline file with the results of the run.
 func (r *Report) WriteBaseline(w io.Writer) error {
-	text := baselineHeader
+	b := Baseline{}
+	b.Update(r)
+	return b.Write(w)
+}
+
+// Update replaces the entries of the cases that the run has judged. It keeps the entries of cases that were not selected,
+// were throttled, or were skipped in an incomplete run.
+func (b Baseline) Update(r *Report) {
 	for _, result := range r.Results {
-		if (result.Status == Fail || result.Status == Inconclusive) && result.Level != Quality {
-			text += fmt.Sprintf("%s %s\n", result.Status, result.name())
+		if !r.hasJudged(result) {
+			continue
+		}
+		name := result.name()
+		maps.DeleteFunc(b, func(key string, _ Status) bool { return key == name || strings.HasPrefix(key, name+" ") })
+		if result.Status != Skipped {
+			b[name] = result.Status
+		}
+		if result.Status == Fail && result.Harm != "" {
+			b[strings.Join(append([]string{name, string(result.Level), string(result.Harm)}, result.Symptoms...), " ")] = Fail
 		}
 	}
-	_, err := io.WriteString(w, text)
+}
+
+// hasJudged reports whether a result describes the server, and not the circumstances of the run.
+func (r *Report) hasJudged(result Result) bool {
+	return result.hasRun() || !r.Interrupted && r.Unreachable == "" && !slices.Contains(result.Symptoms, runner.Transient)
+}
+
+// Write writes the baseline as a file, with the problems first.
+func (b Baseline) Write(w io.Writer) error {
+	var lines []string
+	for key, status := range b {
+		if strings.Contains(key, " ") || b.failures(key) == nil {
+			lines = append(lines, fmt.Sprintf("%s %s\n", status, key))
+		}
+	}
+	slices.Sort(lines)
+	_, err := io.WriteString(w, baselineHeader+strings.Join(lines, ""))
 	return err
 }
 
-// Apply sets Result.Known for the problems that the baseline contains, so that they do not fail the
-// run. It adds the cases that now pass to Report.Fixed. If a case is inconclusive in the baseline and
-// now fails, the failure is a new problem.
+// knownFailure describes how a case has failed.
+type knownFailure struct {
+	level    runner.Level
+	harm     runner.Harm
+	symptoms []string
+}
+
+func (b Baseline) failures(name string) (all []knownFailure) {
+	for key := range b {
+		if fields := strings.Fields(key); len(fields) >= 3 && fields[0] == name {
+			all = append(all, knownFailure{runner.Level(fields[1]), runner.Harm(fields[2]), fields[3:]})
+		}
+	}
+	return all
+}
+
+// covers reports whether a result has this failure or a milder one.
+func (f knownFailure) covers(r Result) bool {
+	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
+	isNew := func(symptom string) bool { return !slices.Contains(f.symptoms, symptom) }
+	return level <= 0 && harm <= 0 && (level < 0 || harm < 0 || !slices.ContainsFunc(r.Symptoms, isNew))
+}
+
+// Apply sets Result.Known for the problems that the baseline contains, so that they do not fail the run. A failure is
+// new if it has a higher level, a worse harm or other symptoms, or if the case was inconclusive. Apply sets
+// Result.LostFeature for cases that no longer pass, and adds the problems that are gone to Report.Fixed.
 func (b Baseline) Apply(r *Report) {
 	for i := range r.Results {
 		result := &r.Results[i]
 		switch known := b[result.name()]; {
-		case known == "":
+		case known == "" || !r.hasJudged(*result):
+		case known == Pass:
+			result.markLostFeature()
 		case result.Status == Pass:
 			r.Fixed = append(r.Fixed, result.name())
-		case result.Status == known, result.Status == Inconclusive:
+		case !result.counts():
+		case result.Status == Inconclusive:
 			result.Known = true
+		case result.Status == known:
+			failures := b.failures(result.name())
+			result.Known = failures == nil || slices.ContainsFunc(failures, func(f knownFailure) bool { return f.covers(*result) })
+			if !result.Known {
+				result.Finding += " (the baseline has another failure of this case)"
+			}
 		}
+	}
+}
+
+// markLostFeature marks a case that has passed in the baseline, if its new result alone would not fail the run.
+func (r *Result) markLostFeature() {
+	// The schema cases also see the responses of races.
+	isStable := !runner.DependsOnTiming(r.Case) && r.Case != catalog.SchemaCase
+	if !r.LostFeature && (r.Status == Skipped || r.Status == Fail && !r.counts() && isStable) {
+		r.LostFeature, r.Harm, r.Finding = true, cmp.Or(r.Harm, RefusedRequest), "the case passes in the baseline, but now: "+r.Finding
 	}
 }

@@ -11,8 +11,8 @@ type Case struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
 	Level Level  `json:"level"`
-	// Sentence is the requirement, quoted from the specification. Source names the document and
-	// the part that contains the sentence. The cases of RunCatalog have only a source.
+	// Sentence is the requirement, in our words. Source names the document and
+	// the part that states it. The cases of RunCatalog have only a source.
 	Sentence string `json:"sentence"`
 	Source   string `json:"source"`
 	// Server is true if the case runs once for the whole server.
@@ -23,6 +23,8 @@ type Case struct {
 	Operation string `json:"operation,omitempty"`
 	// Covers is the type of update or requirement that a case of RunCatalog tests, such as "add-schema", or "".
 	Covers string `json:"covers,omitempty"`
+	// Link is the URL of the source.
+	Link string `json:"link,omitempty"`
 }
 
 // Cases returns the cases of Run in the order of the report.
@@ -31,7 +33,7 @@ func Cases() []Case { return convert(keys.Descriptions(), newCase) }
 func newCase(d runner.Description) Case {
 	return Case{
 		ID: d.ID, Title: d.Title, Level: Level(d.Level), Sentence: d.Sentence, Source: d.Source,
-		Server: d.Server, SafeRetries: d.SafeRetries, Operation: d.Operation, Covers: d.Covers,
+		Server: d.Server, SafeRetries: d.SafeRetries, Operation: d.Operation, Covers: d.Covers, Link: d.Link(),
 	}
 }
 

@@ -2,9 +2,12 @@ package conformance
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/catalog"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
 )
 
 // tally records for each name whether a case has tested it.
@@ -25,6 +28,45 @@ func (t tally) format(noun string) string {
 
 // hasRun reports whether the case has passed or failed.
 func (r *Result) hasRun() bool { return r != nil && (r.Status == Pass || r.Status == Fail) }
+
+// coverage describes the tested and untested parts for a grade.
+func (r *Report) coverage(includes func(Result) bool) (text string) {
+	switch r.Suite {
+	case ClusterSuite:
+		return r.clusterCoverage()
+	case CatalogSuite:
+		text = r.catalogCoverage()
+	default:
+		text = r.keyCoverage(includes)
+	}
+	if len(r.Untested) > 0 {
+		text += fmt.Sprintf("; %d of the advertised endpoints not tested", len(r.Untested))
+	}
+	return text + "; nodes and restarts not tested"
+}
+
+func (r *Report) clusterCoverage() string {
+	text := fmt.Sprintf("nodes: %d, restarts: %d", len(r.Nodes), r.Restarts)
+	if r.Restarts == 0 {
+		text += "; restarts not tested"
+	}
+	if !r.Result(ServerWide, "retry-other-node").hasRun() && !r.Result(ServerWide, "retry-after-restart").hasRun() {
+		text += "; retries not tested"
+	}
+	return text
+}
+
+// untestedEndpoints returns the advertised endpoints that concern the suite, but have no cases in it.
+func (r *Report) untestedEndpoints(advertised []string) (untested []string) {
+	for _, endpoint := range advertised {
+		endpoint = strings.Join(strings.Fields(endpoint), " ")
+		i := slices.IndexFunc(generated.Operations, func(op *runtime.Operation) bool { return op.Endpoint() == endpoint })
+		if i < 0 || r.Suite == CatalogSuite && catalog.Untested[generated.Operations[i].ID] != "" {
+			untested = append(untested, endpoint)
+		}
+	}
+	return untested
+}
 
 // keyCoverage describes the operations and key cases that a grade is based on.
 func (r *Report) keyCoverage(includes func(Result) bool) string {
@@ -64,6 +106,9 @@ func (r *Report) catalogCoverage() string {
 		operations.add(op.ID, false)
 	}
 	for _, c := range r.Cases {
+		if c.Operation == ServerWide {
+			continue
+		}
 		tested := r.Result(c.Operation, c.ID).hasRun()
 		operations.add(c.Operation, tested && c.ID != catalog.SchemaCase)
 		if strings.HasPrefix(c.Covers, "assert-") {

@@ -3,6 +3,7 @@ package conformance
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/keys"
 	"github.com/onceberg/onceberg/conformance/internal/render"
@@ -48,9 +49,12 @@ func (r *Report) content() *render.Report {
 		Title: "Idempotency-Key conformance", Server: r.Server, Advertised: r.describeAdvertised(),
 		Started: r.Started, Duration: r.Duration, Conclusion: r.Conclusion(), ExitCode: r.ExitCode(),
 		Summary: render.Summary(r.Summary()), Causes: r.Causes(), Cases: convert(r.Cases, Case.description),
-		Leftovers: r.Leftovers, Fixed: r.Fixed, Interrupted: r.Interrupted, Unreachable: r.Unreachable,
+		Leftovers: r.Leftovers, Fixed: r.Fixed, Interrupted: r.Interrupted, Unreachable: r.Unreachable, Untested: r.Untested,
 	}
-	if r.Suite == CatalogSuite {
+	switch r.Suite {
+	case ClusterSuite:
+		c.Title, c.OwnCases, c.Advertised = "Iceberg REST cluster conformance", true, "Nodes: "+strings.Join(r.Nodes, ", ")
+	case CatalogSuite:
 		c.Title, c.OwnCases = "Iceberg REST catalog conformance", true
 	}
 	for _, g := range r.Grades() {
@@ -76,6 +80,7 @@ func (r Result) content() render.Result {
 	return render.Result{
 		Result: runner.Result{
 			Level: runner.Level(r.Level), Status: runner.Status(r.Status), Finding: r.Finding, Duration: r.Duration,
+			Commands: r.Commands, Harm: runner.Harm(r.Harm),
 			Exchanges: convert(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
 		},
 		Operation: r.Operation, Case: r.Case, Symbol: r.Symbol(), Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),

@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,6 +21,7 @@ const (
 	DefaultParallel     = 4
 	DefaultTimeout      = 30 * time.Second
 	DefaultRetryTimeout = 30 * time.Second
+	DefaultSeed         = 1
 )
 
 // Options configures a run. The zero value of each field selects its default.
@@ -37,7 +39,7 @@ type Options struct {
 	Parallel int
 	// Timeout is the time limit for a response.
 	Timeout time.Duration
-	// RetryTimeout is the time limit for repeating a request that gets Retry-After.
+	// RetryTimeout is the time limit for repeating a request while the server is busy.
 	RetryTimeout time.Duration
 	// WaitReady is the time limit for waiting until the server is ready. Default: 0.
 	WaitReady time.Duration
@@ -48,6 +50,10 @@ type Options struct {
 	Baseline Baseline
 	// OnResult is called after each case, by one goroutine at a time.
 	OnResult func(r Result, done, total int)
+	// Strict makes Quality cases count like all others: their failures fail the run.
+	Strict bool
+	// Seed selects the random operations of RunCatalog and RunCluster.
+	Seed uint64
 }
 
 func (o Options) withDefaults() Options {
@@ -55,6 +61,7 @@ func (o Options) withDefaults() Options {
 	o.Parallel = cmp.Or(o.Parallel, DefaultParallel)
 	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	o.RetryTimeout = cmp.Or(o.RetryTimeout, DefaultRetryTimeout)
+	o.Seed = cmp.Or(o.Seed, DefaultSeed)
 	if o.OnResult == nil {
 		o.OnResult = func(Result, int, int) {}
 	}
@@ -87,6 +94,7 @@ func (o Options) validate(cases []runner.Case) error {
 func (o Options) forRunner() runner.Options {
 	return runner.Options{
 		All: o.All, Keep: o.Keep, Duplicates: o.Duplicates, Parallel: o.Parallel, RetryTimeout: o.RetryTimeout, LifetimeWait: o.LifetimeWait,
+		Seed: o.Seed,
 	}
 }
 
@@ -128,20 +136,40 @@ type Target struct {
 	// SecondToken is the token of another principal with the same permissions. Without it,
 	// the case other-principal is skipped.
 	SecondToken string
-	// OAuth contains the credentials to request a token if Token is empty. SecondOAuth does the
+	// OAuth contains the credentials to request a token if Token is empty or has expired. SecondOAuth does the
 	// same for SecondToken. Optional.
 	OAuth, SecondOAuth *OAuth
 	// Header is sent with each request. Optional.
 	Header http.Header
+	// SigV4 signs each request. Optional.
+	SigV4 *SigV4
+	// TLS contains client certificates and trusted authorities. Optional.
+	TLS *tls.Config
+	// BaseLocation is a folder such as s3://bucket/tests. Optional, for catalogs that need a location for each new table and view.
+	BaseLocation string
+}
+
+// SigV4 contains the settings for AWS Signature Version 4.
+type SigV4 struct {
+	// Service is the signing name, such as "glue", "s3tables" or "execute-api".
+	Service, Region              string
+	AccessKeyID, SecretAccessKey string
+	// SessionToken belongs to temporary keys. Optional.
+	SessionToken string
 }
 
 // OAuth contains OAuth 2 client credentials.
 type OAuth struct {
 	// URL is the token endpoint. Default: /v1/oauth/tokens of the target.
-	URL                    string
+	URL string
+	// ClientID is empty for servers that need only a secret.
 	ClientID, ClientSecret string
 	// Scope is the requested scope. Default: "catalog".
 	Scope string
+	// Audience is the service for which the token is requested. Optional.
+	Audience string
+	// Basic sends the credentials in the Authorization header instead of the form.
+	Basic bool
 }
 
 func (t Target) validate() error {
@@ -155,9 +183,11 @@ func (t Target) validate() error {
 		return fmt.Errorf("the target URL must begin with http:// or https:// and a host: %q", u.Redacted())
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return fmt.Errorf("the target URL must have no user, query or fragment: %q", u.Redacted())
+	case t.SigV4 != nil && slices.Contains([]string{t.SigV4.Service, t.SigV4.Region, t.SigV4.AccessKeyID, t.SigV4.SecretAccessKey}, ""):
+		return errors.New("the target's SigV4 needs Service, Region, AccessKeyID and SecretAccessKey")
 	case t.SecondToken != "" && t.SecondToken == t.Token:
 		return errors.New("the second token must belong to another principal")
-	case t.OAuth != nil && t.SecondOAuth != nil && t.SecondOAuth.ClientID == t.OAuth.ClientID:
+	case t.OAuth != nil && t.SecondOAuth != nil && cmp.Or(t.SecondOAuth.ClientID, t.SecondOAuth.ClientSecret) == cmp.Or(t.OAuth.ClientID, t.OAuth.ClientSecret):
 		return errors.New("the second credentials must belong to another principal")
 	}
 	return nil

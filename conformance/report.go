@@ -16,8 +16,25 @@ const (
 	Must Level = "must"
 	// Should means that the specification implies the tested behaviour.
 	Should Level = "should"
-	// Quality means that the tested behaviour is good practice. Such a case does not fail a run.
+	// Quality means that the tested behaviour is good practice. Such a case fails a run only with Options.Strict.
 	Quality Level = "quality"
+)
+
+// Harm is the consequence of a failure for users. Reports begin with the worst harm.
+type Harm string
+
+// Values of Harm, the worst first.
+const (
+	// LostData means that an acknowledged change is missing or applied twice, or that clients would delete files in use.
+	LostData Harm = "lost-data"
+	// WrongData means that the server returns or stores wrong content, or accepts a request that it must refuse.
+	WrongData Harm = "wrong-data"
+	// RefusedRequest means that a valid request fails.
+	RefusedRequest Harm = "refused-request"
+	// WrongStatus means that a response has another status than clients expect.
+	WrongStatus Harm = "wrong-status"
+	// WrongDetail means that another part of a response is wrong, such as the type of an error.
+	WrongDetail Harm = "wrong-detail"
 )
 
 // Status is the result of a case.
@@ -39,7 +56,7 @@ const ServerWide = "server"
 
 // Report is the result of a run.
 type Report struct {
-	// Suite is CatalogSuite for a report of RunCatalog, and "" for a report of Run.
+	// Suite is CatalogSuite for a report of RunCatalog, ClusterSuite for RunCluster, and "" for Run.
 	Suite string `json:"suite,omitempty"`
 	// Server is the URL of the server.
 	Server   string        `json:"server"`
@@ -63,6 +80,13 @@ type Report struct {
 	Interrupted bool `json:"interrupted,omitempty"`
 	// Unreachable is the network error that stopped the run, or "".
 	Unreachable string `json:"unreachable,omitempty"`
+	// Untested contains the advertised endpoints for which the suite has no cases.
+	Untested []string `json:"untested,omitempty"`
+	// Seed is Options.Seed.
+	Seed uint64 `json:"seed,omitempty"`
+	// Nodes contains the URLs of the nodes that RunCluster has tested, and Restarts the number of its restarts.
+	Nodes    []string `json:"nodes,omitempty"`
+	Restarts int      `json:"restarts,omitempty"`
 }
 
 // Operation is an operation of the specification.
@@ -94,14 +118,27 @@ type Result struct {
 	// Exchanges are the requests of a case that fails or is inconclusive.
 	Exchanges []Exchange    `json:"exchanges,omitempty"`
 	Duration  time.Duration `json:"duration_ns"`
+	// Commands are lines for a POSIX shell that repeat the requests with curl. They contain no credentials.
+	Commands []string `json:"commands,omitempty"`
+	// Harm is set if the case fails.
+	Harm Harm `json:"harm,omitempty"`
+	// Symptoms distinguish the failures of a case in a baseline: statuses, JSON pointers and names of operations.
+	Symptoms []string `json:"symptoms,omitempty"`
+	// LostFeature is true if the case passes in the baseline, and is now skipped or fails at the level Quality.
+	LostFeature bool `json:"lost_feature,omitempty"`
+	// Strict is Options.Strict.
+	Strict bool `json:"strict,omitempty"`
 }
 
+// counts reports whether a problem of the case changes the exit code.
+func (r Result) counts() bool { return r.Level != Quality || r.Strict }
+
 // FailsRun reports whether the result makes the whole run fail.
-func (r Result) FailsRun() bool { return r.Status == Fail && r.Level != Quality && !r.Known }
+func (r Result) FailsRun() bool { return r.LostFeature || r.Status == Fail && r.counts() && !r.Known }
 
 // preventsPass reports whether the result makes the whole run inconclusive.
 func (r Result) preventsPass() bool {
-	return r.Status == Inconclusive && r.Level != Quality && !r.Known
+	return r.Status == Inconclusive && r.counts() && !r.Known
 }
 
 // name returns OPERATION/CASE.
@@ -137,8 +174,8 @@ const (
 	ExitInconclusive = 2
 )
 
-// ExitCode returns ExitFail if a Must or Should case fails. It returns ExitInconclusive if the run
-// is incomplete, if such a case is inconclusive, or if all of the most important selected cases
+// ExitCode returns ExitFail if a result fails the run. It returns ExitInconclusive if the run
+// is incomplete, if a case that counts is inconclusive, or if all of the most important selected cases
 // were skipped. Problems of the baseline do not count.
 func (r *Report) ExitCode() int {
 	switch {
@@ -169,7 +206,7 @@ func (r *Report) importance(result Result) int {
 	switch {
 	case r.Suite == CatalogSuite && result.Operation == "getConfig":
 		return 1
-	case r.Suite == CatalogSuite:
+	case r.Suite != "":
 		return 2
 	case result.Operation != ServerWide && result.Level == Must:
 		return 3
@@ -183,7 +220,15 @@ func (r *Report) importance(result Result) int {
 
 // Conclusion summarizes the run in a sentence.
 func (r *Report) Conclusion() string {
+	violates := func(result Result) bool { return result.FailsRun() && !result.LostFeature && result.Level != Quality }
 	switch code := r.ExitCode(); {
+	case code == ExitFail && !slices.ContainsFunc(r.Results, violates):
+		if slices.ContainsFunc(r.Results, func(result Result) bool { return result.LostFeature }) {
+			return "The server has lost features that it has in the baseline."
+		}
+		return "The server fails quality cases, which count in a strict run."
+	case code == ExitFail && r.Suite == ClusterSuite:
+		return "The nodes do not behave like one catalog."
 	case code == ExitFail && r.Suite == CatalogSuite:
 		return "The catalog violates the specification."
 	case code == ExitFail:
@@ -194,6 +239,8 @@ func (r *Report) Conclusion() string {
 		return "The server has no new problems."
 	case len(r.Only) > 0:
 		return "The server passes the selected cases."
+	case r.Suite == ClusterSuite:
+		return "The nodes behave like one catalog in all tested cases."
 	case r.Suite == CatalogSuite:
 		return "The catalog follows the specification in all tested cases."
 	}
@@ -223,7 +270,7 @@ func (r *Report) caseOf(result Result) Case {
 // Symbol returns the character for the result in a table.
 func (r Result) Symbol() string {
 	switch {
-	case r.Status == Fail && r.Level != Quality:
+	case r.LostFeature, r.Status == Fail && r.counts():
 		return "✗"
 	case r.Status == Fail:
 		return "!"

@@ -142,7 +142,7 @@ func TestWriteHTML(t *testing.T) {
 		if id := attribute(node, "id"); id != "" {
 			ids[id] = true
 		}
-		if link := attribute(node, "href"); link != "" {
+		if link := attribute(node, "href"); strings.HasPrefix(link, "#") {
 			links = append(links, strings.TrimPrefix(link, "#"))
 		}
 	}
@@ -215,7 +215,8 @@ func TestConclusion(t *testing.T) {
 	for want, r := range map[string]*conformance.Report{
 		"\nThe server implements Idempotency-Key correctly in all tested cases.\n": {Results: pass},
 		"\nThe server passes the selected cases.\n":                                {Results: pass, Only: []string{"dropView/replay"}},
-		"\nThe server became unreachable: connection refused\n\nSafe retries: inconclusive (0 of 0 operations)\nFull: inconclusive (0 of 0 operations)\n" +
+		"\nThe server became unreachable: connection refused\n\nSafe retries: inconclusive (0 of 0 operations; nodes and restarts not tested)\n" +
+			"Full: inconclusive (0 of 0 operations; nodes and restarts not tested)\n" +
 			"The run is inconclusive: too few cases have a result.\n": {Results: pass, Unreachable: "connection refused"},
 	} {
 		var out strings.Builder
@@ -259,9 +260,22 @@ func TestBaseline(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d; fixed %q", name, got, test.exitCode, r.Fixed)
 		}
 	}
-	for _, text := range []string{"createTable/replay", "pass createTable/replay", "fail createTable/unknown"} {
+	for _, text := range []string{"createTable/replay", "skipped createTable/replay", "fail createTable/replay must harmless", "fail createTable/unknown"} {
 		if _, err := conformance.ReadBaseline(strings.NewReader("# comment\n" + text)); err == nil || !strings.Contains(err.Error(), "line 2") {
 			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func allCases() []conformance.Case {
+	return slices.Concat(conformance.Cases(), conformance.CatalogCases(), conformance.ClusterCases())
+}
+
+func TestLinks(t *testing.T) {
+	t.Parallel()
+	for _, c := range allCases() {
+		if !strings.HasPrefix(c.Link, "https://") || !strings.Contains(c.Link, "#") {
+			t.Errorf("%s has the link %q; run TestCorpusLinks with -update", c.Source, c.Link)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 // Package conformance tests whether an Iceberg REST server, written in any language,
 // follows the specification. Run and Test test the Idempotency-Key header, and RunCatalog and
-// TestCatalog the operations of the catalog. RunEngine tests a query engine.
+// TestCatalog the operations of the catalog. RunCluster tests several nodes and restarts,
+// and RunEngine a query engine.
 //
 // A run sends requests to the server and checks the responses and the state of the catalog.
 // It creates everything it needs in its own namespaces and removes them afterwards. In a
@@ -10,7 +11,7 @@
 //	conformance.TestCatalog(t, conformance.Target{URL: server.URL})
 //
 // Each case refers to a part of the specification. A case that the specification
-// requires (Must) or implies (Should) fails the run. Quality cases do not.
+// requires (Must) or implies (Should) fails the run. Quality cases do so only with Options.Strict.
 package conformance
 
 import (
@@ -56,6 +57,7 @@ func (r *Report) run(ctx context.Context, target Target, options Options, cases 
 	}
 	defer client.Transport.CloseIdleConnections()
 	r.Server, r.Started, r.Lifetime, r.Only = client.URL, started.UTC(), client.Config.LifetimeText(), options.Only
+	r.Seed, r.Untested = options.Seed, r.untestedEndpoints(client.Config.Endpoints)
 	for _, op := range generated.Operations {
 		r.Operations = append(r.Operations, Operation{ID: op.ID, Method: op.Method, Path: op.Path, Advertised: client.Advertises(op)})
 	}
@@ -66,6 +68,7 @@ func (r *Report) run(ctx context.Context, target Target, options Options, cases 
 		r.Results[i] = Result{
 			Operation: cases[i].Operation, Case: cases[i].ID, Level: Level(got.Level), Status: Status(got.Status),
 			Finding: got.Finding, Exchanges: convert(got.Exchanges, newExchange), Duration: got.Duration,
+			Commands: got.Commands, Harm: Harm(got.Harm), Symptoms: got.Symptoms, Strict: options.Strict,
 		}
 		done++
 		options.OnResult(r.Results[i], done, len(cases))
@@ -83,6 +86,7 @@ func connect(ctx context.Context, t Target, o Options) (*rest.Client, error) {
 	client, err := rest.Connect(ctx, rest.Target{
 		URL: t.URL, Warehouse: t.Warehouse, Prefix: t.Prefix, ParentNamespace: t.ParentNamespace, Header: t.Header,
 		Token: t.Token, SecondToken: t.SecondToken, OAuth: (*rest.OAuth)(t.OAuth), SecondOAuth: (*rest.OAuth)(t.SecondOAuth),
+		SigV4: (*rest.SigV4)(t.SigV4), TLS: t.TLS, BaseLocation: t.BaseLocation,
 	}, rest.Limits{Timeout: o.Timeout, WaitReady: o.WaitReady, Connections: 2 * (o.Duplicates + o.Parallel)})
 	if err != nil {
 		client.Transport.CloseIdleConnections()

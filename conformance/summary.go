@@ -60,8 +60,11 @@ type Grade struct {
 var scanOperations = []string{"planTableScan", "cancelPlanning", "fetchScanTasks"}
 
 // Grades returns two results for the server: "Safe retries" (does it apply each request once?) and "Full" (does it pass
-// all cases that count?). A report of RunCatalog has one grade, "Catalog".
+// all cases that count?). A report of RunCatalog has one grade, "Catalog", and a report of RunCluster has "Cluster".
 func (r *Report) Grades() []Grade {
+	if r.Suite == ClusterSuite {
+		return []Grade{r.grade("Cluster", "nothing acknowledged is lost, nothing is applied twice, and no read is stale", func(Result) bool { return true })}
+	}
 	if r.Suite == CatalogSuite {
 		return []Grade{r.grade("Catalog", "the tested operations follow the specification", func(Result) bool { return true })}
 	}
@@ -84,11 +87,7 @@ func (r *Report) grade(name, meaning string, includes func(Result) bool) Grade {
 		meaning = "in the selected cases"
 	}
 	g := Grade{Name: name, Meaning: meaning, Status: Pass}
-	if r.Suite == CatalogSuite {
-		g.Coverage = r.catalogCoverage()
-	} else {
-		g.Coverage = r.keyCoverage(includes)
-	}
+	g.Coverage = r.coverage(includes)
 	inconclusive := r.Interrupted || r.Unreachable != "" || r.skipsMainCases()
 	for _, result := range r.Results {
 		if result.Level == Quality || !includes(result) {
@@ -128,13 +127,13 @@ func (g Grade) String() string {
 	return g.Name + ": " + text
 }
 
-const parentHint = ". If the server allows tables only below certain namespaces, use --parent-namespace"
+const parentHint = ". If the server allows tables only below certain namespaces, use --parent-namespace; if it needs a location, use --base-location"
 
 var refusesTables = regexp.MustCompile(`/(tables|views) failed: 4\d[^4]`)
 
 // Causes returns the root causes of many failed or inconclusive cases, each as a sentence.
 func (r *Report) Causes() (causes []string) {
-	if r.Suite == CatalogSuite {
+	if r.Suite != "" {
 		return r.catalogCauses()
 	}
 	var ignoring, problems []string
@@ -173,7 +172,7 @@ func (r *Report) Causes() (causes []string) {
 
 // hasRootCause reports whether Causes explains the result.
 func (r *Report) hasRootCause(result Result) bool {
-	if r.Suite == CatalogSuite {
+	if r.Suite != "" {
 		return result.Status == Inconclusive && len(r.withSameFinding(result)) >= minCasesOfCause
 	}
 	return slices.ContainsFunc(r.Operations, func(op Operation) bool {
@@ -192,7 +191,7 @@ type Note struct {
 // Notes returns the findings of skipped and passed cases. Cases with the same finding share a Note.
 func (r *Report) Notes() (notes []Note) {
 	for _, result := range r.Results {
-		if result.Finding == "" || result.Status == Fail || result.Status == Inconclusive {
+		if result.Finding == "" || result.LostFeature || result.Status == Fail || result.Status == Inconclusive {
 			continue
 		}
 		found := false

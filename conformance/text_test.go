@@ -24,7 +24,9 @@ func TestServerTextStaysText(t *testing.T) {
 	exchanges := []conformance.Exchange{{Path: serverText, RetryAfter: serverText, Body: serverText, RequestBody: serverText}}
 	r := exampleReport()
 	r.Lifetime, r.Unreachable, r.Leftovers, r.Operations[0].Problem = serverText, serverText, []string{serverText}, serverText
+	r.Untested = []string{serverText}
 	for i := range r.Results {
+		r.Results[i].Commands = []string{serverText}
 		r.Results[i].Finding, r.Results[i].Exchanges = serverText+strings.Repeat(" ::notice::x", 20), exchanges
 	}
 	engine := &conformance.EngineReport{Results: []conformance.EngineResult{{Finding: serverText, Output: serverText, Commits: exchanges}}}
@@ -36,7 +38,7 @@ func TestServerTextStaysText(t *testing.T) {
 			t.Errorf("format %d contains %q:\n%q", i, activeText.Find(text), text)
 		}
 	}
-	if markup := regexp.MustCompile("`[^`\n]+`").ReplaceAll(written(t, r.WriteMarkdown), nil); bytes.ContainsAny(markup, "[@<`") {
+	if markup := regexp.MustCompile("\n\n {6}.*|`[^`\n]+`").ReplaceAll(written(t, r.WriteMarkdown), nil); bytes.ContainsAny(markup, "[@<`") {
 		t.Errorf("text outside of code spans: %s", markup)
 	}
 	var decoded conformance.Report

@@ -12,6 +12,9 @@ import (
 
 const module = "github.com/onceberg/onceberg"
 
+// signer signs the requests of conform. It is a module without dependencies, and no part of the AWS SDK.
+const signer = "github.com/aws/smithy-go/aws-http-auth"
+
 // Groups of packages of other modules. Each name includes the packages below it.
 var (
 	// optionalClouds need the build tags gcs and azure.
@@ -61,7 +64,7 @@ func TestDependencies(t *testing.T) {
 		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
 		{"client", "commitcheck " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"cmd/conform", "conformance/... client/clienttest spec internal/textfile internal/version " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"cmd/conform", "conformance/... client/clienttest spec internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
@@ -77,7 +80,7 @@ func TestDependencies(t *testing.T) {
 					return own == name || strings.HasSuffix(name, "/...") && strings.HasPrefix(own+"/", strings.TrimSuffix(name, "..."))
 				}) {
 					t.Errorf("%s must not depend on %s", test.packages, own)
-				} else if !ok && slices.ContainsFunc(forbidden, includes) {
+				} else if !ok && !includes(signer) && slices.ContainsFunc(forbidden, includes) {
 					t.Errorf("%s must not depend on %s", test.packages, dependency)
 				}
 			}
@@ -112,7 +115,7 @@ func TestRootModule(t *testing.T) {
 		t.Errorf("go.mod lists %d modules, more than 75", n)
 	}
 	for _, required := range goList(t, "..", "-m", "-f", "{{.Path}}", "all") {
-		if slices.ContainsFunc(slices.Concat(iceberg, clouds), func(name string) bool { return includes(name, required) }) {
+		if required != signer && slices.ContainsFunc(slices.Concat(iceberg, clouds), func(name string) bool { return includes(name, required) }) {
 			t.Errorf("the root module requires %s; go mod why -m %[1]s", required)
 		}
 	}

@@ -62,7 +62,7 @@ func TestAction(t *testing.T) {
 	if err == nil || !strings.Contains(output, "::error title=conform server/lifetime::") {
 		t.Errorf("%s: %v: %s", steps[1].Name, err, output)
 	}
-	if text, err := os.ReadFile(summary); err != nil || !strings.Contains(string(text), "server/lifetime (must)") {
+	if text, err := os.ReadFile(summary); err != nil || !strings.Contains(string(text), "server/lifetime (must, wrong data)") {
 		t.Errorf("the job summary is %q, %v", text, err)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,7 @@ type ciSettings struct {
 	waitReady                         time.Duration
 	baseline                          string
 	writeBaseline                     bool
+	isStream                          bool // the baseline is written to a file such as /dev/stdout
 	markdown                          string
 	annotations                       bool
 }
@@ -32,21 +34,28 @@ func (s *ciSettings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.secondCredential, "second-credential", "", "OAuth client credentials of the second principal as `ID:SECRET`")
 	f.StringVar(&s.parentNamespace, "parent-namespace", "", "existing `namespace` for the namespaces of the run, such as a.b")
 	f.DurationVar(&s.waitReady, "wait-ready", 0, "time to wait until the server is ready")
-	f.StringVar(&s.baseline, "baseline", "", "`file` with known problems, which do not fail the run")
-	f.BoolVar(&s.writeBaseline, "write-baseline", false, "write the problems of this run to the baseline file")
+	f.StringVar(&s.baseline, "baseline", "", "`file` with earlier results; only worse results fail the run")
+	f.BoolVar(&s.writeBaseline, "write-baseline", false, "write the results of this run to the baseline file")
 	f.StringVar(&s.markdown, "markdown", "", "write a summary as Markdown to a `file`")
 	f.BoolVar(&s.annotations, "annotations", false, "write annotations for GitHub Actions to standard error")
 }
 
-// readBaseline reads the file of --baseline. It returns nil without this flag, and with --write-baseline.
+// readBaseline reads the file of --baseline. The baseline is empty without this flag, and before --write-baseline creates the file.
 func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
 	switch {
 	case s.writeBaseline && s.baseline == "":
 		return nil, errors.New("--write-baseline needs --baseline")
-	case s.writeBaseline || s.baseline == "":
-		return nil, nil //nolint:nilnil // a nil baseline has no problems
+	case s.baseline == "":
+		return conformance.Baseline{}, nil
+	}
+	if info, err := os.Stat(s.baseline); s.writeBaseline && err == nil && !info.Mode().IsRegular() {
+		s.isStream = true
+		return conformance.Baseline{}, nil
 	}
 	file, err := os.Open(s.baseline)
+	if s.writeBaseline && errors.Is(err, os.ErrNotExist) {
+		return conformance.Baseline{}, nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("--baseline: %w; create the file with --write-baseline", err)
 	}
@@ -58,18 +67,34 @@ func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
 	return baseline, nil
 }
 
+// updateBaseline writes the results of a complete run to the baseline file, and applies the baseline to the report.
+func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Report, stderr io.Writer) error {
+	defer b.Apply(r)
+	if r.Interrupted || r.Unreachable != "" {
+		fmt.Fprintf(stderr, "conform: the run is incomplete, so %s is not written\n", s.baseline)
+		return nil
+	}
+	b.Update(r)
+	if s.isStream {
+		return writeFile(s.baseline, b.Write)
+	}
+	name, _ := filepath.EvalSymlinks(s.baseline) // empty for a new file
+	name = cmp.Or(name, s.baseline)
+	// A rename cannot be interrupted halfway.
+	temporary := fmt.Sprintf("%s.%d.tmp", name, os.Getpid())
+	if writeFile(temporary, b.Write) == nil && os.Rename(temporary, name) == nil {
+		return nil
+	}
+	_ = os.Remove(temporary)
+	return writeFile(name, b.Write) // a container may have only this file mounted
+}
+
 // writeFiles writes the baseline, the Markdown summary and the annotations that the flags select.
-func (s *ciSettings) writeFiles(r *conformance.Report, stderr io.Writer) error {
+func (s *ciSettings) writeFiles(b conformance.Baseline, r *conformance.Report, stderr io.Writer) error {
 	if s.writeBaseline {
-		if err := writeFile(s.baseline, r.WriteBaseline); err != nil {
+		if err := s.updateBaseline(b, r, stderr); err != nil {
 			return fmt.Errorf("--baseline: %w", err)
 		}
-		s.writeBaseline = false
-		baseline, err := s.readBaseline()
-		if err != nil {
-			return err
-		}
-		baseline.Apply(r)
 	}
 	if s.markdown != "" {
 		if err := writeFile(s.markdown, r.WriteMarkdown); err != nil {
@@ -82,16 +107,19 @@ func (s *ciSettings) writeFiles(r *conformance.Report, stderr io.Writer) error {
 	return nil
 }
 
-// parseCredential parses the value ID:SECRET of a flag. It returns nil for an empty value.
+// parseCredential parses the value [ID:]SECRET of a flag. It returns nil for an empty value.
 func (s *settings) parseCredential(flag, credential string) (*conformance.OAuth, error) {
 	if credential == "" {
 		return nil, nil //nolint:nilnil // no credentials
 	}
 	id, secret, ok := strings.Cut(credential, ":")
 	if !ok {
-		return nil, fmt.Errorf("%s must be ID:SECRET", flag)
+		id, secret = "", credential
 	}
-	return &conformance.OAuth{URL: s.oauthServer, ClientID: id, ClientSecret: secret, Scope: s.scope}, nil
+	if id == "" && secret == "" {
+		return nil, fmt.Errorf("%s must be ID:SECRET or SECRET", flag)
+	}
+	return &conformance.OAuth{URL: s.oauthServer, ClientID: id, ClientSecret: secret, Scope: s.scope, Audience: s.hosted.audience, Basic: s.hosted.basic}, nil
 }
 
 // setFlagsFromEnvironment sets each flag that is missing on the command line from its environment variable.

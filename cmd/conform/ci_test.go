@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -120,5 +122,30 @@ func TestBaselineFile(t *testing.T) {
 		if exitCode != test.exitCode || !strings.Contains(stdout+stderr, test.want) {
 			t.Errorf("%q: exit code %d, want %d and %q: %s%s", test.args, exitCode, test.exitCode, test.want, stdout, stderr)
 		}
+	}
+}
+
+// An interrupted run keeps the file, and a run with --only keeps the entries of other cases.
+func TestBaselineKeepsEntries(t *testing.T) {
+	t.Parallel()
+	const known = "fail createTable/replay\n"
+	baseline := writeTemp(t, known)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			interrupt()
+		}
+		fmt.Fprint(w, configWithKeys)
+	}))
+	defer server.Close()
+	args := []string{"--baseline", baseline, "--write-baseline", server.URL}
+	exitCode := run(ctx, args, io.Discard, io.Discard)
+	if text, err := os.ReadFile(baseline); err != nil || string(text) != known || exitCode == conformance.ExitPass {
+		t.Errorf("after the interrupt: %q, %v, exit code %d", text, err, exitCode)
+	}
+	expectRun(t, conformance.ExitPass, "", append(args, "--only", "server/lifetime")...)
+	if text, err := os.ReadFile(baseline); err != nil || !strings.HasSuffix(string(text), known+"pass server/lifetime\n") {
+		t.Errorf("after --only: %q, %v", text, err)
 	}
 }

@@ -8,6 +8,10 @@
 //
 //	conform catalog http://localhost:8181
 //
+// It tests whether several nodes behave like one catalog, also during restarts:
+//
+//	conform cluster --restart 'docker restart -t 0 catalog-$CONFORM_NODE' http://localhost:8181 http://localhost:8182
+//
 // It also tests whether a query engine writes its rows once after a lost response:
 //
 //	conform engine --catalog http://localhost:8181 --check 'python count.py' -- python write.py
@@ -64,10 +68,11 @@ func newCommand(exitCode *int) *cobra.Command {
 	command.Example = "  conform http://localhost:8181\n" +
 		"  conform --only 'createTable/*' --only '*/concurrent' http://localhost:8181\n" +
 		"  CONFORM_TOKEN=... conform --warehouse prod --junit conform.xml https://catalog.example/api"
+	command.Flag("seed").Hidden = true // the key cases are not random
 	command.Version = cmp.Or(release, version.String())
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetHelpCommand(&cobra.Command{Hidden: true})
-	command.AddCommand(newCatalogCommand(exitCode), newEngineCommand(exitCode))
+	command.AddCommand(newCatalogCommand(exitCode), newClusterCommand(exitCode), newEngineCommand(exitCode))
 	return command
 }
 
@@ -80,13 +85,14 @@ type settings struct {
 	json, junit, html                                  string
 	list                                               bool
 	ci                                                 ciSettings
+	hosted                                             hostedSettings
 	options                                            conformance.Options
 }
 
 // addTargetFlags adds the flags for the connection to the catalog.
 func (s *settings) addTargetFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.token, "token", "", "bearer `token`")
-	f.StringVar(&s.credential, "credential", "", "OAuth client credentials as `ID:SECRET`")
+	f.StringVar(&s.credential, "credential", "", "OAuth client credentials as `ID:SECRET` or SECRET")
 	f.StringVar(&s.oauthServer, "oauth2-server-uri", "", "`URL` of the token endpoint (default: the server's own)")
 	f.StringVar(&s.scope, "scope", "", "OAuth `scope` (default catalog)")
 	f.StringVar(&s.warehouse, "warehouse", "", "`name` of the warehouse, for GET /v1/config")
@@ -105,15 +111,18 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.SetNormalizeFunc(resolveDeprecatedFlag)
 	f.SortFlags = false
 	s.addTargetFlags(f)
+	s.hosted.addFlags(f)
 	f.StringVar(&s.secondToken, "second-token", "", "`token` of a second principal")
 	f.BoolVar(&s.options.All, "all", false, "also test operations that the server does not advertise")
 	f.StringArrayVar(&s.options.Only, "only", nil, "run only `OPERATION/CASE`, with * for any part; repeatable")
+	f.BoolVar(&s.options.Strict, "strict", false, "also fail the run if a quality case fails")
+	f.Uint64Var(&s.options.Seed, "seed", conformance.DefaultSeed, "`number` that selects the random operations")
 	f.BoolVar(&s.list, "list", false, "list the cases with their sources in the specification")
 	f.BoolVar(&s.options.Keep, "keep", false, "do not remove the namespaces of the run")
 	f.IntVar(&s.options.Duplicates, "duplicates", conformance.DefaultDuplicates, "number of concurrent requests in a case")
 	f.IntVar(&s.options.Parallel, "parallel", conformance.DefaultParallel, "number of cases that run at the same time")
 	f.DurationVar(&s.options.Timeout, "timeout", conformance.DefaultTimeout, "time limit for a response")
-	f.DurationVar(&s.options.RetryTimeout, "retry-timeout", conformance.DefaultRetryTimeout, "time limit for retries after Retry-After")
+	f.DurationVar(&s.options.RetryTimeout, "retry-timeout", conformance.DefaultRetryTimeout, "time limit for retries while the server is busy")
 	f.DurationVar(&s.options.LifetimeWait, "lifetime-wait", 0, "longest lifetime of keys to wait for in the case lifetime-end")
 	s.addReportFlags(f)
 	s.ci.addFlags(f)
@@ -156,8 +165,12 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 	if err != nil {
 		return 0, err
 	}
-	if s.options.Baseline, err = s.ci.readBaseline(); err != nil {
+	baseline, err := s.ci.readBaseline()
+	if err != nil {
 		return 0, err
+	}
+	if !s.ci.writeBaseline {
+		s.options.Baseline = baseline
 	}
 	s.options.OnResult = newProgress(stderr, isTerminal(stderr))
 	defer context.AfterFunc(ctx, func() {
@@ -168,7 +181,7 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 	if err != nil {
 		return 0, err
 	}
-	if err := s.ci.writeFiles(report, stderr); err != nil {
+	if err := s.ci.writeFiles(baseline, report, stderr); err != nil {
 		return 0, err
 	}
 	return report.ExitCode(), s.writeReport(report, stdout, stderr)
@@ -234,5 +247,5 @@ func (s *settings) target(url string) (conformance.Target, error) {
 		}
 		t.Header.Add(strings.TrimSpace(name), strings.TrimSpace(value))
 	}
-	return t, nil
+	return s.hosted.apply(t)
 }

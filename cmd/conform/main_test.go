@@ -57,6 +57,7 @@ func TestHelpAndList(t *testing.T) {
 	for name, args := range map[string][]string{
 		"help.txt": {"--help"}, "list.txt": {"--list"}, "engine_help.txt": {"engine", "--help"},
 		"catalog_help.txt": {"catalog", "--help"}, "catalog_list.txt": {"catalog", "--list"},
+		"cluster_help.txt": {"cluster", "--help"},
 	} {
 		exitCode, stdout, stderr := conform(t, args...)
 		if exitCode != 0 || stderr != "" {
@@ -137,7 +138,7 @@ func TestInvalidArguments(t *testing.T) {
 		"stopped server":       {[]string{stopped.URL}, "connection refused"},
 		"unknown case":         {[]string{"--only", "createTable/unknown", server}, `only "createTable/unknown" matches no case`},
 		"header":               {[]string{"--header", "secret", server}, "--header must be 'Name: value'"},
-		"credential":           {[]string{"--credential", "secret", server}, "--credential must be ID:SECRET"},
+		"credential":           {[]string{"--credential", ":", server}, "--credential must be ID:SECRET"},
 		"same token":           {[]string{"--token", "secret", "--second-token", "secret", server}, "must belong to another principal"},
 		"same credentials":     {[]string{"--credential", "id:secret", "--second-credential", "id:secret", server}, "must belong to another principal"},
 		"duplicates":           {[]string{"--duplicates", "0", server}, "--duplicates must be at least 2: 0"},

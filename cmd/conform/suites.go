@@ -24,7 +24,7 @@ var (
 	catalogSuite = suite{conformance.RunCatalog, conformance.CatalogCases, conformance.WriteCatalogCases}
 )
 
-// suiteHelp is the end of the help of both suites.
+// suiteHelp is the end of the help of each suite.
 const suiteHelp = "URL is the URL that clients are configured with, without /v1.\n\n" +
 	"It works in its own namespaces (conform_...) and removes them afterwards, also after an\n" +
 	"interrupt. The exit code is 0 if the server passes, 1 if it violates a requirement of\n" +
@@ -38,7 +38,8 @@ func newCatalogCommand(exitCode *int) *cobra.Command {
 	command.Use = "catalog URL"
 	command.Short = "Test whether a catalog follows Iceberg's REST specification"
 	command.Long = "conform catalog tests namespaces, tables, views, commits, transactions and concurrent requests,\n" +
-		"and compares each response with the specification's schemas. The server needs no support for keys.\n" + suiteHelp
+		"and compares each response with the specification's schemas. It also compares random sequences of\n" +
+		"operations with a model. The server needs no support for keys.\n" + suiteHelp
 	command.Example = "  conform catalog http://localhost:8181\n" +
 		"  conform catalog --only updateTable --only '*/race-*' --html report.html http://localhost:8181"
 	// These flags have no effect here. They are accepted so that a script can pass the same flags to both suites.

@@ -12,10 +12,10 @@ name: Iceberg REST conformance
 description: Tests whether an Iceberg REST server follows the specification
 inputs:
   url:
-    description: URL of the server that clients are configured with, without /v1
+    description: URL of the server that clients are configured with, without /v1; for a cluster, the URLs of its nodes with spaces between them
     required: true
   suite:
-    description: keys for the Idempotency-Key header, or catalog for the other parts of the specification
+    description: keys for the Idempotency-Key header, catalog for the other parts of the specification, or cluster
     default: keys
   version:
     description: Release of conform, such as v1.2.3
@@ -35,8 +35,8 @@ runs:
         export CONFORM_WAIT_READY="${CONFORM_WAIT_READY:-1m}"
         case "${SUITE:-keys}" in
           keys) "$RUNNER_TEMP/conform" ;;
-          catalog) "$RUNNER_TEMP/conform" catalog ;;
-          *) echo "the input suite must be keys or catalog" >&2; exit 2 ;;
+          catalog | cluster) "$RUNNER_TEMP/conform" "$SUITE" ;;
+          *) echo "the input suite must be keys, catalog or cluster" >&2; exit 2 ;;
         esac
       env:
         SUITE: ${{ inputs.suite }}

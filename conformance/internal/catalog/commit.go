@@ -192,7 +192,7 @@ func (c commitCase) run(r *caseRun, o *object) {
 // commitSnapshot sends a commit with a new snapshot, which must succeed unless the server misses the manifest list.
 func (r *caseRun) commitSnapshot(q rest.Request) rest.Response {
 	got := r.send(q)
-	if text := strings.ToLower(got.Field("error", "message")); strings.Contains(text, "manifest") || strings.Contains(text, ".avro") {
+	if got.MissesManifest() {
 		r.end(fmt.Errorf("the server seems to read the manifest list, which the suite cannot write: %v", got))
 	}
 	return r.expectSuccess(q, got)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
@@ -56,37 +57,62 @@ var concurrencyCases = []definition{
 	}),
 }
 
-// sendConcurrently sends Options.Duplicates requests at the same time. It sends no retries: the retry of an applied
-// request could be refused.
+// sendConcurrently sends Options.Duplicates requests at the same time.
 func (r *caseRun) sendConcurrently(newRequest func(i int) rest.Request) []rest.Response {
-	responses := make([]rest.Response, r.Options.Duplicates)
+	requests := make([]rest.Request, r.Options.Duplicates)
+	for i := range requests {
+		requests[i] = newRequest(i)
+	}
+	return r.race(0, requests...)
+}
+
+// race sends requests at the same time, or each one by a gap later than the previous one. It sends no retries: the retry
+// of an applied request could be refused.
+func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Response {
+	for _, q := range requests {
+		if r.end(r.RequireAdvertised(q.Operation().ID)); slices.Contains(r.missingOperations(), q.Operation().ID) {
+			r.skipMissing(q.Operation().ID)
+		}
+	}
+	responses := make([]rest.Response, len(requests))
 	start := make(chan struct{})
 	var running sync.WaitGroup
-	for i := range responses {
-		q := newRequest(i)
+	for i, q := range requests {
 		running.Go(func() {
 			<-start
-			responses[i] = r.SendOnce(q, rest.SendOptions{Note: fmt.Sprintf("concurrent request %d", i+1)})
+			_ = rest.Sleep(r.Ctx, time.Duration(i)*gap) // SendOnce notices an interrupt
+			responses[i] = r.SendOnce(q, rest.SendOptions{Note: fmt.Sprint(rest.ConcurrentNote, " ", i+1)})
 		})
 	}
 	close(start)
 	running.Wait()
+	processed := 0
 	for _, got := range responses {
 		r.end(got.Err) // the server may still apply the request
-		if got.Status == http.StatusInternalServerError {
+		if got.Status == http.StatusInternalServerError || got.Field("error", "type") == "ServiceFailureException" {
 			r.notef(quality, "a concurrent request gets %v, so its client cannot know the outcome", got)
 		}
+		if !isTurnedAway(got) {
+			processed++
+		}
+	}
+	r.contenders = append(r.contenders, processed)
+	if processed < 2 && r.Err == nil {
+		r.end(rest.Sleep(r.Ctx, 3*rest.MinPause)) // a rate limit may allow the next round
 	}
 	return responses
 }
+
+// isTurnedAway reports whether the server has refused a request because of its load or the principal.
+func isTurnedAway(got rest.Response) bool { return got.IsThrottled() || got.IsCallerSpecific() }
 
 // findWinner returns the index of the only success among conflicting requests, or -1.
 func (r *caseRun) findWinner(responses []rest.Response) int {
 	successes := slices.DeleteFunc(slices.Clone(responses), func(got rest.Response) bool { return !got.OK() })
 	switch {
 	case len(successes) > 1:
-		r.failf("%d of %d conflicting requests succeed", len(successes), len(responses))
-	case len(successes) == 0:
+		r.lostf("%d of %d conflicting requests succeed", len(successes), len(responses))
+	case len(successes) == 0 && !slices.ContainsFunc(responses, isTurnedAway):
 		// The clients can retry, so this is safe.
 		r.notef(quality, "none of %d conflicting requests succeeds: %v", len(responses), responses[0])
 	}
@@ -112,11 +138,11 @@ func (r *caseRun) expectNoLostUpdate(load func() members, setRequest func(n int)
 			case got.OK() && properties[name] == nil:
 				lost = append(lost, name)
 			case got.Refused() && properties[name] != nil:
-				r.failf("the request that sets %s gets %v, but is applied", name, got)
+				r.lostf("the request that sets %s gets %v, but is applied", name, got)
 			}
 		}
 		if len(lost) > 0 {
-			r.failf("%d of %d requests are acknowledged, but their properties are missing: %s", len(lost), len(responses), strings.Join(lost, ", "))
+			r.lostf("%d of %d requests are acknowledged, but their properties are missing: %s", len(lost), len(responses), strings.Join(lost, ", "))
 		}
 	}
 }
@@ -139,7 +165,7 @@ func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request
 		for i, got := range responses {
 			switch {
 			case got.OK() && current != snapshotID(i), got.Refused() && current == snapshotID(i):
-				r.failf("the commit of snapshot %d gets %d, but the current snapshot is %d", snapshotID(i), got.Status, current)
+				r.lostf("the commit of snapshot %d gets %d, but the current snapshot is %d", snapshotID(i), got.Status, current)
 			case got.Refused() && got.Status != http.StatusConflict && !got.IsCallerSpecific():
 				r.notef(should, "a conflicting commit gets %v; clients try again only after 409", got)
 			}
@@ -152,7 +178,7 @@ func (r *caseRun) loadCommonSnapshot(tables []*object) int64 {
 	id := asInt(r.load(tables[0])["current-snapshot-id"])
 	for _, o := range tables[1:] {
 		if other := asInt(r.load(o)["current-snapshot-id"]); other != id {
-			r.failf("a transaction was applied in part: one table is at snapshot %d, the other at %d", id, other)
+			r.lostf("a transaction was applied in part: one table is at snapshot %d, the other at %d", id, other)
 		}
 	}
 	return id

@@ -17,6 +17,7 @@ import (
 var configCases = []definition{
 	newCase("getConfig/endpoint-format", must, "schema CatalogConfig", "each endpoint is a method, a space and a path", testEndpointFormat),
 	newCase("getConfig/endpoints-exist", must, "schema CatalogConfig", "the server implements each advertised endpoint", testEndpointsExist),
+	newCase("getConfig/endpoints-complete", quality, "schema CatalogConfig", "working operations are advertised", testEndpointsComplete),
 	newCase("getConfig/missing-warehouse", should, "response 404", "an unknown warehouse gets 404", func(r *caseRun) {
 		q := withQuery(r.Client.ConfigRequest(), "warehouse=conform_missing")
 		if got := r.send(q); got.OK() || got.Status == http.StatusBadRequest {
@@ -25,10 +26,10 @@ var configCases = []definition{
 		r.refuse(q, refusal{http.StatusNotFound, []string{"NoSuchWarehouseException"}, quality})
 	}),
 	newCase("listNamespaces/invalid-token", should, "response 401", "an invalid token gets 401", func(r *caseRun) {
-		if r.Client.Token == "" {
+		if !r.Client.Target.HasCredentials() {
 			r.skipf("the run has no token")
 		}
-		switch got := r.Send(get("/namespaces"), rest.SendOptions{Token: "invalid", Note: "invalid token"}); {
+		switch got := r.Send(get("/namespaces"), rest.SendOptions{InvalidCredentials: true, Note: "invalid token"}); {
 		case got.Err != nil:
 			r.end(got.Err)
 		case got.OK():
@@ -68,13 +69,29 @@ func testEndpointFormat(r *caseRun) {
 
 func testEndpointsExist(r *caseRun) {
 	missing := slices.DeleteFunc(slices.Clone(r.missingOperations()), func(id string) bool { return !r.Client.Advertises(generated.FindOperation(id)) })
+	r.Calls = slices.Clone(r.routes.calls)
 	r.end(r.routes.err)
 	switch {
 	case len(missing) == 0:
 	case r.Client.Config.Endpoints == nil:
-		r.failf("the configuration has no endpoints, so clients expect these operations, which the server lacks: %s", strings.Join(missing, ", "))
+		r.end(runner.RefusedRequest.Failf("the configuration has no endpoints, so clients expect these operations, which the server lacks: %s",
+			strings.Join(missing, ", ")).With(missing...))
 	default:
-		r.failf("the server advertises operations that it lacks: %s", strings.Join(missing, ", "))
+		r.end(runner.RefusedRequest.Failf("the server advertises operations that it lacks: %s", strings.Join(missing, ", ")).With(missing...))
+	}
+}
+
+// testEndpointsComplete tries the reads that clients use only if the server advertises them.
+func testEndpointsComplete(r *caseRun) {
+	o := r.newObject(rest.Tables)
+	r.OnResponse = nil // the responses of a router belong to no operation
+	for _, q := range []rest.Request{head(rest.NamespacePath(o.namespace)), head(o.path()), get(rest.Views.Path(o.namespace))} {
+		if op := q.Operation(); !r.Client.Advertises(op) {
+			// Routers respond to HEAD with the 200 of GET, also without a handler.
+			if got := r.Send(q, rest.SendOptions{}); got.Status == http.StatusNoContent || bodyOf(got)["identifiers"] != nil {
+				r.failf("%s works, but is not advertised, so clients do not use it", op.ID)
+			}
+		}
 	}
 }
 
@@ -82,7 +99,8 @@ func testEndpointsExist(r *caseRun) {
 type routeProbe struct {
 	once    sync.Once
 	missing []string
-	err     error // of the first request without a response
+	calls   []rest.Call // to these operations
+	err     error       // of the first request without a response
 }
 
 // missingOperations returns the operations that the run may call, but the server lacks. The first call of a run sends
@@ -95,7 +113,7 @@ func (r *caseRun) missingOperations() []string {
 func (p *routeProbe) probe(s *runner.Session) {
 	send := func(q rest.Request) rest.Response {
 		got := s.Send(q, rest.SendOptions{})
-		p.err = cmp.Or(p.err, got.Err)
+		p.err = cmp.Or(p.err, s.Conclude(got.Err))
 		return got
 	}
 	namespace := rest.NamespacePath(s.NewNamespaceName())
@@ -117,7 +135,7 @@ func (p *routeProbe) probe(s *runner.Session) {
 		}
 		if got := send(q); got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented ||
 			isDistinct && op.Method != http.MethodHead && isLikeUnknownPath(got) {
-			p.missing = append(p.missing, op.ID)
+			p.missing, p.calls = append(p.missing, op.ID), append(p.calls, s.Calls[len(s.Calls)-1])
 		}
 	}
 }

@@ -78,7 +78,7 @@ func TestCoverage(t *testing.T) {
 	subjects, _ := readSpec(t)
 	tested := map[string]bool{}
 	for _, d := range catalog.Descriptions() {
-		if d.ID != catalog.SchemaCase {
+		if d.ID != catalog.SchemaCase && !d.Server {
 			tested[d.Operation], tested[cmp.Or(d.Covers, d.Operation)] = true, true
 		}
 	}

@@ -19,6 +19,8 @@ type caseRun struct {
 	*sharedState
 	// minorProblem is the result of the case if it finds no other problem.
 	minorProblem error
+	// contenders is the number of requests that the server has processed in each race.
+	contenders []int
 }
 
 // end sets the result of the case, unless the case has ended before or err is nil.
@@ -26,11 +28,16 @@ func (r *caseRun) end(err error) { r.Err = cmp.Or(r.Err, err) }
 
 func (r *caseRun) failf(format string, args ...any) { r.end(runner.Failf(format, args...)) }
 
+// lostf fails the case because the server has lost or damaged data.
+func (r *caseRun) lostf(format string, args ...any) { r.end(runner.LostData.Failf(format, args...)) }
+
 func (r *caseRun) skipf(format string, args ...any) { r.end(runner.Skipf(format, args...)) }
 
 // notef records a failure, but continues the case, which may find a worse failure.
 func (r *caseRun) notef(level runner.Level, format string, args ...any) {
-	r.minorProblem = cmp.Or(r.minorProblem, runner.FailAt(level, format, args...))
+	if level.Rank() > runner.NewResult("", r.minorProblem).Level.Rank() {
+		r.minorProblem = runner.WrongDetail.Failf(format, args...).At(level)
+	}
 }
 
 // supports reports whether the run may call the operation.
@@ -80,7 +87,7 @@ func (r *caseRun) expectSuccess(q rest.Request, got rest.Response) rest.Response
 	if got.Status == http.StatusForbidden {
 		r.end(fmt.Errorf("the principal may not call %s: %v", q.Operation().ID, got))
 	} else if !got.OK() {
-		r.failf("%s fails: %v", q.Operation().ID, got)
+		r.end(runner.RefusedRequest.Failf("%s fails: %v", q.Operation().ID, got).With(q.Operation().ID))
 	}
 	return got
 }
@@ -130,15 +137,20 @@ func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
 	findChange := r.watch(unchanged...)
 	got := r.send(q)
 	operation := q.Operation().ID
+	change := findChange()
 	if !got.OK() {
-		r.expectNoChange(got, findChange())
+		r.expectNoChange(got, change)
 	}
 	errorType := cmp.Or(got.Field("error", "type"), got.Field("type"))
 	switch {
 	case got.Status == http.StatusForbidden:
 		r.skipf("the server responds with 403, which it may do before any other check")
-	case got.Status != want.status:
+	case change != "":
+		r.lostf("%s gets %v instead of %d, and has an effect: %s", operation, got, want.status, change)
+	case got.OK():
 		r.failf("%s gets %v; want %d", operation, got, want.status)
+	case got.Status != want.status:
+		r.end(runner.WrongStatus.Failf("%s gets %v; want %d", operation, got, want.status))
 	case want.types != nil && q.Method != http.MethodHead && !slices.Contains(want.types, errorType):
 		r.notef(want.typeLevel, "%s gets the error type %q; want %s", operation, errorType, strings.Join(want.types, " or "))
 	}
@@ -154,7 +166,9 @@ func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
 		r.failf("%s accepts the invalid request: %s", q.Operation().ID, change)
 	case change != "":
 		r.expectNoChange(got, change)
-	case got.Field("error", "type") == "CommitStateUnknownException" && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")):
+	case got.Status == http.StatusForbidden || got.Status == http.StatusNotAcceptable:
+		r.skipf("the server responds with %d, which it may do before any other check", got.Status)
+	case got.IsStateUnknown() && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")):
 	// The request could be the retry of an applied commit, whose files the client would delete after a 4xx.
 	case !got.Refused():
 		r.notef(quality, "the invalid request changes nothing, but gets %v; want 4xx", got)
@@ -163,17 +177,21 @@ func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
 
 func (r *caseRun) expectNoChange(got rest.Response, change string) {
 	if change != "" {
-		r.failf("the request gets %v, but has an effect: %s", got, change)
+		r.lostf("the request gets %v, but has an effect: %s", got, change)
 	}
 }
 
 // expectContent fails the case unless a JSON value contains the pattern. The label names the value in the finding.
 func (r *caseRun) expectContent(label string, value any, pattern string) {
+	r.expectPattern(runner.WrongData, label, value, pattern)
+}
+
+func (r *caseRun) expectPattern(harm runner.Harm, label string, value any, pattern string) {
 	if r.Err != nil || pattern == "" {
 		return
 	}
 	if d := findMismatch("", parse(pattern), value); d != "" {
-		r.failf("%s: %s", label, d)
+		r.end(harm.Failf("%s: %s", label, d).With(strings.Fields(d)[0]))
 	}
 }
 

@@ -33,6 +33,14 @@ var loadCases = []definition{
 			r.failf("with the current ETag, loadTable gets %d; want 304", got.Status)
 		}
 	}),
+	newCase("loadTable/etag-from-commit", quality, "response 304", "the ETag of a creation or a commit gets 304", func(r *caseRun) {
+		o := r.newName(rest.Tables)
+		for _, q := range []rest.Request{o.createRequest(""), o.commitRequest("", setProperty)} {
+			if got := r.send(r.conditional(get(o.path()), q)); got.Status != http.StatusNotModified {
+				r.failf("with the ETag from %s, loadTable gets %d; want 304", q.Operation().ID, got.Status)
+			}
+		}
+	}),
 	newCase("loadTable/etag-after-commit", must, "response 304", "an ETag from before a commit gets the new metadata", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		q := r.conditional(get(o.path()), get(o.path()))

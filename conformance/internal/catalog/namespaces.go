@@ -132,7 +132,7 @@ func listChildren(parent string) rest.Request {
 	return withQuery(get("/namespaces"), "parent="+strings.TrimPrefix(rest.NamespacePath(parent), "/namespaces/"))
 }
 
-// expectListed fails the case unless the list has the namespace. It reads the list several times if necessary, because
+// expectListed fails the case unless the list has the name. It reads the list several times if necessary, because
 // other cases drop namespaces, which can move entries between pages.
 func (r *caseRun) expectListed(name string, list rest.Request) {
 	for range 3 {
@@ -140,7 +140,7 @@ func (r *caseRun) expectListed(name string, list rest.Request) {
 			return
 		}
 	}
-	r.failf("the list lacks the namespace %s", name)
+	r.failf("the list lacks %s", name)
 }
 
 func (r *caseRun) expectNamespace(got rest.Response, name string) {

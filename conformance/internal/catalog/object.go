@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // columns are the columns of new tables and views.
@@ -181,13 +182,18 @@ func (r *caseRun) load(o *object) members { return o.update(r.succeed(get(o.path
 
 // expectStored fails the case unless the object exists, and its metadata contains the pattern.
 func (r *caseRun) expectStored(o *object, pattern string) {
-	r.expectContent("the metadata of the loaded "+string(o.kind), r.load(o), pattern)
+	got := r.send(get(o.path()))
+	if got.Status == http.StatusNotFound {
+		r.lostf("the %s %q is gone: %v", o.kind, o.name, got)
+	}
+	r.expectPattern(runner.LostData, "the metadata of the loaded "+string(o.kind), o.update(r.expectSuccess(get(o.path()), got)), pattern)
 }
 
 // expectApplied fails the case unless both the response and the stored metadata contain the pattern.
 func (r *caseRun) expectApplied(o *object, got rest.Response, pattern string) {
-	r.expectContent("the metadata in the response", o.update(got), pattern)
-	r.expectStored(o, pattern)
+	returned := o.update(got)
+	r.expectStored(o, pattern) // first, because this failure is worse
+	r.expectContent("the metadata in the response", returned, pattern)
 }
 
 // expectAbsent fails the case if the resource at a path can be loaded. Other cases test the status of the refusal.

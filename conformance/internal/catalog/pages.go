@@ -11,39 +11,44 @@ import (
 )
 
 const (
-	listSize = 5 // entries in the lists of the pagination cases
+	listSize = 5   // entries in the lists of the pagination cases
+	longList = 105 // more than 100, a common limit of queries
 	pageSize = 2
 	maxPages = 1000
 )
 
 func pageCases() (cases []definition) {
-	for operation, fill := range map[string]func(*caseRun) (rest.Request, []string){
+	for operation, fill := range map[string]func(r *caseRun, size int) (rest.Request, []string){
 		"listNamespaces": (*caseRun).newNamespaceList,
-		"listTables":     func(r *caseRun) (rest.Request, []string) { return r.newObjectList(rest.Tables) },
-		"listViews":      func(r *caseRun) (rest.Request, []string) { return r.newObjectList(rest.Views) },
+		"listTables":     func(r *caseRun, size int) (rest.Request, []string) { return r.newObjectList(rest.Tables, size) },
+		"listViews":      func(r *caseRun, size int) (rest.Request, []string) { return r.newObjectList(rest.Views, size) },
 	} {
 		cases = append(cases,
 			newCase(operation+"/pages", must, "schema PageToken", "the pages have each entry once, and at most pageSize entries",
-				func(r *caseRun) { r.testPages(fill(r)) }),
+				func(r *caseRun) { r.testPages(fill(r, listSize)) }),
+			newCase(operation+"/long-list", must, "schema PageToken", "a list of more than 100 entries is complete",
+				func(r *caseRun) { r.testLongList(operation, fill) }),
+			newCase(operation+"/drop-between-pages", quality, "schema PageToken", "a drop between two pages hides no other entry",
+				func(r *caseRun) { r.testDropBetweenPages(fill(r, listSize)) }),
 			newCase(operation+"/no-page-token", must, "schema PageToken", "without pageToken, one response has all entries",
-				func(r *caseRun) { r.testWithoutPageToken(fill(r)) }))
+				func(r *caseRun) { r.testWithoutPageToken(fill(r, listSize)) }))
 	}
 	return cases
 }
 
 // newNamespaceList creates nested namespaces. It returns the request that lists them, and their names.
-func (r *caseRun) newNamespaceList() (list rest.Request, names []string) {
+func (r *caseRun) newNamespaceList(size int) (list rest.Request, names []string) {
 	parent := r.newNamespace()
-	for i := range listSize {
+	for i := range size {
 		names = append(names, r.newChild(parent, fmt.Sprint("n", i)))
 	}
 	return listChildren(parent), names
 }
 
 // newObjectList creates tables or views. It returns the request that lists them, and their full names.
-func (r *caseRun) newObjectList(k rest.Kind) (list rest.Request, names []string) {
+func (r *caseRun) newObjectList(k rest.Kind, size int) (list rest.Request, names []string) {
 	o := r.newName(k)
-	for i := range listSize {
+	for i := range size {
 		names = append(names, r.create(o.sibling(k, fmt.Sprint("n", i))).fullName())
 	}
 	return o.listRequest(), names
@@ -73,6 +78,44 @@ func (r *caseRun) testWithoutPageToken(list rest.Request, want []string) {
 		r.failf("the response has the next-page-token %s; want null or no token", show(token))
 	}
 	r.expectNames("the response", names, want...)
+}
+
+// testLongList creates namespaces beside those of the other cases, because not each server has nested ones.
+func (r *caseRun) testLongList(operation string, fill func(*caseRun, int) (rest.Request, []string)) {
+	list, want := listChildren(r.Client.Target.ParentNamespace), []string(nil)
+	if operation == "listNamespaces" {
+		for range longList {
+			want = append(want, r.newNamespace())
+		}
+	} else {
+		list, want = fill(r, longList)
+	}
+	for _, parameter := range []string{"", "pageToken="} {
+		pages := r.listPages(list, parameter)
+		found := slices.DeleteFunc(slices.Concat(pages...), func(name string) bool { return !slices.Contains(want, name) })
+		if distinct := len(slices.Compact(slices.Sorted(slices.Values(found)))); distinct != longList || len(found) != longList {
+			r.failf("the list has %d of the %d names, in %d entries", distinct, longList, len(found))
+		}
+		if parameter == "" && len(pages) > 1 {
+			r.failf("without pageToken, the response has only %d entries; clients without pagination miss the others", len(pages[0]))
+		}
+	}
+}
+
+func (r *caseRun) testDropBetweenPages(list rest.Request, want []string) {
+	list = addQuery(list, fmt.Sprint("pageSize=", pageSize))
+	first, token := r.listPage(addQuery(list, "pageToken="))
+	if token == nil || len(first) == 0 || !slices.Contains(want, first[0]) {
+		r.skipf("the server does not paginate, which the spec allows")
+		return
+	}
+	path := list.Path + "/" + first[0][strings.LastIndex(first[0], ".")+1:]
+	if list.Path == "/namespaces" {
+		path = rest.NamespacePath(first[0])
+	}
+	r.prepare(rest.DeleteRequest(path))
+	others := r.listPages(list, "pageToken="+url.QueryEscape(fmt.Sprint(token)))
+	r.expectNames("the sum of the pages", append(first, slices.Concat(others...)...), want...)
 }
 
 func addQuery(q rest.Request, parameter string) rest.Request {

@@ -93,7 +93,7 @@ var fileCases = []definition{
 	}),
 	newCase("dropTable/keeps-files", should, "", "a drop without purge keeps the metadata file", func(r *caseRun) {
 		if g := r.prepareRegistration(rest.Tables); !g.afterDrop.OK() {
-			r.failf("the file of an existing table can be registered, but not after a drop with purgeRequested=false: %v", g.afterDrop)
+			r.lostf("the file of an existing table can be registered, but not after a drop with purgeRequested=false: %v", g.afterDrop)
 		}
 	}),
 	newCase("dropTable/purge", must, "", "a drop with purge removes the table, or is refused", func(r *caseRun) {

@@ -37,9 +37,9 @@ func (r *caseRun) repeat(o *object, commit rest.Request, nextSnapshot int64) {
 	findChange := r.watch(o)
 	got := r.send(commit)
 	if change := findChange(); change != "" {
-		r.failf("the repeated commit gets %d and changes the table again: %s", got.Status, change)
+		r.lostf("the repeated commit gets %d and changes the table again: %s", got.Status, change)
 	}
 	if got.Refused() {
-		r.failf("the commit was applied, but its repetition gets %v. Engines then delete files that the table uses", got)
+		r.lostf("the commit was applied, but its repetition gets %v. Engines then delete files that the table uses", got)
 	}
 }

@@ -27,27 +27,33 @@ type responseLog struct {
 }
 
 // operationLog contains an example for each violation of an operation, by the text of the violation.
-type operationLog struct{ serious, minor map[string]rest.Exchange }
+type operationLog struct{ serious, minor map[string]example }
+
+// example is a call whose response violates a schema at a place.
+type example struct {
+	rest.Call
+	place string
+}
 
 // check compares a response with the spec.
-func (l *responseLog) check(q rest.Request, got rest.Response, e rest.Exchange) {
+func (l *responseLog) check(call rest.Call) {
 	declared, err := schema.Load() // the schema cases report the error
-	op := q.Operation()
-	if err != nil || op == nil || got.Err != nil {
+	op, got := call.Request.Operation(), call.Response
+	if err != nil || op == nil || got.Err != nil || got.IsThrottled() { // a gateway has its own format
 		return
 	}
 	violations := declared.Check(op, got)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.operations[op.ID] == nil {
-		l.operations[op.ID] = &operationLog{map[string]rest.Exchange{}, map[string]rest.Exchange{}}
+		l.operations[op.ID] = &operationLog{map[string]example{}, map[string]example{}}
 	}
 	for _, v := range violations {
 		examples := l.operations[op.ID].serious
 		if v.Minor {
 			examples = l.operations[op.ID].minor
 		}
-		examples[rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue)] = e
+		examples[rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue)] = example{call, v.Place}
 	}
 }
 
@@ -89,16 +95,20 @@ func (r *caseRun) testSchema(operation string) {
 	}
 }
 
-func (r *caseRun) reportViolations(level runner.Level, examples map[string]rest.Exchange) {
+func (r *caseRun) reportViolations(level runner.Level, examples map[string]example) {
 	texts := slices.Sorted(maps.Keys(examples))
+	var places []string
+	for _, e := range examples {
+		places = append(places, e.place)
+	}
 	more := ""
 	if len(texts) > maxViolations {
 		texts, more = texts[:maxViolations], fmt.Sprintf("; and %d more", len(texts)-maxViolations)
 	}
 	for _, text := range texts {
-		if !slices.Contains(r.Exchanges, examples[text]) {
-			r.Exchanges = append(r.Exchanges, examples[text])
+		if e := examples[text]; !slices.ContainsFunc(r.Calls, func(c rest.Call) bool { return c.Exchange() == e.Exchange() }) {
+			r.Calls = append(r.Calls, e.Call)
 		}
 	}
-	r.end(runner.FailAt(level, "%s%s", strings.Join(texts, "; "), more))
+	r.end(runner.WrongDetail.Failf("%s%s", strings.Join(texts, "; "), more).At(level).With(places...))
 }

@@ -49,9 +49,10 @@ var scanCases = []definition{
 	newCase("reportMetrics/commit", must, "schema CommitReport", "a report about a commit is accepted", func(r *caseRun) {
 		r.succeed(post(r.newTableWithSnapshots(1).path()+"/metrics", parse(commitReport)))
 	}),
-	// A server may process reports later, or discard them.
-	newCase("reportMetrics/missing-table", quality, "response 404", "a missing table gets 404", func(r *caseRun) {
-		r.refuse(post(r.newName(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table"))
+	// A server may process reports later, or discard them. A missing table in an existing namespace can be a staged one,
+	// for which Spark reports before the commit.
+	newCase("reportMetrics/missing-table", quality, "response 404", "a table in a missing namespace gets 404", func(r *caseRun) {
+		r.refuse(post(r.inMissingNamespace(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table", "Namespace"))
 	}),
 	newCase("listFunctions/empty", must, "", "an empty namespace has an empty list", func(r *caseRun) {
 		r.expectNames("the list", r.listAll(get(rest.NamespacePath(r.newNamespace())+"/functions")))

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"maps"
 	"net/http"
 	"slices"
 
@@ -55,20 +54,6 @@ func (r *caseRun) stage(o *object) *object {
 // stagedCommit returns the commit that creates a staged table, with further updates.
 func (o *object) stagedCommit(updates string) rest.Request {
 	body := o.commitBody(assertCreate, updates)
-	m := o.metadata
-	properties := members{"conform.old": "1"}
-	maps.Copy(properties, asObject(m["properties"]))
-	body["updates"] = append([]any{
-		members{"action": "assign-uuid", "uuid": m["table-uuid"]},
-		members{"action": "upgrade-format-version", "format-version": m["format-version"]},
-		members{"action": "add-schema", "schema": m["current-schema"], "last-column-id": m["last-column-id"]},
-		parse(useLastSchema),
-		members{"action": "add-spec", "spec": members{"spec-id": 0, "fields": []any{}}},
-		parse(useLastSpec),
-		members{"action": "add-sort-order", "sort-order": members{"order-id": 0, "fields": []any{}}},
-		parse(useLastOrder),
-		members{"action": "set-location", "location": m["location"]},
-		members{"action": "set-properties", "updates": properties},
-	}, asList(body["updates"])...)
+	body["updates"] = append(rest.CreationUpdates(o.metadata), asList(body["updates"])...)
 	return post(o.path(), body)
 }

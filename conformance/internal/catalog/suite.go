@@ -13,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/conformance/internal/sequence"
 	"github.com/onceberg/onceberg/generated"
 )
 
@@ -63,7 +64,8 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 		objectCases(rest.Tables), objectCases(rest.Views), renameCases(rest.Tables), renameCases(rest.Views),
 		createTableCases(), stagedCases, createViewCases, loadCases, registerCases(rest.Tables), registerCases(rest.Views), fileCases,
 		requirementCases(), updateCases(), transactionCases, scanCases,
-		missingCases(), pageCases(), nameCases(), concurrencyCases, repeatCases,
+		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, repeatCases,
+		reuseCases(rest.Tables), reuseCases(rest.Views), neighbourCases, evolutionCases(),
 	)
 	for _, op := range generated.Operations {
 		for _, d := range all {
@@ -76,7 +78,8 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 })
 
 // Descriptions describes all cases, in the order of the report.
-func Descriptions() (all []runner.Description) {
+func Descriptions() []runner.Description {
+	all := sequence.Descriptions()
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		all = append(all, d.Description)
 	}
@@ -91,12 +94,14 @@ type sharedState struct {
 }
 
 // Cases returns all cases for one run.
-func Cases() (cases []runner.Case) {
+func Cases() []runner.Case {
+	cases := sequence.Cases() // first, because they take longest
 	shared := &sharedState{log: responseLog{operations: map[string]*operationLog{}}}
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
 			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: d.ID == SchemaCase,
-			Run: func(s *runner.Session) error { return d.runIn(s, shared) },
+			Alone: d.Operation == "listNamespaces" && d.ID == "long-list", // other cases would move entries between its pages
+			Run:   func(s *runner.Session) error { return d.runIn(s, shared) },
 		})
 	}
 	return cases
@@ -107,5 +112,8 @@ func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	s.OnResponse = shared.log.check
 	r := &caseRun{Session: s, sharedState: shared}
 	d.run(r)
+	if r.minorProblem == nil && len(r.contenders) > 0 && slices.Max(r.contenders) < 2 {
+		r.end(runner.Transientf("the server throttles or forbids concurrent requests, so there was no race"))
+	}
 	return cmp.Or(r.Err, r.minorProblem)
 }

@@ -20,6 +20,26 @@ var transactionCases = []definition{
 		r.expectStored(a, isAtSnapshot(2))
 		r.expectStored(b, isAtSnapshot(1))
 	}),
+	newCase("commitTransaction/same-table", must, "", "two changes of one table are both applied, or refused", func(r *caseRun) {
+		a, b := r.newTransactionTables()
+		findChange := r.watch(a, b)
+		if got := r.send(transaction(a.commitBody("", setNumbered(1)), b.commitBody("", setProperty), a.commitBody("", setNumbered(2)))); got.OK() {
+			r.expectStored(a, `{"properties":{"conform.1":"1","conform.2":"1"}}`)
+		} else if got.Refused() {
+			r.expectNoChange(got, findChange())
+		} else {
+			r.notef(quality, "the server may refuse the transaction, but should then respond with 4xx: %v", got)
+		}
+	}),
+	newCase("commitTransaction/refusal-keeps-files", must, "", "a refused transaction deletes no current metadata file", func(r *caseRun) {
+		a, b := r.newTransactionTables()
+		r.tryFeature("the deletion of old metadata files", a.commitRequest("", `{"action":"set-properties","updates":`+
+			`{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"}}`))
+		for _, failing := range []members{b.commitBody(unmetRequirement, setProperty), b.commitBody("", invalidUpdate)} {
+			r.send(transaction(a.commitBody("", setProperty), failing))
+			r.expectStored(a, a.identity())
+		}
+	}),
 	newCase("commitTransaction/requirement-unmet", must, "response 409", "a requirement that is not met gets 409, and no table changes",
 		func(r *caseRun) { r.refuseTransaction(unmetRequirement, setProperty, commitFailed) }),
 	newCase("commitTransaction/unknown-update", must, "", "an unknown update gets 400, and no table changes",

@@ -13,34 +13,34 @@ type definition struct {
 // Values of Description.Source.
 const (
 	keyParameter   = "rest-catalog-open-api.yaml, parameter Idempotency-Key"
-	lifetimeSchema = "rest-catalog-open-api.yaml, CatalogConfig.idempotency-key-lifetime"
+	lifetimeSchema = "rest-catalog-open-api.yaml, schema CatalogConfig, idempotency-key-lifetime"
 )
 
-// Sentences of the specification that several cases test.
+// Rules that several cases test, in our words. Description.Link leads to the specification's text.
 const (
-	noMoreEffects      = "the server ensures no additional effects for requests that carry the same Idempotency-Key"
-	equivalentResponse = "the server returns an equivalent final response without re-running the operation"
-	uniqueKey          = "The idempotency key must be globally unique (no reuse across different operations)"
-	acceptRetries      = "Servers SHOULD accept retries for at least this duration"
+	noMoreEffects      = "However often a key arrives, the catalog changes at most once"
+	equivalentResponse = "After a final outcome, a retry gets that outcome and is not executed"
+	uniqueKey          = "Clients must choose a fresh key for each request; a server need not check this"
+	acceptRetries      = "A key is expected to work during the whole advertised lifetime"
 )
 
 // definitions are all cases, in the order of the report.
 var definitions = []*definition{
 	{runner.Description{
 		ID: "lifetime", Title: "the configuration contains the lifetime of keys", Level: runner.Must, Server: true,
-		Sentence: "Client reuse window for an Idempotency-Key (ISO-8601 duration, e.g., PT30M, PT24H)", Source: lifetimeSchema,
+		Sentence: "The lifetime is a duration in the notation of ISO 8601", Source: lifetimeSchema,
 	}, testAdvertisedLifetime},
 	{runner.Description{
 		ID: "lifetime-java", Title: "Java clients can read the lifetime", Level: runner.Quality, Server: true,
-		Sentence: "Presence of this field indicates the server supports Idempotency-Key semantics", Source: lifetimeSchema,
+		Sentence: "Clients send keys only if they can read the lifetime", Source: lifetimeSchema,
 	}, testLifetimeForJava},
 	{runner.Description{
 		ID: "reads", Title: "reads ignore keys", Level: runner.Should, Server: true,
-		Sentence: "Idempotency-Key semantics for mutation endpoints", Source: lifetimeSchema,
+		Sentence: "Keys apply only to requests that change the catalog", Source: lifetimeSchema,
 	}, testReadsIgnoreKeys},
 	{runner.Description{
 		ID: "error-format", Title: "errors about keys have Iceberg's format", Level: runner.Quality, Server: true,
-		Sentence: "JSON wrapper for all error responses (non-2xx)", Source: "rest-catalog-open-api.yaml, schema IcebergErrorResponse",
+		Sentence: "Each error has a body with a message, a type and a code", Source: "rest-catalog-open-api.yaml, schema IcebergErrorResponse",
 	}, testErrorFormat},
 	{runner.Description{
 		ID: "lifetime-end", Title: "a retry shortly before the end of the lifetime is replayed", Level: runner.Should, Server: true,
@@ -59,12 +59,16 @@ var definitions = []*definition{
 		SafeRetries: true, Sentence: equivalentResponse, Source: keyParameter,
 	}, testClockAhead},
 	{runner.Description{
+		ID: "expired-token", Title: "the retry of an applied commit gets no 4xx if its token is no longer valid", Level: runner.Quality, Server: true,
+		Sentence: "Only a 5xx tells a client that its commit may have been applied", Source: "rest-catalog-open-api.yaml, operation updateTable, response 500",
+	}, testExpiredToken},
+	{runner.Description{
 		ID: "without-key", Title: "two requests without a key are both executed", Level: runner.Must,
-		Sentence: "Optional client-provided idempotency key", Source: keyParameter,
+		Sentence: "A client may omit the key", Source: keyParameter,
 	}, testWithoutKey},
 	{runner.Description{
 		ID: "partial-effect", Title: "a refused request changes nothing", Level: runner.Quality,
-		Sentence: "the request could not be completed due to a conflict with the current state", Source: "RFC 9110, section 15.5.10",
+		Sentence: "A conflict means that the server has not applied the request", Source: "RFC 9110, section 15.5.10",
 	}, testPartialEffect},
 	{runner.Description{
 		ID: "replay", Title: "a retry gets an equivalent response and has no effect", Level: runner.Must, SafeRetries: true,
@@ -83,39 +87,43 @@ var definitions = []*definition{
 		Sentence: noMoreEffects, Source: keyParameter,
 	}, testConcurrent},
 	{runner.Description{
-		ID: "other-operation", Title: "a used key is refused for another operation", Level: runner.Should,
+		ID: "other-operation", Title: "a used key is refused for another operation", Level: runner.Quality,
 		Sentence: uniqueKey, Source: keyParameter,
 	}, testOtherOperation},
 	{runner.Description{
-		ID: "other-resource", Title: "a used key is refused for another resource", Level: runner.Should,
+		ID: "other-resource", Title: "a used key is refused for another resource", Level: runner.Quality,
 		Sentence: uniqueKey, Source: keyParameter,
 	}, testOtherResource},
 	{runner.Description{
-		ID: "other-body", Title: "a used key is refused for another body or query", Level: runner.Should,
+		ID: "other-body", Title: "a used key is refused for another body or query", Level: runner.Quality,
 		Sentence: uniqueKey, Source: keyParameter,
 	}, testOtherBody},
 	{runner.Description{
-		ID: "other-principal", Title: "another principal does not get the stored response", Level: runner.Should,
+		ID: "other-principal", Title: "another principal does not get the stored response", Level: runner.Quality,
 		Sentence: uniqueKey, Source: keyParameter,
 	}, testOtherPrincipal},
 	{runner.Description{
-		ID: "malformed-key", Title: "malformed keys are refused with 400", Level: runner.Should,
-		Sentence: "Key format: UUIDv7 in string form (RFC 9562)", Source: keyParameter,
+		ID: "malformed-key", Title: "malformed keys are refused with 400", Level: runner.Quality,
+		Sentence: "Clients must send a UUID of version 7; a server need not check this", Source: keyParameter,
 	}, testMalformedKeys},
 	{runner.Description{
-		ID: "key-case", Title: "keys are not case-sensitive", Level: runner.Should,
-		Sentence: "the alphabetic characters may be all uppercase, all lowercase, or mixed case", Source: "RFC 9562, section 4",
+		ID: "key-case", Title: "keys are not case-sensitive", Level: runner.Quality,
+		Sentence: "A UUID has the same value in upper and lower case; clients normally keep the spelling", Source: "RFC 9562, section 4",
 	}, testUpperCaseKey},
 	{runner.Description{
 		ID: "refusal", Title: "a final 4xx is replayed after its reason is gone", Level: runner.Must,
-		Sentence: "Finalize & replay: 200, 201, 204, and deterministic terminal 4xx (including 409 …)", Source: keyParameter,
+		Sentence: "Successes are stored, and so are refusals that follow from the state of the catalog", Source: keyParameter,
 	}, testReplayedRefusal},
 	{runner.Description{
 		ID: "authorization", Title: "401 and 403 are not replayed, and replays need a valid token", Level: runner.Should,
-		Sentence: "deterministic terminal 4xx", Source: keyParameter,
+		Sentence: "A refusal that depends on the credentials is no final outcome", Source: keyParameter,
 	}, testAuthorization},
 	{runner.Description{
 		ID: "etag", Title: "a replay has the ETag of the first response", Level: runner.Quality,
 		Sentence: equivalentResponse, Source: keyParameter,
 	}, testReplayedETag},
+	{runner.Description{
+		ID: "forms", Title: "other forms, such as appends and purges, also have one effect", Level: runner.Must, SafeRetries: true,
+		Sentence: noMoreEffects, Source: keyParameter,
+	}, testForms},
 }

@@ -273,15 +273,7 @@ func prepareUnregisterTable(r *caseRun) *preparedRequest {
 func (r *caseRun) prepareRename(k rest.Kind) *preparedRequest {
 	namespace := r.createObject(k, r.CreateNamespace(nil), "old").namespace
 	rename := func(from, to string) mutation {
-		state := r.objectStateReader(k, namespace, from)
-		newState := r.objectStateReader(k, namespace, to)
-		return mutation{
-			rest.Request{Method: http.MethodPost, Path: "/" + string(k) + "s/rename", Body: map[string]any{
-				"source":      object{namespace: namespace, name: from}.identifier(),
-				"destination": object{namespace: namespace, name: to}.identifier(),
-			}},
-			func() catalogState { return catalogState{state().text + "; " + newState().text, -1} },
-		}
+		return r.newRename(object{kind: k, namespace: namespace, name: from}, object{kind: k, namespace: namespace, name: to})
 	}
 	return &preparedRequest{
 		mutation: rename("old", "new"),
@@ -292,6 +284,16 @@ func (r *caseRun) prepareRename(k rest.Kind) *preparedRequest {
 		},
 		refused: func() (mutation, func()) {
 			return rename("missing", "found"), r.newSender(k.CreateRequest(namespace, "missing"))
+		},
+	}
+}
+
+func (r *caseRun) newRename(from, to object) mutation {
+	body := map[string]any{"source": from.identifier(), "destination": to.identifier()}
+	return mutation{
+		rest.Request{Method: http.MethodPost, Path: "/" + string(from.kind) + "s/rename", Body: body},
+		func() catalogState {
+			return catalogState{r.stateReader(from)().text + "; " + r.stateReader(to)().text, -1}
 		},
 	}
 }

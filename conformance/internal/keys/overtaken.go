@@ -50,14 +50,14 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 			return err
 		}
 		got := r.Send(commit.request, rest.WithKey(key))
-		if lifetime := r.lifetime(); lifetime > 0 && time.Since(started) >= lifetime {
+		if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 && time.Since(started) >= lifetime {
 			return errTooSlow
 		}
 		if err := checkUnchanged(commit, want, "the retry after another client's commit", got); err != nil {
 			return err
 		}
 		if !got.OK() { // the body may show the newer state
-			return runner.Failf("the commit was applied, but its retry after another client's commit gets %v", got)
+			return runner.LostData.Failf("the commit was applied, but its retry after another client's commit gets %v", got)
 		}
 	}
 	return nil

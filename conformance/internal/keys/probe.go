@@ -1,8 +1,9 @@
 package keys
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -18,6 +19,7 @@ type probe struct {
 	err error
 	// partialEffect describes the change if a refused request has changed the catalog. Otherwise it is "".
 	partialEffect string
+	calls         []rest.Call // that show partialEffect
 	// ignoresKey is true if the server executes a retry again.
 	ignoresKey bool
 }
@@ -29,7 +31,7 @@ func (r *caseRun) probeOperation(operationID string) *probe {
 		r.WithChild(operationID, func(child *runner.Session) {
 			run := &caseRun{Session: child, probes: r.probes, caseID: "probe", operation: generated.FindOperation(operationID)}
 			p.sendWithoutKey(run)
-			switch {
+			switch p.err = child.Conclude(p.err); {
 			case p.err == nil:
 				p.retryWithKey(run)
 			case p.problem() != "" && !r.Client.Advertises(run.operation):
@@ -56,6 +58,7 @@ func (p *probe) sendWithoutKey(r *caseRun) {
 	case !got.OK():
 		p.err = fmt.Errorf("the operation also fails without a key: %v", got)
 		if got.Refused() && after != before {
+			p.calls = r.Calls
 			p.partialEffect = fmt.Sprintf("the request is refused, but changes the catalog: %v. %s", got, describeChange(before, after))
 		}
 	case prepared.state != nil && after == before:
@@ -94,8 +97,7 @@ func (p *probe) retryWithKey(r *caseRun) {
 
 // problem explains why the operation fails even without a key. It returns "" if the operation works or is skipped.
 func (p *probe) problem() string {
-	var skip *runner.Outcome
-	if p.err == nil || errors.As(p.err, &skip) {
+	if runner.NewResult("", p.err).Status != runner.Inconclusive {
 		return ""
 	}
 	return runner.MaskNamespaces(p.err.Error())
@@ -106,8 +108,12 @@ func (p *probe) problem() string {
 func (r *caseRun) findHonoringOperation(operationIDs ...string) string {
 	for _, id := range operationIDs {
 		if r.RequireAdvertised(id) == nil {
-			if p := r.probeOperation(id); p.err == nil && !p.ignoresKey {
+			p := r.probeOperation(id)
+			if p.err == nil && !p.ignoresKey {
 				return id
+			}
+			if slices.Contains(runner.NewResult("", p.err).Symptoms, runner.Transient) {
+				r.Err = cmp.Or(r.Err, p.err)
 			}
 		}
 	}
@@ -119,6 +125,7 @@ func (r *caseRun) runDefinition(d *definition) error {
 	if r.operation != nil {
 		p := r.probeOperation(r.operation.ID)
 		if p.partialEffect != "" && d.ID == "partial-effect" {
+			r.Calls = p.calls
 			return runner.Failf("%s", p.partialEffect)
 		}
 		if p.err != nil {
@@ -128,7 +135,11 @@ func (r *caseRun) runDefinition(d *definition) error {
 			return runner.Skipf("the server ignores the key, so there is no stored response")
 		}
 	}
-	return d.run(r)
+	err := d.run(r)
+	if len(r.Calls) == 0 && runner.NewResult("", err).Status == runner.Fail {
+		r.SendOnce(r.Client.ConfigRequest(), rest.SendOptions{}) // the finding is about the configuration, and needs a request
+	}
+	return err
 }
 
 // testPartialEffect sends an invalid request without a key, and checks that it changes nothing.

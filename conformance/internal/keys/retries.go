@@ -30,6 +30,9 @@ type firstAttempt struct {
 // prepare creates the objects that the operation needs, and returns the request to test.
 func (r *caseRun) prepare() (*preparedRequest, error) {
 	prepare := preparations[r.operation.ID]
+	if r.form != nil {
+		prepare = r.form
+	}
 	if prepare == nil {
 		return nil, runner.Skipf("the suite cannot create the data that %s needs", r.operation.ID)
 	}
@@ -58,6 +61,9 @@ func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	f := &firstAttempt{preparedRequest: p, key: newKey()}
 	before := p.readState()
 	if f.response = r.Send(p.request, rest.WithKey(f.key)); !f.response.OK() {
+		if r.caseID == "replay" && f.response.Status == http.StatusServiceUnavailable {
+			return nil, r.checkStored503(f)
+		}
 		return nil, r.explainKeyFailure(p.request, f.response)
 	}
 	f.after = p.readState()
@@ -67,6 +73,25 @@ func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	return f, r.Err
 }
 
+// checkStored503 distinguishes a stored 503 from a busy server: only the first key gets the stored one.
+func (r *caseRun) checkStored503(f *firstAttempt) error {
+	for range 3 {
+		if r.SendOnce(f.request, rest.WithKey(newKey())).IsThrottled() || r.SendOnce(f.request, rest.WithKey(f.key)).Status != f.response.Status {
+			return fmt.Errorf("the server is busy: %v", f.response)
+		}
+	}
+	r.Decide()
+	return runner.RefusedRequest.Failf("the server has stored a 503: it processes the request with new keys, but the first key still gets %v", f.response)
+}
+
+// harmOfRefusal returns the harm of a 4xx for a request that was applied. After a commit, the client deletes its files.
+func (r *caseRun) harmOfRefusal() runner.Harm {
+	if r.operation != nil && r.operation.StateUnknown {
+		return runner.LostData
+	}
+	return runner.WrongStatus
+}
+
 // explainKeyFailure returns the error for a request that failed with a new key. It repeats the request
 // without a key. If that succeeds, the case replay fails, and all other cases are skipped.
 func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
@@ -74,7 +99,7 @@ func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
 	case !plain.OK():
 		return fmt.Errorf("the request fails with and without a key: %v", got)
 	case r.caseID == "replay":
-		return runner.Failf("the request fails with a new key: %v. It succeeds without a key", got)
+		return runner.RefusedRequest.Failf("the request fails with a new key: %v. It succeeds without a key", got)
 	}
 	return runner.Skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", got)
 }
@@ -83,7 +108,7 @@ func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
 // the request in the failure.
 func checkUnchanged(m mutation, want catalogState, label string, got rest.Response) error {
 	if now := m.readState(); now != want {
-		return runner.FailAt(runner.Must, "%s was executed: %v. %s", label, got, describeChange(want, now))
+		return runner.LostData.Failf("%s was executed: %v. %s", label, got, describeChange(want, now)).At(runner.Must)
 	}
 	return nil
 }
@@ -103,8 +128,15 @@ func (r *caseRun) checkRetry(f *firstAttempt, label string) error {
 	if err := checkUnchanged(f.mutation, f.after, label, got); err != nil {
 		return err
 	}
+	if got.Status == http.StatusForbidden && r.Send(f.request, compareWithoutKey).Status == got.Status {
+		return fmt.Errorf("the principal may no longer send the request, also without a key: %v", got)
+	}
 	if d := rest.Difference(f.response, got); d != "" {
-		return runner.Failf("%s gets another response than the first request: %s", label, d)
+		harm := runner.WrongDetail
+		if !got.OK() {
+			harm = r.harmOfRefusal()
+		}
+		return harm.Failf("%s gets another response than the first request: %s", label, d)
 	}
 	return nil
 }
@@ -112,7 +144,7 @@ func (r *caseRun) checkRetry(f *firstAttempt, label string) error {
 // checkOneEffect returns a failure if a table has more than one new commit.
 func checkOneEffect(before, after catalogState, label string) error {
 	if before.commits >= 0 && after.commits > before.commits+1 {
-		return runner.FailAt(runner.Must, "%s had %d effects. %s", label, after.commits-before.commits, describeChange(before, after))
+		return runner.LostData.Failf("%s had %d effects. %s", label, after.commits-before.commits, describeChange(before, after)).At(runner.Must)
 	}
 	return nil
 }
@@ -143,6 +175,8 @@ func testWithoutKey(r *caseRun) error {
 	got = r.Send(p.request, rest.SendOptions{})
 	after := p.readState()
 	switch {
+	case got.IsCallerSpecific():
+		return fmt.Errorf("the principal may not repeat the request: %v", got)
 	case got.Refused():
 		return runner.Passf("the second request was executed and refused: %v", got)
 	case !got.OK() || after == before:
@@ -169,7 +203,7 @@ func testRetryAfterDisconnect(r *caseRun) error {
 			return r.explainKeyFailure(p.request, got)
 		}
 		if again := r.Send(p.request, rest.WithKey(key)); again.OK() {
-			return runner.FailAt(runner.Should, "the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got))
+			return r.harmOfRefusal().Failf("the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got)).At(runner.Should)
 		}
 		return runner.Failf("the retry after a disconnect fails: %v. %s", got, describeChange(before, after))
 	}
@@ -222,7 +256,7 @@ func testConcurrent(r *caseRun) error {
 	var wait sync.WaitGroup
 	for i := range responses {
 		wait.Go(func() {
-			responses[i] = r.Send(p.request, rest.SendOptions{Keys: []string{key}, Note: fmt.Sprintf("concurrent request %d", i+1)})
+			responses[i] = r.Send(p.request, rest.SendOptions{Keys: []string{key}, Note: fmt.Sprint(rest.ConcurrentNote, " ", i+1)})
 		})
 	}
 	wait.Wait()
@@ -236,7 +270,7 @@ func testConcurrent(r *caseRun) error {
 	case failed >= 0 && after == before && !slices.ContainsFunc(responses, rest.Response.OK):
 		return r.explainKeyFailure(p.request, responses[0])
 	case failed >= 0 && after != before:
-		return runner.FailAt(runner.Should, "%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed]))
+		return r.harmOfRefusal().Failf("%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should)
 	case failed >= 0:
 		return runner.Failf("%s get: %s. %s", label, formatResponses(responses), describeChange(before, after))
 	case p.state != nil && after == before:
@@ -250,9 +284,9 @@ func testConcurrent(r *caseRun) error {
 	if err := r.checkRetry(&firstAttempt{p, key, responses[0], after}, "a later retry"); err != nil {
 		return err
 	}
-	for _, e := range r.Exchanges {
-		if got := (rest.Response{Status: e.Status}); e.RetryAfter != "" && r.explainConflict(got) != "" {
-			return runner.FailAt(runner.Should, "%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got))
+	for _, call := range r.Calls {
+		if got := call.Response; got.Header.Get("Retry-After") != "" && r.explainConflict(got) != "" {
+			return r.harmOfRefusal().Failf("%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should)
 		}
 	}
 	return nil
@@ -323,33 +357,6 @@ func testReplayedETag(r *caseRun) error {
 	}
 	if got := r.Send(f.request, rest.WithKey(f.key)).Header.Get("ETag"); got != want {
 		return runner.Failf("the first response has the ETag %s, the replay %q", want, got)
-	}
-	return nil
-}
-
-// testAuthorization checks that the refusal of an invalid token is not replayed to a valid one, and that a success is not
-// replayed to an invalid one.
-func testAuthorization(r *caseRun) error {
-	p, err := r.prepare()
-	if err != nil {
-		return err
-	}
-	key := newKey()
-	invalid := rest.SendOptions{Keys: []string{key}, Token: "invalid", Note: "invalid token"}
-	refusal := r.Send(p.request, invalid)
-	switch {
-	case refusal.OK():
-		return runner.Skipf("the server does not check tokens")
-	case !refusal.Refused() || !refusal.IsCallerSpecific():
-		return fmt.Errorf("with an invalid token the response is %v", refusal)
-	}
-	if got := r.Send(p.request, rest.WithKey(key)); got.Refused() {
-		return runner.Failf("the retry with a valid token is refused: %v. With an invalid token the response was %v", got, refusal)
-	} else if !got.OK() {
-		return r.explainKeyFailure(p.request, got)
-	}
-	if again := r.Send(p.request, invalid); again.OK() {
-		return runner.Failf("the server replays the response to a request with an invalid token: %v", again)
 	}
 	return nil
 }

@@ -19,14 +19,14 @@ func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) erro
 	before := other.readState()
 	got := r.Send(other.request, rest.WithKey(f.key))
 	if err := checkUnchanged(other, before, label, got); err != nil {
-		return err
+		return runner.WrongStatus.Failf("%v", err).With("executed") // the client wanted this change
 	}
 	switch {
 	case got.Refused():
 	case !got.OK() && !r.Send(other.request, compareWithoutKey).OK():
 		return fmt.Errorf("%s fails, also without a key: %v", label, got)
 	default:
-		return runner.Failf("%s is not refused: %v. The catalog contains %s", label, got, before.text)
+		return runner.WrongStatus.Failf("%s is not refused: %v. The catalog contains %s", label, got, before.text)
 	}
 	if name := f.revealedField(got); name != "" {
 		return runner.Failf("%s is refused with a response that contains the %s of the first response", label, name)
@@ -88,8 +88,7 @@ func testOtherBody(r *caseRun) error {
 // as a second principal. The server may refuse the second request, or execute it because each
 // principal has its own keys. It must not replay the first response.
 func testOtherPrincipal(r *caseRun) error {
-	second := r.Client.Target.SecondToken
-	if second == "" {
+	if !r.Client.Target.HasSecondPrincipal() {
 		return runner.Skipf("this case needs a second token")
 	}
 	f, err := r.prepareAndSend()
@@ -101,18 +100,18 @@ func testOtherPrincipal(r *caseRun) error {
 	}
 	f.undo()
 	before := f.readState()
-	got := r.Send(f.request, rest.SendOptions{Keys: []string{f.key}, Token: second, Note: "second principal"})
+	got := r.Send(f.request, rest.SendOptions{Keys: []string{f.key}, SecondPrincipal: true, Note: "second principal"})
 	after := f.readState()
 	switch {
 	case got.OK() && after == before:
-		return runner.Failf("the second principal gets the response to the first: %v", got)
+		return runner.WrongData.Failf("the second principal gets the response to the first: %v", got)
 	case !got.OK() && after != before:
 		return runner.Failf("the request of the second principal fails, but has an effect: %v. %s", got, describeChange(before, after))
 	case !got.OK() && !got.Refused():
 		return runner.Failf("the request of the second principal is not refused: %v", got)
 	}
 	if name := f.revealedField(got); name != "" {
-		return runner.Failf("the second principal gets a response that contains the %s of the first response", name)
+		return runner.WrongData.Failf("the second principal gets a response that contains the %s of the first response", name)
 	}
 	const label = "the retry of the first principal, after a request of the second with the same key,"
 	again := r.Send(f.request, rest.WithKey(f.key))
@@ -125,7 +124,7 @@ func testOtherPrincipal(r *caseRun) error {
 	if after != before {
 		return runner.Passf("each principal has its own keys: the request of the second principal was executed")
 	}
-	if plain := r.Send(f.request, rest.SendOptions{Token: second, Note: "second principal, without a key"}); !plain.OK() {
+	if plain := r.Send(f.request, rest.SendOptions{SecondPrincipal: true, Note: "second principal, without a key"}); !plain.OK() {
 		return fmt.Errorf("the second principal is refused with a key (%v) and without one (%v): "+
 			"it must have the permissions of the first", got, plain)
 	}

@@ -50,15 +50,6 @@ func testLifetimeForJava(r *caseRun) error {
 	return nil
 }
 
-// lifetime returns the advertised lifetime, or 0 if it is missing or invalid.
-func (r *caseRun) lifetime() time.Duration {
-	parsed, err := duration.Parse(r.Client.Config.LifetimeText())
-	if err != nil {
-		return 0
-	}
-	return parsed.ToTimeDuration()
-}
-
 // sendToHonoringOperation sends a request with a new key to an operation for which the server does
 // not ignore keys.
 func (r *caseRun) sendToHonoringOperation() (*firstAttempt, error) {
@@ -78,7 +69,7 @@ func (r *caseRun) sendToHonoringOperation() (*firstAttempt, error) {
 
 // testLifetimeEnd sends a retry after 90% of the key's lifetime, and another retry after its end.
 func testLifetimeEnd(r *caseRun) error {
-	lifetime := r.lifetime()
+	lifetime := r.Client.Config.KeyLifetime()
 	switch {
 	case lifetime <= 0:
 		return runner.Skipf(noLifetime)
@@ -132,7 +123,7 @@ func testRetryAfterManyKeys(r *caseRun) error {
 	}
 	workers.Wait()
 	err = r.checkRetry(f, fmt.Sprintf("the retry after %d requests with other keys", manyKeys))
-	if lifetime := r.lifetime(); err != nil && lifetime > 0 && time.Since(started) >= lifetime {
+	if lifetime := r.Client.Config.KeyLifetime(); err != nil && lifetime > 0 && time.Since(started) >= lifetime {
 		return errTooSlow
 	}
 	return err

@@ -75,8 +75,9 @@ func (s *Suite) Problem(operation string) string { return s.probes[operation].pr
 type caseRun struct {
 	*runner.Session
 	caseID    string
-	operation *runtime.Operation // nil for cases of the whole server
-	probes    map[string]*probe  // by operationId, shared by all cases
+	operation *runtime.Operation              // nil for cases of the whole server
+	probes    map[string]*probe               // by operationId, shared by all cases
+	form      func(*caseRun) *preparedRequest // replaces the usual request of the operation; optional
 }
 
 // newKey returns a valid key.

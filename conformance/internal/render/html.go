@@ -5,7 +5,6 @@ import (
 	"embed"
 	"html/template"
 	"io"
-	"slices"
 
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
@@ -25,14 +24,6 @@ func writePage(w io.Writer, name string, data any) error {
 	}
 	_, err := io.WriteString(w, PlainLines(out.String())) // the page can go to standard output
 	return err
-}
-
-// Problems returns the failed and inconclusive results, with the highest level first.
-func (r *Report) Problems() (problems []Result) {
-	problems = slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return !result.IsProblem() })
-	levels := []runner.Level{runner.Must, runner.Should, runner.Quality}
-	slices.SortStableFunc(problems, func(a, b Result) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) })
-	return problems
 }
 
 // Class returns the CSS class of the result.

@@ -23,11 +23,16 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 		}
 	}
 	section("Root causes", r.Causes)
-	var failures []string
-	for _, result := range r.unexplainedFailures() {
-		failures = append(failures, fmt.Sprintf("%s (%s): %s", result.Name(), result.Level, result.Finding))
+	for i, result := range r.unexplainedFailures() {
+		if i == 0 {
+			out.WriteString("\n### Failures\n\n")
+		}
+		fmt.Fprintf(&out, "- %s %s\n", codeSpan(fmt.Sprintf("%s (%s): %s", result.Name(), result.Label(), result.Finding)), result.Definition.Link())
+		if n := len(result.Commands); n > 0 && n <= maxTextCommands {
+			fmt.Fprintf(&out, "\n%s\n", result.Script("      ")) // an indented code block, which no text can close
+		}
 	}
-	section("Failures", failures)
+	section("Advertised, but not tested", r.Untested)
 	section("Fixed", r.Fixed)
 	if known := r.Summary.Known; known > 0 {
 		fmt.Fprintf(&out, "\nKnown from the baseline: %d\n", known)
@@ -62,7 +67,7 @@ func (r *Report) WriteAnnotations(w io.Writer) error {
 // unexplainedFailures returns the results that fail the run, except for those with a root cause that
 // Causes contains.
 func (r *Report) unexplainedFailures() (failures []Result) {
-	for _, result := range r.Results {
+	for _, result := range r.Problems() {
 		if result.FailsRun && !result.HasRootCause {
 			failures = append(failures, result)
 		}

@@ -5,6 +5,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,6 +33,7 @@ type Report struct {
 	Operations       []Operation
 	Results          []Result
 	Leftovers, Fixed []string
+	Untested         []string
 	Interrupted      bool
 	Unreachable      string
 }
@@ -79,22 +81,49 @@ type Result struct {
 // Name returns OPERATION/CASE.
 func (r Result) Name() string { return r.Operation + "/" + r.Case }
 
-// IsProblem reports whether the case failed or is inconclusive.
-func (r Result) IsProblem() bool { return r.Status == runner.Fail || r.Status == runner.Inconclusive }
+// IsProblem reports whether the case failed, is inconclusive, or is a lost feature.
+func (r Result) IsProblem() bool {
+	return r.FailsRun || r.Status == runner.Fail || r.Status == runner.Inconclusive
+}
 
 // Details returns the source of the case and its requests, as plain text.
 func (r Result) Details() string {
 	var text strings.Builder
 	if r.Definition.Source != "" {
-		text.WriteString(citation(r.Definition) + "\n")
+		text.WriteString(citation(r.Definition) + "\n" + r.Definition.Link() + "\n")
 	}
 	for _, e := range r.Exchanges {
 		text.WriteString(Plain(e.String()) + "\n")
-		if e.RequestBody != "" {
-			text.WriteString("  request body: " + Plain(e.RequestBody) + "\n")
-		}
+	}
+	return text.String() + r.Script("")
+}
+
+// Script returns the commands that repeat the finding, as indented lines of plain text.
+func (r Result) Script(indent string) string {
+	var text strings.Builder
+	for _, command := range r.Commands {
+		text.WriteString(indent + Plain(command) + "\n")
 	}
 	return text.String()
+}
+
+// Label returns the level and the harm, such as "must, lost data".
+func (r Result) Label() string {
+	label := string(r.Level)
+	if r.Harm != "" {
+		label += ", " + strings.ReplaceAll(string(r.Harm), "-", " ")
+	}
+	if r.Known {
+		label += ", known"
+	}
+	return label
+}
+
+// Problems returns the results with a problem: the worst harm first, and within a harm the highest level.
+func (r *Report) Problems() []Result {
+	problems := slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return !result.IsProblem() })
+	slices.SortStableFunc(problems, func(a, b Result) int { return cmp.Or(b.Harm.Rank()-a.Harm.Rank(), b.Level.Rank()-a.Level.Rank()) })
+	return problems
 }
 
 // citation returns the source of a case, with its sentence if it has one.
@@ -102,7 +131,7 @@ func citation(c runner.Description) string {
 	if c.Sentence == "" {
 		return "(" + c.Source + ")"
 	}
-	return fmt.Sprintf("%q (%s)", c.Sentence, c.Source)
+	return fmt.Sprintf("%s (%s)", c.Sentence, c.Source)
 }
 
 // Result returns the result of a case for an operation, or nil if it was not selected.

@@ -15,6 +15,7 @@ import (
 const (
 	lineWidth       = 100
 	maxTextRequests = 12 // per finding
+	maxTextCommands = 40
 )
 
 // WriteText writes the report as text. It begins with the root causes and ends with a table of the
@@ -25,11 +26,12 @@ func (r *Report) WriteText(w io.Writer) error {
 	writeWrapped(&out, "", r.Advertised)
 	out.WriteString("\n")
 	writeList(&out, "Root causes:", r.Causes)
-	for _, c := range r.Cases {
-		r.writeFindings(&out, c)
-	}
-	if r.OwnCases && len(r.Problems()) > 0 {
-		out.WriteString("The HTML and JSON reports also have the bodies of these requests.\n\n")
+	problems, written := r.Problems(), map[runner.Description]bool{}
+	for _, p := range problems {
+		if !written[p.Definition] {
+			written[p.Definition] = true
+			r.writeFindings(&out, p.Definition, problems)
+		}
 	}
 	notes := r.Notes
 	for _, n := range notes {
@@ -38,6 +40,7 @@ func (r *Report) WriteText(w io.Writer) error {
 	if len(notes) > 0 {
 		out.WriteString("\n")
 	}
+	writeList(&out, "Advertised, but not tested, because the suite has no cases:", r.Untested)
 	writeList(&out, "Not removed:", r.Leftovers)
 	writeList(&out, "Known problems that are fixed. Remove them from the baseline:", r.Fixed)
 	if r.OwnCases {
@@ -80,40 +83,50 @@ func writeList(out *strings.Builder, title string, texts []string) {
 
 // writeFindings writes the failed and inconclusive results of a case. It only counts the failures that
 // Causes explains. It writes the requests of the first result, because the others are similar.
-func (r *Report) writeFindings(out *strings.Builder, c runner.Description) {
-	var found []Result
-	ignoring := 0
-	for _, result := range r.Results {
+func (r *Report) writeFindings(out *strings.Builder, c runner.Description, problems []Result) {
+	var found, ignoring []Result
+	for _, result := range problems {
 		switch {
-		case result.Definition != c || !result.IsProblem():
+		case result.Definition != c:
 		case !result.HasRootCause:
 			found = append(found, result)
 		case result.Status == runner.Fail:
-			ignoring++
+			ignoring = append(ignoring, result)
 		}
 	}
-	if len(found)+ignoring == 0 {
+	if len(found)+len(ignoring) == 0 {
 		return
 	}
 	writeWrapped(out, "", fmt.Sprintf("%s: %s", path.Join(c.Operation, c.ID), c.Title))
 	writeWrapped(out, "  ", citation(c))
+	writeWrapped(out, "  ", c.Link())
 	for i, result := range found {
-		known := ""
-		if result.Known {
-			known = ", known"
-		}
 		if !r.OwnCases {
 			result.Finding = result.Operation + ": " + result.Finding
 		}
-		writeWrapped(out, "  ", fmt.Sprintf("%s (%s%s): %s", strings.ToUpper(string(result.Status)), result.Level, known, result.Finding))
+		writeWrapped(out, "  ", fmt.Sprintf("%s (%s): %s", strings.ToUpper(string(result.Status)), result.Label(), result.Finding))
 		if i == 0 {
-			writeExchanges(out, result.Exchanges)
+			writeRequests(out, result)
 		}
 	}
-	if ignoring > 0 {
-		fmt.Fprintf(out, "  FAIL for the operations that ignore the key: %d\n", ignoring)
+	if len(ignoring) > 0 {
+		fmt.Fprintf(out, "  FAIL for the operations that ignore the key: %d\n", len(ignoring))
+		if len(found) == 0 {
+			writeRequests(out, ignoring[0])
+		}
 	}
 	out.WriteString("\n")
+}
+
+// writeRequests writes the commands of a result. If there are too many, it writes only the last requests in short form.
+func writeRequests(out *strings.Builder, r Result) {
+	if n := len(r.Commands); n > maxTextCommands {
+		fmt.Fprintf(out, "    (%d curl commands are in the HTML and JSON reports)\n", n)
+	} else if n > 0 {
+		out.WriteString(r.Script("    "))
+		return
+	}
+	writeExchanges(out, r.Exchanges)
 }
 
 func writeExchanges(out *strings.Builder, exchanges []rest.Exchange) {

@@ -4,8 +4,8 @@ package rest
 
 import (
 	"bytes"
-	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +24,7 @@ const (
 	maxResponseSize = 16 << 20
 	pings           = 5
 	pingPause       = 500 * time.Millisecond
+	invalidSecret   = "invalid"
 )
 
 // Target is the server to test. conformance.Target describes the fields.
@@ -32,10 +33,10 @@ type Target struct {
 	Token, SecondToken                      string
 	OAuth, SecondOAuth                      *OAuth
 	Header                                  http.Header
+	SigV4                                   *SigV4
+	TLS                                     *tls.Config
+	BaseLocation                            string
 }
-
-// OAuth contains OAuth 2 client credentials.
-type OAuth struct{ URL, ClientID, ClientSecret, Scope string }
 
 // Limits contains the time limits of a Client, and the number of its idle connections.
 type Limits struct {
@@ -50,11 +51,19 @@ type Client struct {
 	// CatalogURL is the URL for operations with a prefix. It is URL, unless the configuration has moved them.
 	CatalogURL string
 	Transport  *http.Transport
-	Token      string
 	Config     Config
 
-	timeout time.Duration
-	prefix  string
+	timeout       time.Duration
+	prefix        string
+	first, second *principal
+}
+
+// WithOwnConnections returns a client that shares no connection with s, so a balancer can send its requests to another
+// node. The caller closes the idle connections of its Transport.
+func (s *Client) WithOwnConnections() *Client {
+	other := *s
+	other.Transport = s.Transport.Clone()
+	return &other
 }
 
 // Request is a request to the API.
@@ -65,6 +74,9 @@ type Request struct {
 	IfNoneMatch         string // an ETag; optional
 	UnitSeparator       bool   // keep %1F between the levels of a namespace, even if the server advertises another separator
 }
+
+// IsRead reports whether the method is GET or HEAD.
+func (r Request) IsRead() bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
 // RawBody is a Request.Body that is sent without encoding.
 type RawBody string
@@ -89,7 +101,7 @@ func (r Request) Operation() *runtime.Operation {
 		prefix = "/v1"
 	}
 	for _, op := range generated.Operations {
-		if op.Method != r.Method {
+		if op.Method != r.Method || strings.Count(op.Path, "/") != strings.Count(prefix+r.Path, "/") {
 			continue
 		}
 		if matched, _ := path.Match(pathParameter.ReplaceAllString(op.Path, "*"), prefix+r.Path); matched {
@@ -101,10 +113,12 @@ func (r Request) Operation() *runtime.Operation {
 
 // SendOptions changes how a request is sent.
 type SendOptions struct {
-	Keys       []string // values of the Idempotency-Key header
-	Token      string   // replaces the token of the target
-	Disconnect bool     // close the connection after sending the request
-	Note       string   // for the report
+	Keys               []string // values of the Idempotency-Key header
+	SecondPrincipal    bool     // send the second token
+	InvalidCredentials bool     // send an invalid token or signature
+	Via                *Client  // replaces the client of a session; optional
+	Disconnect         bool     // close the connection after sending the request
+	Note               string   // for the report
 }
 
 // WithKey returns the options for a request with a key.
@@ -133,42 +147,64 @@ func (s *Client) requestURL(r Request) string {
 	return s.CatalogURL + s.Path(r)
 }
 
-// Send sends a request once.
-func (s *Client) Send(ctx context.Context, r Request, o SendOptions) Response {
+// Send sends a request. It repeats the request only with a new token, if the server rejects the old one.
+func (s *Client) Send(ctx context.Context, r Request, o SendOptions) (got Response) {
+	if o.InvalidCredentials {
+		return s.sendWithToken(ctx, r, o, invalidSecret)
+	}
+	p := s.first
+	if o.SecondPrincipal {
+		p = s.second
+	}
+	rejected := ""
+	for range 2 {
+		token, err := s.token(ctx, p, rejected)
+		if err != nil {
+			return Response{Err: err}
+		}
+		if got = s.sendWithToken(ctx, r, o, token); !got.LacksToken() || p.oauth == nil {
+			break
+		}
+		rejected = token
+	}
+	return got
+}
+
+func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, token string) Response {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if o.Disconnect {
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { cancel() }})
 	}
-	httpRequest, err := s.newHTTPRequest(ctx, r, o)
+	httpRequest, err := s.newHTTPRequest(ctx, r, o, token)
 	if err != nil {
 		return Response{Err: err}
 	}
-	explain := func(err error) error {
-		switch {
-		case o.Disconnect && errors.Is(ctx.Err(), context.Canceled):
-			return errors.New("the client disconnected")
-		case errors.Is(ctx.Err(), context.DeadlineExceeded):
-			return fmt.Errorf("no response within %v", s.timeout)
-		}
-		return err
+	got := s.roundTrip(httpRequest)
+	switch {
+	case got.Err == nil:
+	case o.Disconnect && errors.Is(ctx.Err(), context.Canceled):
+		got.Err = errors.New("the client disconnected")
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		got.Err = fmt.Errorf("no response within %v", s.timeout)
 	}
-	got, err := s.Transport.RoundTrip(httpRequest)
+	if got.Status >= http.StatusBadRequest { // an error may quote the request's headers
+		got.Body = []byte(s.MaskCredentials(string(got.Body)))
+	}
+	return got
+}
+
+func (s *Client) roundTrip(r *http.Request) Response {
+	got, err := s.Transport.RoundTrip(r)
 	if err != nil {
-		return Response{Err: explain(err)}
+		return Response{Err: err}
 	}
 	defer got.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(got.Body, maxResponseSize))
-	if err != nil {
-		err = explain(err)
-	}
-	if got.StatusCode >= http.StatusBadRequest { // an error may quote the request's headers
-		body = []byte(s.MaskCredentials(string(body)))
-	}
 	return Response{got.StatusCode, got.Header, bytes.TrimSpace(body), err}
 }
 
-func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions) (*http.Request, error) {
+func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, token string) (*http.Request, error) {
 	var body io.Reader
 	text := r.EncodedBody()
 	if r.Body != nil {
@@ -187,7 +223,7 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions) (
 	if r.Body != nil {
 		httpRequest.Header.Set("Content-Type", "application/json")
 	}
-	if token := cmp.Or(o.Token, s.Token); token != "" {
+	if token != "" {
 		httpRequest.Header.Set("Authorization", "Bearer "+token)
 	}
 	if r.IfNoneMatch != "" {
@@ -196,7 +232,14 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions) (
 	if o.Keys != nil {
 		httpRequest.Header[generated.KeyHeader] = o.Keys
 	}
-	return httpRequest, nil
+	if s.Target.SigV4 == nil {
+		return httpRequest, nil
+	}
+	signer := *s.Target.SigV4
+	if o.InvalidCredentials {
+		signer.SecretAccessKey = invalidSecret
+	}
+	return httpRequest, signer.sign(httpRequest, text)
 }
 
 // Sleep waits for d, or returns an error if ctx ends first.

@@ -5,6 +5,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/sosodev/duration"
 
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -51,6 +54,15 @@ func (c Config) Property(name string) string {
 func (c Config) LifetimeText() string {
 	text, _ := c.Lifetime.(string)
 	return text
+}
+
+// KeyLifetime returns the advertised lifetime, or 0 if it is missing or invalid.
+func (c Config) KeyLifetime() time.Duration {
+	parsed, err := duration.Parse(c.LifetimeText())
+	if err != nil {
+		return 0
+	}
+	return parsed.ToTimeDuration()
 }
 
 // Advertises reports whether the server lists the operation in its configuration. Each server has getConfig.

@@ -3,14 +3,16 @@ package rest
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"golang.org/x/net/http/httpproxy"
 )
 
 // unavailableError means that the server is not ready. The same request can succeed later.
@@ -21,9 +23,14 @@ func (e unavailableError) Unwrap() error { return e.error }
 // Connect gets the tokens and the configuration of the server. If the server is not ready, it repeats
 // the requests for Limits.WaitReady.
 func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
+	proxy := httpproxy.FromEnvironment().ProxyFunc() // net/http reads the variables only once in a process
 	s := &Client{
 		Target: target, URL: strings.TrimSuffix(strings.TrimRight(target.URL, "/"), "/v1"), timeout: o.Timeout,
-		Transport: &http.Transport{MaxIdleConnsPerHost: o.Connections},
+		Transport: &http.Transport{
+			MaxIdleConnsPerHost: o.Connections, TLSClientConfig: target.TLS.Clone(), ForceAttemptHTTP2: true,
+			Proxy: func(r *http.Request) (*url.URL, error) { return proxy(r.URL) },
+		},
+		first: newPrincipal(target.Token, target.OAuth), second: newPrincipal(target.SecondToken, target.SecondOAuth),
 	}
 	for deadline := time.Now().Add(o.WaitReady); ; {
 		err := s.connectOnce(ctx)
@@ -34,19 +41,30 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 	}
 }
 
-func (s *Client) connectOnce(ctx context.Context) (err error) {
-	s.Token, s.prefix = s.Target.Token, s.Target.Prefix
-	if s.Token == "" && s.Target.OAuth != nil {
-		if s.Token, err = s.requestToken(ctx, s.Target.OAuth); err != nil {
-			return fmt.Errorf("requesting a token: %w", err)
+// repeatIfThrottled calls send again for some seconds while the server is busy.
+func repeatIfThrottled(ctx context.Context, send func() Response) Response {
+	for n := 0; ; n++ {
+		got := send()
+		pause, _ := got.RetryAfter(time.Now())
+		if !got.IsThrottled() || n == pings || Sleep(ctx, max(pause, MinPause<<n)) != nil {
+			return got
 		}
 	}
-	if s.Target.SecondToken == "" && s.Target.SecondOAuth != nil {
-		if s.Target.SecondToken, err = s.requestToken(ctx, s.Target.SecondOAuth); err != nil {
-			return fmt.Errorf("requesting a token for the second principal: %w", err)
-		}
+}
+
+func (s *Client) read(ctx context.Context, r Request) Response {
+	return repeatIfThrottled(ctx, func() Response { return s.Send(ctx, r, SendOptions{}) })
+}
+
+func (s *Client) connectOnce(ctx context.Context) error {
+	s.prefix = s.Target.Prefix
+	if _, err := s.token(ctx, s.first, ""); err != nil {
+		return err
 	}
-	got := s.Send(ctx, s.ConfigRequest(), SendOptions{})
+	if _, err := s.token(ctx, s.second, ""); err != nil {
+		return fmt.Errorf("second principal: %w", err)
+	}
+	got := s.read(ctx, s.ConfigRequest())
 	if !got.OK() {
 		return s.connectError(s.ConfigRequest(), got)
 	}
@@ -56,12 +74,12 @@ func (s *Client) connectOnce(ctx context.Context) (err error) {
 	}
 	s.prefix = cmp.Or(s.prefix, s.Config.Property("prefix"))
 	s.selectCatalogURL(ctx)
-	if err := s.checkNamespaces(ctx); err != nil || s.Target.SecondToken == "" {
+	if err := s.checkNamespaces(ctx); err != nil || !s.Target.HasSecondPrincipal() {
 		return err
 	}
 	// Some servers do not check tokens for the configuration.
 	for _, r := range []Request{s.ConfigRequest(), listNamespaces} {
-		if got := s.Send(ctx, r, SendOptions{Token: s.Target.SecondToken}); got.Status == http.StatusUnauthorized {
+		if got := s.Send(ctx, r, SendOptions{SecondPrincipal: true}); got.Status == http.StatusUnauthorized {
 			return fmt.Errorf("the server rejects the second token: %s %s: %v", r.Method, s.Path(r), got)
 		}
 	}
@@ -75,7 +93,7 @@ func (s *Client) selectCatalogURL(ctx context.Context) {
 	uri, _ := s.Config.Overrides["uri"].(string)
 	scheme, _, _ := strings.Cut(s.URL, "://")
 	keepsEncryption := strings.HasPrefix(uri, "https://") || strings.HasPrefix(uri, scheme+"://")
-	if keepsEncryption && s.Send(ctx, listNamespaces, SendOptions{}).Status == http.StatusNotFound {
+	if keepsEncryption && s.read(ctx, listNamespaces).Status == http.StatusNotFound {
 		s.CatalogURL = strings.TrimRight(uri, "/")
 	}
 }
@@ -90,7 +108,7 @@ func (s *Client) checkNamespaces(ctx context.Context) error {
 		reads = append(reads, Request{Method: http.MethodGet, Path: NamespacePath(parent)})
 	}
 	for _, r := range reads {
-		got := s.Send(ctx, r, SendOptions{})
+		got := s.read(ctx, r)
 		if !got.OK() && got.Status != http.StatusForbidden && s.Advertises(r.Operation()) {
 			return s.connectError(r, got)
 		}
@@ -104,9 +122,13 @@ func (s *Client) connectError(r Request, got Response) error {
 	err := fmt.Errorf("%s %s: %v", r.Method, s.requestURL(r), got)
 	var hint string
 	switch {
-	case got.Status == 0 || got.Status >= 500 && r.Path == "/config":
+	case errors.As(got.Err, new(*tls.CertificateVerificationError)):
+		hint = "check --ca-cert"
+	case got.Status == http.StatusForbidden && s.Target.SigV4 != nil:
+		hint = "check --sigv4, --sigv4-region and the AWS keys"
+	case got.Status == 0 || got.IsThrottled() || got.Status >= 500 && r.Path == "/config":
 		return unavailableError{err}
-	case got.Status == http.StatusUnauthorized && s.Token == "":
+	case got.Status == http.StatusUnauthorized && !s.Target.HasCredentials():
 		hint = "use --token or --credential"
 	case got.Status == http.StatusUnauthorized:
 		hint = "the server does not accept the token"
@@ -131,50 +153,18 @@ func (s *Client) connectError(r Request, got Response) error {
 	return err
 }
 
-// requestToken exchanges OAuth credentials for a token.
-func (s *Client) requestToken(ctx context.Context, o *OAuth) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	form := url.Values{
-		"grant_type": {"client_credentials"}, "scope": {cmp.Or(o.Scope, "catalog")},
-		"client_id": {o.ClientID}, "client_secret": {o.ClientSecret},
-	}
-	endpoint := cmp.Or(o.URL, s.URL+"/v1/oauth/tokens")
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(form.Encode()))
-	if err != nil {
-		return "", errors.New("invalid URL of the token endpoint")
-	}
-	for name, values := range s.Target.Header {
-		r.Header[http.CanonicalHeaderKey(name)] = values
-	}
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	got, err := s.Transport.RoundTrip(r)
-	if err != nil {
-		return "", unavailableError{err}
-	}
-	defer got.Body.Close()
-	var token struct {
-		AccessToken string `json:"access_token"`
-		Error       any    `json:"error"` // a string, or an object in Iceberg's format
-		Description string `json:"error_description"`
-	}
-	err = json.NewDecoder(io.LimitReader(got.Body, maxResponseSize)).Decode(&token)
-	switch {
-	case got.StatusCode >= 500:
-		return "", unavailableError{fmt.Errorf("the response is %s", got.Status)}
-	case got.StatusCode != http.StatusOK:
-		text := fmt.Sprintf("the response is %s", got.Status)
-		if token.Error != nil {
-			text += fmt.Sprintf(" (%s %s)", Truncate(string(EncodeJSON(token.Error)), maxExcerpt/2), Truncate(token.Description, maxExcerpt/2))
+// WaitUntilReady lists the namespaces until the server is able to respond, at most for the given time.
+func (s *Client) WaitUntilReady(ctx context.Context, limit time.Duration) error {
+	s.Transport.CloseIdleConnections() // a restart has broken them
+	for deadline := time.Now().Add(limit); ; {
+		got := s.Send(ctx, listNamespaces, SendOptions{})
+		if got.Err == nil && got.Status < http.StatusInternalServerError {
+			return nil
 		}
-		if token.Error == "invalid_scope" {
-			return "", fmt.Errorf("%s; set the scope of the server with --scope", text)
+		if time.Now().After(deadline) || Sleep(ctx, MinPause) != nil {
+			return fmt.Errorf("%s is not ready after %v: %v", s.URL, limit, got)
 		}
-		return "", fmt.Errorf("%s; check --credential and --oauth2-server-uri", text)
-	case err != nil || token.AccessToken == "":
-		return "", errors.New("the response has no access_token")
 	}
-	return token.AccessToken, nil
 }
 
 // WaitForResponse requests the configuration until the server responds. After several requests without a response,

@@ -5,6 +5,29 @@ import (
 	"strings"
 )
 
+const maxRequestBody = 2000 // bytes in an Exchange
+
+// Call is a request that Options.Via has sent, and its response.
+type Call struct {
+	Request  Request
+	Options  SendOptions
+	Response Response
+}
+
+// Exchange returns the call in the form for reports.
+func (c Call) Exchange() Exchange {
+	q, got := c.Request, c.Response
+	e := Exchange{
+		Method: q.Method, Path: c.Options.Via.Path(q), Key: strings.Join(c.Options.Keys, " | "), Note: c.Options.Note,
+		Status: got.Status, RetryAfter: got.Header.Get("Retry-After"), Body: Excerpt(got.Body),
+		RequestBody: Truncate(MaskSettings(string(q.EncodedBody())), maxRequestBody),
+	}
+	if got.Err != nil {
+		e.Error = got.Err.Error()
+	}
+	return e
+}
+
 // Exchange is a request and its response, without credentials.
 type Exchange struct {
 	Method string

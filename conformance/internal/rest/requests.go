@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -99,4 +100,27 @@ func RegisterRequest(k Kind, namespace, name, metadataFile string) Request {
 		path += "-view"
 	}
 	return Request{Method: http.MethodPost, Path: path, Body: map[string]any{"name": name, "metadata-location": metadataFile}}
+}
+
+// CreationUpdates returns the updates that create a staged table without partitions and order, from its staged metadata.
+func CreationUpdates(metadata map[string]any) []any {
+	schema := metadata["schema"] // of format 1
+	if schemas, _ := metadata["schemas"].([]any); len(schemas) > 0 {
+		schema = schemas[0]
+	}
+	properties := map[string]any{}
+	staged, _ := metadata["properties"].(map[string]any)
+	maps.Copy(properties, staged)
+	return []any{
+		map[string]any{"action": "assign-uuid", "uuid": metadata["table-uuid"]},
+		map[string]any{"action": "upgrade-format-version", "format-version": metadata["format-version"]},
+		map[string]any{"action": "add-schema", "schema": schema, "last-column-id": metadata["last-column-id"]},
+		map[string]any{"action": "set-current-schema", "schema-id": -1},
+		map[string]any{"action": "add-spec", "spec": map[string]any{"spec-id": 0, "fields": []any{}}},
+		map[string]any{"action": "set-default-spec", "spec-id": -1},
+		map[string]any{"action": "add-sort-order", "sort-order": map[string]any{"order-id": 0, "fields": []any{}}},
+		map[string]any{"action": "set-default-sort-order", "sort-order-id": -1},
+		map[string]any{"action": "set-location", "location": metadata["location"]},
+		map[string]any{"action": "set-properties", "updates": properties},
+	}
 }

@@ -3,6 +3,7 @@ package rest
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math/big"
@@ -49,6 +50,32 @@ func (r Response) IsCallerSpecific() bool {
 		return true
 	}
 	return false
+}
+
+// IsThrottled reports whether the server or its gateway is too busy for a final response.
+func (r Response) IsThrottled() bool {
+	switch r.Status {
+	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests,
+		http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return true
+	}
+	return false
+}
+
+// LacksToken reports whether the server has rejected the token, or the client could not get one.
+func (r Response) LacksToken() bool {
+	return r.Status == http.StatusUnauthorized || r.Status == 419 || errors.As(r.Err, new(*tokenError))
+}
+
+// IsStateUnknown reports whether the server states that a commit may have been applied.
+func (r Response) IsStateUnknown() bool {
+	return r.Status >= http.StatusInternalServerError && r.Field("error", "type") == "CommitStateUnknownException"
+}
+
+// MissesManifest reports whether the server seems to read the manifest list of a snapshot, which the suites cannot write.
+func (r Response) MissesManifest() bool {
+	text := strings.ToLower(r.Field("error", "message"))
+	return strings.Contains(text, "manifest") || strings.Contains(text, ".avro")
 }
 
 // RetryAfter returns the pause before a retry, if the server asks for one.

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/secretname"
@@ -29,17 +30,19 @@ func MaskSettings(text string) string {
 
 // MaskCredentials hides the tester's tokens, client secrets and secret headers in a text.
 func (s *Client) MaskCredentials(text string) string {
-	credentials := []string{s.Token, s.Target.SecondToken}
-	for _, o := range []*OAuth{s.Target.OAuth, s.Target.SecondOAuth} {
-		if o != nil {
-			credentials = append(credentials, o.ClientSecret)
-		}
+	credentials := slices.Concat(s.first.allTokens(), s.second.allTokens(), s.Target.OAuth.secrets(), s.Target.SecondOAuth.secrets())
+	if v := s.Target.SigV4; v != nil {
+		credentials = append(credentials, v.SecretAccessKey, v.SessionToken)
 	}
 	for name, values := range s.Target.Header {
 		if secretname.Matches(name) {
 			credentials = append(credentials, strings.Fields(strings.Join(values, " "))...)
 		}
 	}
+	return maskAll(text, credentials)
+}
+
+func maskAll(text string, credentials []string) string {
 	for _, credential := range credentials {
 		if len(credential) >= minCredential {
 			text = strings.ReplaceAll(text, credential, mask)

@@ -3,6 +3,7 @@ package runner
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -31,9 +32,11 @@ const (
 
 // Outcome is an error that ends a case with a status.
 type Outcome struct {
-	Status  Status
-	level   Level // replaces the level of the case; optional
-	finding string
+	Status   Status
+	level    Level // replaces the level of the case; optional
+	finding  string
+	harm     Harm
+	symptoms []string
 }
 
 func (o *Outcome) Error() string { return o.finding }
@@ -44,7 +47,7 @@ func Failf(format string, args ...any) error { return FailAt("", format, args...
 // FailAt returns the *Outcome of a case that fails. The level replaces the level of the case, unless it
 // is empty.
 func FailAt(level Level, format string, args ...any) error {
-	return &Outcome{Fail, level, fmt.Sprintf(format, args...)}
+	return Harm("").Failf(format, args...).At(level)
 }
 
 // Skipf returns the *Outcome of a case that does not apply to the server.
@@ -63,6 +66,9 @@ type Result struct {
 	Status    Status
 	Finding   string
 	Exchanges []rest.Exchange // only if the case fails or is inconclusive
+	Commands  []string        // as Exchanges
+	Harm      Harm            // only if the case fails
+	Symptoms  []string
 	Duration  time.Duration
 }
 
@@ -73,9 +79,14 @@ func NewResult(level Level, err error) Result {
 	}
 	r := Result{Level: level, Status: Inconclusive, Finding: err.Error()}
 	if o, ok := errors.AsType[*Outcome](err); ok {
-		r.Status = o.Status
+		r.Status, r.Harm, r.Symptoms = o.Status, o.harm, slices.Compact(slices.Sorted(slices.Values(o.symptoms)))
 		if o.level != "" && level != Quality {
 			r.Level = o.level
+		}
+	}
+	if r.Status == Fail && r.Harm == "" {
+		if r.Harm = WrongData; r.Level == Quality {
+			r.Harm = WrongDetail
 		}
 	}
 	return r

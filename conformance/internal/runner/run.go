@@ -11,16 +11,20 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/speclink"
 )
 
 // ServerWide is the operation of cases that run once for the whole server.
 const ServerWide = "server"
+
+const maxExchanges = 40 // in a result
 
 // Options configures a run. conformance.Options describes the fields.
 type Options struct {
 	All, Keep                  bool
 	Duplicates, Parallel       int
 	RetryTimeout, LifetimeWait time.Duration
+	Seed                       uint64
 }
 
 // Description describes a case for reports. conformance.Case describes the fields.
@@ -32,6 +36,9 @@ type Description struct {
 	Operation, Covers   string
 }
 
+// Link returns the URL of the source, or "".
+func (d Description) Link() string { return speclink.URL(d.Source) }
+
 // Case is a case for one operation.
 type Case struct {
 	Operation string // an operationId or ServerWide
@@ -39,6 +46,8 @@ type Case struct {
 	Level     Level
 	// AfterOthers is true if the case starts only after all earlier cases have ended.
 	AfterOthers bool
+	// Alone is true if no other case runs at the same time.
+	Alone bool
 	// Run returns nil if the case passes, and an *Outcome for a failed or skipped case. Any other
 	// error makes the case inconclusive.
 	Run func(*Session) error
@@ -60,7 +69,7 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 	var mu sync.Mutex
 	var running sync.WaitGroup
 	for i, c := range cases {
-		if c.AfterOthers {
+		if c.AfterOthers || c.Alone || i > 0 && cases[i-1].Alone {
 			running.Wait()
 		}
 		slots <- struct{}{}
@@ -94,12 +103,18 @@ func (r *Session) runCase(c Case, stop context.CancelCauseFunc) Result {
 				stop(&unreachableError{cause})
 			}
 		}
-		err = cmp.Or(r.skipReason(c), r.Err, err)
+		err = cmp.Or(r.skipReason(c), r.Conclude(err))
 	}
 	result := NewResult(c.Level, err)
 	result.Duration = time.Since(started)
 	if result.Status == Fail || result.Status == Inconclusive {
-		result.Exchanges = r.Exchanges
+		for _, call := range r.Calls[max(0, len(r.Calls)-maxExchanges):] {
+			result.Exchanges = append(result.Exchanges, call.Exchange())
+		}
+		result.Commands = rest.Commands(r.Calls)
+	}
+	if result.Status == Fail && DependsOnTiming(c.ID) {
+		result.Symptoms = nil
 	}
 	return result
 }

@@ -8,15 +8,9 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/generated"
-)
-
-const (
-	maxExchanges   = 40
-	maxRequestBody = 2000 // bytes in the report
 )
 
 // Session sends the requests of one case. It has its own namespaces.
@@ -28,16 +22,18 @@ type Session struct {
 	// following requests fail without being sent.
 	Err error
 	// OnResponse is called for each response, also concurrently. Optional.
-	OnResponse func(rest.Request, rest.Response, rest.Exchange)
+	OnResponse func(rest.Call)
 
 	name string // the beginning of the names of its namespaces
 
 	mu sync.Mutex // because Send is called concurrently
-	// Exchanges are the last requests. Read them only while no request is running.
-	Exchanges     []rest.Exchange
-	noResponse    bool // to at least one request
-	forbidden     bool // at least one request got 403
-	mayHaveData   bool // at least one POST was not refused
+	// Calls are the last requests, for the report. Use them only while no request is running.
+	Calls         []rest.Call
+	undecided     error // replaces any result: a request got no final response
+	doubt         error // replaces a failure: a refused request may have been applied
+	noResponse    bool  // to at least one request
+	forbidden     bool  // at least one request got 403
+	mayHaveData   bool  // at least one POST was not refused
 	namespaces    []string
 	metadataFiles map[string]string // of tables, by UUID
 	tablesDropped bool              // without deleting their files
@@ -71,7 +67,8 @@ func (r *Session) WithChild(name string, f func(*Session)) {
 func (r *Session) NewNamespaceName() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	name := fmt.Sprintf("%s%c", r.name, 'a'+len(r.namespaces))
+	const letters = 25 // z marks each further round, so that no name begins with another name
+	name := fmt.Sprintf("%s%s%c", r.name, strings.Repeat("z", len(r.namespaces)/letters), 'a'+len(r.namespaces)%letters)
 	if parent := r.Client.Target.ParentNamespace; parent != "" {
 		name = parent + "." + name
 	}
@@ -85,73 +82,6 @@ func (r *Session) TrackNamespace(name string) string {
 	defer r.mu.Unlock()
 	r.namespaces = append(r.namespaces, name)
 	return name
-}
-
-// Send sends a request. It retries responses with Retry-After for Options.RetryTimeout.
-func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
-	deadline := time.Now().Add(r.Options.RetryTimeout)
-	for {
-		got := r.SendOnce(q, o)
-		pause, retry := got.RetryAfter(time.Now())
-		if !retry {
-			return got
-		}
-		if time.Now().Add(pause).After(deadline) || rest.Sleep(r.Ctx, pause) != nil {
-			got.Err = fmt.Errorf("the server still sends Retry-After after %v", r.Options.RetryTimeout)
-			return got
-		}
-	}
-}
-
-// SendOnce sends a request without retries.
-func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
-	if r.Err != nil {
-		return rest.Response{Err: r.Err}
-	}
-	if err := r.Ctx.Err(); err != nil {
-		return rest.Response{Err: err}
-	}
-	// After an interrupt, the running request must end before CleanUp removes its effect.
-	got := r.Client.Send(context.WithoutCancel(r.Ctx), q, o)
-	e := rest.Exchange{
-		Method: q.Method, Path: r.Client.Path(q), Key: strings.Join(o.Keys, " | "), Note: o.Note,
-		Status: got.Status, RetryAfter: got.Header.Get("Retry-After"), Body: rest.Excerpt(got.Body),
-		RequestBody: rest.Truncate(rest.MaskSettings(string(q.EncodedBody())), maxRequestBody),
-	}
-	if got.Err != nil {
-		e.Error = got.Err.Error()
-	}
-	if r.OnResponse != nil {
-		r.OnResponse(q, got, e)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.Exchanges = append(r.Exchanges, e)
-	r.Exchanges = r.Exchanges[max(0, len(r.Exchanges)-maxExchanges):]
-	r.noResponse = r.noResponse || got.Status == 0 && !o.Disconnect
-	r.forbidden = r.forbidden || got.Status == http.StatusForbidden
-	r.mayHaveData = r.mayHaveData || q.Method == http.MethodPost && !got.Refused()
-	if !got.OK() {
-		return got
-	}
-	if id, file := got.Field("metadata", "table-uuid"), got.Field("metadata-location"); id != "" && file != "" {
-		if r.metadataFiles == nil {
-			r.metadataFiles = map[string]string{}
-		}
-		r.metadataFiles[id] = file
-	}
-	if op := q.Operation(); op != nil {
-		r.tablesDropped = r.tablesDropped || op.ID == "unregisterTable" || op.ID == "dropTable" && q.Query != rest.Purge
-		if op.ID == "createNamespace" && !hasNamespace(q) {
-			r.leftovers = append(r.leftovers, "a namespace without a name, if the server has created it for an invalid request")
-		}
-	}
-	return got
-}
-
-func hasNamespace(q rest.Request) bool {
-	body, _ := rest.DecodeJSON(q.EncodedBody()).(map[string]any)
-	return body["namespace"] != nil
 }
 
 // SendOrSetError sends a request that prepares the case. If it fails, it sets r.Err.

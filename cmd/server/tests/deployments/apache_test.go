@@ -37,6 +37,7 @@ var knownFailures = map[string]string{
 	"*/malformed-key":   "it accepts any text as a key",
 	"*/key-case":        "it compares keys case-sensitively",
 	"*/etag":            "its replays have no ETag",
+	"createTable/forms": "it ignores the key of a staged table",
 	"planTableScan/*":   "it ignores keys for this operation",
 	"registerView/*":    "it ignores keys for this operation",
 }
@@ -116,7 +117,7 @@ func TestApacheStores500(t *testing.T) {
 		t.Fatal(err)
 	}
 	if retry != first || other != http.StatusOK {
-		t.Errorf("the retry gets %d and another key %d; update docs/results.md", retry, other)
+		t.Errorf("the retry gets %d and another key %d", retry, other)
 	}
 }
 
@@ -133,7 +134,7 @@ func TestApacheWaitsWithoutLimit(t *testing.T) {
 	unlock()
 	first.Wait()
 	if !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("the retry gets %d, %v; update docs/results.md", status, err)
+		t.Errorf("the retry gets %d, %v", status, err)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestDeployments(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report := run(t, d.start(t), conformance.Options{})
+			report := run(t, d.start(t), conformance.Options{Strict: true})
 			t.Logf("%+v in %v", report.Summary(), report.Duration)
 			for _, r := range report.Results {
 				canSkip := r.Operation == "fetchScanTasks" || slices.Contains(skipped[r.Case], r.Operation)
@@ -80,14 +80,14 @@ func TestCatalog(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report, err := conformance.RunCatalog(t.Context(), conformance.Target{URL: d.start(t), Token: token}, conformance.Options{})
+			report, err := conformance.RunCatalog(t.Context(), conformance.Target{URL: d.start(t), Token: token}, conformance.Options{Strict: true})
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Logf("%+v in %v: %v", report.Summary(), report.Duration, report.Grades())
 			for _, r := range report.Results {
-				// The server has no functions, and reads no table for a metrics report.
-				excused := strings.Contains(r.Operation, "Function") || r.Operation == "reportMetrics" && r.Level == conformance.Quality
+				// The server has no functions.
+				excused := strings.Contains(r.Operation, "Function")
 				if r.Status != conformance.Pass && !excused {
 					t.Error(describe(r))
 				}
@@ -110,6 +110,7 @@ var skipped = map[string][]string{
 	"partial-effect":  {"cancelPlanning"},
 	"other-resource":  {"createNamespace", "renameTable", "commitTransaction", "renameView"},
 	"other-body":      {"dropNamespace", "unregisterTable", "dropView", "cancelPlanning"},
+	"forms":           {"planTableScan", "cancelPlanning", "unregisterTable", "createView", "dropView", "registerView"},
 	"etag": {
 		"createNamespace", "dropNamespace", "updateProperties", "planTableScan", "cancelPlanning", "dropTable",
 		"unregisterTable", "renameTable", "commitTransaction", "createView", "replaceView", "dropView", "renameView",

@@ -32,9 +32,8 @@ const (
 
 var buildServer = testproc.Program("server")
 
-// start starts the servers with additional arguments and returns their common URL. All
-// requests and responses are compared with Iceberg's specification.
-func (d deployment) start(t *testing.T, args ...string) string {
+// prepare creates the databases, and returns the program and the arguments of each server.
+func (d deployment) prepare(t *testing.T, args ...string) (binary string, allArgs []string) {
 	t.Helper()
 	binary, err := buildServer()
 	if err != nil {
@@ -61,9 +60,18 @@ func (d deployment) start(t *testing.T, args ...string) string {
 	if output, err := exec.CommandContext(ctx, binary, append([]string{"migrate"}, args...)...).CombinedOutput(); err != nil {
 		t.Fatalf("server migrate: %v\n%s", err, output)
 	}
+	return binary, args
+}
+
+// start starts the servers with additional arguments and returns their common URL. All
+// requests and responses are compared with Iceberg's specification.
+func (d deployment) start(t *testing.T, args ...string) string {
+	t.Helper()
+	binary, args := d.prepare(t, args...)
 	var urls []*url.URL
 	for range d.servers {
-		u, err := url.Parse(specwatch.Proxy(t, startServer(t, binary, args)))
+		address, _ := startServer(t, binary, args)
+		u, err := url.Parse(specwatch.Proxy(t, address))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,7 +84,7 @@ func (d deployment) start(t *testing.T, args ...string) string {
 }
 
 // startServer starts a server and returns its URL.
-func startServer(t *testing.T, binary string, args []string) string {
+func startServer(t *testing.T, binary string, args []string) (string, *testproc.Process) {
 	t.Helper()
 	listening := make(chan string, 1)
 	cmd := exec.Command(binary, append([]string{"serve", "--listen", "127.0.0.1:0"}, args...)...)
@@ -87,13 +95,13 @@ func startServer(t *testing.T, binary string, args []string) string {
 	})
 	select {
 	case u := <-listening:
-		return u
+		return u, process
 	case <-process.Done():
 		t.Fatal(process.Err())
 	case <-time.After(startTimeout):
 		t.Fatal("the server does not start")
 	}
-	return ""
+	return "", nil
 }
 
 // startProcess starts a program, which is killed at the end of the test. If the test fails,
@@ -121,12 +129,18 @@ func startProcess(t *testing.T, cmd *exec.Cmd, onLine func(string)) *testproc.Pr
 func startBalancer(t *testing.T, servers []*url.URL) string {
 	t.Helper()
 	var requests atomic.Int64
+	return startProxy(t, func() *url.URL { return servers[int(requests.Add(1))%len(servers)] })
+}
+
+// startProxy starts a proxy that calls next for the server of each request.
+func startProxy(t *testing.T, next func() *url.URL) string {
+	t.Helper()
 	transport := &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}
 	s := httptest.NewServer(&httputil.ReverseProxy{
 		Transport: transport,
 		ErrorLog:  slog.NewLogLogger(slog.DiscardHandler, slog.LevelWarn), // clients disconnect on purpose
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(servers[int(requests.Add(1))%len(servers)])
+			r.SetURL(next())
 			r.Out.Host = r.In.Host
 		},
 	})

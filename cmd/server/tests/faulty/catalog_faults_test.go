@@ -17,7 +17,7 @@ type catalogFault struct {
 const commits = "updateTable|replaceView"
 
 func catalogFaults() []catalogFault {
-	return slices.Concat(protocolFaults, namespaceFaults, objectFaults, commitFaults(), readFaults)
+	return slices.Concat(protocolFaults, namespaceFaults, objectFaults, commitFaults(), readFaults, trackerFaults(), relatedFaults)
 }
 
 var protocolFaults = []catalogFault{
@@ -70,7 +70,6 @@ var namespaceFaults = []catalogFault{
 		}),
 	},
 	{"lists no namespaces", "listNamespaces/(list|empty-parent)", on("listNamespaces", func(*call) *response { return jsonResponse(`{"namespaces":[]}`) })},
-	{"lists nested namespaces at the top level", ".*/top-level", on("listNamespaces", rewriteResponse(`\[("conform_\w+")\]`, `[$1],[$1,"child"]`))},
 	{"ignores the parent", "listNamespaces/(parent|no-children)", on("listNamespaces", setQuery(""))},
 	{"stores only ASCII", "createNamespace/properties|.*/set-properties|.*/nested-types|createView/dialects", rewrite("ü", "?")},
 	{"ignores updates of properties", "updateProperties/set.*", on("updateProperties", ignoreMembers("updates"))},
@@ -96,7 +95,6 @@ var objectFaults = []catalogFault{
 	{"creates a table for an invalid request", "createTable/invalid-.*", on("createTable", insteadOf(400, editRequest(func(c *call) {
 		c.body = members{"name": c.body["name"], "schema": members{"type": "struct", "fields": []any{}}}
 	})))},
-	{"ignores stage-create", "createTable/staged|.*/staged-(snapshot|properties)", ignoreMembers("stage-create")},
 	{"cannot register", "registerTable/register|registerView/register", on("register.*", respond(500))},
 	{"registers objects as read-only", "register.*/commit-afterwards", on(commits, containing(`"registered"`, respond(400)))},
 	{"registers another file than the requested one", ".*/invalid-file", rewrite(`\.missing\.metadata\.json`, "")},
@@ -113,7 +111,6 @@ var objectFaults = []catalogFault{
 func commitFaults() []catalogFault {
 	faults := []catalogFault{
 		{"finds each requirement unmet", ".*-met", containing(`"requirements":\[\{.*"set-properties"`, respond(409))},
-		{"ignores a null snapshot ID", ".*/assert-ref-null-unmet", containing(`"snapshot-id":null`, ignore("assert-ref-snapshot-id"))},
 		{"checks only the first requirement", ".*/second-requirement-unmet", rewrite(`("requirements":\[\{[^}]*\})[^]]*`, "$1")},
 		{"ignores unknown updates and requirements", "(" + commits + ")/unknown-.*", ignore("conform-unknown", "assert-conform-unknown")},
 		{"changes the object for an invalid commit", "(" + commits + ")/invalid-.*", on(commits, func(c *call) *response {
@@ -145,10 +142,6 @@ func commitFaults() []catalogFault {
 			"commits only the first table of a transaction", "commitTransaction/two-.*",
 			on("commitTransaction", editRequest(func(c *call) { c.body["table-changes"] = list(c.body["table-changes"])[:1] })),
 		},
-		{
-			"commits the tables of a transaction separately", "commitTransaction/(requirement|unknown|invalid|missing|no)-.*",
-			on("commitTransaction", commitSeparately),
-		},
 		{"refuses a repeated commit", ".*/repeat-.*", refuseRepeats()},
 		{"ignores assert-ref-snapshot-id", ".*/assert-ref-.*-unmet", ignore("assert-ref-snapshot-id")},
 		{"ignores snapshots", ".*/add-snapshot(-format-1)?", ignore("add-snapshot", "set-snapshot-ref")},
@@ -157,7 +150,7 @@ func commitFaults() []catalogFault {
 		assert-last-assigned-partition-id assert-default-spec-id assert-default-sort-order-id
 		upgrade-format-version add-schema set-current-schema remove-schemas add-spec set-default-spec remove-partition-specs
 		add-sort-order set-default-sort-order remove-snapshots remove-snapshot-ref set-location set-properties remove-properties
-		set-statistics remove-statistics set-partition-statistics remove-partition-statistics add-encryption-key remove-encryption-key
+		remove-statistics set-partition-statistics remove-partition-statistics add-encryption-key remove-encryption-key
 		add-view-version`) {
 		faults = append(faults, catalogFault{"ignores " + name, ".*/" + name + `(-unmet|-\d|-main|-rename-column)?`, ignore(name)})
 	}

@@ -34,6 +34,12 @@ var pathParameter = regexp.MustCompile(`\{[^/]+\}`)
 // startCatalog starts a server that changes the behaviour of a correct catalog, and returns its URL.
 func startCatalog(t *testing.T, catalog http.Handler, b behaviour) string {
 	t.Helper()
+	server := httptest.NewServer(withBehaviour(catalog, b))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func withBehaviour(catalog http.Handler, b behaviour) http.Handler {
 	mux := http.NewServeMux()
 	for _, op := range generated.Operations {
 		pattern := pathParameter.ReplaceAllStringFunc(strings.Replace(op.Endpoint(), "/{prefix}", "", 1), strings.NewReplacer("-", "").Replace)
@@ -49,9 +55,7 @@ func startCatalog(t *testing.T, catalog http.Handler, b behaviour) string {
 		})
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { unknownPath().send(w) })
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	return server.URL
+	return mux
 }
 
 func unknownPath() *response { return errorResponse(404, "NotFound", "Unknown path") }

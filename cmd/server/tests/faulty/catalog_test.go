@@ -60,6 +60,9 @@ func TestCatalogFaults(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
 	var covered []string
+	for _, fault := range sequenceFaults {
+		covered = append(covered, fault.fails)
+	}
 	for _, fault := range catalogFaults() {
 		only := fault.failingCases()
 		covered = append(covered, only...)
@@ -68,7 +71,7 @@ func TestCatalogFaults(t *testing.T) {
 				t.Fatalf("%s matches no case", fault.fails)
 			}
 			for _, r := range runCatalog(t, startCatalog(t, catalog, fault.behaviour), conformance.Options{Only: only, Keep: true}).Results {
-				if r.Status != conformance.Fail {
+				if t.Logf("%s/%s: %s", r.Operation, r.Case, r.Level); r.Status != conformance.Fail {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
@@ -109,8 +112,8 @@ func TestCorrectCatalogs(t *testing.T) {
 		passes    int
 		coverage  string
 	}{
-		"complete": {firstOf(), 325, "33 of 35 operations, 25 of 25 updates, 9 of 9 requirements"},
-		"minimal":  {minimalCatalog, 230, "31 of 35 operations, 17 of 25 updates, 9 of 9 requirements"},
+		"complete": {firstOf(), 390, "33 of 35 operations, 25 of 25 updates, 9 of 9 requirements"},
+		"minimal":  {minimalCatalog, 270, "31 of 35 operations, 17 of 25 updates, 9 of 9 requirements"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

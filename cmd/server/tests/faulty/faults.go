@@ -100,9 +100,10 @@ var Faults = append(otherFaults, []Fault{
 		}),
 	},
 	{
-		Name:    "executes other requests with a used key",
-		Fails:   []string{"other-operation", "other-resource", "other-body"},
-		install: changeGuard(func(g *guard) { g.recordName = func(key, fingerprint string) string { return key + fingerprint } }),
+		Name:        "executes other requests with a used key",
+		QualityOnly: true,
+		Fails:       []string{"other-operation", "other-resource", "other-body"},
+		install:     changeGuard(func(g *guard) { g.recordName = func(key, fingerprint string) string { return key + fingerprint } }),
 	},
 	{
 		Name:    "supports keys only for some operations",
@@ -167,6 +168,23 @@ var Faults = append(otherFaults, []Fault{
 		}),
 	},
 	{
+		Name:        "responds with 401 to the retry of an applied commit",
+		QualityOnly: true,
+		Fails:       []string{"expired-token"},
+		Operations:  []string{"server/expired-token"},
+		install:     changeGuard(func(g *guard) { g.onInvalidToken = unauthorized }),
+	},
+	{
+		Name:       "ignores the key of a staged table",
+		Fails:      []string{"forms"},
+		Operations: []string{"createTable/forms", "createTable/replay"},
+		install: changeGuard(func(g *guard) {
+			g.acceptsKey = func(r *http.Request) bool {
+				return isMutation(r) && !strings.Contains(readRequest(r).body, `"stage-create":true`)
+			}
+		}),
+	},
+	{
 		Name:    "stores a 401",
 		Fails:   []string{"authorization"},
 		install: store401,
@@ -184,46 +202,54 @@ var Faults = append(otherFaults, []Fault{
 		}),
 	},
 	{
-		Name:    "compares only the key",
-		Fails:   []string{"other-operation", "other-resource", "other-body"},
-		install: changeGuard(func(g *guard) { g.fingerprint = func(r request) string { return r.principal } }),
+		Name:        "compares only the key",
+		QualityOnly: true,
+		Fails:       []string{"other-operation", "other-resource", "other-body"},
+		install:     changeGuard(func(g *guard) { g.fingerprint = func(r request) string { return r.principal } }),
 	},
 	{
-		Name:    "ignores the resource",
-		Fails:   []string{"other-resource"},
-		install: changeFingerprint(func(r *request) { r.path = objectNames.ReplaceAllString(r.path, "/$1/*") }),
+		Name:        "ignores the resource",
+		QualityOnly: true,
+		Fails:       []string{"other-resource"},
+		install:     changeFingerprint(func(r *request) { r.path = objectNames.ReplaceAllString(r.path, "/$1/*") }),
 	},
 	{
-		Name:    "ignores the body",
-		Fails:   []string{"other-body"},
-		install: changeFingerprint(func(r *request) { r.body = "" }),
+		Name:        "ignores the body",
+		QualityOnly: true,
+		Fails:       []string{"other-body"},
+		install:     changeFingerprint(func(r *request) { r.body = "" }),
 	},
 	{
-		Name:    "compares only the length of the body",
-		Fails:   []string{"other-body"},
-		install: changeFingerprint(func(r *request) { r.body = strconv.Itoa(len(r.body)) }),
+		Name:        "compares only the length of the body",
+		QualityOnly: true,
+		Fails:       []string{"other-body"},
+		install:     changeFingerprint(func(r *request) { r.body = strconv.Itoa(len(r.body)) }),
 	},
 	{
 		// Its database truncates the fingerprint.
-		Name:  "compares only the first 255 characters of the request",
-		Fails: []string{"other-body"},
+		Name:        "compares only the first 255 characters of the request",
+		QualityOnly: true,
+		Fails:       []string{"other-body"},
 		install: changeGuard(func(g *guard) {
 			g.fingerprint = func(r request) string { return r.fingerprint()[:min(len(r.fingerprint()), 255)] }
 		}),
 	},
 	{
-		Name:    "ignores the query",
-		Fails:   []string{"other-body"},
-		install: changeFingerprint(func(r *request) { r.query = "" }),
+		Name:        "ignores the query",
+		QualityOnly: true,
+		Fails:       []string{"other-body"},
+		install:     changeFingerprint(func(r *request) { r.query = "" }),
 	},
 	{
-		Name:    "replays to other principals",
-		Fails:   []string{"other-principal"},
-		install: changeFingerprint(func(r *request) { r.principal = "" }),
+		Name:        "replays to other principals",
+		QualityOnly: true,
+		Fails:       []string{"other-principal"},
+		install:     changeFingerprint(func(r *request) { r.principal = "" }),
 	},
 	{
-		Name:  "replaces the record when another principal uses the key",
-		Fails: []string{"other-principal"},
+		Name:        "replaces the record when another principal uses the key",
+		QualityOnly: true,
+		Fails:       []string{"other-principal"},
 		install: changeGuard(func(g *guard) {
 			g.replaces = func(existing *record, fingerprint string) bool {
 				owner, first, _ := strings.Cut(existing.fingerprint, "\n")
@@ -233,8 +259,9 @@ var Faults = append(otherFaults, []Fault{
 		}),
 	},
 	{
-		Name:  "reveals the first response when it refuses a used key",
-		Fails: []string{"other-operation", "other-resource", "other-body", "other-principal"},
+		Name:        "reveals the first response when it refuses a used key",
+		QualityOnly: true,
+		Fails:       []string{"other-operation", "other-resource", "other-body", "other-principal"},
 		install: changeGuard(func(g *guard) {
 			g.onReuse = func(existing *record) *response {
 				<-existing.done
@@ -246,8 +273,9 @@ var Faults = append(otherFaults, []Fault{
 		}),
 	},
 	{
-		Name:  "compares keys case-sensitively",
-		Fails: []string{"key-case"},
+		Name:        "compares keys case-sensitively",
+		QualityOnly: true,
+		Fails:       []string{"key-case"},
 		install: changeGuard(func(g *guard) {
 			g.parseKey = func(values []string) (string, bool) {
 				_, ok := parseUUIDv7(values)
@@ -256,9 +284,10 @@ var Faults = append(otherFaults, []Fault{
 		}),
 	},
 	{
-		Name:   "accepts any UUID",
-		Golden: "any-uuid",
-		Fails:  []string{"malformed-key"},
+		Name:        "accepts any UUID",
+		QualityOnly: true,
+		Golden:      "any-uuid",
+		Fails:       []string{"malformed-key"},
 		install: changeGuard(func(g *guard) {
 			g.parseKey = func(values []string) (string, bool) {
 				key, err := uuid.Parse(values[0])
@@ -267,16 +296,18 @@ var Faults = append(otherFaults, []Fault{
 		}),
 	},
 	{
-		Name:  "accepts any text as a key",
-		Fails: []string{"malformed-key"},
+		Name:        "accepts any text as a key",
+		QualityOnly: true,
+		Fails:       []string{"malformed-key"},
 		install: changeGuard(func(g *guard) {
 			g.parseKey = func(values []string) (string, bool) { return strings.ToLower(values[0]), len(values) == 1 }
 		}),
 	},
 	{
-		Name:    "accepts two keys",
-		Fails:   []string{"malformed-key"},
-		install: changeGuard(func(g *guard) { g.parseKey = func(values []string) (string, bool) { return parseUUIDv7(values[:1]) } }),
+		Name:        "accepts two keys",
+		QualityOnly: true,
+		Fails:       []string{"malformed-key"},
+		install:     changeGuard(func(g *guard) { g.parseKey = func(values []string) (string, bool) { return parseUUIDv7(values[:1]) } }),
 	},
 	{
 		Name:  "refuses a malformed key on a read",
@@ -371,8 +402,7 @@ var Faults = append(otherFaults, []Fault{
 	{
 		Name:       "deletes records before the end of the lifetime",
 		Fails:      []string{"lifetime-end"},
-		MayFail:    []string{"many-keys", "quick-retry", "clock-ahead"},
-		Operations: []string{conformance.ServerWide},
+		Operations: []string{"server/lifetime*"},
 		install: func(g *guard) http.Handler {
 			g.lifetime = time.Second
 			return changeConfig(func(config map[string]any) { config[lifetimeField] = "PT5S" })(g)

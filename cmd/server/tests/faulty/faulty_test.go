@@ -98,7 +98,7 @@ func compareReport(t *testing.T, name string, report *conformance.Report) {
 	r.Server, r.Duration = "http://catalog.example", 0
 	r.Results, r.Operations = slices.Clone(report.Results), slices.Clone(report.Operations)
 	for i := range r.Results {
-		r.Results[i].Exchanges = nil
+		r.Results[i].Exchanges, r.Results[i].Commands = nil, nil
 		r.Results[i].Finding = variable.ReplaceAllString(r.Results[i].Finding, "X")
 	}
 	for i := range r.Operations {
@@ -146,7 +146,8 @@ func TestFaults(t *testing.T) {
 				}
 			}
 			for _, id := range slices.Sorted(maps.Keys(failed)) {
-				if !slices.Contains(fault.Fails, id) && !slices.Contains(fault.MayFail, id) {
+				repeatsOthers := id == "forms" && failed["replay"]+failed["undone"]+failed["concurrent"] != "" // with other requests
+				if !repeatsOthers && !slices.Contains(fault.Fails, id) && !slices.Contains(fault.MayFail, id) {
 					t.Errorf("the case %s fails too: %s", id, failed[id])
 				}
 			}
@@ -178,7 +179,7 @@ func TestAllOperations(t *testing.T) {
 		fault string
 		cases []string
 	}{
-		{"executes every retry", []string{"replay", "undone", "key-case", "refusal"}},
+		{"executes every retry", []string{"replay", "undone", "key-case", "refusal", "forms"}},
 		{"executes every retry, but replays the response", []string{"undone", "refusal"}},
 		{"compares only the key", []string{"other-operation", "other-resource", "other-body"}},
 		{"replays to other principals", []string{"other-principal"}},

@@ -135,7 +135,7 @@ func unavailableOnce(catalog http.Handler) http.Handler {
 	var seen sync.Map
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isUnderTest(r) {
-			if _, loaded := seen.LoadOrStore(r.Header.Get("Idempotency-Key"), true); !loaded {
+			if _, loaded := seen.LoadOrStore(readRequest(r).fingerprint(), true); !loaded {
 				retryLater().send(w)
 				return
 			}
@@ -160,7 +160,7 @@ func refuseRepeatedAppend(looksNew func(age time.Duration) bool) func(*guard) ht
 	var seen sync.Map
 	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 		key, err := uuid.Parse(r.Header.Get("Idempotency-Key"))
-		if err == nil && strings.Contains(readRequest(r).body, "add-snapshot") {
+		if q := readRequest(r); err == nil && q.principal != "" && strings.Contains(q.body, "add-snapshot") {
 			if _, repeated := seen.LoadOrStore(key, true); repeated && looksNew(time.Since(time.Unix(key.Time().UnixTime()))) {
 				errorResponse(http.StatusConflict, "CommitFailedException", "The branch has changed").send(w)
 				return

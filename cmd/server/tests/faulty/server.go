@@ -157,6 +157,10 @@ func keyReused(message string) *response {
 	return errorResponse(http.StatusUnprocessableEntity, "IdempotencyKeyReusedException", message)
 }
 
+func unauthorized(*http.Request) *response {
+	return errorResponse(http.StatusUnauthorized, "NotAuthorizedException", "Invalid token")
+}
+
 func retryLater() *response {
 	a := errorResponse(http.StatusServiceUnavailable, "ServiceUnavailableException", "Try again later")
 	a.header.Set("Retry-After", "1")
@@ -227,6 +231,9 @@ type guard struct {
 	// replay changes a stored response before it is sent.
 	replay func(*response) *response
 
+	// onInvalidToken returns the response to a request without a principal.
+	onInvalidToken func(*http.Request) *response
+
 	noReservation bool          // store the record after the first attempt
 	lifetime      time.Duration // of records; 0: unlimited
 	maxRecords    int           // 0: unlimited
@@ -261,13 +268,19 @@ func newGuard(catalog http.Handler) *guard {
 		isFinal: func(_ *http.Request, a *response) bool { return isFinalStatus(a.status) },
 		replay:  func(a *response) *response { return a },
 		records: map[string]*record{},
+		onInvalidToken: func(r *http.Request) *response {
+			if strings.Contains(readRequest(r).body, "add-snapshot") { // it may be the retry of an applied commit
+				return errorResponse(http.StatusInternalServerError, "CommitStateUnknownException", "Invalid token")
+			}
+			return unauthorized(r)
+		},
 	}
 }
 
 // ServeHTTP implements http.Handler.
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if principals[r.Header.Get("Authorization")] == "" {
-		errorResponse(http.StatusUnauthorized, "NotAuthorizedException", "Invalid token").send(w)
+		g.onInvalidToken(r).send(w)
 		return
 	}
 	values := r.Header.Values("Idempotency-Key")

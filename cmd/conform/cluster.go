@@ -1,0 +1,71 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+const maxRestartOutput = 500 // bytes in an error
+
+func newClusterCommand(exitCode *int) *cobra.Command {
+	var cluster conformance.Cluster
+	var restart string
+	run := func(ctx context.Context, target conformance.Target, options conformance.Options) (*conformance.Report, error) {
+		if restart != "" {
+			cluster.Restart = func(ctx context.Context, node int) error { return runRestart(ctx, restart, node, cluster.Nodes[node]) }
+		}
+		return conformance.RunCluster(ctx, target, cluster, options)
+	}
+	command := suite{run, conformance.ClusterCases, conformance.WriteClusterCases}.newCommand(exitCode)
+	command.Use = "cluster URL..."
+	command.Short = "Test whether several nodes behave like one catalog, also during restarts"
+	command.Long = "conform cluster sends requests to one node, and their retries and reads to others. It checks that\n" +
+		"nothing acknowledged is lost, nothing is applied twice, and no read is stale.\n\n" +
+		"The command of --restart runs in sh. It must kill one node and start it again in the background.\n" +
+		"CONFORM_NODE is the number of the node, from 1, and CONFORM_NODE_URL is its URL.\n\n" + suiteHelp
+	command.Example = "  conform cluster http://localhost:8181 http://localhost:8182 \\\n" +
+		"    --restart 'docker restart -t 0 catalog-$CONFORM_NODE'"
+	command.Args = func(_ *cobra.Command, args []string) error {
+		if cluster.Nodes = args; len(args) == 0 {
+			cluster.Nodes = strings.Fields(os.Getenv("CONFORM_URL"))
+		}
+		return nil
+	}
+	f := command.Flags()
+	f.StringVar(&restart, "restart", "", "shell `command` that kills and starts the node $CONFORM_NODE")
+	f.DurationVar(&cluster.RestartTimeout, "restart-timeout", conformance.DefaultRestartTimeout, "time limit until a restarted node responds")
+	f.DurationVar(&cluster.Duration, "duration", conformance.DefaultClusterDuration, "minimum time for the concurrent clients")
+	command.Flag("duplicates").Usage = "number of concurrent clients"
+	for _, name := range []string{"second-token", "second-credential", "lifetime-wait", "parallel"} {
+		command.Flag(name).Hidden = true
+	}
+	return command
+}
+
+// runRestart runs the command of --restart for a node.
+func runRestart(ctx context.Context, script string, node int, url string) error {
+	// The new server inherits the output. With a pipe, Run would wait for its end, and it would die with conform.
+	output, err := os.CreateTemp("", "conform-restart-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(output.Name())
+	defer output.Close()
+	cmd := exec.CommandContext(ctx, "sh", "-c", script)
+	cmd.Env = append(os.Environ(), fmt.Sprint("CONFORM_NODE=", node+1), "CONFORM_NODE_URL="+url)
+	cmd.Stdout, cmd.Stderr = output, output
+	if err := cmd.Run(); err != nil {
+		text, _ := os.ReadFile(output.Name()) // it only adds details
+		return fmt.Errorf("--restart: %w: %s", cmp.Or(ctx.Err(), err), bytes.TrimSpace(text[max(0, len(text)-maxRestartOutput):]))
+	}
+	return nil
+}

@@ -1,0 +1,250 @@
+package faulty
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+)
+
+// Behaviours that need several requests, or the state of the catalog.
+
+func succeed(*call) *response { return jsonResponse("{}") }
+
+func pretendCommit(c *call) *response { return c.send("GET", c.URL.EscapedPath(), "") }
+
+func hasNoQuery(c *call) bool { return c.URL.RawQuery == "" }
+
+func (c *call) load(path string) members {
+	return object(decode(string(c.send("GET", path, "").body))["metadata"])
+}
+
+// objectPath returns the path of an identifier. The kind is "tables" or "views".
+func objectPath(kind string, identifier any) string {
+	var levels []string
+	for _, level := range list(object(identifier)["namespace"]) {
+		levels = append(levels, url.PathEscape(fmt.Sprint(level)))
+	}
+	return fmt.Sprintf("/v1/namespaces/%s/%s/%s", strings.Join(levels, "%1F"), kind, url.PathEscape(fmt.Sprint(object(identifier)["name"])))
+}
+
+var runNamespace = regexp.MustCompile(`conform_\w+`)
+
+// inRace applies a behaviour to the requests that arrive while another request for their namespace is running. The first
+// request waits for a rival, so that a slow machine also has the race.
+func inRace(b behaviour) behaviour {
+	var running sync.Map
+	return func(c *call) *response {
+		namespace := runNamespace.FindString(c.URL.Path + c.text)
+		ctx, release := context.WithTimeout(c.Context(), 200*time.Millisecond)
+		defer release()
+		if first, isRival := running.LoadOrStore(namespace, release); isRival {
+			defer first.(context.CancelFunc)()
+			return b(c)
+		}
+		defer running.Delete(namespace)
+		a := c.forward()
+		<-ctx.Done()
+		return a
+	}
+}
+
+// subject returns the path of the object that a call concerns, or "" for other calls.
+type subject func(*call) string
+
+// afterwards applies a behaviour to the calls whose subject was the subject of an earlier call.
+func afterwards(earlier, later subject, b behaviour) behaviour {
+	var seen sync.Map
+	return when(func(c *call) bool {
+		_, found := seen.Load(later(c))
+		seen.Store(earlier(c), true)
+		return found && later(c) != ""
+	}, b)
+}
+
+func pathOf(operations ...string) subject {
+	return func(c *call) string {
+		if !slices.Contains(operations, c.operation) {
+			return ""
+		}
+		return c.URL.EscapedPath()
+	}
+}
+
+// renamed returns the "source" or "destination" of a rename.
+func renamed(member string) subject {
+	return func(c *call) string {
+		if c.body[member] == nil {
+			return ""
+		}
+		return objectPath(path.Base(path.Dir(c.URL.Path)), c.body[member])
+	}
+}
+
+func stagedNamespace(c *call) string {
+	if staged, _ := c.body["stage-create"].(bool); !staged {
+		return ""
+	}
+	return path.Dir(c.URL.EscapedPath())
+}
+
+// destroyRenamed drops a renamed object if a new one gets its old name.
+func destroyRenamed() behaviour {
+	var newPaths sync.Map
+	return on("rename.*|createTable|createView", func(c *call) *response {
+		a := c.forward()
+		if a.status == 204 {
+			newPaths.Store(renamed("source")(c), renamed("destination")(c))
+		} else if victim, found := newPaths.Load(fmt.Sprint(c.URL.EscapedPath(), "/", c.body["name"])); found && a.status == 200 {
+			c.send("DELETE", victim.(string), "")
+		}
+		return a
+	})
+}
+
+func dropByPrefix(c *call) *response {
+	a, folder := c.forward(), path.Dir(c.URL.EscapedPath())
+	for _, id := range list(decode(string(c.send("GET", folder, "").body))["identifiers"]) {
+		if other := objectPath(path.Base(folder), id); strings.HasPrefix(other, c.URL.EscapedPath()) {
+			c.send("DELETE", other, "")
+		}
+	}
+	return a
+}
+
+func onUsedSequenceNumber(b behaviour) behaviour {
+	return func(c *call) *response {
+		if a := c.forward(); a.status != 409 || !bytes.Contains(a.body, []byte("sequence number")) {
+			return a
+		}
+		return b(c)
+	}
+}
+
+// acceptUsedSequenceNumbers stores the loser of a race under a high number, and shows the number that it has sent.
+func acceptUsedSequenceNumbers() behaviour {
+	return firstOf(
+		containing("add-snapshot", inRace(onUsedSequenceNumber(rewrite(`"sequence-number":`, `"sequence-number":7777`)))),
+		on("loadTable", rewriteResponse(`"sequence-number":7777`, `"sequence-number":`)))
+}
+
+func hasOldVersion(c *call) bool {
+	return slices.ContainsFunc(list(c.load(c.URL.EscapedPath())["versions"]), func(version any) bool {
+		millis, _ := strconv.ParseInt(fmt.Sprint(object(version)["timestamp-ms"]), 10, 64)
+		return time.Since(time.UnixMilli(millis)) > time.Minute
+	})
+}
+
+func removesAllProperties(c *call) bool {
+	return slices.ContainsFunc(list(c.body["updates"]), func(update any) bool {
+		removals := list(object(update)["removals"])
+		return removals != nil && len(removals) >= len(object(c.load(c.URL.EscapedPath())["properties"]))
+	})
+}
+
+func shareETag(c *call) *response {
+	if a := c.send("GET", c.URL.EscapedPath()+"?snapshots=refs", ""); a.status == 304 {
+		return a
+	}
+	return nil
+}
+
+func keepOldStatistics() behaviour {
+	var replaced sync.Map
+	return firstOf(
+		containing(`"set-statistics"`, editRequest(func(c *call) {
+			if old := list(c.load(c.URL.EscapedPath())["statistics"]); len(old) > 0 {
+				replaced.Store(c.URL.Path, encode(old[0]))
+			}
+		})),
+		on("loadTable", func(c *call) *response {
+			if old, found := replaced.Load(c.URL.Path); found {
+				return rewriteResponse(`"statistics":\[\{`, fmt.Sprintf(`"statistics":[%s,{`, old))(c)
+			}
+			return nil
+		}))
+}
+
+func keepLastChanges(c *call) {
+	last := members{}
+	for _, change := range list(c.body["table-changes"]) {
+		last[encode(object(change)["identifier"])] = change
+	}
+	c.body["table-changes"] = slices.Collect(maps.Values(last))
+}
+
+// deleteMetadataEarly makes the first table of a refused transaction unreadable if it deletes old metadata files.
+func deleteMetadataEarly(c *call) *response {
+	a := c.forward()
+	if changes := list(c.body["table-changes"]); a.status >= 400 && len(changes) > 0 {
+		first := objectPath("tables", object(changes[0])["identifier"])
+		if object(c.load(first)["properties"])["write.metadata.delete-after-commit.enabled"] == "true" {
+			c.send("DELETE", first, "")
+		}
+	}
+	return a
+}
+
+// editList returns the whole list of the catalog after a change of its entries.
+func editList(c *call, edit func(body members, entries []any) []any) *response {
+	query := c.URL.Query()
+	query.Del("pageToken")
+	query.Del("pageSize")
+	a := c.send("GET", c.URL.EscapedPath()+"?"+query.Encode(), "")
+	body := decode(string(a.body))
+	for _, member := range []string{"namespaces", "identifiers"} {
+		if entries := list(body[member]); entries != nil {
+			body[member] = edit(body, entries)
+		}
+	}
+	a.body = []byte(encode(body))
+	return a
+}
+
+func endListsAt100(c *call) *response {
+	return editList(c, func(_ members, entries []any) []any { return entries[:min(len(entries), 100)] })
+}
+
+func paginateByPosition(c *call) *response {
+	start, _ := strconv.Atoi(c.URL.Query().Get("pageToken"))
+	return editList(c, func(body members, entries []any) []any {
+		if start+2 < len(entries) {
+			body["next-page-token"] = strconv.Itoa(start + 2)
+		}
+		return entries[min(start, len(entries)):min(start+2, len(entries))]
+	})
+}
+
+// cacheLoads keeps the first response to each load for ever, separately for each node.
+func cacheLoads(node func(*call) string) behaviour {
+	var cache sync.Map
+	return on("loadTable|loadView", func(c *call) *response {
+		a := c.forward()
+		if a.status != 200 {
+			return a
+		}
+		body, _ := cache.LoadOrStore(node(c)+c.URL.Path, string(a.body))
+		return jsonResponse(body.(string))
+	})
+}
+
+// cachePerConnection has a node for each connection. A node empties its cache only after its own changes.
+func cachePerConnection() behaviour {
+	var changes sync.Map
+	return firstOf(
+		when(func(c *call) bool { return isMutation(c.Request) }, editRequest(func(c *call) { changes.Store(c.RemoteAddr, uuid.NewString()) })),
+		cacheLoads(func(c *call) string {
+			last, _ := changes.Load(c.RemoteAddr)
+			return fmt.Sprint(c.RemoteAddr, last)
+		}))
+}

@@ -1,0 +1,110 @@
+package faulty
+
+import (
+	"bytes"
+	"math"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+// A baseline accepts its own run, but neither a worse failure nor a lost feature.
+func TestBaselineHidesNothing(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	for name, test := range map[string]struct {
+		only          string
+		before, after behaviour
+		exitCode      int
+	}{
+		"ignored requirement": {"updateTable/assert-current-schema-id-*", insteadOf(409, respond(409)), ignore("assert-current-schema-id"), 1},
+		"milder failure":      {"updateTable/assert-current-schema-id-*", ignore("assert-current-schema-id"), insteadOf(409, respond(409)), 0},
+		"another status":      {"createTable/exists", insteadOf(409, respond(400)), insteadOf(409, respond(500)), 1},
+		"another member":      {"getConfig/schema", rewriteResponse(`"defaults"`, `"a"`), rewriteResponse(`"(defaults|overrides)"`, `"a"`), 1},
+		"refused tags":        {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(400)), 1},
+		"failing tags":        {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(500)), 1},
+		"lost operation":      {"*Exists/exists", firstOf(), rewriteResponse(`"HEAD [^"]*view\}",`, ""), 1},
+		"throttled":           {"createTable/exists", insteadOf(409, respond(400)), insteadOf(409, respond(503)), 2},
+	} {
+		options := conformance.Options{Only: []string{test.only}}
+		var file bytes.Buffer
+		err := runCatalog(t, startCatalog(t, catalog, test.before), options).WriteBaseline(&file)
+		if err == nil {
+			options.Baseline, err = conformance.ReadBaseline(&file)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		same, changed := runCatalog(t, startCatalog(t, catalog, test.before), options), runCatalog(t, startCatalog(t, catalog, test.after), options)
+		if same.ExitCode() != 0 || changed.ExitCode() != test.exitCode {
+			t.Errorf("%s: exit codes %d and %d, want 0 and %d; baseline %v", name, same.ExitCode(), changed.ExitCode(), test.exitCode, options.Baseline)
+		}
+	}
+}
+
+// A request that the server turns away makes a case neither pass nor fail.
+func TestNoVerdictWithoutFinalResponse(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	options := conformance.Options{
+		Only:   []string{"updateTable/invalid-type", "updateTable/set-properties", "updateTable/unknown-update", "updateTable/race-schemas"},
+		Strict: true, RetryTimeout: time.Millisecond,
+	}
+	for _, status := range []int{401, 403, 429, 503, 504} {
+		for _, r := range runCatalog(t, startCatalog(t, catalog, on("updateTable", respond(status))), options).Results {
+			if r.Status == conformance.Pass || r.Status == conformance.Fail {
+				t.Errorf("%d: %s: %s: %s", status, r.Case, r.Status, r.Finding)
+			}
+		}
+	}
+}
+
+// The server throttles the later requests with a key, without Retry-After.
+func TestThrottledRetries(t *testing.T) {
+	t.Parallel()
+	guard := newGuard(newCatalog(t, t.TempDir()))
+	for _, status := range []int{429, 503} {
+		for want, limit := range map[conformance.Status]struct {
+			lastThrottled int64
+			retryTimeout  time.Duration
+		}{conformance.Pass: {2, time.Minute}, conformance.Inconclusive: {math.MaxInt64, time.Millisecond}} {
+			var counts sync.Map
+			server := startCatalog(t, guard, when(func(c *call) bool {
+				key := c.Header.Get("Idempotency-Key")
+				count, _ := counts.LoadOrStore(key, new(atomic.Int64))
+				n := count.(*atomic.Int64).Add(1)
+				return key != "" && n >= 2 && n <= limit.lastThrottled
+			}, respond(status)))
+			report, err := conformance.Run(t.Context(), conformance.Target{URL: server, Token: Token}, conformance.Options{
+				Only: []string{"updateTable/replay", "updateTable/other-body", "updateTable/concurrent"}, RetryTimeout: limit.retryTimeout,
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range report.Results {
+				if r.Status != want {
+					t.Errorf("%d: %s: %s, want %s: %s", status, r.Case, r.Status, want, r.Finding)
+				}
+			}
+		}
+	}
+}
+
+func TestStrictAndOrderOfFindings(t *testing.T) {
+	t.Parallel()
+	server := startCatalog(t, newFullCatalog(t), firstOf(
+		on("getConfig", rewriteResponse(`"endpoints":\[`, `"endpoints":["DELETE /v2/tables",`)), refuseRepeats(), on("createNamespace", insteadOf(409, respond(409)))))
+	for strict, want := range map[bool]int{false: conformance.ExitPass, true: conformance.ExitFail} {
+		report := runCatalog(t, server, conformance.Options{Only: []string{"createNamespace/exists", "updateTable/repeat-append"}, Strict: strict})
+		var text strings.Builder
+		order := regexp.MustCompile(`(?s)yaml#L\d+.*lost data.*curl .*wrong detail.*curl .*not tested.*DELETE /v2/tables.*nodes\sand\srestarts\snot\stested`)
+		if err := report.WriteText(&text); err != nil || report.ExitCode() != want || !order.MatchString(text.String()) {
+			t.Errorf("strict %t: %v, exit code %d: %s", strict, err, report.ExitCode(), &text)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package conformance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/cluster"
+	"github.com/onceberg/onceberg/conformance/internal/render"
+)
+
+// ClusterSuite is the value of Report.Suite for a report of RunCluster.
+const ClusterSuite = "cluster"
+
+// Defaults of Cluster.
+const (
+	DefaultClusterDuration = 10 * time.Second
+	DefaultRestartTimeout  = 2 * time.Minute
+)
+
+// Cluster describes the nodes of one catalog.
+type Cluster struct {
+	// Nodes contains the URL of each node. One node is enough to test restarts.
+	Nodes []string
+	// Restart kills the node with an index of Nodes, and starts it again. It need not wait until the node is ready. Optional.
+	Restart func(ctx context.Context, node int) error
+	// RestartTimeout limits the time from the call of Restart until the node responds.
+	RestartTimeout time.Duration
+	// Duration is the time for the concurrent clients. They continue until each node was restarted once.
+	Duration time.Duration
+}
+
+func (c Cluster) validate() error {
+	switch {
+	case len(c.Nodes) == 0 || len(c.Nodes) == 1 && c.Restart == nil:
+		return errors.New("a cluster needs the URLs of at least two nodes, or one URL and --restart")
+	case c.Duration < 0 || c.RestartTimeout < 0:
+		return fmt.Errorf("the duration and the restart timeout must not be negative: %v, %v", c.Duration, c.RestartTimeout)
+	}
+	return nil
+}
+
+// RunCluster tests whether the nodes behave like one catalog. It sends requests to one node, and their retries and reads
+// to others, while it restarts nodes. The target has the settings for all nodes; its URL is ignored. Options.Duplicates is
+// the number of concurrent clients. Errors and the end of ctx are handled as in Run.
+func RunCluster(ctx context.Context, target Target, c Cluster, options Options) (*Report, error) {
+	report := &Report{Suite: ClusterSuite, Cases: ClusterCases()}
+	if err := report.runCluster(ctx, target, c, options.withDefaults()); err != nil {
+		return nil, runError{err}
+	}
+	return report, nil
+}
+
+func (r *Report) runCluster(ctx context.Context, target Target, c Cluster, options Options) error {
+	suite := &cluster.Suite{
+		Restart: c.Restart, RestartTimeout: cmp.Or(c.RestartTimeout, DefaultRestartTimeout), Duration: cmp.Or(c.Duration, DefaultClusterDuration),
+	}
+	if err := errors.Join(c.validate(), options.validate(suite.Cases())); err != nil {
+		return err
+	}
+	for i, address := range c.Nodes {
+		target.URL = address
+		if err := target.validate(); err != nil {
+			return fmt.Errorf("node %d: %w", i+1, err)
+		}
+		client, err := connect(ctx, target, options)
+		if err != nil {
+			return fmt.Errorf("node %d: %w", i+1, err)
+		}
+		defer client.Transport.CloseIdleConnections()
+		if slices.Contains(r.Nodes, client.CatalogURL) {
+			return fmt.Errorf("node %d has the URL of another node: %s", i+1, client.CatalogURL)
+		}
+		suite.Nodes, r.Nodes = append(suite.Nodes, client), append(r.Nodes, client.CatalogURL)
+	}
+	target.URL, options.Parallel = c.Nodes[0], 1 // a restart would disturb other cases
+	err := r.run(ctx, target, options, suite.Cases())
+	r.Restarts = suite.Restarts
+	return err
+}
+
+// ClusterCases returns the cases of RunCluster in the order of the report.
+func ClusterCases() []Case { return convert(cluster.Descriptions(), newCase) }
+
+// WriteClusterCases writes a list of the cases of RunCluster as text.
+func WriteClusterCases(w io.Writer) error { return render.WriteCases(w, cluster.Descriptions(), nil) }

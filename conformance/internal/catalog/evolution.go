@@ -1,0 +1,147 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// evolutionCases combine features that other cases test alone. Each of them was a bug in a released catalog, or is of such a kind.
+func evolutionCases() []definition {
+	cases := slices.Concat(defineCommits(rest.Tables, unusualProperties, combinedUpdates), defineCommits(rest.Views, unusualProperties), combinedCases)
+	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
+		cases = append(cases,
+			newCase(commitOperation(k)+"/remove-last-property", must, "schema RemovePropertiesUpdate", "all properties can be removed", func(r *caseRun) {
+				o := r.newObject(k)
+				q := o.commitRequest("", "")
+				asObject(q.Body)["updates"] = []any{members{"action": "remove-properties", "removals": slices.Sorted(maps.Keys(asObject(o.metadata["properties"])))}}
+				r.expectApplied(o, r.tryFeature("the removal of its own properties", q), `{"properties":{"conform.old":null}}`)
+			}),
+			newCase(commitOperation(k)+"/same-location-as-load", quality, "response 200", "a commit and the next load name the same file", func(r *caseRun) {
+				o := r.newObject(k)
+				committed := r.prepare(o.commitRequest("", setProperty)).Field("metadata-location")
+				if r.load(o); o.file != committed {
+					r.failf("the commit returns the metadata-location %q, but a load returns %q", committed, o.file)
+				}
+			}))
+	}
+	return cases
+}
+
+const (
+	mixedCase    = `{"conform.Key":"Upper","conform.key":"lower","conform.empty":""}`
+	removeFirst  = `{"action":"remove-snapshots","snapshot-ids":[1]}`
+	nestedSchema = `"type":"struct","schema-id":0,"fields":[` +
+		`{"id":1,"name":"s","required":true,"type":{"type":"struct","fields":[{"id":2,"name":"a","type":"long","required":true}]}},` +
+		`{"id":3,"name":"n","type":"long","required":true}]`
+)
+
+var longProperty = `{"conform.long":"` + strings.Repeat("0123456789", 500) + `"}`
+
+var unusualProperties = []commitCase{
+	{
+		id: "property-case", title: "properties keep upper case and empty values", source: "schema SetPropertiesUpdate", level: should,
+		updates: `{"action":"set-properties","updates":` + mixedCase + `}`, want: `{"properties":` + mixedCase + `}`,
+	},
+	{
+		id: "property-length", title: "a long property is stored whole or refused", source: "schema SetPropertiesUpdate", feature: "long properties",
+		updates: `{"action":"set-properties","updates":` + longProperty + `}`, want: `{"properties":` + longProperty + `}`,
+	},
+}
+
+var combinedUpdates = []commitCase{
+	{
+		id: "append-and-expire", title: "one commit adds a snapshot and removes its parent", source: "schema RemoveSnapshotsUpdate", level: should, snapshots: 1,
+		updates: join(appendSnapshot(2), removeFirst), want: isAtSnapshot(2),
+	},
+	{
+		id: "two-appends", title: "one commit adds two snapshots", source: snapshotSource, feature: "two snapshots in one commit", snapshots: 1,
+		updates: join(appendSnapshot(2), appendSnapshot(3)), want: `{"current-snapshot-id":3,"last-sequence-number":3}`,
+	},
+	{
+		id: "replace-statistics", title: "new statistics of a snapshot replace the old ones", source: "schema SetStatisticsUpdate", level: should,
+		feature: "statistics", snapshots: 1, before: setStatistics, updates: strings.Replace(setStatistics, "1.stats", "2.stats", 1),
+		want: `{"statistics":[{"statistics-path":"${location}/metadata/2.stats"}]}`, gone: `{"statistics":[` + statistics + `]}`,
+	},
+	{
+		id: "separate-statistics", title: "statistics stay if partition statistics are removed", source: "schema RemovePartitionStatisticsUpdate",
+		feature: "partition statistics", snapshots: 1, before: join(setStatistics, setPartitionStatistics),
+		updates: `{"action":"remove-partition-statistics","snapshot-id":1}`, want: `{"statistics":[` + statistics + `]}`,
+	},
+	// Two appends to different branches meet their requirements, but can have the same sequence number.
+	{
+		id: "late-sequence-number", title: "a used sequence number gets 409, so that the client tries again", source: tableSpec + "Sequence Numbers",
+		level: quality, feature: otherRefs, snapshots: 1, before: join(addSnapshot(2, 1, 2), setRef("audit", "branch", 2)),
+		requirements: assertMain(1), updates: join(addSnapshot(3, 1, 2), setMain(3)), refusal: &commitFailed,
+	},
+	{
+		id: "unassigned-schema-id", title: "a new schema can have the ID -1", source: "schema AddSchemaUpdate", level: quality,
+		updates: strings.Replace(evolveSchema, `"schema-id":1`, `"schema-id":-1`, 1), want: hasNewColumn,
+	},
+}
+
+var combinedCases = []definition{
+	newCase("createTable/nested-layout", should, partitioningSource, "a partition and an order can use a column of a struct", func(r *caseRun) {
+		r.testNestedColumn(`"schema":{`+nestedSchema+`},"partition-spec":`+partitionSpec(0, 2, "bucket[16]")+`,"write-order":`+sortOrder(2),
+			`{"default-spec":{"fields":[{"source-id":%d}]},"default-sort-order":{"fields":[{"source-id":%[1]d}]}}`)
+	}),
+	newCase("createTable/nested-identifier", should, tableSpec+"Identifier Field IDs", "a column of a struct can be an identifier", func(r *caseRun) {
+		r.testNestedColumn(`"schema":{"identifier-field-ids":[2],`+nestedSchema+`}`, `{"current-schema":{"identifier-field-ids":[%d]}}`)
+	}),
+	newCase("createTable/field-id-zero", quality, typesSource, "a column can have the ID 0, as Spark and Paimon send it", func(r *caseRun) {
+		o := r.newName(rest.Tables)
+		r.expectApplied(o, r.succeed(o.createRequest(schemaMember(strings.Replace(columns, `"id":1`, `"id":0`, 1)))), hasColumns)
+	}),
+	newCase("updateTable/expire-tagged", should, metadataSource, "no tag points to a removed snapshot", func(r *caseRun) {
+		o := r.newTableWithSnapshots(2)
+		r.tryFeature(otherRefs, o.commitRequest("", setRef("v1", "tag", 1)))
+		r.send(o.commitRequest("", removeFirst)) // the server may refuse this, or remove the tag too
+		if asObject(r.load(o)["refs"])["v1"] != nil {
+			r.expectContent("the metadata with the tag", o.metadata, `{"snapshots":[{"snapshot-id":1}]}`)
+		}
+	}),
+	newCase("updateTable/metadata-log", quality, metadataSource, "the log has the previous metadata files", func(r *caseRun) {
+		o := r.newObject(rest.Tables)
+		var log []any
+		for n := range 2 {
+			log = append(log, members{"metadata-file": o.file})
+			o.update(r.prepare(o.commitRequest("", setNumbered(n))))
+		}
+		r.expectContent("the metadata", r.load(o), encode(members{"metadata-log": log}))
+	}),
+	newCase("replaceView/old-version", should, "schema SetCurrentViewVersionUpdate", "a version from an hour ago can become current again", func(r *caseRun) {
+		o := r.newName(rest.Views)
+		version := rest.ViewVersion(1, o.namespace, "select 1")
+		version["timestamp-ms"] = time.Now().Add(-time.Hour).UnixMilli()
+		o.update(r.tryFeature("versions with an old time", o.createRequest(`"view-version":`+encode(version))))
+		if len(asList(o.update(r.prepare(o.commitRequest("", replaceVersion(-1, sparkSQL))))["versions"])) < 2 {
+			r.skipf("the server keeps only one version")
+		}
+		r.expectApplied(o, r.succeed(o.commitRequest("", `{"action":"set-current-view-version","view-version-id":${first:current-version-id}}`)),
+			`{"current-version":{"representations":[{"sql":"select 1"}]}}`)
+	}),
+	newCase("updateProperties/remove-last-property", must, "", "a namespace stays if all its properties are removed", func(r *caseRun) {
+		name := r.newNamespaceWithProperties()
+		body := members{"removals": slices.Sorted(maps.Keys(r.loadProperties(name)))}
+		r.tryFeature("the removal of its own properties", propertiesRequest(name, encode(body)))
+		r.succeed(get(rest.NamespacePath(name)))
+		r.expectProperties(name, `{"conform.old":null,"conform.kept":null}`)
+	}),
+}
+
+// testNestedColumn creates a table with nestedSchema. The pattern is a format for the ID that the server gives to s.a.
+func (r *caseRun) testNestedColumn(changes, pattern string) {
+	o := r.newName(rest.Tables)
+	r.succeed(o.createRequest(changes))
+	var id int64
+	for _, field := range asList(asObject(r.load(o)["current-schema"])["fields"]) {
+		for _, inner := range asList(asObject(asObject(field)["type"])["fields"]) {
+			id = asInt(asObject(inner)["id"])
+		}
+	}
+	r.expectContent("the metadata of the loaded table", o.metadata, fmt.Sprintf(pattern, id))
+}

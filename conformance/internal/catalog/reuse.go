@@ -1,0 +1,103 @@
+package catalog
+
+import "github.com/onceberg/onceberg/conformance/internal/rest"
+
+// reuseCases return to a name that an earlier table or view had, or use names that a server can confuse.
+func reuseCases(k rest.Kind) []definition {
+	name, noun := kindName(k), string(k)
+	return []definition{
+		newCase("rename"+name+"/reuse-name", must, "", "a renamed "+noun+" survives a new "+noun+" under its old name, and its drop", func(r *caseRun) {
+			o := r.newObject(k)
+			renamed, identity := o.sibling(k, "two"), o.identity()
+			r.prepare(o.renameRequest(renamed))
+			o.update(r.tryFeature("the old name of a renamed "+noun, o.createRequest("")))
+			r.expectStored(renamed, identity)
+			r.expectStored(o, o.identity())
+			r.purge(o)
+			r.expectStored(renamed, identity)
+		}),
+		newCase("rename"+name+"/onto-dropped", should, "", "the name of a dropped "+noun+" is free for a rename", func(r *caseRun) {
+			o := r.newObject(k)
+			dropped := r.create(o.sibling(k, "two"))
+			r.prepare(dropped.dropRequest())
+			r.rename("", o, dropped)
+		}),
+		newCase("drop"+name+"/similar-names", must, "", "a drop spares the "+noun+"s whose names begin with its name", func(r *caseRun) {
+			o := r.create(r.newName(k).sibling(k, "a_b"))
+			others := []*object{r.create(o.sibling(k, "a_b2")), r.create(o.sibling(k, "axb"))}
+			r.purge(o)
+			for _, other := range others {
+				r.expectStored(other, other.identity())
+			}
+		}),
+		newCase("create"+name+"/letter-case", should, "", "names that differ in case are two "+noun+"s, or conflict", func(r *caseRun) {
+			lower := r.newObject(k)
+			upper := lower.sibling(k, "One")
+			got := r.send(upper.createRequest(""))
+			if r.expectStored(lower, lower.identity()); got.OK() {
+				upper.update(got)
+				r.expectStored(upper, upper.identity())
+				r.succeed(upper.dropRequest())
+				r.expectStored(lower, lower.identity())
+			} else if !got.Refused() {
+				r.notef(quality, "the server may refuse the name, but should then respond with 4xx: %v", got)
+			}
+		}),
+		newCase("list"+name+"s/nested", must, "", "the list of a nested namespace has all its levels, and is separate from its parent", func(r *caseRun) {
+			outer := r.newObject(k)
+			inner := &object{kind: k, namespace: r.newChild(outer.namespace, "child"), name: "two"}
+			r.tryFeature(noun+"s in nested namespaces", inner.createRequest(""))
+			r.expectContent("the list", bodyOf(r.succeed(inner.listRequest())), `{"identifiers":[`+encode(inner.identifier())+`]}`)
+			r.expectNames("the list of the parent", r.listAll(outer.listRequest()), outer.fullName())
+		}),
+	}
+}
+
+// purge drops an object, with its files if the server allows that.
+func (r *caseRun) purge(o *object) {
+	if o.kind == rest.Views || !r.send(withQuery(o.dropRequest(), rest.Purge)).OK() {
+		r.prepare(o.dropRequest())
+	}
+}
+
+// neighbourCases test how an object affects the namespace and the other objects around it.
+var neighbourCases = []definition{
+	// The spec does not forbid a shared folder, but a removal of orphan files then deletes the data of the other table.
+	newCase("renameTable/own-location", quality, "", "a new table does not share the folder of a renamed table", func(r *caseRun) {
+		o := r.newObject(rest.Tables)
+		renamed := o.sibling(rest.Tables, "two")
+		r.prepare(o.renameRequest(renamed))
+		o.update(r.tryFeature("the old name of a renamed table", o.createRequest("")))
+		if location := show(r.load(renamed)["location"]); encode(renamed.metadata["location"]) == encode(o.metadata["location"]) {
+			r.lostf("both tables have the location %s, so a removal of orphan files for one deletes the files of the other", location)
+		}
+	}),
+	newCase("createNamespace/named-like-table", should, "", "a namespace with the name of a table works or is refused", func(r *caseRun) {
+		o := r.newObject(rest.Tables)
+		child := r.newChild(o.namespace, o.name)
+		r.expectStored(o, o.identity())
+		r.succeed(rest.DeleteRequest(rest.NamespacePath(child)))
+		r.expectStored(o, o.identity())
+	}),
+	newCase("dropNamespace/with-staged", quality, "", "a staged table does not keep its namespace from being dropped", func(r *caseRun) {
+		o := r.stage(r.newName(rest.Tables))
+		r.succeed(rest.DeleteRequest(rest.NamespacePath(o.namespace)))
+		if r.send(o.stagedCommit("")).OK() {
+			r.expectStored(o, hasColumns)
+			r.succeed(get(rest.NamespacePath(o.namespace)))
+		}
+	}),
+	newCase("dropNamespace/nested-table", must, "", "a drop does not remove the tables of a nested namespace", func(r *caseRun) {
+		parent := r.newNamespace()
+		o := &object{kind: rest.Tables, namespace: r.newChild(parent, "child"), name: "one"}
+		o.update(r.tryFeature("tables in nested namespaces", o.createRequest("")))
+		r.send(rest.DeleteRequest(rest.NamespacePath(parent)))
+		r.expectStored(o, o.identity())
+	}),
+	newCase("dropNamespace/forgets-properties", should, "", "a new namespace has no properties of a dropped one", func(r *caseRun) {
+		name := r.newNamespaceWithProperties()
+		r.prepare(rest.DeleteRequest(rest.NamespacePath(name)))
+		r.prepare(rest.CreateNamespaceRequest(name, nil))
+		r.expectProperties(name, `{"conform.old":null}`)
+	}),
+}

@@ -1,0 +1,192 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"sort"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+const (
+	checkTimeout = 30 * time.Second // for one object
+	shownEvents  = 12
+	// anyMark matches each mark: that of a renamed object, or of a namespace without properties.
+	anyMark = "*"
+)
+
+// state is the state of a namespace, table or view. Each mutation writes its own mark.
+type state struct {
+	exists   bool
+	mark     string
+	snapshot int64
+}
+
+type kind int
+
+const (
+	keeps kind = iota // a refused request or a late retry, which only the report needs
+	reads
+	creates
+	marks
+	appends
+	drops
+)
+
+// effect is the meaning of a request for one object.
+type effect struct {
+	path string
+	kind kind
+	// state is the state that the request reads or writes, and base the snapshot that an append requires.
+	state state
+	base  int64
+}
+
+func withoutChange(effects []effect) []effect {
+	effects = slices.Clone(effects)
+	for i := range effects {
+		effects[i].kind = keeps
+	}
+	return effects
+}
+
+// apply returns whether the effect is possible in a state, and the state after it.
+func (e effect) apply(s state) (bool, state) {
+	switch e.kind {
+	case reads:
+		matches := s.mark == e.state.mark || s.mark == anyMark || e.state.mark == anyMark
+		return matches && s.exists == e.state.exists && s.snapshot == e.state.snapshot, e.state
+	case creates:
+		return !s.exists, e.state
+	case marks:
+		return s.exists, state{true, e.state.mark, s.snapshot}
+	case appends:
+		return s.exists && s.snapshot == e.base, e.state
+	case drops:
+		return true, state{} // the success of a needless drop harms nobody
+	default:
+		return true, s
+	}
+}
+
+// event is an effect between two times. If its outcome is unknown, it can happen at any later time or never.
+type event struct {
+	effect
+	start, end int64
+	calls      []rest.Call
+}
+
+const never = math.MaxInt64
+
+var model = porcupine.Model{
+	Init: func() any { return state{} },
+	Step: func(before, input, _ any) (bool, any) {
+		e, _ := input.(event)
+		s, _ := before.(state)
+		if possible, after := e.apply(s); possible {
+			return true, after
+		}
+		return e.end == never, s
+	},
+}
+
+// history contains the events of each object, by its path.
+type history struct {
+	started time.Time
+	mu      sync.Mutex
+	events  map[string][]event
+}
+
+func (h *history) now() int64 { return int64(time.Since(h.started)) }
+
+// add adds the effects of a request that has just ended.
+func (h *history) add(effects []effect, start int64, isKnown bool, calls ...rest.Call) {
+	end := int64(never)
+	if isKnown {
+		end = h.now()
+	}
+	for i, c := range calls {
+		calls[i].Options.Note = strings.TrimSpace(c.Options.Note + " on " + c.Options.Via.URL)
+		if c.Response.OK() {
+			calls[i].Response = rest.Response{Status: c.Response.Status} // a long run has many responses
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range effects {
+		h.events[e.path] = append(h.events[e.path], event{e, start, end, calls})
+	}
+}
+
+// check returns a failure and its last requests if no order of the events of an object explains all responses.
+func (h *history) check(ctx context.Context) (calls []rest.Call, err error) {
+	for _, path := range slices.Sorted(maps.Keys(h.events)) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		switch events := h.events[path]; checkUntil(events, never) {
+		case porcupine.Illegal:
+			return explain(events)
+		case porcupine.Unknown:
+			err = runner.Transientf("the history of %s has too many unknown outcomes for a check within %v", path, checkTimeout)
+		case porcupine.Ok:
+		}
+	}
+	return nil, err
+}
+
+// checkUntil checks the history as it was at a time.
+func checkUntil(events []event, now int64) porcupine.CheckResult {
+	seen := map[string]bool{}
+	for _, e := range events {
+		seen[e.state.mark] = seen[e.state.mark] || e.kind == reads
+	}
+	var operations []porcupine.Operation
+	for _, e := range events {
+		if e.end > now {
+			e.end = never
+		}
+		// Each open event can double the search. It is needless if it cannot explain any response.
+		isNeedless := e.kind == keeps || e.end == never && (e.kind == reads || e.kind == marks && !seen[e.state.mark])
+		if e.start <= now && !isNeedless {
+			operations = append(operations, porcupine.Operation{Input: e, Call: e.start, Return: e.end})
+		}
+	}
+	return porcupine.CheckOperationsTimeout(model, operations, checkTimeout)
+}
+
+// explain finds the first response that makes a history impossible.
+func explain(events []event) (calls []rest.Call, err error) {
+	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.end, b.end) })
+	i := sort.Search(len(events)-1, func(i int) bool { return checkUntil(events, events[i].end) == porcupine.Illegal })
+	last := "none"
+	for j, e := range events[:i+1] {
+		if j == 0 || j > i-shownEvents {
+			calls = append(calls, e.calls...)
+		}
+		if j < i && e.kind != reads && e.kind != keeps {
+			last = e.calls[0].Request.Operation().ID + " " + e.state.mark
+		}
+	}
+	e := events[i]
+	call := e.calls[len(e.calls)-1]
+	text := fmt.Sprintf("%s %s is acknowledged, but conflicts with an earlier change", call.Request.Operation().ID, e.state.mark)
+	if e.kind == reads {
+		text = "a read finds no object"
+		if e.state.exists {
+			text = fmt.Sprintf("a read finds the mark %q and the snapshot %d", e.state.mark, e.state.snapshot)
+		}
+	}
+	return calls, runner.LostData.Failf("no order of the requests for %s explains their responses: on %s, %s. The last acknowledged change was %s. "+
+		"A change was lost, applied twice or applied despite a 4xx, or a read was stale", e.path, call.Options.Via.URL, text, last)
+}

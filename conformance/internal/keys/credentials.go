@@ -1,0 +1,70 @@
+package keys
+
+import (
+	"fmt"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+func withInvalidToken(key string) rest.SendOptions {
+	return rest.SendOptions{Keys: []string{key}, InvalidCredentials: true, Note: "invalid token"}
+}
+
+// testAuthorization checks that the refusal of an invalid token is not replayed to a valid one, and that a success is not
+// replayed to an invalid one.
+func testAuthorization(r *caseRun) error {
+	p, err := r.prepare()
+	if err != nil {
+		return err
+	}
+	key := newKey()
+	refusal := r.Send(p.request, withInvalidToken(key))
+	switch {
+	case refusal.OK():
+		return runner.Skipf("the server does not check tokens")
+	case !refusal.IsCallerSpecific() && !refusal.IsStateUnknown():
+		return fmt.Errorf("with an invalid token the response is %v", refusal)
+	}
+	if got := r.Send(p.request, rest.WithKey(key)); got.Refused() {
+		if !r.Send(p.request, compareWithoutKey).OK() {
+			return fmt.Errorf("the request fails with and without a key: %v", got)
+		}
+		r.Decide() // the token has not expired
+		return runner.RefusedRequest.Failf("the retry with a valid token is refused: %v. With an invalid token the response was %v", got, refusal)
+	} else if !got.OK() {
+		return r.explainKeyFailure(p.request, got)
+	}
+	if again := r.Send(p.request, withInvalidToken(key)); again.OK() {
+		return runner.Failf("the server replays the response to a request with an invalid token: %v", again)
+	}
+	return nil
+}
+
+// testExpiredToken retries applied commits with a token that the server does not accept. The spec allows 401, but a
+// client that cannot renew its token takes any 4xx as proof that the commit has failed.
+func testExpiredToken(r *caseRun) error {
+	if r.Client.Config.Lifetime == nil && !r.Options.All {
+		return runner.Skipf(noLifetime)
+	}
+	outcome := runner.Skipf("the server does not check tokens, or accepts no append with a key")
+	for _, f := range []form{{"updateTable", prepareAppend}, {"commitTransaction", inTransaction(prepareAppend)}} {
+		if r.findHonoringOperation(f.name) == "" {
+			continue
+		}
+		commit, key := f.prepare(r), newKey()
+		if !r.Send(commit.request, rest.WithKey(key)).OK() {
+			continue
+		}
+		switch got := r.Send(commit.request, withInvalidToken(key)); {
+		case got.Err != nil:
+			return got.Err
+		case got.Refused():
+			return runner.LostData.Failf("%s was applied, but its retry with a token that is no longer valid gets %v. "+
+				"Clients then delete files that the table uses; after 500 CommitStateUnknownException they keep them", f.name, got)
+		case !got.OK():
+			outcome = nil
+		}
+	}
+	return outcome
+}

@@ -1,0 +1,198 @@
+package keys
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// form is another kind of request of an operation. Servers often have separate code for it, which can miss the key.
+type form struct {
+	name    string
+	prepare func(*caseRun) *preparedRequest
+}
+
+// forms contains the forms of each operationId, besides the one in preparations.
+var forms = map[string][]form{
+	"createNamespace":  {{"no-properties", without(prepareCreateNamespace, "properties")}, {"nested", prepareNestedCreation}},
+	"dropNamespace":    {{"nested", prepareNestedDrop}},
+	"updateProperties": {{"only-updates", without(prepareUpdateProperties, "removals")}, {"only-removals", without(prepareUpdateProperties, "updates")}},
+	"createTable":      {{"staged", prepareStaging}},
+	"registerTable":    {{"overwrite", prepareOverwrite}},
+	"updateTable": {
+		{"append", prepareAppend}, {"staged", prepareStagedCommit}, {"schema", prepareSchemaChange}, {"tag", prepareTag},
+		{"no-requirements", prepareBlindCommit(rest.Tables)},
+	},
+	"commitTransaction": {
+		{"append", inTransaction(prepareAppend)}, {"staged", inTransaction(prepareStagedCommit)},
+		{"no-requirements", inTransaction(prepareBlindCommit(rest.Tables))},
+	},
+	"dropTable":   {{"purge", prepareDropWith(rest.Purge)}, {"no-query", prepareDropWith("")}},
+	"renameTable": {{"move", prepareMove(rest.Tables)}},
+	"renameView":  {{"move", prepareMove(rest.Views)}},
+	"replaceView": {{"no-requirements", prepareBlindCommit(rest.Views)}},
+}
+
+// testForms tests retries and concurrent duplicates for each form that works without a key.
+func testForms(r *caseRun) error {
+	all := forms[r.operation.ID]
+	var unsupported, failed []string
+	var first error
+	for i, f := range all {
+		r.WithChild(strconv.Itoa(i), func(child *runner.Session) {
+			err := (&caseRun{Session: child, caseID: "replay", operation: r.operation, probes: r.probes, form: f.prepare}).testForm()
+			switch runner.NewResult("", err).Status {
+			case runner.Skipped:
+				unsupported = append(unsupported, f.name)
+			case runner.Fail:
+				if failed = append(failed, f.name); len(failed) == 1 {
+					first, r.Calls = err, child.Calls
+				}
+			case runner.Inconclusive:
+				if first == nil {
+					first, r.Calls = fmt.Errorf("form %s: %w", f.name, err), child.Calls
+				}
+			}
+		})
+	}
+	switch result := runner.NewResult("", first); {
+	case len(failed) > 0:
+		return result.Harm.Failf("these forms fail: %s. With the first, %v", strings.Join(failed, ", "), first).At(result.Level).With(failed...)
+	case len(unsupported) == len(all):
+		return runner.Skipf("the operation has no other form that works without a key")
+	case first == nil && len(unsupported) > 0:
+		return runner.Passf("not tested, because they fail without a key: the forms %s", strings.Join(unsupported, ", "))
+	}
+	return first
+}
+
+func (r *caseRun) testForm() error {
+	var p probe
+	if p.sendWithoutKey(r); p.err != nil {
+		r.Err = nil
+		return r.Conclude(runner.Skipf("%v", p.err))
+	}
+	for _, test := range []func(*caseRun) error{testReplay, testRetryAfterUndo, testConcurrent} {
+		r.Calls = nil
+		if err := r.Conclude(test(r)); err != nil && runner.NewResult("", err).Status != runner.Skipped {
+			return err
+		}
+	}
+	return nil
+}
+
+func bodyOf(q rest.Request) map[string]any {
+	body, _ := q.Body.(map[string]any)
+	return body
+}
+
+// without returns the form of a request that lacks an optional member.
+func without(prepare func(*caseRun) *preparedRequest, member string) func(*caseRun) *preparedRequest {
+	return func(r *caseRun) *preparedRequest {
+		p := prepare(r)
+		delete(bodyOf(p.request), member)
+		return p
+	}
+}
+
+// inTransaction returns the form that sends a commit as a transaction.
+func inTransaction(prepare func(*caseRun) *preparedRequest) func(*caseRun) *preparedRequest {
+	return func(r *caseRun) *preparedRequest {
+		p := prepare(r)
+		p.request.Path, p.request.Body = "/transactions/commit", map[string]any{"table-changes": []any{p.request.Body}}
+		return p
+	}
+}
+
+func prepareNestedCreation(r *caseRun) *preparedRequest {
+	name := r.TrackNamespace(r.CreateNamespace(nil) + ".child")
+	return &preparedRequest{
+		mutation: mutation{rest.CreateNamespaceRequest(name, nil), r.namespaceStateReader(name)},
+		undo:     r.newSender(rest.DeleteRequest(rest.NamespacePath(name))),
+	}
+}
+
+func prepareNestedDrop(r *caseRun) *preparedRequest {
+	name := r.TrackNamespace(r.CreateNamespace(nil) + ".child")
+	create := r.newSender(rest.CreateNamespaceRequest(name, nil))
+	create()
+	return &preparedRequest{mutation: mutation{rest.DeleteRequest(rest.NamespacePath(name)), r.namespaceStateReader(name)}, undo: create}
+}
+
+func stageRequest(namespace string) rest.Request {
+	q := rest.Tables.CreateRequest(namespace, "staged")
+	bodyOf(q)["stage-create"] = true
+	return q
+}
+
+// prepareStaging prepares a request without a visible effect. A second execution returns another UUID.
+func prepareStaging(r *caseRun) *preparedRequest {
+	return &preparedRequest{mutation: mutation{request: stageRequest(r.CreateNamespace(nil))}}
+}
+
+func prepareStagedCommit(r *caseRun) *preparedRequest {
+	table := object{kind: rest.Tables, namespace: r.CreateNamespace(nil), name: "staged"}
+	response, _ := rest.DecodeJSON(r.SendOrSetError(stageRequest(table.namespace)).Body).(map[string]any)
+	metadata, _ := response["metadata"].(map[string]any)
+	body := table.commitBody(rest.CreationUpdates(metadata))
+	body["requirements"] = []any{map[string]any{"type": "assert-create"}}
+	return &preparedRequest{mutation: r.newCommit(table, body), undo: r.newSender(rest.Tables.DropRequest(table.namespace, table.name))}
+}
+
+func prepareOverwrite(r *caseRun) *preparedRequest {
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "overwritten")
+	change := r.newSender(r.newCommit(table, table.commitBody(setPropertySteps("1"))).request)
+	change()
+	q := rest.RegisterRequest(rest.Tables, table.namespace, table.name, table.location)
+	bodyOf(q)["overwrite"] = true
+	return &preparedRequest{mutation: mutation{q, r.stateReader(table)}, undo: change}
+}
+
+func prepareAppend(r *caseRun) *preparedRequest {
+	return &preparedRequest{mutation: r.newAppend(r.createObject(rest.Tables, r.CreateNamespace(nil), "appended"), 1)}
+}
+
+func prepareSchemaChange(r *caseRun) *preparedRequest {
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "evolved")
+	updates := append(slices.Clone(addSecondColumn), map[string]any{"action": "set-current-schema", "schema-id": -1})
+	return &preparedRequest{mutation: r.newCommit(table, table.commitBody(updates, map[string]any{"type": "assert-current-schema-id", "current-schema-id": 0}))}
+}
+
+func prepareTag(r *caseRun) *preparedRequest {
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "tagged")
+	r.SendOrSetError(r.newAppend(table, 1).request)
+	commit := func(update map[string]any) mutation { return r.newCommit(table, table.commitBody([]any{update})) }
+	return &preparedRequest{
+		mutation: commit(map[string]any{"action": "set-snapshot-ref", "ref-name": "v1", "type": "tag", "snapshot-id": 1}),
+		undo:     r.newSender(commit(map[string]any{"action": "remove-snapshot-ref", "ref-name": "v1"}).request),
+	}
+}
+
+func prepareBlindCommit(k rest.Kind) func(*caseRun) *preparedRequest {
+	return func(r *caseRun) *preparedRequest {
+		o := r.createObject(k, r.CreateNamespace(nil), "blind")
+		body := o.commitBody(setPropertySteps("4", "5"))
+		body["requirements"] = []any{}
+		return &preparedRequest{mutation: r.newCommit(o, body), undo: r.newSender(r.newCommit(o, o.commitBody(setPropertySteps("0"))).request)}
+	}
+}
+
+func prepareDropWith(query string) func(*caseRun) *preparedRequest {
+	return func(r *caseRun) *preparedRequest {
+		p := r.prepareDrop(rest.Tables)
+		p.request.Query = query
+		return p
+	}
+}
+
+func prepareMove(k rest.Kind) func(*caseRun) *preparedRequest {
+	return func(r *caseRun) *preparedRequest {
+		from := r.createObject(k, r.CreateNamespace(nil), "moved")
+		to := object{kind: k, namespace: r.CreateNamespace(nil), name: from.name}
+		return &preparedRequest{mutation: r.newRename(from, to), undo: r.newSender(r.newRename(to, from).request)}
+	}
+}

@@ -1,0 +1,182 @@
+package rest
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generated"
+)
+
+// ConcurrentNote begins the note of requests that are sent at the same time.
+const ConcurrentNote = "concurrent request"
+
+// Definitions of the variables in commands. Servers refuse snapshots and keys with an old time.
+const (
+	defineNow     = `NOW=$(date +%s)000`
+	defineKeyTime = `KEY_TIME=$(printf %012x "$NOW" | sed 's/./&-/8')`
+)
+
+var (
+	timestampMember = regexp.MustCompile(`"timestamp-ms":\d+`)
+	timeOfKey       = regexp.MustCompile(`^'` + generated.KeyHeader + `: [[:xdigit:]]{8}-[[:xdigit:]]{4}-7`)
+	// chosenValues are members of responses that differ in each run, and that later requests contain.
+	chosenValues = [][]string{{"metadata-location"}, {"metadata", "location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}}
+)
+
+// Commands returns lines for a POSIX shell that repeat the calls with curl. They take credentials from variables such as
+// TOKEN. If a request contains a value that the server has chosen, jq reads it from the earlier response.
+func Commands(calls []Call) []string {
+	calls = essentialCalls(calls)
+	lines := make([]string, len(calls))
+	for i, c := range calls {
+		lines[i] = c.curl()
+	}
+	linkETags(calls, lines)
+	for _, path := range chosenValues {
+		linkValues(calls, lines, path)
+	}
+	var commands []string
+	if all := strings.Join(lines, "\n"); strings.Contains(all, `"$KEY_TIME"`) {
+		commands = []string{defineNow, defineKeyTime}
+	} else if strings.Contains(all, `"$NOW"`) {
+		commands = []string{defineNow}
+	}
+	for i, c := range calls {
+		if !c.isConcurrent() {
+			commands = append(commands, fmt.Sprintf("%s # %03d", lines[i], c.Response.Status))
+			continue
+		}
+		commands = append(commands, fmt.Sprintf("%s & # %03d", lines[i], c.Response.Status))
+		if i+1 == len(calls) || !calls[i+1].isConcurrent() {
+			commands = append(commands, "wait")
+		}
+	}
+	return commands
+}
+
+func (c Call) isConcurrent() bool { return strings.HasPrefix(c.Options.Note, ConcurrentNote) }
+
+// essentialCalls returns the mutations, and the last reads of the resource that was read last.
+func essentialCalls(calls []Call) (kept []Call) {
+	const maxReads = 2 // before and after the last change
+	var reads []Call
+	for _, c := range slices.Backward(calls) {
+		if c.Request.IsRead() {
+			if len(reads) == maxReads || len(reads) > 0 && (c.Request.Path != reads[0].Request.Path || c.Request.Method != reads[0].Request.Method) {
+				continue
+			}
+			reads = append(reads, c)
+		}
+		kept = append(kept, c)
+	}
+	slices.Reverse(kept)
+	return kept
+}
+
+// linkETags makes each conditional read send the ETag of the earlier response that had its value.
+func linkETags(calls []Call, lines []string) {
+	for i, c := range calls {
+		etag := c.Request.IfNoneMatch
+		if etag == "" {
+			continue
+		}
+		source := slices.IndexFunc(calls[:i], func(earlier Call) bool { return earlier.Response.Header.Get("ETag") == etag })
+		if source < 0 {
+			lines[i] += " -H " + quote("If-None-Match: "+etag)
+			continue
+		}
+		file := fmt.Sprintf("etag%d.txt", source+1)
+		lines[source] = strings.TrimSuffix(lines[source], " --etag-save "+file) + " --etag-save " + file
+		lines[i] += " --etag-compare " + file
+	}
+}
+
+// linkValues replaces each value that a response has at a path by a command that reads it from the saved response.
+func linkValues(calls []Call, lines []string, path []string) {
+	for i, c := range calls {
+		value := c.Response.Field(path...)
+		if !linkable.MatchString(value) || bytes.Contains(c.Request.EncodedBody(), []byte(value)) {
+			continue
+		}
+		file := fmt.Sprintf("response%d.json", i+1)
+		read := fmt.Sprintf(`'"$(jq -r '."%s"' %s)"'`, strings.Join(path, `"."`), file)
+		for j := i + 1; j < len(lines); j++ {
+			if linked := replaceQuoted(lines[j], value, read); linked != lines[j] {
+				lines[i], lines[j] = strings.TrimSuffix(lines[i], " | tee "+file)+" | tee "+file, linked
+			}
+		}
+	}
+}
+
+var (
+	// linkable matches values that need no escapes, and that are too long to occur by chance.
+	linkable = regexp.MustCompile(`^[\w/:.%@=-]{20,}$`)
+	// shellWord matches the quoted parts of a command.
+	shellWord = regexp.MustCompile(`\\'|'[^']*'|"\$\([^)]*\)"|"[^"]*"`)
+)
+
+// replaceQuoted replaces a value only within single quotes, so that a server cannot change the structure of a command.
+func replaceQuoted(line, value, replacement string) string {
+	return shellWord.ReplaceAllStringFunc(line, func(word string) string {
+		if word[0] != '\'' {
+			return word
+		}
+		return strings.ReplaceAll(word, value, replacement)
+	})
+}
+
+func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+func (c Call) curl() string {
+	s, q := c.Options.Via, c.Request
+	method := "-X " + q.Method
+	if q.Method == http.MethodHead {
+		method = "-I"
+	}
+	words := append([]string{`curl -sSg -w '%{stderr} %{http_code}\n'`, method, quote(s.requestURL(q))}, s.Target.curlCredentials(c.Options)...)
+	for _, key := range c.Options.Keys {
+		words = append(words, "-H", timeOfKey.ReplaceAllLiteralString(quote(generated.KeyHeader+": "+key), `'`+generated.KeyHeader+`: '"$KEY_TIME"'-7`))
+	}
+	if q.Body != nil {
+		body := quote(s.MaskCredentials(MaskSettings(string(q.EncodedBody()))))
+		words = append(words, "-H 'Content-Type: application/json' -d", timestampMember.ReplaceAllLiteralString(body, `"timestamp-ms":'"$NOW"'`))
+	}
+	return strings.Join(words, " ")
+}
+
+var nonWord = regexp.MustCompile(`\W`)
+
+// curlCredentials returns the arguments for the credentials and headers, with a variable for each value.
+func (t Target) curlCredentials(o SendOptions) (words []string) {
+	header := "Authorization"
+	if v := t.SigV4; v != nil {
+		header = movedAuthorization
+		words = append(words, "--aws-sigv4", quote("aws:amz:"+v.Region+":"+v.Service), `-u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"`)
+		if v.SessionToken != "" {
+			words = append(words, `-H "X-Amz-Security-Token: $AWS_SESSION_TOKEN"`)
+		}
+	}
+	switch {
+	case o.InvalidCredentials:
+		words = []string{`-H "Authorization: Bearer ` + invalidSecret + `"`}
+	case o.SecondPrincipal:
+		words = append(words, `-H "`+header+`: Bearer $SECOND_TOKEN"`)
+	case t.Token != "" || t.OAuth != nil:
+		words = append(words, `-H "`+header+`: Bearer $TOKEN"`)
+	}
+	if t.TLS != nil && t.TLS.RootCAs != nil {
+		words = append(words, `--cacert "$CA_CERT"`)
+	}
+	if t.TLS != nil && len(t.TLS.Certificates) > 0 {
+		words = append(words, `--cert "$CLIENT_CERT" --key "$CLIENT_KEY"`)
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.Header)) {
+		words = append(words, "-H", quote(name+": ")+`"$`+strings.ToUpper(nonWord.ReplaceAllString(name, "_"))+`"`)
+	}
+	return words
+}

@@ -1,0 +1,138 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// OAuth contains OAuth 2 client credentials. conformance.OAuth describes the fields.
+type OAuth struct {
+	URL, ClientID, ClientSecret, Scope, Audience string
+	Basic                                        bool
+}
+
+// principal has the bearer token of a principal, and renews it if it has OAuth credentials.
+type principal struct {
+	oauth *OAuth // optional
+
+	mu      sync.Mutex
+	tokens  []string  // the last one is current; reports must hide all of them
+	renewAt time.Time // zero if the lifetime is unknown
+}
+
+func newPrincipal(token string, oauth *OAuth) *principal {
+	return &principal{oauth: oauth, tokens: []string{token}}
+}
+
+func (p *principal) allTokens() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.tokens)
+}
+
+// token returns the principal's token, or "". It requests a new one if the current token expires soon or equals rejected.
+func (s *Client) token(ctx context.Context, p *principal, rejected string) (string, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	current, now := p.tokens[len(p.tokens)-1], time.Now()
+	if p.oauth == nil || current != rejected && (p.renewAt.IsZero() || now.Before(p.renewAt)) {
+		return current, nil
+	}
+	token, lifetime, err := s.requestToken(ctx, p.oauth)
+	if err != nil {
+		return "", &tokenError{err}
+	}
+	p.tokens, p.renewAt = append(p.tokens, token), time.Time{}
+	if lifetime > 0 {
+		p.renewAt = now.Add(lifetime / 4 * 3)
+	}
+	return token, nil
+}
+
+// tokenError means that a request was not sent, because the client could not get a token.
+type tokenError struct{ cause error }
+
+func (e *tokenError) Error() string { return "requesting a token: " + e.cause.Error() }
+
+func (e *tokenError) Unwrap() error { return e.cause }
+
+// HasCredentials reports whether the requests have a token or a signature.
+func (t Target) HasCredentials() bool { return t.Token != "" || t.OAuth != nil || t.SigV4 != nil }
+
+// HasSecondPrincipal reports whether SendOptions.SecondPrincipal can be used.
+func (t Target) HasSecondPrincipal() bool { return t.SecondToken != "" || t.SecondOAuth != nil }
+
+// requestToken exchanges OAuth credentials for a token. The lifetime is 0 if the server does not state it.
+func (s *Client) requestToken(ctx context.Context, o *OAuth) (token string, lifetime time.Duration, err error) {
+	got := repeatIfThrottled(ctx, func() Response { return s.sendTokenRequest(ctx, o) })
+	body, _ := DecodeJSON(got.Body).(map[string]any)
+	text := fmt.Sprintf("the response is %d %s", got.Status, http.StatusText(got.Status))
+	if body["error"] != nil { // a string, or an object in Iceberg's format
+		details := fmt.Sprintf("%s %s", EncodeJSON(body["error"]), got.Field("error_description"))
+		text += " (" + Truncate(maskAll(details, o.secrets()), maxExcerpt) + ")"
+	}
+	switch {
+	case got.Err != nil:
+		return "", 0, unavailableError{got.Err}
+	case got.Status >= http.StatusInternalServerError || got.IsThrottled():
+		return "", 0, unavailableError{errors.New(text)}
+	case got.Field("error") == "invalid_scope":
+		return "", 0, fmt.Errorf("%s; set the scope of the server with --scope", text)
+	case got.Status != http.StatusOK:
+		return "", 0, fmt.Errorf("%s; check --credential, --oauth2-server-uri, --oauth2-basic and --audience", text)
+	case got.Field("access_token") == "":
+		return "", 0, errors.New("the response has no access_token")
+	}
+	lifetime, _ = time.ParseDuration(fmt.Sprintf("%vs", body["expires_in"])) // a number, or a string with a number
+	return got.Field("access_token"), lifetime, nil
+}
+
+func (s *Client) sendTokenRequest(ctx context.Context, o *OAuth) Response {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	form := url.Values{"grant_type": {"client_credentials"}, "scope": {cmp.Or(o.Scope, "catalog")}, "audience": {o.Audience}}
+	if !o.Basic {
+		form["client_id"], form["client_secret"] = []string{o.ClientID}, []string{o.ClientSecret}
+	}
+	maps.DeleteFunc(form, func(_ string, values []string) bool { return values[0] == "" })
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, cmp.Or(o.URL, s.URL+"/v1/oauth/tokens"), strings.NewReader(form.Encode()))
+	if err != nil {
+		return Response{Err: errors.New("invalid URL of the token endpoint")}
+	}
+	for name, values := range s.Target.Header {
+		r.Header[http.CanonicalHeaderKey(name)] = values
+	}
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	if o.Basic {
+		r.Header.Set("Authorization", "Basic "+o.basicCredentials())
+	}
+	if s.Target.SigV4 != nil && o.URL == "" { // another host must not see the session token
+		if err := s.Target.SigV4.sign(r, []byte(form.Encode())); err != nil {
+			return Response{Err: err}
+		}
+	}
+	return s.roundTrip(r)
+}
+
+// basicCredentials returns the credentials for the Authorization header, escaped as in RFC 6749, section 2.3.1.
+func (o *OAuth) basicCredentials() string {
+	return base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(o.ClientID) + ":" + url.QueryEscape(o.ClientSecret)))
+}
+
+// secrets returns the forms in which a server can quote the secret.
+func (o *OAuth) secrets() []string {
+	if o == nil {
+		return nil
+	}
+	return []string{o.ClientSecret, url.QueryEscape(o.ClientSecret), o.basicCredentials()}
+}

@@ -1,0 +1,72 @@
+package runner
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// Harm is the consequence of a failure for users, as in conformance.Harm.
+type Harm string
+
+// Values of Harm.
+const (
+	LostData       Harm = "lost-data"
+	WrongData      Harm = "wrong-data"
+	RefusedRequest Harm = "refused-request"
+	WrongStatus    Harm = "wrong-status"
+	WrongDetail    Harm = "wrong-detail"
+)
+
+// Rank returns a higher number for a worse harm, and 0 for any other text.
+func (h Harm) Rank() int {
+	return 1 + slices.Index([]Harm{WrongDetail, WrongStatus, RefusedRequest, WrongData, LostData}, h)
+}
+
+// Rank returns a higher number for a more important level, and 0 for any other text.
+func (l Level) Rank() int { return 1 + slices.Index([]Level{Quality, Should, Must}, l) }
+
+// Failf returns the outcome of a case that fails with this harm. The status of each response among the arguments is a symptom.
+func (h Harm) Failf(format string, args ...any) *Outcome {
+	o := &Outcome{Status: Fail, harm: h, finding: fmt.Sprintf(format, args...)}
+	for _, arg := range args {
+		if got, ok := arg.(rest.Response); ok {
+			o.symptoms = append(o.symptoms, strconv.Itoa(got.Status))
+		}
+	}
+	return o
+}
+
+// At replaces the level of the case, unless the level is empty. It returns o.
+func (o *Outcome) At(level Level) *Outcome {
+	o.level = level
+	return o
+}
+
+// variableText matches the parts of a symptom that differ between runs or would break a line of a baseline.
+var variableText = regexp.MustCompile(`[^A-Za-z/._-]+`)
+
+// With adds symptoms, such as the JSON pointer of a wrong member. It returns o.
+func (o *Outcome) With(symptoms ...string) *Outcome {
+	for _, s := range symptoms {
+		o.symptoms = append(o.symptoms, variableText.ReplaceAllString(s, "*"))
+	}
+	return o
+}
+
+// Transient is the symptom of a case that is inconclusive because of throttling, an outage or an expired token.
+const Transient = "transient"
+
+// Transientf returns the outcome of a case that is inconclusive for a reason that can be gone in the next run.
+func Transientf(format string, args ...any) error {
+	return &Outcome{Status: Inconclusive, finding: fmt.Sprintf(format, args...), symptoms: []string{Transient}}
+}
+
+// DependsOnTiming reports whether a case can have different symptoms in two runs on the same server.
+func DependsOnTiming(caseID string) bool {
+	return strings.HasPrefix(caseID, "race-") || slices.Contains([]string{"concurrent", "disconnect", "history"}, caseID)
+}

@@ -1,0 +1,123 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+const (
+	maxCalls   = 400 // that a session keeps for the report
+	maxBackoff = 2 * time.Second
+)
+
+// Send sends a request. If the server is busy and a retry is allowed, it retries for Options.RetryTimeout.
+// Without a final response the case is inconclusive, whatever it returns.
+func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
+	deadline, mayBeApplied := time.Now().Add(r.Options.RetryTimeout), false
+	repeatable := q.IsRead() || o.Keys != nil
+	for backoff := rest.MinPause; ; backoff = min(2*backoff, maxBackoff) {
+		got := r.SendOnce(q, o)
+		pause, retry := got.RetryAfter(time.Now())
+		if !retry && got.IsThrottled() {
+			pause, retry = backoff, repeatable || got.Status == http.StatusTooManyRequests
+		}
+		switch {
+		case o.Disconnect, o.InvalidCredentials && got.IsStateUnknown():
+			return got
+		case retry && time.Now().Add(pause).Before(deadline) && rest.Sleep(r.Ctx, pause) == nil:
+			mayBeApplied = mayBeApplied || !repeatable && got.Status >= http.StatusInternalServerError
+			continue
+		case retry:
+			got.Err = fmt.Errorf("the server is still busy after %v", r.Options.RetryTimeout)
+		}
+		r.mu.Lock()
+		switch {
+		case retry, got.IsThrottled(), got.LacksToken() && !o.InvalidCredentials:
+			r.undecided = cmp.Or(r.undecided, Transientf("a request gets no final response: %v", got))
+		case mayBeApplied && got.Refused():
+			r.doubt = Transientf("a request gets 503, so it may have been applied before its retry gets %v", got)
+		}
+		r.mu.Unlock()
+		return got
+	}
+}
+
+// Decide makes the result of the case count although Send got no final response. The case must have shown that the
+// server was available and the token was valid.
+func (r *Session) Decide() { r.undecided = nil }
+
+// Doubt returns an error if a refused request may have been applied. A failure of the case then proves nothing.
+func (r *Session) Doubt() error { return r.doubt }
+
+// Conclude returns the outcome of a case that has returned err.
+func (r *Session) Conclude(err error) error {
+	err = cmp.Or(r.undecided, r.Err, err)
+	if NewResult("", err).Status == Fail {
+		return cmp.Or(r.doubt, err)
+	}
+	return err
+}
+
+// SendOnce sends a request without retries.
+func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
+	if err := cmp.Or(r.Err, r.Ctx.Err()); err != nil {
+		return rest.Response{Err: err}
+	}
+	o.Via = cmp.Or(o.Via, r.Client)
+	q = o.Via.WithLocation(q, o)
+	// After an interrupt, the running request must end before CleanUp removes its effect.
+	call := rest.Call{Request: q, Options: o, Response: o.Via.Send(context.WithoutCancel(r.Ctx), q, o)}
+	if r.OnResponse != nil {
+		r.OnResponse(call)
+	}
+	r.record(call)
+	return call.Response
+}
+
+// record keeps a call for the report, and notes the objects that CleanUp must remove.
+func (r *Session) record(call rest.Call) {
+	q, got := call.Request, call.Response
+	var table struct {
+		File     string `json:"metadata-location"`
+		Metadata struct {
+			UUID string `json:"table-uuid"`
+		} `json:"metadata"`
+	}
+	_ = json.Unmarshal(got.Body, &table) // other responses leave it empty
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.Calls = append(r.Calls, call); len(r.Calls) > maxCalls {
+		i := max(0, slices.IndexFunc(r.Calls[:maxCalls-maxExchanges], func(c rest.Call) bool { return c.Request.IsRead() }))
+		r.Calls = slices.Delete(r.Calls, i, i+1)
+	}
+	r.noResponse = r.noResponse || got.Status == 0 && !call.Options.Disconnect
+	r.forbidden = r.forbidden || got.Status == http.StatusForbidden
+	r.mayHaveData = r.mayHaveData || q.Method == http.MethodPost && !got.Refused()
+	if !got.OK() {
+		return
+	}
+	if table.File != "" && table.Metadata.UUID != "" {
+		if r.metadataFiles == nil {
+			r.metadataFiles = map[string]string{}
+		}
+		r.metadataFiles[table.Metadata.UUID] = table.File
+	}
+	if op := q.Operation(); op != nil {
+		r.tablesDropped = r.tablesDropped || op.ID == "unregisterTable" || op.ID == "dropTable" && q.Query != rest.Purge
+		if op.ID == "createNamespace" && !hasNamespace(q) {
+			r.leftovers = append(r.leftovers, "a namespace without a name, if the server has created it for an invalid request")
+		}
+	}
+}
+
+func hasNamespace(q rest.Request) bool {
+	body, _ := rest.DecodeJSON(q.EncodedBody()).(map[string]any)
+	return body["namespace"] != nil
+}

@@ -1,0 +1,304 @@
+package sequence
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// change is the request of a step, and its effect on the model.
+type change struct {
+	request rest.Request
+	subject string // for the report; default: the object of the step
+	// conflict is the reason why the server must refuse the request, or "".
+	conflict string
+	// optional is true if the server may refuse the request although it has accepted the same action before.
+	optional bool
+	// apply changes the model after a success.
+	apply func(rest.Response)
+}
+
+// action returns the change of a step, or nil if the step does not fit the state of the model.
+type action func(*execution, step) *change
+
+var actions = map[string]action{
+	"create-namespace": createNamespace, "drop-namespace": dropNamespace,
+	"set-namespace-property": setNamespaceProperty, "remove-namespace-property": removeNamespaceProperty,
+
+	"create-table": create(rest.Tables), "create-view": create(rest.Views), "stage": stage, "commit-staged": commitStaged,
+	"rename": rename, "move": rename, "drop": drop, "purge": purge, "register": register, "commit-missing": commitMissing,
+
+	"set-property": commitTo(setProperty, rest.Tables, rest.Views), "remove-property": commitTo(removeProperty, rest.Tables, rest.Views),
+	"replace-view": commitTo(replaceView, rest.Views), "earlier-version": commitTo(useEarlierVersion, rest.Views),
+
+	"append": onTable(appendToMain), "append-to-branch": onTable(appendToBranch), "stale-append": onTable(staleAppend),
+	"append-and-expire": onTable(appendAndExpire), "expire": onTable(expire),
+	"tag": onTable(moveRef("tag", "v1", "v2")), "rollback": onTable(moveRef("branch", "main")), "remove-ref": onTable(removeRef),
+	"set-statistics": onTable(setStatistics("statistics")), "set-partition-statistics": onTable(setStatistics("partition-statistics")),
+	"remove-statistics": onTable(removeStatistics("statistics")), "remove-partition-statistics": onTable(removeStatistics("partition-statistics")),
+
+	"add-column": onTable(addColumn), "rename-column": onTable(renameColumn), "drop-column": onTable(dropColumn),
+	"earlier-schema": onTable(useEarlierSchema), "partition": onTable(partition), "sort": onTable(sortRows),
+
+	"transaction": transaction, "failing-transaction": failingTransaction, "double-change": doubleChange,
+}
+
+func post(path string, body members) rest.Request {
+	return rest.Request{Method: http.MethodPost, Path: path, Body: body}
+}
+
+func createNamespace(e *execution, s step) *change {
+	n := s.object.namespace
+	if n == childNamespace && e.properties[0] == nil {
+		return nil // a server may create the parent, or refuse
+	}
+	c := &change{
+		request: rest.CreateNamespaceRequest(e.namespace(n), nil), subject: namespaceLabel(n),
+		apply: func(rest.Response) { e.properties[n] = facts{} },
+	}
+	if e.properties[n] != nil {
+		c.conflict = "the namespace exists"
+	}
+	return c
+}
+
+func dropNamespace(e *execution, s step) *change {
+	n := s.object.namespace
+	if e.properties[n] == nil || n == 0 && e.properties[childNamespace] != nil {
+		return nil // the spec does not say whether a namespace with only namespaces is empty
+	}
+	c := &change{
+		request: rest.DeleteRequest(rest.NamespacePath(e.namespace(n))), subject: namespaceLabel(n),
+		optional: e.hasDropped, // a server may keep dropped tables for some time
+		apply:    func(rest.Response) { delete(e.properties, n) },
+	}
+	for name := range e.entries {
+		if name.namespace == n {
+			c.conflict = "the namespace is not empty"
+		}
+	}
+	return c
+}
+
+func setNamespaceProperty(e *execution, s step) *change {
+	value := strconv.Itoa(s.id)
+	return e.changeNamespace(s, members{"updates": members{propertyName(s): value}, "removals": []string{}}, value)
+}
+
+func removeNamespaceProperty(e *execution, s step) *change {
+	if e.properties[s.object.namespace]["properties/"+propertyName(s)] == "" {
+		return nil
+	}
+	return e.changeNamespace(s, members{"updates": members{}, "removals": []string{propertyName(s)}}, "")
+}
+
+func (e *execution) changeNamespace(s step, body members, value string) *change {
+	n := s.object.namespace
+	if e.properties[n] == nil {
+		return nil
+	}
+	return &change{request: post(rest.NamespacePath(e.namespace(n))+"/properties", body), subject: namespaceLabel(n), apply: func(got rest.Response) {
+		// A server need not store properties, if its response does not list them.
+		if value == "" || bytes.Contains(got.Body, []byte(propertyName(s))) {
+			e.properties[n]["properties/"+propertyName(s)] = value
+		}
+	}}
+}
+
+// occupy returns the change of a request that gives a name to an entry.
+func (e *execution) occupy(n name, k rest.Kind, q rest.Request, newEntry func(rest.Response) *entry) *change {
+	_, isStaged := e.staged[n] // a server may reserve the name
+	c := &change{request: q, optional: isStaged, apply: func(got rest.Response) { e.entries[n] = newEntry(got) }}
+	if e.entries[n] != nil {
+		c.conflict = "the name " + n.String() + " is in use"
+	} else if e.properties[n.namespace] == nil {
+		c.conflict = "the namespace of " + n.String() + " does not exist"
+	}
+	e.watch(n, k)
+	return c
+}
+
+func (e *execution) createRequest(k rest.Kind, s step) rest.Request {
+	body := members{"name": s.object.name, "schema": firstSchema(e.nestedColumns).asSchema(0), "properties": members{propertyName(s): strconv.Itoa(s.id)}}
+	if k == rest.Views {
+		body["view-version"] = rest.ViewVersion(1, "sales", fmt.Sprint("select ", s.id))
+	} else {
+		body["stage-create"] = s.action == "stage"
+	}
+	return post(k.Path(e.namespace(s.object.namespace)), body)
+}
+
+// newEntry returns an entry without properties and snapshots. It takes the values that the server may choose from a response.
+func (e *execution) newEntry(k rest.Kind, got rest.Response) *entry {
+	t := &entry{kind: k, facts: facts{"last-sequence-number": "0"}, loaded: parseLoaded(got)}
+	t.facts.setColumns(firstSchema(e.nestedColumns))
+	for key, value := range t.Metadata.facts() {
+		if key == "uuid" || key == "format-version" || key == "last-column-id" || strings.HasPrefix(key, "column-ids/") {
+			t.facts[key] = value
+		}
+	}
+	return t
+}
+
+func create(k rest.Kind) action {
+	return func(e *execution, s step) *change {
+		return e.occupy(s.object, k, e.createRequest(k, s), func(got rest.Response) *entry {
+			t := e.newEntry(k, got)
+			if setProperty(t, s).apply(t.facts); k == rest.Views {
+				t.facts["sql"] = fmt.Sprint("select ", s.id)
+			}
+			return t
+		})
+	}
+}
+
+// stage also stages the names of existing objects. The server may find this conflict now or at the commit.
+func stage(e *execution, s step) *change {
+	e.watch(s.object, rest.Tables)
+	return &change{request: e.createRequest(rest.Tables, s), optional: true, apply: func(got rest.Response) { e.staged[s.object] = got }}
+}
+
+func commitStaged(e *execution, s step) *change {
+	staged, found := e.staged[s.object]
+	if !found {
+		return nil
+	}
+	body, _ := rest.DecodeJSON(staged.Body).(members)
+	metadata, _ := body["metadata"].(members)
+	q := post(e.path(s.object, rest.Tables), members{"requirements": []members{{"type": "assert-create"}}, "updates": rest.CreationUpdates(metadata)})
+	return e.occupy(s.object, rest.Tables, q, func(rest.Response) *entry {
+		delete(e.staged, s.object)
+		t := e.newEntry(rest.Tables, staged)
+		maps.Copy(t.facts, propertyFacts(t.Metadata.Properties))
+		return t
+	})
+}
+
+func rename(e *execution, s step) *change {
+	t := e.entries[s.object]
+	if t == nil || s.object == s.target || (s.action == "move") == (s.object.namespace == s.target.namespace) {
+		return nil
+	}
+	q := post("/"+string(t.kind)+"s/rename", members{"source": e.identifier(s.object), "destination": e.identifier(s.target)})
+	c := e.occupy(s.target, t.kind, q, func(rest.Response) *entry {
+		delete(e.entries, s.object)
+		return t
+	})
+	c.subject, c.optional = fmt.Sprint(s.object, " to ", s.target), c.optional || s.action == "move"
+	return c
+}
+
+func drop(e *execution, s step) *change {
+	t := e.entries[s.object]
+	if t == nil {
+		return nil
+	}
+	return &change{request: t.kind.DropRequest(e.namespace(s.object.namespace), s.object.name), apply: func(rest.Response) {
+		delete(e.entries, s.object)
+		if e.hasDropped = true; t.kind == rest.Tables && s.action == "drop" {
+			e.dropped = t
+		}
+	}}
+}
+
+// purge spares tables with snapshots, because the server would miss their manifest lists.
+func purge(e *execution, s step) *change {
+	if t := e.table(s.object); t == nil || len(t.Metadata.Snapshots) > 0 {
+		return nil
+	}
+	c := drop(e, s)
+	c.request.Query = rest.Purge
+	return c
+}
+
+func register(e *execution, s step) *change {
+	t := e.dropped
+	if t == nil {
+		return nil
+	}
+	q := rest.RegisterRequest(rest.Tables, e.namespace(s.object.namespace), s.object.name, t.File)
+	c := e.occupy(s.object, rest.Tables, q, func(rest.Response) *entry {
+		e.dropped = nil
+		return t
+	})
+	c.optional = true // another table may use its location now
+	return c
+}
+
+func (e *execution) commitBody(n name, c *commit) members {
+	return members{"identifier": e.identifier(n), "requirements": append([]members{}, c.requirements...), "updates": c.updates}
+}
+
+func onTable(build commitFunc) action { return commitTo(build, rest.Tables) }
+
+func commitTo(build commitFunc, kinds ...rest.Kind) action {
+	return func(e *execution, s step) *change {
+		t := e.entries[s.object]
+		if t == nil || !slices.Contains(kinds, t.kind) {
+			return nil
+		}
+		c := build(t, s)
+		if c == nil {
+			return nil
+		}
+		return &change{
+			request: post(e.path(s.object, t.kind), e.commitBody(s.object, c)), conflict: c.conflict, optional: c.optional,
+			apply: func(rest.Response) { c.apply(t.facts) },
+		}
+	}
+}
+
+func commitMissing(e *execution, s step) *change {
+	if _, isStaged := e.staged[s.object]; isStaged || e.table(s.object) != nil {
+		return nil
+	}
+	return &change{request: post(e.path(s.object, rest.Tables), e.commitBody(s.object, setProperty(nil, s))), conflict: "the table does not exist"}
+}
+
+// newTransaction returns a transaction with a random commit to the object of the step, and the second commit to its target.
+func (e *execution) newTransaction(s step, second *commit) *change {
+	a, b := e.table(s.object), e.table(s.target)
+	if a == nil || b == nil {
+		return nil
+	}
+	first := setProperty(a, s)
+	if e.works["append"] { // otherwise the server may read manifest lists
+		first = cmp.Or([]commitFunc{setProperty, appendToMain, addColumn}[s.id%3](a, s), first)
+	}
+	changes := []members{e.commitBody(s.object, first), e.commitBody(s.target, second)}
+	return &change{
+		request: post("/transactions/commit", members{"table-changes": changes}), subject: fmt.Sprint(s.object, " and ", s.target),
+		conflict: second.conflict, optional: second.optional,
+		apply: func(rest.Response) {
+			first.apply(a.facts)
+			second.apply(b.facts)
+		},
+	}
+}
+
+func transaction(e *execution, s step) *change {
+	if s.object == s.target {
+		return nil
+	}
+	return e.newTransaction(s, setProperty(nil, s))
+}
+
+func failingTransaction(e *execution, s step) *change {
+	c := setProperty(nil, s)
+	c.requirements, c.conflict = []members{assertRef("main", strconv.Itoa(2*maxDraws))}, "its last requirement is not met"
+	return e.newTransaction(s, c)
+}
+
+// doubleChange changes one table twice. The server must apply both changes, or refuse the transaction.
+func doubleChange(e *execution, s step) *change {
+	c := setNamedProperty("conform.second", s)
+	s.target, c.optional = s.object, true
+	return e.newTransaction(s, c)
+}

@@ -1,0 +1,199 @@
+package sequence
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// resource is a table or a view, which need not exist.
+type resource struct {
+	name name
+	kind rest.Kind
+}
+
+func (r resource) String() string { return fmt.Sprint("the ", r.kind, " ", r.name) }
+
+// watch makes all later checks read a name.
+func (e *execution) watch(n name, k rest.Kind) {
+	if r := (resource{n, k}); !slices.Contains(e.watched, r) && e.supports(get(e.path(n, k))) {
+		e.watched = append(e.watched, r)
+	}
+}
+
+func (e *execution) exists(r resource) bool {
+	return e.entries[r.name] != nil && e.entries[r.name].kind == r.kind
+}
+
+func get(path string) rest.Request { return rest.Request{Method: http.MethodGet, Path: path} }
+
+// checkCatalog compares all objects, namespaces and lists with the model.
+func (e *execution) checkCatalog(last step) {
+	e.checkEntries()
+	for _, r := range e.watched {
+		q := get(e.path(r.name, r.kind))
+		if !e.exists(r) && e.load(q).OK() {
+			e.reportf(runner.Should, runner.WrongData, "exists", "%v can be loaded, but must not exist", r)
+		}
+		// A server without this operation can respond with 404, so --all is not enough.
+		if q.Method = http.MethodHead; r.name == last.object && e.reader.Advertises(q.Operation()) {
+			if got := e.send(e.reader, q); got.OK() && !e.exists(r) || got.Status == http.StatusNotFound && e.exists(r) {
+				e.reportf(runner.Should, runner.WrongData, "head", "HEAD of %v gets %d, unlike GET", r, got.Status)
+			}
+		}
+	}
+	for n := range e.namespaces {
+		e.checkNamespace(n)
+	}
+}
+
+// load reads an object. After some steps it reads a table as a client with a cache does.
+func (e *execution) load(q rest.Request) rest.Response {
+	if e.sent[len(e.sent)-1].id%3 == 0 && q.Operation().ID == "loadTable" {
+		q.IfNoneMatch = e.cached[q.Path].Header.Get("ETag")
+	}
+	got := e.send(e.reader, q)
+	if got.Status == http.StatusNotModified && q.IfNoneMatch != "" {
+		return e.cached[q.Path]
+	}
+	if got.OK() {
+		e.cached[q.Path] = got
+	}
+	return got
+}
+
+// expectReadable reports whether the read of an existing object has succeeded.
+func (e *execution) expectReadable(label string, got rest.Response) bool {
+	if got.Status == http.StatusForbidden {
+		e.session.Err = cmp.Or(e.session.Err, fmt.Errorf("the principal may not read %s: %v", label, got))
+	} else if !got.OK() {
+		e.reportf(runner.Should, runner.LostData, "missing", "%s cannot be loaded: %v", label, got)
+	}
+	return got.OK()
+}
+
+func (e *execution) checkEntries() {
+	for _, r := range e.watched {
+		if !e.exists(r) {
+			continue
+		}
+		if got := e.load(get(e.path(r.name, r.kind))); e.expectReadable(r.String(), got) {
+			t := e.entries[r.name]
+			t.loaded = parseLoaded(got)
+			e.compare(t, t.loaded, r.String(), runner.LostData)
+		}
+	}
+}
+
+// compare compares metadata with an entry of the model. The harm applies if the metadata lacks a fact of the model.
+func (e *execution) compare(t *entry, got loaded, label string, harm runner.Harm) {
+	found := got.Metadata.facts()
+	for _, id := range t.facts.under("snapshots") {
+		if key := "snapshots/" + id; found[key] == "" && len(t.facts.refsTo(id)) == 0 {
+			// A server may expire snapshots without a branch or tag.
+			e.reportf(runner.Quality, harm, "history", "%s no longer has the old snapshot %s, which no step has removed", label, id)
+			t.expired = append(t.expired, key)
+		}
+	}
+	for _, f := range []facts{t.facts, found} {
+		maps.DeleteFunc(f, func(key, _ string) bool { return slices.Contains(t.expired, key) })
+		// The statistics of a removed snapshot may stay or go.
+		maps.DeleteFunc(f, func(key, _ string) bool {
+			_, id, isStatistics := strings.Cut(key, "statistics/")
+			return isStatistics && t.facts["snapshots/"+id] == ""
+		})
+	}
+	e.compareFacts(t.facts, found, label, harm)
+	if text := got.Metadata.contradiction(); text != "" {
+		e.reportf(runner.Should, runner.WrongData, "invalid", "%s is invalid: %s", label, text)
+	}
+}
+
+func (e *execution) compareFacts(want, found facts, label string, harm runner.Harm) {
+	key := want.firstDifference(found)
+	if key == "" {
+		return
+	}
+	if want[key] == "" {
+		harm = runner.WrongData
+	}
+	group, _, _ := strings.Cut(key, "/")
+	e.reportf(runner.Should, harm, group, "in %s, %s is %.200q; want %q", label, key, found[key], want[key])
+}
+
+// namespaceResponse has the members of the responses about a namespace and its content.
+type namespaceResponse struct {
+	Properties  map[string]string `json:"properties"`
+	Namespaces  [][]string        `json:"namespaces"`
+	Identifiers []struct {
+		Namespace []string `json:"namespace"`
+		Name      string   `json:"name"`
+	} `json:"identifiers"`
+	NextPage string `json:"next-page-token"`
+}
+
+func (e *execution) readNamespace(q rest.Request) (body namespaceResponse, got rest.Response) {
+	got = e.send(e.reader, q)
+	_ = json.Unmarshal(got.Body, &body) // as in parseLoaded
+	return body, got
+}
+
+func (e *execution) checkNamespace(n int) {
+	label, path := "the namespace "+namespaceLabel(n), rest.NamespacePath(e.namespace(n))
+	body, got := e.readNamespace(get(path))
+	if e.properties[n] == nil {
+		if got.OK() && (n != childNamespace || e.works["create-namespace in a nested namespace"]) {
+			e.reportf(runner.Should, runner.WrongData, "exists", "%s can be loaded, but must not exist", label)
+		}
+		return
+	}
+	e.expectReadable(label, got)
+	e.compareFacts(e.properties[n], propertyFacts(body.Properties), label, runner.LostData)
+	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
+		var want []string
+		for name, t := range e.entries {
+			if name.namespace == n && t.kind == k {
+				want = append(want, e.namespace(n)+"."+name.name)
+			}
+		}
+		if slices.ContainsFunc(e.watched, func(r resource) bool { return r.kind == k }) {
+			e.checkList(get(k.Path(e.namespace(n))), fmt.Sprintf("the %ss in %s", k, label), want)
+		}
+	}
+	if n == 0 && e.works["create-namespace in a nested namespace"] {
+		var want []string
+		if e.properties[childNamespace] != nil {
+			want = append(want, e.namespace(childNamespace))
+		}
+		q := get("/namespaces")
+		q.Query = "parent=" + strings.TrimPrefix(path, "/namespaces/")
+		e.checkList(q, "the namespaces in "+label, want)
+	}
+}
+
+// checkList compares a list with full names. Other cases report lists that fail or have pages.
+func (e *execution) checkList(q rest.Request, label string, want []string) {
+	if !e.supports(q) {
+		return
+	}
+	body, got := e.readNamespace(q)
+	var names []string
+	for _, levels := range body.Namespaces {
+		names = append(names, strings.Join(levels, "."))
+	}
+	for _, id := range body.Identifiers {
+		names = append(names, strings.Join(append(id.Namespace, id.Name), "."))
+	}
+	slices.Sort(names)
+	slices.Sort(want)
+	if got.OK() && body.NextPage == "" && !slices.Equal(names, want) {
+		e.reportf(runner.Should, runner.WrongData, "list", "the list of %s has %.300s; want %v", label, fmt.Sprint(names), want)
+	}
+}

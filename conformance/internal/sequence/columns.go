@@ -1,0 +1,204 @@
+package sequence
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// dataType is a schema or the type of a column. The keys of maps are always strings.
+type dataType struct {
+	Type      string    `json:"type"`
+	SchemaID  int       `json:"schema-id"`
+	Fields    []column  `json:"fields"`
+	ElementID int       `json:"element-id"`
+	Element   *dataType `json:"element"`
+	KeyID     int       `json:"key-id"`
+	ValueID   int       `json:"value-id"`
+	Value     *dataType `json:"value"`
+}
+
+type column struct {
+	ID       int      `json:"id"`
+	Name     string   `json:"name"`
+	Required bool     `json:"required"`
+	Type     dataType `json:"type"`
+}
+
+var long = dataType{Type: "long"}
+
+func structOf(id int, name string) *dataType {
+	return &dataType{Type: "struct", Fields: []column{{ID: id, Name: name, Type: long}}}
+}
+
+// UnmarshalJSON reads the name of a primitive type, or the object of a nested type.
+func (t *dataType) UnmarshalJSON(text []byte) error {
+	if json.Unmarshal(text, &t.Type) == nil {
+		return nil
+	}
+	type object dataType
+	return json.Unmarshal(text, (*object)(t))
+}
+
+// MarshalJSON writes only the members that the type has.
+func (t *dataType) MarshalJSON() ([]byte, error) {
+	switch t.Type {
+	case "struct":
+		return json.Marshal(members{"type": t.Type, "fields": t.Fields})
+	case "list":
+		return json.Marshal(members{"type": t.Type, "element-id": t.ElementID, "element": t.Element, "element-required": false})
+	case "map":
+		return json.Marshal(members{"type": t.Type, "key-id": t.KeyID, "key": "string", "value-id": t.ValueID, "value": t.Value, "value-required": false})
+	}
+	return json.Marshal(t.Type)
+}
+
+func (t *dataType) asSchema(id int) members {
+	return members{"type": "struct", "schema-id": id, "fields": t.Fields}
+}
+
+// walk visits all columns at any depth, including the elements of lists and the keys and values of maps.
+func (t *dataType) walk(prefix string, visit func(path string, c *column)) {
+	if t == nil {
+		return
+	}
+	children := t.Fields
+	if t.Element != nil {
+		children = []column{{ID: t.ElementID, Name: "element", Type: *t.Element}}
+	} else if t.Value != nil {
+		children = []column{{ID: t.KeyID, Name: "key"}, {ID: t.ValueID, Name: "value", Type: *t.Value}}
+	}
+	for _, c := range children {
+		visit(prefix+c.Name, &c)
+		c.Type.walk(prefix+c.Name+".", visit)
+	}
+}
+
+// structs returns the structs at any depth, so that the caller can change them.
+func (t *dataType) structs() (all []*dataType) {
+	if t == nil {
+		return nil
+	}
+	if t.Type == "struct" {
+		all = append(all, t)
+	}
+	for i := range t.Fields {
+		all = append(all, t.Fields[i].Type.structs()...)
+	}
+	return slices.Concat(all, t.Element.structs(), t.Value.structs())
+}
+
+// firstSchema returns the schema of new tables and views.
+func firstSchema(nested bool) *dataType {
+	schema := structOf(1, "id")
+	if nested {
+		schema.Fields = append(schema.Fields, column{ID: 2, Name: "s", Type: *structOf(3, "a")},
+			column{ID: 4, Name: "l", Type: dataType{Type: "list", ElementID: 5, Element: structOf(6, "b")}})
+	}
+	return schema
+}
+
+// evolve returns the commit of a schema in which modify has changed one struct, or nil if modify returns false.
+func evolve(t *entry, s step, modify func(within *dataType) bool) *commit {
+	m, schema := &t.Metadata, &dataType{}
+	if json.Unmarshal(rest.EncodeJSON(m.schema(m.SchemaID)), schema) != nil || schema.Type != "struct" || !modify(pick(s, schema.structs()...)) {
+		return nil
+	}
+	last := m.LastColumn
+	schema.walk("", func(_ string, c *column) { last = max(last, c.ID) })
+	return &commit{
+		requirements: []members{{"type": "assert-last-assigned-field-id", "last-assigned-field-id": m.LastColumn}},
+		updates: []members{
+			{"action": "add-schema", "schema": schema.asSchema(len(m.Schemas)), "last-column-id": last},
+			{"action": "set-current-schema", "schema-id": -1},
+		},
+		apply: func(f facts) {
+			f.setColumns(schema)
+			f["last-column-id"] = strconv.Itoa(last)
+		},
+	}
+}
+
+// addedPrefix begins the names of added columns. Only these are renamed and dropped, because partitions use the others.
+const addedPrefix = "c"
+
+func isAdded(c column) bool { return strings.HasPrefix(c.Name, addedPrefix) }
+
+func addColumn(t *entry, s step) *commit {
+	id := t.Metadata.LastColumn + 1
+	types := []dataType{long, *structOf(id+1, "a"), {Type: "list", ElementID: id + 1, Element: &long}, {Type: "map", KeyID: id + 1, ValueID: id + 2, Value: structOf(id+3, "a")}}
+	return evolve(t, s, func(within *dataType) bool {
+		within.Fields = append(within.Fields, column{ID: id, Name: fmt.Sprint(addedPrefix, s.id), Type: types[s.id%len(types)]})
+		return true
+	})
+}
+
+func renameColumn(t *entry, s step) *commit {
+	return evolve(t, s, func(within *dataType) bool {
+		i := slices.IndexFunc(within.Fields, isAdded)
+		if i >= 0 {
+			within.Fields[i].Name = fmt.Sprint(addedPrefix, s.id)
+		}
+		return i >= 0
+	})
+}
+
+func dropColumn(t *entry, s step) *commit {
+	c := evolve(t, s, func(within *dataType) bool {
+		before := len(within.Fields)
+		within.Fields = slices.DeleteFunc(within.Fields, isAdded)
+		return len(within.Fields) < before
+	})
+	if c != nil {
+		c.optional = true // the schema can equal an earlier one, and Apache's library then refuses the ID -1
+	}
+	return c
+}
+
+func useEarlierSchema(t *entry, s step) *commit {
+	earlier := slices.DeleteFunc(slices.Clone(t.Metadata.Schemas), func(d *dataType) bool { return d == nil || d.SchemaID == t.Metadata.SchemaID })
+	if len(earlier) == 0 {
+		return nil
+	}
+	slices.SortFunc(earlier, func(a, b *dataType) int { return a.SchemaID - b.SchemaID })
+	schema := pick(s, earlier...)
+	return &commit{
+		updates: []members{{"action": "set-current-schema", "schema-id": schema.SchemaID}}, optional: true,
+		apply: func(f facts) { f.setColumns(schema) },
+	}
+}
+
+// layoutField returns a field for a partition spec or sort order that no earlier step has used, and its fact.
+func layoutField(t *entry, s step) (field members, fact string) {
+	source, transform := t.facts["column-ids/"+pick(s, "id", "s.a")], fmt.Sprintf("bucket[%d]", s.id)
+	return members{"source-id": json.Number(source), "transform": transform}, transform + " of column " + source
+}
+
+func partition(t *entry, s step) *commit {
+	field, fact := layoutField(t, s)
+	field["name"], field["field-id"] = fmt.Sprint("p", s.id), max(1000, t.Metadata.LastPartition+1)
+	return &commit{
+		updates: []members{
+			{"action": "add-spec", "spec": members{"spec-id": len(t.Metadata.Specs), "fields": []members{field}}},
+			{"action": "set-default-spec", "spec-id": -1},
+		},
+		optional: t.Metadata.Format == 1, // it cannot drop a partition field
+		apply:    func(f facts) { f["default-spec"] = fact },
+	}
+}
+
+func sortRows(t *entry, s step) *commit {
+	field, fact := layoutField(t, s)
+	field["direction"], field["null-order"] = "asc", "nulls-first"
+	return &commit{
+		updates: []members{
+			{"action": "add-sort-order", "sort-order": members{"order-id": t.Metadata.OrderID + 1, "fields": []members{field}}},
+			{"action": "set-default-sort-order", "sort-order-id": -1},
+		},
+		apply: func(f facts) { f["default-sort-order"] = fact },
+	}
+}

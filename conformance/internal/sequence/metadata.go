@@ -1,0 +1,156 @@
+package sequence
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// loaded is a response with the metadata of a table or view.
+type loaded struct {
+	File     string   `json:"metadata-location"`
+	Metadata metadata `json:"metadata"`
+}
+
+type metadata struct {
+	TableUUID     string            `json:"table-uuid"`
+	ViewUUID      string            `json:"view-uuid"`
+	Format        int               `json:"format-version"`
+	Location      string            `json:"location"`
+	Updated       int64             `json:"last-updated-ms"`
+	Properties    map[string]string `json:"properties"`
+	Schemas       []*dataType       `json:"schemas"`
+	OnlySchema    *dataType         `json:"schema"` // of format 1
+	SchemaID      int               `json:"current-schema-id"`
+	LastColumn    int               `json:"last-column-id"`
+	Specs         []layout          `json:"partition-specs"`
+	SpecID        int               `json:"default-spec-id"`
+	LastPartition int               `json:"last-partition-id"`
+	Orders        []layout          `json:"sort-orders"`
+	OrderID       int               `json:"default-sort-order-id"`
+
+	Sequence            int64                    `json:"last-sequence-number"`
+	NextRow             int64                    `json:"next-row-id"`
+	Current             json.Number              `json:"current-snapshot-id"`
+	Snapshots           []snapshotEntry          `json:"snapshots"`
+	Refs                map[string]snapshotEntry `json:"refs"`
+	Log                 []snapshotEntry          `json:"snapshot-log"`
+	Statistics          []snapshotEntry          `json:"statistics"`
+	PartitionStatistics []snapshotEntry          `json:"partition-statistics"`
+
+	Versions  []viewVersion `json:"versions"`
+	VersionID int           `json:"current-version-id"`
+}
+
+// snapshotEntry is a snapshot, or an object that refers to one.
+type snapshotEntry struct {
+	ID       json.Number `json:"snapshot-id"`
+	Sequence int64       `json:"sequence-number"`
+	Type     string      `json:"type"`
+	Path     string      `json:"statistics-path"`
+}
+
+// layout is a partition spec or a sort order.
+type layout struct {
+	SpecID  int `json:"spec-id"`
+	OrderID int `json:"order-id"`
+	Fields  []struct {
+		Source    int    `json:"source-id"`
+		Transform string `json:"transform"`
+	} `json:"fields"`
+}
+
+type viewVersion struct {
+	ID              int `json:"version-id"`
+	SchemaID        int `json:"schema-id"`
+	Representations []struct {
+		SQL string `json:"sql"`
+	} `json:"representations"`
+}
+
+func (v viewVersion) sql() (text string) {
+	for _, r := range v.Representations {
+		text += r.SQL
+	}
+	return text
+}
+
+func parseLoaded(got rest.Response) (l loaded) {
+	_ = json.Unmarshal(got.Body, &l) // a member of a wrong type stays empty, and then differs from the model
+	return l
+}
+
+// schema returns the schema with an ID, or nil.
+func (m *metadata) schema(id int) *dataType {
+	for _, s := range m.Schemas {
+		if s != nil && s.SchemaID == id {
+			return s
+		}
+	}
+	return m.OnlySchema
+}
+
+// facts returns the facts that the model also has. Two entries for one ID are joined, so they differ from the model.
+func (m *metadata) facts() facts {
+	f := propertyFacts(m.Properties)
+	f["uuid"], f["format-version"] = m.TableUUID+m.ViewUUID, strconv.Itoa(m.Format)
+	f["last-column-id"], f["last-sequence-number"] = strconv.Itoa(m.LastColumn), strconv.FormatInt(m.Sequence, 10)
+	f.setColumns(m.schema(m.SchemaID))
+	for _, v := range m.Versions {
+		if v.ID == m.VersionID {
+			f["sql"] += v.sql()
+			f.setColumns(m.schema(v.SchemaID))
+		}
+	}
+	addLayout := func(key string, layouts []layout, id int) {
+		for _, l := range layouts {
+			for _, field := range l.Fields {
+				if cmp.Or(l.SpecID, l.OrderID) == id {
+					f[key] += fmt.Sprintf("%s of column %d", field.Transform, field.Source)
+				}
+			}
+		}
+	}
+	addLayout("default-spec", m.Specs, m.SpecID)
+	addLayout("default-sort-order", m.Orders, m.OrderID)
+	if m.Current != "" && m.Current != "-1" {
+		f.setRef("main", "branch", m.Current.String()) // refs is optional
+	}
+	for name, ref := range m.Refs {
+		f["refs/"+name] = ref.Type + " " + ref.ID.String()
+	}
+	for _, s := range m.Snapshots {
+		f["snapshots/"+s.ID.String()] += fmt.Sprint("sequence number ", s.Sequence)
+	}
+	for group, files := range map[string][]snapshotEntry{"statistics/": m.Statistics, "partition-statistics/": m.PartitionStatistics} {
+		for _, s := range files {
+			f[group+s.ID.String()] += s.Path[strings.LastIndex(s.Path, "/")+1:]
+		}
+	}
+	return f
+}
+
+// contradiction describes a rule of the table spec that the metadata breaks in itself, or returns "".
+func (m *metadata) contradiction() (text string) {
+	seen := map[int]bool{}
+	m.schema(m.SchemaID).walk("", func(path string, c *column) {
+		if seen[c.ID] || m.TableUUID != "" && c.ID > m.LastColumn {
+			text = fmt.Sprintf("the ID %d of the column %s is not unique, or is above last-column-id", c.ID, path)
+		}
+		seen[c.ID] = true
+	})
+	for i, entry := range m.Log {
+		if !slices.ContainsFunc(m.Snapshots, func(s snapshotEntry) bool { return s.ID == entry.ID }) {
+			return fmt.Sprintf("snapshot-log has the removed snapshot %s", entry.ID)
+		}
+		if i == len(m.Log)-1 && entry.ID != m.Current {
+			return fmt.Sprintf("snapshot-log ends with the snapshot %s, but %s is current", entry.ID, m.Current)
+		}
+	}
+	return text
+}

@@ -1,0 +1,71 @@
+package sequence
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
+
+// maxShrinkSteps limits the steps that are sent to shorten one sequence.
+const maxShrinkSteps = 600
+
+// shrink returns the same problem with a sequence from which no step can be removed, unless it reaches maxShrinkSteps.
+func (s *search) shrink(p *problem) *problem {
+	budget := maxShrinkSteps
+	for size := max(1, len(p.steps)/2); size > 0; {
+		before := p
+		for steps := range shorterSequences(p.steps, size) {
+			e := s.execute(steps)
+			if budget -= 1 + len(e.sent); e.err != nil || budget < 0 {
+				return p
+			}
+			if e.problem != nil && e.problem.symptom == p.symptom && e.problem.harm == p.harm && e.problem.level == p.level {
+				p = e.problem
+				break
+			}
+		}
+		if p == before {
+			size /= 2
+		}
+	}
+	return p
+}
+
+// simplerActions contains replacements that can make other steps needless.
+var simplerActions = map[string]string{
+	"append-to-branch": "append", "append-and-expire": "append", "commit-staged": "create-table", "register": "create-table",
+}
+
+// shorterSequences yields the sequences that lack size neighbouring steps, or have a simpler step.
+// They keep the last step, which shows the problem.
+func shorterSequences(steps []step, size int) iter.Seq[[]step] {
+	return func(yield func([]step) bool) {
+		stride := size
+		if size == 2 {
+			stride = 1 // often a step can be removed only together with the step that undoes it
+		}
+		for i := len(steps) - 1 - size; i >= 0; i -= stride {
+			before, after := steps[:i], steps[i+size:]
+			if !yield(slices.Concat(before, after)) {
+				return
+			}
+			if s := steps[i]; size == 1 && simplerActions[s.action] != "" {
+				if s.action = simplerActions[s.action]; !yield(slices.Concat(before, []step{s}, after)) {
+					return
+				}
+			}
+			// Without a rename, the later steps need the old name.
+			if s := steps[i]; size == 1 && (s.action == "rename" || s.action == "move") && !yield(slices.Concat(before, swapNames(after, s.object, s.target))) {
+				return
+			}
+		}
+	}
+}
+
+func swapNames(steps []step, a, b name) []step {
+	other, swapped := map[name]name{a: b, b: a}, slices.Clone(steps)
+	for i, s := range steps {
+		swapped[i].object, swapped[i].target = cmp.Or(other[s.object], s.object), cmp.Or(other[s.target], s.target)
+	}
+	return swapped
+}
