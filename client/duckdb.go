@@ -51,7 +51,7 @@ func (l *retryLoop) respondToDuckDB(err error, isProtected bool) (*http.Response
 // the files. So if the key brings none, the server gets the commit as on a direct connection.
 func (c *commitLoop) repeatForDuckDB(hasSameKey bool) (*http.Response, error) {
 	if hasSameKey {
-		c.stopAt = c.options.Clock.Now()
+		c.stopAt, c.awaitsRunning = c.options.Clock.Now(), true
 		if response := c.sendCommit(); response != nil {
 			return response, nil
 		}

@@ -161,6 +161,16 @@ func isInProgress(response *http.Response, errorType string) bool {
 	if errorType == gravitinoConflictType {
 		return response.Header.Get("Retry-After") != ""
 	}
+	return isInProgressType(errorType)
+}
+
+// isStillRunning reports whether an error is a response about a running attempt, with any status.
+func isStillRunning(err error) bool {
+	refusal, ok := errors.AsType[*StatusError](err)
+	return ok && isInProgressType(refusal.Type)
+}
+
+func isInProgressType(errorType string) bool {
 	return strings.Contains(strings.ToLower(strings.ReplaceAll(errorType, "_", "")), "inprogress")
 }
 

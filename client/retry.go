@@ -40,6 +40,8 @@ type retryLoop struct {
 	lastResponse *http.Response // of the last attempt; nil after a network error
 	first        attempt
 	stopAt       time.Time // no attempt begins later; optional
+	// awaitsRunning lifts stopAt while the server still runs an earlier attempt.
+	awaitsRunning bool
 	// forDuckDB is true if ResolveCommits forwards a request of DuckDB.
 	forDuckDB  bool
 	cutSuccess []byte // of any attempt of DuckDB's commit
@@ -124,7 +126,7 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	if l.keyExpired(next) {
 		return 0, ErrLifetime
 	}
-	if !l.stopAt.IsZero() && next.After(l.stopAt) {
+	if !l.stopAt.IsZero() && next.After(l.stopAt) && !(l.awaitsRunning && isStillRunning(a.err)) {
 		return 0, errDeadline
 	}
 	if deadline, ok := ctx.Deadline(); ok && !next.Before(deadline) {

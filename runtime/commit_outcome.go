@@ -117,7 +117,11 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 	if request == nil || !request.IsRecognizable() {
 		return a
 	}
-	ctx, state, earlier := x.r.Context(), x.findCommit(request), x.g.commits.others(x.state.commit)
+	ctx, state := x.r.Context(), x.findCommit(request)
+	if !state.InEffect && deletesAfterAnyError(x.r) && x.awaitOtherAttempts() {
+		state = x.findCommit(request)
+	}
+	earlier := x.g.commits.others(x.state.commit)
 	isRemembered := earlier.succeeded && !state.InEffect && state.State != commitcheck.NotApplied && deletesAfterAnyError(x.r)
 	if isRemembered { // the name may belong to another table now, so the response shows no table
 		state.last.object = nil
@@ -150,6 +154,17 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 		return a
 	}
 	return x.failedAttempt(ctx, err)
+}
+
+// awaitOtherAttempts waits while this node runs the same commit, and reports whether it has waited.
+// DuckDB would use up its retries within a second.
+func (x *exchange) awaitOtherAttempts() (hasWaited bool) {
+	ctx, cancel := context.WithTimeout(x.r.Context(), x.g.cfg.ExecutionTimeout)
+	defer cancel()
+	for x.g.commits.isRunning(x.state.commit) && sleep(ctx, 100*time.Millisecond) {
+		hasWaited = true
+	}
+	return hasWaited
 }
 
 // deletesAfterAnyError reports whether the client is a DuckDB that keeps its files only after a

@@ -58,3 +58,9 @@ func (c *recentCommits) others(id commitID) commitHistory {
 	newer, older := c.newer[id], c.older[id]
 	return commitHistory{c.running[id] > 0 || newer.mayBeApplied || older.mayBeApplied, newer.succeeded || older.succeeded}
 }
+
+func (c *recentCommits) isRunning(id commitID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.running[id] > 0
+}

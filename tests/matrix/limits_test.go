@@ -25,10 +25,11 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "DuckDB deletes its files after every failure, and no read can prove the success",
+		reason: "DuckDB deletes its files after every failure, and neither a response nor a read has shown the success",
 		harm:   filesLost,
 		covers: func(c cell) bool {
-			return c.engine == duckDB && (c.fault.name == "half-transaction" || oneOf(c.event.name, "right-revoked reads-fail snapshots-expire name-reused renamed"))
+			hasNoProof := !c.seesSuccess() && oneOf(c.event.name, "right-revoked reads-fail snapshots-expire name-reused renamed")
+			return c.engine == duckDB && (c.fault.name == "half-transaction" || hasNoProof)
 		},
 	},
 	{
@@ -87,12 +88,28 @@ var limits = []*limit{
 		},
 	},
 	{
+		reason: "http.TimeoutHandler hides the end of a slow drop; a second run must not overlap it, and a missing object is no proof",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool { return c.ours.hasKey && c.op.route.method == "DELETE" && c.hidesHandler() },
+	},
+	{
 		reason: "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
 		harm:   filesLost | falseRefusal, mayExceedControl: true,
 		covers: func(c cell) bool {
 			return c.entry.isInside && c.backend.auth == onRouter && oneOf(c.event.name, "token-expires right-revoked")
 		},
 	},
+}
+
+// hidesHandler reports whether http.TimeoutHandler responds while the handler continues.
+func (c cell) hidesHandler() bool {
+	return oneOf(c.fault.name, "slow-before slow-after") && c.backend.isStock && oneOf(c.entry.name, "http handler")
+}
+
+// seesSuccess reports whether the handler's success reaches any code of onceberg.
+func (c cell) seesSuccess() bool {
+	return c.entry.name != "proxy" && !c.hidesHandler() &&
+		!oneOf(c.fault.name, "500-after 500-sent-after 502-after 503-after 504-after deadline-after panic-after crash-after")
 }
 
 // findLimit returns the limit that excuses the harm of a cell, or nil.

@@ -143,6 +143,7 @@ func serveTLS(t *testing.T, h http.Handler, offersHTTP2 bool, transport *http.Tr
 		transport.TLSClientConfig = &tls.Config{}
 	}
 	transport.Proxy, transport.DialContext = nil, l.dial
+	transport.IdleConnTimeout = 0                                             // saves a handshake for each cell
 	transport.TLSClientConfig.CurvePreferences = []tls.CurveID{tls.CurveP256} // the fastest with the race detector
 	transport.TLSClientConfig.RootCAs = x509.NewCertPool()
 	transport.TLSClientConfig.RootCAs.AddCert(certificate().Leaf)

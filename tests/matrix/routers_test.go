@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"cmp"
+	"compress/gzip"
 	"io"
 	"net/http"
 	"strings"
@@ -100,7 +101,7 @@ func onHTTP(a adoption) builder {
 			h = withRecovery(http.TimeoutHandler(h, serverTimeout, "timeout"))
 		}
 		if n.backend.compresses {
-			h = must(gzhttp.NewWrapper(gzhttp.MinSize(1)))(h)
+			h = must(gzhttp.NewWrapper(gzhttp.MinSize(1), gzhttp.CompressionLevel(gzip.HuffmanOnly)))(h)
 		}
 		if a == protect || a == protectedHandlers {
 			h = runtime.Protect(h, n.guard)
@@ -137,7 +138,7 @@ func onEcho4(a adoption) builder {
 			echov4.Protect(e, n.guard)
 		}
 		if n.backend.compresses {
-			e.Use(middleware4.Gzip())
+			e.Use(middleware4.GzipWithConfig(middleware4.GzipConfig{Level: gzip.HuffmanOnly}))
 		}
 		if n.backend.isStock {
 			e.Use(middleware4.RecoverWithConfig(middleware4.RecoverConfig{DisablePrintStack: true}), middleware4.ContextTimeout(serverTimeout))
@@ -180,7 +181,7 @@ func onEcho5(a adoption) builder {
 			echov5.Protect(e, n.guard)
 		}
 		if n.backend.compresses {
-			e.Use(middleware5.Gzip())
+			e.Use(middleware5.GzipWithConfig(middleware5.GzipConfig{Level: gzip.HuffmanOnly}))
 		}
 		if n.backend.isStock {
 			e.Use(middleware5.RecoverWithConfig(middleware5.RecoverConfig{DisablePrintStack: true}), middleware5.ContextTimeout(serverTimeout))
