@@ -118,7 +118,7 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 		return a
 	}
 	ctx, state := x.r.Context(), x.findCommit(request)
-	if !state.InEffect && deletesAfterAnyError(x.r) && x.awaitOtherAttempts() {
+	if !state.InEffect && deletesAfterAnyError(x.r) && x.g.awaitOtherAttempts(ctx, x.state.commit) {
 		state = x.findCommit(request)
 	}
 	earlier := x.g.commits.others(x.state.commit)
@@ -158,10 +158,10 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 
 // awaitOtherAttempts waits while this node runs the same commit, and reports whether it has waited.
 // DuckDB would use up its retries within a second.
-func (x *exchange) awaitOtherAttempts() (hasWaited bool) {
-	ctx, cancel := context.WithTimeout(x.r.Context(), x.g.cfg.ExecutionTimeout)
+func (g *Guard) awaitOtherAttempts(ctx context.Context, id commitID) (hasWaited bool) {
+	ctx, cancel := context.WithTimeout(ctx, g.cfg.ExecutionTimeout)
 	defer cancel()
-	for x.g.commits.isRunning(x.state.commit) && sleep(ctx, 100*time.Millisecond) {
+	for g.commits.isRunning(id) && sleep(ctx, 100*time.Millisecond) {
 		hasWaited = true
 	}
 	return hasWaited

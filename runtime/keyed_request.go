@@ -190,8 +190,8 @@ func (k *keyedRequest) inProgressError() error {
 	// depends on the client's clock, so it may be wrong.
 	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
-	if k.wasHeld && k.g.transactional == nil && isJavaClient(k.r) {
-		// The other node may have crashed. Java's five retries must outlast its lease.
+	if k.g.transactional == nil && isJavaClient(k.r) {
+		// Java's five retries must outlast a slow handler, or the lease of a node that has crashed.
 		pause = max(pause, min(k.keyAge(), k.claim.Lease/2))
 	}
 	e.RetryAfter = max(min(pause, remaining).Truncate(time.Second), time.Second)

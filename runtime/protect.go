@@ -93,6 +93,12 @@ func (w *refusalWriter) WriteHeader(status int) {
 	switch {
 	case isTimeout(status):
 		e = timeoutError()
+	case status == http.StatusForbidden && !w.point.IsClaimed() && w.g.repeatsSuccess(w.r):
+		w.replaced = true
+		clear(w.Header())
+		maps.Copy(w.Header(), w.outer)
+		w.ResponseWriter.WriteHeader(http.StatusNoContent)
+		return
 	case isClientError(status) && !w.point.IsClaimed():
 		e = toError(w.g.Refuse(w.r, w.op, e))
 	}

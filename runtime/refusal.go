@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"io"
 	"net/http"
 
+	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -31,6 +33,24 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 		return throttledRetryError(refusal)
 	}
 	return stateUnknownError("This request is refused, but an earlier attempt may have been applied: "+toError(refusal).Message, refusal)
+}
+
+// repeatsSuccess reports whether a refused request is DuckDB's repetition of a commit that has succeeded
+// on this node. Only its writer knows the commit's random IDs. See deletesAfterAnyError.
+func (g *Guard) repeatsSuccess(r *http.Request) bool {
+	if !deletesAfterAnyError(r) || r.Body == nil {
+		return false
+	}
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
+	id := newCommitID(r, body)
+	if g.awaitOtherAttempts(r.Context(), id); !g.commits.others(id).succeeded {
+		return false
+	}
+	request, err := commitcheck.ParseTransaction(body)
+	if err == nil && len(request.Changes) == 0 {
+		request, err = commitcheck.ParseUpdateTable(body)
+	}
+	return err == nil && request.IsRecognizable()
 }
 
 // throttledRetryError replaces a 429 for a retry. The client tries again after both.
