@@ -46,6 +46,7 @@ type cluster struct {
 	records   *bun.DB // nil in memory
 	nodes     []*node
 	warehouse string
+	pressure  *pressure // nil without its faults
 }
 
 // newCluster migrates new databases, installs the trigger and starts the nodes. The options are

@@ -30,6 +30,9 @@
 // TestFailover has a PostgreSQL server with a synchronous standby. After each kill of the primary,
 // the standby replaces it.
 //
+// TestPressure adds a hot table on slow storage, saturated connection pools and an absent standby.
+// It also checks that healthy nodes stay ready. It needs MinIO, and runs only with CHAOS.
+//
 // A third mode keeps the records in memory, and the checker must find violations there.
 //
 // The seed determines the mutations and the faults of the network. It does not determine at which

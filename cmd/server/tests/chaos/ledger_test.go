@@ -153,6 +153,9 @@ func (l *ledger) add(c *cluster, e event) {
 func (c *cluster) readMetadata(location string) *metadataFile {
 	c.t.Helper()
 	text, err := os.ReadFile(strings.TrimPrefix(location, "file://"))
+	if strings.HasPrefix(location, "s3://") {
+		text, err = c.pressure.readObject(c.t.Context(), location)
+	}
 	if os.IsNotExist(err) {
 		return nil
 	}

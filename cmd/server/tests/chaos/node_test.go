@@ -23,7 +23,8 @@ type node struct {
 	clock  string
 	log    testproc.Log
 
-	frozen atomic.Bool
+	frozen  atomic.Bool
+	freezes atomic.Int64
 
 	mu      sync.Mutex
 	current *nodeProcess
@@ -60,7 +61,7 @@ func (n *node) start(ctx context.Context) {
 
 func (n *node) launch() (*nodeProcess, error) {
 	cmd := exec.Command(n.binary, n.args...)
-	cmd.Env = append(os.Environ(), "ONCEBERG_CHAOS_CLOCK="+n.clock)
+	cmd.Env = append(os.Environ(), "ONCEBERG_CHAOS_CLOCK="+n.clock, "AWS_EC2_METADATA_DISABLED=true")
 	l := &nodeProcess{ready: make(chan struct{})}
 	var err error
 	l.Process, err = testproc.Start(cmd, &n.log, func(line string) {
@@ -100,6 +101,7 @@ func (n *node) kill() {
 // freeze stops the process for d. Its connections and its locks in the database stay open.
 func (n *node) freeze(ctx context.Context, d time.Duration) {
 	n.frozen.Store(true)
+	n.freezes.Add(1)
 	defer n.frozen.Store(false)
 	n.mu.Lock()
 	l := n.current

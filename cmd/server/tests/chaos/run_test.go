@@ -76,6 +76,9 @@ func (r *run) createSharedObjects() {
 		s.Client, s.Number = workers, i
 		r.workers[0].runStep(r.t.Context(), r.t.Context(), s)
 	}
+	if r.pressure != nil {
+		r.createPressureObjects()
+	}
 	for _, m := range r.all() {
 		if m.Outcome != acknowledged {
 			r.t.Fatalf("%v got %v", m, m.Response)
@@ -101,7 +104,11 @@ func (r *run) runClients() {
 	if r.mode == transactional {
 		breakers.Go(func() { r.freezeNodes(ctx, active) })
 	}
-	r.restartDatabase(active)
+	if r.pressure != nil {
+		r.applyPressure(ctx, active)
+	} else {
+		r.restartDatabase(active)
+	}
 	breakers.Wait()
 	all.Wait()
 	r.faults.calm.Store(true)
@@ -157,9 +164,7 @@ func (r *run) restartDatabase(active context.Context) {
 		r.restarts.Add(1)
 		if r.standby != nil {
 			r.server.Kill(r.t)
-			r.standby.Promote(r.t)
-			r.server, r.standby = r.standby, r.server
-			r.standby.Follow(r.t, r.server)
+			r.promoteStandby()
 			continue
 		}
 		if random.IntN(2) == 0 {
@@ -169,6 +174,13 @@ func (r *run) restartDatabase(active context.Context) {
 		}
 		r.server.Start(r.t)
 	}
+}
+
+// promoteStandby exchanges the roles of the stopped primary and its standby.
+func (r *run) promoteStandby() {
+	r.standby.Promote(r.t)
+	r.server, r.standby = r.standby, r.server
+	r.standby.Follow(r.t, r.server)
 }
 
 // conclude settles the open mutations and checks the run.
