@@ -131,9 +131,10 @@ lint: ## check the format, and run the linters
 BENCH := go test -run '^$$' -timeout 1h -bench
 
 .PHONY: bench
-bench: deps ## measure all figures of docs/performance.md, on Linux; needs Maven and Java 17; 13 minutes
+bench: deps ## measure all figures of docs/performance.md, on Linux; needs Maven and Java 17; 17 minutes
 	@scripts/deps interop && scripts/minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
+	$(BENCH) 'Commits|HotTable' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) Memory -benchtime 1x -count 3 ./cmd/server/tests/bench
 	$(BENCH) 'Keys//10-columns/10-snapshots/updateTable' -benchtime 21x ./cmd/server
 	$(BENCH) Guard -benchtime 50000x -count 5 ./runtime
@@ -172,6 +173,7 @@ CHAOS ?= 20s
 
 .PHONY: chaos
 chaos: deps ## test while servers, network and database fail for CHAOS (20s) in each mode
+	@scripts/minio
 	CHAOS=$(CHAOS) go test -v -count=1 -timeout 6h ./cmd/server/tests/chaos
 
 .PHONY: conform

@@ -22,6 +22,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
 	"github.com/onceberg/onceberg/internal/apache"
+	"github.com/onceberg/onceberg/internal/testdb"
 	"github.com/onceberg/onceberg/internal/testproc"
 )
 
@@ -31,7 +32,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == "floor" {
 		panic(serveFloor(newStorage(os.Args[2], os.Args[3])))
 	}
-	os.Exit(testproc.Main(m).Run())
+	os.Exit(testproc.Main(testdb.Main(m)).Run())
 }
 
 func check(b *testing.B, err error) {
@@ -119,9 +120,17 @@ func compilerStatistics(b *testing.B, pid int) (files []string) {
 func startOnceberg(b *testing.B, s storage, flags ...string) server {
 	program, err := buildServer()
 	check(b, err)
+	return startProgram(b, program, s, flags...)
+}
+
+// startProgram migrates the database of a build of our server, and starts it.
+func startProgram(b *testing.B, program string, s storage, flags ...string) server {
 	cmd := exec.Command(program, append(flags, "--listen=127.0.0.1:0", "--idempotency.enabled", "--log.level=error",
 		"--data-folder", b.TempDir(), "--catalog.warehouse", s.location)...)
 	cmd.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
+	migrate := exec.Command(program, append([]string{"migrate"}, cmd.Args[1:]...)...)
+	migrate.Env = cmd.Env
+	testproc.Output(b, migrate)
 	url, process := testproc.Serve(b, cmd)
 	return server{url, process, s, true, nil}
 }

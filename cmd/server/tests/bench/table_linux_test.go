@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
 )
 
-var client = &http.Client{Transport: &http.Transport{DisableCompression: true}, Timeout: 5 * time.Minute}
+var client = &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 128}, Timeout: 5 * time.Minute}
 
 // send sends a request. It repeats the request after a 503, and returns how often. It does not
 // decode the response.

@@ -54,18 +54,14 @@ func buildReleases(folder string) error {
 	if err != nil {
 		return err
 	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return err
-	}
 	current = release{"HEAD", root, filepath.Join(folder, "current")}
 	var commands []*exec.Cmd
 	for _, commit := range baselineCommits {
-		// The source keeps its path, so that later runs find its packages in the build cache.
-		r := release{commit, filepath.Join(cache, "onceberg", "releases", commit), filepath.Join(folder, commit)}
-		baselines = append(baselines, r)
-		const extract = `[ -d "$1" ] || { mkdir -p "$1.$$"; git archive "$0" | tar -x -C "$1.$$"; mv "$1.$$" "$1"; }`
-		commands = append(commands, command(root, "bash", "-eo", "pipefail", "-c", extract, commit, r.source))
+		source, err := testproc.ReleaseSource(commit)
+		if err != nil {
+			return err
+		}
+		baselines = append(baselines, release{commit, source, filepath.Join(folder, commit)})
 	}
 	for _, r := range append([]release{current}, baselines...) {
 		build := command(r.source, "go", "build", "-ldflags=-s", "-o", r.programs+"/", "./cmd/gen", "./cmd/conform", "./cmd/server")

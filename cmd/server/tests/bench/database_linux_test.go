@@ -1,0 +1,172 @@
+package bench
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/testproc"
+)
+
+// baseline is the release with which BenchmarkCommits compares.
+const baseline = "865bd0a"
+
+func buildBaseline(b *testing.B) string {
+	source, err := testproc.ReleaseSource(baseline)
+	check(b, err)
+	program := filepath.Join(b.TempDir(), "server")
+	build := exec.Command("go", "build", "-ldflags=-s", "-o", program, "./cmd/server")
+	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
+	testproc.Output(b, build)
+	return program
+}
+
+func (t *table) setProperty(b *testing.B, keyed bool) {
+	s := t.server
+	s.keys = keyed
+	s.send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-properties","updates":{"p":"%d",
+		"write.metadata.previous-versions-max":"10"}}]}`, rand.Int()), plain) // a short log keeps the size constant
+}
+
+// contender is a build of the server whose clients commit with or without keys.
+type contender struct {
+	name   string
+	tables []*table // one for each client
+	keyed  bool
+	proxy  *testdb.Proxy // nil for a direct connection
+
+	rates, trips samples
+}
+
+// measure lets the clients commit for half a second.
+func (c *contender) measure(b *testing.B) {
+	var before int64
+	if c.proxy != nil {
+		c.commitFor(b, 50*time.Millisecond) // connections that were idle send a ping
+		before = c.proxy.RoundTrips()
+	}
+	start := time.Now()
+	commits := c.commitFor(b, 500*time.Millisecond)
+	c.rates = append(c.rates, commits/time.Since(start).Seconds())
+	if c.proxy != nil {
+		c.trips = append(c.trips, float64(c.proxy.RoundTrips()-before)/commits)
+	}
+}
+
+func (c *contender) commitFor(b *testing.B, d time.Duration) float64 {
+	var commits atomic.Int64
+	var clients sync.WaitGroup
+	start := time.Now()
+	for _, t := range c.tables {
+		clients.Go(func() {
+			for ; time.Since(start) < d; commits.Add(1) {
+				t.setProperty(b, c.keyed)
+			}
+		})
+	}
+	clients.Wait()
+	return float64(commits.Load())
+}
+
+// startContenders starts a program on a new database. It returns its clients without and with keys.
+func startContenders(b *testing.B, name, program, database string, clients int) []*contender {
+	var proxy *testdb.Proxy
+	dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
+	if database != "sqlite" {
+		dsn = testdb.Postgres(b).Database(b)
+	}
+	if database == "postgres-2ms" {
+		proxy, dsn = testdb.Postgres(b).Proxy(b, dsn)
+		proxy.SetDelay(2 * time.Millisecond)
+	}
+	s := startProgram(b, program, newStorage(b.TempDir(), ""), "--catalog.dsn", dsn, "--catalog.max-pool-size=16")
+	tables := make([]*table, clients)
+	for i := range tables {
+		tables[i] = s.register(b, 10)
+	}
+	keyed := &contender{name: name + "-keyed", tables: tables, keyed: true, proxy: proxy}
+	keyed.commitFor(b, time.Second) // opens the connections
+	return []*contender{{name: name, tables: tables, proxy: proxy}, keyed}
+}
+
+// BenchmarkCommits compares the rates of small commits with and without keys, in this checkout and in the baseline.
+func BenchmarkCommits(b *testing.B) {
+	old := buildBaseline(b)
+	current, err := buildServer()
+	check(b, err)
+	for _, database := range []string{"postgres", "postgres-2ms", "sqlite"} {
+		for _, clients := range []int{1, 16} {
+			b.Run(fmt.Sprintf("%s/%d-clients", database, clients), func(b *testing.B) {
+				all := append(startContenders(b, "old", old, database, clients), startContenders(b, "new", current, database, clients)...)
+				var ratios samples
+				for b.Loop() {
+					for _, i := range rand.Perm(len(all)) {
+						all[i].measure(b)
+					}
+					ratios = append(ratios, all[3].rates[len(ratios)]/all[0].rates[len(ratios)])
+				}
+				b.ReportMetric(0, "ns/op") // hides the duration of a round
+				for _, c := range all {
+					b.ReportMetric(c.rates.quartile(2), c.name+"/s")
+					if c.proxy != nil {
+						b.ReportMetric(c.trips.quartile(2), c.name+"-trips")
+					}
+				}
+				b.Logf("new with keys / old without keys: %v", ratios)
+			})
+		}
+	}
+}
+
+// BenchmarkHotTable measures the loads of a table, alone and while 64 clients commit to another one. The database is
+// PostgreSQL, and an upload takes 200 ms.
+func BenchmarkHotTable(b *testing.B) {
+	minio := testminio.Start(b)
+	proxy := minio.Proxy(b)
+	s := startOnceberg(b, newStorage(minio.Bucket(b), string(minio.Endpoint)), proxy.Flag(), "--catalog.dsn", testdb.Postgres(b).Database(b))
+	hot, other := s.register(b, 10), s.register(b, 10)
+	load := func() (milliseconds samples) {
+		for end := time.Now().Add(2 * time.Second); time.Now().Before(end); <-time.After(2 * time.Millisecond) {
+			start := time.Now()
+			s.send(b, "GET", other.url, "", plain)
+			milliseconds = append(milliseconds, time.Since(start).Seconds()*1000)
+		}
+		return milliseconds
+	}
+	var alone, beside samples
+	for b.Loop() {
+		alone = append(alone, load()...)
+		proxy.SetFault(func(w http.ResponseWriter, r *http.Request, minio http.Handler) {
+			<-time.After(200 * time.Millisecond)
+			minio.ServeHTTP(w, r)
+		})
+		var stop atomic.Bool
+		var writers sync.WaitGroup
+		for range 64 {
+			writers.Go(func() {
+				for !stop.Load() {
+					hot.setProperty(b, true)
+				}
+			})
+		}
+		beside = append(beside, load()...)
+		stop.Store(true)
+		proxy.SetFault(nil)
+		writers.Wait()
+	}
+	p99 := func(s samples) float64 { return slices.Sorted(slices.Values(s))[len(s)*99/100] }
+	b.ReportMetric(0, "ns/op") // hides the duration of a round
+	b.ReportMetric(p99(alone), "ms-alone")
+	b.ReportMetric(p99(beside), "ms-beside")
+	b.ReportMetric(p99(beside)/p99(alone), "beside/alone")
+}

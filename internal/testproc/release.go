@@ -1,0 +1,25 @@
+//go:build unix
+
+package testproc
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+// ReleaseSource returns a folder with the source of an earlier commit of this project. The folder
+// keeps its path, so that later runs find its packages in the build cache.
+func ReleaseSource(commit string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", fmt.Errorf("testproc: %w", err)
+	}
+	folder := filepath.Join(cache, "onceberg", "releases", commit)
+	const extract = `[ -d "$1" ] || { cd "$(git rev-parse --show-toplevel)"; mkdir -p "$1.$$"; git archive "$0" | tar -x -C "$1.$$"; mv "$1.$$" "$1"; }`
+	if out, err := exec.Command("bash", "-eo", "pipefail", "-c", extract, commit, folder).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("testproc: extract %s: %w\n%s", commit, err, out)
+	}
+	return folder, nil
+}
