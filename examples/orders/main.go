@@ -7,8 +7,8 @@ import (
 	"crypto/rand"
 	"flag"
 	"fmt"
-	"log"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -30,16 +30,23 @@ func main() {
 		*token = rand.Text()
 		fmt.Println("token:", *token)
 	}
+	if err := serve(*listen, *token); err != nil {
+		fmt.Fprintln(os.Stderr, "orders:", err)
+		os.Exit(1)
+	}
+}
+
+func serve(address, token string) error {
 	records, err := memory.New(memory.Options{})
 	if err != nil {
-		log.Fatal(err)
+		return err
 	}
 	guard, err := newGuard(records)
 	if err != nil {
-		log.Fatal(err)
+		return err
 	}
-	handler := newRouter(&shop{}, guard, customers{*token: "customer"})
-	log.Fatal((&http.Server{Addr: *listen, Handler: handler, ReadHeaderTimeout: time.Minute}).ListenAndServe())
+	handler := newRouter(&shop{}, guard, customers{token: "customer"})
+	return (&http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: time.Minute}).ListenAndServe()
 }
 
 func newGuard(records store.Store) (*runtime.Guard, error) {
