@@ -41,8 +41,8 @@ type Handler func(context.Context, Request) (int, Object)
 
 // Route is an operation. Its path is below /v1, with the parameters {namespace} and {table}.
 type Route struct {
-	ID, Method, Path string
-	Handle           Handler
+	Method, Path string
+	Handle       Handler
 }
 
 // TablePath is the Path of the operations on a table.
@@ -51,19 +51,19 @@ const TablePath = "/namespaces/{namespace}/tables/{table}"
 // Routes returns the catalog's operations and the extra ones. getConfig advertises all of them.
 func (c *Catalog) Routes(extra ...Route) []Route {
 	routes := append([]Route{
-		{"listNamespaces", http.MethodGet, "/namespaces", c.listNamespaces},
-		{"loadNamespaceMetadata", http.MethodGet, "/namespaces/{namespace}", loadNamespace},
-		{"namespaceExists", http.MethodHead, "/namespaces/{namespace}", loadNamespace},
-		{"createTable", http.MethodPost, "/namespaces/{namespace}/tables", c.CreateTable},
-		{"loadTable", http.MethodGet, TablePath, c.loadTable},
-		{"updateTable", http.MethodPost, TablePath, c.updateTable},
-		{"dropTable", http.MethodDelete, TablePath, c.dropTable},
+		{http.MethodGet, "/namespaces", c.listNamespaces},
+		{http.MethodGet, "/namespaces/{namespace}", loadNamespace},
+		{http.MethodHead, "/namespaces/{namespace}", loadNamespace},
+		{http.MethodPost, "/namespaces/{namespace}/tables", c.CreateTable},
+		{http.MethodGet, TablePath, c.loadTable},
+		{http.MethodPost, TablePath, c.UpdateTable},
+		{http.MethodDelete, TablePath, c.dropTable},
 	}, extra...)
 	var endpoints []string
 	for _, route := range routes {
 		endpoints = append(endpoints, route.Method+" /v1/{prefix}"+route.Path)
 	}
-	return append(routes, Route{"getConfig", http.MethodGet, "/config", func(context.Context, Request) (int, Object) {
+	return append(routes, Route{http.MethodGet, "/config", func(context.Context, Request) (int, Object) {
 		return http.StatusOK, Object{"defaults": Object{}, "overrides": Object{}, "endpoints": endpoints}
 	}})
 }

@@ -78,7 +78,8 @@ func (c *Catalog) loadResult(table *metadata.Table) (int, Object) {
 	return http.StatusOK, result
 }
 
-func (c *Catalog) updateTable(ctx context.Context, r Request) (int, Object) {
+// UpdateTable is the Handler of updateTable.
+func (c *Catalog) UpdateTable(ctx context.Context, r Request) (int, Object) {
 	commit, err := metadata.ParseCommit(r.Body)
 	if err != nil {
 		return badRequest(err)

@@ -6,6 +6,7 @@
 //     that the server plans with those of the client (java/src/test/java/onceberg/interop);
 //   - tests with PyIceberg (python) and iceberg-go (gocatalog);
 //   - logins of all three clients, by the server's token endpoint and by an identity provider;
+//   - Java 1.12 and DuckDB with faults, on an ordinary Echo server with the lines of the README (TestProtect);
 //   - SQL statements with DuckDB and Spark, and conform engine with both, PyIceberg and Trino (engines).
 //
 // The servers are cmd/server on SQLite and on PostgreSQL, and Apache's RESTCatalogServer as the

@@ -75,6 +75,26 @@ func junit(ctx context.Context, t *testing.T, r run, properties map[string]strin
 	if err != nil {
 		return nil, err
 	}
+	return junitOn(ctx, t, r, classPath, properties, selectors...)
+}
+
+// classPathWith returns the compiled tests with the libraries of another release of Iceberg.
+func classPathWith(ctx context.Context, r run, release string) (string, error) {
+	classPath, err := prepareJava()
+	if err != nil {
+		return "", err
+	}
+	file := filepath.Join(r.dir, "classpath")
+	maven := command(ctx, "java", "mvn", "-q", "-B", "dependency:build-classpath", "-Diceberg.version="+release, "-Dmdep.outputFile="+file)
+	if err := runToFile(maven, filepath.Join(r.dir, "maven.log")); err != nil {
+		return "", err
+	}
+	libraries, err := os.ReadFile(file)
+	return filepath.SplitList(classPath)[0] + string(filepath.ListSeparator) + string(libraries), err
+}
+
+// junitOn is like junit with another class path.
+func junitOn(ctx context.Context, t *testing.T, r run, classPath string, properties map[string]string, selectors ...string) ([]report.Test, error) {
 	// The second compiler is slower for short runs. The kit passes all system properties to its
 	// client.
 	args := []string{"-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djava.io.tmpdir=" + t.TempDir(), "-Duri=" + r.server.url, "-Dwarehouse=" + warehouse}

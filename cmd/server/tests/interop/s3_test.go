@@ -23,15 +23,8 @@ import (
 
 // TestS3 runs clients with a warehouse in MinIO. They have no storage keys, and get credentials from the catalog.
 func TestS3(t *testing.T) {
-	minio, wrong := testminio.Start(t), wrongEndpoint(t)
-	for name, value := range map[string]string{
-		"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "", "AWS_EC2_METADATA_DISABLED": "true",
-		"AWS_SHARED_CREDENTIALS_FILE": os.DevNull, "AWS_CONFIG_FILE": os.DevNull,
-		// A client that ignores the vended endpoint must fail, and must not contact AWS.
-		"AWS_ENDPOINT_URL": wrong, "PYICEBERG_CATALOG__INTEROP__S3__ENDPOINT": wrong, "PYICEBERG_CATALOG__INTEROP__S3__REGION": "wrong",
-	} {
-		t.Setenv(name, value)
-	}
+	minio := testminio.Start(t)
+	removeStorageKeys(t)
 	onMinIO := func(settings ...string) subject {
 		return subject{name: "minio", start: func(t *testing.T, r run) server {
 			r.settings = append(settings, minio.Flag(), "--catalog.warehouse", minio.Bucket(t), "--catalog.vending.role", testminio.Role)
@@ -50,6 +43,19 @@ func TestS3(t *testing.T) {
 		}},
 	} {
 		t.Run(s.name, func(t *testing.T) { runSuite(t, onMinIO(writerAndReader(t)...), s) })
+	}
+}
+
+// removeStorageKeys leaves the clients only the credentials that a catalog vends.
+func removeStorageKeys(t *testing.T) {
+	wrong := wrongEndpoint(t)
+	for name, value := range map[string]string{
+		"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "", "AWS_EC2_METADATA_DISABLED": "true",
+		"AWS_SHARED_CREDENTIALS_FILE": os.DevNull, "AWS_CONFIG_FILE": os.DevNull,
+		// A client that ignores the vended endpoint must fail, and must not contact AWS.
+		"AWS_ENDPOINT_URL": wrong, "PYICEBERG_CATALOG__INTEROP__S3__ENDPOINT": wrong, "PYICEBERG_CATALOG__INTEROP__S3__REGION": "wrong",
+	} {
+		t.Setenv(name, value)
 	}
 }
 

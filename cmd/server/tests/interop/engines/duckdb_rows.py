@@ -12,13 +12,13 @@ from duckdb_extensions import import_extension
 EXTENSIONS = ["avro", "httpfs", "iceberg"]
 
 
-def connect(url: str) -> duckdb.DuckDBPyConnection:
+def connect(url: str, login: str = "AUTHORIZATION_TYPE 'none'") -> duckdb.DuckDBPyConnection:
     """Returns a session in which the catalog at the URL has the name lake."""
     session = duckdb.connect()
     for extension in EXTENSIONS:
         import_extension(extension)  # copies it from the Python package
         session.execute(f"LOAD {extension}")
-    session.execute(f"ATTACH '' AS lake (TYPE iceberg, ENDPOINT '{url}', AUTHORIZATION_TYPE 'none')")
+    session.execute(f"ATTACH '' AS lake (TYPE iceberg, ENDPOINT '{url}', {login})")
     return session
 
 

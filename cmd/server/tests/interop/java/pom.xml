@@ -16,7 +16,9 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <iceberg.version>1.11.0</iceberg.version>
+    <!-- Apache has published no kit of 1.12.0. -->
+    <kit.version>1.11.0</kit.version>
+    <iceberg.version>${kit.version}</iceberg.version>
     <hadoop.version>3.4.2</hadoop.version>
     <jetty.version>12.1.5</jetty.version>
     <junit.version>5.14.1</junit.version>
@@ -28,7 +30,7 @@
     <dependency>
       <groupId>org.apache.iceberg</groupId>
       <artifactId>iceberg-open-api</artifactId>
-      <version>${iceberg.version}</version>
+      <version>${kit.version}</version>
       <classifier>tests</classifier>
       <scope>test</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
@@ -36,7 +38,7 @@
     <dependency>
       <groupId>org.apache.iceberg</groupId>
       <artifactId>iceberg-open-api</artifactId>
-      <version>${iceberg.version}</version>
+      <version>${kit.version}</version>
       <classifier>test-fixtures</classifier>
       <scope>test</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>

@@ -1,0 +1,74 @@
+//go:build interop
+
+package interop
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
+)
+
+// TestProtect runs Java and DuckDB on an ordinary Echo server that has only the lines of the README.
+// Each of their tests gets a new server with one fault: POST /FAULT returns its URL. With the query
+// "unprotected", the server lacks these lines.
+func TestProtect(t *testing.T) {
+	checkReadmeLines(t)
+	removeStorageKeys(t)
+	minio := testminio.Start(t)
+	bucket := minio.Bucket(t)
+	servers := subject{name: "protect", start: func(t *testing.T, _ run) server {
+		starter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			s := &plainServer{t: t, name: r.URL.Path[1:], isProtected: !r.URL.Query().Has("unprotected")}
+			url, err := s.start(minio.Endpoint, bucket)
+			if err != nil {
+				t.Errorf("start the server for %s: %v", r.URL, err)
+			}
+			io.WriteString(w, url)
+		}))
+		t.Cleanup(starter.Close)
+		return server{url: starter.URL}
+	}}
+	for _, s := range []suite{
+		{name: "java", atLeast: 17, run: runProtectTest},
+		{name: "duckdb", atLeast: 11, run: pytest("engines", duckDB.requirements, "test_duckdb_protect.py")},
+	} {
+		t.Run(s.name, func(t *testing.T) { runSuite(t, servers, s) })
+	}
+}
+
+// runProtectTest uses the first release that retries after a broken connection. The tests run concurrently,
+// because a retry after a crash waits for the lease.
+func runProtectTest(ctx context.Context, t *testing.T, r run) ([]report.Test, error) {
+	classPath, err := classPathWith(ctx, r, "1.12.0")
+	if err != nil {
+		return nil, err
+	}
+	const parallel = "junit.jupiter.execution.parallel."
+	return junitOn(ctx, t, r, classPath, map[string]string{
+		parallel + "enabled": "true", parallel + "mode.default": "concurrent",
+		parallel + "config.strategy": "fixed", parallel + "config.fixed.parallelism": "16",
+	}, selectors(javaPackage+"ProtectTest", nil)...)
+}
+
+// checkReadmeLines checks that the server has the first Go block of the README, with its own database.
+func checkReadmeLines(t *testing.T) {
+	read := func(file string) string {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.ReplaceAll(string(text), "\t", "")
+	}
+	_, lines, _ := strings.Cut(read(root+"/README.md"), "```go\n")
+	lines, _, _ = strings.Cut(lines, "```")
+	if lines == "" || !strings.Contains(read("protect_server_test.go"), strings.Replace(lines, `"sqlite:keys.db"`, "dsn", 1)) {
+		t.Fatalf("protect_server_test.go lacks the lines of the README:\n%s", lines)
+	}
+}
