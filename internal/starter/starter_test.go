@@ -49,8 +49,10 @@ func TestPlan(t *testing.T) {
 		},
 		"configuration decides": {
 			files: files{"go.mod": goMod, "README.md": "ours", "onceberg.yaml": "spec: s.yaml\nout: gen/api\npackage: api\nrouter: echo5 # ours\nraw: [Schema, CommitTableRequest]"},
-			want: files{"router.go": "echo/v5", "tables.go": `catalog "acme/lake/gen/api"`, "s.yaml": "openapi", "README.md": "",
-				"onceberg.yaml": "# ours\nraw: [Schema, TableMetadata, ViewMetadata]\nalso: [createView]\nmodels: 2", next: "models: 2"},
+			want: files{
+				"router.go": "echo/v5", "tables.go": `catalog "acme/lake/gen/api"`, "s.yaml": "openapi", "README.md": "",
+				"onceberg.yaml": "# ours\nraw: [Schema, TableMetadata, ViewMetadata]\nalso: [createView]\nmodels: 2", next: "models: 2",
+			},
 		},
 		"own spec has the doc comments": {
 			files: files{"own.yaml": string(spec.Document()) + "# own"}, spec: "own.yaml",

@@ -37,7 +37,7 @@ var deliberate = []struct {
 		`format version: v(0|-)|name: must not be empty|without assert-create|to unknown (spec|schema)`)},
 	{"Unreadable for iceberg-go", onlyWeRefuse, regexp.MustCompile(`only Java can read it|has an empty name|has id -|too large for a double|` +
 		`redundant partition field|duplicate field ID|spec-id must be 0 or|either source-id or source-ids|must not be negative|` +
-		`transform must not be empty|expected lower case|empty operation|Invalid view metadata: `)},
+		`transform must not be empty|expected lower case|must be spelled|empty operation|Invalid view metadata: `)},
 	{"Wrong JSON types", onlyWeRefuse, wrongType},
 	{"Wrong JSON types", notRegistered, wrongType},
 	{"Unusable files", notRegistered, regexp.MustCompile(`location: must not be empty|to unknown (spec|sort order)|` +

@@ -16,9 +16,9 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/fault"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 // testCatalog is a catalog with one table. iceberg-go's client writes the table through the metadata engine.
