@@ -36,15 +36,23 @@ func (l *retryLoop) duckDBRepeats() bool {
 
 // respondToDuckDB replaces the error of a mutation with a response that lets DuckDB continue.
 func (l *retryLoop) respondToDuckDB(err error, isProtected bool) (*http.Response, error) {
-	refusal, isRefusal := errors.AsType[*StatusError](err)
 	switch {
 	case l.cutSuccess != nil:
 		return newResponse(l.request, http.StatusOK, l.cutSuccess), nil
-	case isRefusal && refusal.Status == http.StatusUnauthorized && (isProtected || l.duckDBRepeats()):
-		return newResponse(l.request, refusal.Status, []byte(`{"error":{"code":401,"type":"NotAuthorizedException",`+
-			`"message":"The catalog no longer accepts the token. The request may have been applied."}}`)), nil
+	case isProtected || l.duckDBRepeats():
+		return l.askForNewToken(err)
 	}
 	return nil, err
+}
+
+// askForNewToken replaces an error with a 401 if the token has expired. It is for engines that then
+// renew their token and repeat the request. Java would delete the files of its commit.
+func (l *retryLoop) askForNewToken(err error) (*http.Response, error) {
+	if refusal, ok := errors.AsType[*StatusError](err); !ok || refusal.Status != http.StatusUnauthorized {
+		return nil, err
+	}
+	return newResponse(l.request, http.StatusUnauthorized, []byte(`{"error":{"code":401,"type":"NotAuthorizedException",`+
+		`"message":"The catalog no longer accepts the token. The request may have been applied."}}`)), nil
 }
 
 // repeatForDuckDB sends DuckDB's repetition of a commit to a server with keys. Only a success saves

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 )
@@ -120,6 +121,9 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	}
 	if err != nil && l.forDuckDB {
 		return l.respondToDuckDB(err, isRecognizable)
+	}
+	if err != nil && strings.HasPrefix(l.request.UserAgent(), "PyIceberg/") {
+		return l.askForNewToken(err)
 	}
 	return response, err
 }

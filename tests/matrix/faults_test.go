@@ -54,7 +54,7 @@ func gatewayFaults() []*fault {
 		{name: "overtaken-before", inGateway: func(x exchange) {
 			time.AfterFunc(shortDelay, func() { x.detached().forward() })
 			x.runEvent()
-			http.Error(x.writer, "gateway", 504)
+			http.Error(x.writer, "gateway", http.StatusGatewayTimeout)
 		}},
 	}
 	add := func(name string, fail func(exchange)) {

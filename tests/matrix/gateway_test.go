@@ -45,7 +45,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case isFirst && x.fault.isImpatient:
 		go x.detached().forward()
 		sleep(time.Second)
-		http.Error(w, "gateway", 504)
+		http.Error(w, "gateway", http.StatusGatewayTimeout)
 	default:
 		x.respond(x.forward())
 	}

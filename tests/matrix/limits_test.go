@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// limit is a kind of cell that no response can save.
+// limit is a kind of cell that no response can save without harm to other cells. docs/fault-matrix.md lists them.
 type limit struct {
 	reason string
 	harm   harm // the most that the limit excuses
@@ -94,9 +94,16 @@ var limits = []*limit{
 	},
 	{
 		reason: "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
-		harm:   filesLost | falseRefusal, mayExceedControl: true,
+		harm:   filesLost | falseRefusal | blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
 			return c.entry.isInside && c.backend.auth == onRouter && oneOf(c.event.name, "token-expires right-revoked")
+		},
+	},
+	{
+		reason: "a gateway repeats an applied change of a property with an expired token; a 401 would let PyIceberg apply it again",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.entry.name == "proxy-keys" && c.scenario.String() == "set-properties/pyiceberg/gateway-repeats-after/token-expires"
 		},
 	},
 }

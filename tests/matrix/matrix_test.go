@@ -58,7 +58,7 @@ func TestMatrix(t *testing.T) {
 	slog.SetDefault(noLog)
 	startCompression(t)
 	debug.SetGCPercent(800)
-	counts := &tally{limited: map[*limit]int{}, failures: map[string][]string{}}
+	counts := &tally{worse: map[*limit]int{}, limited: map[*limit]int{}, failures: map[string][]string{}}
 	t.Cleanup(func() { counts.report(t) })
 	for _, f := range families {
 		rows, total := f.selectRows(pattern)
@@ -93,10 +93,11 @@ func (r row) run(t *testing.T, counts *tally) {
 
 // tally counts cells. It is safe for concurrent use.
 type tally struct {
-	mu                        sync.Mutex
-	total, run, failed, worse int
-	limited                   map[*limit]int
-	failures                  map[string][]string // the names of cells by their kind
+	mu                 sync.Mutex
+	total, run, failed int
+	worse              map[*limit]int // than the control; nil has the cells that fail
+	limited            map[*limit]int
+	failures           map[string][]string // the names of cells by their kind
 }
 
 func (n *tally) add(t *testing.T, c cell) {
@@ -109,13 +110,14 @@ func (n *tally) add(t *testing.T, c cell) {
 	if *listCells {
 		t.Logf("%v: %v, control %v, limit %d", c, c.ours.harm, c.control.harm, slices.Index(limits, l)+1)
 	}
+	if c.isWorse() {
+		n.worse[l]++
+	}
 	if l != nil {
 		n.limited[l]++
 		return
 	}
-	if n.failed++; c.isWorse() {
-		n.worse++
-	}
+	n.failed++
 	kind := fmt.Sprintf("%v (control %v) for %s after %s", c.ours.harm, c.control.harm, c.engine.name, c.event.name)
 	n.failures[kind] = append(n.failures[kind], c.String())
 }
@@ -125,12 +127,12 @@ func (n *tally) report(t *testing.T) {
 		t.Errorf("%s: %d cells, such as %s", kind, len(n.failures[kind]), slices.Min(n.failures[kind]))
 	}
 	for i, l := range limits {
-		t.Logf("limit %d, %d cells: %s", i+1, n.limited[l], l.reason)
+		t.Logf("limit %d, %d cells, %d worse than the control: %s", i+1, n.limited[l], n.worse[l], l.reason)
 		if n.limited[l] == 0 && n.run == n.total {
 			t.Errorf("no cell needs limit %d", i+1)
 		}
 	}
-	t.Logf("%d of %d cells have run; %d fail, and %d of these are worse than the control", n.run, n.total, n.failed, n.worse)
+	t.Logf("%d of %d cells have run; %d fail, and %d of these are worse than the control", n.run, n.total, n.failed, n.worse[nil])
 	if n.run == 0 {
 		t.Error("no cell is selected")
 	}
