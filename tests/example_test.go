@@ -52,7 +52,7 @@ func TestInit(t *testing.T) {
 				checkLargeTable(t, url, data)
 			}
 			if router != "echo" { // examples/catalog has its own test
-				conformance.Test(t, conformance.Target{URL: url})
+				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true})
 			}
 		})
 	}

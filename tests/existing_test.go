@@ -44,7 +44,7 @@ func TestExistingServer(t *testing.T) {
 	case <-server.Done():
 		t.Fatal(server.Err())
 	case url := <-urls:
-		conformance.Test(t, conformance.Target{URL: url, Token: "token-of-first", SecondToken: "token-of-second"})
+		conformance.Test(t, conformance.Target{URL: url, Token: "token-of-first", SecondToken: "token-of-second"}, conformance.Options{Strict: true})
 	}
 }
 

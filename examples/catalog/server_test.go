@@ -29,8 +29,8 @@ func TestConformance(t *testing.T) {
 	for target.Token = range users { // any user
 		break
 	}
-	t.Run("keys", func(t *testing.T) { conformance.Test(t, target) })
-	t.Run("catalog", func(t *testing.T) { conformance.TestCatalog(t, target) })
+	t.Run("keys", func(t *testing.T) { conformance.Test(t, target, conformance.Options{Strict: true}) })
+	t.Run("catalog", func(t *testing.T) { conformance.TestCatalog(t, target, conformance.Options{Strict: true}) })
 }
 
 // TestStagedTable calls handlers without HTTP.

@@ -24,7 +24,7 @@ func TestConformance(t *testing.T) {
 	handler = runtime.Middleware(guard, catalog.Operations)(handler)
 	listener := httptest.NewServer(handler)
 	defer listener.Close()
-	conformance.Test(t, conformance.Target{URL: listener.URL + "/iceberg"})
+	conformance.Test(t, conformance.Target{URL: listener.URL + "/iceberg"}, conformance.Options{Strict: true})
 }
 
 type object = map[string]any

@@ -24,11 +24,15 @@ var forms = map[string][]form{
 	"createTable":      {{"staged", prepareStaging}},
 	"registerTable":    {{"overwrite", prepareOverwrite}},
 	"updateTable": {
-		{"append", prepareAppend}, {"staged", prepareStagedCommit}, {"schema", prepareSchemaChange}, {"tag", prepareTag},
+		{"append", prepareAppend},
+		{"staged", prepareStagedCommit},
+		{"schema", prepareSchemaChange},
+		{"tag", prepareTag},
 		{"no-requirements", prepareBlindCommit(rest.Tables)},
 	},
 	"commitTransaction": {
-		{"append", inTransaction(prepareAppend)}, {"staged", inTransaction(prepareStagedCommit)},
+		{"append", inTransaction(prepareAppend)},
+		{"staged", inTransaction(prepareStagedCommit)},
 		{"no-requirements", inTransaction(prepareBlindCommit(rest.Tables))},
 	},
 	"dropTable":   {{"purge", prepareDropWith(rest.Purge)}, {"no-query", prepareDropWith("")}},

@@ -178,7 +178,8 @@ func replaceView(v *entry, s step) *commit {
 	return &commit{
 		updates: []members{
 			{"action": "add-schema", "schema": schema.asSchema(len(v.Metadata.Schemas)), "last-column-id": 1},
-			{"action": "add-view-version", "view-version": version}, {"action": "set-current-view-version", "view-version-id": -1},
+			{"action": "add-view-version", "view-version": version},
+			{"action": "set-current-view-version", "view-version-id": -1},
 		},
 		apply: func(f facts) {
 			f.setColumns(schema)
