@@ -53,12 +53,17 @@ type cluster struct {
 // further arguments of the server.
 func newCluster(t *testing.T, m mode, server *testdb.Server, options ...string) *cluster {
 	t.Helper()
+	return newClusterWithDSN(t, m, server, server.Database(t), options...)
+}
+
+// newClusterWithDSN is newCluster with the catalog in a given database of the server.
+func newClusterWithDSN(t *testing.T, m mode, server *testdb.Server, dsn string, options ...string) *cluster {
+	t.Helper()
 	binary, err := build()
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := &cluster{t: t, mode: m, server: server, warehouse: t.TempDir()}
-	dsn := server.Database(t)
 	args := []string{
 		"--catalog.dsn", dsn, "--catalog.warehouse", "file://" + c.warehouse, "--data-folder", c.warehouse,
 		"--idempotency.enabled", "--idempotency.wait-timeout", "PT1S", "--log.level", "warn",

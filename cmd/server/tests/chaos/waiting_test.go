@@ -31,7 +31,8 @@ func TestWaitingRequests(t *testing.T) {
 	for _, m := range []mode{transactional, twoPhase} {
 		t.Run(string(m), func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, m, testdb.Postgres(t), "--idempotency.wait-timeout", "PT5M")
+			dsn := testdb.Postgres(t).Database(t) + "&lock_timeout=0" // the first attempt must wait until the test ends its lock
+			c := newClusterWithDSN(t, m, testdb.Postgres(t), dsn, "--idempotency.wait-timeout", "PT5M")
 			network := &http.Transport{MaxIdleConnsPerHost: waitingClients}
 			t.Cleanup(network.CloseIdleConnections)
 			s := &sender{t: t, client: &http.Client{Transport: network, Timeout: testTimeout}}
