@@ -23,6 +23,7 @@ import (
 //
 // Config.Authorize must run after your authentication. If it is set, server must contain Middleware
 // or generated handlers with the same guard. Protect panics otherwise; see also Guard.CheckOperations.
+// The same holds for the operations of other specs than Iceberg's, whose keys depend on the principal.
 func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handler {
 	switch {
 	case g == nil:
@@ -31,7 +32,7 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 		if len(operations) == 0 {
 			operations = icebergOperations()
 		}
-		return withSafeReads(g.middleware(operations, true)(server), server)
+		return withSafeReads(g.wrapOutermost(server, operations), server)
 	case len(g.served.list()) == 0:
 		panic("runtime: Protect would call Config.Authorize before your authentication; " +
 			"also add runtime.Middleware(guard, runtime.IcebergOperations()) after the authentication")

@@ -9,8 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/labstack/echo/v4"
+
 	"github.com/onceberg/onceberg/examples/orders/internal/api"
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/memory"
 )
@@ -120,6 +123,44 @@ func TestOrders(t *testing.T) {
 			play(t, newRouter(&shop{}, guard, customers{"a1": "a", "a2": "a", "b": "b"}), steps...)
 		})
 	}
+}
+
+// Protect runs before the authentication, which alone knows the customer and whether a token is still valid.
+func TestProtectKeepsCustomersApart(t *testing.T) {
+	t.Parallel()
+	for name, build := range map[string]func(*runtime.Guard, customers) http.Handler{
+		"generated handlers": func(g *runtime.Guard, known customers) http.Handler {
+			return runtime.Protect(newRouter(&shop{}, g, known), g, api.Operations...)
+		},
+		"handlers without a guard": func(g *runtime.Guard, known customers) http.Handler {
+			e := echo.New()
+			e.Use(known.authenticate)
+			api.Register(e, new(shop).functions(), nil)
+			echov4.Protect(e, g, api.Operations...)
+			return e
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			guard, _ := start(t)
+			known := customers{"a1": "a", "a2": "a", "b": "b"}
+			handler, other := build(guard, known), step{headers: headers{"Authorization": "Bearer b"}, want: second}
+			play(t, handler, step{want: lost}, other, other, step{want: first})
+			delete(known, "a1")
+			play(t, handler, step{want: `401 {"reason":`}, step{headers: headers{"Authorization": "Bearer a2"}, want: first})
+		})
+	}
+}
+
+func TestProtectAloneIsRefused(t *testing.T) {
+	t.Parallel()
+	guard, _ := start(t)
+	defer func() {
+		if message := fmt.Sprint(recover()); !strings.Contains(message, "share the keys of createOrder") {
+			t.Errorf("the panic is %s", message)
+		}
+	}()
+	runtime.Protect(http.NewServeMux(), guard, api.Operations...)
 }
 
 // Here no middleware authenticates, as in a server whose functions do it. A replay would not reach them.
