@@ -15,6 +15,11 @@ func IcebergOperations() []*Operation { return slices.Clone(icebergOperations())
 
 const icebergBase = "/v1/{prefix}"
 
+// tableSecrets are the secrets in the response to loadTable.
+var tableSecrets = []Secret{
+	{"/config", true}, {"/remote-signing-config/headers", true}, {"/remote-signing-config/properties", true}, {"/storage-credentials", false},
+}
+
 // A test compares this table with the generated package, which imports this package.
 var icebergOperations = sync.OnceValue(func() []*Operation {
 	const (
@@ -23,7 +28,6 @@ var icebergOperations = sync.OnceValue(func() []*Operation {
 		table, view          = namespace + "/tables/{table}", namespace + "/views/{view}"
 	)
 	credentials, config := Secret{Pointer: "/storage-credentials"}, Secret{"/config", true}
-	ofTable := []Secret{config, {"/remote-signing-config/headers", true}, {"/remote-signing-config/properties", true}, credentials}
 	plain := func(id, method, path string, status int, secrets ...Secret) *Operation {
 		return &Operation{ID: id, Method: method, Path: icebergBase + path, Status: status, Secrets: secrets}
 	}
@@ -45,15 +49,15 @@ var icebergOperations = sync.OnceValue(func() []*Operation {
 		plain("namespaceExists", head, namespace, 204),
 		keyed("updateProperties", post, namespace+"/properties", 200),
 		plain("listTables", get, namespace+"/tables", 200),
-		keyed("createTable", post, namespace+"/tables", 200, ofTable...),
+		keyed("createTable", post, namespace+"/tables", 200, tableSecrets...),
 		plain("listFunctions", get, namespace+"/functions", 200),
 		plain("loadFunction", get, namespace+"/functions/{function}", 200),
 		keyed("planTableScan", post, table+"/plan", 200, credentials),
 		plain("fetchPlanningResult", get, table+"/plan/{plan-id}", 200, credentials),
 		keyed("cancelPlanning", del, table+"/plan/{plan-id}", 204),
 		keyed("fetchScanTasks", post, table+"/tasks", 200),
-		keyed("registerTable", post, namespace+"/register", 200, ofTable...),
-		plain("loadTable", get, table, 200, ofTable...),
+		keyed("registerTable", post, namespace+"/register", 200, tableSecrets...),
+		plain("loadTable", get, table, 200, tableSecrets...),
 		keyed("updateTable", post, table, 200),
 		keyed("dropTable", del, table, 204),
 		plain("tableExists", head, table, 204),

@@ -173,7 +173,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 
 func (k *keyedRequest) keyReusedError() error {
 	k.observe(EventMismatch)
-	return Errorf(http.StatusUnprocessableEntity, TypeKeyReused, "%s was used before with another request", k.state.op.KeyHeader)
+	return Errorf(http.StatusUnprocessableEntity, TypeKeyReused, "%s was used before with another request, or by another principal", k.state.op.KeyHeader)
 }
 
 // inProgressError returns the error for a request while an earlier attempt is running. For commits

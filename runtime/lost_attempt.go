@@ -106,7 +106,8 @@ func (k *keyedRequest) refusesRerun(ctx context.Context) bool {
 	case k.state.iceberg != "":
 		return !k.mayRunAgain()
 	}
-	return k.state.outermost && !k.g.cfg.isReadOnly(k.state.op)
+	// Code that earlier releases have generated has no CheckKey, and relies on the second run.
+	return (k.state.outermost || k.state.op.CheckKey != nil) && k.g.cfg.Reconcile == nil && !k.g.cfg.isReadOnly(k.state.op)
 }
 
 func rerunRefusedError() error {

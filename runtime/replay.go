@@ -42,16 +42,18 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	if ok && k.state.wrapped && isJSON(a.header) { // generated handlers have filtered their response
 		body = k.state.op.filter(a.status, body)
 	}
-	if id := k.state.iceberg; a.succeeded && (id.returnsObject() || id == "unregisterTable" || id == "planTableScan") {
+	secrets := k.state.op.Secrets
+	if id := k.state.iceberg; a.succeeded && (id.returnsObject() || isOneOf(id, "unregisterTable", "planTableScan", "createNamespace")) {
 		response := splitObject(body)
 		note.uuid, note.hadSecrets = response.uuid(), len(k.state.op.Secrets) > 0 && k.hasSecrets(response)
-		if len(body) > maxStoredMetadata && k.canRebuild(response) {
+		if k.isLoadedForReplay(response, len(body)) {
 			o.Kind = store.KindOmitted
 			return o
 		}
+		secrets = slices.Concat(secrets, undeclaredSecrets(response))
 	}
-	if ok && a.succeeded && len(body) > 0 && len(k.state.op.Secrets) > 0 {
-		body, ok = removeSecrets(body, k.state.op.Secrets)
+	if ok && a.succeeded && len(body) > 0 && len(secrets) > 0 {
+		body, ok = removeSecrets(body, secrets)
 	}
 	if !ok || int64(len(body)) > k.g.cfg.MaxStoredBody {
 		k.observe(EventOmitted)

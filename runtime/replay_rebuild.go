@@ -16,6 +16,14 @@ const maxStoredMetadata = 32 << 10
 // loadedMembers are the members of a response that loadTable and loadView return too.
 var loadedMembers = []string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config", "read-restrictions"}
 
+// isLoadedForReplay reports whether the record omits a response, because its metadata is large or has a secret.
+func (k *keyedRequest) isLoadedForReplay(response jsonObject, size int) bool {
+	if k.canRebuild(response) {
+		return size > maxStoredMetadata || hasSecretProperty(splitObject(response["metadata"]))
+	}
+	return k.isStagedCreate() && hasSecretProperty(splitObject(response["metadata"]))
+}
+
 // canRebuild reports whether a replay can load a response from the catalog.
 func (k *keyedRequest) canRebuild(response jsonObject) bool {
 	for name := range response {

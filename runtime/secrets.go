@@ -75,3 +75,30 @@ func removeSecret(value any, path []string, entries bool) (removed bool) {
 	}
 	return removed
 }
+
+// undeclaredSecrets returns the secrets of an Iceberg response that its spec may not declare. Servers
+// answer a commit with the body of loadTable, and users put credentials into properties.
+func undeclaredSecrets(response jsonObject) (secrets []Secret) {
+	for _, secret := range tableSecrets {
+		if member, _, _ := strings.Cut(secret.Pointer[1:], "/"); response[member] != nil {
+			secrets = append(secrets, secret)
+		}
+	}
+	if hasSecretProperty(response) {
+		secrets = append(secrets, Secret{"/properties", true})
+	}
+	if hasSecretProperty(splitObject(response["metadata"])) {
+		secrets = append(secrets, Secret{"/metadata/properties", true})
+	}
+	return secrets
+}
+
+// hasSecretProperty reports whether a namespace or metadata has a property with the name of a secret.
+func hasSecretProperty(object jsonObject) bool {
+	for name := range splitObject(object["properties"]) {
+		if secretname.Matches(name) {
+			return true
+		}
+	}
+	return false
+}

@@ -98,6 +98,42 @@ func TestLargeResponseIsRebuilt(t *testing.T) {
 	}
 }
 
+func TestUndeclaredSecretsAreNotStored(t *testing.T) {
+	const secret = `{"s3.secret-access-key":"private"},`
+	table := tableJSON("a", "")
+	withProperty := strings.Replace(table, `"text"`, `"properties":`+secret+`"text"`, 1)
+	for _, c := range []struct{ request, response, replay string }{
+		{updateTable, `{"config":` + secret + table[1:], `{"config":{},` + table[1:]},
+		{updateTable, withProperty, withProperty},
+		{"POST /v1/namespaces", `{"properties":` + secret + `"namespace":[]}`, `{"namespace":[],"properties":{}}`},
+	} {
+		records, key := newRecords(t), newKey()
+		server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			io.WriteString(w, c.response)
+		}), guardOn(t, records, runtime.Config{}))
+		send(server, c.request, key)
+		wantResponse(t, send(server, c.request, key), 200, c.replay, true)
+		if record, err := records.Load(t.Context(), key); err != nil || strings.Contains(string(record.Outcome.Payload), "private") {
+			t.Errorf("%s: the secret is stored, or %v", c.response, err)
+		}
+	}
+}
+
+func TestOtherAPIDoesNotRunTwice(t *testing.T) {
+	op := &runtime.Operation{ID: "order", Method: "POST", Path: "/orders", Idempotent: true, KeyHeader: "Idempotency-Key"}
+	op.CheckKey = func(string) error { return nil }
+	orders := 0
+	server := guardOn(t, newRecords(t), runtime.Config{}).Handler(op, op.Path, func(http.ResponseWriter, *http.Request) error {
+		orders++
+		return io.ErrUnexpectedEOF
+	})
+	for range 2 {
+		if got := send(server, "POST /orders", "order-1"); got.Code != 500 || orders != 1 {
+			t.Errorf("got %d after %d orders", got.Code, orders)
+		}
+	}
+}
+
 func TestPrincipalInsideProtect(t *testing.T) {
 	mux, key := http.NewServeMux(), newKey()
 	mux.HandleFunc(updateTable, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") })
