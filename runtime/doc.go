@@ -1,6 +1,6 @@
 // Package runtime applies each mutation of an Iceberg REST catalog once, even if the client
 // sends it several times because it lost the response. Generated handlers use it; a server
-// configures it with Config and NewGuard.
+// creates a Guard, and passes it to Protect or to the generated code.
 //
 // # A request with a key
 //
@@ -12,7 +12,7 @@
 //  2. It hashes the operation, the path, the query, the principal and the body. If the key was
 //     used before with another request, the response is 422 IdempotencyKeyReusedException.
 //  3. It waits if another request with the key is running, for at most Config.WaitTimeout.
-//     Then the response is 503 for commits, 409 for other operations, with Retry-After.
+//     Then the response is 503 for commits and Java clients, otherwise 409, with Retry-After.
 //  4. If the key has an outcome, it replays it: status, body, Content-Type, ETag and Location,
 //     with the header Idempotency-Replayed: true.
 //  5. Otherwise it reserves the key, runs the handler, records the outcome, and then sends the
@@ -22,15 +22,15 @@
 //
 // Success responses and most 4xx responses are final: they are recorded and replayed. IsFinal
 // lists the exceptions. After a response that is not final, such as 401 or 429, and after an
-// error that rules out a change (501, 503 or Error.NotApplied), the next request
+// error that rules out a change (503 with Retry-After, or Error.NotApplied), the next request
 // runs the handler again.
 //
 // Every other failure is an unknown outcome: a 500, a panic, a timeout or a crash. The
-// mutation may have been applied. In two-phase mode the next attempt takes over the key, and
-// only its success is recorded. If it fails, the failure may be an effect of the first attempt,
-// such as "table already exists", and Iceberg's clients would delete files after it. The
-// response is therefore 500 CommitStateUnknownException, unless Config.Reconcile finds out
-// whether the first attempt was applied. Config.RefuseRerun prevents the second run.
+// mutation may have been applied. In two-phase mode the guard reads the catalog to find out,
+// and the retry runs only if that is safe. If it then fails, the failure may be an effect of the
+// first attempt, such as "table already exists", and Iceberg's clients would delete files after it.
+// Without proof, the response is therefore 500 CommitStateUnknownException. Config.Reconcile and
+// Config.RefuseRerun can decide more cases.
 //
 // # Modes
 //

@@ -1,3 +1,4 @@
+// Package catalog is generated code that earlier releases of the example used. Its import path stays.
 package catalog
 
 // The example's server uses the package in ../internal/catalog. This package has the first version of the models, and
