@@ -78,6 +78,19 @@ func parseFile[T any](location string, content []byte, parse func(string, []byte
 	return parse(location, text)
 }
 
+// storedText returns the text of a file that the catalog has stored. Responses and later versions contain the text without
+// another check.
+func storedText(location string, content []byte) ([]byte, error) {
+	text, err := compression.Decompress(content)
+	if err != nil {
+		return nil, fmt.Errorf("decompress %s: %w", location, err)
+	}
+	if !json.Valid(text) {
+		return nil, fmt.Errorf("metadata file %s is not valid JSON", location)
+	}
+	return text, nil
+}
+
 // responseError converts an error that a request has caused. It returns other errors unchanged.
 func responseError(err error) error {
 	if problem, ok := errors.AsType[*fault.Error](err); ok {

@@ -62,7 +62,12 @@ func TestCompressedFiles(t *testing.T) {
 // A damaged file is the client's fault only if the client has named it.
 func TestDamagedFiles(t *testing.T) {
 	t.Parallel()
-	for _, content := range [][]byte{nil, []byte(`{}`), {0x1f, 0x8b, 0}, metadatatest.WithSnapshots("/t", 1, 2)[:900]} {
+	for _, content := range [][]byte{
+		nil, []byte(`{}`),
+		{0x1f, 0x8b, 0},
+		metadatatest.WithSnapshots("/t", 1, 2)[:900],
+		[]byte(`{"location": "/t", "a": tru}`), append(metadatatest.WithSnapshots("/t", 1, 2), `, "config": {}`...),
+	} {
 		got := [...]int{
 			status(metadata.ParseTable("f", content)), status(metadata.ParseView("f", content)),
 			status(metadata.LoadTable("f", content)), status(metadata.LoadView("f", content)),

@@ -3,12 +3,10 @@ package metadata
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"time"
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
@@ -48,9 +46,9 @@ func ParseTable(fileLocation string, content []byte) (*Table, error) {
 // LoadTable is like [ParseTable] for a file that the catalog has stored. It does not check the rules of the table spec, so
 // it is faster, and a commit can repair a table that breaks them.
 func LoadTable(fileLocation string, content []byte) (*Table, error) {
-	text, err := compression.Decompress(content)
+	text, err := storedText(fileLocation, content)
 	if err != nil {
-		return nil, fmt.Errorf("decompress %s: %w", fileLocation, err)
+		return nil, err
 	}
 	return newTable(tables.NewTable(fileLocation, text), nil)
 }

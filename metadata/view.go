@@ -3,12 +3,10 @@ package metadata
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/internal/metadata/views"
 )
 
@@ -42,9 +40,9 @@ func ParseView(fileLocation string, content []byte) (*View, error) {
 
 // LoadView is like [LoadTable], for the stored file of a view.
 func LoadView(fileLocation string, content []byte) (*View, error) {
-	text, err := compression.Decompress(content)
+	text, err := storedText(fileLocation, content)
 	if err != nil {
-		return nil, fmt.Errorf("decompress %s: %w", fileLocation, err)
+		return nil, err
 	}
 	return newView(&views.View{MetadataLocation: fileLocation, Metadata: text}, nil)
 }
