@@ -87,6 +87,27 @@ func TestNoConnectionDuringStorageCalls(t *testing.T) {
 	}
 }
 
+// Another node renames a table while a request for its old name waits for storage.
+func TestRenameDuringChange(t *testing.T) {
+	t.Parallel()
+	bucket, warehouse := newBucket(t)
+	config := newConfig(t, catalog.Config{Warehouse: warehouse}, "sqlite")
+	n, rival := newNode(t, config, ""), newNode(t, config, "")
+	n.createTables("t")
+	old := n.post(tablePath("t"), setProperty("p", "old"))
+	n.post(tablePath("t"), setProperty("p", "new"))
+	bucket.onCall.Store(new(func(string) {
+		bucket.onCall.Store(nil)
+		rival.post("/v1/tables/rename", `{"source":{"namespace":["ns"],"name":"t"},"destination":{"namespace":["ns"],"name":"backup"}}`)
+	}))
+	n.post("/v1/namespaces/ns/register", registration("t", old.metadataLocation(), `"overwrite":true`))
+	for name, want := range map[string]string{"t": "old", "backup": "new"} {
+		if r := send(n, "", "GET", tablePath(name), ""); r.status != 200 || r.properties()["p"] != want {
+			t.Errorf("%s is not the %s version: status %d", name, want, r.status)
+		}
+	}
+}
+
 // While the storage of a table hangs, its queue is bounded, and other tables work. No commit writes its file twice.
 func TestHotTable(t *testing.T) {
 	t.Parallel()

@@ -11,14 +11,19 @@ import (
 )
 
 func swapStatement(e *Entry, metadataLocation, uuid string) sqlpool.Statement {
-	return sqlpool.Statement{
+	st := sqlpool.Statement{
 		Text: `UPDATE iceberg_tables SET metadata_location = ?location, uuid = ?uuid, version = version + 1 WHERE id = ?id AND version = ?version`,
 		Args: sqlpool.Args{"location": metadataLocation, "uuid": uuid, "id": e.ID, "version": e.Version},
 	}
+	if e.Name != "" { // a rename keeps the version
+		st.Text += ` AND namespace_id = ?namespace_id AND name = ?name`
+		st.Args["namespace_id"], st.Args["name"] = e.NamespaceID, e.Name
+	}
+	return st
 }
 
-// Swap replaces the metadata location and the UUID of an entry. It returns false if another transaction has changed
-// or dropped the entry since it was read.
+// Swap replaces the metadata location and the UUID of an entry. It returns false if another transaction has changed,
+// renamed or dropped the entry since it was read.
 func (tx *Tx) Swap(ctx context.Context, e *Entry, metadataLocation, uuid string) (bool, error) {
 	if err := tx.beginOnce(); err != nil {
 		return false, err
