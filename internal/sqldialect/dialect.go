@@ -267,8 +267,10 @@ func (d *Dialect) IsDivisionByZero(err error) bool { return d.code(err) == "2201
 func (d *Dialect) IsRefused(err error) bool {
 	code := d.code(err)
 	switch code {
-	case "55P03", "57014", "25006", "25P02":
+	case "55P03", "25006", "25P02":
 		return true
+	case "57014": // a cancel request has the same code, and can arrive during the commit
+		return strings.Contains(err.Error(), "statement timeout")
 	case "08P01":
 		return strings.Contains(err.Error(), "query_wait_timeout") || strings.Contains(err.Error(), "cannot connect to server")
 	case "53100": // a full disk for the log ends the server instead, perhaps after the commit

@@ -211,3 +211,15 @@ func TestRetry(t *testing.T) {
 		t.Errorf("after the end of the context: %v after %d runs", err, runs)
 	}
 }
+
+func TestCancelProvesNoRollback(t *testing.T) {
+	t.Parallel()
+	db := sql.OpenDB(pgdriver.NewConnector(pgdriver.WithDSN(testdb.Postgres(t).Database(t))))
+	t.Cleanup(func() { db.Close() })
+	for cause, want := range map[string]bool{"SET LOCAL statement_timeout = 1": true, "SELECT pg_cancel_backend(pg_backend_pid())": false} {
+		_, err := db.ExecContext(t.Context(), cause+"; SELECT pg_sleep(5)")
+		if !sqldialect.Postgres.ReportsOutage(err) || sqldialect.Postgres.IsRefused(err) != want {
+			t.Errorf("%s: %v, want IsRefused to be %t", cause, err, want)
+		}
+	}
+}
