@@ -115,6 +115,8 @@ func (h failureHook) AfterQuery(_ context.Context, event *bun.QueryEvent) {
 func (t *Tx) isEndedBy(err error) bool {
 	d := t.pool.Dialect
 	switch {
+	case t.tx.Tx == nil: // tryBegin has failed
+		return false
 	case d.IsTransient(err) || d.IsConnectionLost(err):
 		return true
 	case d == sqldialect.SQLite: // the error does not show it, but BEGIN succeeds only after a rollback

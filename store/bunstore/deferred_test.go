@@ -2,6 +2,7 @@ package bunstore_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"testing"
 
@@ -85,5 +86,24 @@ func TestLateStatementDoesNotCommit(t *testing.T) {
 	})
 	if n := balance(t, s, "a"); err != nil || runs != 2 || n != 0 {
 		t.Errorf("%d deposits after %d runs, error %v", n, runs, err)
+	}
+}
+
+// After an I/O error in the first statement, SQLite has rolled back, so that ROLLBACK fails too.
+func TestRollbackAtStart(t *testing.T) {
+	t.Parallel()
+	pool, _ := sqlpool.Of(open(t, ":memory:").Base())
+	result, err := sqltx.Run(t.Context(), pool, sqltx.Work{
+		Start: func(ctx context.Context, tx *sql.Tx) error {
+			_, err := tx.ExecContext(ctx, "ROLLBACK; SELECT missing")
+			return err
+		},
+		Do: func(ctx context.Context) error {
+			_, err := sqltx.From(ctx).Begin()
+			return err
+		},
+	})
+	if result != sqltx.RolledBack || !errors.Is(err, sqltx.ErrUnavailable) {
+		t.Errorf("result %v, error %v", result, err)
 	}
 }
