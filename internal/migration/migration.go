@@ -59,7 +59,9 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 		return err
 	}
 	if s.checkApplied(ctx, db, d) == nil { // the user may lack the right to create tables
-		return nil
+		if foreign, err := s.seesForeignTables(ctx, db, d); !foreign {
+			return err
+		}
 	}
 	if err := s.createTables(ctx, db, d); err != nil {
 		return fmt.Errorf("create the migration tables: %w", err)
@@ -81,6 +83,17 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 		_, err := m.Migrate(ctx)
 		return err
 	})
+}
+
+// seesForeignTables reports whether the tables are only in a later schema of the search path, although the
+// user can create them in the first. They then belong to another catalog.
+func (s *Set) seesForeignTables(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) (foreign bool, err error) {
+	if d != sqldialect.Postgres {
+		return false, nil
+	}
+	err = db.QueryRowContext(ctx, `SELECT has_schema_privilege(current_schema(), 'CREATE')
+		AND NOT EXISTS (SELECT FROM pg_tables WHERE schemaname = current_schema() AND tablename = ?)`, s.stateTable()).Scan(&foreign)
+	return foreign, err
 }
 
 // CheckMigrations returns nil if all migrations of this release have been applied and the database accepts

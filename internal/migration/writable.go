@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"time"
 
 	"github.com/onceberg/onceberg/internal/sqldialect"
 	"github.com/onceberg/onceberg/internal/sqlpool"
@@ -13,7 +14,7 @@ import (
 func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) error {
 	if pool.Dialect == sqldialect.SQLite && probes != nil {
 		// If the database is locked, another connection is writing.
-		if err := s.tryWrite(ctx, probes); err != nil && !pool.Dialect.IsTransient(err) {
+		if err := s.tryWrite(ctx, pool); err != nil && !pool.Dialect.IsTransient(err) {
 			return fmt.Errorf("check whether the database accepts changes: %w", err)
 		}
 		return nil
@@ -26,10 +27,22 @@ func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql
 	return pool.Dialect.CheckWritable(ctx, pool.DB.DB)
 }
 
+// probePause is the time after a successful tryWrite in which no other one writes. Anybody can request a
+// readiness check, and could otherwise keep the write lock busy.
+const probePause = 100 * time.Millisecond
+
 // tryWrite commits a transaction that needs free pages and leaves no row. SQLite reports a full or
 // read-only disk only to a write.
-func (s *Set) tryWrite(ctx context.Context, db *sql.DB) error {
-	tx, err := db.BeginTx(ctx, nil)
+func (s *Set) tryWrite(ctx context.Context, pool *sqlpool.Pool) error {
+	conn, err := pool.Probes.Conn(ctx) // waits for concurrent checks
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if last := pool.LastProbe.Load(); last != nil && time.Since(*last) < probePause {
+		return nil
+	}
+	tx, err := conn.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -39,5 +52,8 @@ func (s *Set) tryWrite(ctx context.Context, db *sql.DB) error {
 		_ = tx.Rollback()
 		return err
 	}
-	return tx.Commit()
+	if err = tx.Commit(); err == nil {
+		pool.LastProbe.Store(new(time.Now()))
+	}
+	return err
 }

@@ -8,6 +8,8 @@ import (
 	"database/sql/driver"
 	"errors"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/schema"
@@ -45,6 +47,8 @@ type shared struct {
 	prepared  sync.Map // *sql.Stmt by preparedKey
 	group     commitGroup
 	priority  sync.RWMutex // see WithPriority
+	// LastProbe is the time of the last successful write on Probes, or nil.
+	LastProbe atomic.Pointer[time.Time]
 }
 
 // opened has the *shared of each open *sql.DB from Open. The public functions pass only a *bun.DB,

@@ -109,6 +109,9 @@ func (p *Pool) newCall(ctx context.Context, conn Conn, st Statement) (call, erro
 	if p.UsesPgx || !isPool {
 		return call{text: t.forDriver, args: values}, nil
 	}
+	if db == p.DB.DB && p.Heartbeats != nil { // such a statement is a transaction of its own
+		p.Yield()
+	}
 	cached, ok := p.prepared.Load(preparedKey{db, t})
 	if !ok {
 		prepared, err := db.PrepareContext(ctx, t.forDriver)

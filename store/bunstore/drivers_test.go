@@ -80,6 +80,7 @@ func (d database) open(tb testing.TB, dsn string) *sqlstore.Store {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	tb.Cleanup(func() { s.Close() })
 	return s
 }
 

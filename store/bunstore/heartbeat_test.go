@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/internal/sqlpool"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -115,5 +117,59 @@ func TestHeartbeatCoversOnlyRunningAttempts(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+// SQLite has no queue for its write lock, so the writes of two-phase mode must let a renewal pass.
+func TestWritesYieldToHeartbeats(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[2].openMigrated(t)
+	pool, _ := sqlpool.Of(s.Base())
+	reserved := make(chan error, 1)
+	err := pool.WithPriority(func() error {
+		go func() {
+			_, err := s.Reserve(t.Context(), newClaim())
+			reserved <- err
+		}()
+		if time.Sleep(100 * time.Millisecond); len(reserved) > 0 {
+			return errors.New("a write has overtaken the heartbeat")
+		}
+		return nil
+	})
+	if err := errors.Join(err, <-reserved); err != nil {
+		t.Error(err)
+	}
+}
+
+// A team's pool lends a connection to renewals, and gets it back however the lease ends.
+func TestRenewalOnExhaustedPool(t *testing.T) {
+	t.Parallel()
+	d := ownPool(3)
+	_, dsn := d.openMigrated(t)
+	s := d.open(t, dsn)
+	db := s.Base()
+	db.SetMaxOpenConns(3)
+	ctx, cancel := context.WithTimeout(t.Context(), cancelTimeout)
+	defer cancel()
+	for i, end := range []func(store.Claim) error{
+		func(c store.Claim) error { return s.Finalize(ctx, c.Key, c.Token, successOutcome(), c.Retain) },
+		func(c store.Claim) error { return s.Release(ctx, c.Key, c.Token) },
+		func(c store.Claim) error { return s.Renew(ctx, c.Key, c.Token, 0) },
+		func(c store.Claim) error { return s.Renew(ctx, c.Key, c.Token, time.Millisecond) },
+		func(store.Claim) error { return s.Close() },
+	} {
+		claim := newClaim()
+		claim.Lease = 5 * time.Minute
+		mustReserve(t, s, claim)
+		mustReserve(t, s, claim)
+		_, errDuplicate := s.Reserve(ctx, newAttempt(claim))
+		release := exhaust(t, db)
+		eventually(t, "a full pool", func() bool { return db.Stats().InUse == 3 })
+		err := s.Renew(ctx, claim.Key, claim.Token, claim.Lease)
+		release()
+		if err := errors.Join(errDuplicate, err, end(claim)); err != nil {
+			t.Fatalf("end %d: %v", i, err)
+		}
+		eventually(t, "the lent connection", func() bool { return db.Stats().InUse == 0 })
 	}
 }

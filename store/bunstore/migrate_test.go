@@ -163,6 +163,46 @@ func TestRestrictedUser(t *testing.T) {
 		t.Error(err)
 	}
 	runStatements(t, s)
+
+	leased := newClaim()
+	mustReserve(t, s, leased)
+	release := exhaust(t, db)
+	defer release()
+	eventually(t, "a full pool", func() bool { return db.Stats().InUse == 1 })
+	defer time.AfterFunc(100*time.Millisecond, release).Stop()
+	if err := s.Renew(t.Context(), leased.Key, leased.Token, leased.Lease); err != nil {
+		t.Errorf("with a full pool: %v", err)
+	}
+}
+
+// The search path of the second catalog ends with the schema of the first.
+func TestMigrateInFirstSchema(t *testing.T) {
+	t.Parallel()
+	first, dsn := databases[0].openMigrated(t)
+	mustExec(t, first.Base(), "CREATE SCHEMA second")
+	second := open(t, dsn+"&search_path=second,public")
+	mustMigrate(t, second)
+	mustReserve(t, second, newClaim())
+	if n := rowsOfStore(t, first); n != 0 {
+		t.Errorf("the first catalog has %d records of the second", n)
+	}
+}
+
+func TestReadinessChecksShareWrites(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[2].openMigrated(t)
+	mustExec(t, s.Base(), `CREATE TABLE writes (x);
+		CREATE TRIGGER counter AFTER INSERT ON iceberg_idempotency_migrations BEGIN INSERT INTO writes VALUES (1); END`)
+	start := time.Now()
+	concurrently(20, func(int) {
+		if err := s.CheckMigrations(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	n, err := s.Base().NewSelect().Table("writes").Count(t.Context())
+	if elapsed := time.Since(start); n == 0 || time.Duration(n-1)*100*time.Millisecond > elapsed {
+		t.Errorf("%d writes in %v, error %v", n, elapsed, err)
+	}
 }
 
 func TestFullSQLiteIsNotReady(t *testing.T) {

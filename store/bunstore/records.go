@@ -26,6 +26,13 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 		return store.Reservation{}, store.ErrClosed
 	}
 	var reservation store.Reservation
+	if conn := s.heartbeats.conn; s.pool.Heartbeats == nil && claim.Lease <= maxLendingLease && !conn.isUnlimited() && conn.acquire(ctx) {
+		defer func() {
+			if !reservation.Acquired || !s.leases.add(claim.Token, claim.Lease) {
+				conn.release()
+			}
+		}()
+	}
 	readFirst := claim.Retry
 	err := sqldialect.Retry(ctx, s.isRetryable, func() (err error) {
 		reservation, err = s.reserve(ctx, claim, readFirst)
@@ -87,23 +94,37 @@ func (s *Store) Finalize(ctx context.Context, key string, token store.Token, out
 	if err := a.setOutcome(outcome, retain); err != nil {
 		return fmt.Errorf("sqlstore: finalize: %w", err)
 	}
-	return s.changeReservation(ctx, s.writer, "finalize", finalizeRow, a, func(r *row) bool { return r.Status != nil && *r.Status == *a.Status })
+	err := s.changeReservation(ctx, s.usePool, "finalize", finalizeRow, a, func(r *row) bool { return r.Status != nil && *r.Status == *a.Status })
+	s.leases.update(token, 0, err)
+	return err
 }
 
 // Renew implements store.Store.
 func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease time.Duration) error {
 	millis := max(lease, 0).Milliseconds()
-	db := s.writer
-	if s.pool.Heartbeats != nil && s.pool.IsFull() {
-		db = s.pool.Heartbeats
+	use := s.usePool
+	if s.leases.has(token) || s.pool.Heartbeats != nil && s.pool.IsFull() {
+		use = s.heartbeats.conn.use
 	}
+	a := &arguments{Key: key, Owner: string(token), Lease: &millis}
 	// MySQL may report no changed row if a lease is renewed twice in the same millisecond.
-	return s.changeReservation(ctx, db, "renew", renewRow, &arguments{Key: key, Owner: string(token), Lease: &millis}, func(r *row) bool { return r.Status == nil })
+	err := s.changeReservation(ctx, use, "renew", renewRow, a, func(r *row) bool { return r.Status == nil })
+	s.leases.update(token, lease, err)
+	return err
 }
 
 // Release implements store.Store.
 func (s *Store) Release(ctx context.Context, key string, token store.Token) error {
-	return s.changeReservation(ctx, s.writer, "release", releaseRow, &arguments{Key: key, Owner: string(token)}, nil)
+	err := s.changeReservation(ctx, s.usePool, "release", releaseRow, &arguments{Key: key, Owner: string(token)}, nil)
+	s.leases.update(token, 0, err)
+	return err
+}
+
+// useConn chooses a connection and calls send with it.
+type useConn func(ctx context.Context, send func(sqlpool.Conn) error) error
+
+func (s *Store) usePool(_ context.Context, send func(sqlpool.Conn) error) error {
+	return send(s.writer)
 }
 
 // changeReservation runs a statement that changes the reservation of a token. If the token holds no
@@ -111,7 +132,7 @@ func (s *Store) Release(ctx context.Context, key string, token store.Token) erro
 //
 // After the loss of a connection, the statement may already have run. isDone then reports from the
 // row of the token whether it has. If isDone is nil, the statement is not repeated in this case.
-func (s *Store) changeReservation(ctx context.Context, db *sql.DB, operation, st string, a *arguments, isDone func(*row) bool) error {
+func (s *Store) changeReservation(ctx context.Context, use useConn, operation, st string, a *arguments, isDone func(*row) bool) error {
 	if s.closed.Load() {
 		return store.ErrClosed
 	}
@@ -120,7 +141,11 @@ func (s *Store) changeReservation(ctx context.Context, db *sql.DB, operation, st
 		retryable = s.isTransient
 	}
 	err := sqldialect.Retry(ctx, retryable, func() error {
-		changed, err := s.change(ctx, db, st, a)
+		var changed bool
+		err := use(ctx, func(conn sqlpool.Conn) (err error) {
+			changed, err = s.change(ctx, conn, st, a)
+			return err
+		})
 		if err != nil || changed {
 			return err
 		}

@@ -153,7 +153,7 @@ func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome
 	if err != nil {
 		return r.s.wrapError(ctx, operation, err)
 	}
-	return r.s.changeReservation(ctx, r.s.writer, operation, r.s.statements.finalize, a, func(own *row) bool { return own.Status != nil })
+	return r.s.changeReservation(ctx, r.s.usePool, operation, r.s.statements.finalize, a, func(own *row) bool { return own.Status != nil })
 }
 
 // release frees the key after a rollback, even if ctx is done. If that fails, the missing

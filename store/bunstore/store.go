@@ -36,6 +36,7 @@ type Store struct {
 	writer     *sql.DB // of the pool
 	now        string  // the SQL expression for ?now
 	heartbeats *heartbeats
+	leases     *leases
 	statements *reservationStatements
 	dialect    *sqldialect.Dialect
 	logger     *slog.Logger
@@ -69,12 +70,14 @@ func New(db *bun.DB, options Options) (*Store, error) {
 		resolveTimeout: 10 * time.Second, // enough for a restart of the database
 	}
 	s.heartbeats = newHeartbeats(s)
+	s.leases = &leases{conn: s.heartbeats.conn, ends: map[store.Token]*time.Timer{}}
 	return s, nil
 }
 
 // Close makes all later calls fail with store.ErrClosed.
 func (s *Store) Close() error {
 	s.closed.Store(true)
+	s.leases.close()
 	return nil
 }
 
@@ -150,5 +153,5 @@ func (s *Store) isTransient(err error) bool {
 // isRetryable is like isTransient, and also returns true after the loss of a connection. It
 // is for calls that can safely run twice.
 func (s *Store) isRetryable(err error) bool {
-	return s.isTransient(err) || s.dialect.IsConnectionLost(err)
+	return s.isTransient(err) || s.dialect.IsConnectionLost(err) || errors.Is(err, sql.ErrConnDone)
 }
