@@ -22,13 +22,20 @@ type commitState struct {
 
 // mayUseFiles reports whether the tables may use the files of a commit that they do not show.
 func (s commitState) mayUseFiles(request *commitcheck.Request) bool {
-	if !s.KeepFiles {
-		return false
-	}
-	isAbsent, _ := request.ConfirmsRefusal(commitcheck.Attempts{}, func(change commitcheck.Change) ([]byte, error) {
+	return s.KeepFiles && !s.confirmsRefusal(request, commitcheck.Attempts{})
+}
+
+// isOutdated reports whether an attempt that still runs must fail. A 409 alone is no proof: the reason may
+// be the lock that this attempt holds.
+func (s commitState) isOutdated(request *commitcheck.Request) bool {
+	return s.confirmsRefusal(request, commitcheck.Attempts{MayHaveApplied: true})
+}
+
+func (s commitState) confirmsRefusal(request *commitcheck.Request, attempts commitcheck.Attempts) bool {
+	isAbsent, _ := request.ConfirmsRefusal(attempts, func(change commitcheck.Change) ([]byte, error) {
 		return s.tables[change.Commit], nil
 	})
-	return !isAbsent
+	return isAbsent
 }
 
 var errNotRead = errors.New("the table cannot be read")
@@ -61,7 +68,7 @@ func (x *exchange) findCommit(request *commitcheck.Request) (state commitState) 
 			_, path = x.objectPaths()
 		}
 		switch state.last = x.readPatiently(path); {
-		case state.last.result == readFailed:
+		case state.last.result == readFailed, state.last.status == http.StatusUnauthorized:
 			return nil, errNotRead
 		case !state.last.object.isCommitted(): // the other tables of a transaction may still have a proof
 			return nil, nil
@@ -137,7 +144,8 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 		err = silenceError()
 	case a.status == http.StatusBadGateway && deletesAfterAnyError(x.r): // it repeats a commit only after other errors
 		err = stateUnknownError("The commit has failed; it is unknown whether it was applied", a.state.cause)
-	case !a.looksLikeFailure(), state.Superseded, state.State == commitcheck.NotApplied && a.status == http.StatusConflict:
+	case !a.looksLikeFailure(), state.Superseded,
+		state.State == commitcheck.NotApplied && a.status == http.StatusConflict && (!earlier.mayBeApplied || state.isOutdated(request)):
 		return a
 	case state.State == commitcheck.Applied || state.Partial:
 		err = stateUnknownError("This commit was applied before, but not all of its updates are in effect", a.state.cause)

@@ -161,6 +161,10 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	if err != nil {
 		return true, k.notReplayableError("a newer release has written it", err)
 	}
+	if !same && record.Binding.Request == k.claim.Binding.Request {
+		// While a server moves from Middleware to Protect, only some of its nodes know the principal.
+		return true, k.g.Refuse(k.r, k.state.op, k.keyReusedError())
+	}
 	if !same {
 		return true, k.keyReusedError()
 	}

@@ -52,16 +52,15 @@ func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) (a *attempt, onl
 		k.logUnsentError(a)
 		return found.success, false
 	}
-	// A handler that still runs has the same conflict as this attempt.
-	return a, found.isSuperseded || found.state == commitcheck.NotApplied && a.status == http.StatusConflict
+	return a, found.isSuperseded || found.state == commitcheck.NotApplied && a.status == http.StatusConflict && !found.mayStillApply
 }
 
 // findLostAttempt asks Config.Reconcile, and then the catalog, whether an earlier attempt was applied.
 func (k *keyedRequest) findLostAttempt(ctx context.Context) finding {
 	if k.g.cfg.Reconcile != nil && k.g.cfg.Authorize == nil { // the hook's response needs the same right as a replay
 		_, path := k.objectPaths()
-		if result := k.read(cmp.Or(path, namespacesPath)).result; result == readDenied || result == readFailed {
-			return finding{read: result}
+		if found := k.read(cmp.Or(path, namespacesPath)); found.result == readFailed || k.mayBeRefused(found) {
+			return finding{read: found.result}
 		}
 	}
 	result, body, response := k.reconcile(ctx)

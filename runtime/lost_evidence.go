@@ -107,6 +107,8 @@ type finding struct {
 	mustNotRun bool
 	// isSuperseded is true if a commit can never be applied, not even by a handler that still runs.
 	isSuperseded bool
+	// mayStillApply is true if a commit has files, and the tables would accept it from such a handler.
+	mayStillApply bool
 }
 
 // inspect finds out whether an earlier attempt was applied.
@@ -147,6 +149,7 @@ func (k *keyedRequest) inspectCommit(ctx context.Context, request *commitcheck.R
 	}
 	state := k.findCommit(request)
 	found := finding{state: state.State, read: state.last.result, mustNotRun: state.KeepFiles, isSuperseded: state.Superseded}
+	found.mayStillApply = state.State == commitcheck.NotApplied && request.IsRecognizable() && !state.isOutdated(request)
 	switch {
 	case state.InEffect:
 		found.success = k.commitSuccess(ctx, state)

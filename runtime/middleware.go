@@ -45,7 +45,8 @@ func (g *Guard) middleware(operations []*Operation, outermost bool) func(next ht
 	return func(next http.Handler) http.Handler {
 		_, isMux := next.(*http.ServeMux)
 		isFiber := isFiberMiddleware()
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var guarded http.HandlerFunc
+		guarded = func(w http.ResponseWriter, r *http.Request) {
 			route, pathValues := routes.find(r.Method, escapedPath(r))
 			if route == nil || g.isWrapping(r, route.op) {
 				next.ServeHTTP(w, r)
@@ -59,13 +60,16 @@ func (g *Guard) middleware(operations []*Operation, outermost bool) func(next ht
 				return
 			}
 			r = g.withErrorForm(r, route.op)
-			if outermost || isMux {
+			if outermost {
 				r = entry.Mark(r, routerOf(next, r))
+			} else if isMux { // the reads need Config.Authorize
+				r = entry.Mark(r, routerOf(guarded, r))
 			}
 			e := g.served.prefer(*route)
 			state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), wrapped: true, outermost: outermost}
 			g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, next)
-		})
+		}
+		return guarded
 	}
 }
 

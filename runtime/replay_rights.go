@@ -72,6 +72,11 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	} else if !isAuthorized {
 		found = k.read(cmp.Or(path, namespacesPath))
 	}
+	if !isAuthorized && found.result == readFound && k.mayHaveRightsOutside() {
+		if outer := k.readFromOutside(path); outer.result == readDenied && outer.status == http.StatusForbidden {
+			found = outer
+		}
+	}
 	switch {
 	case isOneOf(found.result, readFailed, readDenied) && k.state.iceberg.isTableCommit() && isSuccess(o.Status) &&
 		deletesAfterAnyError(k.r) && k.isFirstCaller(note, found): // a proxy has added the key
@@ -83,7 +88,7 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 		return k.keyReusedError()
 	case k.lacksRequiredAuth() && !note.wasAnonymous:
 		return k.refuseOtherCaller(o)
-	case isAuthorized:
+	case isAuthorized, k.hasDroppedItsRights(o, note, found):
 	case found.result == readDenied && (path != "" || found.status != http.StatusForbidden):
 		if found.status == http.StatusForbidden && isSuccess(o.Status) && k.isStagedCreate() {
 			return k.repeatHarmless() // nobody has rights on a table that does not exist yet
@@ -107,7 +112,23 @@ func (k *keyedRequest) isFirstCaller(note replayNote, found reading) bool {
 	if note.principal != "" && (found.principal != "" || note.credentials == "") {
 		return note.principal == k.digest(found.principal)
 	}
-	return note.credentials == "" || note.credentials == k.digest(k.credentials()...)
+	if note.credentials == "" { // also if an earlier release has written the record
+		return Principal(k.r.Context()) != "" || !k.mayBeRefused(found)
+	}
+	return note.credentials == k.digest(k.credentials()...)
+}
+
+// mayHaveRightsOutside reports whether a middleware before the entry point may allow this creation, but
+// forbid the read of its object. The replay would have new storage credentials.
+func (k *keyedRequest) mayHaveRightsOutside() bool {
+	return k.state.iceberg.returnsObject() && !k.state.op.StateUnknown && k.state.entry.Server != nil && len(k.credentials()) > 0
+}
+
+// hasDroppedItsRights reports whether the first caller repeats a drop, and still has access to the catalog.
+// Catalogs delete the grants of an object with the object, and then forbid its read.
+func (k *keyedRequest) hasDroppedItsRights(o *store.Outcome, note replayNote, found reading) bool {
+	return k.r.Method == http.MethodDelete && o.Status == http.StatusNoContent && found.status == http.StatusForbidden &&
+		k.isFirstCaller(note, found) && k.read(namespacesPath).result == readFound
 }
 
 // couldRead reports whether a read proves that a caller with other credentials may see a response.

@@ -39,6 +39,15 @@ type reading struct {
 	principal string     // set if the server has called WithPrincipal
 }
 
+// mayBeRefused reports whether the server may have refused the caller of a read. Anybody can claim to have
+// a signature, and some authentications respond with 400 or with a redirect to their login.
+func (x *exchange) mayBeRefused(found reading) bool {
+	return found.result == readDenied || Principal(x.r.Context()) == "" && found.principal == "" &&
+		(found.status == http.StatusBadRequest && x.state.outermost && x.state.iceberg != "" || // else it may be RouteNotFound
+			isOneOf(found.status, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect,
+				http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired, statusAuthenticationTimeout))
+}
+
 // claimEntry returns the entry point for the reads of a request, or nil if the guard must not read.
 func (g *Guard) claimEntry(r *http.Request, state *requestState) *entry.Point {
 	point := entry.Of(r.Context())
@@ -67,6 +76,13 @@ func (x *exchange) canRead() bool {
 
 // read sends a GET request for an escaped path below the prefix. It asks for no storage credentials.
 func (x *exchange) read(path string) reading { return x.readFor(forState, path) }
+
+// readFromOutside is like read, but passes the middlewares before the entry point too.
+func (x *exchange) readFromOutside(path string) reading {
+	outside := *x
+	outside.state = &requestState{endpoint: x.state.endpoint, entry: &entry.Point{Request: x.entryRequest()}}
+	return outside.read(path)
+}
 
 // readPurpose selects the form of a read.
 type readPurpose int

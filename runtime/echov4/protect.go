@@ -38,6 +38,7 @@ func wrapEcho(e *echo.Echo, wrap func(server http.Handler) http.Handler) {
 			// That response would be stored for another request.
 			c = e.NewContext(c.Request(), c.Response().Writer)
 			ctx := c.Request().Context()
+			c.Set(entry.ContextName, ctx)
 			if err := next(c); err != nil {
 				runtime.RecordError(ctx, err)
 				e.HTTPErrorHandler(err, c)

@@ -1,6 +1,7 @@
 package echov5
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/labstack/echo/v5"
@@ -20,6 +21,9 @@ func Middleware(guard *runtime.Guard, operations []*runtime.Operation) echo.Midd
 	wrap := runtime.Middleware(guard, operations)
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) (err error) {
+			if passed, ok := c.Get(entry.ContextName).(context.Context); ok {
+				c.SetRequest(entry.Restore(c.Request(), passed))
+			}
 			request, response := entry.Mark(c.Request(), c.Echo()), c.Response()
 			wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r == request { // the guard passes the request on

@@ -34,6 +34,7 @@ func wrapEcho(e *echo.Echo, wrap func(server http.Handler) http.Handler) {
 				return nil
 			}
 			ctx := c.Request().Context()
+			c.Set(entry.ContextName, ctx)
 			err := next(c)
 			if err != nil {
 				runtime.RecordError(ctx, err)

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -16,10 +17,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	echo4 "github.com/labstack/echo/v4"
+	echo5 "github.com/labstack/echo/v5"
 
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/runtime/echov5"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/memory"
 )
@@ -280,4 +283,51 @@ func TestPlanWithVersion4Key(t *testing.T) {
 		key = key[:14] + "4" + key[15:]
 		wantResponse(t, send(wrap(succeed), updateTable+"/plan", key), 200, "", false)
 	})
+}
+
+func TestMiddlewareStartsNewContext(t *testing.T) {
+	detach := func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { next.ServeHTTP(w, r.WithContext(context.Background())) })
+	}
+	e4, e5, guard := echo4.New(), echo5.New(), guardOn(t, newRecords(t), runtime.Config{})
+	e4.Use(echo4.WrapMiddleware(detach))
+	echov4.Protect(e4, guard)
+	e4.POST(tableURL, func(c echo4.Context) error { return c.String(200, "{}") })
+	e5.Use(echo5.WrapMiddleware(detach))
+	echov5.Protect(e5, guard)
+	e5.POST(tableURL, func(c *echo5.Context) error { return c.String(200, "{}") })
+	for _, server := range []http.Handler{e4, e5} {
+		key := newKey()
+		wantResponse(t, send(server, updateTable, key), 200, "{}", false)
+		wantResponse(t, send(server, updateTable, key), 200, "{}", true)
+	}
+}
+
+const firstAppend = `{"requirements":[{"type":"assert-table-uuid","uuid":"a"},{"type":"assert-ref-snapshot-id","ref":"main"}],
+	"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":7,"sequence-number":1}}]}`
+
+// The first attempt holds the table's lock beyond its timeout, and may still add the files to the table.
+func TestConflictWithOwnAttempt(t *testing.T) {
+	for _, key := range []string{newKey(), ""} {
+		synctest.Test(t, func(t *testing.T) {
+			var lock sync.Mutex
+			catalog := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				switch {
+				case r.Method == http.MethodGet:
+					io.WriteString(w, tableJSON("a", ""))
+				case lock.TryLock():
+					<-t.Context().Done()
+				default:
+					w.WriteHeader(http.StatusConflict)
+				}
+			})
+			server := runtime.Protect(http.TimeoutHandler(catalog, time.Second, ""), guardOn(t, newRecords(t), runtime.Config{}))
+			for _, want := range []int{503, 500} {
+				if got := send(withBody(server, firstAppend), updateTable, key); got.Code != want {
+					t.Errorf("key %q: got %d, want %d", key, got.Code, want)
+				}
+				<-time.After(10 * time.Second)
+			}
+		})
+	}
 }

@@ -58,7 +58,8 @@ type SecondPass struct{ Router http.Handler }
 
 // ServeHTTP implements http.Handler.
 func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	s.Router.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), s, true)))
+	ctx := context.WithValue(r.Context(), passedKey{}, true)
+	s.Router.ServeHTTP(w, r.WithContext(context.WithValue(ctx, s, true)))
 }
 
 // HasSent reports whether a request has passed ServeHTTP.
