@@ -58,7 +58,7 @@ func (c *commitLoop) resolve() (*http.Response, error) {
 	if response := c.sendCommit(); response != nil {
 		return response, nil
 	}
-	if !c.mayHaveApplied && (c.pending == nil || isDenied(c.cause)) && c.forget() { // no load can tell more
+	if !c.mayHaveApplied && (c.pending == nil || isDenied(c.cause) || isForwarded(c.pending)) && c.forget() { // no load can tell more
 		if c.pending == nil {
 			return nil, c.cause
 		}

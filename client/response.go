@@ -132,6 +132,11 @@ func isDeclined(response *http.Response) bool {
 		status == http.StatusServiceUnavailable && response.Header.Get("Retry-After") != ""
 }
 
+// isForwarded reports whether a response asks the caller to send the same request to another URL.
+func isForwarded(response *http.Response) bool {
+	return response.StatusCode == http.StatusTemporaryRedirect || response.StatusCode == http.StatusPermanentRedirect
+}
+
 // isCallerSpecific reports whether a status depends on the credentials or the connection
 // of the request, and not on the operation.
 func isCallerSpecific(status int) bool {
