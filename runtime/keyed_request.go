@@ -161,7 +161,8 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	if err != nil {
 		return true, k.notReplayableError("a newer release has written it", err)
 	}
-	if !same && record.Binding.Request == k.claim.Binding.Request {
+	mayHaveOtherPosition := !same && (k.state.outermost || !record.Final() || noteOf(record.Outcome).principal != "")
+	if mayHaveOtherPosition && record.Binding.Request == k.claim.Binding.Request {
 		// While a server moves from Middleware to Protect, only some of its nodes know the principal.
 		return true, k.g.Refuse(k.r, k.state.op, k.keyReusedError())
 	}
