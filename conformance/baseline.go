@@ -144,7 +144,8 @@ func (b Baseline) Apply(r *Report) {
 			r.Fixed = append(r.Fixed, result.name())
 		case !result.counts():
 		case result.Status == Inconclusive:
-			result.Known = true
+			// A server that has sent a wrong status may now close the connection.
+			result.Known = b.failures(result.name()) == nil || runner.DependsOnTiming(result.Case)
 		case result.Status == known:
 			failures := b.failures(result.name())
 			result.Known = failures == nil || slices.ContainsFunc(failures, func(f knownFailure) bool { return f.covers(*result) })

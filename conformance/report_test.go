@@ -279,3 +279,23 @@ func TestLinks(t *testing.T) {
 		}
 	}
 }
+
+// A case that can no longer run may have any failure, so a line with one certain failure does not cover it.
+func TestBaselineAndInconclusiveCase(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]int{
+		"fail createTable/exists":                       conformance.ExitPass,
+		"fail createTable/exists must wrong-status 400": conformance.ExitInconclusive,
+	} {
+		baseline, err := conformance.ReadBaseline(strings.NewReader(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		report := &conformance.Report{Results: []conformance.Result{
+			{Operation: "createTable", Case: "exists", Level: conformance.Must, Status: conformance.Inconclusive},
+		}}
+		if baseline.Apply(report); report.ExitCode() != want {
+			t.Errorf("%s: exit code %d, want %d", line, report.ExitCode(), want)
+		}
+	}
+}

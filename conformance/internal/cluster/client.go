@@ -140,6 +140,8 @@ func (c *client) send(m *mutation, disconnect bool) bool {
 			return true
 		case got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented:
 			return false
+		case mayBeApplied && c.mayBeFromGateway(got):
+			serverErrors++
 		case got.Refused() && !isBusy && !got.IsCallerSpecific(), got.Status == http.StatusForbidden && !mayBeApplied:
 			c.history.add(withoutChange(m.effects), start, true, calls...)
 			return true

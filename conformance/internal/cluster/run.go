@@ -34,6 +34,8 @@ type run struct {
 	useKeys  bool
 	// marksNamespaces is true if the server stores the properties of namespaces.
 	marksNamespaces bool
+	// isRestarting is true while the clients run, if nodes are restarted meanwhile.
+	isRestarting bool
 
 	namespaces            sync.Map // that CleanUp knows
 	acknowledged, unknown atomic.Int64
@@ -48,9 +50,11 @@ func (c *Suite) testHistory(s *runner.Session) error {
 		return err
 	}
 	before := c.Restarts
+	r.isRestarting = c.Restart != nil
 	if err := r.runClients(); err != nil {
 		return err
 	}
+	r.isRestarting = false
 	unread := r.readAll()
 	if calls, err := r.history.check(s.Ctx); err != nil {
 		s.Calls = calls
@@ -133,7 +137,7 @@ func (r *run) read(send func(rest.Request, rest.SendOptions) rest.Response, node
 	}
 	found := state{exists: true, snapshot: workload.NoSnapshot}
 	switch {
-	case got.Status == http.StatusNotFound && cmp.Or(got.Field("error", "type"), got.Field("type")) != "": // not from a gateway without a node
+	case got.Status == http.StatusNotFound && !r.mayBeFromGateway(got):
 		found = state{}
 	case !got.OK() || json.Unmarshal(got.Body, &body) != nil:
 		return got
@@ -146,6 +150,11 @@ func (r *run) read(send func(rest.Request, rest.SendOptions) rest.Response, node
 	}
 	r.history.add([]effect{{path: path, kind: reads, state: found}}, start, true, call)
 	return got
+}
+
+// mayBeFromGateway reports whether a response may be the 404 of a gateway whose node is down. It says nothing about an object.
+func (r *run) mayBeFromGateway(got rest.Response) bool {
+	return r.isRestarting && got.Status == http.StatusNotFound && cmp.Or(got.Field("error", "type"), got.Field("type")) == ""
 }
 
 func convert(q workload.Request) rest.Request {

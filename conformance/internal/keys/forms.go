@@ -45,7 +45,8 @@ var forms = map[string][]form{
 func testForms(r *caseRun) error {
 	all := forms[r.operation.ID]
 	var unsupported, failed []string
-	var first error
+	var worst error
+	var worstForm string
 	for i, f := range all {
 		r.WithChild(strconv.Itoa(i), func(child *runner.Session) {
 			err := (&caseRun{Session: child, caseID: "replay", operation: r.operation, probes: r.probes, form: f.prepare}).testForm()
@@ -53,25 +54,31 @@ func testForms(r *caseRun) error {
 			case runner.Skipped:
 				unsupported = append(unsupported, f.name)
 			case runner.Fail:
-				if failed = append(failed, f.name); len(failed) == 1 {
-					first, r.Calls = err, child.Calls
+				if failed = append(failed, f.name); len(failed) == 1 || isWorse(err, worst) {
+					worstForm = f.name
+					worst, r.Calls = err, child.Calls
 				}
 			case runner.Inconclusive:
-				if first == nil {
-					first, r.Calls = fmt.Errorf("form %s: %w", f.name, err), child.Calls
+				if worst == nil {
+					worst, r.Calls = fmt.Errorf("form %s: %w", f.name, err), child.Calls
 				}
 			}
 		})
 	}
-	switch result := runner.NewResult("", first); {
+	switch result := runner.NewResult("", worst); {
 	case len(failed) > 0:
-		return result.Harm.Failf("these forms fail: %s. With the first, %v", strings.Join(failed, ", "), first).At(result.Level).With(failed...)
+		return result.Harm.Failf("these forms fail: %s. With %s, %v", strings.Join(failed, ", "), worstForm, worst).At(result.Level).With(failed...)
 	case len(unsupported) == len(all):
 		return runner.Skipf("the operation has no other form that works without a key")
-	case first == nil && len(unsupported) > 0:
+	case worst == nil && len(unsupported) > 0:
 		return runner.Passf("not tested, because they fail without a key: the forms %s", strings.Join(unsupported, ", "))
 	}
-	return first
+	return worst
+}
+
+// isWorse reports whether the failure a has a worse harm than the failure b.
+func isWorse(a, b error) bool {
+	return runner.NewResult("", a).Harm.Rank() > runner.NewResult("", b).Harm.Rank()
 }
 
 func (r *caseRun) testForm() error {

@@ -158,7 +158,9 @@ func (s *Client) WaitUntilReady(ctx context.Context, limit time.Duration) error 
 	s.Transport.CloseIdleConnections() // a restart has broken them
 	for deadline := time.Now().Add(limit); ; {
 		got := s.Send(ctx, listNamespaces, SendOptions{})
-		if got.Err == nil && got.Status < http.StatusInternalServerError {
+		// A gateway without a node responds with 404, and so does a server that has not yet added its routes.
+		lacksRoute := got.Status == http.StatusNotFound && s.Advertises(listNamespaces.Operation())
+		if got.Err == nil && got.Status < http.StatusInternalServerError && !lacksRoute {
 			return nil
 		}
 		if time.Now().After(deadline) || Sleep(ctx, MinPause) != nil {

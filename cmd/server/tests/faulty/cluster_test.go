@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +16,12 @@ func TestCluster(t *testing.T) {
 	t.Parallel()
 	same := func(g *guard) http.Handler { return g }
 	noKeys := on("getConfig", rewriteResponse(lifetimeField, "unknown"))
+	bare404 := func(*call) *response { return &response{status: http.StatusNotFound, header: http.Header{}} }
+	var untilReady atomic.Int64 // requests
+	starting := when(func(*call) bool { return untilReady.Add(-1) >= 0 }, bare404)
+	var hasRestarted atomic.Bool
+	forgetful := on("loadTable", when(func(*call) bool { return hasRestarted.Load() }, bare404))
+	startOnce := sync.OnceFunc(func() { untilReady.Store(3) })
 	for name, test := range map[string]struct {
 		// faulty returns the handler of one node from the guard of the correct node, and behaviour changes it.
 		faulty    func(*guard) http.Handler
@@ -29,6 +37,8 @@ func TestCluster(t *testing.T) {
 		"ignored keys":        {func(g *guard) http.Handler { return g.catalog }, on("updateTable", loseKeyedResponse), nil, "history", conformance.Fail},
 		"records in memory":   {same, firstOf(), forgetRecords, "retry-after-restart", conformance.Fail},
 		"stale cache":         {same, cacheLoads(func(*call) string { return "" }), nil, "read-other-node history", conformance.Fail},
+		"404 during a start":  {same, starting, func(*guard) { startOnce() }, "retry-after-restart", conformance.Pass},
+		"404 without a body":  {same, forgetful, func(*guard) { hasRestarted.Store(true) }, "history", conformance.Fail},
 		"lost commits":        {same, on("updateTable", pretendCommit), nil, "history", conformance.Fail},
 		"refused but applied": {same, on("updateTable", insteadOf(200, respond(409))), nil, "history", conformance.Fail},
 	} {

@@ -3,6 +3,7 @@ package faulty
 import (
 	"bytes"
 	"math"
+	"net/http"
 	"regexp"
 	"strings"
 	"sync"
@@ -106,5 +107,31 @@ func TestStrictAndOrderOfFindings(t *testing.T) {
 		if err := report.WriteText(&text); err != nil || report.ExitCode() != want || !order.MatchString(text.String()) {
 			t.Errorf("strict %t: %v, exit code %d: %s", strict, err, report.ExitCode(), &text)
 		}
+	}
+}
+
+// A mild failure of one form must not hide that the next form is applied twice.
+func TestFormsReportTheWorstHarm(t *testing.T) {
+	t.Parallel()
+	server := startCatalog(t, newGuard(newCatalog(t, t.TempDir())), on("dropTable", func(c *call) *response {
+		if c.Header.Get("Idempotency-Key") == "" {
+			return nil
+		}
+		if hasNoQuery(c) {
+			c.Header.Del("Idempotency-Key")
+			c.forward()
+			return &response{status: http.StatusNoContent, header: http.Header{}}
+		}
+		if c.URL.Query().Get("purgeRequested") == "true" {
+			return respond(400)(c)
+		}
+		return nil
+	}))
+	report, err := conformance.Run(t.Context(), conformance.Target{URL: server, Token: Token}, conformance.Options{Only: []string{"dropTable/forms"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := report.Results[0]; r.Harm != conformance.LostData || len(r.Symptoms) != 2 {
+		t.Errorf("%s, %q: %s", r.Harm, r.Symptoms, r.Finding)
 	}
 }
