@@ -149,6 +149,8 @@ func (e *encoder) appendRaw(out, raw []byte) []byte {
 	switch {
 	case raw == nil:
 		return append(out, "null"...)
+	case e.err != nil:
+		return out
 	case len(raw) == 0:
 		e.err = errors.New("a json.RawMessage is empty")
 	case e.compactRaw:

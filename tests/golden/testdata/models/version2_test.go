@@ -24,3 +24,11 @@ func TestUnknownMembersSurviveAChange(t *testing.T) {
 	text, err := json.Marshal(loan)
 	wantJSON(t, err, json.RawMessage(text), `{"readers":[{"card":"b","Card":1e400},{"x":null},{"card":"c"}],"y":[1]}`)
 }
+
+func TestUnknownMemberHidesNoError(t *testing.T) {
+	reader := parse[Reader](t, `{"card":"a","z":[1, 2]}`)
+	reader.AdditionalProperties["broken"] = json.RawMessage("{")
+	if text, err := reader.MarshalJSON(); err == nil {
+		t.Errorf("no error for %s", text)
+	}
+}
