@@ -21,13 +21,17 @@ import (
 var incompatibleSymbol = regexp.MustCompile(`(?m)^- (?:\(\*)?(\w+)\)?(\.\w+)?.*`)
 
 // TestCorpusDiffAgreesWithApidiff compares the code for each ordered pair of Iceberg's specs. gen diff must mark each symbol
-// as breaking that apidiff reports as incompatible.
+// as breaking that apidiff reports as incompatible. Without -whole, it takes the two newest specs and models of version 2.
 func TestCorpusDiffAgreesWithApidiff(t *testing.T) {
 	t.Parallel()
 	apidiff := strings.TrimSpace(output(t, filepath.Join(projectRoot(t), "tools/release"), "go", "tool", "-n", "apidiff"))
-	names := slices.Concat(upstream.Files, upstream.Find(t, "corpus/prs"),
-		[]string{"corpus/family/lakekeeper-rest-catalog.yaml", "corpus/family/duckdb-vendored.yaml"})
-	for _, models := range []int{1, 2} {
+	names, versions := upstream.Files[:2], []int{2}
+	if *wholeCorpus {
+		versions = []int{1, 2}
+		names = slices.Concat(upstream.Files, upstream.Find(t, "corpus/prs"),
+			[]string{"corpus/family/lakekeeper-rest-catalog.yaml", "corpus/family/duckdb-vendored.yaml"})
+	}
+	for _, models := range versions {
 		m, breaks := newModule(t), 0
 		var analyses []*generator.Analysis
 		for i, name := range names {

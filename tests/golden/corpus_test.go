@@ -4,15 +4,19 @@ package golden
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/internal/upstream"
 )
+
+var wholeCorpus = flag.Bool("whole", false, "compile and compare all specs with both versions of the models, which takes minutes")
 
 // upstreamFacts contains the number of operations in each release of Iceberg's spec.
 var upstreamFacts = []struct {
@@ -107,28 +111,36 @@ func readFolder(t testing.TB, dir string) map[string][]byte {
 	return files
 }
 
-// TestCorpusCompiles generates code from each public spec, with all checks of requests and both versions of the
-// models, and compiles it.
+// earlierIceberg matches the earlier releases of Iceberg's spec, which TestCorpusIceberg compiles, and close copies of them.
+var earlierIceberg = regexp.MustCompile(`^iceberg-\d|/iceberg-rest-catalog|-vendored`)
+
+// TestCorpusCompiles generates code from each public spec, with all checks of requests, and compiles it. Without -whole,
+// it skips earlierIceberg, and the other specs take the two versions of the models in turn.
 func TestCorpusCompiles(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
 	for i, name := range upstream.Find(t, ".") {
-		t.Run(name, func(t *testing.T) {
-			c := specConfig(upstream.Path(t, name))
-			c.ValidateRequests = true
-			pkg := fmt.Sprint("spec", i)
-			a := m.generate(t, pkg, upstream.Spec(t, name), c)
-			c.Models = 2
-			for _, warning := range m.generate(t, pkg+"v2", upstream.Spec(t, name), c).Warnings {
-				if strings.Contains(warning, "would not compile") || strings.Contains(warning, "two Go types") {
-					t.Errorf("models 2: %s", warning)
+		versions := []int{2 - i%2}
+		if *wholeCorpus {
+			versions = []int{1, 2}
+		} else if earlierIceberg.MatchString(name) {
+			continue
+		}
+		for _, models := range versions {
+			t.Run(fmt.Sprint(name, "/models-", models), func(t *testing.T) {
+				c := specConfig(upstream.Path(t, name))
+				c.ValidateRequests, c.Models = true, models
+				pkg := fmt.Sprint("spec", i, "v", models)
+				a := m.generate(t, pkg, upstream.Spec(t, name), c)
+				m.runGo(t, "build", "./"+pkg)
+				for _, warning := range a.Warnings {
+					isNameConflict := strings.Contains(warning, "would not compile") || strings.Contains(warning, "two Go types")
+					if models == 2 && isNameConflict || strings.HasPrefix(name, "corpus/prs/") {
+						t.Errorf("unexpected warning: %s", warning)
+					}
 				}
-			}
-			m.runGo(t, "build", "./"+pkg, "./"+pkg+"v2")
-			if strings.HasPrefix(name, "corpus/prs/") && len(a.Warnings) > 0 {
-				t.Errorf("a proposed version of Iceberg's spec has warnings: %q", a.Warnings)
-			}
-			t.Logf("%d operations, %d warnings", len(a.Plan.Operations), len(a.Warnings))
-		})
+				t.Logf("%d operations, %d warnings", len(a.Plan.Operations), len(a.Warnings))
+			})
+		}
 	}
 }
