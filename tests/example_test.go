@@ -20,6 +20,7 @@ import (
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
 // TestInit creates a server with "gen init" for each router, as a new user does in a checkout. Then it starts the
@@ -50,12 +51,29 @@ func TestInit(t *testing.T) {
 			checkUnknownMembers(t, url)
 			if router == "echo" {
 				checkLargeTable(t, url, data)
+				checkStartWhileLocked(t, binary, data)
 			}
 			if router != "echo" { // examples/catalog has its own test
 				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true})
 			}
 		})
 	}
+}
+
+// checkStartWhileLocked starts a server while another process writes to its SQLite database.
+func checkStartWhileLocked(t *testing.T, binary, data string) {
+	t.Helper()
+	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(data, "catalog.db"), sqlstore.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	tx, err := db.BeginTx(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tx.Rollback()
+	checkConfig(t, startServer(t, binary, data))
 }
 
 // checkRetries sends a request with a key twice, and again with another key.

@@ -43,28 +43,35 @@ func openDatabase(ctx context.Context, folder, dsn string) (*bun.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := db.RunInTx(ctx, nil, createTables); err != nil {
+	if err := migrate(ctx, db); err != nil {
 		db.Close()
 		return nil, fmt.Errorf("create the tables of the database: %w", err)
 	}
 	return db, nil
 }
 
-func createTables(ctx context.Context, tx bun.Tx) error {
-	switch tx.Dialect().Name() {
-	case dialect.SQLite:
+func migrate(ctx context.Context, db *bun.DB) error {
+	switch db.Dialect().Name() {
+	case dialect.SQLite: // a transaction would need the write lock even if the tables exist
+		return createTables(ctx, db)
 	case dialect.PG: // several servers may start at the same time
-		if _, err := tx.ExecContext(ctx, "SELECT pg_advisory_xact_lock(hashtext('catalog-server'))"); err != nil {
-			return err
-		}
+		return db.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+			if _, err := tx.ExecContext(ctx, "SELECT pg_advisory_xact_lock(hashtext('catalog-server'))"); err != nil {
+				return err
+			}
+			return createTables(ctx, tx)
+		})
 	default:
 		return errors.New("-dsn must be a database of PostgreSQL or SQLite")
 	}
-	if _, err := tx.NewCreateTable().Model((*namespaceRow)(nil)).IfNotExists().Exec(ctx); err != nil {
+}
+
+func createTables(ctx context.Context, db bun.IDB) error {
+	if _, err := db.NewCreateTable().Model((*namespaceRow)(nil)).IfNotExists().Exec(ctx); err != nil {
 		return err
 	}
 	for _, k := range kinds {
-		if _, err := tx.ExecContext(ctx, `CREATE TABLE IF NOT EXISTS ? (namespace VARCHAR NOT NULL REFERENCES namespaces (name),
+		if _, err := db.ExecContext(ctx, `CREATE TABLE IF NOT EXISTS ? (namespace VARCHAR NOT NULL REFERENCES namespaces (name),
 			name VARCHAR NOT NULL, metadata_location VARCHAR, PRIMARY KEY (namespace, name))`, k.sqlTable()); err != nil {
 			return err
 		}
