@@ -39,7 +39,7 @@ func openDatabase(ctx context.Context, folder, dsn string) (*bun.DB, error) {
 		file := url.URL{Path: filepath.Join(folder, sqliteFile)}
 		dsn = "sqlite:" + file.EscapedPath() + "?_pragma=foreign_keys(1)"
 	}
-	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{})
+	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Pgx: true})
 	if err != nil {
 		return nil, err
 	}
