@@ -118,8 +118,10 @@ func (c *commitLoop) lookUntilProven() (*http.Response, error) {
 		switch {
 		case stop != nil && c.isDeclined() && !found.KeepFiles:
 			return c.pending, nil
+		case stop != nil && found.err != nil:
+			return nil, c.unresolved(fmt.Errorf("after check %d, %w; %w", n, stop, found.err), c.cause)
 		case stop != nil:
-			return nil, c.unresolved(errors.Join(stop, found.err), c.cause)
+			return nil, c.unresolved(fmt.Errorf("after check %d, %w", n, stop), c.cause)
 		case maySend:
 			if response := c.sendCommit(); response != nil {
 				return response, nil

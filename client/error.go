@@ -64,7 +64,9 @@ func (e *Error) Error() string {
 	default:
 		fmt.Fprintf(&text, " failed after %d attempts", e.Attempts)
 	}
-	if e.StateUnknown {
+	if e.StateUnknown && e.Attempts == 0 {
+		text.WriteString(", but an earlier request may have been applied")
+	} else if e.StateUnknown {
 		text.WriteString(" and may have been applied")
 	}
 	if e.Reason != nil && !errors.Is(e.Cause, e.Reason) {

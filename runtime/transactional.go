@@ -107,7 +107,7 @@ func transactionError(err error) error {
 	if errors.Is(err, store.ErrUnknownOutcome) {
 		return stateUnknownError("The database did not confirm the commit; it is unknown whether it was applied", err)
 	}
-	return unavailableError("The transaction was rolled back", err)
+	return unavailableError("The database is busy or unavailable; this attempt has changed nothing", err)
 }
 
 var errHandlerFailed = errors.New("the handler failed")
