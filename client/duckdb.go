@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"maps"
 	"net/http"
 	"path"
 	"slices"
@@ -100,7 +99,7 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 		if loadErr != nil {
 			return nil, l.newError(l.attempts, loadErr, causeOf(err))
 		}
-		if !now.isSameVersion(s.before) && (s.isInEffect == nil || !s.isInEffect(now)) {
+		if !now.isUnchanged(s.before, l.op.ID, body) && (s.isInEffect == nil || !s.isInEffect(now)) {
 			return nil, err
 		}
 	}
@@ -114,9 +113,17 @@ type subject struct {
 	isInEffect func(loadedObject) bool // optional
 }
 
-func (o loadedObject) isSameVersion(other loadedObject) bool {
-	exists := o.Location != nil || o.Namespace != nil && other.Namespace != nil
-	return exists && bytes.Equal(o.Location, other.Location) && maps.Equal(o.Properties, other.Properties)
+// isUnchanged also needs the same metadata file, because a client cannot look right after the attempt.
+func (o loadedObject) isUnchanged(before loadedObject, operation string, body []byte) bool {
+	footprint := o.footprint(operation, body)
+	return footprint != "" && footprint == before.footprint(operation, body) && bytes.Equal(o.Location, before.Location)
+}
+
+func (o loadedObject) footprint(operation string, body []byte) string {
+	if o.Location == nil && o.Namespace == nil {
+		return ""
+	}
+	return commitcheck.Object{Location: o.Location, Metadata: o.Metadata, Properties: o.Properties}.Footprint(operation, body)
 }
 
 // subjectsOf returns nil for an unknown operation.
@@ -135,8 +142,6 @@ func (r *reader) subjectsOf(body []byte) (subjects []subject) {
 			Namespace []string
 			Name      string
 		}
-		Updates  map[string]string
-		Removals []string
 	}
 	_ = json.Unmarshal(body, &request) // a drop has no body, and the catalog reports an invalid one
 	switch target := r.mutation.URL.EscapedPath(); r.op.ID {
@@ -147,10 +152,7 @@ func (r *reader) subjectsOf(body []byte) (subjects []subject) {
 		return []subject{{path: strings.TrimSuffix(prefix, "/") + r.objectPath(request.Source.Namespace, collection, request.Source.Name)}}
 	case "updateProperties":
 		return []subject{{path: strings.TrimSuffix(target, "/properties"), isInEffect: func(namespace loadedObject) bool {
-			updated := maps.Collect(maps.All(namespace.Properties))
-			maps.Copy(updated, request.Updates)
-			maps.DeleteFunc(updated, func(name, _ string) bool { return slices.Contains(request.Removals, name) })
-			return namespace.Namespace != nil && maps.Equal(updated, namespace.Properties)
+			return namespace.Namespace != nil && commitcheck.Object{Properties: namespace.Properties}.HasProperties(body)
 		}}}
 	}
 	return nil

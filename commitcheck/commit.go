@@ -4,6 +4,7 @@
 //   - Was a commit applied? [Commit.Check], or [Request.Resolve] for a whole request.
 //   - Is it still in effect? [Commit.IsInEffect].
 //   - May a request run again? [MayRunAgain] in a server, [Commit.IsSafeToRepeat] in a client.
+//     Otherwise only if [Object.Footprint] is unchanged.
 //
 // Some clients send a commit again without an Idempotency-Key after its response was lost. The
 // requirements of the commit then fail, because the commit itself has changed the table. After a

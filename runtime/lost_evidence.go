@@ -62,27 +62,14 @@ func (x *exchange) mayRunAgain() bool {
 // fingerprint returns a digest of the part of an object that the request changes. It is empty if the
 // read has not returned a valid object.
 func (k *keyedRequest) fingerprint(found reading) string {
-	object := found.object
-	switch id := k.state.iceberg; {
-	case found.result != readFound:
+	if found.result != readFound {
 		return ""
-	case id == "dropNamespace":
-		return k.digest(fmt.Sprintf("%q", propertiesOf(object)))
-	case id == "updateProperties":
-		request, properties := k.outline(), propertiesOf(object)
-		maps.DeleteFunc(properties, func(name, _ string) bool {
-			_, isUpdated := request.Updates[name]
-			return !isUpdated && !slices.Contains(request.Removals, name)
-		})
-		return k.digest(fmt.Sprintf("%q", properties))
 	}
-	switch metadata := splitObject(object["metadata"]); {
-	case object.uuid() == "", metadata["last-updated-ms"] == nil && metadata["versions"] == nil:
-		return ""
-	case k.state.iceberg.returnsObject(): // the request replaces the metadata
-		return k.digest(object.uuid(), string(object["metadata-location"]))
+	object := commitcheck.Object{Location: found.object["metadata-location"], Metadata: found.object["metadata"], Properties: propertiesOf(found.object)}
+	if footprint := object.Footprint(string(k.state.iceberg), k.decodedBody()); footprint != "" {
+		return k.digest(footprint)
 	}
-	return k.digest(object.uuid())
+	return ""
 }
 
 // fileDigest returns a digest of the metadata location of a table or view, or an empty string.
@@ -136,8 +123,10 @@ func (k *keyedRequest) inspect(ctx context.Context) finding {
 			found.state, found.success = commitcheck.Applied, k.whenDurable(ctx, found.success)
 		}
 	case !k.wasUnobserved,
-		// With the same metadata file, it is exactly the table or view that the client wants to drop.
-		k.r.Method == http.MethodDelete && now.object.isCommitted() && k.fileDigest(now) == k.evidence().file:
+		// With the same metadata file, it is exactly the table or view that the client wants to drop. Somebody
+		// may have registered that file again, so its files must stay.
+		!strings.EqualFold(k.r.URL.Query().Get("purgeRequested"), "true") &&
+			k.r.Method == http.MethodDelete && now.object.isCommitted() && k.fileDigest(now) == k.evidence().file:
 		found.state = commitcheck.NotApplied
 	}
 	return found
@@ -194,18 +183,13 @@ func (k *keyedRequest) successOfChange(before string, now reading) *attempt {
 
 // successOfProperties returns the response to updateProperties if its changes are in effect, or nil.
 func (k *keyedRequest) successOfProperties(now map[string]string) *attempt {
+	if !(commitcheck.Object{Properties: now}).HasProperties(k.decodedBody()) {
+		return nil
+	}
 	request, before := k.outline(), propertiesOf(k.before.object)
 	response := map[string][]string{"updated": {}, "removed": {}}
-	for _, name := range slices.Sorted(maps.Keys(request.Updates)) {
-		if value, exists := now[name]; !exists || value != request.Updates[name] {
-			return nil
-		}
-		response["updated"] = append(response["updated"], name)
-	}
+	response["updated"] = append(response["updated"], slices.Sorted(maps.Keys(request.Updates))...)
 	for _, name := range request.Removals {
-		if _, exists := now[name]; exists {
-			return nil
-		}
 		list := "missing"
 		if _, existed := before[name]; existed || k.wasLost { // a retry has not seen the earlier properties
 			list = "removed"

@@ -122,6 +122,27 @@ func TestUndeclaredSecretsAreNotStored(t *testing.T) {
 	}
 }
 
+// During a slow attempt, somebody may have registered the dropped table again.
+func TestPurgeNeedsProof(t *testing.T) {
+	for query, want := range map[string]int{"": 2, "?purgeRequested=true": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			drops, key := 0, newKey()
+			server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodDelete {
+					drops++
+					<-r.Context().Done()
+					return
+				}
+				io.WriteString(w, `{"metadata":{"table-uuid":"a","last-updated-ms":1},"metadata-location":"m.json"}`)
+			}), guardOn(t, newRecords(t), runtime.Config{}))
+			send(server, "DELETE "+tableURL+query, key)
+			if send(server, "DELETE "+tableURL+query, key); drops != want {
+				t.Errorf("%q: %d drops, want %d", query, drops, want)
+			}
+		})
+	}
+}
+
 func TestOtherAPIDoesNotRunTwice(t *testing.T) {
 	op := &runtime.Operation{ID: "order", Method: "POST", Path: "/orders", Idempotent: true, KeyHeader: "Idempotency-Key"}
 	op.CheckKey = func(string) error { return nil }
