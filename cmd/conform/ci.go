@@ -68,13 +68,18 @@ func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
 }
 
 // updateBaseline writes the results of a complete run to the baseline file, and applies the baseline to the report.
-func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Report, stderr io.Writer) error {
+func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Report, stderr io.Writer) (err error) {
 	defer b.Apply(r)
 	if r.Interrupted || r.Unreachable != "" {
 		fmt.Fprintf(stderr, "conform: the run is incomplete, so %s is not written\n", s.baseline)
 		return nil
 	}
 	b.Update(r)
+	defer func() {
+		if err == nil {
+			fmt.Fprintf(stderr, "conform: the baseline is written to %s\n", s.baseline)
+		}
+	}()
 	if s.isStream {
 		return writeFile(s.baseline, b.Write)
 	}

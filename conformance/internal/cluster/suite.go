@@ -16,7 +16,7 @@ type Suite struct {
 	Nodes                    []*rest.Client
 	Restart                  func(ctx context.Context, node int) error
 	RestartTimeout, Duration time.Duration
-	// Restarts counts the completed restarts.
+	// Restarts counts the completed restarts that were visible from outside.
 	Restarts int
 }
 
@@ -48,7 +48,7 @@ func Descriptions() (all []runner.Description) {
 func (c *Suite) Cases() (cases []runner.Case) {
 	for _, d := range definitions {
 		cases = append(cases, runner.Case{Operation: runner.ServerWide, ID: d.id, Level: d.level, Run: func(s *runner.Session) error {
-			s.Client = c.Nodes[0]
+			s.Client, s.Nodes = c.Nodes[0], c.Nodes
 			return d.run(c, s)
 		}})
 	}
@@ -59,14 +59,14 @@ const oneNode = "the run has only one node"
 
 func (c *Suite) testReads(s *runner.Session) error {
 	if len(c.Nodes) == 1 {
-		return runner.Skipf(oneNode)
+		return runner.SkipForOptions(oneNode)
 	}
 	return sequence.CheckNodes(s, c.Nodes)
 }
 
 func (c *Suite) testRetries(s *runner.Session) error {
 	if len(c.Nodes) == 1 {
-		return runner.Skipf(oneNode)
+		return runner.SkipForOptions(oneNode)
 	}
 	for i := range c.Nodes {
 		next := c.node(i + 1)
@@ -83,9 +83,10 @@ func (c *Suite) testRetries(s *runner.Session) error {
 
 func (c *Suite) testRestart(s *runner.Session) error {
 	if c.Restart == nil {
-		return runner.Skipf("the case needs --restart")
+		return runner.SkipForOptions("the case needs --restart")
 	}
-	return keys.CheckRetriesAfter(s, "after a restart", func() error {
+	before := c.Restarts
+	err := keys.CheckRetriesAfter(s, "after a restart", func() error {
 		for i := range c.Nodes {
 			if err := c.restart(s.Ctx, i); err != nil {
 				return err
@@ -93,6 +94,10 @@ func (c *Suite) testRestart(s *runner.Session) error {
 		}
 		return nil
 	})
+	if unseen := len(c.Nodes) - (c.Restarts - before); err == nil && unseen > 0 {
+		return runner.Skipf("%d of %d nodes kept their connections and responded throughout; does --restart kill them?", unseen, len(c.Nodes))
+	}
+	return err
 }
 
 // node returns the nodes in turn for growing numbers.
@@ -105,13 +110,16 @@ func (c *Suite) restart(ctx context.Context, node int) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.RestartTimeout)
 	defer cancel()
-	err := c.Restart(ctx, node)
+	var err error
+	wasDown := c.Nodes[node].HasOutageDuring(ctx, func() { err = c.Restart(ctx, node) })
 	if err == nil {
 		err = c.Nodes[node].WaitUntilReady(ctx, c.RestartTimeout)
 	}
 	if err != nil {
 		return runner.Transientf("restarting node %d: %s", node+1, c.Nodes[node].MaskCredentials(err.Error()))
 	}
-	c.Restarts++
+	if wasDown {
+		c.Restarts++
+	}
 	return nil
 }

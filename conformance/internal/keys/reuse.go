@@ -89,7 +89,7 @@ func testOtherBody(r *caseRun) error {
 // principal has its own keys. It must not replay the first response.
 func testOtherPrincipal(r *caseRun) error {
 	if !r.Client.Target.HasSecondPrincipal() {
-		return runner.Skipf("this case needs a second token")
+		return runner.SkipForOptions("this case needs a second token")
 	}
 	f, err := r.prepareAndSend()
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 const (
 	cleanUpTimeout = 30 * time.Second
 	cleanUps       = 6 // attempts
+	busyDrops      = 3 // retries of a drop after a 503, which Send does not repeat
 )
 
 // CleanUp removes the namespaces of the case and their files. It describes each object that it
@@ -45,6 +46,12 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, name: r.name, namespaces: r.namespaces}
 	leftovers = c.removeNamespaces(r.namespaces)
+	for _, node := range r.Nodes {
+		if node != r.Client {
+			other := &Session{Ctx: ctx, Client: node, Options: r.Options, name: r.name}
+			leftovers = append(leftovers, other.removeNamespaces(other.existing(r.namespaces))...)
+		}
+	}
 	if !r.tablesDropped || len(leftovers) > 0 {
 		return leftovers
 	}
@@ -58,6 +65,13 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		c.Send(rest.RegisterRequest(rest.Tables, namespace, fmt.Sprintf("dropped%d", i), r.metadataFiles[id]), rest.SendOptions{})
 	}
 	return c.removeNamespaces([]string{namespace})
+}
+
+// existing returns the namespaces that the server can load.
+func (r *Session) existing(namespaces []string) []string {
+	return slices.DeleteFunc(slices.Clone(namespaces), func(name string) bool {
+		return !r.SendOnce(rest.Request{Method: http.MethodGet, Path: rest.NamespacePath(name)}, rest.SendOptions{}).OK()
+	})
 }
 
 // removeNamespaces removes namespaces with their content. If the server refuses this, it repeats the
@@ -77,7 +91,11 @@ func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 
 func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 	remove := func(path, query string) rest.Response {
-		got := r.Send(rest.Request{Method: http.MethodDelete, Path: path, Query: query}, rest.SendOptions{})
+		q := rest.Request{Method: http.MethodDelete, Path: path, Query: query}
+		got := r.Send(q, rest.SendOptions{})
+		for n := 0; n < busyDrops && got.Err == nil && got.IsThrottled() && rest.Sleep(r.Ctx, rest.MinPause<<n) == nil; n++ {
+			got = r.Send(q, rest.SendOptions{})
+		}
 		if got.Status == http.StatusNotFound {
 			return rest.Response{Status: http.StatusNoContent}
 		}

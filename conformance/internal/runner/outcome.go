@@ -55,6 +55,11 @@ func Skipf(format string, args ...any) error {
 	return &Outcome{Status: Skipped, finding: fmt.Sprintf(format, args...)}
 }
 
+// SkipForOptions returns the *Outcome of a case that needs other options. It says nothing about the server, so baselines ignore it.
+func SkipForOptions(reason string) error {
+	return &Outcome{Status: Skipped, finding: reason, symptoms: []string{Transient}}
+}
+
 // Passf returns the *Outcome of a case that passes with a remark.
 func Passf(format string, args ...any) error {
 	return &Outcome{Status: Pass, finding: fmt.Sprintf(format, args...)}

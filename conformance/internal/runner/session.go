@@ -18,6 +18,8 @@ type Session struct {
 	Ctx     context.Context
 	Client  *rest.Client
 	Options Options
+	// Nodes are the nodes of a cluster. CleanUp visits each, because they may not share their data. Optional.
+	Nodes []*rest.Client
 	// Err is the first error of SendOrSetError and Get. It is the result of the case, and the
 	// following requests fail without being sent.
 	Err error
@@ -57,7 +59,7 @@ func MaskNamespaces(finding string) string {
 
 // WithChild calls f with a session that has other namespaces, and removes them afterwards.
 func (r *Session) WithChild(name string, f func(*Session)) {
-	child := &Session{Ctx: r.Ctx, Client: r.Client, Options: r.Options, name: r.name + "_" + strings.ToLower(name) + "_"}
+	child := &Session{Ctx: r.Ctx, Client: r.Client, Nodes: r.Nodes, Options: r.Options, name: r.name + "_" + strings.ToLower(name) + "_"}
 	f(child)
 	r.noResponse = r.noResponse || child.noResponse
 	r.leftovers = append(r.leftovers, child.CleanUp()...)

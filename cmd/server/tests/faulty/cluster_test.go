@@ -3,6 +3,7 @@ package faulty
 import (
 	"context"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,11 +45,13 @@ func TestCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGuard(newCatalog(t, t.TempDir()))
-			cluster := conformance.Cluster{
-				Nodes: []string{startCatalog(t, test.faulty(g), test.behaviour), startCatalog(t, g, firstOf())}, Duration: time.Millisecond,
-			}
+			nodes := []*httptest.Server{httptest.NewServer(withBehaviour(test.faulty(g), test.behaviour)), httptest.NewServer(withBehaviour(g, firstOf()))}
+			defer nodes[0].Close()
+			defer nodes[1].Close()
+			cluster := conformance.Cluster{Nodes: []string{nodes[0].URL, nodes[1].URL}, Duration: time.Millisecond}
 			if test.restart != nil {
-				cluster.Restart = func(context.Context, int) error {
+				cluster.Restart = func(_ context.Context, node int) error {
+					nodes[node].CloseClientConnections()
 					test.restart(g)
 					return nil
 				}
@@ -70,6 +73,47 @@ func TestCluster(t *testing.T) {
 				t.Error(grade)
 			}
 		})
+	}
+}
+
+// Neither a command that restarts nothing nor a missing command says anything about the server.
+func TestClusterWithoutRestart(t *testing.T) {
+	t.Parallel()
+	const name = "server/retry-after-restart"
+	g := newGuard(newCatalog(t, t.TempDir()))
+	for _, restart := range []func(context.Context, int) error{nil, func(context.Context, int) error { return nil }} {
+		cluster := conformance.Cluster{Nodes: []string{startCatalog(t, g, firstOf()), startCatalog(t, g, firstOf())}, Restart: restart}
+		options := conformance.Options{Only: []string{name}}
+		if restart == nil {
+			options.Baseline = conformance.Baseline{name: conformance.Pass}
+		}
+		report, err := conformance.RunCluster(t.Context(), conformance.Target{Token: Token}, cluster, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := report.Results[0]; r.Status != conformance.Skipped || r.LostFeature || report.Restarts != 0 {
+			t.Errorf("%d restarts: %s: %s", report.Restarts, r.Status, r.Finding)
+		}
+	}
+}
+
+// The nodes share no database, and turn away some drops.
+func TestClusterCleansEachNode(t *testing.T) {
+	t.Parallel()
+	catalogs := []http.Handler{newFullCatalog(t), newFullCatalog(t)}
+	cluster := conformance.Cluster{Duration: time.Millisecond}
+	for _, catalog := range catalogs {
+		cluster.Nodes = append(cluster.Nodes, startCatalog(t, catalog, on("dropTable", every(2, respond(503)))))
+	}
+	report, err := conformance.RunCluster(t.Context(), conformance.Target{}, cluster, conformance.Options{Only: []string{"server/history"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, catalog := range catalogs {
+		list := serve(catalog, httptest.NewRequest(http.MethodGet, "/v1/namespaces", nil))
+		if list.status != http.StatusOK || strings.Contains(string(list.body), "conform_") || report.Leftovers != nil {
+			t.Errorf("a node has %s; leftovers %q", list.body, report.Leftovers)
+		}
 	}
 }
 
