@@ -15,6 +15,7 @@ func TestReadConfigErrors(t *testing.T) {
 		"raw: {Thing: true}":         "line 1: cannot unmarshal !!map into []string",
 		"spec: a\nalso: createView":  "line 2: cannot unmarshal !!str `createView` into []string",
 		"doc-comments: {from: spec}": "line 1: cannot unmarshal !!map into generator.DocComments",
+		`models: "2"`:                "into int for models",
 		"colour: red":                "line 1: field colour not found",
 		"spec: a\nspec: b":           `line 2: mapping key "spec" already defined at line 1`,
 	} {

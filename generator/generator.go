@@ -216,7 +216,21 @@ func readYAML(path string, into any) error {
 	decoder := yaml.NewDecoder(strings.NewReader(strings.ToValidUTF8(text, "\ufffd"))) // a comment may have another encoding
 	decoder.KnownFields(true)
 	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
-		return fmt.Errorf("%s: %w%s", path, err, yamlhint.For(text))
+		return fmt.Errorf("%s: %w%s%s", path, err, settingOf(err, text), yamlhint.For(text))
 	}
 	return nil
+}
+
+// settingOf names the key of a value with the wrong type, because the YAML decoder names only its line.
+func settingOf(err error, text string) string {
+	lines, number := strings.Split(text, "\n"), 0
+	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok && len(wrong.Errors) > 0 {
+		_, failed := fmt.Sscanf(wrong.Errors[len(wrong.Errors)-1], "line %d: cannot unmarshal", &number)
+		if failed == nil && number >= 1 && number <= len(lines) {
+			if key, _, found := strings.Cut(lines[number-1], ":"); found {
+				return " for " + strings.TrimSpace(key)
+			}
+		}
+	}
+	return ""
 }

@@ -48,6 +48,8 @@ func TestCompareWithCode(t *testing.T) {
 		{2, "shelf:", "rack:", "added    type LoanRack struct\n         with AdditionalProperties, DueAt, DueAt2,"},
 		{2, "name: Idempotency-Key", "name: Desk", "idempotent\n\nIdempotency-Key:\nlend loses the key"},
 		{2, "in: header", "in: header, required: true", "lend: the key becomes required\n"},
+		{2, "name: Idempotency-Key", "name: idempotency-key", "0 differences"},
+		{2, "A+, A, A-", "A", `removed  schemas.Loan.grade.enum: "A+"`},
 		{2, "A+, A, A-", "A-, A, A+", equal},
 		{2, "due_at: {type: string}, dueAt: {type: integer}", "dueAt: {type: integer}, due_at: {type: string}", equal},
 		{2, "{type: string}, {type: integer}]", "{type: integer}, {type: string}]", "idempotent\n\nchanged  schemas.Loan.fee"},

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"net/textproto"
 	"slices"
 	"strconv"
 	"strings"
@@ -76,6 +77,9 @@ func operationsAndComponents(a *generator.Analysis) *document.Node {
 // of the schemas in an allOf.
 func normalizeKeywords(spec *document.Document, n *document.Node) {
 	n.Delete("x-go-name")
+	if n.Get("in").Str() == "header" && n.Has("name") { // its case has no meaning
+		n.Set("name", document.NewString(textproto.CanonicalMIMEHeaderKey(n.Get("name").Str())))
+	}
 	for _, name := range []string{"required", "nullable", "deprecated"} {
 		if value := n.Get(name); value != nil && value.Kind == document.Bool && !value.True() {
 			n.Delete(name)
@@ -109,6 +113,7 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 	switch {
 	case oldText == newText:
 	case old != nil && new != nil && old.Kind == new.Kind && old.Kind <= document.Array:
+		old, new = withEnumLike(old, new), withEnumLike(new, old)
 		before, after := children(place, keyword, old), children(place, keyword, new)
 		for _, child := range after {
 			d.addChanges(child.place, child.keyword, findChild(before, child.key), child.value)
@@ -122,6 +127,19 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 		u := d.usageOf(place)
 		d.Changes = append(d.Changes, Change{place, oldText, newText, u.affectedSides(effectOf(keyword, old, new)), u.operations})
 	}
+}
+
+// withEnumLike returns a schema with an enum in place of its const if the other schema has an enum, so that their values are compared.
+func withEnumLike(n, other *document.Node) *document.Node {
+	if !n.Has("const") || n.Has("enum") || len(other.Get("enum").Elements()) == 0 {
+		return n
+	}
+	values := document.NewArray()
+	values.Items = append(values.Items, n.Get("const"))
+	n = n.Clone()
+	n.Delete("const")
+	n.Set("enum", values)
+	return n
 }
 
 // jsonOf returns the JSON of a node, or "" for nil.
