@@ -34,9 +34,9 @@ RACE   := CGO_ENABLED=1 go test -race $(NORACE) -exec 'env CGO_ENABLED=0' -timeo
 
 .PHONY: test
 test: deps ## test the libraries and the generator, with the race detector
-	$(RACE) $$(go list ./... | grep -v tests/golden)
-	go test -timeout 30m ./tests/golden # without the race detector: it has no concurrency
-	go test -timeout 30m ./tests/matrix # with the race detector, only a sample of its cells has run
+	$(RACE) -skip '^TestConformance$$/^catalog$$' $$(go list ./... | grep -v tests/golden)
+	@# The golden cases have no concurrency. Of the other two, only a part is quick with the race detector.
+	go test -timeout 30m ./tests/golden ./tests/matrix ./examples/catalog
 
 .PHONY: test-server
 test-server: deps ## test the catalog server, with the race detector

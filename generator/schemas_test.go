@@ -159,7 +159,7 @@ components: {schemas: {Pet: {properties: {token: {type: string}}}, Problem: {typ
 `)
 	expectCode(t, spec, defaultConfig(),
 		"GetPetsByPetIdInput) (*Pet, error)|StoreInput) error|PostPetsByPetIdInput) (*Pet, error)|DeletePetsByPetIdInput) error|PetId string|"+
-			`"POST", Path: "/pets/{pet-id}", Status: 200, Secrets:`,
+			`"POST", Path: "/pets/{pet-id}", Status: 200, ErrorMediaType: "application/json", Secrets:`,
 		`api.yaml:6:25: the operationId "store" has the same Go name as that of PUT /pets/{pet-id}`, "call this operation deletePetsByPetId")
 	expectErrors(t, strings.Replace(spec, "put:", "query:", 1), defaultConfig(), "api.yaml:5:12: query is new in OpenAPI 3.2")
 }
