@@ -156,7 +156,7 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 		return a
 	case state.last.result == readFailed, earlier.mayBeApplied && a.status == http.StatusTooManyRequests:
 		err = unavailableError("The commit is refused, but the table cannot be read to find out whether it was applied before", a.state.cause)
-	case earlier.mayBeApplied, state.mayUseFiles(request) && !x.hookFindsNoCommit():
+	case earlier.mayBeApplied, state.mayUseFiles(request) && !a.isMarkedNotApplied():
 		err = stateUnknownError("The commit is refused, but it may have been applied before", a.state.cause)
 	default:
 		return a
@@ -179,10 +179,4 @@ func (g *Guard) awaitOtherAttempts(ctx context.Context, id commitID) (hasWaited 
 // success. These versions ignore the body of the response.
 func deletesAfterAnyError(r *http.Request) bool {
 	return strings.HasPrefix(r.UserAgent(), "duckdb/v1.4.") || strings.HasPrefix(r.UserAgent(), "duckdb/v1.5.")
-}
-
-// hookFindsNoCommit calls Config.Reconcile, which may know the history of expired snapshots.
-func (x *exchange) hookFindsNoCommit() bool {
-	result, _, _ := x.reconcile(x.r.Context())
-	return result == ReconcileNotApplied
 }

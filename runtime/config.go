@@ -80,8 +80,7 @@ type Config struct {
 	Authorize func(ctx context.Context, req *Request) error
 	// Reconcile finds out whether a lost attempt was applied, and returns the response body if
 	// it was. It can set headers with SetHeader and call Summarize. It is called in two-phase
-	// mode before the request runs again, and once more if the request then fails. It is also called
-	// for a refused commit if the snapshots that would show a repetition have expired. It is optional:
+	// mode before the request runs again, and once more if the request then fails. It is optional:
 	// the guard itself looks for Iceberg's operations with reads.
 	Reconcile func(ctx context.Context, req *Request) (result ReconcileResult, body any, err error)
 	// RefuseRerun reports whether a request must not run again after a lost attempt. For example,

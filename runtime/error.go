@@ -40,8 +40,9 @@ type Error struct {
 	// RetryAfter is sent as the header Retry-After, in seconds, rounded up. Zero sends no
 	// header.
 	RetryAfter time.Duration
-	// NotApplied is true if the request certainly changed nothing, although Status is 500, 502
-	// or 504. A retry then runs as if it were the first request. Other statuses imply it.
+	// NotApplied is true if the request certainly changed nothing, although Status is a 5xx. A retry
+	// then runs as if it were the first request. On the 4xx of a commit, it also means that no
+	// expired snapshot hides an earlier application of the commit.
 	NotApplied bool
 	// Cause is logged and not sent to the client.
 	Cause error

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/commitcheck"
@@ -80,6 +81,10 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 func (c *Catalog) refusalUnlessApplied(ctx context.Context, commit *tables.Commit, current *tables.Table, refusal error) error {
 	if applied, err := c.mayBeApplied(ctx, commit, current); applied || err != nil {
 		return fault.Wrap(err, fault.StateUnknown, "This commit may have been applied before: the snapshots of its time have expired")
+	}
+	if response, ok := errors.AsType[*runtime.Error](responseError(refusal)); ok {
+		response.NotApplied = true // the guard cannot read earlier metadata files
+		return response
 	}
 	return refusal
 }
