@@ -133,7 +133,7 @@ var refusesTables = regexp.MustCompile(`/(tables|views) failed: 4\d[^4]`)
 
 // Causes returns the root causes of many failed or inconclusive cases, each as a sentence.
 func (r *Report) Causes() (causes []string) {
-	if r.Suite != "" {
+	if r.Suite == CatalogSuite || r.Suite == ClusterSuite {
 		return r.catalogCauses()
 	}
 	var ignoring, problems []string
@@ -172,7 +172,7 @@ func (r *Report) Causes() (causes []string) {
 
 // hasRootCause reports whether Causes explains the result.
 func (r *Report) hasRootCause(result Result) bool {
-	if r.Suite != "" {
+	if r.Suite == CatalogSuite || r.Suite == ClusterSuite {
 		return result.Status == Inconclusive && len(r.withSameFinding(result)) >= minCasesOfCause
 	}
 	return slices.ContainsFunc(r.Operations, func(op Operation) bool {

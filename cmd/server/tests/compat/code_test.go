@@ -94,6 +94,8 @@ func testServerOfInit(t *testing.T, baseline release) {
 		run(t, folder, baseline.program("conform"), url)
 	}
 	t.Run("unchanged", conform)
+	config := filepath.Join(folder, "onceberg.yaml")
+	writeFile(t, config, strings.ReplaceAll(readFile(t, config), "../../spec", filepath.Join(baseline.source, "spec")))
 	run(t, folder, current.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"))
 	t.Run("regenerated", conform)
 }

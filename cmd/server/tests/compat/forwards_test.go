@@ -19,7 +19,7 @@ import (
 // apidiff does not follow an alias into another package, and reports each use of it as a change of the type.
 var forwards = []string{"", "/fault", "/metadatatest", "/rawjson", "/schemas", "/tables", "/views"}
 
-var typeChangeInForward = regexp.MustCompile(`(?m)^- \./catalog/metadata(` + strings.Join(forwards, "|") + `)\.\S+: changed from .*\n`)
+var typeChangeInForward = regexp.MustCompile(`(?m)^- \.(?:/cmd/server)?/catalog/metadata(` + strings.Join(forwards, "|") + `)\.\S+: changed from .*\n`)
 
 // TestForwards compiles a program that needs each released name of the forwards with its released type.
 func TestForwards(t *testing.T) {
