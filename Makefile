@@ -137,7 +137,7 @@ bench: deps ## measure all figures of docs/performance.md, on Linux; needs Maven
 	$(BENCH) 'Commits|HotTable' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) Memory -benchtime 1x -count 3 ./cmd/server/tests/bench
 	$(BENCH) 'Keys//10-columns/10-snapshots/updateTable' -benchtime 21x ./cmd/server
-	$(BENCH) Guard -benchtime 50000x -count 5 ./runtime
+	$(BENCH) Guard -benchtime 50000x -count 5 ./runtime ./tests/middleware
 
 .PHONY: bench-handlers
 bench-handlers: export GOWORK = off

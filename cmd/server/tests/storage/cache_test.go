@@ -124,14 +124,19 @@ func testSharedRead(t *testing.T, l *lake) {
 // Commits and reads of large metadata count against the limit for work in progress. Cached loads do not.
 func testWorkLimit(t *testing.T, l *lake) {
 	s := l.start("--limits.work=4MiB") // two commits fill the part for metadata
-	key, body := newKey(), newTable("t", `"properties":{"large":"`+strings.Repeat("x", 1<<20)+`"}`)
+	large := `"properties":{"large":"` + strings.Repeat("x", 1<<20) + `"}`
+	stalled := []string{"a", "b"} // commits to the same table would wait for each other
+	for _, name := range stalled {
+		s.must(200, "POST", tables, newTable(name, large))
+	}
+	key, body := newKey(), newTable("t", large)
 	old := s.must(200, "POST", tables, body, key).File
 	s.must(200, "POST", tables+"/t", setProperty("1"))
 	var uploads atomic.Int64
 	var commits sync.WaitGroup
 	l.proxy.SetFault(only(func(r *http.Request) bool { return r.Method == http.MethodPut && uploads.Add(1) > 0 }, staySilent))
-	for range 2 {
-		commits.Go(func() { s.do("POST", tables+"/t", setProperty("2")) })
+	for _, name := range stalled {
+		commits.Go(func() { s.do("POST", tables+"/"+name, setProperty("2")) })
 	}
 	eventually(t, "the commits do not upload", func() bool { return uploads.Load() == 2 })
 	s.must(200, "GET", tables+"/t", "")

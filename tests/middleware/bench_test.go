@@ -1,0 +1,44 @@
+package middleware
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+// BenchmarkGuardOnEcho measures a commit with an almost empty handler behind Protect, with the in-memory store.
+func BenchmarkGuardOnEcho(b *testing.B) {
+	const path = "/v1/namespaces/n/tables/t"
+	table := []byte(`{"metadata-location":"m.json","metadata":{"table-uuid":"a"}}`)
+	for _, kind := range []string{"no-guard", "no-key", "new-key", "replay"} {
+		b.Run(kind, func(b *testing.B) {
+			records, err := memory.New(memory.Options{MaxEntries: 1 << 30, MaxBytes: 1 << 40})
+			if err != nil {
+				b.Fatal(err)
+			}
+			guard, err := runtime.NewGuard(records, runtime.Config{})
+			if err != nil {
+				b.Fatal(err)
+			}
+			defer guard.Close(b.Context())
+			e, key := echo.New(), ""
+			e.Any(path, func(c echo.Context) error { return c.JSONBlob(http.StatusOK, table) })
+			if kind != "no-guard" {
+				echov4.Protect(e, guard)
+			}
+			for b.Loop() {
+				if kind == "new-key" || kind == "replay" && key == "" {
+					key = newKey()
+				}
+				if got := send(e, "POST "+path, key, "Authorization", "Bearer a"); got.Code != http.StatusOK {
+					b.Fatal(got.Code, got.Body)
+				}
+			}
+		})
+	}
+}
