@@ -104,6 +104,8 @@ func (k *keyedRequest) refusesRerun(ctx context.Context) bool {
 		return k.g.cfg.RefuseRerun(ctx, newRequest(k.r.WithContext(ctx), k.state))
 	case k.state.iceberg != "":
 		return !k.mayRunAgain()
+	case !k.wasLost && k.keyPredatesGuard(): // with Config.Volatile, this may also be a first request
+		return false
 	}
 	// Code that earlier releases have generated has no CheckKey, and relies on the second run.
 	return (k.state.outermost || k.state.op.CheckKey != nil) && k.g.cfg.Reconcile == nil && !k.g.cfg.isReadOnly(k.state.op)

@@ -22,7 +22,7 @@ func Middleware(guard *runtime.Guard, operations []*runtime.Operation) echo.Midd
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) (err error) {
 			if passed, ok := c.Get(entry.ContextName).(context.Context); ok {
-				c.SetRequest(entry.Restore(c.Request(), passed))
+				c.SetRequest(entry.Restore(passed, c.Request()))
 			}
 			request, response := entry.Mark(c.Request(), c.Echo()), c.Response()
 			wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -131,7 +131,7 @@ func TestWritesYieldToHeartbeats(t *testing.T) {
 			_, err := s.Reserve(t.Context(), newClaim())
 			reserved <- err
 		}()
-		if time.Sleep(100 * time.Millisecond); len(reserved) > 0 {
+		if <-time.After(100 * time.Millisecond); len(reserved) > 0 {
 			return errors.New("a write has overtaken the heartbeat")
 		}
 		return nil

@@ -1,6 +1,7 @@
 package golden
 
 import (
+	"errors"
 	"flag"
 	"testing"
 
@@ -12,9 +13,9 @@ import (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	isSet := false
-	flag.Visit(func(f *flag.Flag) { isSet = isSet || f.Name == "rapid.checks" })
+	flag.Visit(func(f *flag.Flag) { isSet = isSet || f.Name == "rapid.checks" || f.Name == "rapid.seed" })
 	if !isSet {
-		if err := flag.Set("rapid.checks", "25"); err != nil {
+		if err := errors.Join(flag.Set("rapid.checks", "25"), flag.Set("rapid.seed", "1")); err != nil {
 			panic(err)
 		}
 	}

@@ -12,7 +12,7 @@ type passedKey struct{}
 
 // Restore returns the request with the values of the context of its second pass. A middleware may have
 // started a new context. The guard would then serve the request again, and wait for its own key.
-func Restore(r *http.Request, passed context.Context) *http.Request {
+func Restore(passed context.Context, r *http.Request) *http.Request {
 	if r.Context().Value(passedKey{}) != nil {
 		return r
 	}
