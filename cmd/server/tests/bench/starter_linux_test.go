@@ -21,20 +21,20 @@ func BenchmarkStarter(b *testing.B) {
 	all := map[string]samples{}
 	for b.Loop() {
 		for _, name := range slices.Sorted(maps.Keys(servers)) {
-			server := servers[name]
-			t := server.register(b, 5000)
+			node := servers[name]
+			t := node.register(b, 5000)
 			for request, send := range map[string]func(){
 				"append": func() { t.appendSnapshot(b, plain) },
-				"load":   func() { server.send(b, "GET", t.url, "", plain) },
+				"load":   func() { node.send(b, "GET", t.url, "", plain) },
 			} {
 				const requests = 8
 				send() // fills the cache
-				before := server.cpuTime(b)
+				before := node.cpuTime(b)
 				for range requests {
 					send()
 				}
 				unit := name + "-ms/" + request
-				all[unit] = append(all[unit], (server.cpuTime(b)-before).Seconds()*1000/requests)
+				all[unit] = append(all[unit], (node.cpuTime(b)-before).Seconds()*1000/requests)
 			}
 		}
 	}
