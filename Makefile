@@ -134,7 +134,7 @@ BENCH := go test -run '^$$' -timeout 1h -bench
 bench: deps ## measure all figures of docs/performance.md, on Linux; needs Maven and Java 17; 17 minutes
 	@scripts/deps interop && scripts/minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
-	$(BENCH) 'Commits|HotTable' -benchtime 9x ./cmd/server/tests/bench
+	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench
 	$(BENCH) Memory -benchtime 1x -count 3 ./cmd/server/tests/bench
 	$(BENCH) 'Keys//10-columns/10-snapshots/updateTable' -benchtime 21x ./cmd/server
 	$(BENCH) Guard -benchtime 50000x -count 5 ./runtime ./tests/middleware
