@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/specwatch"
+	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/store/memory"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/upstream"
+	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
 // Each link into the REST spec leads to the line that defines the cited part.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/generator"
-	"github.com/onceberg/onceberg/internal/upstream"
+	"github.com/onceberg/onceberg/internal/testkit/upstream"
 	"github.com/onceberg/onceberg/spec"
 )
 

@@ -33,7 +33,7 @@ func TestDependencies(t *testing.T) {
 	const (
 		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/secretname store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
-		sqlstore  = "store/sqlstore store/bunstore internal/sqlpool internal/migration internal/sqldialect internal/sqltx internal/dsntext internal/pgconnect"
+		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect"
 		engine    = "commitcheck internal/isotime internal/metadata/... "
 		catalog   = engine + "cmd/server/internal/work cmd/server/catalog/internal/... "
 	)
@@ -45,7 +45,7 @@ func TestDependencies(t *testing.T) {
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"generator/...", "templates internal/textfile", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "internal/starter internal/version internal/textfile spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter internal/version internal/textfile spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},

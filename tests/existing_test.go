@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // TestExistingServer follows docs/middleware.md with an Echo server from plain oapi-codegen, and runs the conformance suite.

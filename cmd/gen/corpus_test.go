@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/upstream"
+	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
 // The server of gen init compiles with each proposed version of Iceberg's spec, and no schema becomes raw JSON.

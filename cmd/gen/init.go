@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/onceberg/onceberg/cmd/gen/internal/starter"
 	"github.com/onceberg/onceberg/generator"
-	"github.com/onceberg/onceberg/internal/starter"
 )
 
 func newInitCommand() *cobra.Command {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
 // benchmarkClients is the number of clients that send requests at the same time.

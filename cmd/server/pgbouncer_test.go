@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
 // The server migrates, applies and replays behind a pooler, with a DSN in pgdriver's form.

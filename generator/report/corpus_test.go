@@ -8,7 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/report"
-	"github.com/onceberg/onceberg/internal/upstream"
+	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
 func TestCorpusIceberg(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/sqlpool"
-	"github.com/onceberg/onceberg/internal/sqltx"
-	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )

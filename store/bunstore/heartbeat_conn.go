@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
-	"github.com/onceberg/onceberg/internal/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
 // markerFormat is the audit_info of a reservation of Transact. Earlier releases do not know it, and

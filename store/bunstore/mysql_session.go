@@ -8,8 +8,8 @@ import (
 
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
-	"github.com/onceberg/onceberg/internal/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 // checkMySQLSession returns an error if the connections of a MySQL pool would lose or change records.

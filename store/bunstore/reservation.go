@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
-	"github.com/onceberg/onceberg/internal/sqlpool"
-	"github.com/onceberg/onceberg/internal/sqltx"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 	"github.com/onceberg/onceberg/store"
 )
 

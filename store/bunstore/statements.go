@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
-	"github.com/onceberg/onceberg/internal/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/store"
 )
 

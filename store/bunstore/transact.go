@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/onceberg/onceberg/internal/sqlpool"
-	"github.com/onceberg/onceberg/internal/sqltx"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 	"github.com/onceberg/onceberg/store"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/sqltx"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
 // DB returns the transaction of the mutation that runs with ctx. In transactional mode every mutation

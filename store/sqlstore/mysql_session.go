@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
 // mysqlConnector sets the session variables that the store depends on. The server's defaults, its

@@ -7,8 +7,8 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/pgdialect"
 
-	"github.com/onceberg/onceberg/internal/pgconnect"
-	"github.com/onceberg/onceberg/internal/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/pgconnect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 func openPostgres(ctx context.Context, dsn string, options Options) (*bun.DB, error) {

@@ -15,7 +15,7 @@ import (
 	"github.com/uptrace/bun/dialect/sqlitedialect"
 	"modernc.org/sqlite"
 
-	"github.com/onceberg/onceberg/internal/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 // memoryDSN is a database that exists as long as its connection.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/report"
-	"github.com/onceberg/onceberg/internal/upstream"
+	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
 // incompatibleSymbol matches the symbol in a line of apidiff, such as "- (*Term).FromReference: removed".

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/generator"
-	"github.com/onceberg/onceberg/internal/upstream"
+	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
 var wholeCorpus = flag.Bool("whole", false, "compile and compare all specs with both versions of the models, which takes minutes")

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 )
 
 // noResponse is the status of a handler that returns without a response.

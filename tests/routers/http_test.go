@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/onceberg/onceberg/internal/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/runtime"
 )
 

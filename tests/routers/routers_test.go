@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/runtime"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/plaincatalog"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/memory"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/dsntext"
+	"github.com/onceberg/onceberg/internal/database/dsntext"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/onceberg/onceberg/internal/sqltx"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
 // Querier runs statements. *pgxpool.Pool implements it, and sqlc's interface DBTX is a part of it.

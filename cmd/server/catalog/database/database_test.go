@@ -17,7 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 // The kinds of deletions.

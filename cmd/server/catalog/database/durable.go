@@ -3,8 +3,8 @@ package database
 import (
 	"context"
 
-	"github.com/onceberg/onceberg/internal/sqldialect"
-	"github.com/onceberg/onceberg/internal/sqltx"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
 // Confirm makes the commit of the transaction wait until an entry is durable. A database can show a change that a failover

@@ -11,8 +11,8 @@ import (
 
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/migration"
-	"github.com/onceberg/onceberg/internal/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/migration"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
 //go:embed migrations

@@ -8,7 +8,7 @@ import (
 
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 // The maximum lengths of names in bytes. All databases can index names of these lengths.

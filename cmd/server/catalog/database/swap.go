@@ -6,8 +6,8 @@ import (
 
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/sqlpool"
-	"github.com/onceberg/onceberg/internal/sqltx"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
 func swapStatement(e *Entry, metadataLocation, uuid string) sqlpool.Statement {

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
 // wantAbsent checks that a namespace does not exist.

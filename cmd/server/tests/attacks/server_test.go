@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // timeout limits the start of a server and each request.

@@ -21,9 +21,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
-	"github.com/onceberg/onceberg/internal/apache"
-	"github.com/onceberg/onceberg/internal/testdb"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/apache"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 var buildServer = testproc.Program("server", "-ldflags=-s")

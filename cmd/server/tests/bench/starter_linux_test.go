@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // BenchmarkStarter compares the CPU time of the server of "gen init" with that of cmd/server, at 5,000 snapshots.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/specwatch"
+	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 )
 
 // balancer forwards each request to a random node and records the responses, including lost

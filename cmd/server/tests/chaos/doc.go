@@ -19,7 +19,7 @@
 //   - There is no change without a request, and no refusal without a reason.
 //   - The metadata files of each table form one chain from its creation to the current version.
 //   - At the end no reservation is left, after clients have retried their open mutations.
-//   - All requests and responses conform to Iceberg's spec (internal/specwatch).
+//   - All requests and responses conform to Iceberg's spec (internal/testkit/specwatch).
 //
 // The test runs transactional and two-phase mode. In two-phase mode a node may die between a
 // mutation and its record. The retry then runs again, which is harmless only if the mutation

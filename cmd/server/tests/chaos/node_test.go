@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // node is a server process that can be killed and restarted. Each process has another port.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/client/clienttest"
-	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/workload"
 )
 

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/testdb"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 const module = "github.com/onceberg/onceberg"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // checkKept checks that the current release has all names of the baselines. Each baseline must have at least minimum names.

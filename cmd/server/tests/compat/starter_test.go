@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // TestUpgradeOfInit commits to one table with the server that 865bd0a's "gen init" wrote, then with that server after the

@@ -22,7 +22,7 @@ import (
 	_ "modernc.org/sqlite"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/apache"
+	"github.com/onceberg/onceberg/internal/testkit/apache"
 )
 
 var reportFolder = flag.String("out", "../../../../bin", "folder for the report about Apache's server")

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // TestCluster kills three servers on PostgreSQL in turn. With records in memory, the retries must fail.

@@ -11,8 +11,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/testdb"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(testproc.Main(testdb.Main(m))) }

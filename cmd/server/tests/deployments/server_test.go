@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/specwatch"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/specwatch"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 const (

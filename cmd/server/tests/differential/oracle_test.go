@@ -13,7 +13,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/apache"
+	"github.com/onceberg/onceberg/internal/testkit/apache"
 )
 
 var (

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/tests/internal/pyenv"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 var (

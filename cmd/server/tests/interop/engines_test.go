@@ -21,7 +21,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/tests/faulty"
 	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // outcomes contains the expected results of conform engine by fault. An entry also holds for the

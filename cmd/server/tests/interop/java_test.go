@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
-	apacheserver "github.com/onceberg/onceberg/internal/apache"
+	apacheserver "github.com/onceberg/onceberg/internal/testkit/apache"
 )
 
 // prepareTimeout limits the downloads of the first run.

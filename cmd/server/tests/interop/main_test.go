@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
-	"github.com/onceberg/onceberg/internal/testdb"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 var (

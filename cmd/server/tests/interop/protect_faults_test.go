@@ -16,7 +16,7 @@ import (
 
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
-	"github.com/onceberg/onceberg/internal/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 

@@ -24,7 +24,7 @@ import (
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
-	"github.com/onceberg/onceberg/internal/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/runtime/sqlguard"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 var buildProxy = testproc.Program("proxy")

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/specwatch"
-	"github.com/onceberg/onceberg/internal/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/specwatch"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
 // Everyday use of the server of "gen init". It has neither scan planning nor purge.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	apacheserver "github.com/onceberg/onceberg/internal/apache"
-	"github.com/onceberg/onceberg/internal/specwatch"
-	"github.com/onceberg/onceberg/internal/testdb"
-	"github.com/onceberg/onceberg/internal/testproc"
+	apacheserver "github.com/onceberg/onceberg/internal/testkit/apache"
+	"github.com/onceberg/onceberg/internal/testkit/specwatch"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // server is a running server.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
-	apacheserver "github.com/onceberg/onceberg/internal/apache"
+	apacheserver "github.com/onceberg/onceberg/internal/testkit/apache"
 )
 
 // TestTrino runs conform engine with Trino, directly and through the proxy.

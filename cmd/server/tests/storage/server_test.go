@@ -20,7 +20,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }

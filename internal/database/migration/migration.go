@@ -1,0 +1,288 @@
+// Package migration creates and upgrades the tables of the store and of the catalog. It extends the
+// migrations of bun: several nodes can migrate a database at the same time, and an administrator
+// can print the SQL and run it.
+package migration
+
+import (
+	"context"
+	"database/sql"
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/migrate"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+)
+
+// Set is the set of migrations of a component.
+type Set struct {
+	// Component is the name of the component, for errors.
+	Component string
+
+	// Prefix begins the names of the two tables that record the state of the migrations.
+	// So an application can use bun's migrations for its own tables.
+	Prefix string
+
+	// Files has a folder for each database, such as migrations/postgres, with a file for each
+	// migration. The name ends in .tx.up.sql, so that bun runs the file in a transaction.
+	// Statements are separated by --bun:split. Released files never change, and there are no
+	// down migrations.
+	//
+	// Older releases must be able to work with the changed tables, so that nodes can be upgraded
+	// and rolled back separately. If they cannot, the number of the migration must end in 00, such
+	// as 0100. Older releases then refuse the database.
+	Files fs.FS
+
+	// ErrNotMigrated is the error of CheckMigrations if migrations are missing.
+	ErrNotMigrated error
+}
+
+// Migrate applies the missing migrations. Several nodes can call it at the same time: the first
+// node migrates, and the rest wait. It needs two connections and enlarges a smaller pool until it
+// returns.
+func (s *Set) Migrate(ctx context.Context, db *bun.DB) error {
+	if err := s.migrate(ctx, db); err != nil {
+		return fmt.Errorf("%s: migrate: %w", s.Component, err)
+	}
+	return nil
+}
+
+func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
+	d, err := sqldialect.Of(db)
+	if err != nil {
+		return err
+	}
+	if s.checkApplied(ctx, db, d) == nil { // the user may lack the right to create tables
+		if foreign, err := s.seesForeignTables(ctx, db, d); !foreign {
+			return err
+		}
+	}
+	if err := s.createTables(ctx, db, d); err != nil {
+		return fmt.Errorf("create the migration tables: %w", err)
+	}
+	unlock, err := s.lock(ctx, db, d)
+	if err != nil {
+		return fmt.Errorf("wait for the migration by another node: %w", err)
+	}
+	defer unlock()
+	m, err := s.migrator(db, d)
+	if err != nil {
+		return err
+	}
+	retryable := func(err error) bool { return errors.Is(err, errApplied) || d.IsTransient(err) }
+	return sqldialect.Retry(ctx, retryable, func() error {
+		if err := checkNewerRelease(ctx, m); err != nil {
+			return err
+		}
+		_, err := m.Migrate(ctx)
+		return err
+	})
+}
+
+// seesForeignTables reports whether the tables are only in a later schema of the search path, although the
+// user can create them in the first. They then belong to another catalog.
+func (s *Set) seesForeignTables(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) (foreign bool, err error) {
+	if d != sqldialect.Postgres {
+		return false, nil
+	}
+	err = db.QueryRowContext(ctx, `SELECT has_schema_privilege(current_schema(), 'CREATE')
+		AND NOT EXISTS (SELECT FROM pg_tables WHERE schemaname = current_schema() AND tablename = ?)`, s.stateTable()).Scan(&foreign)
+	return foreign, err
+}
+
+// CheckMigrations returns nil if all migrations of this release have been applied and the database accepts
+// changes. It returns ErrNotMigrated if some migrations are missing, and sqldialect.ErrReadOnly if the
+// database is read-only. It returns a different error if a newer release has changed the tables so that
+// this release cannot use them.
+func (s *Set) CheckMigrations(ctx context.Context, db *bun.DB) error {
+	pool, err := sqlpool.Of(db)
+	if err == nil {
+		if err = s.check(ctx, pool, pool.Probes); pool.Dialect.IsOutOfConnections(err) {
+			err = s.check(ctx, pool, nil)
+		}
+	}
+	if err != nil && !errors.Is(err, s.ErrNotMigrated) {
+		return fmt.Errorf("%s: %w", s.Component, err)
+	}
+	return err
+}
+
+// check uses the connection probes, which does not wait behind requests. If it is nil, check uses the pool.
+func (s *Set) check(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) error {
+	db := pool.DB
+	if probes != nil {
+		db = pool.Wrap(probes)
+	}
+	if err := s.checkApplied(ctx, db, pool.Dialect); err != nil {
+		return err
+	}
+	return s.checkWritable(ctx, pool, probes)
+}
+
+// checkApplied is CheckMigrations without the check that the database accepts changes.
+func (s *Set) checkApplied(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) error {
+	m, err := s.migrator(db, d)
+	if err != nil {
+		return err
+	}
+	all, err := m.MigrationsWithStatus(ctx)
+	if d.IsMissingTable(err) {
+		return s.ErrNotMigrated
+	}
+	if err != nil {
+		return fmt.Errorf("read the state of the migrations: %w", err)
+	}
+	if missing := all.Unapplied(); len(missing) > 0 {
+		return fmt.Errorf("%w: missing %s", s.ErrNotMigrated, missing)
+	}
+	return checkNewerRelease(ctx, m)
+}
+
+// checkNewerRelease returns an error if a newer release has applied a migration that makes the
+// tables unusable for this release; see Set.Files.
+func checkNewerRelease(ctx context.Context, m *migrate.Migrator) error {
+	unknown, err := m.MissingMigrations(ctx)
+	if err != nil {
+		return fmt.Errorf("read the state of the migrations: %w", err)
+	}
+	for _, migration := range unknown {
+		if strings.HasSuffix(migration.Name, "00") {
+			return fmt.Errorf("a newer release has changed the tables (migration %s), and this release cannot use them", migration.Name)
+		}
+	}
+	return nil
+}
+
+// Print writes the SQL of all migrations, for an administrator who runs it on an empty
+// database. After that, Migrate has no effect. The database is "postgres", "mysql" (also for
+// MariaDB) or "sqlite".
+func (s *Set) Print(w io.Writer, database string) error {
+	script, err := s.migrationSQL(database)
+	if err == nil {
+		_, err = io.WriteString(w, script)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: print the migrations: %w", s.Component, err)
+	}
+	return nil
+}
+
+func (s *Set) migrationSQL(database string) (string, error) {
+	names, err := fs.Glob(s.Files, "migrations/"+database+"/*.up.sql")
+	if err != nil {
+		return "", err
+	}
+	if len(names) == 0 {
+		return "", fmt.Errorf("unknown database %q: use postgres, mysql or sqlite", database)
+	}
+	tables, err := s.createTablesSQL(database)
+	if err != nil {
+		return "", err
+	}
+	script := new(strings.Builder)
+	add := func(title string, statements []string) {
+		fmt.Fprintf(script, "-- %s\n%s\n\n", title, strings.Join(statements, "\n\n"))
+	}
+	add("migration tables", tables)
+	for _, name := range names {
+		text, err := fs.ReadFile(s.Files, name)
+		if err != nil {
+			return "", err
+		}
+		file := name[strings.LastIndex(name, "/")+1:]
+		number, _, _ := strings.Cut(file, "_")
+		add(file, append(splitStatements(string(text)), s.recordAppliedSQL(number)+";"))
+	}
+	return script.String(), nil
+}
+
+// migrator returns the migrator of bun. It records a migration as applied in the same transaction,
+// where the database supports that. Bun then records it again, which has no effect.
+func (s *Set) migrator(db *bun.DB, d *sqldialect.Dialect) (*migrate.Migrator, error) {
+	folder, err := fs.Sub(s.Files, "migrations/"+d.Name)
+	if err != nil {
+		return nil, err
+	}
+	migrations := migrate.NewMigrations()
+	if err := migrations.Discover(folder); err != nil {
+		return nil, err
+	}
+	return migrate.NewMigrator(db, migrations,
+		migrate.WithTableName(s.stateTable()),
+		migrate.WithMarkAppliedOnSuccess(true),
+		migrate.WithUpsert(true),
+		migrate.BeforeMigration(s.checkNotApplied),
+		migrate.AfterMigration(func(ctx context.Context, conn bun.IConn, m *migrate.Migration) error {
+			_, err := conn.ExecContext(ctx, s.recordAppliedSQL(m.Name))
+			return err
+		}),
+	), nil
+}
+
+var errApplied = errors.New("another node has applied the migration")
+
+// checkNotApplied returns errApplied if another node has applied the migration. It runs in the
+// transaction of the migration, which on SQLite is the only protection against concurrent
+// migrations.
+func (s *Set) checkNotApplied(ctx context.Context, conn bun.IConn, m *migrate.Migration) error {
+	var n int
+	err := conn.QueryRowContext(ctx, "SELECT count(*) FROM "+s.stateTable()+" WHERE name = '"+m.Name+"'").Scan(&n)
+	if err == nil && n > 0 {
+		err = errApplied
+	}
+	return err
+}
+
+// tables has the SQL of the two migration tables for each database. The first has a row for
+// each applied migration, the second a row to lock.
+//
+//go:embed tables
+var tables embed.FS
+
+// stateTable returns the name of the table with the applied migrations.
+func (s *Set) stateTable() string { return s.Prefix + "_migrations" }
+
+// recordAppliedSQL returns the statement that records a migration as applied, unless it is recorded
+// already.
+func (s *Set) recordAppliedSQL(migration string) string {
+	return fmt.Sprintf("INSERT INTO %[1]s (name, group_id) SELECT '%[2]s', 1 FROM (SELECT 1 AS n) AS one"+
+		" WHERE NOT EXISTS (SELECT 1 FROM %[1]s WHERE name = '%[2]s')", s.stateTable(), migration)
+}
+
+// createTablesSQL returns the statements that create the migration tables.
+func (s *Set) createTablesSQL(database string) ([]string, error) {
+	text, err := tables.ReadFile("tables/" + database + ".sql")
+	return splitStatements(strings.ReplaceAll(string(text), "{prefix}", s.Prefix)), err
+}
+
+// splitStatements returns the statements of a file.
+func splitStatements(text string) []string {
+	statements := strings.Split(text, "--bun:split\n")
+	for i := range statements {
+		statements[i] = strings.TrimSpace(statements[i])
+	}
+	return statements
+}
+
+// createTables creates the migration tables. It retries after every error, because CREATE
+// TABLE IF NOT EXISTS can fail if two nodes run it at the same time.
+func (s *Set) createTables(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) error {
+	statements, err := s.createTablesSQL(d.Name)
+	if err != nil {
+		return err
+	}
+	return sqldialect.Retry(ctx, func(error) bool { return true }, func() error {
+		for _, statement := range statements {
+			if _, err := db.ExecContext(ctx, statement); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

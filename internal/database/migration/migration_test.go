@@ -1,0 +1,81 @@
+package migration_test
+
+import (
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"testing"
+	"testing/fstest"
+
+	"github.com/uptrace/bun"
+	"go.uber.org/goleak"
+
+	"github.com/onceberg/onceberg/internal/database/migration"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
+
+var errNotMigrated = errors.New("not migrated")
+
+// newMigrations returns migrations that fail if they run twice.
+func newMigrations() *migration.Set {
+	files := fstest.MapFS{}
+	for _, database := range []string{"postgres", "mysql", "sqlite"} {
+		folder := "migrations/" + database + "/"
+		files[folder+"0001_a.tx.up.sql"] = &fstest.MapFile{Data: []byte("CREATE TABLE once (a INT);\n")}
+		files[folder+"0002_b.tx.up.sql"] = &fstest.MapFile{Data: []byte(
+			"ALTER TABLE once ADD COLUMN b INT;\n--bun:split\nALTER TABLE once ADD COLUMN c INT;\n")}
+	}
+	return &migration.Set{Component: "part", Prefix: "once", Files: files, ErrNotMigrated: errNotMigrated}
+}
+
+// dsns has a function for each kind of database that creates an empty one and returns its DSN.
+var dsns = map[string]func(*testing.T) string{
+	"sqlite":   func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "once.db") },
+	"postgres": func(t *testing.T) string { return testdb.Postgres(t).Database(t) },
+	"mysql":    func(t *testing.T) string { return testdb.MariaDB(t).Database(t) },
+}
+
+func open(t *testing.T, dsn string) *bun.DB {
+	t.Helper()
+	db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+// Eight nodes migrate at the same time, and each migration runs once.
+func TestConcurrentMigrations(t *testing.T) {
+	t.Parallel()
+	for name, dsn := range dsns {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			at, set := dsn(t), newMigrations()
+			first := open(t, at)
+			if err := set.CheckMigrations(t.Context(), first); !errors.Is(err, errNotMigrated) {
+				t.Errorf("CheckMigrations of an empty database: %v", err)
+			}
+			var nodes sync.WaitGroup
+			for range 8 {
+				db := open(t, at)
+				nodes.Go(func() {
+					if err := set.Migrate(t.Context(), db); err != nil {
+						t.Error(err)
+					}
+					if err := set.CheckMigrations(t.Context(), db); err != nil {
+						t.Errorf("CheckMigrations after Migrate: %v", err)
+					}
+				})
+			}
+			nodes.Wait()
+			if _, err := first.ExecContext(t.Context(), "INSERT INTO once (a, b, c) VALUES (1, 2, 3)"); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}

@@ -1,0 +1,59 @@
+package migration
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+)
+
+// checkWritable returns an error if the database accepts no changes.
+func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) error {
+	if pool.Dialect == sqldialect.SQLite && probes != nil {
+		// If the database is locked, another connection is writing.
+		if err := s.tryWrite(ctx, pool); err != nil && !pool.Dialect.IsTransient(err) {
+			return fmt.Errorf("check whether the database accepts changes: %w", err)
+		}
+		return nil
+	}
+	if probes != nil {
+		if closed, err := pool.Dialect.CloseIfReadOnly(ctx, probes); !closed {
+			return err
+		}
+	}
+	return pool.Dialect.CheckWritable(ctx, pool.DB.DB)
+}
+
+// probePause is the time after a successful tryWrite in which no other one writes. Anybody can request a
+// readiness check, and could otherwise keep the write lock busy.
+const probePause = 100 * time.Millisecond
+
+// tryWrite commits a transaction that needs free pages and leaves no row. SQLite reports a full or
+// read-only disk only to a write.
+func (s *Set) tryWrite(ctx context.Context, pool *sqlpool.Pool) error {
+	conn, err := pool.Probes.Conn(ctx) // waits for concurrent checks
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if last := pool.LastProbe.Load(); last != nil && time.Since(*last) < probePause {
+		return nil
+	}
+	tx, err := conn.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	_, err = tx.ExecContext(ctx, fmt.Sprintf(
+		"INSERT INTO %[1]s (id, name, group_id) VALUES (-1, hex(zeroblob(16384)), 0); DELETE FROM %[1]s WHERE id = -1", s.stateTable()))
+	if err != nil {
+		_ = tx.Rollback()
+		return err
+	}
+	if err = tx.Commit(); err == nil {
+		pool.LastProbe.Store(new(time.Now()))
+	}
+	return err
+}

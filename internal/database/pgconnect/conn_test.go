@@ -1,0 +1,165 @@
+package pgconnect_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"io"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/uptrace/bun/driver/pgdriver"
+
+	"github.com/onceberg/onceberg/internal/database/pgconnect"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+)
+
+func TestErrorTypes(t *testing.T) {
+	t.Parallel()
+	dsn := testdb.Postgres(t).Database(t)
+	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
+		for _, options.Password = range []string{"", "wrong"} {
+			_, err := open(t, dsn, options).Exec("SELECT 1/0")
+			if errors.As(err, new(*pgconn.PgError)) != options.Pgx || errors.As(err, new(pgdriver.Error)) == options.Pgx {
+				t.Errorf("%T", err)
+			}
+		}
+	})
+}
+
+// fillPool opens n connections that have each had a session of their own.
+func fillPool(db *sql.DB, n int) {
+	db.SetMaxIdleConns(n)
+	for range n {
+		defer must(db.Begin()).Rollback()
+	}
+}
+
+func TestStatementCacheAndPgBouncer(t *testing.T) {
+	t.Parallel()
+	direct := testdb.Postgres(t).Database(t) + "&search_path=public&statement_timeout=20000"
+	pooled := testdb.PgBouncer(t, direct)
+	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
+		for dsn, cached := range map[string]bool{direct: options.Pgx, pooled: false} {
+			db := open(t, dsn, options)
+			fillPool(db, 3)
+			for range 6 {
+				if got := evaluate(db, "$1::text", "a"); got != "a" {
+					t.Fatal(got)
+				}
+			}
+			if got := evaluate(db, "count(*) FROM pg_prepared_statements"); got != map[bool]string{true: "1", false: "0"}[cached] {
+				t.Errorf("%s prepared statements, want the cache: %v", got, cached)
+			}
+		}
+	})
+}
+
+func TestLostResponseDoesNotRunAgain(t *testing.T) {
+	t.Parallel()
+	server := testdb.Postgres(t)
+	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
+		proxy, dsn := server.Proxy(t, server.Database(t))
+		db := open(t, dsn, options)
+		must(db.Exec("CREATE TABLE t (i int)"))
+		proxy.LoseResponse("INSERT")
+		_, err := db.Exec("INSERT INTO t VALUES (1)")
+		if rows := evaluate(db, "count(*) FROM t"); !sqldialect.Postgres.IsConnectionLost(err) || rows != "1" {
+			t.Errorf("%s rows, error %v", rows, err)
+		}
+	})
+}
+
+// relay forwards connections to a server until silent is set.
+type relay struct {
+	net.Listener
+	silent   atomic.Bool
+	accepted atomic.Int32
+}
+
+func startRelay(t *testing.T, target string) *relay {
+	r := &relay{Listener: must(net.Listen("tcp", "127.0.0.1:0"))}
+	t.Cleanup(func() { r.Close() })
+	go func() {
+		for {
+			near, err := r.Accept()
+			if err != nil {
+				return
+			}
+			r.accepted.Add(1)
+			far := must(net.Dial("tcp", target))
+			go func() { io.Copy(far, near); far.Close(); near.Close() }()
+			go io.Copy(silencedWriter{near, &r.silent}, far)
+		}
+	}()
+	return r
+}
+
+type silencedWriter struct {
+	io.Writer
+	silent *atomic.Bool
+}
+
+func (w silencedWriter) Write(p []byte) (int, error) {
+	if w.silent.Load() {
+		return len(p), nil
+	}
+	return w.Writer.Write(p)
+}
+
+// An idle connection outlives the read timeout, but a commit without a response does not. No cancel
+// request follows, which would end the commit's wait for a synchronous standby.
+func TestReadTimeout(t *testing.T) {
+	t.Parallel()
+	dsn := testdb.Postgres(t).Database(t) + "&read_timeout=2"
+	address := must(url.Parse(dsn)).Host
+	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
+		t.Parallel()
+		r := startRelay(t, address)
+		db := open(t, strings.Replace(dsn, address, r.Addr().String(), 1), options)
+		must(0, db.Ping())
+		<-time.After(2100 * time.Millisecond)
+		tx := must(db.Begin())
+		r.silent.Store(true)
+		if err := tx.Commit(); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the commit got %v", err)
+		}
+		r.silent.Store(false)
+		if got := evaluate(db, "1"); got != "1" || r.accepted.Load() != 2 {
+			t.Errorf("got %s after %d connections, want one before and one after the timeout", got, r.accepted.Load())
+		}
+	})
+}
+
+// Callers with short deadlines get past a host that has stopped responding, with a full pool and an empty one.
+func TestSilentHost(t *testing.T) {
+	t.Parallel()
+	dsn := testdb.Postgres(t).Database(t)
+	address := must(url.Parse(dsn)).Host
+	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
+		t.Parallel()
+		for _, idle := range []int{8, 0} {
+			r := startRelay(t, address)
+			db := open(t, strings.Replace(dsn, address, r.Addr().String()+","+address, 1), options)
+			fillPool(db, idle)
+			r.silent.Store(true)
+			for probes := 1; ; probes++ {
+				ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+				_, err := db.ExecContext(ctx, "SELECT 1")
+				if cancel(); err == nil {
+					break
+				}
+				if probes == 5 {
+					t.Fatalf("with %d idle connections: %v", idle, err)
+				}
+			}
+		}
+	})
+}

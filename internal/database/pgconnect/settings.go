@@ -1,0 +1,80 @@
+package pgconnect
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+)
+
+// A pooler in transaction mode passes a session on to other clients, with its settings. Our next
+// statement may then run with the search_path of another catalog. So behind a pooler, timeouts are set
+// in each transaction, and other settings must be the defaults of the user.
+
+// trackedSettings are the settings that poolers restore for each client.
+var trackedSettings = []string{"timezone", "datestyle"}
+
+// configure checks a new session and applies the settings.
+func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
+	results, err := session.Exec(ctx, "SELECT pg_backend_pid(), current_setting('transaction_read_only'), current_schemas(false);"+
+		"SELECT lower(name), reset_val FROM pg_settings WHERE context <> 'postmaster'").ReadAll()
+	if err != nil {
+		return err
+	}
+	state, defaults := results[0].Rows[0], map[string]string{}
+	for _, row := range results[1].Rows {
+		defaults[string(row[0])] = string(row[1])
+	}
+	if defaults["search_path"] == `"$user", public` && string(state[2]) == "{public}" {
+		defaults["search_path"] = "public"
+	}
+	c.readOnly = string(state[1]) == "on"
+	if c.host.readOnly.Store(c.readOnly); c.readOnly && len(c.connector.hosts) > 1 {
+		return sqldialect.ErrReadOnly
+	}
+	// A pooler invents the process ID that it sends at the login.
+	c.pooled = !c.connector.keepsSessions && string(state[0]) != fmt.Sprint(session.PID())
+	settings, script := c.connector.settingsWithLimits(defaults), ""
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		switch value := settings[name]; {
+		case !c.pooled || slices.Contains(trackedSettings, name):
+			script += fmt.Sprintf("SELECT set_config(%s, %s, false);", quote(name), quote(value))
+		case strings.HasSuffix(name, "_timeout"):
+			c.localSettings += fmt.Sprintf("SET LOCAL %s = %s;", pgx.Identifier{name}.Sanitize(), quote(value))
+		case !isDefault(value, defaults[name]):
+			return invalid(name, "would reach other clients of the pooler; set it with ALTER ROLE, "+
+				"or add pool_mode=session if each client keeps its session")
+		}
+	}
+	return session.Exec(ctx, script).Close()
+}
+
+// settingsWithLimits returns the settings of the DSN, and the limits that are stricter than the defaults.
+func (c *config) settingsWithLimits(defaults map[string]string) map[string]string {
+	settings := maps.Clone(c.settings)
+	for name, limit := range c.Limits {
+		millis, _ := strconv.ParseInt(defaults[name], 10, 64)
+		isGiven := settings[name] != "" || strings.Contains(c.parsed.RuntimeParams["options"], name)
+		if !isGiven && (millis == 0 || millis > limit.Milliseconds()) {
+			settings[name] = strconv.FormatInt(limit.Milliseconds(), 10)
+		}
+	}
+	return settings
+}
+
+var needlessPunctuation = regexp.MustCompile(`"([a-z_0-9]+)"|(,) +`)
+
+// isDefault reports whether a value has the same meaning as the default of its setting.
+func isDefault(value, preset string) bool {
+	return needlessPunctuation.ReplaceAllString(value, "$1$2") == needlessPunctuation.ReplaceAllString(preset, "$1$2")
+}
+
+func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

@@ -1,0 +1,187 @@
+package sqlpool
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+)
+
+// Statement is a constant SQL text with arguments such as ?name.
+type Statement struct {
+	Text string
+	Args Args
+}
+
+// Args are the arguments of a statement by name. A value is a string, an int64, a pointer to one of
+// them, a bool or a []byte. An argument must have the same type in each call.
+type Args map[string]any
+
+// Conn is a *sql.DB, a *sql.Conn or a *sql.Tx.
+type Conn interface {
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+}
+
+// template is the text of a statement with numbers instead of names.
+type template struct {
+	names     []string
+	forBun    string
+	forDriver string
+}
+
+var namedArgument = regexp.MustCompile(`\?\w+`)
+
+func (p *Pool) newTemplate(st Statement) *template {
+	t := new(template)
+	t.forBun = namedArgument.ReplaceAllStringFunc(st.Text, func(argument string) string {
+		if !slices.Contains(t.names, argument[1:]) {
+			t.names = append(t.names, argument[1:])
+		}
+		return fmt.Sprintf("?%d", slices.Index(t.names, argument[1:]))
+	})
+	t.forDriver = namedArgument.ReplaceAllStringFunc(st.Text, func(argument string) string {
+		number := slices.Index(t.names, argument[1:]) + 1
+		if p.Dialect == sqldialect.SQLite {
+			return fmt.Sprintf("?%d", number)
+		}
+		return fmt.Sprintf("CAST($%d AS %s)", number, postgresType(st.Args[argument[1:]]))
+	})
+	return t
+}
+
+// postgresType returns the type of an argument. The server would guess a number of 32 bits.
+func postgresType(value any) string {
+	switch value.(type) {
+	case int64, *int64:
+		return "BIGINT"
+	case bool:
+		return "BOOLEAN"
+	case []byte:
+		return "BYTEA"
+	}
+	return "TEXT"
+}
+
+func (p *Pool) bind(st Statement) (*template, []any) {
+	cached, ok := p.templates.Load(st.Text)
+	if !ok {
+		cached, _ = p.templates.LoadOrStore(st.Text, p.newTemplate(st))
+	}
+	t := cached.(*template)
+	values := make([]any, len(t.names))
+	for i, name := range t.names {
+		values[i] = st.Args[name]
+	}
+	return t, values
+}
+
+// Format returns the text of a statement with its arguments as literals.
+func (p *Pool) Format(st Statement) string {
+	t, values := p.bind(st)
+	return p.DB.QueryGen().FormatQuery(t.forBun, values...)
+}
+
+// call is a statement in the form that is fastest for the driver.
+type call struct {
+	text     string
+	args     []any
+	prepared *sql.Stmt // optional
+}
+
+type preparedKey struct {
+	db       *sql.DB
+	template *template
+}
+
+// newCall chooses the form of a statement. Parsing and planning cost more than running it. pgx
+// prepares and caches statements itself. For SQLite, the Pool keeps them until the database is
+// closed. The other drivers get literals, because arguments would cost them a round trip.
+func (p *Pool) newCall(ctx context.Context, conn Conn, st Statement) (call, error) {
+	if !p.UsesPgx && (!p.IsOwn || p.Dialect != sqldialect.SQLite) {
+		return call{text: p.Format(st)}, nil
+	}
+	t, values := p.bind(st)
+	db, isPool := conn.(*sql.DB)
+	if p.UsesPgx || !isPool {
+		return call{text: t.forDriver, args: values}, nil
+	}
+	if db == p.DB.DB && p.Heartbeats != nil { // such a statement is a transaction of its own
+		p.Yield()
+	}
+	cached, ok := p.prepared.Load(preparedKey{db, t})
+	if !ok {
+		prepared, err := db.PrepareContext(ctx, t.forDriver)
+		if err != nil {
+			return call{}, err
+		}
+		if cached, ok = p.prepared.LoadOrStore(preparedKey{db, t}, prepared); ok {
+			defer prepared.Close()
+		}
+	}
+	return call{args: values, prepared: cached.(*sql.Stmt)}, nil
+}
+
+// Exec runs a statement that returns no rows.
+func (p *Pool) Exec(ctx context.Context, conn Conn, st Statement) (sql.Result, error) {
+	c, err := p.newCall(ctx, conn, st)
+	switch {
+	case err != nil:
+		return nil, err
+	case c.prepared != nil:
+		return c.prepared.ExecContext(ctx, c.args...)
+	}
+	return conn.ExecContext(ctx, c.text, c.args...)
+}
+
+// Change runs a statement and reports whether it has changed a row.
+func (p *Pool) Change(ctx context.Context, conn Conn, st Statement) (bool, error) {
+	return HasChangedRow(p.Exec(ctx, conn, st))
+}
+
+// HasChangedRow reports whether a statement has changed a row.
+func HasChangedRow(result sql.Result, err error) (bool, error) {
+	if err != nil {
+		return false, err
+	}
+	n, err := result.RowsAffected()
+	return n > 0, err
+}
+
+// Query runs a query and calls scan for each row.
+func (p *Pool) Query(ctx context.Context, conn Conn, st Statement, scan func(*sql.Rows) error) error {
+	c, err := p.newCall(ctx, conn, st)
+	if err != nil {
+		return err
+	}
+	rows, err := c.query(ctx, conn)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		if err := scan(rows); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+func (c call) query(ctx context.Context, conn Conn) (*sql.Rows, error) {
+	if c.prepared != nil {
+		return c.prepared.QueryContext(ctx, c.args...)
+	}
+	return conn.QueryContext(ctx, c.text, c.args...)
+}
+
+// QueryRow runs a query that returns at most one row, and reads its columns into dest.
+func (p *Pool) QueryRow(ctx context.Context, conn Conn, st Statement, dest ...any) (found bool, err error) {
+	err = p.Query(ctx, conn, st, func(rows *sql.Rows) error {
+		found = true
+		return rows.Scan(dest...)
+	})
+	return found && err == nil, err
+}

@@ -1,0 +1,127 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+)
+
+// After some errors, SQLite and MySQL roll the whole transaction back, and then commit each later
+// statement separately. If Work.Do ignores such an error, three things prevent a false success:
+//
+//   - failureHook sees the errors of bun's queries, and makes the later ones fail.
+//   - A savepoint ends with the transaction, so checkIntact notices every other rollback.
+//   - If the pool can, SQLite refuses all commits until ours.
+
+const savepoint = "SAVEPOINT onceberg_intact"
+
+// start runs the statements that follow BEGIN.
+func (t *Tx) start(ctx context.Context, conn bun.Conn, tx *sql.Tx) error {
+	if t.pool.Dialect == sqldialect.SQLite && !t.work.ReturnsAllErrors {
+		t.refuseCommits(conn, true)
+		if err := t.mark(ctx, tx); err != nil {
+			return err
+		}
+	}
+	if t.work.Start == nil {
+		return nil
+	}
+	return t.work.Start(ctx, tx)
+}
+
+func (t *Tx) mark(ctx context.Context, tx *sql.Tx) error {
+	_, err := tx.ExecContext(ctx, savepoint)
+	t.marked = err == nil
+	return err
+}
+
+// SQL is like Begin, for statements that do not go through bun.
+func (t *Tx) SQL() (*sql.Tx, error) {
+	tx, err := t.Begin()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err == nil && t.pool.Dialect == sqldialect.MySQL && !t.marked {
+		err = t.mark(t.ctx, tx.Tx)
+	}
+	return tx.Tx, err
+}
+
+func (t *Tx) refuseCommits(conn bun.Conn, refuse bool) {
+	if t.pool.RefuseCommits != nil {
+		_ = conn.Raw(func(driverConn any) error { // fails only if the connection is closed
+			t.pool.RefuseCommits(driverConn, refuse)
+			return nil
+		})
+	}
+}
+
+// checkIntact returns an error if the database has already rolled the transaction back.
+func (t *Tx) checkIntact() (err error) {
+	d := t.pool.Dialect
+	switch {
+	case t.marked:
+		_, err = t.tx.Tx.ExecContext(t.ctx, "RELEASE "+savepoint)
+		if err == nil || t.ctx.Err() != nil || d.IsUnavailable(err) {
+			return err
+		}
+		if t.pool.RefuseCommits == nil { // later statements may have been committed
+			t.result, t.discard = Unknown, true
+		}
+		return fmt.Errorf("the transaction has ended early; has the handler ignored a failed statement? %w", err)
+	case d == sqldialect.Postgres && !t.pool.UsesPgx && !t.work.ReturnsAllErrors && t.work.Finish == nil:
+		// After a failed statement, PostgreSQL turns COMMIT into a rollback, which pgdriver reports
+		// as a success.
+		_, err = t.tx.ExecContext(t.ctx, "SELECT 1")
+	}
+	return err
+}
+
+// Fail makes the transaction end with an error, whatever Work.Do returns.
+func (t *Tx) Fail(err error) { t.failure.CompareAndSwap(nil, &err) }
+
+func (t *Tx) failed() error {
+	if err := t.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// failureHook sets Tx.failure.
+type failureHook struct{ t *Tx }
+
+// BeforeQuery makes the statements after a failure fail.
+func (h failureHook) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context {
+	if h.t.failed() == nil {
+		return ctx
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	return ctx
+}
+
+// AfterQuery implements bun.QueryHook.
+func (h failureHook) AfterQuery(_ context.Context, event *bun.QueryEvent) {
+	if err := event.Err; err != nil && !errors.Is(err, sql.ErrNoRows) && event.Query != "BEGIN" && h.t.isEndedBy(err) {
+		h.t.Fail(err)
+	}
+}
+
+// isEndedBy reports whether the error of a statement has ended the transaction.
+func (t *Tx) isEndedBy(err error) bool {
+	d := t.pool.Dialect
+	switch {
+	case t.tx.Tx == nil: // tryBegin has failed
+		return false
+	case d.IsTransient(err) || d.IsConnectionLost(err):
+		return true
+	case d == sqldialect.SQLite: // the error does not show it, but BEGIN succeeds only after a rollback
+		_, err = t.tx.Tx.ExecContext(t.ctx, "BEGIN")
+		return err == nil
+	}
+	return d == sqldialect.MySQL && d.ReportsOutage(err)
+}

@@ -1,0 +1,198 @@
+// Package sqltx runs the transactions of the store and of the catalog server. A transaction begins
+// at its first use, runs again after a conflict, and undoes its effects outside of the database
+// only if it was certainly rolled back.
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+)
+
+// Result tells how a transaction has ended.
+type Result int
+
+const (
+	// Unknown means that the transaction may have been committed.
+	Unknown Result = iota
+	// Committed means that the database has confirmed the commit.
+	Committed
+	// RolledBack means that the transaction certainly had no effect.
+	RolledBack
+)
+
+var (
+	// ErrUnavailable means that the transaction could not begin, or that a temporary failure of the
+	// database has rolled it back.
+	ErrUnavailable = errors.New("the database is unavailable")
+	// ErrConflict means that conflicts with other transactions rolled back every run.
+	ErrConflict = errors.New("conflict with another transaction")
+	// ErrStale means that a compare-and-swap has failed. Run then runs the work again.
+	ErrStale = errors.New("another transaction has changed the row")
+)
+
+// staleTimeout limits the runs after ErrStale. Their number is not limited: each of them means that
+// another transaction has made progress.
+const staleTimeout = 10 * time.Second
+
+// Work is the content of a transaction.
+type Work struct {
+	// Do makes the changes. It gets the transaction from its context with From. If it returns an
+	// error, the transaction is rolled back.
+	Do func(ctx context.Context) error
+	// ReturnsAllErrors is true if Do never ignores a failed statement. That can save a round trip.
+	ReturnsAllErrors bool
+	// Start runs the first statement after BEGIN. It is optional.
+	Start func(ctx context.Context, tx *sql.Tx) error
+	// Finish returns the last change of the transaction. It is optional.
+	Finish func() (sqlpool.Change, error)
+	// Resolve finds out the result of a commit that was not confirmed. The change of Finish may still
+	// be on its way to the database. Resolve is optional.
+	Resolve func(ctx context.Context) (Result, error)
+}
+
+// Run runs work in a transaction. The error is nil exactly if the result is Committed. An error of
+// Work.Do is returned unchanged, unless it is joined with ErrUnavailable or ErrConflict.
+func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
+	var t *Tx
+	var held holdings
+	defer held.release()
+	var deadline time.Time
+	for {
+		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
+			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack}
+			return t.run()
+		})
+		if t.result != RolledBack || !errors.Is(err, ErrStale) {
+			return t.result, err
+		}
+		if deadline.IsZero() {
+			deadline = time.Now().Add(staleTimeout)
+		}
+		if ctx.Err() != nil || time.Now().After(deadline) {
+			return t.result, errors.Join(ErrConflict, err)
+		}
+	}
+}
+
+// run runs the work once, and sets t.result and t.mayRepeat.
+func (t *Tx) run() error {
+	defer func() { // also after a panic
+		t.close()
+		if t.result == RolledBack {
+			t.undoEffects()
+		}
+	}()
+	d := t.pool.Dialect
+	err := t.work.Do(context.WithValue(t.ctx, txKey{}, t))
+	if err == nil && !t.pool.CanCommit() && t.work.Finish != nil {
+		_, _ = t.Begin() // endUse returns the error
+	}
+	begun, errBegin := t.endUse()
+	failure := t.failed()
+	switch {
+	case errBegin != nil && !errors.Is(err, errBegin):
+		return errors.Join(errBegin, err)
+	case d.IsTransient(failure) || begun && d.IsTransient(err):
+		t.mayRepeat = true
+		return errors.Join(ErrConflict, err)
+	case failure != nil:
+		return errors.Join(ErrUnavailable, failure, err)
+	case err != nil:
+		return t.workError(err)
+	}
+	err = t.commit(begun)
+	t.mayRepeat = d.IsTransient(err) || d.IsConnectionLost(err) || d.IsUnprepared(err)
+	switch {
+	case t.result != RolledBack:
+	case d.IsTransient(err):
+		return fmt.Errorf("%w: %w", ErrConflict, err)
+	case d.IsUnavailable(err), t.ctx.Err() != nil:
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return err
+}
+
+// workError rolls back, and adds ErrUnavailable to an error of Work.Do if the database has caused it.
+func (t *Tx) workError(err error) error {
+	t.close()
+	d := t.pool.Dialect
+	if d.ReportsOutage(err) || d.IsTransient(err) || t.discard && d.IsUnavailable(err) {
+		return errors.Join(ErrUnavailable, err)
+	}
+	return err
+}
+
+func (t *Tx) commit(begun bool) error {
+	changes := t.deferred
+	if t.work.Finish != nil {
+		last, err := t.work.Finish()
+		if err != nil {
+			return err
+		}
+		changes = append(changes, last)
+	}
+	switch {
+	case !begun && len(changes) == 0:
+		t.result = Committed
+		return nil
+	case !begun:
+		return t.send(func() error { return t.pool.Commit(t.ctx, changes...) })
+	case t.openRows:
+		return errors.New("the handler has not closed its pgx.Rows or pgx.BatchResults")
+	case t.pool.InlineCommit && len(changes) == 1:
+		return t.send(func() error { return t.pool.CommitInline(t.ctx, t.tx.Tx, changes[0]) })
+	}
+	if err := t.checkIntact(); err != nil {
+		return err
+	}
+	for _, change := range changes {
+		if err := t.pool.Apply(t.ctx, t.tx.Tx, change); err != nil {
+			return err
+		}
+	}
+	return t.send(func() error {
+		t.refuseCommits(t.conn, false)
+		err := t.tx.Commit()
+		if err != nil && !t.pool.Dialect.IsRolledBack(err) {
+			return fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, err)
+		}
+		return err
+	})
+}
+
+// send runs the call that commits, and sets t.result.
+func (t *Tx) send(commit func() error) error {
+	if err := t.ctx.Err(); err != nil {
+		return err
+	}
+	t.result = Unknown // also if a query hook panics
+	err := commit()
+	if err == nil && t.ctx.Err() != nil && t.pool.Dialect == sqldialect.Postgres && !t.pool.IsOwn {
+		// On another pool, a cancel request ends the wait for the standby, and the server reports a success.
+		err = fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, t.ctx.Err())
+	}
+	switch {
+	case err == nil:
+		t.result = Committed
+	case !errors.Is(err, sqlpool.ErrUnconfirmed):
+		t.result = RolledBack
+	default:
+		t.discard = true
+		t.close() // Resolve needs a connection, and waits for the locks of this transaction
+	}
+	if t.result == Unknown && t.work.Resolve != nil {
+		var errResolve error
+		t.result, errResolve = t.work.Resolve(t.ctx)
+		err = errors.Join(err, errResolve)
+	}
+	if t.result == Committed {
+		return nil
+	}
+	return fmt.Errorf("commit: %w", err)
+}

@@ -1,0 +1,224 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+)
+
+// Tx is the transaction of a single run of Work.Do. It is safe for concurrent use.
+type Tx struct {
+	ctx  context.Context // of Run
+	pool *sqlpool.Pool
+	work Work
+	held *holdings
+
+	// Only the goroutine of Run uses these fields.
+	result    Result
+	closed    bool
+	mayRepeat bool // another run can succeed
+	openRows  bool // Work.Do has left results of pgx open, which block the connection
+	discard   bool // the transaction may still be open, so its connection must not be used again
+
+	// failure is the error of a statement that has ended the transaction. Nothing is committed then,
+	// even if Work.Do ignores the error.
+	failure atomic.Pointer[error]
+
+	mu       sync.Mutex
+	conn     bun.Conn
+	native   any // the same connection, as the driver has it
+	tx       bun.Tx
+	errBegin error
+	ended    bool // Work.Do has returned
+	undo     []func()
+	deferred []sqlpool.Change // at most one; see Defer
+	marked   bool             // the transaction has the savepoint of checkIntact
+	// abort rolls back and frees the connection. It runs when ctx ends, unless stopWatch was called.
+	abort     func()
+	stopWatch func() bool
+	isBusy    func(driverConn any) bool // not nil if Native has called stopWatch
+	failing   *bun.DB
+}
+
+type txKey struct{}
+
+// From returns the transaction in the context of Work.Do. For other contexts it returns nil.
+func From(ctx context.Context) *Tx {
+	t, _ := ctx.Value(txKey{}).(*Tx)
+	return t
+}
+
+// Begin returns the database transaction. The first call begins it.
+func (t *Tx) Begin() (bun.Tx, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended {
+		return bun.Tx{}, sql.ErrTxDone
+	}
+	if t.tx.Tx != nil || t.errBegin != nil {
+		return t.tx, t.errBegin
+	}
+	retryable := func(err error) bool { return t.pool.Dialect.IsTransient(err) || t.pool.Dialect.IsConnectionLost(err) }
+	err := sqldialect.Retry(t.ctx, retryable, t.tryBegin)
+	if err == nil && t.deferred != nil {
+		err, t.deferred = t.pool.Apply(t.ctx, t.tx.Tx, t.deferred[0]), nil
+	}
+	if err != nil {
+		t.errBegin = fmt.Errorf("%w: begin the transaction: %w", ErrUnavailable, err)
+	}
+	return t.tx, t.errBegin
+}
+
+// Defer postpones the first change of the transaction. If no other statement follows, it is sent
+// together with the commit. Defer returns false if the caller must run the change itself.
+func (t *Tx) Defer(change sqlpool.Change) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended || t.tx.Tx != nil || t.deferred != nil || !t.pool.CanCommit() {
+		return false
+	}
+	t.deferred = []sqlpool.Change{change}
+	return true
+}
+
+// HasChanges reports whether the transaction has begun or has a deferred change.
+func (t *Tx) HasChanges() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.tx.Tx != nil || t.deferred != nil
+}
+
+func (t *Tx) tryBegin() error {
+	conn, err := t.pool.DB.WithQueryHook(failureHook{t}).Conn(t.ctx)
+	if err != nil {
+		return err
+	}
+	_ = conn.Raw(func(driverConn any) error {
+		t.native = driverConn
+		return nil
+	})
+	// The transaction has its own context, so that Native can postpone the rollback.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(t.ctx))
+	abort := func() {
+		cancel()
+		t.refuseCommits(conn, false)
+		conn.Close()
+	}
+	stop := context.AfterFunc(t.ctx, cancel)
+	t.pool.Yield()
+	tx, err := conn.BeginTx(ctx, nil)
+	if err == nil {
+		if err = t.start(ctx, conn, tx.Tx); err != nil {
+			_ = tx.Rollback()
+		}
+	}
+	if !stop() || err != nil {
+		abort()
+		return errors.Join(t.ctx.Err(), err)
+	}
+	t.conn, t.tx, t.abort, t.stopWatch = conn, tx, abort, context.AfterFunc(t.ctx, abort)
+	return nil
+}
+
+// DB is like Begin. After an error, it returns a database whose statements fail.
+func (t *Tx) DB() bun.IDB {
+	tx, err := t.Begin()
+	if err == nil {
+		return tx
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failing == nil {
+		t.failing = t.pool.Wrap(sql.OpenDB(failingConnector{err}))
+	}
+	if t.ended {
+		t.failing.Close()
+	}
+	return t.failing
+}
+
+// Native begins the transaction and returns the driver's connection, which is valid until Work.Do
+// returns. isBusy must report whether open results block that connection. The transaction then stays
+// open when its context ends, because database/sql would roll it back while the caller uses it.
+func (t *Tx) Native(isBusy func(driverConn any) bool) (driverConn any, err error) {
+	if _, err := t.Begin(); err != nil {
+		return nil, err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended {
+		return nil, sql.ErrTxDone
+	}
+	if t.isBusy == nil && t.stopWatch() {
+		t.isBusy = isBusy
+	}
+	return t.native, t.ctx.Err()
+}
+
+// OnRollback registers a function that undoes an effect outside of the database. The functions run
+// in reverse order if the result is RolledBack.
+func (t *Tx) OnRollback(undo func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.undo = append(t.undo, undo)
+}
+
+func (t *Tx) undoEffects() {
+	t.mu.Lock()
+	undo := t.undo
+	t.mu.Unlock()
+	for _, f := range slices.Backward(undo) {
+		f()
+	}
+}
+
+// endUse makes later calls of Begin fail. It may be called more than once.
+func (t *Tx) endUse() (begun bool, errBegin error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ended = true
+	if t.isBusy != nil {
+		t.openRows = t.isBusy(t.native)
+		t.isBusy, t.stopWatch = nil, context.AfterFunc(t.ctx, t.abort)
+	}
+	if t.failing != nil {
+		t.failing.Close()
+	}
+	return t.tx.Tx != nil, t.errBegin
+}
+
+// close rolls back unless COMMIT was sent, and frees the connection. It may be called more than once.
+func (t *Tx) close() {
+	if begun, _ := t.endUse(); !begun {
+		return
+	}
+	if t.result != Committed && !t.closed {
+		t.closed = true
+		err := t.tx.Rollback() // has no effect after COMMIT
+		t.discard = t.discard || err != nil && !errors.Is(err, sql.ErrTxDone)
+	}
+	// SQLite's driver ends the transaction itself, and a database in memory ends with its connection.
+	if t.stopWatch() && t.discard && t.pool.Dialect != sqldialect.SQLite {
+		sqlpool.Discard(t.conn.Conn)
+	}
+	t.abort()
+}
+
+// failingConnector opens no connection and returns an error instead.
+type failingConnector struct{ err error }
+
+// Connect implements driver.Connector.
+func (c failingConnector) Connect(context.Context) (driver.Conn, error) { return nil, c.err }
+
+// Driver implements driver.Connector.
+func (c failingConnector) Driver() driver.Driver { return nil }

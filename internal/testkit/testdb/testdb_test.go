@@ -1,0 +1,147 @@
+package testdb_test
+
+import (
+	"context"
+	"database/sql"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	_ "github.com/go-sql-driver/mysql"
+	"github.com/uptrace/bun/driver/pgdriver"
+	"go.uber.org/goleak"
+
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
+
+func open(t *testing.T, dsn string) *sql.DB {
+	t.Helper()
+	db, err := sql.Open("mysql", dsn)
+	if strings.HasPrefix(dsn, "postgres://") {
+		db = sql.OpenDB(pgdriver.NewConnector(pgdriver.WithTimeout(time.Minute), pgdriver.WithDSN(dsn)))
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+func exec(t *testing.T, db *sql.DB, statement string) {
+	t.Helper()
+	if _, err := db.ExecContext(t.Context(), statement); err != nil {
+		t.Fatalf("%s: %v", statement, err)
+	}
+}
+
+var servers = map[string]struct {
+	shared, start func(testing.TB) *testdb.Server
+}{
+	"PostgreSQL": {testdb.Postgres, testdb.NewPostgres},
+	"MariaDB":    {testdb.MariaDB, testdb.NewMariaDB},
+}
+
+func TestDatabasesAreSeparate(t *testing.T) {
+	for name, get := range servers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := get.shared(t)
+			first, second := open(t, server.Database(t)), open(t, server.Database(t))
+			exec(t, first, "CREATE TABLE x (i INT)")
+			exec(t, second, "CREATE TABLE x (i INT)")
+			if get.shared(t) != server {
+				t.Error("a second server was started")
+			}
+		})
+	}
+}
+
+func TestDataSurvivesStopAndKill(t *testing.T) {
+	for name, get := range servers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := get.start(t)
+			dsn := server.Database(t)
+			exec(t, open(t, dsn), "CREATE TABLE x (i INT)")
+
+			for call, end := range map[string]func(testing.TB){"Stop": server.Stop, "Kill": server.Kill} {
+				end(t)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				if err := open(t, dsn).PingContext(ctx); err == nil {
+					t.Errorf("the server responds after %s", call)
+				}
+				cancel()
+				server.Start(t)
+				exec(t, open(t, dsn), "INSERT INTO x VALUES (1)")
+			}
+		})
+	}
+}
+
+func TestProxy(t *testing.T) {
+	for name, get := range servers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := get.shared(t)
+			dsn := server.Database(t)
+			direct := open(t, dsn)
+			exec(t, direct, "CREATE TABLE x (i INT)")
+			proxy, dsn := server.Proxy(t, dsn)
+			db := open(t, dsn)
+
+			const insert = "INSERT INTO x VALUES (42)"
+			wantRows := func(happened <-chan struct{}, want int) {
+				t.Helper()
+				if _, err := db.ExecContext(t.Context(), insert); err == nil {
+					t.Error("the statement succeeded")
+				}
+				<-happened
+				var n int
+				if err := direct.QueryRowContext(t.Context(), "SELECT count(*) FROM x").Scan(&n); n != want || err != nil {
+					t.Errorf("the table has %d rows, error %v, want %d", n, err, want)
+				}
+			}
+			wantRows(proxy.LoseRequest(insert), 0)
+			wantRows(proxy.LoseResponse(insert), 1)
+
+			proxy.Cut()
+			if err := db.PingContext(t.Context()); err == nil {
+				t.Error("Ping succeeds after Cut")
+			}
+			proxy.Restore()
+			if err := db.PingContext(t.Context()); err != nil {
+				t.Errorf("Ping after Restore: %v", err)
+			}
+		})
+	}
+}
+
+func TestRemoveOldFolders(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	old := filepath.Join(os.TempDir(), "onceberg-testdb-2147483646-x") // larger than any process ID
+	used := filepath.Join(os.TempDir(), "onceberg-testdb-1-x")
+	for _, folder := range []string{old, used} {
+		if err := os.MkdirAll(filepath.Join(folder, "data"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	testdb.RemoveOldFolders()
+	if _, err := os.Stat(old); !os.IsNotExist(err) {
+		t.Errorf("the folder of a process that has ended: %v", err)
+	}
+	if _, err := os.Stat(used); err != nil {
+		t.Errorf("the folder of a running process: %v", err)
+	}
+}
+
+func TestMissingProgram(t *testing.T) {
+	for name, get := range servers {
+		err := testdb.ErrMissingProgram(get.shared(t))
+		if err == nil || !strings.Contains(err.Error(), "apt-get install") || !strings.Contains(err.Error(), "make deps") {
+			t.Errorf("%s: the error does not explain the installation: %v", name, err)
+		}
+	}
+}
