@@ -1,4 +1,4 @@
-# Alert rules. docs/server-monitoring.md describes what to do.
+# Alert rules. docs/server/monitoring.md describes what to do.
 groups:
   - name: onceberg
     rules:

@@ -19,8 +19,8 @@ func TestDocumentedCode(t *testing.T) {
 	}
 	pages := readFiles(t, ".md")
 	// A test of the middleware applies the diff in this page to a server.
-	source.WriteString(withoutIndent(strings.ReplaceAll(pages["docs/middleware.md"], "\n+", "\n")))
-	for _, page := range []string{"README.md", "docs/handlers.md", "docs/other-apis.md", "docs/stores.md", "docs/transactions.md", "docs/iceberg-go.md", "docs/middleware.md", "docs/routers.md", "docs/new-server.md", "docs/client.md"} {
+	source.WriteString(withoutIndent(strings.ReplaceAll(pages["docs/library/existing-server.md"], "\n+", "\n")))
+	for _, page := range []string{"README.md", "docs/library/handlers.md", "docs/generator/other-apis.md", "docs/library/stores.md", "docs/library/transactions.md", "docs/library/iceberg-go.md", "docs/library/existing-server.md", "docs/library/routers.md", "docs/library/new-server.md", "docs/engines/client.md"} {
 		blocks := strings.Split(pages[page], "```go\n")[1:]
 		if len(blocks) == 0 {
 			t.Errorf("%s has no code", page)

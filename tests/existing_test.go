@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// TestExistingServer follows docs/middleware.md with an Echo server from plain oapi-codegen, and runs the conformance suite.
+// TestExistingServer follows docs/library/existing-server.md with an Echo server from plain oapi-codegen, and runs the conformance suite.
 func TestExistingServer(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
@@ -24,7 +24,7 @@ func TestExistingServer(t *testing.T) {
 	execute(t, "..", "go", "run", "./cmd/gen", "init", "--dir", folder)
 	execute(t, folder, "go", "build", "./...")
 
-	_, diff, _ := strings.Cut(readFiles(t, ".md")["docs/middleware.md"], "```diff\n")
+	_, diff, _ := strings.Cut(readFiles(t, ".md")["docs/library/existing-server.md"], "```diff\n")
 	diff, _, _ = strings.Cut(diff, "```")
 	if added := strings.Count(diff, "\n+"); added == 0 || added > 15 {
 		t.Fatalf("the diff adds %d lines, want 1 to 15", added)

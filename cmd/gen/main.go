@@ -1,5 +1,5 @@
 // Command gen generates HTTP handlers in Go from an OpenAPI spec that declares an idempotency key.
-// docs/generator.md explains how to use it.
+// docs/generator/README.md explains how to use it.
 package main
 
 import (

@@ -27,7 +27,7 @@ var tableSizes = []struct{ columns, snapshots int }{{10, 10}, {1000, 10}, {10, 5
 // BenchmarkKeys measures commits, new tables and loadTable, for tables of different sizes. It compares requests with
 // and without a key. Each round measures both, so that other load on the machine affects both.
 //
-// docs/performance.md has the results of "make bench".
+// docs/server/performance.md has the results of "make bench".
 func BenchmarkKeys(b *testing.B) {
 	for _, name := range []string{"sqlite", "postgres", "postgres-separate-records"} {
 		b.Run(name, func(b *testing.B) {

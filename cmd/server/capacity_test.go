@@ -21,7 +21,7 @@ import (
 )
 
 // BenchmarkRecordSize measures the bytes per record for the capacity formula in
-// docs/server.md. The payloads are those of a drop, of a small response, and of 1 KiB that
+// docs/server/README.md. The payloads are those of a drop, of a small response, and of 1 KiB that
 // does not compress.
 func BenchmarkRecordSize(b *testing.B) {
 	for _, payload := range []int{0, 100, 1024} {

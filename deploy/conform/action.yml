@@ -7,7 +7,7 @@
 #       CONFORM_TOKEN: ${{ secrets.CATALOG_TOKEN }}
 #       CONFORM_BASELINE: known-problems.txt
 #
-# Each option of conform is an environment variable; see docs/conformance.md.
+# Each option of conform is an environment variable; see docs/conformance/README.md.
 name: Iceberg REST conformance
 description: Tests whether an Iceberg REST server follows the specification
 inputs:

@@ -1,5 +1,5 @@
 // Command orders is a small server for a spec that is not Iceberg's. It keeps all data in memory.
-// docs/other-apis.md explains it.
+// docs/generator/other-apis.md explains it.
 package main
 
 import (

@@ -74,7 +74,7 @@ var pyIceberg = &engine{
 	deletes: func(got response) bool { return got.is(409) },
 }
 
-// goProgram follows docs/client.md.
+// goProgram follows docs/engines/client.md.
 var goProgram = &engine{
 	name: "go", timeout: patience, retry: never, header: http.Header{},
 	deletes: func(got response) bool {

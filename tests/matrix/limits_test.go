@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// limit is a kind of cell that no response can save without harm to other cells. docs/fault-matrix.md lists them.
+// limit is a kind of cell that no response can save without harm to other cells. docs/library/fault-matrix.md lists them.
 type limit struct {
 	reason string
 	harm   harm // the most that the limit excuses

@@ -15,7 +15,7 @@
 //   - tokens of an OpenID issuer.
 //
 // The files contain SHA-256 digests instead of slow password hashes, because tokens and
-// secrets are random values that cannot be guessed. docs/server-access.md shows how to
+// secrets are random values that cannot be guessed. docs/server/access.md shows how to
 // generate them.
 package auth
 

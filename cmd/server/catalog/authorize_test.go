@@ -183,7 +183,7 @@ func TestBodyIsReadAfterAuthorization(t *testing.T) {
 // The table in the documentation lists the operations for each action.
 func TestDocumentedActions(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../../docs/server-access.md")
+	text, err := os.ReadFile("../../../docs/server/access.md")
 	if err != nil {
 		t.Fatal(err)
 	}

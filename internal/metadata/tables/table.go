@@ -5,7 +5,7 @@
 // check that Iceberg's Java library and iceberg-go can read all results.
 //
 // The rules and the error messages are those of Apache's implementation, because compatibility tests compare them. Where
-// iceberg-go's builder differs, this package follows Apache. docs/server-metadata.md lists the deliberate differences.
+// iceberg-go's builder differs, this package follows Apache. docs/server/metadata.md lists the deliberate differences.
 package tables
 
 import (

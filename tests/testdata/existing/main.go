@@ -1,5 +1,5 @@
 // Command existing is a team's Echo server from plain oapi-codegen, without onceberg.
-// TestExistingServer applies the diff in docs/middleware.md to a copy of it.
+// TestExistingServer applies the diff in docs/library/existing-server.md to a copy of it.
 package main
 
 //go:generate go run github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen -generate types,echo-server,strict-server -package main -o api.gen.go openapi.yaml

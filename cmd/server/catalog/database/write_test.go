@@ -151,7 +151,7 @@ func TestWriteBeginsLate(t *testing.T) {
 }
 
 // A node of a Galera cluster does not see the row locks of the other nodes. One node drops a namespace while another
-// node creates a child of it, and both succeed. So docs/server-databases.md excludes clusters that write on several nodes.
+// node creates a child of it, and both succeed. So docs/server/databases.md excludes clusters that write on several nodes.
 func TestGalera(t *testing.T) {
 	t.Parallel()
 	var nodes []*database.DB

@@ -42,5 +42,5 @@
 //	make chaos CHAOS=10m        a long run
 //	CHAOS_SEED=7 make chaos     a run with the seed 7
 //
-// docs/chaos.md has the results.
+// docs/server/chaos.md has the results.
 package chaos

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// deliberate has the differences that docs/server-metadata.md lists under the same names. A pattern matches the damage of
+// deliberate has the differences that docs/server/metadata.md lists under the same names. A pattern matches the damage of
 // the input, a colon, and the error. Metadata that Java cannot read is never deliberate.
 var deliberate = []struct {
 	name, kind string
@@ -57,7 +57,7 @@ func deliberateDifference(kind, message string) string {
 }
 
 func TestDifferencesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/server-metadata.md")
+	page, err := os.ReadFile("../../../../docs/server/metadata.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,10 +13,10 @@ import (
 
 var quoted = regexp.MustCompile("`([^`]+)`")
 
-// TestDocumentedSettings checks that the tests use all client settings in docs/server-clients.md.
+// TestDocumentedSettings checks that the tests use all client settings in docs/server/clients.md.
 func TestDocumentedSettings(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile(filepath.Join(root, "docs", "server-clients.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "server", "clients.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

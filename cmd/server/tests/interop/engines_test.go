@@ -28,7 +28,7 @@ import (
 // second append, unless that has its own entry. Default: WrittenOnce.
 type outcomes map[string]conformance.Outcome
 
-// engine is a client whose programs are in the folder engines. docs/engines.md lists the outcomes.
+// engine is a client whose programs are in the folder engines. docs/engines/README.md lists the outcomes.
 type engine struct {
 	name         string
 	requirements string // of its Python environment
