@@ -7,8 +7,8 @@
 //	server version           print the version
 //
 // Package settings reads the configuration, auth authenticates principals, catalog
-// implements the operations, and runtime.Guard makes retries safe. The server also serves
-// /healthz, /readyz and /metrics.
+// implements the operations, and runtime.Guard makes retries safe. Package internal/node
+// connects them, and adds /healthz, /readyz and /metrics.
 //
 // SIGHUP reloads the files with tokens, clients, rules and the certificate. SIGINT and
 // SIGTERM stop the server after the running requests; a second signal stops it at once.
@@ -18,144 +18,25 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"github.com/onceberg/onceberg/cmd/server/settings"
-	"github.com/onceberg/onceberg/store/sqlstore"
+	"github.com/onceberg/onceberg/cmd/server/internal/cli"
 )
-
-func main() {
-	os.Exit(runCommandLine(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
-}
-
-// Exit statuses.
-const (
-	exitOK       = 0
-	exitFailure  = 1
-	exitBadInput = 2
-)
-
-// failure marks an error that ends the process with exit status 1. Other errors have exit status 2.
-type failure struct{ error }
-
-func (f failure) Unwrap() error { return f.error }
-
-// markFailure returns an error that ends the process with exit status 1. An invalid DSN keeps
-// exit status 2, because it is an error in the configuration.
-func markFailure(err error) error {
-	if _, ok := errors.AsType[*sqlstore.DSNError](err); ok {
-		return err
-	}
-	return failure{err}
-}
-
-// runCommandLine runs the command and returns the exit status. Cancelling ctx stops the server, as
-// SIGTERM does.
-func runCommandLine(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	root := newRootCommand()
-	root.SetArgs(args)
-	root.SetIn(stdin)
-	root.SetOut(stdout)
-	root.SetErr(stderr)
-	err := root.ExecuteContext(ctx)
-	if err == nil {
-		return exitOK
-	}
-	fmt.Fprintln(stderr, "server:", err)
-	if errors.As(err, new(failure)) {
-		return exitFailure
-	}
-	return exitBadInput
-}
-
-func newRootCommand() *cobra.Command {
-	var file string
-	serve := newServeCommand(&file)
-	root := &cobra.Command{
-		Use:   "server",
-		Short: "Run an Iceberg REST catalog that applies each mutation with an Idempotency-Key once",
-		Long: "server is an Iceberg REST catalog. Each setting can be in a YAML file, in an environment\n" +
-			"variable (such as ONCEBERG_IDEMPOTENCY_KEY_LIFETIME) or in a flag. A flag overrides a\n" +
-			"variable, and a variable overrides the file. Without a command, server runs serve.",
-		Example: "  server --idempotency.enabled\n" +
-			"  server serve --config server.yaml\n" +
-			"  ONCEBERG_LISTEN=0.0.0.0:8181 server config",
-		Args:          cobra.NoArgs,
-		Version:       version(),
-		RunE:          serve.RunE,
-		SilenceErrors: true,
-		SilenceUsage:  true,
-	}
-	root.SetVersionTemplate("onceberg server {{.Version}}\n")
-	root.CompletionOptions.DisableDefaultCmd = true
-	flags := root.PersistentFlags()
-	flags.StringVar(&file, "config", "", "YAML file with the configuration")
-	settings.AddFlags(flags)
-	root.AddCommand(serve, newConfigCommand(&file), newMigrateCommand(&file), &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  cobra.NoArgs,
-		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), "onceberg server", version()) },
-	})
-	return root
-}
-
-// loadSettings reads the settings in the file, the environment and the flags of the command.
-func loadSettings(cmd *cobra.Command, file string) (*settings.Settings, error) {
-	return settings.Load(settings.Sources{File: file, Environ: os.Environ(), Flags: cmd.Flags()})
-}
-
-func newConfigCommand(file *string) *cobra.Command {
-	return &cobra.Command{
-		Use:   "config",
-		Short: "Print the configuration with masked secrets",
-		Long: "config prints the configuration that serve would use, as YAML. Comments show the origin\n" +
-			"of values that are not the default. Secrets are masked.",
-		Example: "  server config --config server.yaml",
-		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := loadSettings(cmd, *file)
-			if err != nil {
-				return err
-			}
-			for _, warning := range s.Warnings() {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
-			}
-			return s.Print(cmd.OutOrStdout())
-		},
-	}
-}
 
 // release is the version of a release build, such as v1.2.3. The build sets it with -ldflags
 // "-X main.release=v1.2.3".
 var release string
 
-// version returns the version of the module, the Git revision if known, and Go's version.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return cmp.Or(release, "(unknown)")
-	}
-	text := cmp.Or(release, info.Main.Version)
-	for _, setting := range info.Settings {
-		switch {
-		case setting.Key == "vcs.revision":
-			text += " " + setting.Value
-		case setting.Key == "vcs.modified" && setting.Value == "true":
-			text += " (modified)"
-		}
-	}
-	return text + " " + info.GoVersion
-}
-
 // now is the clock of the server. Only the chaos test replaces it; see clock_chaos.go.
 var now = time.Now
+
+func main() {
+	os.Exit(runCommandLine(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+}
+
+func runCommandLine(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	return cli.Run(ctx, cli.Build{Release: release, Now: now}, args, stdin, stdout, stderr)
+}

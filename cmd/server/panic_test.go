@@ -9,6 +9,8 @@ import (
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/logging"
+	"github.com/onceberg/onceberg/cmd/server/internal/middleware"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
@@ -20,7 +22,7 @@ import (
 func TestPanics(t *testing.T) {
 	t.Parallel()
 	log := newOutput()
-	logger := newLogger(&settings.Settings{}, log)
+	logger := logging.New(&settings.Settings{}, log)
 	records, err := memory.New(memory.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +31,7 @@ func TestPanics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := newRouter(logger)
+	e := middleware.NewRouter(logger)
 	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
 			if c.Request().Method == http.MethodGet && c.Path() == "/v1/namespaces" {

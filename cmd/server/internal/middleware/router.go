@@ -1,8 +1,8 @@
-package main
+// Package middleware has the HTTP middleware of the catalog server.
+package middleware
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
@@ -13,26 +13,19 @@ import (
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/logging"
+	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"
 )
 
-// newRouter returns a router without routes. Its middleware assigns request IDs, logs requests and
+// NewRouter returns a router without routes. Its middleware assigns request IDs, logs requests and
 // recovers panics. It writes errors in Iceberg's format.
-func newRouter(log *slog.Logger) *echo.Echo {
+func NewRouter(log *slog.Logger) *echo.Echo {
 	e := echo.New()
 	e.HTTPErrorHandler = echov4.HandleError
 	e.Use(setRequestID, logRequests(log), recoverPanics(log))
 	return e
-}
-
-// requestIDKey is the context key of the request ID.
-type requestIDKey struct{}
-
-// requestID returns the request ID in ctx, or an empty string.
-func requestID(ctx context.Context) string {
-	id, _ := ctx.Value(requestIDKey{}).(string)
-	return id
 }
 
 // requestIDPattern matches the request IDs that the server accepts from clients. It logs them, so they
@@ -49,7 +42,7 @@ func setRequestID(next echo.HandlerFunc) echo.HandlerFunc {
 			id = rand.Text()
 		}
 		c.Response().Header().Set(echo.HeaderXRequestID, id)
-		c.SetRequest(r.WithContext(context.WithValue(r.Context(), requestIDKey{}, id)))
+		c.SetRequest(r.WithContext(logging.WithRequestID(r.Context(), id)))
 		return next(c)
 	}
 }
@@ -74,7 +67,7 @@ func logRequests(log *slog.Logger) echo.MiddlewareFunc {
 
 // logRequest logs a request. finished is false if the handler has panicked.
 func logRequest(log *slog.Logger, c echo.Context, duration time.Duration, finished bool) {
-	operation, isCatalog := c.Get(operationKey).(string)
+	operation, isCatalog := c.Get(telemetry.OperationKey).(string)
 	level := slog.LevelInfo
 	if !isCatalog && c.Response().Status < http.StatusBadRequest {
 		level = slog.LevelDebug

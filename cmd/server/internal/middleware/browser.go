@@ -1,4 +1,4 @@
-package main
+package middleware
 
 import (
 	"net"
@@ -12,13 +12,13 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// refuseWebPages returns middleware that refuses requests from web pages of other origins. Otherwise
+// RefuseWebPages returns middleware that refuses requests from web pages of other origins. Otherwise
 // such a page could use the catalog through the browser of a user who can reach the server.
 //
 // The middleware checks the page's origin in the Origin header. It also checks the host name in the
 // Host header: if a page makes its own host name resolve to the server's address (DNS rebinding), the
 // page and the server have the same origin.
-func refuseWebPages(s *settings.Settings) echo.MiddlewareFunc {
+func RefuseWebPages(s *settings.Settings) echo.MiddlewareFunc {
 	withoutAuth := s.Auth.Type == settings.AuthNone
 	host, _, _ := net.SplitHostPort(s.Listen)
 	checksHost := len(s.AllowedHosts) > 0 || withoutAuth && isLoopback(host)

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -15,15 +15,15 @@ import (
 const tokenOperation = "getToken"
 
 // authenticate returns the middleware that authenticates requests of an operation.
-func (sv *server) authenticate(op *runtime.Operation) echo.MiddlewareFunc {
+func (n *Node) authenticate(op *runtime.Operation) echo.MiddlewareFunc {
 	if op.ID == tokenOperation {
-		return sv.auth.TokenEndpointMiddleware
+		return n.auth.TokenEndpointMiddleware
 	}
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
-		authenticate := sv.auth.Authenticate(next)
+		authenticate := n.auth.Authenticate(next)
 		return func(c echo.Context) error {
 			if err := authenticate(c); err != nil {
-				return sv.guard.Refuse(c.Request(), op, err) // the token may have expired since the first attempt
+				return n.guard.Refuse(c.Request(), op, err) // the token may have expired since the first attempt
 			}
 			return nil
 		}
@@ -31,10 +31,10 @@ func (sv *server) authenticate(op *runtime.Operation) echo.MiddlewareFunc {
 }
 
 // authorize returns the function with which the guard checks the rights of a principal.
-func (sv *server) authorize() func(context.Context, *runtime.Request) error {
-	authorize := sv.backend.Authorize(sv.auth.Authorizer())
+func (n *Node) authorize() func(context.Context, *runtime.Request) error {
+	authorize := n.backend.Authorize(n.auth.Authorizer())
 	return func(ctx context.Context, req *runtime.Request) error {
-		if req.Operation.ID == tokenOperation && !sv.auth.HasTokenEndpoint() {
+		if req.Operation.ID == tokenOperation && !n.auth.HasTokenEndpoint() {
 			return runtime.Errorf(http.StatusNotImplemented, "",
 				"This server issues no tokens. Set oauth2-server-uri of the client to a server that does")
 		}
@@ -44,10 +44,10 @@ func (sv *server) authorize() func(context.Context, *runtime.Request) error {
 
 // api returns the handlers of the catalog's operations. They include the token endpoint if the
 // settings have clients for it.
-func (sv *server) api(s *settings.Settings) generated.API {
-	api := sv.backend.API()
-	if sv.auth.HasTokenEndpoint() {
-		api.GetToken = sv.auth.IssueToken
+func (n *Node) api(s *settings.Settings) generated.API {
+	api := n.backend.API()
+	if n.auth.HasTokenEndpoint() {
+		api.GetToken = n.auth.IssueToken
 	}
 	getConfig := api.GetConfig
 	api.GetConfig = func(ctx context.Context, in generated.GetConfigInput) (*generated.CatalogConfig, error) {
@@ -55,11 +55,11 @@ func (sv *server) api(s *settings.Settings) generated.API {
 		if err != nil {
 			return nil, err
 		}
-		if sv.auth.HasTokenEndpoint() {
+		if n.auth.HasTokenEndpoint() {
 			// Without this, Java's client sends its secret only after several refusals.
 			config.Defaults["token-exchange-enabled"] = "false"
 		}
-		if lifetime := runtime.FormatDuration(sv.guard.Lifetime()); lifetime != "" && s.Idempotency.LifetimeInDefaults {
+		if lifetime := runtime.FormatDuration(n.guard.Lifetime()); lifetime != "" && s.Idempotency.LifetimeInDefaults {
 			config.Defaults["idempotency-key-lifetime"] = lifetime
 		}
 		return config, nil

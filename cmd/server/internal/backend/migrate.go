@@ -1,4 +1,4 @@
-package main
+package backend
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/spf13/cobra"
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
@@ -15,39 +14,8 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-func newMigrateCommand(file *string) *cobra.Command {
-	var printOnly bool
-	cmd := &cobra.Command{
-		Use:   "migrate",
-		Short: "Create or update the tables in the databases",
-		Long: "migrate creates or updates the tables of the catalog in the database of catalog.dsn, and\n" +
-			"those of the idempotency records in the database of idempotency.sql.dsn, or else in the\n" +
-			"catalog's database. Several processes may run it at the same time. With --print it\n" +
-			"prints the SQL and does not connect to a database.",
-		Example: "  server migrate --catalog.dsn postgres://catalog@db/catalog\n" +
-			"  server migrate --print --catalog.dsn mysql:",
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := loadSettings(cmd, *file)
-			if err != nil {
-				return err
-			}
-			if printOnly {
-				return printMigrations(cmd.OutOrStdout(), s)
-			}
-			if err := migrate(cmd.Context(), s, newLogger(s, cmd.ErrOrStderr())); err != nil {
-				return markFailure(err)
-			}
-			fmt.Fprintln(cmd.OutOrStdout(), "the tables are up to date")
-			return nil
-		},
-	}
-	cmd.Flags().BoolVar(&printOnly, "print", false, "print the SQL instead of running it")
-	return cmd
-}
-
-// printMigrations prints the SQL that creates the tables.
-func printMigrations(w io.Writer, s *settings.Settings) error {
+// PrintMigrations prints the SQL that creates the tables.
+func PrintMigrations(w io.Writer, s *settings.Settings) error {
 	if err := database.PrintMigrations(w, databaseType(s.CatalogDSN())); err != nil {
 		return err
 	}
@@ -58,8 +26,8 @@ func printMigrations(w io.Writer, s *settings.Settings) error {
 	return sqlstore.PrintMigrations(w, databaseType(dsn))
 }
 
-// migrate creates or updates the tables in the databases of the catalog and of the records.
-func migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error {
+// Migrate creates or updates the tables in the databases of the catalog and of the records.
+func Migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error {
 	db, err := openCatalogDatabase(ctx, s, migrationOptions(s.Catalog.SQL, log))
 	if err != nil {
 		return err

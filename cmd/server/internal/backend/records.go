@@ -1,4 +1,4 @@
-package main
+package backend
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/uptrace/bun"
 	"go.opentelemetry.io/otel/metric"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/memory"
@@ -17,23 +18,23 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// records has the store of idempotency records. If idempotency is disabled, the store is nil.
-type records struct {
-	store store.Store
-	// ready returns an error if the store is unavailable.
-	ready       func(context.Context) error
+// Records has the store of idempotency records. If idempotency is disabled, the store is nil.
+type Records struct {
+	Store store.Store
+	// Ready returns an error if the store is unavailable.
+	Ready       func(context.Context) error
 	stopPurging func()
 }
 
-// openRecords opens the store that the settings select: the catalog's database, a separate database,
-// or memory. The argument catalog is the catalog's database.
-func openRecords(ctx context.Context, s *settings.Settings, catalog *bun.DB, t *telemetry, log *slog.Logger) (r *records, err error) {
+// OpenRecords opens the store that the settings select: the catalog's database, a separate database,
+// or memory.
+func OpenRecords(ctx context.Context, s *settings.Settings, b *Backend, t *telemetry.Telemetry, log *slog.Logger) (r *Records, err error) {
 	i := s.Idempotency
 	switch {
 	case !i.Enabled:
-		return &records{ready: alwaysReady}, nil
+		return &Records{Ready: alwaysReady}, nil
 	case s.SharesDatabase():
-		r, err = openSharedRecords(catalog, log)
+		r, err = openSharedRecords(b.db, log)
 	case i.StoreType == settings.StoreSQL:
 		r, err = openSeparateRecords(ctx, i.SQL, log)
 	default:
@@ -42,20 +43,21 @@ func openRecords(ctx context.Context, s *settings.Settings, catalog *bun.DB, t *
 	if err != nil {
 		return nil, err
 	}
-	if r.stopPurging, err = startPurging(r.store, i.CleanupInterval, t, log); err != nil {
-		return nil, errors.Join(err, r.store.Close())
+	if r.stopPurging, err = startPurging(r.Store, i.CleanupInterval, t, log); err != nil {
+		return nil, errors.Join(err, r.Store.Close())
 	}
 	return r, nil
 }
 
 func alwaysReady(context.Context) error { return nil }
 
-func (r *records) close() error {
-	if r.store == nil {
+// Close stops the deletion of expired records and closes the store.
+func (r *Records) Close() error {
+	if r.Store == nil {
 		return nil
 	}
 	r.stopPurging()
-	return r.store.Close()
+	return r.Store.Close()
 }
 
 func sqlOptions(s settings.SQL, log *slog.Logger) sqlstore.Options {
@@ -79,7 +81,7 @@ func addSettingName(key string, err error) error {
 
 // openSeparateRecords opens a separate database for records. It creates or updates the table in SQLite. In
 // other databases, "server migrate" must have created it.
-func openSeparateRecords(ctx context.Context, s settings.SQL, log *slog.Logger) (*records, error) {
+func openSeparateRecords(ctx context.Context, s settings.SQL, log *slog.Logger) (*Records, error) {
 	db, err := sqlstore.Open(ctx, s.DSN, sqlOptions(s, log))
 	if err != nil {
 		return nil, addSettingName("idempotency.sql.dsn", err)
@@ -92,25 +94,25 @@ func openSeparateRecords(ctx context.Context, s settings.SQL, log *slog.Logger) 
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("idempotency.sql.dsn: %w", err), db.Close())
 	}
-	return &records{store: db, ready: db.CheckMigrations}, nil
+	return &Records{Store: db, Ready: db.CheckMigrations}, nil
 }
 
 // openSharedRecords opens the store in the catalog's database.
-func openSharedRecords(catalog *bun.DB, log *slog.Logger) (*records, error) {
+func openSharedRecords(catalog *bun.DB, log *slog.Logger) (*Records, error) {
 	db, err := sqlstore.New(catalog, sqlstore.Options{Logger: log})
 	if err != nil {
 		return nil, fmt.Errorf("catalog.dsn: %w", err)
 	}
-	return &records{store: db, ready: db.CheckMigrations}, nil
+	return &Records{Store: db, Ready: db.CheckMigrations}, nil
 }
 
 // openMemoryRecords returns an in-memory store.
-func openMemoryRecords(i settings.Idempotency, t *telemetry, log *slog.Logger) (*records, error) {
+func openMemoryRecords(i settings.Idempotency, t *telemetry.Telemetry, log *slog.Logger) (*Records, error) {
 	m, err := memory.New(memory.Options{MaxEntries: i.MaxEntries, MaxBytes: i.MaxBytes})
 	if err != nil {
 		return nil, fmt.Errorf("idempotency: %w", err)
 	}
-	_, err = t.metrics.Meter(scope).Int64ObservableGauge("onceberg.store.records",
+	_, err = t.Meter().Int64ObservableGauge("onceberg.store.records",
 		metric.WithDescription("Records in the in-memory store."),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
 			o.Observe(int64(m.Len()))
@@ -120,12 +122,12 @@ func openMemoryRecords(i settings.Idempotency, t *telemetry, log *slog.Logger) (
 		return nil, errors.Join(fmt.Errorf("metrics: %w", err), m.Close())
 	}
 	log.Warn("idempotency records are in memory, so a restart deletes them; set idempotency.store-type to sql to keep them")
-	return &records{store: m, ready: alwaysReady}, nil
+	return &Records{Store: m, Ready: alwaysReady}, nil
 }
 
 // startPurging starts to delete expired records, once in each interval, until stop is called.
-func startPurging(s store.Store, interval time.Duration, t *telemetry, log *slog.Logger) (stop func(), err error) {
-	meter := t.metrics.Meter(scope)
+func startPurging(s store.Store, interval time.Duration, t *telemetry.Telemetry, log *slog.Logger) (stop func(), err error) {
+	meter := t.Meter()
 	purged, err1 := meter.Int64Counter("onceberg.store.purged", metric.WithDescription("Expired records that this node has deleted."))
 	failures, err2 := meter.Int64Counter("onceberg.store.purge.failures", metric.WithDescription("Failed attempts to delete expired records."))
 	if err := errors.Join(err1, err2); err != nil {

@@ -1,4 +1,5 @@
-package main
+// Package backend opens and migrates the catalog and the store of idempotency records that the settings name.
+package backend
 
 import (
 	"context"
@@ -9,29 +10,31 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	iceio "github.com/apache/iceberg-go/io"
-	_ "github.com/apache/iceberg-go/io/gocloud/s3" // file IO for S3; gcs.go and azure.go add others
+	_ "github.com/apache/iceberg-go/io/gocloud/s3" // file IO for S3; build tags of package main add others
 	"github.com/uptrace/bun"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// backend is the catalog with its database.
-type backend struct {
+// Backend is the catalog with its database.
+type Backend struct {
 	*catalog.Catalog
 	db           *bun.DB
 	stopDeleting func()
 }
 
-// openBackend opens the catalog and its database. It creates or updates the tables in SQLite. In
+// Open opens the catalog and its database. It creates or updates the tables in SQLite. In
 // other databases, "server migrate" must have created them.
-func openBackend(ctx context.Context, s *settings.Settings, t *telemetry, log *slog.Logger) (_ *backend, err error) {
+func Open(ctx context.Context, s *settings.Settings, t *telemetry.Telemetry, now func() time.Time, log *slog.Logger) (_ *Backend, err error) {
 	if err := checkLocationSchemes(s); err != nil {
 		return nil, err
 	}
@@ -76,10 +79,11 @@ func openBackend(ctx context.Context, s *settings.Settings, t *telemetry, log *s
 	if err != nil {
 		return nil, err
 	}
-	return &backend{Catalog: c, db: db, stopDeleting: runInBackground(context.WithoutCancel(ctx), c.RunDeletions)}, nil
+	return &Backend{Catalog: c, db: db, stopDeleting: runInBackground(context.WithoutCancel(ctx), c.RunDeletions)}, nil
 }
 
-func (b *backend) close() error {
+// Close stops the deletion of files and closes the database.
+func (b *Backend) Close() error {
 	b.stopDeleting()
 	return b.db.Close()
 }
@@ -154,8 +158,8 @@ func checkScheme(location string) error {
 
 // newMetricsReportCounter returns a function that counts the metrics reports of clients by type. It counts
 // types that are not in the spec as "other".
-func newMetricsReportCounter(t *telemetry) (func(context.Context, string), error) {
-	counter, err := t.metrics.Meter(scope).Int64Counter("onceberg.catalog.reports",
+func newMetricsReportCounter(t *telemetry.Telemetry) (func(context.Context, string), error) {
+	counter, err := t.Meter().Int64Counter("onceberg.catalog.reports",
 		metric.WithDescription("Metrics reports of clients."))
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)

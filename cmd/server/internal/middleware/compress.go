@@ -1,4 +1,4 @@
-package main
+package middleware
 
 import (
 	"fmt"
@@ -12,9 +12,9 @@ import (
 // even on a slow link.
 const minCompressedSize = 32 << 10
 
-// compressResponses returns a handler that compresses large responses. It wraps the guard, so records
+// CompressResponses returns a handler that compresses large responses. It wraps the guard, so records
 // contain plain responses, and a retry gets the coding that it accepts.
-func compressResponses(next http.Handler) (http.Handler, error) {
+func CompressResponses(next http.Handler) (http.Handler, error) {
 	// Only gzip, because each encoder for zstd needs more memory.
 	wrap, err := gzhttp.NewWrapper(gzhttp.MinSize(minCompressedSize), gzhttp.CompressionLevel(gzip.BestSpeed), gzhttp.EnableZstd(false))
 	if err != nil {

@@ -1,4 +1,4 @@
-package main
+package middleware
 
 import (
 	"net/http"
@@ -8,16 +8,16 @@ import (
 // maxWriteTimeout is the longest time that a client may stop reading its response.
 const maxWriteTimeout = 30 * time.Second
 
-// writeTimeout returns how long a client may stop reading its response. The result is shorter than
+// WriteTimeout returns how long a client may stop reading its response. The result is shorter than
 // the shutdown timeout, so that such a client does not delay the shutdown.
-func writeTimeout(shutdownTimeout time.Duration) time.Duration {
+func WriteTimeout(shutdownTimeout time.Duration) time.Duration {
 	return min(maxWriteTimeout, max(time.Second, shutdownTimeout/2))
 }
 
-// limitWriteTime returns a handler that closes the connection of a client that stops reading its
+// LimitWriteTime returns a handler that closes the connection of a client that stops reading its
 // response for longer than timeout. http.Server.WriteTimeout instead limits the duration of the whole
 // response, so it would also end long responses that the client reads.
-func limitWriteTime(next http.Handler, timeout time.Duration) http.Handler {
+func LimitWriteTime(next http.Handler, timeout time.Duration) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		limited := limitedWriter{w, http.NewResponseController(w), timeout}
 		_ = limited.controller.SetWriteDeadline(time.Time{}) // of the previous request

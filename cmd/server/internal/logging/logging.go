@@ -1,4 +1,5 @@
-package main
+// Package logging creates the logger of the catalog server.
+package logging
 
 import (
 	"context"
@@ -9,7 +10,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-func newLogger(s *settings.Settings, w io.Writer) *slog.Logger {
+// New returns a logger with the level and the format in the settings.
+func New(s *settings.Settings, w io.Writer) *slog.Logger {
 	var level slog.Level
 	_ = level.UnmarshalText([]byte(s.Log.Level)) // package settings has checked it
 	options := &slog.HandlerOptions{Level: level, ReplaceAttr: truncateValue}
@@ -53,4 +55,18 @@ func (h requestIDHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 // WithGroup implements slog.Handler.
 func (h requestIDHandler) WithGroup(name string) slog.Handler {
 	return requestIDHandler{h.Handler.WithGroup(name)}
+}
+
+// requestIDKey is the context key of the request ID.
+type requestIDKey struct{}
+
+// requestID returns the request ID in ctx, or an empty string.
+func requestID(ctx context.Context) string {
+	id, _ := ctx.Value(requestIDKey{}).(string)
+	return id
+}
+
+// WithRequestID returns a context whose log records have the request ID.
+func WithRequestID(ctx context.Context, id string) context.Context {
+	return context.WithValue(ctx, requestIDKey{}, id)
 }

@@ -1,0 +1,144 @@
+// Package cli implements the command line of the catalog server.
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+// Build has the values that depend on how the program was built.
+type Build struct {
+	// Release is the version of a release build, such as v1.2.3. Optional.
+	Release string
+	// Now is the clock of the server.
+	Now func() time.Time
+}
+
+// Exit statuses.
+const (
+	exitOK       = 0
+	exitFailure  = 1
+	exitBadInput = 2
+)
+
+// failure marks an error that ends the process with exit status 1. Other errors have exit status 2.
+type failure struct{ error }
+
+func (f failure) Unwrap() error { return f.error }
+
+// markFailure returns an error that ends the process with exit status 1. An invalid DSN keeps
+// exit status 2, because it is an error in the configuration.
+func markFailure(err error) error {
+	if _, ok := errors.AsType[*sqlstore.DSNError](err); ok {
+		return err
+	}
+	return failure{err}
+}
+
+// Run runs the command and returns the exit status. Cancelling ctx stops the server, as
+// SIGTERM does.
+func Run(ctx context.Context, build Build, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	root := newRootCommand(build)
+	root.SetArgs(args)
+	root.SetIn(stdin)
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	err := root.ExecuteContext(ctx)
+	if err == nil {
+		return exitOK
+	}
+	fmt.Fprintln(stderr, "server:", err)
+	if errors.As(err, new(failure)) {
+		return exitFailure
+	}
+	return exitBadInput
+}
+
+func newRootCommand(build Build) *cobra.Command {
+	var file string
+	serve := newServeCommand(build, &file)
+	root := &cobra.Command{
+		Use:   "server",
+		Short: "Run an Iceberg REST catalog that applies each mutation with an Idempotency-Key once",
+		Long: "server is an Iceberg REST catalog. Each setting can be in a YAML file, in an environment\n" +
+			"variable (such as ONCEBERG_IDEMPOTENCY_KEY_LIFETIME) or in a flag. A flag overrides a\n" +
+			"variable, and a variable overrides the file. Without a command, server runs serve.",
+		Example: "  server --idempotency.enabled\n" +
+			"  server serve --config server.yaml\n" +
+			"  ONCEBERG_LISTEN=0.0.0.0:8181 server config",
+		Args:          cobra.NoArgs,
+		Version:       build.version(),
+		RunE:          serve.RunE,
+		SilenceErrors: true,
+		SilenceUsage:  true,
+	}
+	root.SetVersionTemplate("onceberg server {{.Version}}\n")
+	root.CompletionOptions.DisableDefaultCmd = true
+	flags := root.PersistentFlags()
+	flags.StringVar(&file, "config", "", "YAML file with the configuration")
+	settings.AddFlags(flags)
+	root.AddCommand(serve, newConfigCommand(&file), newMigrateCommand(&file), &cobra.Command{
+		Use:   "version",
+		Short: "Print the version",
+		Args:  cobra.NoArgs,
+		Run: func(cmd *cobra.Command, _ []string) {
+			fmt.Fprintln(cmd.OutOrStdout(), "onceberg server", build.version())
+		},
+	})
+	return root
+}
+
+// loadSettings reads the settings in the file, the environment and the flags of the command.
+func loadSettings(cmd *cobra.Command, file string) (*settings.Settings, error) {
+	return settings.Load(settings.Sources{File: file, Environ: os.Environ(), Flags: cmd.Flags()})
+}
+
+func newConfigCommand(file *string) *cobra.Command {
+	return &cobra.Command{
+		Use:   "config",
+		Short: "Print the configuration with masked secrets",
+		Long: "config prints the configuration that serve would use, as YAML. Comments show the origin\n" +
+			"of values that are not the default. Secrets are masked.",
+		Example: "  server config --config server.yaml",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := loadSettings(cmd, *file)
+			if err != nil {
+				return err
+			}
+			for _, warning := range s.Warnings() {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
+			}
+			return s.Print(cmd.OutOrStdout())
+		},
+	}
+}
+
+// version returns the version of the module, the Git revision if known, and Go's version.
+func (b Build) version() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return cmp.Or(b.Release, "(unknown)")
+	}
+	text := cmp.Or(b.Release, info.Main.Version)
+	for _, setting := range info.Settings {
+		switch {
+		case setting.Key == "vcs.revision":
+			text += " " + setting.Value
+		case setting.Key == "vcs.modified" && setting.Value == "true":
+			text += " (modified)"
+		}
+	}
+	return text + " " + info.GoVersion
+}

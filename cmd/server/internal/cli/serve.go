@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/logging"
+	"github.com/onceberg/onceberg/cmd/server/internal/node"
+)
+
+func newServeCommand(build Build, file *string) *cobra.Command {
+	return &cobra.Command{
+		Use:   "serve",
+		Short: "Run the server (the default command)",
+		Long: "serve prints its address and runs until SIGINT or SIGTERM. Then running requests have\n" +
+			"shutdown-timeout to finish. A second signal stops the server at once. SIGHUP reloads\n" +
+			"the files that the settings of auth and tls name.",
+		Example: "  server serve --listen 127.0.0.1:0 --idempotency.enabled",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := loadSettings(cmd, *file)
+			if err != nil {
+				return err
+			}
+			configureGC(s)
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			log := logging.New(s, cmd.ErrOrStderr())
+			slog.SetDefault(log) // package runtime logs errors of the router there
+			n, err := node.New(ctx, s, build.version(), build.Now, log)
+			if err != nil {
+				return markFailure(err)
+			}
+			listener, err := net.Listen("tcp", s.Listen)
+			if err != nil {
+				return failure{errors.Join(fmt.Errorf("listen: %w", err), n.Stop(context.Background()))}
+			}
+			scheme := "http"
+			if s.TLS.Cert != "" {
+				scheme = "https"
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "listening on %s://%s\n", scheme, listener.Addr())
+			if err := n.Run(ctx, stop, listener); err != nil {
+				return failure{err}
+			}
+			return nil
+		},
+	}
+}

@@ -1,0 +1,160 @@
+// Package node connects the parts of the catalog server, and serves them over HTTP.
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/cmd/server/auth"
+	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/backend"
+	"github.com/onceberg/onceberg/cmd/server/internal/middleware"
+	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
+	"github.com/onceberg/onceberg/cmd/server/internal/work"
+	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// Limits for slow and idle clients. readTimeout includes the request body.
+const (
+	readHeaderTimeout = 10 * time.Second
+	readTimeout       = 5 * time.Minute
+	idleTimeout       = 2 * time.Minute
+)
+
+// Node has the HTTP server and everything that it uses.
+type Node struct {
+	version         string
+	now             func() time.Time
+	log             *slog.Logger
+	http            *http.Server
+	health          *health
+	auth            *auth.Auth
+	certificate     *certificate
+	backend         *backend.Backend
+	guard           *runtime.Guard
+	records         *backend.Records
+	telemetry       *telemetry.Telemetry
+	shutdownTimeout time.Duration
+}
+
+// New opens the databases and files that the settings name, and returns a server that can
+// serve. If it fails, it closes them again.
+func New(ctx context.Context, s *settings.Settings, version string, now func() time.Time, log *slog.Logger) (n *Node, err error) {
+	n = &Node{version: version, now: now, log: log, shutdownTimeout: s.ShutdownTimeout}
+	for _, warning := range s.Warnings() {
+		log.Warn(warning)
+	}
+	if !s.Idempotency.Enabled {
+		log.Info("idempotency is off: the server ignores Idempotency-Key headers, and applies a retried mutation again; set idempotency.enabled to turn it on")
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, n.Stop(ctx))
+		}
+	}()
+	if n.auth, err = auth.Open(s.Auth, now, log); err != nil {
+		return n, err
+	}
+	if n.certificate, err = openCertificate(s); err != nil {
+		return n, err
+	}
+	if n.telemetry, err = telemetry.New(ctx, s, version, log); err != nil {
+		return n, err
+	}
+	if n.backend, err = backend.Open(ctx, s, n.telemetry, now, log); err != nil {
+		return n, err
+	}
+	if n.records, err = backend.OpenRecords(ctx, s, n.backend, n.telemetry, log); err != nil {
+		return n, err
+	}
+	if n.guard, err = newGuard(s, n); err != nil {
+		return n, err
+	}
+	n.health = &health{log: log, checks: []readinessCheck{
+		{"the catalog's database is unavailable", n.backend.CheckDatabase},
+		{"the idempotency store is unavailable", n.records.Ready},
+	}}
+	handler, err := newHandler(s, n)
+	if err != nil {
+		return n, err
+	}
+	n.http = &http.Server{
+		Handler:           middleware.LimitWriteTime(handler, middleware.WriteTimeout(s.ShutdownTimeout)),
+		ReadHeaderTimeout: readHeaderTimeout,
+		ReadTimeout:       readTimeout,
+		IdleTimeout:       idleTimeout,
+		HTTP2:             &http.HTTP2Config{WriteByteTimeout: middleware.WriteTimeout(s.ShutdownTimeout)},
+		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+		TLSConfig:         n.certificate.config(),
+	}
+	return n, nil
+}
+
+// newGuard returns the guard, which applies each mutation with an idempotency key once.
+func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
+	observer, err := n.telemetry.NewObserver()
+	if err != nil {
+		return nil, err
+	}
+	observer.StartCounters(generated.Operations)
+	i := s.Idempotency
+	mode := runtime.ModeTwoPhase
+	if s.SharesDatabase() {
+		mode = runtime.ModeTransactional
+	}
+	guard, err := runtime.NewGuard(n.records.Store, runtime.Config{
+		Mode:             mode,
+		ReadOnly:         catalog.ReadOnlyOperations(),
+		Volatile:         i.StoreType == settings.StoreMemory,
+		Replay:           n.backend.Replay,
+		Reconcile:        n.backend.Reconcile,
+		Durable:          n.backend,
+		Authorize:        n.authorize(),
+		Lifetime:         i.KeyLifetime,
+		Grace:            i.Grace,
+		Lease:            i.Lease,
+		WaitTimeout:      i.WaitTimeout,
+		ExecutionTimeout: i.ExecutionTimeout,
+		InProgressStatus: runtime.InProgressStatus(i.InProgressStatus),
+		StaleKey:         runtime.StaleKey(i.StaleKey),
+		OnStoreError:     runtime.OnStoreError(i.OnStoreError),
+		MaxStoredBody:    i.MaxStoredBody,
+		MaxRequestBodyOf: func(op *runtime.Operation) int64 { return s.Limits.MaxBody(op.ID) },
+		AnyUUIDVersion:   i.AnyUUIDVersion,
+		Observer:         observer,
+		Logger:           n.log,
+		Now:              n.now,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return guard, observer.Watch(guard)
+}
+
+// newHandler returns the handler of all routes: the catalog's operations, the probes and the metrics.
+func newHandler(s *settings.Settings, n *Node) (http.Handler, error) {
+	metrics, err := telemetry.NewRequestMetrics(n.telemetry)
+	if err != nil {
+		return nil, err
+	}
+	e := middleware.NewRouter(n.log)
+	n.health.addRoutes(e)
+	e.GET("/metrics", echo.WrapHandler(n.telemetry.MetricsHandler()))
+	limit := work.NewLimit(s.MaxWork)
+	for _, route := range generated.Routes(n.api(s), n.guard) {
+		id := route.Operation.ID
+		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(limit.Handler(route.Handler, s.Limits.MaxBody(id))),
+			metrics.Measure(id), middleware.RefuseWebPages(s), n.authenticate(route.Operation))
+	}
+	if !s.CompressResponses {
+		return e, nil
+	}
+	return middleware.CompressResponses(e)
+}

@@ -1,0 +1,98 @@
+// Package telemetry exports the metrics and spans of the catalog server.
+package telemetry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	prometheusexporter "go.opentelemetry.io/otel/exporters/prometheus"
+	"go.opentelemetry.io/otel/metric"
+	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/resource"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/trace"
+	"go.opentelemetry.io/otel/trace/noop"
+
+	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/runtime/otelmetrics"
+)
+
+// scope is the OpenTelemetry scope of the server's metrics and spans.
+const scope = "github.com/onceberg/onceberg/cmd/server"
+
+// Telemetry exports metrics and spans.
+type Telemetry struct {
+	registry *prometheus.Registry
+	metrics  *sdkmetric.MeterProvider
+	traces   trace.TracerProvider
+	// stopTraces sends the remaining spans and stops tracing.
+	stopTraces func(context.Context) error
+}
+
+// New starts to collect metrics, and spans if the settings have an endpoint. version is the server's version.
+func New(ctx context.Context, s *settings.Settings, version string, log *slog.Logger) (*Telemetry, error) {
+	t := &Telemetry{
+		registry:   prometheus.NewRegistry(),
+		traces:     noop.NewTracerProvider(),
+		stopTraces: func(context.Context) error { return nil },
+	}
+	exporter, err := prometheusexporter.New(prometheusexporter.WithRegisterer(t.registry),
+		prometheusexporter.WithoutScopeInfo(), prometheusexporter.WithoutTargetInfo())
+	if err != nil {
+		return nil, fmt.Errorf("metrics: %w", err)
+	}
+	t.metrics = sdkmetric.NewMeterProvider(sdkmetric.WithReader(exporter))
+	t.registry.MustRegister(collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if s.Tracing.Endpoint != "" {
+		return t, t.startTracing(ctx, s.Tracing.Endpoint, version, log)
+	}
+	return t, nil
+}
+
+// startTracing starts to send spans to the endpoint, which may still be unavailable.
+func (t *Telemetry) startTracing(ctx context.Context, endpoint, version string, log *slog.Logger) error {
+	target, err := url.JoinPath(endpoint, "v1/traces")
+	if err != nil {
+		return fmt.Errorf("tracing.otlp-endpoint: %w", err)
+	}
+	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(target))
+	if err != nil {
+		return fmt.Errorf("tracing.otlp-endpoint: %w", err)
+	}
+	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
+		log.Warn("metrics or traces could not be exported", slog.Any("cause", err))
+	}))
+	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter), sdktrace.WithResource(
+		resource.NewSchemaless(attribute.String("service.name", "onceberg"), attribute.String("service.version", version))))
+	t.traces, t.stopTraces = provider, provider.Shutdown
+	return nil
+}
+
+// MetricsHandler returns the handler of /metrics, which responds in the format of Prometheus.
+func (t *Telemetry) MetricsHandler() http.Handler {
+	return promhttp.HandlerFor(t.registry, promhttp.HandlerOpts{Registry: t.registry})
+}
+
+// Meter returns the meter for the server's own metrics.
+func (t *Telemetry) Meter() metric.Meter { return t.metrics.Meter(scope) }
+
+// NewObserver returns an observer that records the metrics and spans of a guard.
+func (t *Telemetry) NewObserver() (*otelmetrics.Observer, error) {
+	return otelmetrics.New(t.metrics, t.traces)
+}
+
+// Close sends the remaining spans and stops the export.
+func (t *Telemetry) Close(ctx context.Context) error {
+	return errors.Join(t.stopTraces(ctx), t.metrics.Shutdown(ctx))
+}
