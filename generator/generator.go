@@ -24,10 +24,10 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
-	"github.com/onceberg/onceberg/generator/internal/yamlhint"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
 	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/yamlhint"
 )
 
 // Analysis is the result of the stages before emit.

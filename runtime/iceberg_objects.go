@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // This file finds the table, view or namespace that an Iceberg request or response is about.

@@ -15,8 +15,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/onceberg/onceberg/generator/internal/yamlhint"
 	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/yamlhint"
 )
 
 // Document is an OpenAPI spec.

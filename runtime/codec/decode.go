@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 

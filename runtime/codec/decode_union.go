@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // maxUnionDepth stops a union that is its own variant.

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"strconv"
 
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Required returns the value of a required parameter. If the optional prefix of a path is missing, its

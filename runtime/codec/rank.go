@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // strictness selects the limits that a decoder checks. Without the setting validate, a request may violate the limits of

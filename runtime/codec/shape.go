@@ -3,7 +3,7 @@ package codec
 import (
 	"strings"
 
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Shapes are the schemas of request bodies, by name. Generated code has a table of them.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 

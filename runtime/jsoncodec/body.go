@@ -14,8 +14,8 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
 )
 
 const (

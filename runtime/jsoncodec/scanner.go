@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Validate returns an error unless text is a single JSON value in UTF-8. It also refuses

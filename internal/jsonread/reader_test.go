@@ -7,7 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/onceberg/onceberg/runtime/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 var (
