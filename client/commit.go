@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"time"
 
 	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // The operations that Options.ResolveCommits protects.
@@ -226,16 +226,12 @@ func (c *commitLoop) sendAndWatch() (*http.Response, error) {
 
 // watch loads the tables until they have the commit, or until ctx ends.
 func (c *commitLoop) watch(ctx context.Context) finding {
-	for {
-		select {
-		case <-ctx.Done():
-			return finding{}
-		case <-time.After(c.options.CheckInterval):
-		}
+	for wait.For(ctx, c.options.CheckInterval) == nil {
 		if found := c.lookup.look(ctx); found.InEffect {
 			return found
 		}
 	}
+	return finding{}
 }
 
 // respond returns the response for a commit that is applied or superseded.

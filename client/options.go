@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -81,16 +82,7 @@ type systemClock struct{}
 
 func (systemClock) Now() time.Time { return time.Now() }
 
-func (systemClock) Wait(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+func (systemClock) Wait(ctx context.Context, d time.Duration) error { return wait.For(ctx, d) }
 
 func (o Options) withDefaults() Options {
 	if o.Base == nil {

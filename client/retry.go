@@ -2,22 +2,17 @@ package client
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/retryafter"
 	"github.com/onceberg/onceberg/runtime"
 )
-
-// maxRetryAfter limits the values of Retry-After, so that durations do not overflow.
-const maxRetryAfter = 100 * 365 * 24 * time.Hour
 
 // retryLoop sends a request until a response is final.
 type retryLoop struct {
@@ -119,7 +114,7 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	if a.response != nil {
 		// Without the random part, clients that got the same Retry-After would retry at the same
 		// time.
-		wait := retryAfter(a.response.Header, now)
+		wait, _ := retryafter.Parse(a.response.Header, now)
 		pause = max(pause, wait+rand.N(wait/10+1))
 	}
 	next := now.Add(pause)
@@ -212,22 +207,4 @@ func backoff(o *Options, n int) time.Duration {
 		pause = min(2*pause, o.MaxBackoff)
 	}
 	return pause/2 + rand.N(pause/2+1)
-}
-
-// retryAfter returns the value of the Retry-After header (RFC 9110, section 10.2.3), or 0
-// if it is missing, invalid or in the past. A date is compared with the server's own clock.
-func retryAfter(header http.Header, now time.Time) time.Duration {
-	text := strings.TrimSpace(header.Get("Retry-After"))
-	seconds, err := strconv.ParseUint(text, 10, 64)
-	if err == nil || errors.Is(err, strconv.ErrRange) {
-		return time.Duration(min(seconds, uint64(maxRetryAfter/time.Second))) * time.Second
-	}
-	date, err := http.ParseTime(text)
-	if err != nil {
-		return 0
-	}
-	if serverTime, err := http.ParseTime(header.Get("Date")); err == nil {
-		now = serverTime
-	}
-	return min(max(date.Sub(now), 0), maxRetryAfter)
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -26,7 +27,7 @@ func (g *Guard) renewLeaseInBackground(claim *store.Claim) *lease {
 	go func() {
 		defer close(l.stopped)
 		period := g.cfg.Lease / 4
-		for sleep(ctx, period) && !l.lost {
+		for wait.For(ctx, period) == nil && !l.lost {
 			renewal, cancel := context.WithTimeout(ctx, min(storeTimeout, period))
 			err := g.store.Renew(renewal, key, token, g.cfg.Lease)
 			cancel()
@@ -110,7 +111,7 @@ func (g *Guard) retryInBackground(limit time.Duration, try func(context.Context)
 		defer g.endWork()
 		ctx, cancel := context.WithTimeout(g.backgroundContext, limit)
 		defer cancel()
-		for pause := 50 * time.Millisecond; sleep(ctx, jitter(pause)); pause = min(2*pause, 2*time.Second) {
+		for pause := 50 * time.Millisecond; wait.For(ctx, jitter(pause)) == nil; pause = min(2*pause, 2*time.Second) {
 			call, cancel := context.WithTimeout(ctx, storeTimeout)
 			done := try(call)
 			cancel()
@@ -120,16 +121,4 @@ func (g *Guard) retryInBackground(limit time.Duration, try func(context.Context)
 		}
 		giveUp()
 	}()
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

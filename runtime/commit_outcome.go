@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // This file finds the true outcome of a commit whose handler has not reported a success. Clients
@@ -84,7 +85,7 @@ func (x *exchange) readPatiently(path string) reading {
 	start := time.Now()
 	for pause := 20 * time.Millisecond; ; pause *= 5 {
 		found := x.read(path)
-		if found.result != readFailed || time.Since(start)+pause > time.Second/2 || !sleep(x.r.Context(), pause) {
+		if found.result != readFailed || time.Since(start)+pause > time.Second/2 || wait.For(x.r.Context(), pause) != nil {
 			return found
 		}
 	}
@@ -169,7 +170,7 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 func (g *Guard) awaitOtherAttempts(ctx context.Context, id commitID) (hasWaited bool) {
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.ExecutionTimeout)
 	defer cancel()
-	for g.commits.isRunning(id) && sleep(ctx, 100*time.Millisecond) {
+	for g.commits.isRunning(id) && wait.For(ctx, 100*time.Millisecond) == nil {
 		hasWaited = true
 	}
 	return hasWaited

@@ -31,7 +31,7 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/jsonread internal/secretname store"
+		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/jsonread internal/secretname internal/wait store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect"
 		engine    = "commitcheck internal/isotime internal/metadata/... "
@@ -49,10 +49,10 @@ func TestDependencies(t *testing.T) {
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"store/purge", "store", [][]string{iceberg, clouds, databases, generators, routers}},
+		{"store/purge", "store internal/wait", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/storetest", "store", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"runtime/bunguard", "store/purge " + sqlstore + " " + runtime, [][]string{iceberg, clouds, drivers, generators, routers}},
-		{"store/sqlstore", "store " + sqlstore, [][]string{iceberg, clouds, generators, routers}},
+		{"store/sqlstore", "store internal/wait " + sqlstore, [][]string{iceberg, clouds, generators, routers}},
 
 		{"runtime", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"runtime/codec", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
@@ -62,13 +62,13 @@ func TestDependencies(t *testing.T) {
 		{"metadata", engine + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"commitcheck", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
-		{"client", "commitcheck " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
+		{"client", "commitcheck internal/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"cmd/conform", "conformance/... client/clienttest spec internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"cmd/conform", "conformance/... client/clienttest spec internal/retryafter internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
-		{"cmd/server", engine + "internal/textfile cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
+		{"cmd/server", engine + "internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	} {
 		t.Run(test.packages, func(t *testing.T) {
 			t.Parallel()

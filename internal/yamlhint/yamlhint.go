@@ -7,23 +7,45 @@ import (
 	"strings"
 )
 
-var causes = []struct {
+const (
+	tab   = "is indented with a tab, but YAML needs spaces"
+	space = "has a non-breaking space (U+00A0), which YAML does not read as a space"
+)
+
+type cause struct {
 	pattern *regexp.Regexp
 	text    string
-}{
+}
+
+var likelyCauses = []cause{
 	{regexp.MustCompile("^```"), "is the fence of a Markdown block"},
-	{regexp.MustCompile(`^ *\t\s*[\w/$'-]`), "is indented with a tab"},
-	{regexp.MustCompile(`^\s*(\S+:)?\x{a0}`), "has a non-breaking space"},
+	{regexp.MustCompile(`^ *\t\s*[\w/$'-]`), tab},
+	{regexp.MustCompile(`^\s*(\S+:)?\x{a0}`), space},
 	{regexp.MustCompile(`^\s*[“”]\S+[“”]:`), "has typographic quotes"},
 	{regexp.MustCompile(`^\s*(//|/\*) `), "has a comment that does not begin with #"},
 }
 
-// For returns a likely cause of a syntax error, such as "; line 3 is indented with a tab", or "".
+// possibleCauses also match valid lines, such as the text of a description or JSON that is indented with tabs.
+var possibleCauses = []cause{
+	{regexp.MustCompile(`^ *\t`), tab},
+	{regexp.MustCompile(`^[^#]*\x{a0}`), space},
+}
+
+// For returns a likely cause of a syntax error, such as "; line 3 has typographic quotes", or "". It does not quote
+// the text, which may contain secrets.
 func For(text string) string {
+	hint := find(likelyCauses, text)
+	if isJSON := strings.HasPrefix(strings.TrimSpace(text), "{"); hint != "" || isJSON {
+		return hint
+	}
+	return find(possibleCauses, text)
+}
+
+func find(causes []cause, text string) string {
 	for i, line := range strings.Split(text, "\n") {
-		for _, cause := range causes {
-			if cause.pattern.MatchString(line) {
-				return fmt.Sprintf("; line %d %s", i+1, cause.text)
+		for _, c := range causes {
+			if c.pattern.MatchString(line) {
+				return fmt.Sprintf("; line %d %s", i+1, c.text)
 			}
 		}
 	}

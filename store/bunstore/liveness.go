@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // markerFormat is the audit_info of a reservation of Transact. Earlier releases do not know it, and
@@ -38,10 +38,8 @@ func (s *Store) isAlive(ctx context.Context, reserved *row) bool {
 		return true
 	}
 	// The database or a pooler may have held up all nodes until now.
-	select {
-	case <-ctx.Done():
+	if wait.For(ctx, heartbeatPeriod+heartbeatPeriod/10) != nil {
 		return true
-	case <-time.After(heartbeatPeriod + heartbeatPeriod/10):
 	}
 	after, alive := s.lastHeartbeat(ctx, node, reserved)
 	return alive || after > before

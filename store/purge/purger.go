@@ -14,6 +14,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -63,7 +64,7 @@ func New(s store.Store, interval time.Duration, options Options) (*Purger, error
 // round.
 func (p *Purger) Run(ctx context.Context) {
 	pause := rand.N(p.interval) + 1
-	for sleep(ctx, pause) {
+	for wait.For(ctx, pause) == nil {
 		err := p.deleteExpired(ctx)
 		switch {
 		case ctx.Err() != nil || errors.Is(err, store.ErrClosed):
@@ -87,18 +88,8 @@ func (p *Purger) deleteExpired(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if n < p.options.Batch || !sleep(ctx, time.Since(start)) {
+		if n < p.options.Batch || wait.For(ctx, time.Since(start)) != nil {
 			return nil
 		}
-	}
-}
-
-// sleep returns false if the context is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

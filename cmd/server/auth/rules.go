@@ -11,9 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/yamlhint"
-
 	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/internal/yamlhint"
 )
 
 // wildcard matches every principal or action, and any text in a namespace or name.
@@ -93,7 +92,7 @@ func ParseRules(content []byte) (*Rules, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&file); err != nil && !errors.Is(err, io.EOF) {
-		return nil, errors.New(yamlValue.ReplaceAllString(err.Error(), "") + yamlhint.For(content))
+		return nil, errors.New(yamlValue.ReplaceAllString(err.Error(), "") + yamlhint.For(string(content)))
 	}
 	if file.Rules == nil {
 		return nil, errors.New("the key rules is missing; a file that allows nothing contains rules: []")

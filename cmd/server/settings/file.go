@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/yamlhint"
+	"github.com/onceberg/onceberg/internal/yamlhint"
 )
 
 // readFile returns the settings in a YAML file. It resolves relative paths from the folder of
@@ -30,7 +30,7 @@ func readFile(path string) (sourceTexts, error) {
 	var root map[string]any
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	if err := decoder.Decode(&root); err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("configuration file %s: %s%s", path, describeYAMLError(err), yamlhint.For(content))
+		return nil, fmt.Errorf("configuration file %s: %s%s", path, describeYAMLError(err), yamlhint.For(string(content)))
 	}
 	if err := decoder.Decode(new(any)); !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("configuration file %s: more than one document", path)

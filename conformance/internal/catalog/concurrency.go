@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // rounds is the number of times that a case sends concurrent requests, because a race can need several attempts.
@@ -80,7 +81,7 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 	for i, q := range requests {
 		running.Go(func() {
 			<-start
-			_ = rest.Sleep(r.Ctx, time.Duration(i)*gap) // SendOnce notices an interrupt
+			_ = wait.For(r.Ctx, time.Duration(i)*gap) // SendOnce notices an interrupt
 			responses[i] = r.SendOnce(q, rest.SendOptions{Note: fmt.Sprint(rest.ConcurrentNote, " ", i+1)})
 		})
 	}
@@ -98,7 +99,7 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 	}
 	r.contenders = append(r.contenders, processed)
 	if processed < 2 && r.Err == nil {
-		r.end(rest.Sleep(r.Ctx, 3*rest.MinPause)) // a rate limit may allow the next round
+		r.end(wait.For(r.Ctx, 3*rest.MinPause)) // a rate limit may allow the next round
 	}
 	return responses
 }

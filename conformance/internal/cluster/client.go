@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/workload"
 )
 
@@ -77,7 +78,7 @@ func (c *client) work(active context.Context, plan *workload.Plan) {
 		}
 		m := c.build(s, fmt.Sprintf("c%d-%d", s.Client, s.Number))
 		if m == nil {
-			_ = rest.Sleep(active, rest.MinPause) // a node is down
+			_ = wait.For(active, rest.MinPause) // a node is down
 			continue
 		}
 		if c.useKeys && s.Operation != "createView" { // the spec declares no key there
@@ -150,7 +151,7 @@ func (c *client) send(m *mutation, disconnect bool) bool {
 		}
 		dial, _ := errors.AsType[*net.OpError](got.Err)
 		mayBeApplied = mayBeApplied || !got.Refused() && (dial == nil || dial.Op != "dial")
-		if mayBeApplied && m.keys == nil || rest.Sleep(c.session.Ctx, max(pause, rest.MinPause/10<<min(len(calls), 6))) != nil {
+		if mayBeApplied && m.keys == nil || wait.For(c.session.Ctx, max(pause, rest.MinPause/10<<min(len(calls), 6))) != nil {
 			break
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/workload"
 )
 
@@ -94,10 +95,10 @@ func (r *run) runClients() error {
 		clients.Go(func() { (&client{run: r, turn: id}).work(active, workload.NewPlan(r.session.Options.Seed, id)) })
 	}
 	if r.Restart == nil {
-		return rest.Sleep(ctx, r.Duration)
+		return wait.For(ctx, r.Duration)
 	}
 	for i, end := 0, time.Now().Add(r.Duration); i < len(r.Nodes) || time.Now().Before(end); i++ {
-		if err := cmp.Or(rest.Sleep(ctx, restartPause), r.restart(ctx, i%len(r.Nodes))); err != nil {
+		if err := cmp.Or(wait.For(ctx, restartPause), r.restart(ctx, i%len(r.Nodes))); err != nil {
 			return err
 		}
 	}

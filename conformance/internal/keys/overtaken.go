@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 const (
@@ -46,7 +47,7 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 	r.SendOrSetError(r.newAppend(table, 2).request)
 	want := commit.readState()
 	for _, pause := range pauses {
-		if err := rest.Sleep(r.Ctx, pause); err != nil {
+		if err := wait.For(r.Ctx, pause); err != nil {
 			return err
 		}
 		got := r.Send(commit.request, rest.WithKey(key))

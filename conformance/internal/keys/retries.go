@@ -11,6 +11,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // disconnectPause is the time between the disconnect and the retry. The first request must arrive
@@ -193,7 +194,7 @@ func testRetryAfterDisconnect(r *caseRun) error {
 	before := p.readState()
 	key := newKey()
 	r.Send(p.request, rest.SendOptions{Keys: []string{key}, Disconnect: true, Note: "the client disconnects"})
-	if err := rest.Sleep(r.Ctx, disconnectPause); err != nil {
+	if err := wait.For(r.Ctx, disconnectPause); err != nil {
 		return err
 	}
 	got := r.Send(p.request, rest.WithKey(key))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 func testAdvertisedLifetime(r *caseRun) error {
@@ -81,7 +82,7 @@ func testLifetimeEnd(r *caseRun) error {
 	if err != nil {
 		return err
 	}
-	if err := rest.Sleep(r.Ctx, lifetime*9/10-time.Since(started)); err != nil {
+	if err := wait.For(r.Ctx, lifetime*9/10-time.Since(started)); err != nil {
 		return err
 	}
 	err = r.checkRetry(f, fmt.Sprintf("a retry after 90%% of the lifetime (%v)", lifetime))
@@ -91,7 +92,7 @@ func testLifetimeEnd(r *caseRun) error {
 	if err != nil {
 		return err
 	}
-	if err := rest.Sleep(r.Ctx, lifetime/5); err != nil {
+	if err := wait.For(r.Ctx, lifetime/5); err != nil {
 		return err
 	}
 	late := r.Send(f.request, rest.WithKey(f.key))

@@ -241,15 +241,3 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, t
 	}
 	return httpRequest, signer.sign(httpRequest, text)
 }
-
-// Sleep waits for d, or returns an error if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // unavailableError means that the server is not ready. The same request can succeed later.
@@ -35,7 +37,7 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 	for deadline := time.Now().Add(o.WaitReady); ; {
 		err := s.connectOnce(ctx)
 		var unavailable unavailableError
-		if !errors.As(err, &unavailable) || time.Now().After(deadline) || Sleep(ctx, pingPause) != nil {
+		if !errors.As(err, &unavailable) || time.Now().After(deadline) || wait.For(ctx, pingPause) != nil {
 			return s, err
 		}
 	}
@@ -46,7 +48,7 @@ func repeatIfThrottled(ctx context.Context, send func() Response) Response {
 	for n := 0; ; n++ {
 		got := send()
 		pause, _ := got.RetryAfter(time.Now())
-		if !got.IsThrottled() || n == pings || Sleep(ctx, max(pause, MinPause<<n)) != nil {
+		if !got.IsThrottled() || n == pings || wait.For(ctx, max(pause, MinPause<<n)) != nil {
 			return got
 		}
 	}
@@ -163,7 +165,7 @@ func (s *Client) WaitUntilReady(ctx context.Context, limit time.Duration) error 
 		if got.Err == nil && got.Status < http.StatusInternalServerError && !lacksRoute {
 			return nil
 		}
-		if time.Now().After(deadline) || Sleep(ctx, MinPause) != nil {
+		if time.Now().After(deadline) || wait.For(ctx, MinPause) != nil {
 			return fmt.Errorf("%s is not ready after %v: %v", s.URL, limit, got)
 		}
 	}
@@ -179,7 +181,7 @@ func (s *Client) WaitForResponse(ctx context.Context) error {
 			return nil
 		}
 		last = got.Err
-		if Sleep(ctx, pingPause) != nil {
+		if wait.For(ctx, pingPause) != nil {
 			return nil
 		}
 	}

@@ -10,11 +10,11 @@ import (
 	"mime"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/onceberg/onceberg/internal/retryafter"
 	"github.com/onceberg/onceberg/internal/secretname"
 )
 
@@ -85,12 +85,8 @@ func (r Response) RetryAfter(now time.Time) (pause time.Duration, retry bool) {
 	default:
 		return 0, false
 	}
-	text := strings.TrimSpace(r.Header.Get("Retry-After"))
-	if seconds, err := strconv.Atoi(text); err == nil {
-		pause = time.Duration(min(seconds, int(maxPause/time.Second))) * time.Second
-	} else if date, err := http.ParseTime(text); err == nil {
-		pause = date.Sub(now)
-	} else {
+	pause, ok := retryafter.Parse(r.Header, now)
+	if !ok {
 		return 0, false
 	}
 	return min(max(pause, MinPause), maxPause), r.Err == nil

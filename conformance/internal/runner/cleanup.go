@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 const (
@@ -42,7 +43,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Ctx), cleanUpTimeout)
 	defer cancel()
 	if r.noResponse {
-		_ = rest.Sleep(ctx, time.Second) // the server may still execute the request
+		_ = wait.For(ctx, time.Second) // the server may still execute the request
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, name: r.name, namespaces: r.namespaces}
 	leftovers = c.removeNamespaces(r.namespaces)
@@ -82,7 +83,7 @@ func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 		for _, namespace := range slices.Backward(namespaces) { // nested namespaces first
 			leftovers = append(leftovers, r.removeNamespace(namespace)...)
 		}
-		if len(leftovers) == 0 || r.RequireAdvertised("dropNamespace", "listTables", "dropTable") != nil || rest.Sleep(r.Ctx, rest.MinPause<<n) != nil {
+		if len(leftovers) == 0 || r.RequireAdvertised("dropNamespace", "listTables", "dropTable") != nil || wait.For(r.Ctx, rest.MinPause<<n) != nil {
 			break
 		}
 	}
@@ -93,7 +94,7 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 	remove := func(path, query string) rest.Response {
 		q := rest.Request{Method: http.MethodDelete, Path: path, Query: query}
 		got := r.Send(q, rest.SendOptions{})
-		for n := 0; n < busyDrops && got.Err == nil && got.IsThrottled() && rest.Sleep(r.Ctx, rest.MinPause<<n) == nil; n++ {
+		for n := 0; n < busyDrops && got.Err == nil && got.IsThrottled() && wait.For(r.Ctx, rest.MinPause<<n) == nil; n++ {
 			got = r.Send(q, rest.SendOptions{})
 		}
 		if got.Status == http.StatusNotFound {

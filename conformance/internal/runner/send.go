@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 const (
@@ -31,7 +32,7 @@ func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
 		switch {
 		case o.Disconnect, o.InvalidCredentials && got.IsStateUnknown():
 			return got
-		case retry && time.Now().Add(pause).Before(deadline) && rest.Sleep(r.Ctx, pause) == nil:
+		case retry && time.Now().Add(pause).Before(deadline) && wait.For(r.Ctx, pause) == nil:
 			mayBeApplied = mayBeApplied || !repeatable && got.Status >= http.StatusInternalServerError
 			continue
 		case retry:

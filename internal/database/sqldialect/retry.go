@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // maxTries is sufficient for deadlocks and serialization failures. More tries would only
@@ -30,12 +32,5 @@ const (
 // collide again, and grows with the number of tries. Pause returns false if the context is
 // done first.
 func Pause(ctx context.Context, try int) bool {
-	timer := time.NewTimer(rand.N(min(firstPause<<min(try, 10), longestPause)))
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
+	return wait.For(ctx, rand.N(min(firstPause<<min(try, 10), longestPause))) == nil
 }

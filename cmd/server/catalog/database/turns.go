@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 const (
@@ -83,10 +85,7 @@ func (q *queue) pauseAfterStreak(ctx context.Context) {
 	if q.streak++; q.streak <= longStreak || time.Since(q.streakStart) < longStreakTime {
 		return
 	}
-	select {
-	case <-time.After(min(q.lastTurn+q.lastTurn/4, longestPause)):
-	case <-ctx.Done():
-	}
+	_ = wait.For(ctx, min(q.lastTurn+q.lastTurn/4, longestPause))
 	q.streak, q.streakStart = 0, time.Now()
 }
 

@@ -1,4 +1,4 @@
-package yamlhint_test
+package settings_test
 
 import (
 	"os"
@@ -14,7 +14,10 @@ func TestErrorsNameInvisibleCharacters(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
 		"rules: # a\u00a0b\n\t- a: b\n": "line 2 is indented with a tab",
-		"rules:\n  a:\u00a0b\n  c: d\n": "line 2 has a no-break space",
+		"rules:\n  a:\u00a0b\n  c: d\n": "line 2 has a non-breaking space",
+		"rules:\n  -\u00a0a\n  c: d\n":  "line 2 has a non-breaking space",
+		"rules:\n\t\"a\": b\n":          "line 2 is indented with a tab",
+		"```yaml\nrules: []\n```\n":     "line 1 is the fence of a Markdown block",
 	} {
 		file := filepath.Join(t.TempDir(), "server.yaml")
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
