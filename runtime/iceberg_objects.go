@@ -110,10 +110,7 @@ func splitObject(text []byte) jsonObject {
 	}
 	for more := r.Open('}'); more; more = r.More('}') {
 		name := string(r.Name())
-		r.Peek()
-		start := r.Offset()
-		r.Skip()
-		object[name] = r.Since(start)
+		object[name] = r.Value()
 	}
 	if !r.Done() {
 		return nil

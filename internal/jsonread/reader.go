@@ -1,8 +1,11 @@
 // Package jsonread reads the values of a JSON text, and checks the syntax in the same pass.
 //
 // Unlike the decoders of encoding/json, a Reader can return to an earlier position. Unions need
-// this, because a value is checked against one variant after the other.
+// this, because a value is checked against one variant after the other. go-faster/jx is no faster, and it accepts
+// invalid UTF-8 and half a surrogate pair, which could give two different requests the same hash.
 package jsonread
+
+import "bytes"
 
 // maxDepth limits the nesting of arrays and objects. encoding/json has the same limit.
 const maxDepth = 10_000
@@ -10,14 +13,20 @@ const maxDepth = 10_000
 // Reader reads a JSON text in UTF-8. After a syntax error, it behaves as at the end of the text. A
 // copy of a Reader has its own position.
 type Reader struct {
-	text   []byte
-	pos    int
-	depth  int
-	failed bool
+	text    []byte
+	pos     int
+	depth   int
+	failed  bool
+	lenient bool
 }
 
 // New returns a reader at the start of text.
 func New(text []byte) Reader { return Reader{text: text} }
+
+// NewLenient returns a reader for a text that is validated elsewhere. It does not check the content of strings, nor of
+// the arrays and objects that [Reader.Value] returns. Other writers of Iceberg's metadata may have stored half a
+// surrogate pair, which [Reader.Text] then returns as U+FFFD.
+func NewLenient(text []byte) Reader { return Reader{text: text, lenient: true} }
 
 // Valid reports whether text is a single JSON value in UTF-8, without half a surrogate pair.
 func Valid(text []byte) bool {
@@ -141,6 +150,69 @@ func (r *Reader) Skip() {
 	default:
 		r.skipNumber()
 	}
+}
+
+// Value reads the next value and returns its JSON text.
+func (r *Reader) Value() []byte {
+	first := r.Peek()
+	start := r.pos
+	if r.lenient && (first == '{' || first == '[') {
+		r.skipBrackets()
+	} else {
+		r.Skip()
+	}
+	return r.text[start:r.pos]
+}
+
+// skipBrackets reads an array or object without checking its content, which is faster than Skip.
+func (r *Reader) skipBrackets() {
+	text, depth := r.text, 0
+	for i := r.pos; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			if n := bytes.IndexByte(text[i+1:], '"'); n >= 0 && text[i+n] != '\\' {
+				i += n + 1
+				continue
+			}
+			r.pos = i
+			r.skipString()
+			i = r.pos - 1
+		case '{', '[':
+			depth++
+		case '}', ']':
+			if depth--; depth == 0 {
+				r.pos = i + 1
+				return
+			}
+		}
+	}
+	r.fail()
+}
+
+// Token reads the next bracket, comma, colon, string with its quotes, or word such as a number. At the end it returns
+// nil. It checks neither words nor the order of tokens, so a caller can measure a text of any depth before it is validated.
+func (r *Reader) Token() []byte {
+	first := r.Peek()
+	start := r.pos
+	switch {
+	case start == len(r.text):
+		return nil
+	case first == '"':
+		r.skipString()
+	case endsWord[first]:
+		r.pos++
+	default:
+		end := start + 1
+		for end < len(r.text) && !endsWord[r.text[end]] {
+			end++
+		}
+		r.pos = end
+	}
+	return r.text[start:r.pos]
+}
+
+var endsWord = [256]bool{
+	'{': true, '}': true, '[': true, ']': true, ',': true, ':': true, '"': true, ' ': true, '\t': true, '\r': true, '\n': true,
 }
 
 // IsInteger reports whether the number that Peek has found has neither a fraction nor an exponent.

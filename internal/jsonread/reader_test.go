@@ -1,6 +1,7 @@
 package jsonread_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"regexp"
 	"strings"
@@ -24,7 +25,22 @@ func compare(t *testing.T, text []byte) {
 	if got != want && (got || !surrogate.Match(text)) {
 		t.Fatalf("%.100q: valid is %t", text, got)
 	}
-	if r := jsonread.New(text); got && r.Peek() == '"' {
+	var tokens []byte
+	for r := jsonread.NewLenient(text); r.Remaining() > 0; {
+		tokens = append(tokens, r.Token()...)
+	}
+	var compact bytes.Buffer
+	if json.Compact(&compact, text) == nil && !bytes.Equal(tokens, compact.Bytes()) {
+		t.Fatalf("%.100q: the tokens are %.100q", text, tokens)
+	}
+	r := jsonread.NewLenient(text)
+	if value := r.Value(); json.Valid(text) && (!r.Done() || !bytes.Equal(value, bytes.TrimSpace(text))) {
+		t.Fatalf("%.100q: the lenient reader returns %.100q", text, value)
+	}
+	if r = jsonread.NewLenient(text); got {
+		r = jsonread.New(text)
+	}
+	if want && r.Peek() == '"' {
 		var decoded string
 		if err := json.Unmarshal(text, &decoded); err != nil || string(r.Text()) != decoded {
 			t.Fatalf("%q: want %q, %v", text, decoded, err)

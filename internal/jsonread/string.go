@@ -64,10 +64,10 @@ func (r *Reader) skipString() (escaped bool) {
 				size = 0
 			}
 		}
-		if size == 0 {
+		if size == 0 && !r.lenient {
 			break
 		}
-		i += size
+		i += max(size, 1)
 	}
 	r.fail()
 	return false
@@ -82,7 +82,7 @@ func PlainBytes(word uint64) int {
 	return bits.TrailingZeros64(special&(0x80*ones)) / 8
 }
 
-// unescape decodes the valid escapes in the text of a string.
+// unescape decodes the escapes in the text of a string. An invalid escape becomes U+FFFD.
 func unescape(text []byte) []byte {
 	out := make([]byte, 0, len(text))
 	for {
@@ -91,6 +91,12 @@ func unescape(text []byte) []byte {
 			return append(out, text...)
 		}
 		char, size := decodeEscape(text[i:])
+		if size == 0 {
+			char, size = utf8.RuneError, 1
+			if unicodeEscape(text[i:]) >= 0 {
+				size = len(`\ud800`)
+			}
+		}
 		out, text = utf8.AppendRune(append(out, text[:i]...), char), text[i+size:]
 	}
 }

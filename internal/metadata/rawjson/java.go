@@ -2,6 +2,8 @@ package rawjson
 
 import (
 	"fmt"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // The limits of Jackson, the JSON parser of Iceberg's Java library.
@@ -16,31 +18,38 @@ const (
 
 // CheckJavaLimits returns an error if valid JSON exceeds a limit of the parser in Iceberg's Java library.
 func CheckJavaLimits(text Value) error {
-	depth, digits := 0, 0
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '"':
-			start := i + 1
-			i = endOfString(text, i)
-			if i-start > maxStringLength {
-				return fmt.Errorf("the string %s has more than %d bytes", shorten(text[start:i]), maxStringLength)
+	depth := 0
+	r := jsonread.NewLenient(text)
+	for token := r.Token(); token != nil; token = r.Token() {
+		switch token[0] {
+		case '"':
+			length := len(token) - len(`""`)
+			if length > maxStringLength {
+				return fmt.Errorf("the string %s has more than %d bytes", shorten(token[1:]), maxStringLength)
 			}
-			if i-start > MaxNameLength && i < len(text) && firstByte(text[i+1:]) == ':' {
-				return fmt.Errorf("the key %s has more than %d bytes", shorten(text[start:i]), MaxNameLength)
+			if length > MaxNameLength && r.Peek() == ':' {
+				return fmt.Errorf("the key %s has more than %d bytes", shorten(token[1:]), MaxNameLength)
 			}
-		case c == '{', c == '[':
+		case '{', '[':
 			if depth++; depth > maxNesting {
 				return fmt.Errorf("the text is nested too deep: more than %d levels", maxNesting)
 			}
-		case c == '}', c == ']':
+		case '}', ']':
 			depth--
-		case c == ',':
-			digits = 0
-		case c >= '0' && c <= '9':
-			if digits++; digits > maxNumberLength {
+		default:
+			if len(token) > maxNumberLength && countDigits(token) > maxNumberLength {
 				return fmt.Errorf("a number has more than %d digits", maxNumberLength)
 			}
 		}
 	}
 	return nil
+}
+
+func countDigits(number Value) (n int) {
+	for _, c := range number {
+		if c >= '0' && c <= '9' {
+			n++
+		}
+	}
+	return n
 }

@@ -12,8 +12,8 @@ import (
 func CheckNames(text Value, known ...string) error {
 	var problem error
 	values := make([]Value, len(known))
-	err := eachMember(text, func(quoted, value Value) {
-		name, _ := unquote(quoted) // an invalid name is not a known name
+	err := eachMember(text, func(key []byte, value Value) {
+		name := string(key)
 		switch i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); {
 		case i < 0:
 		case name != known[i]:

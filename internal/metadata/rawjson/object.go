@@ -16,6 +16,8 @@ import (
 	"maps"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Value is the text of a JSON value.
@@ -45,6 +47,10 @@ func Parse(text Value) (*Object, error) {
 
 // Check returns an error unless the text is a JSON value in UTF-8 that is not nested too deep.
 func Check(text Value) error {
+	if jsonread.Valid(text) {
+		return checkNesting(text)
+	}
+	// Package json is slower, but it describes the error, and it accepts half a surrogate pair as Java does.
 	if !utf8.Valid(text) {
 		return errors.New("the text is not valid UTF-8")
 	}
@@ -65,16 +71,22 @@ func SplitObject(text Value) (*Object, error) {
 		return nil, errors.New("expected a JSON object")
 	}
 	object := &Object{index: map[string]int{}}
-	valid := true
-	err := eachMember(text, func(quoted, value Value) {
-		name, err := unquote(quoted)
-		valid = valid && err == nil
-		object.Set(name, value)
-	})
-	if err != nil || !valid {
-		return nil, errMalformed
+	if err := eachMember(text, func(name []byte, value Value) { object.Set(string(name), value) }); err != nil {
+		return nil, err
 	}
 	return object, nil
+}
+
+// eachMember calls visit with the decoded name and the value of each member of the object in text.
+func eachMember(text Value, visit func(name []byte, value Value)) error {
+	r := jsonread.NewLenient(text)
+	if r.Peek() != '{' {
+		return typeError("an object", text)
+	}
+	for more := r.Open('}'); more; more = r.More('}') {
+		visit(r.Name(), r.Value())
+	}
+	return syntaxError(&r)
 }
 
 // Get returns the text of a member, or nil if it does not exist or is null. In Iceberg's metadata both mean the same.

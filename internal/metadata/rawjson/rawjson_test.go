@@ -48,6 +48,22 @@ func TestDuplicateMembers(t *testing.T) {
 	}
 }
 
+// Java can store half a surrogate pair. Such a table must still open.
+func TestHalfSurrogatePair(t *testing.T) {
+	t.Parallel()
+	object, err := rawjson.Parse([]byte(`{"a":["x\ud800y",{"\udc00":1}],"b":2}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	elements, err := rawjson.AsArray(object.Get("a"))
+	if err != nil || len(elements) != 2 || string(elements[1]) != `{"\udc00":1}` {
+		t.Fatalf("got %s, %v", elements, err)
+	}
+	if got, err := rawjson.AsString(elements[0]); got != "x\ufffdy" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
 func TestObjectWithManyMembers(t *testing.T) {
 	t.Parallel()
 	object := &rawjson.Object{}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // AsInt64 reads an integer. Numbers with a fraction or an exponent are errors, because IDs must not be rounded.
@@ -34,7 +36,9 @@ func AsString(text Value) (string, error) {
 	if firstByte(text) != '"' {
 		return "", typeError("a string", text)
 	}
-	return unquote(bytes.TrimSpace(text))
+	r := jsonread.NewLenient(text)
+	s := string(r.Text())
+	return s, syntaxError(&r)
 }
 
 // AsBool reads a boolean.
@@ -48,11 +52,15 @@ func AsBool(text Value) (bool, error) {
 
 // AsArray returns the elements of an array.
 func AsArray(text Value) ([]Value, error) {
-	if firstByte(text) != '[' {
+	r := jsonread.NewLenient(text)
+	if r.Peek() != '[' {
 		return nil, typeError("an array", text)
 	}
 	elements := []Value{}
-	return elements, eachPart(text, func(part Value) { elements = append(elements, part) })
+	for more := r.Open(']'); more; more = r.More(']') {
+		elements = append(elements, r.Value())
+	}
+	return elements, syntaxError(&r)
 }
 
 // ArrayOf returns a function that reads an array. That function reads each element with read.
@@ -79,9 +87,9 @@ func AsStringObject(text Value) (*Object, error) {
 		return nil, typeError("an object", text)
 	}
 	// The text may repeat a key. Some libraries decode all of its values.
-	_ = eachMember(text, func(quoted, value Value) { // SplitObject has checked the text
+	_ = eachMember(text, func(key []byte, value Value) { // SplitObject has checked the text
 		if err == nil && firstByte(value) != '"' {
-			err = fmt.Errorf("expected a string for key %s, got %s", quoted, shorten(value))
+			err = fmt.Errorf("expected a string for key %q, got %s", key, shorten(value))
 		}
 	})
 	if err != nil {
@@ -93,11 +101,8 @@ func AsStringObject(text Value) (*Object, error) {
 // Member returns one member of an object, or nil if it does not exist or is null. It is faster than [SplitObject].
 func Member(text Value, name string) Value {
 	var found Value
-	err := eachMember(text, func(quoted, value Value) {
-		if bytes.IndexByte(quoted, '\\') < 0 && len(quoted) != len(name)+2 {
-			return
-		}
-		if member, err := unquote(quoted); err == nil && member == name {
+	err := eachMember(text, func(key []byte, value Value) {
+		if string(key) == name {
 			found = value
 		}
 	})
@@ -191,18 +196,11 @@ func WithoutNulls(text Value, keep ...string) Value {
 	return object.Text()
 }
 
-func unquote(quoted Value) (string, error) {
-	if len(quoted) < 2 || quoted[0] != '"' {
-		return "", errMalformed
+func syntaxError(r *jsonread.Reader) error {
+	if r.Failed() {
+		return errMalformed
 	}
-	if bytes.IndexByte(quoted, '\\') < 0 {
-		return string(quoted[1 : len(quoted)-1]), nil
-	}
-	var s string
-	if err := json.Unmarshal(quoted, &s); err != nil {
-		return "", errMalformed
-	}
-	return s, nil
+	return nil
 }
 
 func isNull(text Value) bool { return len(text) == 0 || string(bytes.TrimSpace(text)) == "null" }

@@ -5,6 +5,8 @@ package limits
 import (
 	"cmp"
 	"fmt"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Limits are the limits for requests. Zero means the default.
@@ -57,14 +59,9 @@ func (l Limits) CheckJSON(text []byte) error {
 		noun           string
 	}
 	var open []container
-	for i := 0; i < len(text); i++ {
-		switch text[i] {
-		case '"':
-			for i++; i < len(text) && text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
+	r := jsonread.NewLenient(text)
+	for token := r.Token(); token != nil; token = r.Token() {
+		switch token[0] {
 		case '{':
 			open = append(open, container{1, l.Properties, "members in an object"})
 		case '[':
