@@ -31,21 +31,11 @@ func TestExistingServer(t *testing.T) {
 	}
 	applyDiff(t, filepath.Join(folder, "main.go"), diff)
 	execute(t, folder, "go", "mod", "tidy")
-	execute(t, folder, "go", "build", "-ldflags=-s", "-o", "server", ".")
 
-	cmd, urls := exec.Command("./server"), make(chan string, 1)
+	cmd := exec.Command(testproc.Build(t, folder, "."))
 	cmd.Dir = folder
-	server, err := testproc.Start(cmd, &testproc.Log{}, func(line string) { urls <- line })
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer server.Kill()
-	select {
-	case <-server.Done():
-		t.Fatal(server.Err())
-	case url := <-urls:
-		conformance.Test(t, conformance.Target{URL: url, Token: "token-of-first", SecondToken: "token-of-second"}, conformance.Options{Strict: true})
-	}
+	url, _ := testproc.Serve(t, cmd)
+	conformance.Test(t, conformance.Target{URL: url, Token: "token-of-first", SecondToken: "token-of-second"}, conformance.Options{Strict: true})
 }
 
 // applyDiff inserts each added line of a diff after the unchanged line before it.

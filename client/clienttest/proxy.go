@@ -4,17 +4,13 @@
 package clienttest
 
 import (
-	"bufio"
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"os"
-	"sync"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/faultproxy"
 )
 
 // Kind is a type of fault.
@@ -89,167 +85,56 @@ type Proxy struct {
 	// URL is the address of the proxy.
 	URL string
 
-	target   string
-	choose   func(*http.Request) Fault
-	listener net.Listener
-	server   *http.Transport
-	ctx      context.Context // of the requests to the server
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
-
-	mu     sync.Mutex
-	conns  map[net.Conn]bool // from clients
-	closed bool
+	proxy *faultproxy.Proxy
 }
 
 // NewProxy starts a proxy for the server at target, a URL without path. choose returns the
 // fault for a request; it must be safe for concurrent use and may read the body. If it is
 // nil, the proxy causes no faults.
 func NewProxy(target string, choose func(*http.Request) Fault) (*Proxy, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, fmt.Errorf("clienttest: %w", err)
-	}
 	if choose == nil {
 		choose = func(*http.Request) Fault { return Fault{} }
 	}
-	p := &Proxy{
-		URL:    "http://" + listener.Addr().String(),
-		target: target, choose: choose, listener: listener,
-		server: &http.Transport{DisableCompression: true},
-		conns:  map[net.Conn]bool{},
+	proxy, err := faultproxy.Start(faultproxy.Upstream{URL: target}, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+		body := faultproxy.ReadBody(r)
+		fault := choose(r)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		fault.handler()(w, r, next)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("clienttest: %w", err)
 	}
-	p.ctx, p.cancel = context.WithCancel(context.Background())
-	p.running.Go(p.acceptConnections)
-	return p, nil
+	return &Proxy{URL: proxy.URL, proxy: proxy}, nil
 }
 
 // Close closes all connections and waits until no request is running.
-func (p *Proxy) Close() error {
-	err := p.listener.Close()
-	p.cancel()
-	p.mu.Lock()
-	p.closed = true
-	for conn := range p.conns {
-		_ = conn.Close()
-	}
-	p.mu.Unlock()
-	p.running.Wait()
-	p.server.CloseIdleConnections()
-	return err
-}
+func (p *Proxy) Close() error { return p.proxy.Close() }
 
-func (p *Proxy) acceptConnections() {
-	for {
-		conn, err := p.listener.Accept()
-		if err != nil {
-			return
-		}
-		p.mu.Lock()
-		p.conns[conn] = true
-		closed := p.closed
-		p.mu.Unlock()
-		if closed {
-			_ = conn.Close()
-			return
-		}
-		p.running.Go(func() {
-			in := bufio.NewReader(conn)
-			for p.handleRequest(conn, in) {
-			}
-			_ = conn.Close()
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			delete(p.conns, conn)
-		})
-	}
-}
-
-// handleRequest handles a request and reports whether the connection stays open.
-func (p *Proxy) handleRequest(conn net.Conn, in *bufio.Reader) (keepOpen bool) {
-	r, err := http.ReadRequest(in)
-	if err != nil {
-		return false
-	}
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		return false
-	}
-	r.Body = io.NopCloser(bytes.NewReader(body))
-	fault := p.choose(r)
-	switch fault.Kind {
-	case DropRequest:
-		return false
-	case RejectRequest:
-		return fault.respond(conn)
-	case CloseEarly:
-		p.running.Go(func() { _, _, _ = p.forward(r, body) })
-		return false
-	case DuplicateRequest:
-		p.running.Go(func() { _, _, _ = p.forward(r, body) })
-	}
-	response, bodySize, err := p.forward(r, body)
-	if err != nil {
-		return false
-	}
-	switch fault.Kind {
-	case DropResponse:
-		return false
-	case TruncateResponse, ResetConnection:
-		half := len(response) - (bodySize+1)/2
-		if bodySize == 0 {
-			half = len(response) / 2
-		}
-		_, _ = conn.Write(response[:half])
-		if tcp, ok := conn.(*net.TCPConn); ok && fault.Kind == ResetConnection {
-			_ = tcp.SetLinger(0)
-		}
-		return false
-	case ReplaceResponse:
-		return fault.respond(conn)
-	case DelayResponse:
-		// Peek waits for the next request, which clients send only after the response.
-		_ = conn.SetReadDeadline(time.Now().Add(fault.Delay))
-		if _, err := in.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
-			return false
-		}
-		_ = conn.SetReadDeadline(time.Time{})
-	}
-	_, err = conn.Write(response)
-	return err == nil
-}
-
-// respond sends a response with Status, RetryAfter and Body. It returns false if that fails.
-func (f Fault) respond(conn net.Conn) (sent bool) {
-	var text bytes.Buffer
-	fmt.Fprintf(&text, "HTTP/1.1 %d %s\r\nContent-Length: %d\r\n", f.Status, http.StatusText(f.Status), len(f.Body))
+// handler returns the implementation of the fault.
+func (f Fault) handler() faultproxy.Fault {
+	response := faultproxy.Response{Status: f.Status, Body: []byte(f.Body)}
 	if f.RetryAfter != "" {
-		fmt.Fprintf(&text, "Retry-After: %s\r\n", f.RetryAfter)
+		response.Header = http.Header{"Retry-After": {f.RetryAfter}}
 	}
-	text.WriteString("\r\n" + f.Body)
-	_, err := conn.Write(text.Bytes())
-	return err == nil
-}
-
-// forward sends a request to the server and returns the complete response as text, and the
-// size of its body. The request continues if the client disconnects.
-func (p *Proxy) forward(r *http.Request, body []byte) (response []byte, bodySize int, err error) {
-	request, err := http.NewRequestWithContext(p.ctx, r.Method, p.target+r.RequestURI, bytes.NewReader(body))
-	if err != nil {
-		return nil, 0, err
+	switch f.Kind {
+	case DropRequest:
+		return faultproxy.DropRequest
+	case DropResponse:
+		return faultproxy.DropResponse
+	case TruncateResponse:
+		return faultproxy.TruncateResponse
+	case ResetConnection:
+		return faultproxy.ResetConnection
+	case CloseEarly:
+		return faultproxy.SendCopy(faultproxy.DropRequest)
+	case DuplicateRequest:
+		return faultproxy.SendCopy(faultproxy.Buffer)
+	case RejectRequest:
+		return faultproxy.Respond(response)
+	case ReplaceResponse:
+		return faultproxy.ReplaceResponse(faultproxy.Respond(response))
+	case DelayResponse:
+		return faultproxy.DelayResponse(f.Delay)
 	}
-	request.Header, request.Host = r.Header, r.Host
-	got, err := p.server.RoundTrip(request)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer got.Body.Close()
-	text, err := io.ReadAll(got.Body)
-	if err != nil {
-		return nil, 0, err
-	}
-	got.Body, got.ContentLength, got.TransferEncoding = io.NopCloser(bytes.NewReader(text)), int64(len(text)), nil
-	var out bytes.Buffer
-	err = got.Write(&out)
-	return out.Bytes(), len(text), err
+	return faultproxy.Buffer
 }

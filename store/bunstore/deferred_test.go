@@ -8,6 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -70,7 +71,7 @@ func TestLateStatementDoesNotCommit(t *testing.T) {
 		return found
 	}
 	go func() {
-		eventually(t, "the statement", isRunning)
+		testkit.Wait(t, "the statement", isRunning)
 		proxy.Cut()
 		proxy.Restore()
 	}()
@@ -80,7 +81,7 @@ func TestLateStatementDoesNotCommit(t *testing.T) {
 			deferDeposit(ctx, t, 0)
 		} else {
 			lock.Rollback()
-			eventually(t, "the end of the statement", func() bool { return !isRunning() })
+			testkit.Wait(t, "the end of the statement", func() bool { return !isRunning() })
 		}
 		return emptyMutation(ctx)
 	})

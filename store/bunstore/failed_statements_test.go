@@ -12,6 +12,7 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/sqlitedialect"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -143,7 +144,7 @@ func TestShortTransactions(t *testing.T) {
 			if err := try(); err == nil || !strings.Contains(strings.ToLower(err.Error()), "lock") {
 				t.Errorf("the wait for the lock: %v", err)
 			}
-			eventually(t, "the end of the lock", func() bool { return try() == nil })
+			testkit.Wait(t, "the end of the lock", func() bool { return try() == nil })
 			if err := paused.Commit(); err == nil || balance(t, s, "a") != 1 {
 				t.Errorf("the paused transaction: %v, balance %d", err, balance(t, s, "a"))
 			}

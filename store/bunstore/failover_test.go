@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -92,7 +93,7 @@ func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
 	createAccounts(t, s)
 	standby.Stop(t)
 	awaitCommit := func(expression string) {
-		eventually(t, "the wait for the standby", func() bool {
+		testkit.Wait(t, "the wait for the standby", func() bool {
 			return s.Base().NewRaw("SELECT "+expression+" FROM pg_stat_activity WHERE wait_event = 'SyncRep'").Scan(t.Context(), new(bool)) == nil
 		})
 	}
@@ -137,7 +138,7 @@ func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
 		t.Errorf("the first attempt: %v", err)
 	}
 	standby.Start(t)
-	eventually(t, "the standby", func() bool { return s.AwaitDurable(t.Context()) == nil })
+	testkit.Wait(t, "the standby", func() bool { return s.AwaitDurable(t.Context()) == nil })
 	check(true)
 }
 

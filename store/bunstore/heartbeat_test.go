@@ -14,6 +14,7 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -45,7 +46,7 @@ func ownPool(size int) database {
 			tb.Fatal(err)
 		}
 		tb.Cleanup(pool.Close)
-		eventually(tb, "the connections", func() bool { return int(pool.Stat().IdleConns()) == size })
+		testkit.Wait(tb, "the connections", func() bool { return int(pool.Stat().IdleConns()) == size })
 		return stdlib.OpenDBFromPool(pool)
 	}
 	return d
@@ -80,7 +81,7 @@ func TestExhaustedPool(t *testing.T) {
 			defer close(finish)
 			defer exhaust(t, s.Base())()
 			if d.name != "pgxpool-1" {
-				eventually(t, "one heartbeat", func() bool { return rowsOfStore(t, other) == len(claims)+2 })
+				testkit.Wait(t, "one heartbeat", func() bool { return rowsOfStore(t, other) == len(claims)+2 })
 			}
 			mustExec(t, other.Base(), "UPDATE iceberg_idempotency_key_meta SET created_at = 0")
 			for _, claim := range claims {
@@ -108,8 +109,8 @@ func TestHeartbeatCoversOnlyRunningAttempts(t *testing.T) {
 	s.Transact(t.Context(), ended, func(context.Context) (store.Outcome, store.Decision, error) { return store.Outcome{}, store.Abort, nil })
 	mustExec(t, s.Base(), "DROP TRIGGER keep; UPDATE iceberg_idempotency_key_meta SET created_at = 0")
 	_, err := s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
-		eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, other) == 3 })
-		eventually(t, "the retry", func() bool {
+		testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, other) == 3 })
+		testkit.Wait(t, "the retry", func() bool {
 			rec, err := other.Transact(t.Context(), newAttempt(ended), emptyMutation)
 			return rec == nil && err == nil
 		})
@@ -164,12 +165,12 @@ func TestRenewalOnExhaustedPool(t *testing.T) {
 		mustReserve(t, s, claim)
 		_, errDuplicate := s.Reserve(ctx, newAttempt(claim))
 		release := exhaust(t, db)
-		eventually(t, "a full pool", func() bool { return db.Stats().InUse == 3 })
+		testkit.Wait(t, "a full pool", func() bool { return db.Stats().InUse == 3 })
 		err := s.Renew(ctx, claim.Key, claim.Token, claim.Lease)
 		release()
 		if err := errors.Join(errDuplicate, err, end(claim)); err != nil {
 			t.Fatalf("end %d: %v", i, err)
 		}
-		eventually(t, "the lent connection", func() bool { return db.Stats().InUse == 0 })
+		testkit.Wait(t, "the lent connection", func() bool { return db.Stats().InUse == 0 })
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"database/sql"
 	"log/slog"
-	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -196,53 +195,6 @@ func concurrently(n int, f func(i int)) {
 	}
 	close(start)
 	wg.Wait()
-}
-
-// eventually waits until holds returns true.
-func eventually(tb testing.TB, what string, holds func() bool) {
-	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for !holds() {
-		select {
-		case <-ctx.Done():
-			tb.Fatalf("gave up waiting for %s", what)
-		case <-tick.C:
-		}
-	}
-}
-
-// silentServer accepts connections and never responds.
-func silentServer(tb testing.TB) (addr string) {
-	tb.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	var mu sync.Mutex
-	var conns []net.Conn
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			mu.Lock()
-			conns = append(conns, conn)
-			mu.Unlock()
-		}
-	})
-	tb.Cleanup(func() {
-		listener.Close()
-		wg.Wait()
-		for _, conn := range conns {
-			conn.Close()
-		}
-	})
-	return listener.Addr().String()
 }
 
 // mustReserve reserves a free key.

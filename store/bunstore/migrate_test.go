@@ -13,6 +13,7 @@ import (
 	"github.com/uptrace/bun/migrate"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/bunguard"
@@ -156,7 +157,7 @@ func TestRestrictedUser(t *testing.T) {
 	defer closeGuard()
 	s, _ := sqlstore.New(db, sqlstore.Options{})
 	_, err = s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
-		eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, admin) == 2 })
+		testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, admin) == 2 })
 		return successOutcome(), store.Commit, s.CheckMigrations(ctx)
 	})
 	if err != nil {
@@ -168,7 +169,7 @@ func TestRestrictedUser(t *testing.T) {
 	mustReserve(t, s, leased)
 	release := exhaust(t, db)
 	defer release()
-	eventually(t, "a full pool", func() bool { return db.Stats().InUse == 1 })
+	testkit.Wait(t, "a full pool", func() bool { return db.Stats().InUse == 1 })
 	defer time.AfterFunc(100*time.Millisecond, release).Stop()
 	if err := s.Renew(t.Context(), leased.Key, leased.Token, leased.Lease); err != nil {
 		t.Errorf("with a full pool: %v", err)

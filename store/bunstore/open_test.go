@@ -14,6 +14,7 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/mysqldialect"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -159,7 +160,7 @@ func TestPostgresWithoutTLS(t *testing.T) {
 // OpenDB returns when the context is done, even if the server never responds.
 func TestOpenWithoutResponse(t *testing.T) {
 	t.Parallel()
-	silent := silentServer(t)
+	silent := testkit.Listen(t).Addr().String() // never responds
 	for _, dsn := range []string{
 		"postgres://u:p@" + silent + "/d?sslmode=disable",
 		"mysql://u:p@" + silent + "/d",

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -39,7 +40,7 @@ func TestSlowAttemptKeepsKey(t *testing.T) {
 						sqlstore.DB(ctx, nil)
 						<-time.After(3100 * time.Millisecond) // until the heartbeat is overdue
 					} else {
-						eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, other) == 2 })
+						testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, other) == 2 })
 						mustExec(t, other.Base(), "UPDATE iceberg_idempotency_key_meta SET created_at = 0")
 					}
 					if rec, err := other.Transact(t.Context(), newAttempt(claim), emptyMutation); err != nil || rec == nil || rec.LeaseExpired {
@@ -74,7 +75,7 @@ func TestSilentNodeLosesKey(t *testing.T) {
 				retry := newAttempt(claim)
 				retry.NoTakeover = true
 				start := time.Now()
-				eventually(t, "the retry", func() bool {
+				testkit.Wait(t, "the retry", func() bool {
 					rec, err := other.Transact(t.Context(), retry, depositMutation)
 					return rec == nil && err == nil
 				})
@@ -113,7 +114,7 @@ func TestCancelDuringCommit(t *testing.T) {
 				return err
 			})
 		}()
-		eventually(t, "the commit", func() bool {
+		testkit.Wait(t, "the commit", func() bool {
 			waits, _ := watcher.Base().NewSelect().Table("pg_locks").Where("objid = 21 AND NOT granted").Exists(t.Context())
 			return waits
 		})

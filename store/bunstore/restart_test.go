@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -29,7 +30,7 @@ func TestServerRestarts(t *testing.T) {
 				keepConnectionsOpen(t, s)
 				stop(t)
 				// The processes of a killed PostgreSQL notice a moment later.
-				eventually(t, "calls to fail after "+end, func() bool {
+				testkit.Wait(t, "calls to fail after "+end, func() bool {
 					ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 					defer cancel()
 					_, err := s.Reserve(ctx, newClaim())

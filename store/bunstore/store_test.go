@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 	"github.com/onceberg/onceberg/store/storetest"
@@ -29,7 +29,7 @@ func TestTransactional(t *testing.T) {
 func (d database) instance(tb testing.TB) storetest.Instance {
 	dsn := d.newDSN(tb)
 	proxyDSN := dsn
-	var proxy *testdb.Proxy
+	var proxy *testkit.TCPProxy
 	if d.server != nil {
 		proxy, proxyDSN = d.server(tb).Proxy(tb, dsn)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -207,7 +207,7 @@ func TestRepeatableRead(t *testing.T) {
 				if err := deposit(ctx, sqlstore.DB(ctx, s.Base()), "a"); err != nil {
 					return store.Outcome{}, store.Abort, err
 				}
-				eventually(t, "a heartbeat", func() bool { return rowsOfStore(t, s) == 2 })
+				testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, s) == 2 })
 				return successOutcome(), store.Commit, nil
 			})
 			if err != nil || rec != nil || balance(t, s, "a") != 1 {
@@ -232,9 +232,9 @@ func TestLostCommit(t *testing.T) {
 	drivers := postgresDrivers()
 	withPgx := drivers[slices.IndexFunc(drivers, func(d database) bool { return d.name == "OpenDB-pgx" })]
 	for _, d := range []database{databases[0], databases[1], withPgx} {
-		for name, lose := range map[string]func(*testdb.Proxy) <-chan struct{}{
-			"answer":  func(p *testdb.Proxy) <-chan struct{} { return p.LoseResponse("COMMIT") },
-			"request": func(p *testdb.Proxy) <-chan struct{} { return p.LoseRequest("COMMIT") },
+		for name, lose := range map[string]func(*testkit.TCPProxy) <-chan struct{}{
+			"answer":  func(p *testkit.TCPProxy) <-chan struct{} { return p.LoseResponse("COMMIT") },
+			"request": func(p *testkit.TCPProxy) <-chan struct{} { return p.LoseRequest("COMMIT") },
 		} {
 			t.Run(d.name+"/"+name, func(t *testing.T) {
 				t.Parallel()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -132,9 +133,7 @@ func (h *history) sendWithFault(key *keyModel) {
 		r.faulty = true
 	}
 	h.send(r)
-	for h.guards[r.node].InFlight() > 0 { // writes in the background
-		<-time.After(5 * time.Millisecond)
-	}
+	testkit.Wait(h.t, "the writes in the background", func() bool { return h.guards[r.node].InFlight() == 0 })
 	h.faults[r.node].plan(fault{}, nil)
 }
 

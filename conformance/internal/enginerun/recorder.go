@@ -2,19 +2,13 @@ package enginerun
 
 import (
 	"bytes"
-	"errors"
-	"io"
-	"net"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"path"
-	"strconv"
 	"sync"
-	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/faultproxy"
 )
 
 // SentAgain is the rest.Exchange.Note of a retry: a commit with the same body as the first commit.
@@ -30,8 +24,8 @@ func addsSnapshot(r *http.Request, body []byte) bool {
 
 // recorder forwards requests to the catalog and records commits that add a snapshot.
 type recorder struct {
-	url    string
-	server *http.Server
+	*faultproxy.Proxy
+	configURL string // the server of /v1/config
 
 	mu      sync.Mutex
 	skip    int    // the number of successful commits before the recording begins
@@ -39,47 +33,31 @@ type recorder struct {
 	commits []rest.Exchange
 }
 
-func startRecorder(s *rest.Client, skip int) (*recorder, error) {
-	configTarget, err := url.Parse(s.URL)
-	if err != nil {
-		return nil, err
+func startRecorder(s *rest.Client, skip int) (r *recorder, err error) {
+	r = &recorder{configURL: s.URL, skip: skip}
+	r.Proxy, err = faultproxy.Start(faultproxy.Upstream{URL: s.CatalogURL, Transport: s.Transport}, r.forward)
+	return r, err
+}
+
+func (r *recorder) forward(w http.ResponseWriter, q *http.Request, catalog faultproxy.Upstream) {
+	q.Host = "" // the catalog expects its own name
+	isConfig := path.Clean(q.URL.Path) == "/v1/config"
+	if isConfig {
+		q.Header.Del("Accept-Encoding") // the transport then decompresses the response
+		catalog.URL = r.configURL
 	}
-	target, err := url.Parse(s.CatalogURL)
+	body := faultproxy.ReadBody(q)
+	response, err := catalog.Fetch(q)
 	if err != nil {
-		return nil, err
+		r.recordCommit(q, body, rest.Exchange{Error: err.Error()})
+		w.WriteHeader(http.StatusBadGateway)
+		return
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
+	r.recordCommit(q, body, rest.Exchange{Status: response.Status})
+	if isConfig {
+		response.Body = removeURI(response.Body)
 	}
-	r := &recorder{url: "http://" + listener.Addr().String(), skip: skip}
-	r.server = &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		body, err := io.ReadAll(q.Body)
-		if err != nil {
-			return
-		}
-		q.Body = io.NopCloser(bytes.NewReader(body))
-		forward := &httputil.ReverseProxy{
-			Transport: s.Transport,
-			Rewrite:   func(p *httputil.ProxyRequest) { p.SetURL(target) },
-			ModifyResponse: func(response *http.Response) error {
-				r.recordCommit(q, body, rest.Exchange{Status: response.StatusCode})
-				return nil
-			},
-			ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-				r.recordCommit(q, body, rest.Exchange{Error: err.Error()})
-				w.WriteHeader(http.StatusBadGateway)
-			},
-		}
-		if path.Clean(q.URL.Path) == "/v1/config" {
-			q.Header.Del("Accept-Encoding") // the transport then decompresses the response
-			forward.Rewrite = func(p *httputil.ProxyRequest) { p.SetURL(configTarget) }
-			forward.ModifyResponse = removeURI
-		}
-		forward.ServeHTTP(w, q)
-	})}
-	go func() { _ = r.server.Serve(listener) }() // returns after Close
-	return r, nil
+	response.Send(w)
 }
 
 // recordCommit appends the request to r.commits if the request adds a snapshot.
@@ -118,11 +96,7 @@ func (r *recorder) isRecording() bool {
 }
 
 // removeURI removes the property uri from a configuration. An engine would use that address instead of the proxy.
-func removeURI(response *http.Response) error {
-	body, err := io.ReadAll(response.Body)
-	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return err
-	}
+func removeURI(body []byte) []byte {
 	if config, ok := rest.DecodeJSON(body).(map[string]any); ok {
 		for _, name := range []string{"defaults", "overrides"} {
 			properties, _ := config[name].(map[string]any)
@@ -130,7 +104,5 @@ func removeURI(response *http.Response) error {
 		}
 		body = rest.EncodeJSON(config)
 	}
-	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-	response.Header.Set("Content-Length", strconv.Itoa(len(body)))
-	return nil
+	return body
 }

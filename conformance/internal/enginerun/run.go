@@ -60,9 +60,9 @@ func (e *Engine) Run(table string, scenario Scenario, fault clienttest.Fault) (o
 	if err != nil {
 		return o, err
 	}
-	defer recorder.server.Close()
+	defer recorder.Close()
 	var once sync.Once
-	proxy, err := clienttest.NewProxy(recorder.url, func(q *http.Request) (chosen clienttest.Fault) {
+	proxy, err := clienttest.NewProxy(recorder.URL, func(q *http.Request) (chosen clienttest.Fault) {
 		if body, err := io.ReadAll(q.Body); err == nil && addsSnapshot(q, body) && recorder.isRecording() {
 			once.Do(func() { chosen = fault })
 			if chosen.Kind == clienttest.DropRequest || chosen.Kind == clienttest.RejectRequest {

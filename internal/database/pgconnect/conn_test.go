@@ -4,12 +4,9 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"io"
-	"net"
 	"net/url"
 	"os"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +15,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/database/pgconnect"
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
@@ -77,43 +75,6 @@ func TestLostResponseDoesNotRunAgain(t *testing.T) {
 	})
 }
 
-// relay forwards connections to a server until silent is set.
-type relay struct {
-	net.Listener
-	silent   atomic.Bool
-	accepted atomic.Int32
-}
-
-func startRelay(t *testing.T, target string) *relay {
-	r := &relay{Listener: must(net.Listen("tcp", "127.0.0.1:0"))}
-	t.Cleanup(func() { r.Close() })
-	go func() {
-		for {
-			near, err := r.Accept()
-			if err != nil {
-				return
-			}
-			r.accepted.Add(1)
-			far := must(net.Dial("tcp", target))
-			go func() { io.Copy(far, near); far.Close(); near.Close() }()
-			go io.Copy(silencedWriter{near, &r.silent}, far)
-		}
-	}()
-	return r
-}
-
-type silencedWriter struct {
-	io.Writer
-	silent *atomic.Bool
-}
-
-func (w silencedWriter) Write(p []byte) (int, error) {
-	if w.silent.Load() {
-		return len(p), nil
-	}
-	return w.Writer.Write(p)
-}
-
 // An idle connection outlives the read timeout, but a commit without a response does not. No cancel
 // request follows, which would end the commit's wait for a synchronous standby.
 func TestReadTimeout(t *testing.T) {
@@ -122,18 +83,18 @@ func TestReadTimeout(t *testing.T) {
 	address := must(url.Parse(dsn)).Host
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
 		t.Parallel()
-		r := startRelay(t, address)
-		db := open(t, strings.Replace(dsn, address, r.Addr().String(), 1), options)
+		proxy := testkit.StartTCPProxy(t, address)
+		db := open(t, strings.Replace(dsn, address, proxy.Addr, 1), options)
 		must(0, db.Ping())
 		<-time.After(2100 * time.Millisecond)
 		tx := must(db.Begin())
-		r.silent.Store(true)
+		proxy.Silence()
 		if err := tx.Commit(); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("the commit got %v", err)
 		}
-		r.silent.Store(false)
-		if got := evaluate(db, "1"); got != "1" || r.accepted.Load() != 2 {
-			t.Errorf("got %s after %d connections, want one before and one after the timeout", got, r.accepted.Load())
+		proxy.Restore()
+		if got := evaluate(db, "1"); got != "1" || proxy.Connections() != 2 {
+			t.Errorf("got %s after %d connections, want one before and one after the timeout", got, proxy.Connections())
 		}
 	})
 }
@@ -146,10 +107,10 @@ func TestSilentHost(t *testing.T) {
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
 		t.Parallel()
 		for _, idle := range []int{8, 0} {
-			r := startRelay(t, address)
-			db := open(t, strings.Replace(dsn, address, r.Addr().String()+","+address, 1), options)
+			proxy := testkit.StartTCPProxy(t, address)
+			db := open(t, strings.Replace(dsn, address, proxy.Addr+","+address, 1), options)
 			fillPool(db, idle)
-			r.silent.Store(true)
+			proxy.Silence()
 			for probes := 1; ; probes++ {
 				ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 				_, err := db.ExecContext(ctx, "SELECT 1")

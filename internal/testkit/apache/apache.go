@@ -1,3 +1,5 @@
+//go:build unix
+
 // Package apache runs RESTCatalogServer, the server that Apache uses to test its own Iceberg
 // clients, for comparisons with cmd/server. It needs Maven and Java 17.
 package apache
@@ -5,64 +7,41 @@ package apache
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// Server contains the settings of a RESTCatalogServer.
+// Server is a running RESTCatalogServer.
 type Server struct {
-	ClassPath string // see ClassPath
-	Port      int
-	Database  string // the SQLite file of the catalog
-	Warehouse string // the folder for tables
-	// LockTimeout is the time for which the server waits for a locked database.
-	LockTimeout time.Duration
-	// Temp is the folder for temporary files.
-	Temp string
+	*testproc.Process
+	URL      string
+	Database string // the SQLite file of the catalog
 }
 
-// Command returns the command that starts the server on 127.0.0.1. LoopbackServer is a class of the Maven project.
-func (s Server) Command() *exec.Cmd {
-	cmd := exec.Command("java", "-Xmx1g", "-cp", s.ClassPath, "org.apache.iceberg.rest.LoopbackServer")
-	cmd.Env = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + s.Temp, "LC_ALL=C.UTF-8",
-		"CATALOG_REST_PORT=" + strconv.Itoa(s.Port),
-		"CATALOG_WAREHOUSE=file://" + s.Warehouse,
-		"CATALOG_URI=jdbc:sqlite:" + s.Database + "?busy_timeout=" + strconv.FormatInt(s.LockTimeout.Milliseconds(), 10),
+// Start starts a server on 127.0.0.1 that ends with the test. It waits for a locked database for lockTimeout.
+// env has further environment variables.
+func Start(tb testing.TB, classPath string, lockTimeout time.Duration, env ...string) Server {
+	tb.Helper()
+	port := testkit.FreePort(tb)
+	s := Server{URL: "http://127.0.0.1:" + port, Database: filepath.Join(tb.TempDir(), "catalog.db")}
+	cmd := exec.Command("java", "-Xmx1g", "-cp", classPath, "org.apache.iceberg.rest.LoopbackServer") // a class of the Maven project
+	cmd.Env = append([]string{
+		"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + tb.TempDir(), "LC_ALL=C.UTF-8",
+		"CATALOG_REST_PORT=" + port,
+		"CATALOG_WAREHOUSE=file://" + tb.TempDir(),
+		"CATALOG_URI=jdbc:sqlite:" + s.Database + "?busy_timeout=" + strconv.FormatInt(lockTimeout.Milliseconds(), 10),
 		"CATALOG_JDBC_STRICT__MODE=true", // tables need a namespace
-	}
-	return cmd
-}
-
-// URL returns the URL for clients.
-func (s Server) URL() string { return fmt.Sprintf("http://127.0.0.1:%d", s.Port) }
-
-// Ready reports whether the server responds.
-func (s Server) Ready() bool {
-	client := http.Client{Timeout: time.Second}
-	defer client.CloseIdleConnections()
-	response, err := client.Get(s.URL() + "/v1/config")
-	if err != nil {
-		return false
-	}
-	defer response.Body.Close()
-	return response.StatusCode == http.StatusOK
-}
-
-// FreePort returns an unused port.
-func FreePort() (int, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port, nil
+	}, env...)
+	s.Process = testproc.ServeAt(tb, cmd, s.URL+"/v1/config")
+	return s
 }
 
 // ClassPath compiles a Maven project that depends on the server, and returns its class path.

@@ -12,13 +12,12 @@ import (
 	"bytes"
 	"compress/gzip"
 	"io"
-	"log/slog"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"sync"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // maxViolations is the maximum number of violations in the output of a test.
@@ -37,22 +36,12 @@ func Transport(t testing.TB, base http.RoundTripper) http.RoundTripper {
 // Proxy starts a proxy for a server and returns its URL.
 func Proxy(t testing.TB, server string) string {
 	t.Helper()
-	target, err := url.Parse(server)
-	if err != nil {
-		t.Fatal(err)
-	}
-	proxy := httptest.NewServer(&httputil.ReverseProxy{
-		// With keep-alive, net/http could send a request a second time.
-		Transport: Transport(t, &http.Transport{DisableKeepAlives: true, DisableCompression: true}),
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(target)
-			r.Out.Host = r.In.Host
-		},
-		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }, // close the connection
-		ErrorLog:     slog.NewLogLogger(slog.DiscardHandler, slog.LevelWarn),
+	// With keep-alive, net/http could send a request a second time.
+	checked := Transport(t, &http.Transport{DisableKeepAlives: true, DisableCompression: true})
+	return testkit.Intercept(t, server, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+		next.Transport = checked
+		next.ServeHTTP(w, r)
 	})
-	t.Cleanup(proxy.Close)
-	return proxy.URL
 }
 
 // transport checks each request and reports each violation once.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // Galera starts a MariaDB Galera Cluster with two nodes for one test. It returns the DSNs of a new database on
@@ -13,10 +15,7 @@ func Galera(tb testing.TB) []string {
 	tb.Helper()
 	var addrs [6]string // for the group, the incremental and the full copy of each node
 	for i := range addrs {
-		var err error
-		if addrs[i], err = freeAddr(); err != nil {
-			tb.Fatal(err)
-		}
+		addrs[i] = "127.0.0.1:" + testkit.FreePort(tb)
 	}
 	first := startForTest(tb, galeraNode("gcomm://", addrs[:3]))
 	second := startForTest(tb, galeraNode("gcomm://"+addrs[0], addrs[3:]))

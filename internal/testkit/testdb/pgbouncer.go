@@ -24,7 +24,7 @@ func PgBouncer(tb testing.TB, dsn string) string {
 		u.Host = addr
 		return u.String()
 	}
-	s, err := newServer(&kind{
+	s := startForTest(tb, &kind{
 		name: "PgBouncer", packages: "pgbouncer", variable: "PATH",
 		users:    postgres.users,
 		programs: map[string][]string{"pgbouncer": {"/usr/sbin/pgbouncer"}},
@@ -42,14 +42,6 @@ func PgBouncer(tb testing.TB, dsn string) string {
 			return "pgbouncer", []string{"pgbouncer.ini"}
 		},
 		dsn: throughPooler, open: postgres.open,
-	}, false)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() {
-		if err := s.remove(); err != nil {
-			tb.Error(err)
-		}
 	})
 	return throughPooler(s.addr, "")
 }

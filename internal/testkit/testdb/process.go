@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // find returns the path of a program.
@@ -85,13 +87,7 @@ func (s *Server) run(ctx context.Context, program string, args ...string) error 
 	return nil
 }
 
-// process is the main process of a server.
-type process struct {
-	*os.Process
-	done chan struct{} // closed when the process has ended
-}
-
-func (s *Server) startProcess() (*process, error) {
+func (s *Server) startProcess() (*testproc.Process, error) {
 	program, args := s.kind.command(s)
 	args = append(args, s.flags...)
 	cmd, err := s.command(context.Background(), program, args...)
@@ -104,24 +100,8 @@ func (s *Server) startProcess() (*process, error) {
 	}
 	defer log.Close()
 	cmd.Stdout, cmd.Stderr = log, log
-	signalWithParent(cmd.SysProcAttr, s.kind.abort)
-	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("%s: %w", program, err)
-	}
-	p := &process{cmd.Process, make(chan struct{})}
-	go func() {
-		defer close(p.done)
-		_ = cmd.Wait() // the exit status after a signal does not matter
-	}()
-	return p, nil
-}
-
-// signal sends a signal to the process. It has no effect if the process has ended.
-func (p *process) signal(sig syscall.Signal) error {
-	if err := p.Signal(sig); !errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
-	return nil
+	testproc.SignalWithParent(cmd.SysProcAttr, s.kind.abort)
+	return testproc.Start(cmd)
 }
 
 const folderPrefix = "onceberg-testdb-"

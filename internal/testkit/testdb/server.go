@@ -6,7 +6,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,12 +13,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-const (
-	startTimeout = 90 * time.Second
-	stopTimeout  = 60 * time.Second
-)
+const startTimeout = 90 * time.Second
 
 // The user of the servers that this package starts.
 const (
@@ -67,14 +66,14 @@ type Server struct {
 	flags      []string // see Start
 
 	mu      sync.Mutex
-	process *process // nil if the server is stopped
+	process *testproc.Process // nil if the server is stopped
 }
 
 func (s *Server) dataFolder() string { return filepath.Join(s.folder, "data") }
 func (s *Server) logFile() string    { return filepath.Join(s.folder, "log") }
 
 // newServer creates a server in a new folder and starts it.
-func newServer(k *kind, durable bool) (*Server, error) {
+func newServer(tb testing.TB, k *kind, durable bool) (*Server, error) {
 	for program := range k.programs {
 		if _, err := k.find(program); err != nil {
 			return nil, err
@@ -88,13 +87,13 @@ func newServer(k *kind, durable bool) (*Server, error) {
 	if s.folder, err = newFolder(); err != nil {
 		return nil, err
 	}
-	if err := s.initializeAndStart(); err != nil {
+	if err := s.initializeAndStart(tb); err != nil {
 		return nil, errors.Join(fmt.Errorf("testdb: %s: %w", k.name, err), s.remove())
 	}
 	return s, nil
 }
 
-func (s *Server) initializeAndStart() error {
+func (s *Server) initializeAndStart(tb testing.TB) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	if err := s.chown(s.folder); err != nil {
@@ -105,23 +104,12 @@ func (s *Server) initializeAndStart() error {
 	}
 	var err error
 	for range 3 { // another process may take the port first
-		if s.addr, err = freeAddr(); err != nil {
-			return err
-		}
+		s.addr = "127.0.0.1:" + testkit.FreePort(tb)
 		if err = s.start(ctx); err == nil {
 			return nil
 		}
 	}
 	return err
-}
-
-func freeAddr() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	defer l.Close()
-	return l.Addr().String(), nil
 }
 
 // start starts the server and waits until it responds.
@@ -136,34 +124,28 @@ func (s *Server) start(ctx context.Context) error {
 		return err
 	}
 	if err := s.waitForResponse(ctx, p); err != nil {
-		return errors.Join(err, p.signal(syscall.SIGKILL))
+		return errors.Join(err, p.Stop(syscall.SIGKILL))
 	}
 	s.process = p
 	return nil
 }
 
-func (s *Server) waitForResponse(ctx context.Context, p *process) error {
+func (s *Server) waitForResponse(ctx context.Context, p *testproc.Process) error {
 	db, err := s.kind.open(s.kind.dsn(s.addr, ""))
 	if err != nil {
 		return err
 	}
 	defer db.Close()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := db.PingContext(ctx)
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-p.done:
-			log, _ := os.ReadFile(s.logFile())
-			return fmt.Errorf("the server ended; its log:\n%s", log)
-		case <-ctx.Done():
-			return fmt.Errorf("the server does not respond: %w", err)
-		case <-tick.C:
-		}
+	var pingErr error
+	err = p.WaitUntil(ctx, func() bool {
+		pingErr = db.PingContext(ctx)
+		return pingErr == nil
+	})
+	if err != nil {
+		log, _ := os.ReadFile(s.logFile())
+		return fmt.Errorf("%w; its log:\n%s", errors.Join(err, pingErr), log)
 	}
+	return nil
 }
 
 // endProcess sends a signal to the server and waits until it has ended.
@@ -175,17 +157,7 @@ func (s *Server) endProcess(sig syscall.Signal) error {
 	}
 	p := s.process
 	s.process = nil
-	if err := p.signal(sig); err != nil {
-		return err
-	}
-	select {
-	case <-p.done:
-		return nil
-	case <-time.After(stopTimeout):
-		err := p.signal(syscall.SIGKILL)
-		<-p.done
-		return errors.Join(fmt.Errorf("testdb: %s did not stop within %v", s.kind.name, stopTimeout), err)
-	}
+	return p.Stop(sig)
 }
 
 // remove stops the server and deletes its folder.
@@ -254,6 +226,18 @@ func (s *Server) Database(tb testing.TB) string {
 		tb.Fatalf("testdb: %s: %v", s.kind.variable, err)
 	}
 	return dsn
+}
+
+// Proxy starts a fault proxy for the database of a DSN. It also returns the DSN for connections through the proxy.
+func (s *Server) Proxy(tb testing.TB, dsn string) (*testkit.TCPProxy, string) {
+	tb.Helper()
+	_, database, err := s.kind.setAddr(dsn, "")
+	if err != nil {
+		tb.Fatalf("testdb: proxy: %v", err)
+	}
+	proxy := testkit.StartTCPProxy(tb, database)
+	changed, _, _ := s.kind.setAddr(dsn, proxy.Addr) // the DSN is valid
+	return proxy, changed
 }
 
 func (s *Server) stopped() bool {

@@ -7,7 +7,8 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // Follow replaces the data of a PostgreSQL server by a copy of the primary, and makes it the
@@ -39,21 +40,14 @@ func (s *Server) Follow(tb testing.TB, primary *Server) {
 		tb.Fatal(err)
 	}
 	defer db.Close()
-	for {
+	testkit.Wait(tb, "the standby to follow", func() bool {
 		var state string
 		err := db.QueryRowContext(ctx, "SELECT state FROM pg_stat_replication WHERE sync_state = 'sync'").Scan(&state)
-		if state == "streaming" {
-			return
-		}
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			tb.Fatalf("testdb: the standby does not follow: %v", err)
 		}
-		select {
-		case <-ctx.Done():
-			tb.Fatalf("testdb: the standby does not follow: state %q", state)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+		return state == "streaming"
+	})
 }
 
 // Promote makes a standby the primary. The old primary must be stopped.

@@ -107,7 +107,7 @@ func (s *shared) get(tb testing.TB) *Server {
 			s.server = &Server{kind: s.kind, external: dsn}
 			return
 		}
-		s.server, s.err = newServer(s.kind, s.durable)
+		s.server, s.err = newServer(tb, s.kind, s.durable)
 	})
 	if s.err != nil {
 		tb.Fatal(s.err)
@@ -137,7 +137,7 @@ func NewMariaDB(tb testing.TB) *Server {
 
 func startForTest(tb testing.TB, k *kind) *Server {
 	tb.Helper()
-	s, err := newServer(k, false)
+	s, err := newServer(tb, k, false)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -3,8 +3,8 @@
 package testproc
 
 import (
+	"net/http"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -22,27 +22,51 @@ func Output(tb testing.TB, cmd *exec.Cmd) string {
 	return string(out)
 }
 
-var loopbackURL = regexp.MustCompile(`http://127\.0\.0\.1:\d+`)
+// Run runs a program in the background until the test ends. The test fails if the program ends by itself.
+// The output of a failed test has the end of the program's log.
+func Run(tb testing.TB, cmd *exec.Cmd) *Process {
+	tb.Helper()
+	process, err := Start(cmd)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		if err := process.Kill(); err != nil {
+			tb.Error(err)
+		}
+		if tb.Failed() {
+			tb.Logf("log of %s:\n%s", cmd.Path, process.Log.Tail())
+		}
+	})
+	return process
+}
 
-// Serve runs a server until the test ends. It returns the first URL on 127.0.0.1 in the server's standard output.
+// Serve is like Run for a server. It returns the first URL on 127.0.0.1 in the server's standard output.
 func Serve(tb testing.TB, cmd *exec.Cmd) (url string, process *Process) {
 	tb.Helper()
-	log, urls := new(Log), make(chan string, 1)
-	process, err := Start(cmd, log, func(line string) {
-		if found := loopbackURL.FindString(line); found != "" && len(urls) == 0 {
-			urls <- found
+	process = Run(tb, cmd)
+	url, err := process.WaitForURL(tb.Context())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return url, process
+}
+
+// ServeAt is like Run for a server that prints no URL. It waits until a GET request for readyURL succeeds.
+func ServeAt(tb testing.TB, cmd *exec.Cmd, readyURL string) *Process {
+	tb.Helper()
+	process := Run(tb, cmd)
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	err := process.WaitUntil(tb.Context(), func() bool {
+		response, err := client.Get(readyURL)
+		if err != nil {
+			return false
 		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusOK
 	})
 	if err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(func() { _ = process.Kill() }) // the test may have stopped it
-	select {
-	case url = <-urls:
-	case <-process.Done():
-		tb.Fatalf("%s has ended: %v", cmd.Path, process.Err())
-	case <-time.After(2 * time.Minute):
-		tb.Fatalf("%s prints no URL\n%s", cmd.Path, log)
-	}
-	return url, process
+	return process
 }

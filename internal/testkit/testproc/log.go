@@ -26,6 +26,12 @@ func (l *Log) String() string {
 	return l.text.String()
 }
 
+// Tail returns the last 8 KiB of the log.
+func (l *Log) Tail() string {
+	text := l.String()
+	return text[max(0, len(text)-8<<10):]
+}
+
 // Take returns the log and clears it.
 func (l *Log) Take() string {
 	l.mu.Lock()

@@ -3,61 +3,93 @@
 package testproc
 
 import (
-	"bufio"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
+	"sync/atomic"
 	"syscall"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// Process is a program that was started by Start.
+const (
+	startTimeout = 10 * time.Minute // Trino needs minutes on a busy machine
+	stopTimeout  = time.Minute
+)
+
+// Process is a program that runs in the background.
 type Process struct {
-	cmd  *exec.Cmd
-	log  *Log
-	done chan struct{}
-	err  error // set before done is closed
+	// Log has the standard output and the standard error, unless the command has its own writers.
+	Log Log
+
+	cmd     *exec.Cmd
+	stdout  Log
+	stopped atomic.Bool // by Stop
+	done    chan struct{}
+	err     error // of exec.Cmd.Wait; set before done is closed
 }
 
-// Start starts a program. It calls onLine for each line of the standard output, and writes the standard
-// error to log. On Linux the program ends with the test process.
-func Start(cmd *exec.Cmd, log *Log, onLine func(line string)) (*Process, error) {
-	p := &Process{cmd: cmd, log: log, done: make(chan struct{})}
-	cmd.Stderr = log
-	cmd.SysProcAttr = &syscall.SysProcAttr{}
-	killWithParent(cmd.SysProcAttr)
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
+// Start starts a program that the caller must end. Most tests call Run or Serve instead.
+// On Linux the program ends with the test process.
+func Start(cmd *exec.Cmd) (*Process, error) {
+	p := &Process{cmd: cmd, done: make(chan struct{})}
+	if cmd.Stdout == nil {
+		cmd.Stdout = io.MultiWriter(&p.Log, &p.stdout)
 	}
+	if cmd.Stderr == nil {
+		cmd.Stderr = &p.Log
+	}
+	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
+	SignalWithParent(cmd.SysProcAttr, syscall.SIGKILL)
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	go p.wait(out, onLine)
+	go func() {
+		defer close(p.done)
+		p.err = cmd.Wait()
+	}()
 	return p, nil
 }
 
-// wait passes each line of the output to onLine, waits for the end of the program, and sets err.
-func (p *Process) wait(out io.Reader, onLine func(line string)) {
-	defer close(p.done)
-	lines := bufio.NewScanner(out)
-	for lines.Scan() {
-		onLine(lines.Text())
+// WaitUntil waits until ready returns true. It fails if the program or the context ends first.
+func (p *Process) WaitUntil(ctx context.Context, ready func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	if err := testkit.Poll(ctx, func() bool { return p.hasEnded() || ready() }); err != nil {
+		return fmt.Errorf("%s is not ready: %w", p.cmd.Path, err)
 	}
-	if err := p.cmd.Wait(); !isKill(err) {
-		p.err = fmt.Errorf("the program ended before it was killed: %w", errors.Join(err, errors.New(p.log.String())))
+	if p.hasEnded() {
+		return fmt.Errorf("%s ended before it was ready: %v", p.cmd.Path, p.cmd.ProcessState)
 	}
+	return nil
 }
 
-// isKill reports whether the error of exec.Cmd.Wait means that the program was killed by SIGKILL.
-func isKill(err error) bool {
-	exit, ok := errors.AsType[*exec.ExitError](err)
-	if !ok {
+var loopbackURL = regexp.MustCompile(`(http://127\.0\.0\.1:\d+)\D`)
+
+// WaitForURL returns the first URL on 127.0.0.1 in the standard output.
+func (p *Process) WaitForURL(ctx context.Context) (url string, err error) {
+	err = p.WaitUntil(ctx, func() bool {
+		if match := loopbackURL.FindStringSubmatch(p.stdout.String()); match != nil {
+			url = match[1]
+		}
+		return url != ""
+	})
+	return url, err
+}
+
+func (p *Process) hasEnded() bool {
+	select {
+	case <-p.done:
+		return true
+	default:
 		return false
 	}
-	status, ok := exit.Sys().(syscall.WaitStatus)
-	return ok && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
 // PID returns the ID of the process.
@@ -66,17 +98,39 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 // Done returns a channel that is closed when the program has ended.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Err returns nil if the program was ended by SIGKILL, and otherwise an error with the log. It may
-// be called only after Done is closed.
-func (p *Process) Err() error { return p.err }
+// Err waits for the end of the program. It returns nil if the exit status is 0.
+func (p *Process) Err() error {
+	<-p.done
+	return p.err
+}
 
-// Kill sends SIGKILL, waits for the end of the program, and returns Err.
+// Stop sends a signal and waits for the end of the program. After a minute, it kills the program and fails.
+func (p *Process) Stop(sig syscall.Signal) error {
+	if p.hasEnded() {
+		return nil
+	}
+	p.stopped.Store(true)
+	if err := p.Signal(sig); err != nil {
+		return err
+	}
+	select {
+	case <-p.done:
+		return nil
+	case <-time.After(stopTimeout):
+		return errors.Join(fmt.Errorf("%s did not stop within %v", p.cmd.Path, stopTimeout), p.Kill())
+	}
+}
+
+// Kill sends SIGKILL and waits for the end of the program. It fails if the program had ended by itself.
 func (p *Process) Kill() error {
 	if err := p.Signal(syscall.SIGKILL); err != nil {
 		return err
 	}
 	<-p.done
-	return p.err
+	if status, _ := p.cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signal() == syscall.SIGKILL || p.stopped.Load() {
+		return nil
+	}
+	return fmt.Errorf("%s ended before it was killed: %v", p.cmd.Path, p.cmd.ProcessState)
 }
 
 // Signal sends a signal. It has no effect if the program has ended.

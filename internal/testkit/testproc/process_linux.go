@@ -1,6 +1,12 @@
 package testproc
 
-import "syscall"
+import (
+	"cmp"
+	"syscall"
+)
 
-// killWithParent makes the kernel kill the new process when the test process dies.
-func killWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }
+// SignalWithParent makes the kernel send a signal to a new process when the test process dies.
+// It keeps the signal of an earlier call.
+func SignalWithParent(attr *syscall.SysProcAttr, sig syscall.Signal) {
+	attr.Pdeathsig = cmp.Or(attr.Pdeathsig, sig)
+}

@@ -4,5 +4,5 @@ package testproc
 
 import "syscall"
 
-// killWithParent has no effect. Only Linux supports it.
-func killWithParent(*syscall.SysProcAttr) {}
+// SignalWithParent has no effect. Only Linux supports it.
+func SignalWithParent(*syscall.SysProcAttr, syscall.Signal) {}

@@ -5,10 +5,12 @@ package testproc_test
 import (
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"go.uber.org/goleak"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -22,26 +24,22 @@ func TestProcess(t *testing.T) {
 		want   string // in the error; empty for none
 	}{
 		"killed":   {"echo here; exec sleep 60", true, ""},
-		"failed":   {"echo here; echo trouble >&2; exit 3", false, "trouble"},
+		"failed":   {"echo here; echo trouble >&2; exit 3", false, "exit status 3"},
 		"finished": {"echo here", false, "before it was killed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lines := make(chan string, 1)
-			var log testproc.Log
-			p, err := testproc.Start(exec.Command("sh", "-c", test.script), &log, func(line string) { lines <- line })
+			p, err := testproc.Start(exec.Command("sh", "-c", test.script))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if line := <-lines; line != "here" {
-				t.Errorf("the output is %q", line)
+			testkit.Wait(t, "the output", func() bool { return strings.Contains(p.Log.String(), "here\n") })
+			if !test.kill {
+				if _, err := p.WaitForURL(t.Context()); err == nil || (p.Err() == nil) != (name == "finished") {
+					t.Errorf("WaitForURL returns %v, and Err %v", err, p.Err())
+				}
 			}
-			if test.kill {
-				err = p.Kill()
-			} else {
-				<-p.Done()
-				err = p.Err()
-			}
+			err = p.Kill()
 			if test.want == "" && err != nil || test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
 				t.Errorf("error %v, want %q", err, test.want)
 			}
@@ -51,9 +49,18 @@ func TestProcess(t *testing.T) {
 			if err := p.Signal(9); err != nil {
 				t.Errorf("Signal after the end: %v", err)
 			}
-			if text := log.Take(); strings.Contains(test.script, "trouble") != (text == "trouble\n") || log.String() != "" {
-				t.Errorf("the log is %q, then %q", text, log.String())
+			if text := p.Log.Take(); strings.Contains(test.script, "trouble") != strings.Contains(text, "trouble\n") || p.Log.String() != "" {
+				t.Errorf("the log is %q, then %q", text, p.Log.String())
 			}
 		})
+	}
+}
+
+// Serve ignores the standard error, and waits for the whole URL. A stopped server is no failure.
+func TestServe(t *testing.T) {
+	t.Parallel()
+	url, p := testproc.Serve(t, exec.Command("sh", "-c", "echo http://127.0.0.1:1 >&2; printf 'on http://127.0.0.1:2'; sleep 0.1; echo 3; exec sleep 60"))
+	if err := p.Stop(syscall.SIGTERM); url != "http://127.0.0.1:23" || err != nil {
+		t.Errorf("%s, %v", url, err)
 	}
 }

@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
+	"testing"
 )
 
 // Program returns a function that builds a command of this project at the first call and returns
@@ -17,27 +19,47 @@ import (
 //	var buildServer = testproc.Program("server", "-tags", "chaos")
 //
 // TestMain must call Main, which deletes the programs after the tests.
-func Program(command string, flags ...string) func() (path string, err error) {
-	return sync.OnceValues(func() (string, error) { return build(command, flags) })
+func Program(command string, flags ...string) func(testing.TB) (path string) {
+	buildOnce := sync.OnceValues(func() (string, error) {
+		if programs == "" {
+			return "", errors.New("testproc: TestMain must call testproc.Main")
+		}
+		folder, err := os.MkdirTemp(programs, "")
+		if err != nil {
+			return "", fmt.Errorf("testproc: %w", err)
+		}
+		path := filepath.Join(folder, command)
+		if output, err := buildCommand(path, "github.com/onceberg/onceberg/cmd/"+command, flags...).CombinedOutput(); err != nil {
+			return "", fmt.Errorf("go build cmd/%s: %w\n%s", command, err, output)
+		}
+		return path, nil
+	})
+	return func(tb testing.TB) string {
+		tb.Helper()
+		path, err := buildOnce()
+		if err != nil {
+			tb.Fatal(err)
+		}
+		return path
+	}
 }
 
-func build(command string, flags []string) (path string, err error) {
-	if programs == "" {
-		return "", errors.New("testproc: TestMain must call testproc.Main")
-	}
-	folder, err := os.MkdirTemp(programs, "")
-	if err != nil {
-		return "", fmt.Errorf("testproc: %w", err)
-	}
-	path = filepath.Join(folder, command)
-	args := append([]string{"build", "-o", path}, flags...)
-	cmd := exec.Command("go", append(args, "github.com/onceberg/onceberg/cmd/"+command)...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // like make build, so that the packages are in the build cache
-	output, err := cmd.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("go build cmd/%s: %w\n%s", command, err, output)
-	}
-	return path, nil
+// Build builds a main package for one test, and returns the path of the program. It runs go build in a
+// folder, which may belong to another module.
+func Build(tb testing.TB, folder, pkg string) (path string) {
+	tb.Helper()
+	path = filepath.Join(tb.TempDir(), "program")
+	cmd := buildCommand(path, pkg)
+	cmd.Dir = folder
+	Output(tb, cmd)
+	return path
+}
+
+// buildCommand has the settings of make build, so that the packages are in the build cache and linking is quick.
+func buildCommand(path, pkg string, flags ...string) *exec.Cmd {
+	cmd := exec.Command("go", slices.Concat([]string{"build", "-ldflags=-s", "-o", path}, flags, []string{pkg})...)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	return cmd
 }
 
 // programs is the folder of the programs. It exists while the tests run.

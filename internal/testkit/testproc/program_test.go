@@ -3,6 +3,7 @@
 package testproc_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -12,16 +13,13 @@ import (
 )
 
 var (
-	gen     = testproc.Program("gen", "-ldflags", "-s")
+	gen     = testproc.Program("gen")
 	unknown = testproc.Program("no-such-command")
 )
 
 func TestProgram(t *testing.T) {
 	t.Parallel()
-	path, err := gen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	path := gen(t)
 	if out, err := exec.Command(path, "--help").CombinedOutput(); err != nil || !strings.Contains(string(out), "generate") {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -29,14 +27,19 @@ func TestProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := gen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	second := gen(t)
 	if after, err := os.Stat(second); err != nil || !os.SameFile(before, after) {
 		t.Errorf("the program was built twice: %v", err)
 	}
-	if _, err := unknown(); err == nil || !strings.Contains(err.Error(), "no-such-command") {
-		t.Errorf("an unknown command: %v", err)
+	failed := &fatalRecorder{TB: t}
+	if unknown(failed); !strings.Contains(failed.message, "no-such-command") {
+		t.Errorf("an unknown command: %q", failed.message)
 	}
 }
+
+type fatalRecorder struct {
+	testing.TB
+	message string
+}
+
+func (r *fatalRecorder) Fatal(args ...any) { r.message = fmt.Sprint(args...) }

@@ -6,11 +6,9 @@ package testminio
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,12 +17,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -37,8 +35,6 @@ const (
 
 // Role is a role for STS. MinIO accepts every role, and gives a session at most the rights of the caller.
 const Role = "arn:aws:iam::123456789012:role/tables"
-
-const startTimeout = 2 * time.Minute
 
 // Endpoint is the URL of MinIO, or of a proxy in front of it.
 type Endpoint string
@@ -77,10 +73,7 @@ func Start(tb testing.TB) *Server {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	address, err := freeAddress()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	address := "127.0.0.1:" + testkit.FreePort(tb)
 	home := tb.TempDir()
 	cmd := exec.Command(program, "server", "--quiet", "--address", address, filepath.Join(home, "data"))
 	cmd.Env = []string{
@@ -88,22 +81,10 @@ func Start(tb testing.TB) *Server {
 		"MINIO_UPDATE=off",  // it would contact its vendor
 		"MINIO_BROWSER=off", // the console would listen on all addresses
 	}
-	log := new(testproc.Log)
-	process, err := testproc.Start(cmd, log, func(line string) { fmt.Fprintln(log, line) })
-	if err != nil {
-		tb.Fatal(err)
-	}
+	testproc.ServeAt(tb, cmd, "http://"+address+"/minio/health/cluster") // this check includes the buckets and the users
 	s := &Server{Endpoint: Endpoint("http://" + address), http: &http.Client{Transport: &http.Transport{}}}
 	s.Client = s.ClientWith(AccessKey, SecretKey, "")
-	tb.Cleanup(func() {
-		s.http.CloseIdleConnections()
-		if err := process.Kill(); err != nil {
-			tb.Error(err)
-		}
-	})
-	if err := s.waitUntilReady(tb.Context(), process); err != nil {
-		tb.Fatalf("start MinIO: %v\n%s", err, log)
-	}
+	tb.Cleanup(s.http.CloseIdleConnections)
 	return s
 }
 
@@ -117,37 +98,16 @@ func findProgram() (string, error) {
 	return "", errors.New("MinIO is not installed: run scripts/minio")
 }
 
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return l.Addr().String(), l.Close()
+// Proxy is a fault proxy in front of MinIO.
+type Proxy struct {
+	*testkit.HTTPProxy
+	Endpoint
 }
 
-// waitUntilReady waits for the health check that includes the buckets and the users.
-func (s *Server) waitUntilReady(ctx context.Context, process *testproc.Process) error {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, string(s.Endpoint)+"/minio/health/cluster", nil)
-	if err != nil {
-		return err
-	}
-	for {
-		if response, err := s.http.Do(request); err == nil {
-			response.Body.Close()
-			if response.StatusCode == http.StatusOK {
-				return nil
-			}
-		}
-		select {
-		case <-process.Done():
-			return errors.New("the program has ended")
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+// Proxy starts a proxy that ends with the test.
+func (s *Server) Proxy(tb testing.TB) *Proxy {
+	proxy := testkit.StartHTTPProxy(tb, string(s.Endpoint))
+	return &Proxy{proxy, Endpoint(proxy.URL)}
 }
 
 // ClientWith returns a client with other credentials. It reads no settings of the machine.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // metadataFile returns the path of a table's metadata file on the disk.
@@ -36,18 +38,10 @@ func (s *server) waitForDeletions() {
 	s.t.Helper()
 	last := s.as(owner).createTable("last").metadataFile(s)
 	s.want(204, s.as(owner).do("DELETE", "/v1/namespaces/ns/tables/last?purgeRequested=true", ""))
-	tick, deadline := time.NewTicker(10*time.Millisecond), time.After(timeout)
-	defer tick.Stop()
-	for {
-		if _, err := os.Stat(last); os.IsNotExist(err) {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-deadline:
-			s.t.Fatalf("%s is not deleted", last)
-		}
-	}
+	testkit.Wait(s.t, "the deletion of "+last, func() bool {
+		_, err := os.Stat(last)
+		return os.IsNotExist(err)
+	})
 }
 
 // TestFilesOfAnotherTable tries to delete the files of a table with the right to read it.

@@ -40,10 +40,7 @@ type server struct {
 // startServer starts a server that is killed when the test ends.
 func startServer(t *testing.T, a attack) *server {
 	t.Helper()
-	binary, err := buildServer()
-	if err != nil {
-		t.Fatal(err)
-	}
+	binary := buildServer(t)
 	folder := t.TempDir()
 	args := append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", folder}, a.settings...)
 	if a.rights {
@@ -55,33 +52,8 @@ func startServer(t *testing.T, a attack) *server {
 	// With Expect: 100-continue, a client sends the body only if the server reads it.
 	transport := &http.Transport{ExpectContinueTimeout: timeout}
 	s := &server{t: t, client: &http.Client{Transport: transport, Timeout: timeout}, principal: owner}
-	listening := make(chan string, 1)
-	var log testproc.Log
-	s.process, err = testproc.Start(exec.Command(binary, args...), &log, func(line string) {
-		if _, url, found := strings.Cut(line, "listening on "); found {
-			listening <- url
-		}
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		transport.CloseIdleConnections()
-		if err := s.process.Kill(); err != nil {
-			t.Error(err)
-		}
-		if t.Failed() {
-			text := log.String()
-			t.Logf("the server logged:\n%s", text[max(0, len(text)-8<<10):])
-		}
-	})
-	select {
-	case s.url = <-listening:
-	case <-s.process.Done():
-		t.Fatal(s.process.Err())
-	case <-time.After(timeout):
-		t.Fatal("the server does not start")
-	}
+	s.url, s.process = testproc.Serve(t, exec.Command(binary, args...))
+	t.Cleanup(transport.CloseIdleConnections)
 	return s
 }
 

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -14,6 +12,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
@@ -24,11 +24,7 @@ const baseline = "865bd0a"
 func buildBaseline(b *testing.B) string {
 	source, err := testproc.ReleaseSource(baseline)
 	check(b, err)
-	program := filepath.Join(b.TempDir(), "server")
-	build := exec.Command("go", "build", "-ldflags=-s", "-o", program, "./cmd/server")
-	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
-	testproc.Output(b, build)
-	return program
+	return testproc.Build(b, source, "./cmd/server")
 }
 
 func (t *table) setProperty(b *testing.B, keyed bool) {
@@ -43,7 +39,7 @@ type contender struct {
 	name   string
 	tables []*table // one for each client
 	keyed  bool
-	proxy  *testdb.Proxy // nil for a direct connection
+	proxy  *testkit.TCPProxy // nil for a direct connection
 
 	rates, trips samples
 }
@@ -80,7 +76,7 @@ func (c *contender) commitFor(b *testing.B, d time.Duration) float64 {
 
 // startContenders starts a program on a new database. It returns its clients without and with keys.
 func startContenders(b *testing.B, name, program, database string, clients int) []*contender {
-	var proxy *testdb.Proxy
+	var proxy *testkit.TCPProxy
 	dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
 	if database != "sqlite" {
 		dsn = testdb.Postgres(b).Database(b)
@@ -102,8 +98,7 @@ func startContenders(b *testing.B, name, program, database string, clients int) 
 // BenchmarkCommits compares the rates of small commits with and without keys, in this checkout and in the baseline.
 func BenchmarkCommits(b *testing.B) {
 	old := buildBaseline(b)
-	current, err := buildServer()
-	check(b, err)
+	current := buildServer(b)
 	for _, database := range []string{"postgres", "postgres-2ms", "sqlite"} {
 		for _, clients := range []int{1, 16} {
 			b.Run(fmt.Sprintf("%s/%d-clients", database, clients), func(b *testing.B) {
@@ -146,7 +141,7 @@ func BenchmarkHotTable(b *testing.B) {
 	var alone, beside samples
 	for b.Loop() {
 		alone = append(alone, load()...)
-		proxy.SetFault(func(w http.ResponseWriter, r *http.Request, minio http.Handler) {
+		proxy.SetFault(func(w http.ResponseWriter, r *http.Request, minio faultproxy.Upstream) {
 			<-time.After(200 * time.Millisecond)
 			minio.ServeHTTP(w, r)
 		})
@@ -161,7 +156,7 @@ func BenchmarkHotTable(b *testing.B) {
 		}
 		beside = append(beside, load()...)
 		stop.Store(true)
-		proxy.SetFault(nil)
+		proxy.Restore()
 		writers.Wait()
 	}
 	p99 := func(s samples) float64 { return slices.Sorted(slices.Values(s))[len(s)*99/100] }

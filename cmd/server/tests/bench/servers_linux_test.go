@@ -26,7 +26,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-var buildServer = testproc.Program("server", "-ldflags=-s")
+var buildServer = testproc.Program("server")
 
 func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == "floor" {
@@ -118,8 +118,7 @@ func compilerStatistics(b *testing.B, pid int) (files []string) {
 }
 
 func startOnceberg(b *testing.B, s storage, flags ...string) server {
-	program, err := buildServer()
-	check(b, err)
+	program := buildServer(b)
 	return startProgram(b, program, s, flags...)
 }
 
@@ -139,26 +138,14 @@ func startApache(b *testing.B, s storage) server {
 	folder := b.TempDir()
 	classPath, err := apache.ClassPath(b.Context(), "../interop/java", folder+"/maven.log")
 	check(b, err)
-	port, err := apache.FreePort()
-	check(b, err)
-	a := apache.Server{ClassPath: classPath, Port: port, Database: folder + "/catalog.db", Warehouse: folder, LockTimeout: time.Minute, Temp: folder}
-	cmd := a.Command()
-	cmd.Env = append(cmd.Env, "JAVA_TOOL_OPTIONS=-XX:-UseDynamicNumberOfCompilerThreads") // compiler threads never end
+	env := []string{"JAVA_TOOL_OPTIONS=-XX:-UseDynamicNumberOfCompilerThreads"} // compiler threads never end
 	if s.client != nil {
-		cmd.Env = append(cmd.Env, "AWS_EC2_METADATA_DISABLED=true", "AWS_REGION="+testminio.Region,
+		env = append(env, "AWS_EC2_METADATA_DISABLED=true", "AWS_REGION="+testminio.Region,
 			"AWS_ACCESS_KEY_ID="+testminio.AccessKey, "AWS_SECRET_ACCESS_KEY="+testminio.SecretKey,
 			"CATALOG_IO__IMPL=org.apache.iceberg.aws.s3.S3FileIO", "CATALOG_S3_ENDPOINT="+s.endpoint, "CATALOG_S3_PATH__STYLE__ACCESS=true")
 	}
-	log := new(testproc.Log)
-	process, err := testproc.Start(cmd, log, func(string) {})
-	check(b, err)
-	b.Cleanup(func() { process.Kill() })
-	for deadline := time.Now().Add(3 * time.Minute); !a.Ready(); <-time.After(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			b.Fatalf("Apache's server does not start\n%s", log)
-		}
-	}
-	return server{a.URL(), process, s, false, compilerStatistics(b, process.PID())}
+	a := apache.Start(b, classPath, time.Minute, env...)
+	return server{a.URL, a.Process, s, false, compilerStatistics(b, a.PID())}
 }
 
 func startFloor(b *testing.B, s storage) server {

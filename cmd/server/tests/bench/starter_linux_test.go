@@ -3,7 +3,6 @@ package bench
 import (
 	"maps"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -12,10 +11,7 @@ import (
 
 // BenchmarkStarter compares the CPU time of the server of "gen init" with that of cmd/server, at 5,000 snapshots.
 func BenchmarkStarter(b *testing.B) {
-	s, program := newStorage(b.TempDir(), ""), filepath.Join(b.TempDir(), "starter")
-	if out, err := exec.CommandContext(b.Context(), "go", "build", "-ldflags=-s", "-o", program, "../../../../examples/catalog").CombinedOutput(); err != nil {
-		b.Fatalf("%v\n%s", err, out)
-	}
+	s, program := newStorage(b.TempDir(), ""), testproc.Build(b, "../../../..", "./examples/catalog")
 	url, process := testproc.Serve(b, exec.Command(program, "-listen=127.0.0.1:0", "-folder", s.location))
 	servers := map[string]server{"starter": {url: url, process: process, storage: s, keys: true}, "server": startOnceberg(b, s)}
 	all := map[string]samples{}

@@ -1,10 +1,8 @@
 package chaos
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"sync"
@@ -12,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 )
 
@@ -22,7 +21,7 @@ type balancer struct {
 	faults    *faults
 	transport http.RoundTripper
 	network   *http.Transport
-	ctx       context.Context // ends running requests
+	ctx       context.Context // ends the delays
 	delayed   sync.WaitGroup
 	copies    atomic.Int64
 
@@ -47,60 +46,40 @@ const (
 	copyPercent  = 6
 )
 
-// ServeHTTP implements http.Handler. If a node dies, the connection ends.
-func (b *balancer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		panic(http.ErrAbortHandler)
+// serve handles a request to the balancer's proxy. If a node dies, the connection ends.
+func (b *balancer) serve(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+	b.sendCopyLater(r, next)
+	if response, err := b.forward(r, next); err == nil {
+		response.Send(w)
+		return
 	}
-	b.sendCopyLater(r, body)
-	response, text, err := b.forward(r, body)
-	if err != nil {
-		panic(http.ErrAbortHandler)
-	}
-	for name, values := range response.Header {
-		w.Header()[name] = values
-	}
-	w.WriteHeader(response.StatusCode)
-	_, _ = w.Write(text) // a client that has disconnected retries
+	faultproxy.DropRequest(w, r, next)
 }
 
 // sendCopyLater sends some mutations a second time.
-func (b *balancer) sendCopyLater(r *http.Request, body []byte) {
+func (b *balancer) sendCopyLater(r *http.Request, next faultproxy.Upstream) {
 	if r.Header.Get(keyHeader) == "" || b.faults.calm.Load() || rand.IntN(100) >= copyPercent {
 		return
 	}
 	b.copies.Add(1)
-	second := r.Clone(b.ctx)
+	second := next.Detach(r)
 	b.delayed.Go(func() {
 		pause(b.ctx, rand.N(maxCopyDelay))
-		_, _, _ = b.forward(second, body) // no client waits for the response
+		_, _ = b.forward(second, next) // no client waits for the response
 	})
 }
 
 // forward sends a request to a node.
-func (b *balancer) forward(r *http.Request, body []byte) (*http.Response, []byte, error) {
+func (b *balancer) forward(r *http.Request, next faultproxy.Upstream) (faultproxy.Response, error) {
 	n := b.nodes[rand.IntN(len(b.nodes))]
-	addr := n.address()
-	if addr == "" {
-		return nil, nil, errors.New("the node is down")
+	if next.URL, next.Transport = n.address(), b.transport; next.URL == "" {
+		return faultproxy.Response{}, errors.New("the node is down")
 	}
-	forwarded, err := http.NewRequestWithContext(b.ctx, r.Method, addr+r.URL.RequestURI(), bytes.NewReader(body))
-	if err != nil {
-		return nil, nil, err
+	got, err := next.Fetch(r)
+	if err == nil {
+		b.record(r.Header.Get(keyHeader), newResponse(n.name, got.Status, got.Header, got.Body))
 	}
-	forwarded.Header = r.Header.Clone()
-	response, err := b.transport.RoundTrip(forwarded)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		return nil, nil, err
-	}
-	b.record(r.Header.Get(keyHeader), newResponse(n.name, response.StatusCode, response.Header, text))
-	return response, text, nil
+	return got, err
 }
 
 func (b *balancer) record(key string, a response) {

@@ -59,10 +59,7 @@ func newCluster(t *testing.T, m mode, server *testdb.Server, options ...string) 
 // newClusterWithDSN is newCluster with the catalog in a given database of the server.
 func newClusterWithDSN(t *testing.T, m mode, server *testdb.Server, dsn string, options ...string) *cluster {
 	t.Helper()
-	binary, err := build()
-	if err != nil {
-		t.Fatal(err)
-	}
+	binary := build(t)
 	c := &cluster{t: t, mode: m, server: server, warehouse: t.TempDir()}
 	args := []string{
 		"--catalog.dsn", dsn, "--catalog.warehouse", "file://" + c.warehouse, "--data-folder", c.warehouse,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"os/exec"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -33,44 +32,29 @@ type node struct {
 // nodeProcess is one process of a node.
 type nodeProcess struct {
 	*testproc.Process
-	ready chan struct{} // closed when url is set
-	url   string
+	url string
 }
 
 // start starts a process. It tries again while the database is down.
 func (n *node) start(ctx context.Context) {
 	for ctx.Err() == nil {
-		l, err := n.launch()
+		cmd := exec.Command(n.binary, n.args...)
+		cmd.Env = append(os.Environ(), "ONCEBERG_CHAOS_CLOCK="+n.clock, "AWS_EC2_METADATA_DISABLED=true")
+		cmd.Stderr = &n.log
+		process, err := testproc.Start(cmd)
 		if err != nil {
 			n.t.Errorf("node %s: %v", n.name, err)
 			return
 		}
-		select {
-		case <-l.ready:
+		if url, err := process.WaitForURL(ctx); err == nil {
 			n.mu.Lock()
-			n.current = l
+			n.current = &nodeProcess{process, url}
 			n.mu.Unlock()
 			return
-		case <-l.Done():
-			pause(ctx, 100*time.Millisecond)
-		case <-ctx.Done():
-			_ = l.Kill()
 		}
+		_ = process.Kill() // it has usually ended
+		pause(ctx, 100*time.Millisecond)
 	}
-}
-
-func (n *node) launch() (*nodeProcess, error) {
-	cmd := exec.Command(n.binary, n.args...)
-	cmd.Env = append(os.Environ(), "ONCEBERG_CHAOS_CLOCK="+n.clock, "AWS_EC2_METADATA_DISABLED=true")
-	l := &nodeProcess{ready: make(chan struct{})}
-	var err error
-	l.Process, err = testproc.Start(cmd, &n.log, func(line string) {
-		if _, url, ok := strings.Cut(line, "listening on "); ok {
-			l.url = strings.TrimSpace(url)
-			close(l.ready)
-		}
-	})
-	return l, err
 }
 
 // address returns the URL of the node, or an empty string if it is stopped.
@@ -93,8 +77,7 @@ func (n *node) kill() {
 		return
 	}
 	if err := l.Kill(); err != nil {
-		text := err.Error()
-		n.t.Errorf("node %s: …%s", n.name, text[max(0, len(text)-4000):])
+		n.t.Errorf("node %s: %v\n%s", n.name, err, n.log.Tail())
 	}
 }
 

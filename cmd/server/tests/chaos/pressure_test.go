@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/workload"
 )
@@ -47,7 +48,7 @@ func TestPressure(t *testing.T) {
 	p := &pressure{minio: testminio.Start(t)}
 	p.bucket = p.minio.Bucket(t)
 	storage := p.minio.Proxy(t)
-	storage.SetFault(func(w http.ResponseWriter, r *http.Request, minio http.Handler) {
+	storage.SetFault(func(w http.ResponseWriter, r *http.Request, minio faultproxy.Upstream) {
 		if r.Method == http.MethodPut {
 			pause(r.Context(), uploadTime)
 		}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/onceberg/onceberg/client/clienttest"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/workload"
 )
@@ -40,8 +40,8 @@ func newRun(t *testing.T, c *cluster, seed uint64, duration time.Duration) *run 
 	r := &run{cluster: c, seed: seed, duration: duration}
 	r.faults = newFaults(t.Context(), seed)
 	r.balancer = newBalancer(t, c.nodes, r.faults)
-	behind := httptest.NewServer(r.balancer)
-	proxy, err := clienttest.NewProxy(behind.URL, r.faults.chooseFault)
+	t.Cleanup(r.balancer.close)
+	proxy, err := clienttest.NewProxy(testkit.Intercept(t, "", r.balancer.serve), r.faults.chooseFault)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,8 +49,6 @@ func newRun(t *testing.T, c *cluster, seed uint64, duration time.Duration) *run 
 	t.Cleanup(func() {
 		r.network.CloseIdleConnections()
 		_ = proxy.Close()
-		r.balancer.close()
-		behind.Close()
 	})
 	r.url = proxy.URL
 	for id := range workers {

@@ -4,9 +4,10 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // settleAll waits until all leases have expired, and then retries the open mutations. It returns a
@@ -78,8 +79,8 @@ func (r *run) awaitLeases() (found []violation) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), lease+testTimeout)
 	defer cancel()
-	for ctx.Err() == nil && len(r.reservedKeys(true)) > 0 {
-		pause(ctx, 100*time.Millisecond)
+	if testkit.Poll(ctx, func() bool { return len(r.reservedKeys(true)) == 0 }) == nil {
+		return nil
 	}
 	for _, key := range r.reservedKeys(true) {
 		found = append(found, violation{stuck, "key " + key + ": its lease does not expire"})

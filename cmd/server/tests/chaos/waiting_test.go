@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/workload"
 )
@@ -52,11 +52,11 @@ func TestWaitingRequests(t *testing.T) {
 			defer disconnect()
 			responses := s.sendDuplicates(leaving, c)
 			// On each node, one request waits for the database and is not counted.
-			s.await("the duplicates wait", func() bool { return s.countWaiting(c) >= waitingClients-len(c.nodes) })
+			testkit.Wait(t, "the duplicates to arrive", func() bool { return s.countWaiting(c) >= waitingClients-len(c.nodes) })
 			s.checkConnections(c)
 			s.checkOtherRequests(c)
 			disconnect()
-			s.await("half of the duplicates stop", func() bool { return s.countWaiting(c) <= waitingClients/2 })
+			testkit.Wait(t, "half of the duplicates to stop", func() bool { return s.countWaiting(c) <= waitingClients/2 })
 			if err := lock.Rollback(); err != nil {
 				t.Fatal(err)
 			}
@@ -196,18 +196,5 @@ func (s *sender) checkConnections(c *cluster) {
 			return
 		}
 		pause(s.t.Context(), 20*time.Millisecond)
-	}
-}
-
-// await waits until the condition is true.
-func (s *sender) await(description string, condition func() bool) {
-	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), testTimeout)
-	defer cancel()
-	for !condition() {
-		if ctx.Err() != nil {
-			s.t.Fatal(fmt.Errorf("%s: %w", description, ctx.Err()))
-		}
-		pause(ctx, 20*time.Millisecond)
 	}
 }

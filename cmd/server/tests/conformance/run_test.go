@@ -22,6 +22,8 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/tests/faulty"
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
@@ -104,12 +106,10 @@ func TestCleanUp(t *testing.T) {
 	if names := namespaces(t, server.URL); !slices.Equal(names, []string{"conform_existing"}) {
 		t.Errorf("the server has the namespaces %q", names)
 	}
-	for deadline := time.Now().Add(time.Minute); countFiles(t, server.Warehouse) > 0; <-time.After(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d files remain", countFiles(t, server.Warehouse))
-		}
-	}
+	testkit.Wait(t, "the deletion of all files", func() bool { return countFiles(t, server.Warehouse) == 0 })
 }
+
+var forbid = faultproxy.Respond(faultproxy.Response{Status: http.StatusForbidden, Body: []byte("not allowed")})
 
 func isNamespace(r *http.Request) bool {
 	return strings.HasPrefix(r.URL.Path, "/v1/namespaces/") && strings.Count(r.URL.Path, "/") == 3
@@ -120,28 +120,25 @@ func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		keep bool
-		// refuses reports whether the server refuses the n-th deletion.
+		// refuses reports whether the server refuses the n-th deletion. Optional.
 		refuses func(r *http.Request, n int64) bool
 		want    string
 	}{
-		"keep":               {true, func(*http.Request, int64) bool { return false }, "namespaces conform_"},
+		"keep":               {true, nil, "namespaces conform_"},
 		"no purge":           {false, func(r *http.Request, _ int64) bool { return r.URL.Query().Has("purgeRequested") }, "files of table conform_"},
 		"no drop":            {false, func(r *http.Request, _ int64) bool { return isNamespace(r) }, "namespace conform_"},
 		"no drop at first":   {false, func(_ *http.Request, n int64) bool { return n <= 3 }, ""},
-		"everything removed": {false, func(*http.Request, int64) bool { return false }, ""},
+		"everything removed": {false, nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			catalog := faulty.Start(t, nil).URL
 			var deletions atomic.Int64
-			server := faulty.Intercept(t, catalog, func(w http.ResponseWriter, r *http.Request) bool {
-				if r.Method != http.MethodDelete || !test.refuses(r, deletions.Add(1)) {
-					return false
-				}
-				http.Error(w, "not allowed", http.StatusForbidden)
-				return true
-			})
-			report := run(t, server, conformance.Options{Only: []string{"updateTable/replay"}, Keep: test.keep})
+			proxy := testkit.StartHTTPProxy(t, catalog)
+			if test.refuses != nil {
+				proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodDelete && test.refuses(r, deletions.Add(1)) }, forbid)
+			}
+			report := run(t, proxy.URL, conformance.Options{Only: []string{"updateTable/replay"}, Keep: test.keep})
 			leftovers := strings.Join(report.Leftovers, "\n")
 			if !strings.Contains(leftovers, test.want) || test.want == "" && leftovers != "" {
 				t.Errorf("leftovers: %q, want %q", leftovers, test.want)
@@ -161,20 +158,15 @@ func TestInterrupt(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	catalog := faulty.Start(t, nil).URL
-	server := faulty.Intercept(t, catalog, func(_ http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodPost && ctx.Err() == nil {
-			body, err := io.ReadAll(r.Body)
-			if err != nil {
-				t.Error(err)
-			}
-			interrupt()
-			<-time.After(3 * time.Second)
-			send(t, r.Method, catalog+r.URL.Path, string(body))
-			return true
-		}
-		return false
+	proxy := testkit.StartHTTPProxy(t, catalog)
+	isFirstMutation := func(r *http.Request) bool { return r.Method == http.MethodPost && ctx.Err() == nil }
+	proxy.SetFaultFor(isFirstMutation, func(_ http.ResponseWriter, r *http.Request, _ faultproxy.Upstream) {
+		body := faultproxy.ReadBody(r)
+		interrupt()
+		<-time.After(3 * time.Second)
+		send(t, r.Method, catalog+r.URL.Path, string(body))
 	})
-	report, err := conformance.Run(ctx, conformance.Target{URL: server, Token: faulty.Token},
+	report, err := conformance.Run(ctx, conformance.Target{URL: proxy.URL, Token: faulty.Token},
 		conformance.Options{Only: []string{"updateTable"}, Parallel: 1})
 	if err != nil {
 		t.Fatal(err)
@@ -191,13 +183,9 @@ func TestInterrupt(t *testing.T) {
 func TestUnreachableServer(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64
-	server := faulty.Intercept(t, faulty.Start(t, nil).URL, func(http.ResponseWriter, *http.Request) bool {
-		if requests.Add(1) > 60 {
-			panic(http.ErrAbortHandler)
-		}
-		return false
-	})
-	report := run(t, server, conformance.Options{})
+	proxy := testkit.StartHTTPProxy(t, faulty.Start(t, nil).URL)
+	proxy.SetFaultFor(func(*http.Request) bool { return requests.Add(1) > 60 }, faultproxy.DropRequest)
+	report := run(t, proxy.URL, conformance.Options{})
 	s := report.Summary()
 	if report.Unreachable == "" || report.ExitCode() != conformance.ExitInconclusive || s.Fail+s.Inconclusive > 0 || s.Pass == 0 {
 		t.Errorf("unreachable: %q, exit code %d, %+v", report.Unreachable, report.ExitCode(), s)
@@ -208,15 +196,13 @@ func TestUnreachableServer(t *testing.T) {
 func TestHangingServer(t *testing.T) {
 	t.Parallel()
 	var keys sync.Map
-	server := faulty.Intercept(t, faulty.Start(t, nil).URL, func(_ http.ResponseWriter, r *http.Request) bool {
+	proxy := testkit.StartHTTPProxy(t, faulty.Start(t, nil).URL)
+	proxy.SetFaultFor(func(r *http.Request) bool {
 		key := r.Header.Get("Idempotency-Key")
-		if _, isRetry := keys.LoadOrStore(key, true); key == "" || !isRetry {
-			return false
-		}
-		<-r.Context().Done()
-		return true
-	})
-	report := run(t, server, conformance.Options{Only: []string{"dropTable/replay"}, Timeout: 3 * time.Second})
+		_, isRetry := keys.LoadOrStore(key, true)
+		return key != "" && isRetry
+	}, faultproxy.StaySilent)
+	report := run(t, proxy.URL, conformance.Options{Only: []string{"dropTable/replay"}, Timeout: 3 * time.Second})
 	if r := report.Results[0]; !r.FailsRun() || !strings.Contains(r.Finding, "no response within 3s") {
 		t.Errorf("%s: %s", r.Status, r.Finding)
 	}
@@ -240,16 +226,16 @@ func startPartial(t *testing.T, endpoints ...string) string {
 		pattern := regexp.QuoteMeta(strings.Replace(e, "/{prefix}", "", 1))
 		served = append(served, regexp.MustCompile("^"+pathParameter.ReplaceAllString(pattern, "[^/]+")+"$"))
 	}
-	return faulty.Intercept(t, faulty.Start(t, nil).URL, func(w http.ResponseWriter, r *http.Request) bool {
+	return testkit.Intercept(t, faulty.Start(t, nil).URL, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		if r.URL.Path == "/v1/config" {
 			_ = json.NewEncoder(w).Encode(map[string]any{"endpoints": endpoints, "idempotency-key-lifetime": "PT30M"})
-			return true
+			return
 		}
 		if slices.ContainsFunc(served, func(p *regexp.Regexp) bool { return p.MatchString(r.Method + " " + r.URL.Path) }) {
-			return false
+			next.ServeHTTP(w, r)
+			return
 		}
 		http.NotFound(w, r)
-		return true
 	})
 }
 
@@ -294,14 +280,11 @@ func TestPartialServer(t *testing.T) {
 // The case other-principal is inconclusive if the second principal has no permissions.
 func TestSecondPrincipal(t *testing.T) {
 	t.Parallel()
-	server := faulty.Intercept(t, faulty.Start(t, nil).URL, func(w http.ResponseWriter, r *http.Request) bool {
-		forbidden := r.Header.Get("Authorization") == "Bearer "+faulty.OtherToken && r.Method != http.MethodGet
-		if forbidden {
-			http.Error(w, "no permission", http.StatusForbidden)
-		}
-		return forbidden
-	})
-	target := conformance.Target{URL: server, Token: faulty.Token, SecondToken: faulty.OtherToken}
+	proxy := testkit.StartHTTPProxy(t, faulty.Start(t, nil).URL)
+	proxy.SetFaultFor(func(r *http.Request) bool {
+		return r.Header.Get("Authorization") == "Bearer "+faulty.OtherToken && r.Method != http.MethodGet
+	}, forbid)
+	target := conformance.Target{URL: proxy.URL, Token: faulty.Token, SecondToken: faulty.OtherToken}
 	report, err := conformance.Run(t.Context(), target, conformance.Options{Only: []string{"createTable/other-principal"}})
 	if err != nil {
 		t.Fatal(err)
@@ -320,7 +303,7 @@ func TestTarget(t *testing.T) {
 	t.Parallel()
 	catalog := faulty.Start(t, nil).URL
 	tokens := map[string]string{"id": faulty.Token, "second": faulty.OtherToken}
-	server := faulty.Intercept(t, catalog, func(w http.ResponseWriter, r *http.Request) bool {
+	server := testkit.Intercept(t, catalog, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		if got := r.Header.Get("X-Realm"); got != "east" {
 			t.Errorf("%s %s has the X-Realm %q", r.Method, r.URL, got)
 		}
@@ -330,21 +313,21 @@ func TestTarget(t *testing.T) {
 				t.Errorf("the token request is %v", r.PostForm)
 			}
 			_, _ = io.WriteString(w, `{"access_token":"`+token+`","token_type":"bearer"}`)
-			return true
+			return
 		}
 		if r.URL.Path == "/deep/catalog/v1/config" {
 			if got := r.URL.Query().Get("warehouse"); got != "big one" {
 				t.Errorf("the warehouse is %q", got)
 			}
 			_, _ = io.WriteString(w, `{"defaults":{"prefix":"west"},"overrides":{"prefix":"east/one"},"idempotency-key-lifetime":"PT30M"}`)
-			return true
+			return
 		}
 		path, found := strings.CutPrefix(r.URL.Path, "/deep/catalog/v1/east/one/")
 		if !found {
 			t.Errorf("%s %s does not have the prefix", r.Method, r.URL)
 		}
 		r.URL.Path = "/v1/" + path
-		return false
+		next.ServeHTTP(w, r)
 	})
 	report, err := conformance.Run(t.Context(), conformance.Target{
 		URL: server + "/deep/catalog/", Warehouse: "big one",

@@ -44,7 +44,7 @@ var knownFailures = map[string]string{
 
 // TestApache compares the results of Apache's server with the known failures.
 func TestApache(t *testing.T) {
-	report, err := conformance.Run(t.Context(), conformance.Target{URL: startApache(t, 30*time.Second).URL()}, conformance.Options{All: true})
+	report, err := conformance.Run(t.Context(), conformance.Target{URL: startApache(t, 30*time.Second).URL}, conformance.Options{All: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestApacheCatalog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conformance.TestCatalog(t, conformance.Target{URL: startApache(t, 30*time.Second).URL()}, conformance.Options{Baseline: baseline})
+	conformance.TestCatalog(t, conformance.Target{URL: startApache(t, 30*time.Second).URL}, conformance.Options{Baseline: baseline})
 }
 
 func writeHTML(t *testing.T, report *conformance.Report) {
@@ -103,16 +103,16 @@ func TestApacheStores500(t *testing.T) {
 	server := startApache(t, 200*time.Millisecond)
 	key := newKey()
 	unlock := lock(t, server.Database)
-	first, err := createNamespace(t.Context(), server.URL(), key)
+	first, err := createNamespace(t.Context(), server.URL, key)
 	unlock()
 	if err != nil || first < http.StatusInternalServerError {
 		t.Fatalf("with a locked database: %d, %v", first, err)
 	}
-	retry, err := createNamespace(t.Context(), server.URL(), key)
+	retry, err := createNamespace(t.Context(), server.URL, key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	other, err := createNamespace(t.Context(), server.URL(), newKey())
+	other, err := createNamespace(t.Context(), server.URL, newKey())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,10 +127,10 @@ func TestApacheWaitsWithoutLimit(t *testing.T) {
 	key := newKey()
 	unlock := lock(t, server.Database)
 	var first sync.WaitGroup
-	first.Go(func() { _, _ = createNamespace(t.Context(), server.URL(), key) })
+	first.Go(func() { _, _ = createNamespace(t.Context(), server.URL, key) })
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	status, err := createNamespace(ctx, server.URL(), key)
+	status, err := createNamespace(ctx, server.URL, key)
 	unlock()
 	first.Wait()
 	if !errors.Is(err, context.DeadlineExceeded) {
@@ -192,24 +192,5 @@ func startApache(t *testing.T, lockTimeout time.Duration) apache.Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	port, err := apache.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := apache.Server{
-		ClassPath: classPath, Port: port, LockTimeout: lockTimeout, Temp: t.TempDir(),
-		Database: filepath.Join(t.TempDir(), "catalog.db"), Warehouse: t.TempDir(),
-	}
-	process := startProcess(t, s.Command(), func(string) {})
-	for deadline := time.Now().Add(startTimeout); !s.Ready(); <-time.After(100 * time.Millisecond) {
-		select {
-		case <-process.Done():
-			t.Fatal(process.Err())
-		default:
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("Apache's server does not start")
-		}
-	}
-	return s
+	return apache.Start(t, classPath, lockTimeout)
 }

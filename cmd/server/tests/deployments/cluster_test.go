@@ -2,8 +2,7 @@ package deployments
 
 import (
 	"context"
-	"errors"
-	"net/url"
+	"os/exec"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,26 +20,24 @@ func TestCluster(t *testing.T) {
 	}{transactional: {"server/*", conformance.Pass}, inMemory: {"server/retry-*", conformance.Fail}} {
 		t.Run(string(m), func(t *testing.T) {
 			t.Parallel()
-			binary, args := deployment{postgres, m, 3}.prepare(t, "--idempotency.lease", "PT3S")
+			args := deployment{postgres, m, 3}.prepare(t, "--idempotency.lease", "PT3S")
 			cluster := conformance.Cluster{Duration: 5 * time.Second}
-			processes, backends := make([]*testproc.Process, 3), make([]atomic.Pointer[url.URL], 3)
-			start := func(node int) error {
-				address, process := startServer(t, binary, args)
-				backend, err := url.Parse(address)
+			processes, backends := make([]*testproc.Process, 3), make([]atomic.Pointer[string], 3)
+			start := func(node int) {
+				url, process := testproc.Serve(t, exec.Command(buildServer(t), args...))
 				processes[node] = process
-				backends[node].Store(backend)
-				return err
+				backends[node].Store(&url)
 			}
 			// A proxy keeps the URL of a node, because another test could take its port during a restart.
 			for node := range processes {
-				if err := start(node); err != nil {
-					t.Fatal(err)
-				}
-				cluster.Nodes = append(cluster.Nodes, startProxy(t, backends[node].Load))
+				start(node)
+				cluster.Nodes = append(cluster.Nodes, route(t, func() string { return *backends[node].Load() }))
 			}
 			cluster.Restart = func(_ context.Context, node int) error {
-				backends[node].Store(&url.URL{}) // the proxy responds with 502
-				return errors.Join(processes[node].Kill(), start(node))
+				backends[node].Store(new("")) // the proxy responds with 502
+				err := processes[node].Kill()
+				start(node)
+				return err
 			}
 			report, err := conformance.RunCluster(t.Context(), conformance.Target{Token: token}, cluster, conformance.Options{Only: []string{test.only}, Strict: true})
 			if err != nil {

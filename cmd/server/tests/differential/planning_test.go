@@ -113,28 +113,10 @@ func TestPlanning(t *testing.T) {
 // startServer starts a server with the namespace n, and returns its URL.
 func startServer(t *testing.T) (url string) {
 	t.Helper()
-	var err error
 	if *serverBinary == "" {
-		if *serverBinary, err = testproc.Program("server")(); err != nil {
-			t.Fatal(err)
-		}
+		*serverBinary = testproc.Program("server")(t)
 	}
-	log, listening := new(testproc.Log), make(chan string, 1)
-	cmd := exec.Command(*serverBinary, "--listen", "127.0.0.1:0", "--data-folder", t.TempDir(), "--catalog.warehouse", t.TempDir())
-	server, err := testproc.Start(cmd, log, func(line string) {
-		if _, address, found := strings.Cut(line, "listening on "); found {
-			listening <- strings.Fields(address)[0]
-		}
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { server.Kill() })
-	select {
-	case url = <-listening:
-	case <-server.Done():
-		t.Fatal(log)
-	}
+	url, _ = testproc.Serve(t, exec.Command(*serverBinary, "--listen", "127.0.0.1:0", "--data-folder", t.TempDir(), "--catalog.warehouse", t.TempDir()))
 	response, err := http.Post(url+"/v1/namespaces", "application/json", strings.NewReader(`{"namespace":["n"]}`))
 	if err != nil {
 		t.Fatal(err)

@@ -17,8 +17,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -64,25 +62,6 @@ func Start(tb testing.TB, fault *Fault) Server {
 	server := httptest.NewServer(handler)
 	tb.Cleanup(server.Close)
 	return Server{server.URL, warehouse}
-}
-
-// Intercept starts a proxy for a catalog and returns its URL. handle returns true if it has
-// responded to a request; all other requests are forwarded.
-func Intercept(tb testing.TB, catalog string, handle func(http.ResponseWriter, *http.Request) bool) string {
-	tb.Helper()
-	target, err := url.Parse(catalog)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	proxy := httputil.NewSingleHostReverseProxy(target)
-	proxy.Transport = &http.Transport{DisableKeepAlives: true}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !handle(w, r) {
-			proxy.ServeHTTP(w, r)
-		}
-	}))
-	tb.Cleanup(server.Close)
-	return server.URL
 }
 
 // newCatalog returns a catalog that advertises a lifetime of keys, but ignores keys.

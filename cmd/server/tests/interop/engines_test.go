@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -18,9 +17,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/tests/faulty"
 	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -82,18 +82,15 @@ func TestConflict(t *testing.T) {
 
 func startOnSQLiteWithConflicts(t *testing.T, r run) server {
 	var commits sync.Map // by their body
-	return server{url: faulty.Intercept(t, startOnSQLite(t, r).url, func(w http.ResponseWriter, q *http.Request) bool {
-		body, err := io.ReadAll(q.Body)
-		q.Body = io.NopCloser(bytes.NewReader(body))
-		if err != nil || !bytes.Contains(body, []byte("add-snapshot")) {
-			return false
-		}
+	isRepeated := func(q *http.Request) bool {
+		body := faultproxy.ReadBody(q)
 		_, repeated := commits.LoadOrStore(string(body), true)
-		if repeated {
-			http.Error(w, `{"error":{"message":"Requirement failed","type":"CommitFailedException","code":409}}`, http.StatusConflict)
-		}
-		return repeated
-	})}
+		return repeated && bytes.Contains(body, []byte("add-snapshot"))
+	}
+	const conflict = `{"error":{"message":"Requirement failed","type":"CommitFailedException","code":409}}`
+	proxy := testkit.StartHTTPProxy(t, startOnSQLite(t, r).url)
+	proxy.SetFaultFor(isRepeated, faultproxy.Respond(faultproxy.Response{Status: http.StatusConflict, Body: []byte(conflict)}))
+	return server{url: proxy.URL}
 }
 
 var buildConform = testproc.Program("conform")
@@ -101,10 +98,7 @@ var buildConform = testproc.Program("conform")
 // runConform runs conform engine as a suite, in which each fault is a test.
 func (e engine) runConform(t *testing.T, s subject) {
 	runSuite(t, s, suite{name: e.name + "-lost", atLeast: 12, run: func(ctx context.Context, _ *testing.T, r run) (tests []report.Test, err error) {
-		conform, err := buildConform()
-		if err != nil {
-			return nil, err
-		}
+		conform := buildConform(t)
 		python, err := preparePython(e.requirements)
 		if err != nil {
 			return nil, err

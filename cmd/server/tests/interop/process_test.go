@@ -9,103 +9,40 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit/specwatch"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-const (
-	startTimeout = 10 * time.Minute // Trino needs minutes on a busy machine
-	stopTimeout  = 30 * time.Second
-	pollEvery    = 50 * time.Millisecond
-)
-
-// process is a running program. It ends with the test.
-type process struct {
-	cmd  *exec.Cmd
-	log  string
-	done chan struct{} // closed when it has ended
-}
-
-// launch starts a program and writes its output to a log in dir. The program gets only a few
-// variables of the environment.
-func launch(t *testing.T, dir, name string, env []string, program string, args ...string) *process {
-	t.Helper()
-	p := &process{cmd: exec.Command(program, args...), log: filepath.Join(dir, name+".log"), done: make(chan struct{})}
-	log, err := os.Create(p.log)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	p.cmd.Stdout, p.cmd.Stderr = log, log
-	p.cmd.Env = append([]string{
+// serverCommand returns a command that gets only a few variables of the environment.
+func serverCommand(t *testing.T, program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...)
+	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + t.TempDir(),
-		"LC_ALL=C.UTF-8",
-	}, env...)
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	dieWithParent(p.cmd.SysProcAttr)
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
+		"LC_ALL=C.UTF-8", "AWS_EC2_METADATA_DISABLED=true",
 	}
-	go func() {
-		defer close(p.done)
-		_ = p.cmd.Wait() // the status after a signal does not matter
-	}()
-	t.Cleanup(func() { p.stop(t) })
-	return p
+	return cmd
 }
 
-// stop sends SIGTERM, and then SIGKILL.
-func (p *process) stop(t *testing.T) {
-	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		if err := p.cmd.Process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
+// serve runs a server until the test ends. It returns the URL of a proxy that checks requests and
+// responses against Iceberg's spec.
+func (r run) serve(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	url, process := testproc.Serve(t, serverCommand(t, program, args...))
+	r.keepLog(t, process)
+	return specwatch.Proxy(t, url)
+}
+
+// keepLog shuts a server down when the test ends, and writes its log to the folder of the run.
+func (r run) keepLog(t *testing.T, server *testproc.Process) {
+	t.Cleanup(func() {
+		if err := errors.Join(server.Stop(syscall.SIGTERM), os.WriteFile(filepath.Join(r.dir, "server.log"), []byte(server.Log.String()), 0o644)); err != nil {
 			t.Error(err)
 		}
-		select {
-		case <-p.done:
-			return
-		case <-time.After(stopTimeout):
-			t.Errorf("%s did not end on %v", p.cmd.Path, signal)
-		}
-	}
-}
-
-// waitUntil waits until the condition is true. If the process ends before, the test fails with the
-// message unmet.
-func (p *process) waitUntil(t *testing.T, unmet string, condition func() bool) {
-	t.Helper()
-	deadline := time.After(startTimeout)
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-p.done:
-			text, _ := os.ReadFile(p.log)
-			t.Fatalf("%s has ended; it %s:\n%s", p.cmd.Path, unmet, text)
-		case <-deadline:
-			t.Fatalf("timeout: %s %s; see %s", p.cmd.Path, unmet, p.log)
-		case <-tick.C:
-		}
-	}
-}
-
-// awaitLog waits until the log matches a pattern, and returns the text of the pattern's group.
-func (p *process) awaitLog(t *testing.T, pattern *regexp.Regexp) string {
-	t.Helper()
-	var found string
-	p.waitUntil(t, "has not printed "+pattern.String(), func() bool {
-		text, err := os.ReadFile(p.log)
-		if err != nil {
-			return false
-		}
-		m := pattern.FindSubmatch(text)
-		if m != nil {
-			found = string(m[1])
-		}
-		return m != nil
 	})
-	return found
 }
 
 // command returns a command whose process group is killed when ctx ends.
@@ -113,9 +50,9 @@ func command(ctx context.Context, folder, program string, args ...string) *exec.
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = folder
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	dieWithParent(cmd.SysProcAttr)
+	testproc.SignalWithParent(cmd.SysProcAttr, syscall.SIGKILL)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = stopTimeout
+	cmd.WaitDelay = 30 * time.Second
 	return cmd
 }
 

@@ -21,10 +21,7 @@ func TestProxy(t *testing.T) {
 
 // runThroughProxy uses our server, which supports keys, and Apache's, which does not advertise them.
 func (e engine) runThroughProxy(t *testing.T) {
-	proxy, err := buildProxy()
-	if err != nil {
-		t.Fatal(err)
-	}
+	proxy := buildProxy(t)
 	e.outcomes, e.wrapper = outcomes{}, []string{"./through_proxy.sh", proxy}
 	if runtime.GOOS != "darwin" { // there, Go ignores SSL_CERT_FILE
 		e.wrapper = append([]string{"python3", "with_tls.py"}, e.wrapper...)

@@ -3,14 +3,11 @@
 package interop
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,6 +16,8 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
 	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // TestS3 runs clients with a warehouse in MinIO. They have no storage keys, and get credentials from the catalog.
@@ -90,22 +89,17 @@ var secretOrExpiry = regexp.MustCompile(`("s3\.(secret-access-key|session-token-
 // withExpiredCredentials returns the URL of a proxy. Its credentials are expired and invalid, except those of
 // loadCredentials. Real credentials are valid for at least 15 minutes.
 func withExpiredCredentials(t *testing.T, target string) string {
-	s := httptest.NewServer(&httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(target, "://")
-			r.Out.Header.Del("Accept-Encoding")
-		},
-		ModifyResponse: func(r *http.Response) error {
-			if strings.HasSuffix(r.Request.URL.Path, "/credentials") {
-				return nil
-			}
-			defer r.Body.Close()
-			body, err := io.ReadAll(r.Body)
-			r.Body = io.NopCloser(bytes.NewReader(secretOrExpiry.ReplaceAll(body, []byte(`$1"1"`))))
-			r.Header.Del("Content-Length")
-			return err
-		},
+	proxy := testkit.StartHTTPProxy(t, target)
+	isExpired := func(r *http.Request) bool { return !strings.HasSuffix(r.URL.Path, "/credentials") }
+	proxy.SetFaultFor(isExpired, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+		r.Header.Del("Accept-Encoding")
+		response, err := next.Fetch(r)
+		if err != nil {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		response.Body = secretOrExpiry.ReplaceAll(response.Body, []byte(`$1"1"`))
+		response.Send(w)
 	})
-	t.Cleanup(s.Close)
-	return s.URL
+	return proxy.URL
 }

@@ -4,13 +4,11 @@ package interop
 
 import (
 	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // Everyday use of the server of "gen init". It has neither scan planning nor purge.
@@ -24,12 +22,10 @@ var (
 func TestStarter(t *testing.T) {
 	project := t.TempDir()
 	runShell(t, root, `go run ./cmd/gen init --dir "$1"`, project)
-	runShell(t, project, "go build -ldflags=-s -o server .")
+	program := testproc.Build(t, project, ".")
 	starter := func(name string, flags ...string) subject {
 		return subject{name: name, dots: true, start: func(t *testing.T, r run) server {
-			p := launch(t, r.dir, "server", nil, filepath.Join(project, "server"), append(flags, "-listen", "127.0.0.1:0", "-folder", t.TempDir())...)
-			url := p.awaitLog(t, regexp.MustCompile(`(http://\S+)`))
-			return server{url: specwatch.Proxy(t, url)}
+			return server{url: r.serve(t, program, append(flags, "-listen", "127.0.0.1:0", "-folder", t.TempDir())...)}
 		}}
 	}
 	t.Run("postgres", func(t *testing.T) {

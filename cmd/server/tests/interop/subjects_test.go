@@ -4,12 +4,10 @@ package interop
 
 import (
 	"path/filepath"
-	"regexp"
 	"testing"
 	"time"
 
 	apacheserver "github.com/onceberg/onceberg/internal/testkit/apache"
-	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
@@ -64,18 +62,13 @@ func startOnPostgres(t *testing.T, r run) server {
 	return server{url: startOnceberg(t, r, dsn), hold: postgresLocker(dsn)}
 }
 
-var listening = regexp.MustCompile(`listening on (http://\S+)`)
-
 var buildServer = testproc.Program("server")
 
 // startOnceberg starts our server with one database for the catalog and the records. It returns the
 // URL of a proxy that checks requests and responses against Iceberg's spec.
 func startOnceberg(t *testing.T, r run, dsn string) string {
 	t.Helper()
-	binary, err := buildServer()
-	if err != nil {
-		t.Fatal(err)
-	}
+	binary := buildServer(t)
 	settings := []string{
 		"--listen", "127.0.0.1:0",
 		"--catalog.dsn", dsn,
@@ -92,8 +85,7 @@ func startOnceberg(t *testing.T, r run, dsn string) string {
 	if err := runToFile(migrate, filepath.Join(r.dir, "migrate.log")); err != nil {
 		t.Fatal(err)
 	}
-	p := launch(t, r.dir, "server", nil, binary, append([]string{"serve"}, settings...)...)
-	return specwatch.Proxy(t, p.awaitLog(t, listening))
+	return r.serve(t, binary, append([]string{"serve"}, settings...)...)
 }
 
 // apache is the server with which Apache tests its own clients. It uses the JDBC catalog of the Java
@@ -134,16 +126,7 @@ func startApache(t *testing.T, r run) server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	port, err := apacheserver.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := apacheserver.Server{
-		ClassPath: java, Port: port, Temp: t.TempDir(),
-		Database: filepath.Join(t.TempDir(), "catalog.db"), Warehouse: t.TempDir(),
-		LockTimeout: 30 * time.Second,
-	}
-	p := launch(t, r.dir, "server", s.Command().Env, s.Command().Args[0], s.Command().Args[1:]...)
-	p.waitUntil(t, "does not respond to GET /v1/config", s.Ready)
-	return server{url: s.URL(), hold: sqliteLocker(s.Database)}
+	s := apacheserver.Start(t, java, 30*time.Second)
+	r.keepLog(t, s.Process)
+	return server{url: s.URL, hold: sqliteLocker(s.Database)}
 }

@@ -6,13 +6,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
-	apacheserver "github.com/onceberg/onceberg/internal/testkit/apache"
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // TestTrino runs conform engine with Trino, directly and through the proxy.
@@ -36,14 +35,14 @@ func startTrino(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	port, err := apacheserver.FreePort()
-	if err != nil {
+	port := testkit.FreePort(t)
+	trino := testproc.Run(t, serverCommand(t, java, "-Xmx3g", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+dir,
+		"--add-modules=jdk.incubator.vector", "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
+		"-Djdk.attach.allowAttachSelf=true", "-cp", strings.TrimSpace(string(classPath)), "trino/Server.java", port))
+	if err := trino.WaitUntil(t.Context(), func() bool { return strings.Contains(trino.Log.String(), "Trino listens on ") }); err != nil {
 		t.Fatal(err)
 	}
-	p := launch(t, dir, "trino", []string{"AWS_EC2_METADATA_DISABLED=true"}, java, "-Xmx3g", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+dir,
-		"--add-modules=jdk.incubator.vector", "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
-		"-Djdk.attach.allowAttachSelf=true", "-cp", strings.TrimSpace(string(classPath)), "trino/Server.java", strconv.Itoa(port))
-	return p.awaitLog(t, regexp.MustCompile(`Trino listens on (http://\S+)\s`))
+	return "http://127.0.0.1:" + port
 }
 
 func findJava25(t *testing.T) string {

@@ -11,6 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // expectRequests compares the methods of the requests to the object store since its last call.
@@ -98,7 +101,7 @@ func testSharedRead(t *testing.T, l *lake) {
 	l.proxy.TakeMethods()
 	var stalled atomic.Bool
 	resume := make(chan struct{})
-	l.proxy.SetFault(func(w http.ResponseWriter, r *http.Request, minio http.Handler) {
+	l.proxy.SetFault(func(w http.ResponseWriter, r *http.Request, minio faultproxy.Upstream) {
 		if !stalled.Swap(true) {
 			<-resume
 		}
@@ -111,7 +114,7 @@ func testSharedRead(t *testing.T, l *lake) {
 	}
 	var first, others sync.WaitGroup
 	first.Go(load)
-	eventually(t, "the first load does not read", stalled.Load)
+	testkit.Wait(t, "the read of the first load", stalled.Load)
 	for range 20 {
 		others.Go(load)
 	}
@@ -134,11 +137,11 @@ func testWorkLimit(t *testing.T, l *lake) {
 	s.must(200, "POST", tables+"/t", setProperty("1"))
 	var uploads atomic.Int64
 	var commits sync.WaitGroup
-	l.proxy.SetFault(only(func(r *http.Request) bool { return r.Method == http.MethodPut && uploads.Add(1) > 0 }, staySilent))
+	l.proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodPut && uploads.Add(1) > 0 }, faultproxy.StaySilent)
 	for _, name := range stalled {
 		commits.Go(func() { s.do("POST", tables+"/"+name, setProperty("2")) })
 	}
-	eventually(t, "the commits do not upload", func() bool { return uploads.Load() == 2 })
+	testkit.Wait(t, "the uploads of the commits", func() bool { return uploads.Load() == 2 })
 	s.must(200, "GET", tables+"/t", "")
 	for _, r := range []response{
 		s.must(503, "POST", tables+"/t", setProperty("3")),

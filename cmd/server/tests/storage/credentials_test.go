@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/internal/faultproxy"
 )
 
 const (
@@ -143,13 +144,13 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 // If STS fails, no table is created, so the request can be repeated. Clients that need no credentials still work.
 func testWithoutSTS(_ *testing.T, l *lake) {
 	s := l.start(vendingFlag, "--idempotency.store-type=in-memory") // the guard cannot roll back
-	l.proxy.SetFault(only(func(r *http.Request) bool { return r.Method == http.MethodPost }, disconnect))
+	l.proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodPost }, faultproxy.DropRequest)
 	key := newKey()
 	s.must(503, "POST", tables, newTable("t"), delegation, key)
 	s.must(503, "POST", register, registration("t", s.create("other").File), delegation)
 	s.must(404, "GET", tables+"/t", "")
 	s.must(503, "GET", tables+"/other", "", delegation)
 	s.must(503, "GET", tables+"/other/credentials", "")
-	l.proxy.SetFault(nil)
+	l.proxy.Restore()
 	s.must(200, "POST", tables, newTable("t"), delegation, key)
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -26,7 +25,9 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -41,8 +42,8 @@ func (l *lake) put(location string, content []byte) {
 	check(l.t, err)
 }
 
-func respond(status int, code string) testminio.Fault {
-	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+func respond(status int, code string) faultproxy.Fault {
+	return func(w http.ResponseWriter, _ *http.Request, _ faultproxy.Upstream) {
 		w.WriteHeader(status)
 		if code != "" {
 			fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
@@ -50,31 +51,13 @@ func respond(status int, code string) testminio.Fault {
 	}
 }
 
-func disconnect(http.ResponseWriter, *http.Request, http.Handler) { panic(http.ErrAbortHandler) }
-
-func staySilent(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
-	io.Copy(io.Discard, r.Body)
-	<-r.Context().Done()
-}
-
 // afterFirstByte causes a fault in the middle of a response.
-func afterFirstByte(fault testminio.Fault) testminio.Fault {
-	return func(w http.ResponseWriter, r *http.Request, minio http.Handler) {
+func afterFirstByte(fault faultproxy.Fault) faultproxy.Fault {
+	return func(w http.ResponseWriter, r *http.Request, minio faultproxy.Upstream) {
 		w.Header().Set("Content-Length", "100")
 		io.WriteString(w, "{")
 		w.(http.Flusher).Flush()
 		fault(w, r, minio)
-	}
-}
-
-// only limits a fault to some requests.
-func only(matches func(*http.Request) bool, fault testminio.Fault) testminio.Fault {
-	return func(w http.ResponseWriter, r *http.Request, minio http.Handler) {
-		if matches(r) {
-			fault(w, r, minio)
-			return
-		}
-		minio.ServeHTTP(w, r)
 	}
 }
 
@@ -84,10 +67,10 @@ func testOutages(t *testing.T, l *lake) {
 	const name = "sales_20260301_404_NoSuchKey"
 	file := s.create(name).File
 	for outage, c := range map[string]struct {
-		fault  testminio.Fault
+		fault  faultproxy.Fault
 		status int
 	}{
-		"disconnect": {disconnect, 503}, "half a response": {afterFirstByte(disconnect), 503},
+		"disconnect": {faultproxy.DropRequest, 503}, "half a response": {afterFirstByte(faultproxy.DropRequest), 503},
 		"overload": {respond(503, "SlowDown"), 503}, "404 of a gateway": {respond(404, ""), 503},
 		"wrong region": {respond(301, "PermanentRedirect"), 500}, "wrong key": {respond(403, "InvalidAccessKeyId"), 500},
 		"expired token": {respond(400, "ExpiredToken"), 500}, "no right": {respond(403, "AccessDenied"), 500},
@@ -99,7 +82,7 @@ func testOutages(t *testing.T, l *lake) {
 			s.must(status, "GET", tables+"/"+name, "")
 			s.must(status, "POST", register, registration("copy", file), registerKey)
 			s.must(status, "POST", tables+"/"+name, setProperty(outage), commitKey)
-			l.proxy.SetFault(nil)
+			l.proxy.Restore()
 		}
 	}
 	l.proxy.SetFault(respond(404, "NoSuchBucket"))
@@ -111,18 +94,20 @@ func testStall(t *testing.T, l *lake) {
 	s := l.start("--idempotency.execution-timeout=PT4S")
 	s.create("t")
 	key := newKey()
-	l.proxy.SetFault(staySilent)
+	l.proxy.SetFault(faultproxy.StaySilent)
 	s.must(503, "POST", tables+"/t", setProperty("1"), key)
-	l.proxy.SetFault(nil)
+	l.proxy.Restore()
 	s.must(200, "POST", tables+"/t", setProperty("1"), key)
 
-	l.proxy.SetFault(staySilent)
+	l.proxy.SetFault(faultproxy.StaySilent)
 	l.proxy.TakeMethods()
 	s.must(204, "DELETE", tables+"/t?purgeRequested=true", "")
-	eventually(t, "the purge does not start", func() bool { return len(l.proxy.TakeMethods()) > 0 })
-	check(t, s.process.Signal(syscall.SIGTERM))
+	testkit.Wait(t, "the start of the purge", func() bool { return len(l.proxy.TakeMethods()) > 0 })
+	stopped := make(chan error, 1)
+	go func() { stopped <- s.process.Stop(syscall.SIGTERM) }()
 	select {
-	case <-s.process.Done():
+	case err := <-stopped:
+		check(t, err)
 	case <-time.After(25 * time.Second): // less than the limit for a call
 		t.Error("the server does not end")
 	}
@@ -131,11 +116,11 @@ func testStall(t *testing.T, l *lake) {
 // Calls also end if their context has no deadline.
 func testNoDeadline(t *testing.T, l *lake) {
 	store, silent, half := l.store(), l.warehouse+"/silent", l.warehouse+"/half"
-	l.proxy.SetFault(func(w http.ResponseWriter, r *http.Request, minio http.Handler) {
+	l.proxy.SetFault(func(w http.ResponseWriter, r *http.Request, minio faultproxy.Upstream) {
 		if strings.HasSuffix(r.URL.Path, "half") {
-			afterFirstByte(staySilent)(w, r, minio)
+			afterFirstByte(faultproxy.StaySilent)(w, r, minio)
 		}
-		staySilent(w, r, minio)
+		faultproxy.StaySilent(w, r, minio)
 	})
 	var calls sync.WaitGroup
 	for name, call := range map[string]func() error{
@@ -159,10 +144,7 @@ func testNoDeadline(t *testing.T, l *lake) {
 // The retry of an upload whose response was lost succeeds. If the commit fails instead, its file is deleted.
 func testLostUpload(t *testing.T, l *lake) {
 	var lose atomic.Bool
-	l.proxy.SetFault(only(func(*http.Request) bool { return lose.Swap(false) }, func(w http.ResponseWriter, r *http.Request, minio http.Handler) {
-		minio.ServeHTTP(httptest.NewRecorder(), r)
-		w.WriteHeader(http.StatusBadGateway)
-	}))
+	l.proxy.SetFaultFor(func(*http.Request) bool { return lose.Swap(false) }, faultproxy.ReplaceResponse(respond(502, "")))
 	lose.Store(true)
 	checkWriteOnce(t, l)
 
@@ -170,12 +152,12 @@ func testLostUpload(t *testing.T, l *lake) {
 	location := s.create("t").Metadata.Location
 	lose.Store(true)
 	s.must(503, "POST", tables+"/t", setProperty("1"), newKey())
-	eventually(t, "the unused file stays", func() bool { return len(l.minio.Objects(t, location)) == 1 })
+	testkit.Wait(t, "the deletion of the unused file", func() bool { return len(l.minio.Objects(t, location)) == 1 })
 }
 
 // Some object stores have no conditional uploads.
 func testUnconditional(t *testing.T, l *lake) {
-	l.proxy.SetFault(only(func(r *http.Request) bool { return r.Header.Get("If-None-Match") != "" }, respond(501, "NotImplemented")))
+	l.proxy.SetFaultFor(func(r *http.Request) bool { return r.Header.Get("If-None-Match") != "" }, respond(501, "NotImplemented"))
 	checkWriteOnce(t, l)
 }
 
@@ -216,23 +198,23 @@ func testPurge(t *testing.T, l *lake) {
 	for _, name := range names {
 		addDataFile(t, l, s, name)
 	}
-	l.proxy.SetFault(only(func(r *http.Request) bool { // the name of the table has the method and the end of the file's name
+	l.proxy.SetFaultFor(func(r *http.Request) bool { // the name of the table has the method and the end of the file's name
 		suffix, ok := strings.CutPrefix(strings.Split(r.URL.Path, "/")[3], r.Method)
 		return ok && strings.HasSuffix(r.URL.Path, suffix)
-	}, disconnect))
+	}, faultproxy.DropRequest)
 	for _, name := range names {
 		s.must(204, "DELETE", tables+"/"+name+"?purgeRequested=true", "")
 	}
-	eventually(t, "the purges do not fail", func() bool { return strings.Count(s.log.String(), "files could not be deleted") >= len(names) })
+	testkit.Wait(t, "the purges to fail", func() bool { return strings.Count(s.log.String(), "files could not be deleted") >= len(names) })
 	check(t, s.process.Kill())
 
-	l.proxy.SetFault(nil)
+	l.proxy.Restore()
 	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(l.folder, "catalog.db"), sqlstore.Options{})
 	check(t, err)
 	_, err = db.ExecContext(t.Context(), "UPDATE iceberg_deletions SET due_at = 0") // saves the wait for the retry
 	check(t, errors.Join(err, db.Close()))
 	l.start()
-	eventually(t, "files are left over", func() bool { return len(l.minio.Objects(t, l.warehouse)) == 0 })
+	testkit.Wait(t, "the deletion of all files", func() bool { return len(l.minio.Objects(t, l.warehouse)) == 0 })
 }
 
 // addDataFile creates a table with a snapshot of one data file.

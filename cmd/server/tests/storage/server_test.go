@@ -97,8 +97,7 @@ type server struct {
 func (l *lake) start(flags ...string) server {
 	t := l.t
 	t.Helper()
-	binary, err := buildServer()
-	check(t, err)
+	binary := buildServer(t)
 	var tokens []byte
 	for _, name := range []string{"admin", "deputy", "reader"} {
 		tokens = fmt.Appendf(tokens, "%x %s\n", sha256.Sum256([]byte(name)), name)
@@ -112,24 +111,13 @@ func (l *lake) start(flags ...string) server {
 	}, flags...)...)
 	// Retries of the SDK would only make the tests slow.
 	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=1"}
-	s, listening := server{t: t, log: new(testproc.Log)}, make(chan string, 1)
-	s.process, err = testproc.Start(cmd, s.log, func(line string) {
-		if _, url, ok := strings.Cut(line, "listening on "); ok {
-			listening <- url
-		}
-	})
-	check(t, err)
+	url, process := testproc.Serve(t, cmd)
+	s := server{t: t, url: url, process: process, log: &process.Log}
 	t.Cleanup(func() {
-		s.process.Kill()
-		if log := s.log.String(); t.Failed() || strings.Contains(log, testminio.SecretKey) {
-			t.Errorf("log of the server:\n%s", log[max(0, len(log)-2000):])
+		if strings.Contains(s.log.String(), testminio.SecretKey) {
+			t.Error("the log has the secret key")
 		}
 	})
-	select {
-	case s.url = <-listening:
-	case <-s.process.Done():
-		t.Fatal(s.process.Err())
-	}
 	s.do("POST", "/v1/namespaces", `{"namespace":["ns"]}`)
 	return s
 }
@@ -217,15 +205,3 @@ func setProperty(value string) string {
 }
 
 func newKey() string { return "Idempotency-Key: " + uuid.Must(uuid.NewV7()).String() }
-
-// eventually waits until a condition is true.
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.After(testTimeout); !condition(); {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-deadline:
-			t.Fatal("timeout: " + what)
-		}
-	}
-}

@@ -1,0 +1,64 @@
+// Package faultproxy is an HTTP proxy on 127.0.0.1 that causes faults. Package clienttest, conform engine
+// and the test kit are built on it.
+package faultproxy
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync"
+)
+
+// Proxy is a running proxy.
+type Proxy struct {
+	// URL is the address for clients.
+	URL string
+
+	server  *http.Server
+	network *http.Transport // the default of Upstream.Transport
+	ctx     context.Context // ends at Close
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+// Start starts a proxy that calls handle for each request.
+func Start(next Upstream, handle Fault) (*Proxy, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	p := &Proxy{URL: "http://" + listener.Addr().String(), network: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	if next.proxy = p; next.Transport == nil {
+		next.Transport = p.network
+	}
+	p.server = &http.Server{
+		BaseContext: func(net.Listener) context.Context { return p.ctx },
+		ConnState:   p.countConnection,
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			p.running.Add(1) // a hijacked connection no longer counts
+			defer p.running.Done()
+			handle(w, r, next)
+		}),
+	}
+	p.running.Go(func() { _ = p.server.Serve(listener) }) // returns after Close
+	return p, nil
+}
+
+func (p *Proxy) countConnection(_ net.Conn, state http.ConnState) {
+	switch state {
+	case http.StateNew:
+		p.running.Add(1)
+	case http.StateClosed, http.StateHijacked:
+		p.running.Done()
+	}
+}
+
+// Close closes all connections and waits until no request is running.
+func (p *Proxy) Close() error {
+	err := p.server.Close()
+	p.cancel()
+	p.running.Wait()
+	p.network.CloseIdleConnections()
+	return err
+}
