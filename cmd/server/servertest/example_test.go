@@ -38,4 +38,7 @@ func TestIcebergGo(t *testing.T) {
 	if _, err := lake.CreateTable(t.Context(), table.Identifier{"db", "events"}, schema); err != nil {
 		t.Error(err)
 	}
+	if pending := server.PendingFaults(); len(pending) > 0 {
+		t.Errorf("these faults never happened: %v", pending)
+	}
 }

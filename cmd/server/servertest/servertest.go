@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -70,6 +71,14 @@ func (c *Catalog) FailNextWith(faults ...clienttest.Fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.faults = append(c.faults, faults...)
+}
+
+// PendingFaults returns the faults that have not happened yet. If one is left at the end of a test, the
+// client has sent fewer mutations than the test assumes.
+func (c *Catalog) PendingFaults() []clienttest.Fault {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.faults)
 }
 
 // takeFault returns the fault for a request, and removes it from c.faults.

@@ -23,6 +23,17 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// startCatalog starts a catalog, and fails the test unless all its faults happen.
+func startCatalog(t *testing.T) *servertest.Catalog {
+	server := servertest.Start(t)
+	t.Cleanup(func() {
+		if pending := server.PendingFaults(); len(pending) > 0 {
+			t.Errorf("these faults never happened: %v", pending)
+		}
+	})
+	return server
+}
+
 func newCatalog(t *testing.T, url string, options ...rest.Option) *rest.Catalog {
 	t.Helper()
 	c, err := rest.NewCatalog(t.Context(), "test", url, options...)
@@ -49,7 +60,7 @@ func withRetries(t *testing.T, maxAttempts int) rest.Option {
 // TestIcebergGoAlone shows that without package client, iceberg-go reports an error although the namespace was created.
 func TestIcebergGoAlone(t *testing.T) {
 	t.Parallel()
-	server := servertest.Start(t)
+	server := startCatalog(t)
 	server.LoseNextResponse()
 	c := newCatalog(t, server.URL)
 	if err := c.CreateNamespace(t.Context(), []string{"db"}, nil); err == nil {
@@ -78,20 +89,24 @@ func TestFaults(t *testing.T) {
 	} {
 		t.Run(fault.String(), func(t *testing.T) {
 			t.Parallel()
-			server := servertest.Start(t)
+			server := startCatalog(t)
 			c := newCatalog(t, server.URL, withRetries(t, 20))
+			faults := []clienttest.Fault{fault, fault, fault}
+			if fault.Kind == clienttest.DuplicateRequest { // the first attempt succeeds
+				faults = faults[:1]
+			}
 			// A second execution of each of these calls fails or returns another result.
 			name := []string{"db"}
-			server.FailNextWith(fault, fault, fault)
+			server.FailNextWith(faults...)
 			if err := c.CreateNamespace(t.Context(), name, iceberg.Properties{"owner": "ann"}); err != nil {
 				t.Errorf("create: %v", err)
 			}
-			server.FailNextWith(fault, fault, fault)
+			server.FailNextWith(faults...)
 			summary, err := c.UpdateNamespaceProperties(t.Context(), name, []string{"owner"}, nil)
 			if err != nil || !slices.Equal(summary.Removed, []string{"owner"}) || len(summary.Missing) > 0 {
 				t.Errorf("update: %+v, %v", summary, err)
 			}
-			server.FailNextWith(fault, fault, fault)
+			server.FailNextWith(faults...)
 			if err := c.DropNamespace(t.Context(), name); err != nil {
 				t.Errorf("drop: %v", err)
 			}
@@ -115,7 +130,7 @@ func TestUnknownOutcome(t *testing.T) {
 	for _, response := range gatewayResponses {
 		t.Run(response.String(), func(t *testing.T) {
 			t.Parallel()
-			server := servertest.Start(t)
+			server := startCatalog(t)
 			c, err := connect(t.Context(), server.URL)
 			if err != nil {
 				t.Fatal(err)
@@ -135,7 +150,12 @@ func TestUnknownOutcome(t *testing.T) {
 				t.Error(err)
 			}
 			if tbl, err = c.LoadTable(t.Context(), name); err != nil || tbl.Properties()["owner"] != "ann" {
-				t.Errorf("the commit was not applied: %v", err)
+				t.Fatalf("the commit was not applied: %v", err)
+			}
+			// If the table lacks the change, the outcome stays unknown.
+			server.FailNextWith(clienttest.Fault{Kind: clienttest.RejectRequest, Status: 502}, response, response)
+			if err := setOwner(t.Context(), c, tbl, "bob"); !client.IsStateUnknown(err) {
+				t.Errorf("a commit that did not arrive got %v", err)
 			}
 		})
 	}
