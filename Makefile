@@ -148,7 +148,7 @@ bench-handlers: ## compare the generated handlers with those of oapi-codegen and
 interop: build ## tests with Spark, DuckDB, and the clients of Java, Python and Go; takes minutes
 	@scripts/deps interop
 	@scripts/minio
-	go test -tags interop -v -count=1 -timeout 60m ./cmd/server/tests/interop -run '$(INTEROP)'
+	go test -tags interop -v -count=1 -timeout 60m -p 1 ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop -run '$(INTEROP)'
 
 .PHONY: test-minio
 test-minio: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
@@ -182,7 +182,7 @@ conform: ## the conformance suite against cmd/server in all deployments, and aga
 
 .PHONY: conform-java
 conform-java: ## the conformance suite against Apache's RESTCatalogServer; needs Maven and Java 17
-	go test -tags interop -v -count=1 -timeout 20m -run TestApache ./cmd/server/tests/deployments
+	go test -tags interop -v -count=1 -timeout 20m ./conformance/interop
 
 .PHONY: fuzz
 fuzz: ## run the fuzz targets that match FUZZ for FUZZTIME (10s) each

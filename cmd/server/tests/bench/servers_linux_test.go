@@ -136,7 +136,7 @@ func startProgram(b *testing.B, program string, s storage, flags ...string) serv
 
 func startApache(b *testing.B, s storage) server {
 	folder := b.TempDir()
-	classPath, err := apache.ClassPath(b.Context(), "../interop/java", folder+"/maven.log")
+	classPath, err := apache.ClassPath(b.Context(), "../../../../tests/clients/java", folder+"/maven.log")
 	check(b, err)
 	env := []string{"JAVA_TOOL_OPTIONS=-XX:-UseDynamicNumberOfCompilerThreads"} // compiler threads never end
 	if s.client != nil {

@@ -3,7 +3,7 @@
 //   - TestMetadata applies sequences of updates to tables and views, with the metadata engine and with Java.
 //   - TestPlanning lets Java write tables, and reads them with scans that the server plans and that the client plans.
 //
-// Each test starts one JVM, with the classes in ../interop/java/src/test/java/onceberg/differential. A failure names its
+// Each test starts one JVM, with the classes in tests/clients/java/src/test/java/onceberg/differential. A failure names its
 // seed, and -seed repeats it:
 //
 //	make differential SEQUENCES=2000 TABLES=200

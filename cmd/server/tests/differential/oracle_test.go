@@ -49,7 +49,7 @@ func startJava(t *testing.T) *oracle {
 	t.Helper()
 	if *classPath == "" {
 		var err error
-		if *classPath, err = apache.ClassPath(t.Context(), "../interop/java", filepath.Join(t.TempDir(), "maven.log")); err != nil {
+		if *classPath, err = apache.ClassPath(t.Context(), "../../../../tests/clients/java", filepath.Join(t.TempDir(), "maven.log")); err != nil {
 			t.Fatal(err)
 		}
 	}

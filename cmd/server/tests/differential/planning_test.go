@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/tests/internal/pyenv"
+	"github.com/onceberg/onceberg/internal/testkit/pyenv"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -77,7 +77,7 @@ func without(rows, others []string) []string {
 }
 
 func TestPlanning(t *testing.T) {
-	python, err := pyenv.Prepare(t.Context(), "../interop/python/requirements.txt")
+	python, err := pyenv.Prepare(t.Context(), "../../../../tests/clients/python/requirements.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,11 +3,13 @@
 //
 //   - Apache's REST Compatibility Kit, for tables and views;
 //   - tests with Apache's Java client that lose responses, retry running requests, and compare scans
-//     that the server plans with those of the client (java/src/test/java/onceberg/interop);
+//     that the server plans with those of the client (java);
 //   - tests with PyIceberg (python) and iceberg-go (gocatalog);
 //   - logins of all three clients, by the server's token endpoint and by an identity provider;
 //   - Java 1.12 and DuckDB with faults, on an ordinary Echo server with the lines of the README (TestProtect);
 //   - SQL statements with DuckDB and Spark, and conform engine with both, PyIceberg and Trino (engines).
+//
+// The folders java, python and engines are in tests/clients.
 //
 // The servers are cmd/server on SQLite and on PostgreSQL, and Apache's RESTCatalogServer as the
 // reference. Known failures of Apache's server are listed with their reasons. An unexpected skip is

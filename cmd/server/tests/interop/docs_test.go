@@ -1,6 +1,6 @@
 //go:build interop
 
-package interop
+package interop_test
 
 import (
 	"io/fs"
@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
 var quoted = regexp.MustCompile("`([^`]+)`")
@@ -16,13 +18,13 @@ var quoted = regexp.MustCompile("`([^`]+)`")
 // TestDocumentedSettings checks that the tests use all client settings in docs/server/clients.md.
 func TestDocumentedSettings(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile(filepath.Join(root, "docs", "server", "clients.md"))
+	text, err := os.ReadFile(filepath.Join(interop.Root, "docs", "server", "clients.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, _ := strings.Cut(string(text), "\n## Clients\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	sources := []string{sourceOf(t, "java/src"), sourceOf(t, "python"), sourceOf(t, "gocatalog")}
+	sources := []string{sourceOf(t, interop.ClientPath("java/src")), sourceOf(t, interop.ClientPath("python")), sourceOf(t, "gocatalog")}
 	count := 0
 	for row := range strings.SplitSeq(section, "\n") {
 		cells := strings.Split(row, "|")

@@ -1,6 +1,6 @@
 //go:build interop
 
-package interop
+package interop_test
 
 import (
 	"bytes"
@@ -10,20 +10,21 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
 // icebergGo returns a function that runs the tests of package gocatalog. The flag of go test selects tests.
-func icebergGo(which string) func(context.Context, *testing.T, run) ([]report.Test, error) {
-	return func(ctx context.Context, _ *testing.T, r run) ([]report.Test, error) {
-		output := filepath.Join(r.dir, "output.log")
-		cmd := command(ctx, root, "go", "test", "-tags", "interop", "-count=1", "-json", which, "./cmd/server/tests/interop/gocatalog")
+func icebergGo(which string) func(context.Context, *testing.T, interop.Run) ([]report.Test, error) {
+	return func(ctx context.Context, _ *testing.T, r interop.Run) ([]report.Test, error) {
+		output := filepath.Join(r.Dir, "output.log")
+		cmd := interop.Command(ctx, interop.Root, "go", "test", "-tags", "interop", "-count=1", "-json", which, "./cmd/server/tests/interop/gocatalog")
 		var stderr bytes.Buffer
 		cmd.Stderr = &stderr
-		cmd.Env = append(os.Environ(), "ONCEBERG_TEST_URL="+r.server.url, "ONCEBERG_TEST_WAREHOUSE="+warehouse,
-			"ONCEBERG_TEST_ADVERTISE="+r.subject.advertise)
-		cmd.Env = append(cmd.Env, r.env...)
-		exitErr := runToFile(cmd, output)
+		cmd.Env = append(os.Environ(), "ONCEBERG_TEST_URL="+r.Server.URL, "ONCEBERG_TEST_WAREHOUSE="+interop.Warehouse,
+			"ONCEBERG_TEST_ADVERTISE="+r.Subject.Advertise)
+		cmd.Env = append(cmd.Env, r.Env...)
+		exitErr := interop.RunToFile(cmd, output)
 		f, err := os.Open(output)
 		if err != nil {
 			return nil, err
@@ -33,6 +34,6 @@ func icebergGo(which string) func(context.Context, *testing.T, run) ([]report.Te
 		if err != nil {
 			return nil, fmt.Errorf("%w\n%s", err, stderr.String())
 		}
-		return tests, errorWithoutFailure(tests, exitErr)
+		return tests, interop.ErrorWithoutFailure(tests, exitErr)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build interop
 
-package interop
+package interop_test
 
 import (
 	"context"
@@ -18,7 +18,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
-	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
 // principal has a token, and the ID and secret of a client that can get tokens.
@@ -45,7 +46,7 @@ const rules = `rules:
 `
 
 // startWithTokens starts a server that accepts the tokens and secrets of the principals.
-func startWithTokens(t *testing.T, r run, principals []principal) server {
+func startWithTokens(t *testing.T, r interop.Run, principals []principal) interop.Server {
 	t.Helper()
 	var tokens, clients strings.Builder
 	for _, c := range principals {
@@ -60,14 +61,14 @@ func startWithTokens(t *testing.T, r run, principals []principal) server {
 }
 
 // startWithRules starts another server of the run's subject, with rules.
-func startWithRules(t *testing.T, r run, name string, settings ...string) server {
+func startWithRules(t *testing.T, r interop.Run, name string, settings ...string) interop.Server {
 	t.Helper()
-	r.dir = filepath.Join(r.dir, name)
-	if err := os.MkdirAll(r.dir, 0o755); err != nil {
+	r.Dir = filepath.Join(r.Dir, name)
+	if err := os.MkdirAll(r.Dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	r.settings = append(settings, "--auth.rules-file="+write(t, t.TempDir(), "rules.yaml", rules))
-	return r.subject.start(t, r)
+	r.Settings = append(settings, "--auth.rules-file="+write(t, t.TempDir(), "rules.yaml", rules))
+	return r.Subject.Start(t, r)
 }
 
 func digest(secret string) string {
@@ -104,7 +105,7 @@ func newProvider(t *testing.T, principals []principal) *provider {
 }
 
 // startWithOpenID starts a server that accepts the provider's tokens.
-func startWithOpenID(t *testing.T, r run, p *provider) server {
+func startWithOpenID(t *testing.T, r interop.Run, p *provider) interop.Server {
 	t.Helper()
 	return startWithRules(t, r, "openid", "--auth.type=oidc", "--auth.oidc.issuer="+p.issuer.URL, "--auth.oidc.audience="+audience)
 }
@@ -139,12 +140,12 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // startWithLogins starts a server with its own tokens, and a server with tokens of an identity
 // provider. It returns the first server, and the variables for the clients.
-func startWithLogins(t *testing.T, r run) (server, map[string]string) {
+func startWithLogins(t *testing.T, r interop.Run) (interop.Server, map[string]string) {
 	t.Helper()
 	principals := newPrincipals()
 	p := newProvider(t, principals)
 	variables := map[string]string{
-		"openid-uri": startWithOpenID(t, r, p).url, "openid-token-uri": p.url,
+		"openid-uri": startWithOpenID(t, r, p).URL, "openid-token-uri": p.url,
 		"expired-openid": p.token(principals[0], -time.Hour),
 	}
 	for _, c := range principals {
@@ -155,24 +156,24 @@ func startWithLogins(t *testing.T, r run) (server, map[string]string) {
 }
 
 // runJavaLogins runs the tests of logins and rights with Apache's Java client.
-func runJavaLogins(ctx context.Context, t *testing.T, r run) ([]report.Test, error) {
+func runJavaLogins(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
 	s, variables := startWithLogins(t, r)
-	r.server = s
+	r.Server = s
 	properties := map[string]string{}
 	for name, value := range variables {
 		properties["interop."+name] = value
 	}
-	return junit(ctx, t, r, properties, append(selectors(javaPackage+"LoginTest", nil), selectors(javaPackage+"RightsTest", nil)...)...)
+	return interop.JUnit(ctx, t, r, properties, append(interop.Selectors(interop.JavaPackage+"LoginTest", nil), interop.Selectors(interop.JavaPackage+"RightsTest", nil)...)...)
 }
 
 // withLogins returns a suite that runs on a server with authentication. It gets the tokens and secrets in
 // environment variables.
-func withLogins(suite func(context.Context, *testing.T, run) ([]report.Test, error)) func(context.Context, *testing.T, run) ([]report.Test, error) {
-	return func(ctx context.Context, t *testing.T, r run) ([]report.Test, error) {
+func withLogins(suite func(context.Context, *testing.T, interop.Run) ([]report.Test, error)) func(context.Context, *testing.T, interop.Run) ([]report.Test, error) {
+	return func(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
 		s, variables := startWithLogins(t, r)
-		r.server = s
+		r.Server = s
 		for name, value := range variables {
-			r.env = append(r.env, "ONCEBERG_TEST_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))+"="+value)
+			r.Env = append(r.Env, "ONCEBERG_TEST_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))+"="+value)
 		}
 		return suite(ctx, t, r)
 	}

@@ -1,6 +1,6 @@
 //go:build interop
 
-package interop
+package interop_test
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
-	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
 // TestProtect runs Java and DuckDB on an ordinary Echo server that has only the lines of the README.
@@ -23,7 +24,7 @@ func TestProtect(t *testing.T) {
 	removeStorageKeys(t)
 	minio := testminio.Start(t)
 	bucket := minio.Bucket(t)
-	servers := subject{name: "protect", start: func(t *testing.T, _ run) server {
+	servers := interop.Subject{Name: "protect", Start: func(t *testing.T, _ interop.Run) interop.Server {
 		starter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			s := &plainServer{t: t, name: r.URL.Path[1:], isProtected: !r.URL.Query().Has("unprotected")}
 			url, err := s.start(minio.Endpoint, bucket)
@@ -33,28 +34,28 @@ func TestProtect(t *testing.T) {
 			io.WriteString(w, url)
 		}))
 		t.Cleanup(starter.Close)
-		return server{url: starter.URL}
+		return interop.Server{URL: starter.URL}
 	}}
-	for _, s := range []suite{
-		{name: "java", atLeast: 17, run: runProtectTest},
-		{name: "duckdb", atLeast: 11, run: pytest("engines", duckDB.requirements, "test_duckdb_protect.py")},
+	for _, s := range []interop.Suite{
+		{Name: "java", AtLeast: 17, Run: runProtectTest},
+		{Name: "duckdb", AtLeast: 11, Run: interop.Pytest("engines", interop.DuckDB.Requirements, "test_duckdb_protect.py")},
 	} {
-		t.Run(s.name, func(t *testing.T) { runSuite(t, servers, s) })
+		t.Run(s.Name, func(t *testing.T) { interop.RunSuite(t, servers, s) })
 	}
 }
 
 // runProtectTest uses the first release that retries after a broken connection. The tests run concurrently,
 // because a retry after a crash waits for the lease.
-func runProtectTest(ctx context.Context, t *testing.T, r run) ([]report.Test, error) {
-	classPath, err := classPathWith(ctx, r, "1.12.0")
+func runProtectTest(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
+	classPath, err := interop.ClassPathWith(ctx, r, "1.12.0")
 	if err != nil {
 		return nil, err
 	}
 	const parallel = "junit.jupiter.execution.parallel."
-	return junitOn(ctx, t, r, classPath, map[string]string{
+	return interop.JUnitOn(ctx, t, r, classPath, map[string]string{
 		parallel + "enabled": "true", parallel + "mode.default": "concurrent",
 		parallel + "config.strategy": "fixed", parallel + "config.fixed.parallelism": "16",
-	}, selectors(javaPackage+"ProtectTest", nil)...)
+	}, interop.Selectors(interop.JavaPackage+"ProtectTest", nil)...)
 }
 
 // checkReadmeLines checks that the server has the first Go block of the README, with its own database.
@@ -66,7 +67,7 @@ func checkReadmeLines(t *testing.T) {
 		}
 		return strings.ReplaceAll(string(text), "\t", "")
 	}
-	_, lines, _ := strings.Cut(read(root+"/README.md"), "```go\n")
+	_, lines, _ := strings.Cut(read(interop.Root+"/README.md"), "```go\n")
 	lines, _, _ = strings.Cut(lines, "```")
 	if lines == "" || !strings.Contains(read("protect_server_test.go"), strings.Replace(lines, `"sqlite:keys.db"`, "dsn", 1)) {
 		t.Fatalf("protect_server_test.go lacks the lines of the README:\n%s", lines)

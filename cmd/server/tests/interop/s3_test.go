@@ -1,6 +1,6 @@
 //go:build interop
 
-package interop
+package interop_test
 
 import (
 	"context"
@@ -15,33 +15,34 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
-	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
 // TestS3 runs clients with a warehouse in MinIO. They have no storage keys, and get credentials from the catalog.
 func TestS3(t *testing.T) {
 	minio := testminio.Start(t)
 	removeStorageKeys(t)
-	onMinIO := func(settings ...string) subject {
-		return subject{name: "minio", start: func(t *testing.T, r run) server {
-			r.settings = append(settings, minio.Flag(), "--catalog.warehouse", minio.Bucket(t), "--catalog.vending.role", testminio.Role)
+	onMinIO := func(settings ...string) interop.Subject {
+		return interop.Subject{Name: "minio", Start: func(t *testing.T, r interop.Run) interop.Server {
+			r.Settings = append(settings, minio.Flag(), "--catalog.warehouse", minio.Bucket(t), "--catalog.vending.role", testminio.Role)
 			return startOnSQLite(t, r)
 		}}
 	}
 	t.Run("pyiceberg", func(t *testing.T) {
-		runSuite(t, onMinIO(), suite{name: "pyiceberg", atLeast: 29, run: pyiceberg("--ignore=test_login.py")})
+		interop.RunSuite(t, onMinIO(), interop.Suite{Name: "pyiceberg", AtLeast: 29, Run: interop.PyIcebergTests("--ignore=test_login.py")})
 	})
-	for _, s := range []suite{
-		{name: "pyiceberg-vending", atLeast: 4, run: pytest("s3", pyIceberg.requirements, "test_pyiceberg.py")},
-		{name: "duckdb-vending", atLeast: 3, run: pytest("s3", duckDB.requirements, "test_duckdb.py")},
-		{name: "java-vending", atLeast: 5, run: func(ctx context.Context, t *testing.T, r run) ([]report.Test, error) {
-			properties := map[string]string{"interop.expired-uri": withExpiredCredentials(t, r.server.url)}
-			return junit(ctx, t, r, properties, selectors(javaPackage+"VendingTest", nil)...)
+	for _, s := range []interop.Suite{
+		{Name: "pyiceberg-vending", AtLeast: 4, Run: interop.Pytest("s3", interop.PyIceberg.Requirements, "test_pyiceberg.py")},
+		{Name: "duckdb-vending", AtLeast: 3, Run: interop.Pytest("s3", interop.DuckDB.Requirements, "test_duckdb.py")},
+		{Name: "java-vending", AtLeast: 5, Run: func(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
+			properties := map[string]string{"interop.expired-uri": withExpiredCredentials(t, r.Server.URL)}
+			return interop.JUnit(ctx, t, r, properties, interop.Selectors(interop.JavaPackage+"VendingTest", nil)...)
 		}},
 	} {
-		t.Run(s.name, func(t *testing.T) { runSuite(t, onMinIO(writerAndReader(t)...), s) })
+		t.Run(s.Name, func(t *testing.T) { interop.RunSuite(t, onMinIO(writerAndReader(t)...), s) })
 	}
 }
 

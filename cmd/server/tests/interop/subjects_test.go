@@ -1,102 +1,72 @@
 //go:build interop
 
-package interop
+package interop_test
 
 import (
 	"path/filepath"
 	"testing"
-	"time"
 
-	apacheserver "github.com/onceberg/onceberg/internal/testkit/apache"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// server is a running server.
-type server struct {
-	url string
-	// hold locks the server's database, so that changes of the catalog wait. Nil if that is impossible.
-	hold locker
-}
-
-// subject is a kind of server to test.
-type subject struct {
-	name string
-	// start starts a new server. It ends with the test.
-	start func(*testing.T, run) server
-	// dots is true if names may contain dots.
-	dots bool
-	// advertise is the lifetime of keys that the tests add to the configuration of the server. Empty if the
-	// server advertises a lifetime itself.
-	advertise string
-	// inProgress is the status of a retry while the first attempt runs, or "wait" if the response
-	// comes after the attempt. It is empty if the tests cannot hold an attempt.
-	inProgress string
-	// logins is true if the server supports authentication.
-	logins bool
-	// knownFailures contains the reason for each known failure, by suite and test.
-	knownFailures map[string]map[string]string
-}
-
-// warehouse is the name that clients send.
-const warehouse = "warehouse"
-
-func subjects() []subject {
+func subjects() []interop.Subject {
 	if *given != "" {
-		return []subject{{name: "given", dots: true, start: func(*testing.T, run) server { return server{url: *given} }}}
+		return []interop.Subject{{Name: "given", Dots: true, Start: func(*testing.T, interop.Run) interop.Server { return interop.Server{URL: *given} }}}
 	}
-	return []subject{
-		{name: "sqlite", dots: true, inProgress: "503", logins: true, start: startOnSQLite},
-		{name: "postgres", dots: true, inProgress: "503", logins: true, start: startOnPostgres},
+	return []interop.Subject{
+		{Name: "sqlite", Dots: true, InProgress: "503", Logins: true, Start: startOnSQLite},
+		{Name: "postgres", Dots: true, InProgress: "503", Logins: true, Start: startOnPostgres},
 		apache,
 	}
 }
 
-func startOnSQLite(t *testing.T, r run) server {
+func startOnSQLite(t *testing.T, r interop.Run) interop.Server {
 	file := filepath.Join(t.TempDir(), "catalog.db")
-	return server{url: startOnceberg(t, r, "sqlite:"+file), hold: sqliteLocker(file)}
+	return interop.Server{URL: startOnceberg(t, r, "sqlite:"+file), Hold: interop.SQLiteLocker(file)}
 }
 
-func startOnPostgres(t *testing.T, r run) server {
+func startOnPostgres(t *testing.T, r interop.Run) interop.Server {
 	dsn := testdb.Postgres(t).Database(t)
-	return server{url: startOnceberg(t, r, dsn), hold: postgresLocker(dsn)}
+	return interop.Server{URL: startOnceberg(t, r, dsn), Hold: interop.PostgresLocker(dsn)}
 }
 
 var buildServer = testproc.Program("server")
 
 // startOnceberg starts our server with one database for the catalog and the records. It returns the
 // URL of a proxy that checks requests and responses against Iceberg's spec.
-func startOnceberg(t *testing.T, r run, dsn string) string {
+func startOnceberg(t *testing.T, r interop.Run, dsn string) string {
 	t.Helper()
 	binary := buildServer(t)
 	settings := []string{
 		"--listen", "127.0.0.1:0",
 		"--catalog.dsn", dsn,
 		"--catalog.warehouse", "file://" + t.TempDir(),
-		"--catalog.warehouses", warehouse,
+		"--catalog.warehouses", interop.Warehouse,
 		"--catalog.locations", "*", // some tests choose the location of a table
 		"--idempotency.enabled",
 		"--idempotency.store-type", "sql",
 		// Shorter than by default, to save time.
 		"--idempotency.wait-timeout", "PT0.5S",
 	}
-	settings = append(settings, r.settings...)
-	migrate := command(t.Context(), r.dir, binary, append([]string{"migrate"}, settings...)...)
-	if err := runToFile(migrate, filepath.Join(r.dir, "migrate.log")); err != nil {
+	settings = append(settings, r.Settings...)
+	migrate := interop.Command(t.Context(), r.Dir, binary, append([]string{"migrate"}, settings...)...)
+	if err := interop.RunToFile(migrate, filepath.Join(r.Dir, "migrate.log")); err != nil {
 		t.Fatal(err)
 	}
-	return r.serve(t, binary, append([]string{"serve"}, settings...)...)
+	return r.Serve(t, binary, append([]string{"serve"}, settings...)...)
 }
 
 // apache is the server with which Apache tests its own clients. It uses the JDBC catalog of the Java
 // library.
-var apache = subject{
-	name:  "apache",
-	start: startApache,
+var apache = interop.Subject{
+	Name:  "apache",
+	Start: interop.StartApache,
 	// It accepts keys without advertising a lifetime, and retries wait.
-	advertise:  "PT30M",
-	inProgress: "wait",
-	knownFailures: map[string]map[string]string{
+	Advertise:  "PT30M",
+	InProgress: "wait",
+	KnownFailures: map[string]map[string]string{
 		"kit-catalog": {
 			"tableCreationWithoutNamespace": "the message of its JDBC catalog differs",
 			"testNamespaceWithDot":          "its JDBC catalog separates levels by dots",
@@ -118,15 +88,4 @@ var apache = subject{
 			"test_invalid_filter":           "it responds 500 to an invalid literal",
 		},
 	},
-}
-
-func startApache(t *testing.T, r run) server {
-	t.Helper()
-	java, err := prepareJava()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := apacheserver.Start(t, java, 30*time.Second)
-	r.keepLog(t, s.Process)
-	return server{url: s.URL, hold: sqliteLocker(s.Database)}
 }

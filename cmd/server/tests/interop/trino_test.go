@@ -1,6 +1,6 @@
 //go:build interop
 
-package interop
+package interop_test
 
 import (
 	"maps"
@@ -11,24 +11,26 @@ import (
 
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // TestTrino runs conform engine with Trino, directly and through the proxy.
 func TestTrino(t *testing.T) {
 	t.Setenv("TRINO_URL", startTrino(t))
-	trino := engine{name: "trino", requirements: "engines/trino.txt", outcomes: maps.Clone(pyIceberg.outcomes)}
-	trino.outcomes["503-retry-after"], trino.outcomes["unapplied-503-retry-after"] = conformance.WrittenOnce, conformance.WrittenOnce
-	trino.runThroughProxy(t)
-	t.Run("direct", func(t *testing.T) { trino.runConform(t, subject{name: "sqlite", start: startOnSQLite}) })
+	trino := interop.Engine{Name: "trino", Requirements: "engines/trino.txt", Outcomes: maps.Clone(interop.PyIceberg.Outcomes)}
+	trino.Outcomes["503-retry-after"], trino.Outcomes["unapplied-503-retry-after"] = conformance.WrittenOnce, conformance.WrittenOnce
+	trino.RunThroughProxy(t, interop.Subject{Name: "sqlite", Start: startOnSQLite})
+	trino.RunThroughProxyOnApache(t)
+	t.Run("direct", func(t *testing.T) { trino.RunConform(t, interop.Subject{Name: "sqlite", Start: startOnSQLite}) })
 }
 
 // startTrino returns the URL of a Trino server that ends with the test.
 func startTrino(t *testing.T) string {
 	java, dir := findJava25(t), t.TempDir()
 	file := filepath.Join(dir, "classpath")
-	maven := command(t.Context(), "trino", "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
-	if err := runToFile(maven, filepath.Join(dir, "maven.log")); err != nil {
+	maven := interop.Command(t.Context(), "trino", "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
+	if err := interop.RunToFile(maven, filepath.Join(dir, "maven.log")); err != nil {
 		t.Fatal(err)
 	}
 	classPath, err := os.ReadFile(file)
@@ -36,7 +38,7 @@ func startTrino(t *testing.T) string {
 		t.Fatal(err)
 	}
 	port := testkit.FreePort(t)
-	trino := testproc.Run(t, serverCommand(t, java, "-Xmx3g", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+dir,
+	trino := testproc.Run(t, interop.ServerCommand(t, java, "-Xmx3g", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+dir,
 		"--add-modules=jdk.incubator.vector", "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
 		"-Djdk.attach.allowAttachSelf=true", "-cp", strings.TrimSpace(string(classPath)), "trino/Server.java", port))
 	if err := trino.WaitUntil(t.Context(), func() bool { return strings.Contains(trino.Log.String(), "Trino listens on ") }); err != nil {

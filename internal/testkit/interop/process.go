@@ -17,8 +17,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// serverCommand returns a command that gets only a few variables of the environment.
-func serverCommand(t *testing.T, program string, args ...string) *exec.Cmd {
+// ServerCommand returns a command that gets only a few variables of the environment.
+func ServerCommand(t *testing.T, program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + t.TempDir(),
@@ -27,26 +27,26 @@ func serverCommand(t *testing.T, program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// serve runs a server until the test ends. It returns the URL of a proxy that checks requests and
+// Serve runs a server until the test ends. It returns the URL of a proxy that checks requests and
 // responses against Iceberg's spec.
-func (r run) serve(t *testing.T, program string, args ...string) string {
+func (r Run) Serve(t *testing.T, program string, args ...string) string {
 	t.Helper()
-	url, process := testproc.Serve(t, serverCommand(t, program, args...))
+	url, process := testproc.Serve(t, ServerCommand(t, program, args...))
 	r.keepLog(t, process)
 	return specwatch.Proxy(t, url)
 }
 
 // keepLog shuts a server down when the test ends, and writes its log to the folder of the run.
-func (r run) keepLog(t *testing.T, server *testproc.Process) {
+func (r Run) keepLog(t *testing.T, server *testproc.Process) {
 	t.Cleanup(func() {
-		if err := errors.Join(server.Stop(syscall.SIGTERM), os.WriteFile(filepath.Join(r.dir, "server.log"), []byte(server.Log.String()), 0o644)); err != nil {
+		if err := errors.Join(server.Stop(syscall.SIGTERM), os.WriteFile(filepath.Join(r.Dir, "server.log"), []byte(server.Log.String()), 0o644)); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-// command returns a command whose process group is killed when ctx ends.
-func command(ctx context.Context, folder, program string, args ...string) *exec.Cmd {
+// Command returns a command whose process group is killed when ctx ends.
+func Command(ctx context.Context, folder, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = folder
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -56,8 +56,8 @@ func command(ctx context.Context, folder, program string, args ...string) *exec.
 	return cmd
 }
 
-// runToFile runs a command and writes its output to a file. An error contains the end of the output.
-func runToFile(cmd *exec.Cmd, output string) error {
+// RunToFile runs a command and writes its output to a file. An error contains the end of the output.
+func RunToFile(cmd *exec.Cmd, output string) error {
 	file, err := os.Create(output)
 	if err != nil {
 		return err

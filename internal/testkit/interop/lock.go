@@ -21,11 +21,11 @@ import (
 // lockTimeout limits the wait for the lock.
 const lockTimeout = 15 * time.Second
 
-// locker locks a server's database, so that changes of the catalog wait until release is called.
-type locker func(context.Context) (release func() error, err error)
+// Locker locks a server's database, so that changes of the catalog wait until release is called.
+type Locker func(context.Context) (release func() error, err error)
 
-// sqliteLocker returns a locker that takes the write lock of the database.
-func sqliteLocker(file string) locker {
+// SQLiteLocker returns a locker that takes the write lock of the database.
+func SQLiteLocker(file string) Locker {
 	return func(ctx context.Context) (func() error, error) {
 		db, err := sql.Open("sqlite", "file:"+file+"?_pragma=busy_timeout(10000)")
 		if err != nil {
@@ -40,8 +40,8 @@ func sqliteLocker(file string) locker {
 const catalogTablesQuery = `SELECT quote_ident(tablename) FROM pg_tables WHERE schemaname = current_schema()
 	AND tablename NOT LIKE '%idempotency%' AND tablename NOT LIKE '%migration%'`
 
-// postgresLocker returns a locker that locks all tables of the catalog.
-func postgresLocker(dsn string) locker {
+// PostgresLocker returns a locker that locks all tables of the catalog.
+func PostgresLocker(dsn string) Locker {
 	return func(ctx context.Context) (func() error, error) {
 		connector, err := pgdriver.NewDriver().OpenConnector(dsn)
 		if err != nil {
@@ -99,7 +99,7 @@ func lockDatabase(ctx context.Context, db *sql.DB, statements ...string) (releas
 
 // databaseLock is an HTTP handler for the Java tests. POST locks the database, and DELETE unlocks it.
 type databaseLock struct {
-	hold    locker
+	hold    Locker
 	mu      sync.Mutex
 	release func() error
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/onceberg/onceberg/cmd/server/tests/interop/report"
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
 // launcher is a report of JUnit's console launcher with one test of each kind.

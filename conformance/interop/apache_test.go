@@ -1,6 +1,8 @@
 //go:build interop
 
-package deployments
+// Package interop_test runs the conformance suites against Apache's RESTCatalogServer: make conform-java.
+// It needs Maven and Java 17.
+package interop_test
 
 import (
 	"bytes"
@@ -19,13 +21,16 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"go.uber.org/goleak"
 	_ "modernc.org/sqlite"
 
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit/apache"
 )
 
-var reportFolder = flag.String("out", "../../../../bin", "folder for the report about Apache's server")
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+var reportFolder = flag.String("out", "../../bin", "folder for the report about Apache's server")
 
 // knownFailures are the cases that Apache's server fails, as OPERATION/CASE, with the reason.
 // It was made for tests of Apache's clients and does not claim to support keys.
@@ -64,7 +69,7 @@ func TestApache(t *testing.T) {
 		}
 		// The server does not have the operation unregisterTable.
 		if r.Status == conformance.Fail && !known || r.Status == conformance.Inconclusive && r.Operation != "unregisterTable" {
-			t.Error(describe(r))
+			t.Errorf("%s/%s (%s): %s: %s\n%v", r.Operation, r.Case, r.Level, r.Status, r.Finding, r.Exchanges)
 		}
 	}
 	for pattern := range passing {
@@ -182,7 +187,7 @@ var buildApache = sync.OnceValues(func() (string, error) {
 	if err := os.MkdirAll(*reportFolder, 0o755); err != nil {
 		return "", err
 	}
-	return apache.ClassPath(ctx, "../interop/java", filepath.Join(*reportFolder, "maven.log"))
+	return apache.ClassPath(ctx, "../../tests/clients/java", filepath.Join(*reportFolder, "maven.log"))
 })
 
 // startApache starts Apache's server. It waits for a locked database for the given time.

@@ -1,0 +1,92 @@
+//go:build interop
+
+package interop
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+// Outcomes contains the expected results of conform engine by fault. An entry also holds for the
+// second append, unless that has its own entry. Default: WrittenOnce.
+type Outcomes map[string]conformance.Outcome
+
+// Engine is a client whose programs are in tests/clients/engines. docs/engines/README.md lists the outcomes.
+type Engine struct {
+	Name         string
+	Requirements string // of its Python environment
+	Tests        int    // in test_NAME.py
+	Outcomes     Outcomes
+	SecondAppend bool     // also disturb a second append, which doubles the time
+	wrapper      []string // a command that runs the write command; optional
+}
+
+// The engines, with their outcomes on a catalog that supports keys.
+var (
+	PyIceberg = Engine{Name: "pyiceberg", Requirements: "python/requirements.txt", Outcomes: Outcomes{
+		"disconnect": conformance.FailedAlthoughWritten, "half": conformance.FailedAlthoughWritten,
+		"500": conformance.FailedAlthoughWritten, "502": conformance.FailedAlthoughWritten,
+		"503": conformance.FailedAlthoughWritten, "503-retry-after": conformance.FailedAlthoughWritten,
+		"unapplied-disconnect": conformance.FailedNotWritten, "unapplied-502": conformance.FailedNotWritten,
+		"unapplied-503": conformance.FailedNotWritten, "unapplied-503-retry-after": conformance.FailedNotWritten,
+	}}
+	DuckDB = Engine{Name: "duckdb", Requirements: "engines/duckdb.txt", Tests: 5, SecondAppend: true, Outcomes: Outcomes{
+		"502": conformance.Unreadable, "unapplied-502": conformance.FailedNotWritten,
+	}}
+	Spark = Engine{Name: "spark", Requirements: "engines/spark.txt", Tests: 7, Outcomes: Outcomes{
+		"half": conformance.FailedAlthoughWritten, "delay": conformance.FailedAlthoughWritten,
+	}}
+)
+
+var buildConform = testproc.Program("conform")
+
+// RunConform runs conform engine as a suite, in which each fault is a test.
+func (e Engine) RunConform(t *testing.T, s Subject) {
+	RunSuite(t, s, Suite{Name: e.Name + "-lost", AtLeast: 12, Run: func(ctx context.Context, _ *testing.T, r Run) (tests []report.Test, err error) {
+		conform := buildConform(t)
+		python, err := PreparePython(e.Requirements)
+		if err != nil {
+			return nil, err
+		}
+		file, program := filepath.Join(r.Dir, "report.json"), e.Name+"_rows.py"
+		flags := []string{
+			"engine", "--catalog", r.Server.URL, "--json", file,
+			"--delay", "40s", // DuckDB waits for 30 seconds
+			fmt.Sprint("--first-append-only=", !e.SecondAppend),
+			"--check", python + " " + program + " count", "--",
+		}
+		args := slices.Concat(flags, e.wrapper, []string{python, program, "write"})
+		ended := RunToFile(Command(ctx, ClientPath("engines"), conform, args...), filepath.Join(r.Dir, "output.log"))
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, errors.Join(ended, err)
+		}
+		var result conformance.EngineReport
+		if err := json.Unmarshal(text, &result); err != nil {
+			return nil, err
+		}
+		if e.SecondAppend && result.NoSecondAppend != "" {
+			return nil, errors.New(result.NoSecondAppend)
+		}
+		for _, got := range result.Results {
+			test := report.Test{Name: got.Fault, Outcome: report.Passed}
+			if want := cmp.Or(e.Outcomes[got.Fault], e.Outcomes[strings.TrimPrefix(got.Fault, "second-")], conformance.WrittenOnce); got.Outcome != want {
+				test.Outcome, test.Detail = report.Failed, fmt.Sprintf("%s; want %s", got.Summary(), want)
+			}
+			tests = append(tests, test)
+		}
+		return tests, nil
+	}})
+}

@@ -1,0 +1,142 @@
+//go:build interop
+
+package interop
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit/apache"
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
+)
+
+// prepareTimeout limits the downloads of the first run.
+const prepareTimeout = 15 * time.Minute
+
+// prepareJava compiles the Java project once and returns its class path.
+var prepareJava = sync.OnceValues(func() (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), prepareTimeout)
+	defer cancel()
+	return apache.ClassPath(ctx, ClientPath("java"), filepath.Join(*out, "maven.log"))
+})
+
+// kit returns a function that runs a class of Apache's compatibility kit, or only the given methods.
+func kit(class string, methods ...string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
+	return func(ctx context.Context, t *testing.T, r Run) ([]report.Test, error) {
+		return JUnit(ctx, t, r, map[string]string{
+			"rck.local":                     "false",
+			"rck.requires-namespace-create": "true",
+			"rck.supports-names-with-dot":   strconv.FormatBool(r.Subject.Dots),
+			// The kit of 1.11.0 has no test of it yet.
+			"rck.supports-variant": "true",
+		}, Selectors(class, methods)...)
+	}
+}
+
+// Selectors returns the arguments of JUnit's launcher that select a class, or only the given methods.
+func Selectors(class string, methods []string) []string {
+	if len(methods) == 0 {
+		return []string{"--select-class=" + class}
+	}
+	selected := make([]string, len(methods))
+	for i, method := range methods {
+		selected[i] = "--select-method=" + class + "#" + method
+	}
+	return selected
+}
+
+// JavaTests returns a function that runs test classes of this project with Apache's client.
+func JavaTests(classes ...string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
+	return func(ctx context.Context, t *testing.T, r Run) ([]report.Test, error) {
+		properties := map[string]string{
+			"interop.advertise":   r.Subject.Advertise,
+			"interop.in-progress": r.Subject.InProgress,
+		}
+		if r.Server.Hold != nil {
+			properties["interop.hold"] = (&databaseLock{hold: r.Server.Hold}).serve(t)
+		}
+		var selected []string
+		for _, class := range classes {
+			selected = append(selected, Selectors(JavaPackage+class, nil)...)
+		}
+		return JUnit(ctx, t, r, properties, selected...)
+	}
+}
+
+// JUnit runs the selected tests against a server, with system properties.
+func JUnit(ctx context.Context, t *testing.T, r Run, properties map[string]string, Selectors ...string) ([]report.Test, error) {
+	classPath, err := prepareJava()
+	if err != nil {
+		return nil, err
+	}
+	return JUnitOn(ctx, t, r, classPath, properties, Selectors...)
+}
+
+// ClassPathWith returns the compiled tests with the libraries of another release of Iceberg.
+func ClassPathWith(ctx context.Context, r Run, release string) (string, error) {
+	classPath, err := prepareJava()
+	if err != nil {
+		return "", err
+	}
+	file := filepath.Join(r.Dir, "classpath")
+	maven := Command(ctx, ClientPath("java"), "mvn", "-q", "-B", "dependency:build-classpath", "-Diceberg.version="+release, "-Dmdep.outputFile="+file)
+	if err := RunToFile(maven, filepath.Join(r.Dir, "maven.log")); err != nil {
+		return "", err
+	}
+	libraries, err := os.ReadFile(file)
+	return filepath.SplitList(classPath)[0] + string(filepath.ListSeparator) + string(libraries), err
+}
+
+// JUnitOn is like JUnit with another class path.
+func JUnitOn(ctx context.Context, t *testing.T, r Run, classPath string, properties map[string]string, Selectors ...string) ([]report.Test, error) {
+	// The second compiler is slower for short runs. The kit passes all system properties to its
+	// client.
+	args := []string{"-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djava.io.tmpdir=" + t.TempDir(), "-Duri=" + r.Server.URL, "-Dwarehouse=" + Warehouse}
+	for name, value := range properties {
+		if value != "" {
+			args = append(args, "-D"+name+"="+value)
+		}
+	}
+	args = append(args, "-cp", classPath, "org.junit.platform.console.ConsoleLauncher", "execute", "--disable-banner",
+		"--disable-ansi-colors", "--details=tree", "--details-theme=ascii", "--fail-if-no-tests", "--reports-dir="+r.Dir)
+	args = append(args, Selectors...)
+	exitErr := RunToFile(Command(ctx, r.Dir, "java", args...), filepath.Join(r.Dir, "output.log"))
+	return readJUnit(filepath.Join(r.Dir, "TEST-junit-jupiter.xml"), exitErr)
+}
+
+// readJUnit reads the report of a command. exitErr is the error of the command.
+func readJUnit(file string, exitErr error) ([]report.Test, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, fmt.Errorf("no report: %w", firstError(exitErr, err))
+	}
+	defer f.Close()
+	tests, err := report.JUnit(f)
+	if err != nil {
+		return nil, firstError(err, exitErr)
+	}
+	return tests, ErrorWithoutFailure(tests, exitErr)
+}
+
+// ErrorWithoutFailure returns the error of a command, unless a failed test explains it.
+func ErrorWithoutFailure(tests []report.Test, exitErr error) error {
+	if exitErr == nil || (report.Suite{Tests: tests}).Count(report.Failed) > 0 {
+		return nil
+	}
+	return exitErr
+}
+
+func firstError(errs ...error) error {
+	for _, err := range errs {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

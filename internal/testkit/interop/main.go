@@ -1,0 +1,76 @@
+//go:build interop
+
+// Package interop runs the real Iceberg clients in tests/clients against a server, and prints a table of
+// the results. Logs and reports are in the folder of -out, by default bin/interop.
+//
+// It needs Java 17 with Maven, and Python 3. The first run downloads packages. Run its users with go test -p 1,
+// because they compile the same Maven project.
+package interop
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+// Root is the folder of the repository.
+var Root = func() string {
+	_, file, _, _ := runtime.Caller(0)
+	return filepath.Join(filepath.Dir(file), "../../..")
+}()
+
+var out = flag.String("out", filepath.Join(Root, "bin", "interop"), "folder for logs and reports")
+
+// ClientPath returns the path of a file or folder in tests/clients.
+func ClientPath(name string) string { return filepath.Join(Root, "tests", "clients", name) }
+
+// Main runs the tests, prints their results, and writes them to NAME.txt. It returns the exit code for os.Exit.
+func Main(m *testing.M, name string) int {
+	flag.Parse()
+	code := testproc.Main(testdb.Main(m)).Run()
+	if err := results.print(name + ".txt"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		code = max(code, 1)
+	}
+	return code
+}
+
+// results contains the results of all suites.
+var results resultList
+
+type resultList struct {
+	mu     sync.Mutex
+	suites []report.Suite
+}
+
+func (b *resultList) add(s report.Suite) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.suites = append(b.suites, s)
+}
+
+// print prints a table of the results, and writes it to a file.
+func (b *resultList) print(file string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.suites) == 0 {
+		return nil
+	}
+	if err := report.Text(os.Stdout, b.suites); err != nil {
+		return err
+	}
+	text, err := os.Create(filepath.Join(*out, file))
+	if err != nil {
+		return err
+	}
+	defer text.Close()
+	return report.Text(text, b.suites)
+}

@@ -1,0 +1,47 @@
+//go:build interop
+
+package interop
+
+import (
+	"context"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/interop/report"
+)
+
+// Suite is a test suite with one client.
+type Suite struct {
+	Name    string
+	Run     func(context.Context, *testing.T, Run) ([]report.Test, error)
+	AtLeast int      // the minimum number of tests
+	Skips   []string // tests that it always skips
+}
+
+// kitSkips contains the tests that Apache's compatibility kit always skips.
+var kitSkips = []string{
+	"createTableInUniqueLocation",
+	// No URL can contain the empty namespace.
+	"createAndDropEmptyNamespace", "listNamespacesWithEmptyNamespace", "listTablesInEmptyNamespace",
+	"namespacePropertiesOnEmptyNamespace", "listViewsInEmptyNamespace",
+	// The suite kit-more runs these tests.
+	"testListNestedNamespaces", "testDropNamespaceWithNestedNamespace",
+	"testNamespaceWithSlash", "testTableNameWithSlash",
+}
+
+// Prefixes of test classes.
+const (
+	apacheKit   = "org.apache.iceberg.rest.RESTCompatibilityKit"
+	JavaPackage = "onceberg.interop."
+)
+
+// JavaSuites returns Apache's compatibility kit, and the tests that lose responses to the Java client.
+func JavaSuites() []Suite {
+	return []Suite{
+		{Name: "kit-catalog", AtLeast: 106, Skips: kitSkips, Run: kit(apacheKit + "CatalogTests")},
+		{Name: "kit-views", AtLeast: 51, Skips: kitSkips, Run: kit(apacheKit + "ViewCatalogTests")},
+		{Name: "kit-more", AtLeast: 4, Run: kit(JavaPackage+"SlashesAndLevelsTest",
+			"testNamespaceWithSlash", "testTableNameWithSlash",
+			"testListNestedNamespaces", "testDropNamespaceWithNestedNamespace")},
+		{Name: "java-lost", AtLeast: 23, Run: JavaTests("LostResponseTest", "RacingClientsTest")},
+	}
+}
