@@ -10,8 +10,8 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/conformance/internal/schema"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/speccheck"
 )
 
 // SchemaCase is the ID of the cases that compare all responses of an operation with the spec's schemas. A wrong member
@@ -19,6 +19,8 @@ import (
 const SchemaCase = "schema"
 
 const maxViolations = 8 // in a finding
+
+var loadSpec = sync.OnceValues(func() (*speccheck.Spec, error) { return speccheck.New(speccheck.AllowNullSnapshotID) })
 
 // responseLog collects the violations of the spec's schemas during a run.
 type responseLog struct {
@@ -37,12 +39,12 @@ type example struct {
 
 // check compares a response with the spec.
 func (l *responseLog) check(call rest.Call) {
-	declared, err := schema.Load() // the schema cases report the error
+	declared, err := loadSpec() // the schema cases report the error
 	op, got := call.Request.Operation(), call.Response
 	if err != nil || op == nil || got.Err != nil || got.IsThrottled() { // a gateway has its own format
 		return
 	}
-	violations := declared.Check(op, got)
+	violations := declared.CheckResponse(op.ID, got.Status, got.Header, got.Body)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.operations[op.ID] == nil {
@@ -50,7 +52,10 @@ func (l *responseLog) check(call rest.Call) {
 	}
 	for _, v := range violations {
 		examples := l.operations[op.ID].serious
-		if v.Minor {
+		switch v.Severity {
+		case speccheck.Tolerated:
+			continue
+		case speccheck.Minor:
 			examples = l.operations[op.ID].minor
 		}
 		examples[rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue)] = example{call, v.Place}
@@ -70,7 +75,7 @@ func schemaCases() (cases []definition) {
 // testSchema reports the violations of an operation. To get responses, it runs the cases of the operation that were
 // not selected.
 func (r *caseRun) testSchema(operation string) {
-	if _, err := schema.Load(); err != nil {
+	if _, err := loadSpec(); err != nil {
 		r.end(err)
 		return
 	}

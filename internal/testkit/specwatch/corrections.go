@@ -1,12 +1,15 @@
 package specwatch
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/speccheck"
 )
 
 // object is a JSON object of the specification.
-type object = map[string]any
+type object = speccheck.Object
 
 // correction changes a point of the specification that contradicts the clients or is
 // incomplete.
@@ -28,18 +31,17 @@ type example struct {
 
 const errorResponse = "BadRequestErrorResponse"
 
+// requireErrorWrapper makes the spec stricter. Views and the status 406 declare errors without the member error, but all
+// clients need it.
+func requireErrorWrapper(spec object) {
+	speccheck.Walk(spec, func(node object) {
+		if schema := speccheck.Member(node, "schema"); schema["$ref"] == "#/components/schemas/ErrorModel" {
+			schema["$ref"] = "#/components/schemas/IcebergErrorResponse"
+		}
+	})
+}
+
 var corrections = []correction{
-	{
-		reason: "Views and the status 406 declare errors without the member error, but all clients need it",
-		apply: func(spec object) {
-			walk(spec, func(node object) {
-				if schema, _ := node["schema"].(object); schema["$ref"] == "#/components/schemas/ErrorModel" {
-					schema["$ref"] = "#/components/schemas/IcebergErrorResponse"
-				}
-			})
-		},
-		example: example{operation: "GET /v1/namespaces/n/views/v", status: 404, responseBody: exampleError},
-	},
 	{
 		reason: "Iceberg's own server accepts a property that is removed twice in a request",
 		apply: func(spec object) {
@@ -72,7 +74,7 @@ var corrections = []correction{
 	{
 		reason: "PyIceberg sends purgeRequested=True instead of true",
 		apply: func(spec object) {
-			walk(spec, func(node object) {
+			speccheck.Walk(spec, func(node object) {
 				if node["name"] == "purgeRequested" {
 					node["schema"] = object{"type": "string", "enum": []any{"true", "false", "True", "False"}}
 				}
@@ -88,15 +90,6 @@ var corrections = []correction{
 			requestBody: `{"name":"v","schema":{"type":"struct","fields":[]},"view-version":{"version-id":1,"timestamp-ms":1,` +
 				`"schema-id":0,"summary":{},"representations":[],"default-namespace":[]}}`,
 		},
-	},
-	{
-		reason: "A partition value must have exactly one type, but the types overlap: 1 is an integer and a long",
-		apply: func(spec object) {
-			value := schema(spec, "PrimitiveTypeValue")
-			value["anyOf"] = value["oneOf"]
-			delete(value, "oneOf")
-		},
-		example: scanPlanExample("1"),
 	},
 	{
 		reason:  "A partition value can be null",
@@ -136,7 +129,7 @@ var corrections = []correction{
 		},
 		example: example{
 			operation: "POST /v1/namespaces", key: "0197a5b0-0000-7000-8000-000000000000",
-			requestBody: `{"namespace":["a"]}`, status: 422, responseBody: exampleError,
+			requestBody: `{"namespace":["a"]}`, status: 422, responseBody: exampleError(422),
 		},
 	},
 	{
@@ -155,17 +148,20 @@ var corrections = []correction{
 			declareErrors(spec, []string{"413", "415"}, func(op object) bool { return op["requestBody"] != nil })
 		},
 		example: example{
-			operation: "POST /v1/namespaces", requestBody: `{"namespace":["a"]}`, status: 413, responseBody: exampleError,
+			operation: "POST /v1/namespaces", requestBody: `{"namespace":["a"]}`, status: 413, responseBody: exampleError(413),
 		},
 	},
 }
 
 const (
-	exampleError = `{"error":{"message":"m","type":"SomeException","code":400}}`
 	exampleTable = `{"metadata":{"format-version":2,"table-uuid":"6c1cd7b5-0000-4000-8000-000000000000"}}`
 	exampleView  = `{"metadata-location":"f","metadata":{"format-version":1,"view-uuid":"v","location":"f",` +
 		`"current-version-id":1,"versions":[],"version-log":[],"schemas":[]}}`
 )
+
+func exampleError(status int) string {
+	return fmt.Sprintf(`{"error":{"message":"m","type":"SomeException","code":%d}}`, status)
+}
 
 // scanPlanExample returns a scan plan with a file of one partition.
 func scanPlanExample(partition string) example {
@@ -177,7 +173,7 @@ func scanPlanExample(partition string) example {
 }
 
 func schema(spec object, name string) object {
-	return spec["components"].(object)["schemas"].(object)[name].(object)
+	return speccheck.Member(spec, "components", "schemas", name)
 }
 
 // makeOptional removes members from the required members of a schema.
@@ -185,21 +181,6 @@ func makeOptional(schema object, members ...string) {
 	schema["required"] = slices.DeleteFunc(schema["required"].([]any), func(name any) bool {
 		return slices.Contains(members, name.(string))
 	})
-}
-
-// walk calls f for each object in a JSON value.
-func walk(value any, f func(object)) {
-	switch value := value.(type) {
-	case object:
-		f(value)
-		for _, child := range value {
-			walk(child, f)
-		}
-	case []any:
-		for _, child := range value {
-			walk(child, f)
-		}
-	}
 }
 
 // declareErrors declares error responses for the selected operations.

@@ -1,4 +1,4 @@
-package schema_test
+package speccheck_test
 
 import (
 	"fmt"
@@ -6,14 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/conformance/internal/rest"
-	"github.com/onceberg/onceberg/conformance/internal/schema"
-	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/speccheck"
 )
 
-func TestCheck(t *testing.T) {
+func TestCheckResponse(t *testing.T) {
 	t.Parallel()
-	declared, err := schema.Load()
+	declared, err := speccheck.New(speccheck.AllowNullSnapshotID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,15 +29,24 @@ func TestCheck(t *testing.T) {
 		{"loadTable", 200, column(`"variant"`), ""},
 		{"loadTable", 200, column(`"int","write-default":1`), ""},
 		{"loadTable", 200, table(`"current-snapshot-id":null,"extension":1`), ""},
-		{"loadTable", 200, table(`"snapshots":null`), "/metadata/snapshots got null, want array true"},
-		{"loadTable", 200, table(`"properties":{"a/b":1}`), "/metadata/properties/a~1b got number, want string false"},
+		{"loadTable", 200, table(`"snapshots":null`), "/metadata/snapshots got null, want array minor"},
+		{"loadTable", 200, table(`"properties":{"a/b":1}`), "/metadata/properties/a~1b got number, want string serious"},
 		{"loadTable", 200, column(`{"type":"map","key":"int","value":"int","value-id":3}`), "/metadata/schemas/0/fields/0/type/key-id it is required"},
-		{"loadTable", 200, `{"metadata":null}`, "/metadata it is required false"},
+		{"loadTable", 200, `{"metadata":null}`, "/metadata it is required serious"},
 		{"loadTable", 200, "text", "body"},
 		{"loadTable", 201, table(`"a":1`), "status"},
 		{"loadTable", 304, "", ""},
-		{"loadTable", 400, "text", ""},
-		{"loadTable", 502, "text", ""},
+		{"loadTable", 400, "text", "value tolerated"},
+		{"loadTable", 502, "text", "value tolerated"},
+		{"loadTable", 503, "text", "value minor"},
+		{"loadTable", 410, `{"error":{"message":"m","type":"T","code":410}}`, "status the operation does not declare it tolerated"},
+		{"loadTable", 200, table(`"last-updated-ms":9223372036854775807`), ""},
+		{"loadTable", 200, table(`"last-updated-ms":9223372036854775808`), "/metadata/last-updated-ms"},
+		{"loadTable", 200, table(`"encryption-keys":[{"key-id":"k","encrypted-key-metadata":"?"}]`), "/0/encrypted-key-metadata"},
+		{"loadTable", 200, table(`"a":1`) + "}", "body"},
+		{"planTableScan", 200, `{"status":"submitted"}`, "/plan-id it is required"},
+		{"planTableScan", 200, `{"status":"failed","error":` + missing + `}`, ""},
+		{"planTableScan", 200, `{"status":"other"}`, "/status"},
 		{"loadTable", 404, missing, "/error it is required"},
 		{"loadTable", 400, `{"error":` + missing + `}`, "/error/code"},
 		{"loadView", 404, missing, ""},
@@ -48,11 +55,14 @@ func TestCheck(t *testing.T) {
 		{"listTables", 200, `{"next-page-token":null}`, ""},
 		{"planTableScan", 200, `{"status":"completed"}`, "/plan-id it is required"},
 	} {
-		got := rest.Response{Status: test.status, Body: []byte(test.body)}
+		header := http.Header{}
 		if strings.HasPrefix(test.body, "{") {
-			got.Header = http.Header{"Content-Type": {"application/json"}}
+			header.Set("Content-Type", "application/json")
 		}
-		violations := declared.Check(generated.FindOperation(test.operation), got)
+		var violations []string
+		for _, v := range declared.CheckResponse(test.operation, test.status, header, []byte(test.body)) {
+			violations = append(violations, v.Place+" "+v.Reason+" "+[]string{"tolerated", "minor", "serious"}[v.Severity])
+		}
 		if (len(violations) == 0) != (test.want == "") || !strings.Contains(fmt.Sprint(violations), test.want) {
 			t.Errorf("%s %d %s: %v; want %q", test.operation, test.status, test.body, violations, test.want)
 		}

@@ -1,0 +1,40 @@
+package speccheck
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+)
+
+type route struct {
+	segments []string
+	op       *operation
+}
+
+// addRoutes adds the path of an operation, with and without the prefix.
+func (s *Spec) addRoutes(path string, op *operation) {
+	for _, template := range []string{path, strings.Replace(path, "/{prefix}", "", 1)} {
+		s.routes = append(s.routes, route{strings.Split(template, "/"), op})
+	}
+	// The brace of a parameter sorts after all letters.
+	slices.SortFunc(s.routes, func(a, b route) int { return slices.Compare(a.segments, b.segments) })
+}
+
+// FindOperation returns the operationId for a request, or "".
+func (s *Spec) FindOperation(method, escapedPath string) string {
+	segments := strings.Split(escapedPath, "/")
+	for _, r := range s.routes {
+		if r.op.method == method && slices.EqualFunc(r.segments, segments, matchesSegment) {
+			return r.op.id
+		}
+	}
+	return ""
+}
+
+func matchesSegment(template, segment string) bool {
+	if !strings.HasPrefix(template, "{") {
+		return template == segment
+	}
+	_, err := url.PathUnescape(segment)
+	return err == nil && segment != ""
+}

@@ -1,0 +1,117 @@
+// Package speccheck compares requests and responses with Iceberg's spec. The conformance suites use it for the responses
+// of any server, and the project's tests for all their traffic.
+//
+// It shares no code with the generator or the runtime, so that it can find their faults.
+package speccheck
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/onceberg/onceberg/spec"
+)
+
+const (
+	documentURL  = "urn:iceberg:rest"
+	wrappedError = "#/components/schemas/IcebergErrorResponse"
+	bareError    = "#/components/schemas/ErrorModel"
+	jsonType     = "application/json"
+)
+
+// Object is a JSON object of the spec.
+type Object = map[string]any
+
+// Spec contains the operations and the compiled schemas of the spec. It is safe for concurrent use.
+type Spec struct {
+	operations map[string]*operation         // by operationId
+	routes     []route                       // fixed segments come before parameters
+	schemas    map[string]*jsonschema.Schema // by reference
+}
+
+// operation refers to its schemas by their keys in Spec.schemas. The reference "" means no body.
+type operation struct {
+	id, method     string
+	parameters     []parameter
+	body, bodyType string
+	needsBody      bool
+	responses      map[string]string // by status, such as 200 or 5XX
+}
+
+// New compiles the spec of package spec, after the corrections have changed it.
+func New(corrections ...func(spec Object)) (*Spec, error) {
+	l := loader{compiler: jsonschema.NewCompiler(), schemas: map[string]*jsonschema.Schema{}}
+	if err := yaml.Unmarshal(spec.Document(), &l.document); err != nil {
+		return nil, fmt.Errorf("parsing the spec: %w", err)
+	}
+	for _, correct := range corrections {
+		correct(l.document)
+	}
+	toJSONSchema(l.document)
+	if err := l.compiler.AddResource(documentURL, l.document); err != nil {
+		return nil, fmt.Errorf("parsing the spec: %w", err)
+	}
+	s := &Spec{operations: map[string]*operation{}, schemas: l.schemas}
+	for path, item := range Member(l.document, "paths") {
+		for method, node := range Member(item) {
+			if id, ok := Member(node)["operationId"].(string); ok {
+				s.operations[id] = l.operation(id, path, method)
+				s.addRoutes(path, s.operations[id])
+			}
+		}
+	}
+	return s, l.err
+}
+
+// loader compiles the schemas of operations, and keeps the first error.
+type loader struct {
+	document Object
+	compiler *jsonschema.Compiler
+	schemas  map[string]*jsonschema.Schema
+	err      error
+}
+
+func (l *loader) operation(id, path, method string) *operation {
+	item, itemRef := Member(l.document, "paths", path), "#/paths/"+pointerEscaper.Replace(path)
+	node := Member(item, method)
+	op := &operation{
+		id: id, method: strings.ToUpper(method), responses: map[string]string{},
+		parameters: append(l.parameters(item, itemRef), l.parameters(node, itemRef+"/"+method)...),
+		needsBody:  Member(node, "requestBody")["required"] == true,
+	}
+	for mediaType, content := range Member(node, "requestBody", "content") {
+		op.body, op.bodyType = l.compile(refOf(Member(content, "schema"))), mediaType
+	}
+	for status, response := range Member(node, "responses") {
+		op.responses[status] = l.compile(refOf(Member(resolve(l.document, response), "content", jsonType, "schema")))
+	}
+	return op
+}
+
+// parameters returns the query and header parameters of a path or an operation. Path parameters may be any string.
+func (l *loader) parameters(owner Object, ownerRef string) (parameters []parameter) {
+	list, _ := owner["parameters"].([]any)
+	for i, entry := range list {
+		if node := resolve(l.document, entry); node["in"] != "path" && node["schema"] != nil {
+			ref := cmp.Or(refOf(entry), fmt.Sprintf("%s/parameters/%d", ownerRef, i))
+			parameters = append(parameters, parameter{
+				in: fmt.Sprint(node["in"]), name: fmt.Sprint(node["name"]), required: node["required"] == true,
+				jsonType: fmt.Sprint(Member(node, "schema")["type"]), schema: l.compile(ref + "/schema"),
+			})
+		}
+	}
+	return parameters
+}
+
+// compile adds the schema of a reference to l.schemas, and returns the reference.
+func (l *loader) compile(ref string) string {
+	if ref != "" && l.err == nil {
+		if l.schemas[ref], l.err = l.compiler.Compile(documentURL + ref); l.err != nil {
+			l.err = fmt.Errorf("compiling %s of the spec: %w", ref, l.err)
+		}
+	}
+	return ref
+}

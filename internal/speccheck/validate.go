@@ -1,0 +1,129 @@
+package speccheck
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"mime"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+)
+
+// Violation is a difference between a request or response and the spec.
+type Violation struct {
+	// Place is a JSON pointer, "body", "status", "Content-Type", or a parameter such as "query pageSize".
+	Place string
+	// Reason may quote a value of the request or response, which can be secret.
+	Reason   string
+	Severity Severity
+	// Rule is the reason without such values.
+	Rule string
+}
+
+// Severity ranks violations by their harm for clients.
+type Severity int
+
+const (
+	// Tolerated is for errors that any gateway may cause: an undeclared status, or a page that is not JSON.
+	Tolerated Severity = iota
+	// Minor is for violations that clients usually accept, such as null in an optional member.
+	Minor
+	// Serious is for all other violations.
+	Serious
+)
+
+const (
+	missing = "it is required"
+	notJSON = "it is no JSON value"
+)
+
+// violation returns a list with one serious violation. The reason must not contain a secret.
+func violation(place, reason string) []Violation {
+	return []Violation{{place, reason, Serious, reason}}
+}
+
+// decode returns a JSON value with exact numbers, or nil.
+func decode(text []byte) any {
+	value, _ := jsonschema.UnmarshalJSON(bytes.NewReader(text))
+	return value
+}
+
+func mediaType(header http.Header) string {
+	text := header.Get("Content-Type")
+	if name, _, err := mime.ParseMediaType(text); err == nil {
+		return name
+	}
+	return text
+}
+
+func checkMediaType(header http.Header, want string) []Violation {
+	if got := mediaType(header); got != want {
+		return violation("Content-Type", fmt.Sprintf("got %q, want %s", got, want))
+	}
+	return nil
+}
+
+var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
+
+func (s *Spec) validate(ref string, body any) (violations []Violation) {
+	err, invalid := errors.AsType[*jsonschema.ValidationError](s.schemas[ref].Validate(body))
+	if !invalid {
+		return nil
+	}
+	for _, cause := range rootCauses(err) {
+		pointer := ""
+		for _, name := range cause.InstanceLocation {
+			pointer += "/" + pointerEscaper.Replace(name)
+		}
+		if additional, ok := cause.ErrorKind.(*kind.AdditionalProperties); ok {
+			slices.Sort(additional.Properties) // equal violations need equal texts
+		}
+		if required, ok := cause.ErrorKind.(*kind.Required); ok {
+			for _, name := range required.Missing {
+				violations = append(violations, violation(pointer+"/"+name, missing)...)
+			}
+			continue
+		}
+		reason := cause.BasicOutput().Error.String()
+		rule := "it violates the keyword " + strings.Join(cause.ErrorKind.KeywordPath(), "/")
+		if _, ok := cause.ErrorKind.(*kind.Type); ok {
+			rule = reason // names only types
+		}
+		violations = append(violations, Violation{cmp.Or(pointer, "body"), reason, Serious, rule})
+	}
+	return violations
+}
+
+// rootCauses returns the innermost errors. Of an anyOf, it follows only the alternative that fits best.
+func rootCauses(err *jsonschema.ValidationError) []*jsonschema.ValidationError {
+	if len(err.Causes) == 0 {
+		return []*jsonschema.ValidationError{err}
+	}
+	var groups [][]*jsonschema.ValidationError
+	for _, cause := range err.Causes {
+		groups = append(groups, rootCauses(cause))
+	}
+	if _, ok := err.ErrorKind.(*kind.AnyOf); !ok {
+		return slices.Concat(groups...)
+	}
+	// An alternative with another JSON type or another constant is not the one that the server meant.
+	countMismatches := func(causes []*jsonschema.ValidationError) (n int) {
+		for _, cause := range causes {
+			depth := len(cause.InstanceLocation) - len(err.InstanceLocation)
+			keywords := cause.ErrorKind.KeywordPath()
+			isConstant := slices.Contains(keywords, "const") || slices.Contains(keywords, "enum")
+			if depth == 0 && slices.Contains(keywords, "type") || depth <= 1 && isConstant {
+				n++
+			}
+		}
+		return n
+	}
+	return slices.MinFunc(groups, func(a, b []*jsonschema.ValidationError) int {
+		return cmp.Or(countMismatches(a)-countMismatches(b), len(a)-len(b))
+	})
+}
