@@ -40,7 +40,7 @@ func BenchmarkGenerate(b *testing.B) {
 		ours += time.Since(begin)
 
 		begin = time.Now()
-		document, err := emit.ConvertForCodegen(repaired.Repaired, repaired.Plan.KeyHeader)
+		document, err := emit.ConvertForCodegen(repaired.Repaired, repaired.Plan.KeyHeader) //nolint:staticcheck // measures oapi-codegen alone
 		if err != nil {
 			b.Fatal(err)
 		}

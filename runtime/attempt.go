@@ -34,7 +34,7 @@ type attempt struct {
 	header http.Header
 	status int
 	body   bytes.Buffer
-	encode func() ([][]byte, error) // see DeferBody
+	encode func() ([][]byte, error) // see DeferBodyParts
 
 	err      *Error // the error of the handler, or nil
 	errLevel slog.Level
@@ -148,10 +148,9 @@ func (a *attempt) Write(p []byte) (int, error) {
 // Flush implements http.Flusher. It sends no data, because the outcome must be stored first.
 func (a *attempt) Flush() { a.WriteHeader(http.StatusOK) }
 
-// DeferBody lets the guard encode the body of a successful response after it has stored the record.
-// Otherwise, the database transaction would hold its locks while a large body is encoded. It
-// returns false if the body must be written now: the guard stores it, or w is not its buffer.
-// Generated code calls it.
+// DeferBody is like DeferBodyParts for a body in one part.
+//
+// Deprecated: Use [DeferBodyParts].
 func DeferBody(w http.ResponseWriter, r *http.Request, encode func() ([]byte, error)) bool {
 	return DeferBodyParts(w, r, func() ([][]byte, error) {
 		body, err := encode()
@@ -159,7 +158,10 @@ func DeferBody(w http.ResponseWriter, r *http.Request, encode func() ([]byte, er
 	})
 }
 
-// DeferBodyParts is like DeferBody for a body in several parts, which are sent without a copy.
+// DeferBodyParts lets the guard encode the body of a successful response after it has stored the record.
+// Otherwise, the database transaction would hold its locks while a large body is encoded. It
+// returns false if the body must be written now: the guard stores it, or w is not its buffer.
+// The parts are sent without a copy. Package codec calls it for generated code.
 func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]byte, error)) bool {
 	a, ok := w.(*attempt)
 	status := ResponseStatus(r.Context())

@@ -15,6 +15,8 @@ import (
 
 // ConvertForCodegen converts a repaired spec to the form that oapi-codegen reads. It removes the parts that need no Go
 // types: the parameter with the idempotency key, error responses, response headers, webhooks and callbacks.
+//
+// Deprecated: Use [Render], which converts the spec and keeps its typed errors.
 func ConvertForCodegen(d *document.Document, keyHeader string) (*openapi3.T, error) {
 	return convert(d, keyHeader, nil)
 }
