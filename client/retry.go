@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/retryafter"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -193,11 +194,10 @@ func newKey(now time.Time) string {
 
 // keyTime returns the time in a UUIDv7. For other keys it returns a time in the future.
 func keyTime(key string) time.Time {
-	id, err := uuid.Parse(key)
-	if err != nil || id.Version() != 7 {
-		return time.Unix(1<<40, 0)
+	if created, ok := keytime.Of(key); ok {
+		return created
 	}
-	return time.Unix(id.Time().UnixTime())
+	return time.Unix(1<<40, 0)
 }
 
 // backoff returns the pause after attempt n.

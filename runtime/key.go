@@ -2,7 +2,6 @@ package runtime
 
 import (
 	"crypto/sha256"
-	"encoding/binary"
 	"net/http"
 	"regexp"
 	"strings"
@@ -70,16 +69,6 @@ func parseKey(header string, values []string, anyVersion bool) (string, error) {
 		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of version 7, not %d", header, id.Version())
 	}
 	return id.String(), nil
-}
-
-// keyTime returns the time in a UUID of version 7, and false for other versions. The client's clock
-// determines the time, so it may be wrong.
-func keyTime(key string) (time.Time, bool) {
-	id, err := uuid.Parse(key)
-	if err != nil || id.Version() != 7 {
-		return time.Time{}, false
-	}
-	return time.UnixMilli(int64(binary.BigEndian.Uint64(id[:8]) >> 16)), true
 }
 
 // FormatDuration returns d as an ISO 8601 duration for GET /v1/config, such as PT30M or

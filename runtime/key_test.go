@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/keytime"
 )
 
 const validKey = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f" // RFC 9562, appendix A.6
@@ -87,11 +89,11 @@ func FuzzParseKey(f *testing.F) {
 
 func TestKeyTime(t *testing.T) {
 	t.Parallel()
-	if got, ok := keyTime(validKey); !ok || !got.Equal(time.Date(2022, 2, 22, 19, 22, 22, 0, time.UTC)) {
-		t.Errorf("keyTime(%q) = %v, %t", validKey, got.UTC(), ok)
+	if got, ok := keytime.Of(validKey); !ok || !got.Equal(time.Date(2022, 2, 22, 19, 22, 22, 0, time.UTC)) {
+		t.Errorf("keytime.Of(%q) = %v, %t", validKey, got.UTC(), ok)
 	}
-	if got, ok := keyTime(uuid.NewString()); ok {
-		t.Errorf("keyTime of a UUID of version 4 is %v, want none", got)
+	if got, ok := keytime.Of(uuid.NewString()); ok {
+		t.Errorf("the time of a UUID of version 4 is %v, want none", got)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -250,7 +251,7 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 
 // keyAge returns the time since the key was created. If the key contains no time, it returns zero.
 func (k *keyedRequest) keyAge() time.Duration {
-	if createdAt, ok := keyTime(k.claim.Key); ok {
+	if createdAt, ok := keytime.Of(k.claim.Key); ok {
 		return k.g.cfg.Now().Sub(createdAt)
 	}
 	return 0
@@ -259,7 +260,7 @@ func (k *keyedRequest) keyAge() time.Duration {
 // keyPredatesGuard reports whether an earlier process may have run the request and lost its
 // record; see Config.Volatile.
 func (k *keyedRequest) keyPredatesGuard() bool {
-	createdAt, ok := keyTime(k.claim.Key)
+	createdAt, ok := keytime.Of(k.claim.Key)
 	return ok && k.g.cfg.Volatile && k.keyAge() <= k.claim.Retain && createdAt.Before(k.g.createdAt)
 }
 

@@ -31,7 +31,7 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/jsonread internal/secretname internal/wait store"
+		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/jsonread internal/keytime internal/secretname internal/wait store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect"
 		engine    = "commitcheck internal/isotime internal/metadata/... "
@@ -52,7 +52,7 @@ func TestDependencies(t *testing.T) {
 		{"store/purge", "store internal/wait", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/storetest", "store", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"runtime/bunguard", "store/purge " + sqlstore + " " + runtime, [][]string{iceberg, clouds, drivers, generators, routers}},
-		{"store/sqlstore", "store internal/wait " + sqlstore, [][]string{iceberg, clouds, generators, routers}},
+		{"store/sqlstore", "store internal/keytime internal/wait " + sqlstore, [][]string{iceberg, clouds, generators, routers}},
 
 		{"runtime", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"runtime/codec", runtime, [][]string{iceberg, clouds, databases, generators, routers}},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/origin"
 )
 
 // Overlap describes the variants of a union that only a check of the whole value can distinguish.
@@ -73,7 +74,7 @@ func (e *exactBuilder) overlaps(unions map[document.Pointer][][]Variant) map[doc
 
 // originalVariant is like originalOf, but prefers a $ref to its target, because there may be limits next to it.
 func (e *exactBuilder) originalVariant(at document.Pointer) (document.Pointer, bool) {
-	if found := e.originals[positionOf(e.repaired.doc.Lookup(at))]; len(found) > 0 {
+	if found := e.originals[origin.Of(e.repaired.doc.Lookup(at))]; len(found) > 0 {
 		return found[0].at, true
 	}
 	return e.originalOf(at)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/origin"
 )
 
 // Variant distinguishes a variant of a union from the other variants. It has the fields of codec.Variant.
@@ -15,22 +16,14 @@ type Variant struct {
 	Values, Required, Forbidden []string
 }
 
-// position identifies a schema in the original and in the repaired spec, even if a repair has moved it.
-type position struct {
-	file         string
-	line, column int
-}
-
-func positionOf(n *document.Node) position { return position{n.File, n.Line, n.Column} }
-
 // schemaIndex finds the schemas of a spec by their position.
-type schemaIndex map[position][]schemaAt
+type schemaIndex map[origin.Position][]schemaAt
 
 func newSchemaIndex(d *document.Document) schemaIndex {
 	index := schemaIndex{}
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
 		if n.Line > 0 {
-			index[positionOf(n)] = append(index[positionOf(n)], schemaAt{n, at})
+			index[origin.Of(n)] = append(index[origin.Of(n)], schemaAt{n, at})
 		}
 	})
 	return index
@@ -39,10 +32,10 @@ func newSchemaIndex(d *document.Document) schemaIndex {
 // originalOf returns the pointer in the original spec for a pointer in the repaired spec.
 func (b *shapeBuilder) originalOf(at document.Pointer) (document.Pointer, bool) {
 	at, n := b.repaired.doc.ResolveAt(at)
-	if n == nil || len(b.originals[positionOf(n)]) == 0 {
+	if n == nil || len(b.originals[origin.Of(n)]) == 0 {
 		return "", false
 	}
-	found := b.originals[positionOf(n)] // several if YAML aliases have copied the schema
+	found := b.originals[origin.Of(n)] // several if YAML aliases have copied the schema
 	return found[max(0, slices.IndexFunc(found, func(s schemaAt) bool { return s.at == at }))].at, true
 }
 
@@ -64,7 +57,7 @@ func declaredDiscriminator(s schemaAt) (union, bool) {
 // repairedDiscriminator returns the union of an original schema that has a discriminator after the repairs.
 // So the shape has the same variants as the Go type.
 func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
-	for _, repaired := range b.repairs[positionOf(s.Node)] {
+	for _, repaired := range b.repairs[origin.Of(s.Node)] {
 		u, ok := declaredDiscriminator(repaired)
 		for i := 0; ok && i < len(u.variants); i++ {
 			u.variants[i], ok = b.originalOf(u.variants[i])

@@ -5,15 +5,16 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/origin"
 )
 
 // removeExtensions removes all extensions, after it has recorded the values of x-go-name. It also replaces the schemas true and
 // false by empty schemas.
 func (r *repairer) removeExtensions() {
-	r.goNames = map[position]string{}
+	r.goNames = map[origin.Position]string{}
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		if name := n.Get("x-go-name").Str(); name != "" {
-			r.goNames[positionOf(n)] = name
+			r.goNames[origin.Of(n)] = name
 		}
 		n.Fields = slices.DeleteFunc(n.Fields, func(f document.Field) bool { return strings.HasPrefix(f.Name, "x-") })
 		if n.Kind == document.Bool && p.Last() != "additionalProperties" {

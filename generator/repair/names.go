@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -88,20 +89,20 @@ func (r *repairer) renameConflictingSchemas() {
 
 // applySchemaGoNames gives component schemas the names in their x-go-name, if the configuration asks for it.
 func (r *repairer) applySchemaGoNames() {
-	done := map[position]bool{} // the fields of a base schema have the position of the base schema
+	done := map[origin.Position]bool{} // the fields of a base schema have the position of the base schema
 	for _, schema := range r.listSchemas() {
-		if name := r.goNameOf(schema.Value); r.useGoNames && name != "" && name != schema.Name && !done[positionOf(schema.Value)] {
+		if name := r.goNameOf(schema.Value); r.useGoNames && name != "" && name != schema.Name && !done[origin.Of(schema.Value)] {
 			name = uniqueName(name, r.schemas().Has)
 			r.report("name", document.SchemaPointer(schema.Name), "its Go name is %s, by x-go-name", name)
 			r.renameSchema(schema.Name, name)
 		}
-		done[positionOf(schema.Value)] = true
+		done[origin.Of(schema.Value)] = true
 	}
 }
 
 // goNameOf returns the x-go-name of a schema or a parameter as an exported name, or "".
 func (r *repairer) goNameOf(n *document.Node) string {
-	if name := r.goNames[positionOf(n)]; name != "" && token.IsExported(oapi.TypeName(name)) {
+	if name := r.goNames[origin.Of(n)]; name != "" && token.IsExported(oapi.TypeName(name)) {
 		return oapi.TypeName(name)
 	}
 	return ""

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/origin"
 )
 
 // Repair is a change of a spec.
@@ -92,7 +93,7 @@ type repairer struct {
 
 	idiomatic  bool
 	useGoNames bool
-	goNames    map[position]string // the values of x-go-name
+	goNames    map[origin.Position]string // the values of x-go-name
 }
 
 // report records a repair. name is the kind of repair, as in Repair.
@@ -131,14 +132,6 @@ func CheckOptional(d *document.Document, entry string) error {
 	}
 	return nil
 }
-
-// position identifies a node of the spec. Copies of the node have the same position.
-type position struct {
-	file         string
-	line, column int
-}
-
-func positionOf(n *document.Node) position { return position{n.File, n.Line, n.Column} }
 
 // uniqueName returns name, or name with the first number from 2 for which isTaken returns false.
 func uniqueName(name string, isTaken func(string) bool) string {

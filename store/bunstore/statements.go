@@ -3,12 +3,12 @@ package bunstore
 import (
 	"context"
 	"database/sql"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -91,14 +91,11 @@ func replaceInvalidText(s string) string {
 // keyTime returns the time in a version 7 key, in milliseconds since 1970. It returns 0 for other
 // keys.
 func keyTime(key string) int64 {
-	if len(key) != 36 || key[14] != '7' {
+	created, ok := keytime.Of(key)
+	if !ok {
 		return 0
 	}
-	millis, err := strconv.ParseInt(key[:8]+key[9:13], 16, 64)
-	if err != nil {
-		return 0
-	}
-	return millis
+	return created.UnixMilli()
 }
 
 const (
