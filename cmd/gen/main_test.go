@@ -32,7 +32,7 @@ func TestGenerateThenCheck(t *testing.T) {
 	if r := gen("", append([]string{"check"}, common...)...); r.code != exitFindings || !strings.Contains(r.stdout, "models.gen.go: missing") {
 		t.Fatalf("check before generating: %+v", r)
 	}
-	if r := gen("", common...); r.code != exitOK || !strings.Contains(r.stdout, "2 operations, 1 declare Idempotency-Key, 1 idempotent") {
+	if r := gen("", common...); r.code != exitOK || !strings.Contains(r.stdout, "2 operations, 1 declares Idempotency-Key, 1 idempotent") {
 		t.Fatalf("generate: %+v", r)
 	}
 	if r := gen("", append([]string{"check"}, common...)...); r.code != exitOK {

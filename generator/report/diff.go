@@ -224,9 +224,9 @@ func (d Diff) WriteText(w io.Writer) error {
 		fmt.Fprintln(w, line)
 	}
 	if len(d.Go) > 0 {
-		fmt.Fprintf(w, "%d Go symbols differ, %d may break your code\n", len(d.Go), d.breakingGoChanges())
+		fmt.Fprintf(w, "%s, %d may break your code\n", count(len(d.Go), "Go symbol differs", "Go symbols differ"), d.breakingGoChanges())
 	}
-	_, err := fmt.Fprintf(w, "%d differences, %d may break clients or servers\n", len(d.Changes), breaking)
+	_, err := fmt.Fprintf(w, "%s, %d may break clients or servers\n", count(len(d.Changes), "difference", "differences"), breaking)
 	return err
 }
 

@@ -88,7 +88,16 @@ func Describe(a *generator.Analysis) Spec {
 
 // String returns the title, the version and the number of operations.
 func (s Spec) String() string {
-	return fmt.Sprintf("%s %s: %d operations, %d declare %s, %d idempotent", s.Title, s.Version, s.Operations, s.Declaring, s.KeyHeader, s.Idempotent)
+	return fmt.Sprintf("%s %s: %s, %s %s, %d idempotent", s.Title, s.Version,
+		count(s.Operations, "operation", "operations"), count(s.Declaring, "declares", "declare"), s.KeyHeader, s.Idempotent)
+}
+
+// count returns a number and the words that agree with it.
+func count(n int, singular, plural string) string {
+	if n == 1 {
+		return "1 " + singular
+	}
+	return fmt.Sprintf("%d %s", n, plural)
 }
 
 // WriteJSON writes a report or a comparison as indented JSON.

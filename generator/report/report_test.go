@@ -52,7 +52,7 @@ func TestReport(t *testing.T) {
 	if err := r.WriteText(&text); err != nil {
 		t.Fatal(err)
 	}
-	want := `Shop 1: 3 operations, 1 declare Idempotency-Key, 2 idempotent
+	want := `Shop 1: 3 operations, 1 declares Idempotency-Key, 2 idempotent
 shop.yaml, OpenAPI 3.1.0, sha256 ` + r.Spec.SHA256 + `
 
 METHOD  PATH     OPERATION    KEY                FINAL    RELEASED  STATE UNKNOWN  SECRETS
@@ -155,8 +155,8 @@ func TestDiffText(t *testing.T) {
 	if err := report.Compare(analyze(t, shop, config), analyze(t, changed, config)).WriteText(&text); err != nil {
 		t.Fatal(err)
 	}
-	want := `old  Shop 1: 3 operations, 1 declare Idempotency-Key, 1 idempotent
-new  Shop 1: 3 operations, 1 declare Idempotency-Key, 1 idempotent
+	want := `old  Shop 1: 3 operations, 1 declares Idempotency-Key, 1 idempotent
+new  Shop 1: 3 operations, 1 declares Idempotency-Key, 1 idempotent
 
 removed  operations.createOrder.responses.409: {"description":""}
          may break servers: createOrder
@@ -167,5 +167,13 @@ added    schemas.Order.note: {"type":"string"}
 `
 	if diff := cmp.Diff(want, text.String()); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
+	}
+}
+
+func TestSingular(t *testing.T) {
+	t.Parallel()
+	got := report.Spec{Title: "Shop", Version: "1", Operations: 1, KeyHeader: "Key"}.String()
+	if want := "Shop 1: 1 operation, 0 declare Key, 0 idempotent"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
