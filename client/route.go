@@ -55,6 +55,9 @@ var parameter = regexp.MustCompile(`\{[^{}]*\}`)
 
 // compareSegments puts the segment with more fixed text first, such as {id}:cancel before {id}.
 func compareSegments(a, b string) int {
+	if a == b {
+		return 0
+	}
 	return len(parameter.ReplaceAllString(b, "")) - len(parameter.ReplaceAllString(a, ""))
 }
 

@@ -52,11 +52,12 @@ var refusesCreation = regexp.MustCompile(`needs create\w+, which fails: 4\d[^4]`
 
 // catalogCauses returns the findings that several cases have in common.
 func (r *Report) catalogCauses() (causes []string) {
+	byFinding := r.namesByFinding()
 	for _, result := range r.Results {
 		if !result.FailsRun() && !result.preventsPass() {
 			continue
 		}
-		names := r.withSameFinding(result)
+		names := byFinding[runner.MaskNamespaces(result.Finding)]
 		if len(names) < minCasesOfCause || names[0] != result.name() {
 			continue
 		}
@@ -69,12 +70,13 @@ func (r *Report) catalogCauses() (causes []string) {
 	return causes
 }
 
-// withSameFinding returns the names of the cases that prevent a pass, and have the finding of the result.
-func (r *Report) withSameFinding(result Result) (names []string) {
-	finding := runner.MaskNamespaces(result.Finding)
-	for _, other := range r.Results {
-		if (other.FailsRun() || other.preventsPass()) && runner.MaskNamespaces(other.Finding) == finding {
-			names = append(names, other.name())
+// namesByFinding groups the names of the cases that prevent a pass by their finding, with masked namespaces.
+func (r *Report) namesByFinding() map[string][]string {
+	names := map[string][]string{}
+	for _, result := range r.Results {
+		if result.FailsRun() || result.preventsPass() {
+			finding := runner.MaskNamespaces(result.Finding)
+			names[finding] = append(names[finding], result.name())
 		}
 	}
 	return names

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // Summary contains the number of results of each kind.
@@ -173,7 +174,7 @@ func (r *Report) Causes() (causes []string) {
 // hasRootCause reports whether Causes explains the result.
 func (r *Report) hasRootCause(result Result) bool {
 	if r.Suite == CatalogSuite || r.Suite == ClusterSuite {
-		return result.Status == Inconclusive && len(r.withSameFinding(result)) >= minCasesOfCause
+		return result.Status == Inconclusive && len(r.namesByFinding()[runner.MaskNamespaces(result.Finding)]) >= minCasesOfCause
 	}
 	return slices.ContainsFunc(r.Operations, func(op Operation) bool {
 		return op.ID == result.Operation &&

@@ -32,7 +32,11 @@ func Plain(text string) string {
 			out.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
 		}
 	}
-	return inlineCommand.ReplaceAllString(lineCommand.ReplaceAllString(out.String(), `$1\::`), `##$1\[`)
+	line := out.String()
+	if strings.Contains(line, "::") { // much faster than the pattern
+		line = lineCommand.ReplaceAllString(line, `$1\::`)
+	}
+	return inlineCommand.ReplaceAllString(line, `##$1\[`)
 }
 
 // PlainLines applies Plain to each line of a text.
