@@ -3,7 +3,7 @@
 // The tests generate code into a temporary Go module that uses this checkout of onceberg. Then
 // they compile it and run it:
 //
-//   - TestUpstream and TestCases decode and encode random values of each schema. No value that
+//   - TestAdditions and TestCases decode and encode random values of each schema. No value that
 //     the spec describes may change.
 //   - TestCases compares the results for each folder in cases with the expected files there. The
 //     flag -update writes these files.

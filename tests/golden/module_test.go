@@ -12,6 +12,7 @@ import (
 	_ "github.com/oapi-codegen/runtime"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 
 	// Generated code uses the runtime. Because of this import, the go command runs the tests
 	// again after a change of the runtime.
@@ -31,7 +32,7 @@ func newModule(t testing.TB) *module {
 	root := projectRoot(t)
 	goMod := moduleLine.ReplaceAll(read(t, filepath.Join(root, "go.mod")), []byte("module "+moduleName))
 	goMod = append(goMod, "\nrequire github.com/onceberg/onceberg v0.0.0\nreplace github.com/onceberg/onceberg => "+root+"\n"...)
-	m := &module{dir: t.TempDir()}
+	m := &module{dir: testproc.StableDir(t)}
 	m.write(t, "go.mod", goMod)
 	m.write(t, "go.sum", read(t, filepath.Join(root, "go.sum")))
 	return m
@@ -83,7 +84,8 @@ func (m *module) runGo(t testing.TB, args ...string) {
 	t.Helper()
 	cmd := exec.Command("go", args...)
 	cmd.Dir = m.dir
-	cmd.Env = append(os.Environ(), "GOFLAGS=-mod=mod", "GOPROXY=off", "GOWORK=off")
+	// Inlining and debug information take much of the time to compile generated code.
+	cmd.Env = append(os.Environ(), "GOFLAGS=-mod=mod -ldflags=-s '-gcflags="+moduleName+"/...=-l -dwarf=false'", "GOPROXY=off", "GOWORK=off")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(); err != nil {

@@ -74,7 +74,7 @@ func startServer(t *testing.T, spec []byte, validate bool, models int) (*generat
 	c.Router, c.ValidateRequests, c.Models = "http", validate, models
 	a := m.generate(t, "specs", spec, c)
 	m.write(t, "main.go", read(t, "testdata/requests/main.go"))
-	m.runGo(t, "build", "-ldflags=-s", "-o", "requests.bin", ".")
+	m.runGo(t, "build", "-o", "requests.bin", ".")
 	return a, startHarness(t, m.path("requests.bin"), "")
 }
 
