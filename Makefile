@@ -99,7 +99,7 @@ compat: deps ## test that programs, settings and databases of earlier releases s
 
 .PHONY: test-install
 test-install: ## install the last commit with go install and from an archive, and use the programs
-	@scripts/library-version check
+	@scripts/library-version check-main
 	go test -tags install -count=1 -timeout 30m ./tests/install
 
 .PHONY: alerts
@@ -205,4 +205,4 @@ tidy: ## run go mod tidy in every module
 	cd tests/routers && go mod tidy
 	cd tests/speed && GOFLAGS=-mod=mod go generate . && go mod tidy
 	cd cmd/server && trap 'go mod edit -dropreplace $(MODULE)' EXIT && go mod edit -replace $(MODULE)=../.. && go mod tidy
-	@echo "Commit the changes and run make pin: it restores the library's checksums in cmd/server/go.sum"
+	@echo "Commit the changes. On main, run make pin: it restores the library's checksums in cmd/server/go.sum"

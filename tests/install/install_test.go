@@ -15,6 +15,8 @@ import (
 
 const module = "github.com/onceberg/onceberg"
 
+const commitAll = "git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qam change"
+
 // shell returns a command that runs a script in a folder until one of its lines fails.
 func shell(t *testing.T, folder, script string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", script)
@@ -33,6 +35,8 @@ func publish(t *testing.T) (clone string) {
 	clone = t.TempDir()
 	t.Setenv("CLONE", clone)
 	run(t, "../..", `git clone -q . "$CLONE"; cd "$CLONE"; git checkout -qB main`)
+	// The clone of a pull request gets the pin that main will get after the merge.
+	run(t, clone, `scripts/library-version check || { scripts/library-version pin; `+commitAll+`; }`)
 	for name, value := range map[string]string{
 		"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "url.file://" + clone + ".insteadOf", "GIT_CONFIG_VALUE_0": "https://" + module,
 		"GIT_ALLOW_PROTOCOL": "file", "GOPRIVATE": module, "GOSUMDB": "off", "CGO_ENABLED": "0", "GOMODCACHE": t.TempDir(),
