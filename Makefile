@@ -11,9 +11,18 @@ FUZZ    ?= .
 INTEROP ?= .
 MODULE := github.com/onceberg/onceberg
 
+# The groups of make help. A target without a group is listed under Other.
+HELP := Everyday: demo build test lint generate; \
+	Code: fmt vet check report tidy deps vuln; \
+	Tests of the library: corpus drivers routers fuzz compat test-install; \
+	Catalog server: demo-server test-server conform attacks chaos alerts test-minio test-clouds; \
+	Tests with engines and Java: interop differential conform-java; \
+	Measurements: bench bench-handlers weight; \
+	Main and releases: pin dist
+
 .PHONY: help
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+help:
+	@awk -v groups='$(HELP)' -f scripts/help.awk $(MAKEFILE_LIST)
 
 .PHONY: demo
 demo: ## generate handlers, start a small server, lose a response, and replay it
@@ -90,7 +99,7 @@ dist: ## build dist/: archives of all programs for Linux and macOS, with checksu
 	scripts/dist '$(VERSION)'
 
 .PHONY: pin
-pin: ## let cmd/server require the library of the last commit
+pin: ## on main: let cmd/server require the library of the last commit
 	@scripts/library-version pin
 
 .PHONY: compat
