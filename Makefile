@@ -39,13 +39,17 @@ demo-server: ## the same with the catalog server and iceberg-go; the first run c
 # then reports false races.
 NORACE := $(foreach p,modernc.org/libc/... modernc.org/sqlite/lib go.yaml.in/... $(MODULE)/generator/document,-gcflags=$p=-race=false)
 # Test binaries run with cgo disabled: the go commands that they start share the build cache.
-RACE   := CGO_ENABLED=1 go test -race $(NORACE) -exec 'env CGO_ENABLED=0' -timeout 30m
+# By default, each of them would sleep for a second at its end. make vet vets the code.
+RACE   := CGO_ENABLED=1 go test -race -vet=off $(NORACE) -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep_ms=0' -timeout 30m
+# Many tests wait for databases and timeouts. So the slowest packages start first, and one more package runs than there are cores.
+SLOW   := ./store/bunstore ./tests ./conformance
+JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))
 
 .PHONY: test
 test: deps ## test the libraries and the generator, with the race detector
-	$(RACE) -skip '^TestConformance$$/^catalog$$' $$(go list ./... | grep -v tests/golden)
+	$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$' $(SLOW) $$(go list ./... | grep -v tests/golden)
 	@# The golden cases have no concurrency. Of the other two, only a part is quick with the race detector.
-	go test -timeout 30m ./tests/golden ./tests/matrix ./examples/catalog
+	go test -vet=off -p $(JOBS) -timeout 30m ./tests/golden ./tests/matrix ./examples/catalog
 
 .PHONY: test-server
 test-server: deps ## test the catalog server, with the race detector
