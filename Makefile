@@ -30,7 +30,7 @@ demo: ## generate handlers, start a small server, lose a response, and replay it
 	@env -u CGO_ENABLED go run ./cmd/demo # as the commands of the README, to compile once
 
 .PHONY: demo-server
-demo-server: ## the same with the catalog server and iceberg-go; the first run compiles for minutes
+demo-server: ## the demo with the catalog server and iceberg-go; the first run compiles for minutes
 	@go run ./cmd/server/demo
 
 # The race detector does not instrument these packages. SQLite is transpiled C and nine times slower
