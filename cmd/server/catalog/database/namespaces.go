@@ -64,6 +64,8 @@ func (r *Reader) Namespace(ctx context.Context, levels []string, lock Lock) (*Na
 
 // Descendants returns the sorted names of all namespaces below a parent. The names are relative to the parent, and encoded
 // by [EncodeNamespace]. Descendants omits names up to and including after. An empty parent is the root.
+//
+// Deprecated: It reads all names at once. Use [Reader.Children], which returns a page.
 func (r *Reader) Descendants(ctx context.Context, parent []string, after string) ([]string, error) {
 	return r.namesFrom(ctx, parent, after+"\x01", 0) // the next possible name
 }

@@ -56,6 +56,8 @@ func fieldError(field, format string, args ...any) error {
 }
 
 // Resolve is [Request.ResolveTable] for the metadata of iceberg-go.
+//
+// Deprecated: Use [Request.ResolveTable], which accepts the same metadata.
 func (r *Request) Resolve(metadata table.Metadata) (*Scan, error) { return r.ResolveTable(metadata) }
 
 // ResolveTable returns the scan that the request describes for a table. The kind of the error is [fault.Invalid].

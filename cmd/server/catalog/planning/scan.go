@@ -52,6 +52,8 @@ type Table interface {
 }
 
 // Plan is [Scan.PlanTable] for the metadata of iceberg-go.
+//
+// Deprecated: Use [Scan.PlanTable], which accepts the same metadata.
 func (s *Scan) Plan(ctx context.Context, metadata table.Metadata, files iceio.IO, maxManifests int) (*Plan, error) {
 	return s.PlanTable(ctx, metadata, files, maxManifests)
 }

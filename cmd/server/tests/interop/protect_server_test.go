@@ -188,11 +188,11 @@ func (s *plainServer) planScan(_ context.Context, r plaincatalog.Request) (int, 
 	if err != nil {
 		return failure(err)
 	}
-	scan, err := new(planning.Request).Resolve(current)
+	scan, err := new(planning.Request).ResolveTable(current)
 	if err != nil {
 		return failure(err)
 	}
-	plan, err := scan.Plan(s.t.Context(), current, iceio.LocalFS{}, 100)
+	plan, err := scan.PlanTable(s.t.Context(), current, iceio.LocalFS{}, 100)
 	if err != nil {
 		return failure(err)
 	}

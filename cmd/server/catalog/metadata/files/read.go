@@ -14,6 +14,8 @@ import (
 )
 
 // MaxMetadata is the maximum size of a metadata file in bytes, before and after decompression.
+//
+// Deprecated: [Store] applies the limit itself.
 const MaxMetadata = compression.MaxSize
 
 var (

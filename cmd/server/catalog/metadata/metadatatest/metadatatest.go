@@ -14,12 +14,16 @@ import (
 func UUIDs() func() string { return metadatatest.UUIDs() }
 
 // CheckError checks that an error has a kind and contains a text.
+//
+// Deprecated: It served the tests of the metadata engine, which is now part of the library.
 func CheckError(t testing.TB, err error, kind fault.Kind, text string) {
 	t.Helper()
 	metadatatest.CheckError(t, err, kind, text)
 }
 
 // Decode returns a JSON object with exact numbers.
+//
+// Deprecated: It served the tests of the metadata engine, which is now part of the library.
 func Decode(t testing.TB, text []byte) map[string]any {
 	t.Helper()
 	return metadatatest.Decode(t, text)
@@ -32,6 +36,8 @@ func Member(t testing.TB, text []byte, path ...any) string {
 }
 
 // CheckMember checks that [Member] returns want.
+//
+// Deprecated: It served the tests of the metadata engine, which is now part of the library.
 func CheckMember(t testing.TB, text []byte, want string, path ...any) {
 	t.Helper()
 	metadatatest.CheckMember(t, text, want, path...)
