@@ -41,8 +41,11 @@ func openWarehouse(folders []string) (*warehouse, error) {
 	return w, os.MkdirAll(w.folders[0], 0o755)
 }
 
+// root returns the location of the folder for new tables and views.
+func (w *warehouse) root() string { return "file://" + w.folders[0] }
+
 // newLocation returns the location for a new table or view. It does not contain the name, which can change.
-func (w *warehouse) newLocation() string { return "file://" + w.folders[0] + "/" + uuid.NewString() }
+func (w *warehouse) newLocation() string { return w.root() + "/" + uuid.NewString() }
 
 // pathOf returns the path of a location in the file system.
 func pathOf(location string) string {

@@ -16,12 +16,22 @@ import (
 )
 
 func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
-	levels := in.Body.Namespace
+	row, err := s.newNamespace(ctx, in.Body) // checks the name and the parent
+	if err != nil {
+		return nil, err
+	}
+	err = s.insertNamespace(ctx, row) // 409 if it exists
+	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace, Properties: row.Properties}, err
+}
+
+// newNamespace returns the row for a request, or a 400. It locks the parent.
+func (s *server) newNamespace(ctx context.Context, request catalog.CreateNamespaceRequest) (*namespaceRow, error) {
+	levels := request.Namespace
 	row := &namespaceRow{Name: strings.Join(levels, separator), Properties: map[string]string{}}
 	if slices.Contains(levels, "") || strings.Count(row.Name, separator) != len(levels)-1 {
 		return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid namespace: %q", levels)
 	}
-	if err := cmp.Or(checkName(row.Name), row.setProperties(in.Body.Properties)); err != nil {
+	if err := cmp.Or(checkName(row.Name), row.setProperties(request.Properties)); err != nil {
 		return nil, err
 	}
 	if parent := strings.Join(levels[:len(levels)-1], separator); parent != "" {
@@ -31,14 +41,18 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 			return nil, err
 		}
 	}
+	return row, nil
+}
+
+func (s *server) insertNamespace(ctx context.Context, row *namespaceRow) error {
 	result, err := s.conn(ctx).NewInsert().Model(row).Ignore().Exec(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if rows, _ := result.RowsAffected(); rows == 0 {
-		return nil, alreadyExists("Namespace already exists: %s", withDots(row.Name))
+		return alreadyExists("Namespace already exists: %s", withDots(row.Name))
 	}
-	return &catalog.CreateNamespaceResponse{Namespace: levels, Properties: row.Properties}, nil
+	return nil
 }
 
 func (s *server) listNamespaces(ctx context.Context, in catalog.ListNamespacesInput) (*catalog.ListNamespacesResponse, error) {
@@ -72,8 +86,11 @@ func (s *server) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMeta
 	if err != nil {
 		return nil, err
 	}
+	// Without a location, Trino does not stage new tables, and a failed query leaves an empty table.
+	properties := map[string]string{"location": s.files.root()}
+	maps.Copy(properties, row.Properties)
 	return &catalog.GetNamespaceResponse{
-		Namespace: strings.Split(row.Name, separator), Properties: nullable.NewNullableWithValue(row.Properties),
+		Namespace: strings.Split(row.Name, separator), Properties: nullable.NewNullableWithValue(properties),
 	}, nil
 }
 
