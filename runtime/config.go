@@ -20,7 +20,7 @@ type Config struct {
 	Grace time.Duration
 	// Lease is how long a key stays reserved after its server has crashed. It is renewed while
 	// the handler runs. The default is 30 seconds, the minimum 10 milliseconds, the maximum
-	// Lifetime plus Grace. In transactional mode, sqlstore frees the key after 3 seconds.
+	// Lifetime plus Grace. In transactional mode, sqlstore frees the key after about 4 seconds.
 	Lease time.Duration
 	// WaitTimeout is how long a request waits for a concurrent duplicate. The default is 2
 	// seconds.

@@ -15,7 +15,7 @@ var documentedName = regexp.MustCompile("ONCEBERG_[A-Z_]+|`(?:auth|catalog|idemp
 // TestDocumentedSettings checks that the settings and variables in the pages about the server exist.
 func TestDocumentedSettings(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("../../../docs/server*.md")
+	pages, err := filepath.Glob("../../../docs/server/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}

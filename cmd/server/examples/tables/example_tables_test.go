@@ -1,4 +1,4 @@
-// Package tables_test runs the code of docs/library/iceberg-go.md.
+// Package tables_test runs the code of docs/library/new-server.md.
 package tables_test
 
 import (
