@@ -1,85 +1,122 @@
 package tests
 
 import (
-	"cmp"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
-// TestDocumentedCode checks that the Go code in the pages for teams is part of compiled code.
+// codeBlock matches the language and the text of a block in Markdown.
+var codeBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
+
+// omission separates the parts of an excerpt of Go code.
+const omission = "// ...\n"
+
+// historyPages are the only pages about earlier releases.
+var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
+
+// TestDocumentedCode checks that the Go code of the manual is part of compiled code. Package compat compiles
+// that of the upgrade page.
 func TestDocumentedCode(t *testing.T) {
 	t.Parallel()
-	var source strings.Builder
-	for _, text := range readFiles(t, ".go") {
-		source.WriteString(withoutIndent(text))
-	}
-	pages := readFiles(t, ".md")
-	// A test of the middleware applies the diff in this page to a server.
-	source.WriteString(withoutIndent(strings.ReplaceAll(pages["docs/library/existing-server.md"], "\n+", "\n")))
-	for _, page := range []string{"README.md", "docs/library/handlers.md", "docs/generator/other-apis.md", "docs/library/stores.md", "docs/library/transactions.md", "docs/library/iceberg-go.md", "docs/library/existing-server.md", "docs/library/routers.md", "docs/library/new-server.md", "docs/engines/client.md"} {
-		blocks := strings.Split(pages[page], "```go\n")[1:]
-		if len(blocks) == 0 {
-			t.Errorf("%s has no code", page)
+	source, count := strings.ReplaceAll(goSource(t), "\t", ""), 0
+	for page, text := range currentPages(t) {
+		for _, block := range codeBlock.FindAllStringSubmatch(text, -1) {
+			if page == "README.md" || !strings.EqualFold(block[1], "go") { // the README has its own tests
+				continue
+			}
+			for part := range strings.SplitSeq(strings.ReplaceAll(block[2], "\n}\n", omission), omission) {
+				if count++; !strings.Contains(source, strings.TrimSpace(strings.ReplaceAll(part, "\t", ""))) {
+					t.Errorf("%s: no Go file contains this:\n%s", page, part)
+				}
+			}
 		}
-		for _, block := range blocks {
-			code, _, _ := strings.Cut(block, "```")
-			for function := range strings.SplitSeq(code, "\n}\n") {
-				if !strings.Contains(source.String(), strings.TrimSpace(withoutIndent(function))) {
-					t.Errorf("%s: no Go file contains this:\n%s", page, function)
+	}
+	if count == 0 {
+		t.Error("the manual has no code")
+	}
+}
+
+// TestDocumentedCommands checks that the make targets, tests and folders in the manual's commands exist.
+func TestDocumentedCommands(t *testing.T) {
+	t.Parallel()
+	files, source := repositoryFiles(t), goSource(t)
+	for pattern, exists := range map[string]func(string) bool{
+		"(?m)(?:^|`)make ([a-z-]+)":                func(name string) bool { return strings.Contains(files["Makefile"], "\n"+name+":") },
+		`\b(Test[A-Z]\w+)`:                         func(name string) bool { return strings.Contains(source, "\nfunc "+name) },
+		`-bench '?([A-Z]\w+)`:                      func(name string) bool { return strings.Contains(source, "\nfunc Benchmark"+name) },
+		"go (?:test|run) [^`#\n]*?\\./(\\w[\\w/]*)": files.has,
+	} {
+		command := regexp.MustCompile(pattern)
+		for page, text := range currentPages(t) {
+			for _, match := range command.FindAllStringSubmatch(text, -1) {
+				if !exists(match[1]) {
+					t.Errorf("%s: %s does not exist", page, match[1])
 				}
 			}
 		}
 	}
 }
 
-// TestLinks checks that the files and headings exist to which the pages link, and that the README lists each page.
-func TestLinks(t *testing.T) {
-	t.Parallel()
-	link, punctuation := regexp.MustCompile(`\]\(([\w./-]*)(?:#([\w-]+))?\)`), regexp.MustCompile(`[^\w\n #-]`)
-	code := regexp.MustCompile("(?s)```.*?```")
-	pages := readFiles(t, ".md")
-	for page, text := range pages {
-		if filepath.Dir(page) == "docs" && !strings.Contains(pages["README.md"], "("+page+")") {
-			t.Errorf("the README does not list %s", page)
-		}
-		for _, match := range link.FindAllStringSubmatch(code.ReplaceAllString(text, ""), -1) {
-			target := filepath.Join(filepath.Dir(page), cmp.Or(match[1], filepath.Base(page)))
-			anchors := strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(pages[target]), ""), " ", "-")
-			if _, err := os.Stat(filepath.Join("..", target)); err != nil || match[2] != "" && !strings.Contains(anchors, "#-"+match[2]+"\n") {
-				t.Errorf("%s: broken link %s", page, match[0])
-			}
-		}
-	}
+// tree has the content of files by their paths. A folder has an empty content.
+type tree map[string]string
+
+func (files tree) has(name string) bool {
+	_, found := files[path.Clean(name)]
+	return found
 }
 
-// readFiles returns the content of the repository's files with the extension, by their paths.
-func readFiles(t *testing.T, extension string) map[string]string {
-	t.Helper()
-	repository, files := os.DirFS(".."), map[string]string{}
-	err := fs.WalkDir(repository, ".", func(path string, entry fs.DirEntry, err error) error {
+var readRepository = sync.OnceValues(func() (tree, error) {
+	repository, files := os.DirFS(".."), tree{}
+	ignored := []string{".git", "bin", "dist", "target", ".venv", "__pycache__", "data", "onceberg-data"}
+	return files, fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
+		var text []byte
 		switch {
 		case err != nil:
-			return err
-		case entry.IsDir() && (path == ".git" || path == "bin" || path == "dist"):
+		case entry.IsDir() && slices.Contains(ignored, entry.Name()):
 			return fs.SkipDir
-		case filepath.Ext(path) != extension:
-			return nil
+		case entry.Type().IsRegular():
+			text, err = fs.ReadFile(repository, name)
 		}
-		text, err := fs.ReadFile(repository, path)
-		files[path] = string(text)
+		files[name] = string(text)
 		return err
 	})
+})
+
+func repositoryFiles(t *testing.T) tree {
+	t.Helper()
+	files, err := readRepository()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return files
 }
 
-var indent = regexp.MustCompile(`(?m)^\t+`)
+// currentPages returns all Markdown files except historyPages.
+func currentPages(t *testing.T) tree {
+	t.Helper()
+	pages := tree{}
+	for name, text := range repositoryFiles(t) {
+		if path.Ext(name) == ".md" && !slices.Contains(historyPages, name) {
+			pages[name] = text
+		}
+	}
+	return pages
+}
 
-// withoutIndent removes the indentation of code, because a page shows parts of functions.
-func withoutIndent(code string) string { return indent.ReplaceAllString(code, "") }
+// goSource returns the text of all Go files.
+func goSource(t *testing.T) string {
+	t.Helper()
+	var source strings.Builder
+	for name, text := range repositoryFiles(t) {
+		if path.Ext(name) == ".go" {
+			source.WriteString(text)
+		}
+	}
+	return source.String()
+}

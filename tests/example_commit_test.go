@@ -10,17 +10,19 @@ import (
 
 const oneColumn = `"schema": {"type": "struct", "fields": [{"id": 1, "name": "a", "type": "int", "required": false}]}`
 
+// appendSnapshot returns the body of a commit. parent is a snapshot ID, or "null".
+func appendSnapshot(id, sequence int, parent string) string {
+	return fmt.Sprintf(`{"requirements": [{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": %[3]s}], "updates": [
+		{"action": "add-snapshot", "snapshot": {"snapshot-id": %[1]d, "parent-snapshot-id": %[3]s, "sequence-number": %[2]d,
+			"timestamp-ms": 1, "manifest-list": "%[1]d.avro", "summary": {"operation": "append"}}},
+		{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": %[1]d}]}`, id, sequence, parent)
+}
+
 // checkRepeatedCommit repeats a commit without a key, while the table's history grows and expires. The commit must never
 // get a 4xx, because DuckDB would delete its files.
 func checkRepeatedCommit(t *testing.T, url string) {
 	t.Helper()
 	url += "/v1/namespaces/team/tables"
-	appendSnapshot := func(id, sequence int, parent string) string {
-		return fmt.Sprintf(`{"requirements": [{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": %[3]s}], "updates": [
-			{"action": "add-snapshot", "snapshot": {"snapshot-id": %[1]d, "parent-snapshot-id": %[3]s, "sequence-number": %[2]d,
-				"timestamp-ms": 1, "manifest-list": "%[1]d.avro", "summary": {"operation": "append"}}},
-			{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": %[1]d}]}`, id, sequence, parent)
-	}
 	const expire = `{"requirements": [], "updates": [{"action": "remove-snapshots", "snapshot-ids": [%d]}]}`
 	first := appendSnapshot(1, 1, "null")
 	send(t, http.MethodPost, url, "", `{"name": "repeated", `+oneColumn+`}`)
@@ -67,5 +69,21 @@ func checkLocations(t *testing.T, url string) {
 	}
 	if written, _ := os.ReadDir(outside); len(written) > 0 {
 		t.Errorf("the server wrote %v", written)
+	}
+}
+
+// checkNamespaceLocation stages a table below the location of its namespace, as Trino does. data is the server's folder.
+func checkNamespaceLocation(t *testing.T, url, data string) {
+	t.Helper()
+	url += "/v1/namespaces"
+	send(t, http.MethodPost, url, "", `{"namespace": ["placed"], "properties": {"location": "file:/own"}}`)
+	for namespace, want := range map[string]string{"team": "file://" + data, "placed": "file:/own"} {
+		if got := send(t, http.MethodGet, url+"/"+namespace, "", ""); !strings.Contains(got.body, `"location":"`+want+`"`) {
+			t.Errorf("want the location %s: %+v", want, got)
+		}
+	}
+	staged := `{"name": "staged", "stage-create": true, "location": "file://` + data + `/staged-1", ` + oneColumn + `}`
+	if got := send(t, http.MethodPost, url+"/team/tables", "", staged); got.status != http.StatusOK {
+		t.Errorf("the staged table got %+v", got)
 	}
 }

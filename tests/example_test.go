@@ -1,9 +1,9 @@
 package tests
 
 import (
-	"bufio"
-	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/google/uuid"
@@ -20,44 +21,47 @@ import (
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// TestInit creates a server with "gen init" for each router, as a new user does in a checkout. Then it starts the
-// server, sends requests, and runs the conformance suite.
+var buildGen = testproc.Program("gen")
+
+func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }
+
+// TestInit creates a server with "gen init" for the routers that TestReadmeGeneratedServer does not use. Then it
+// sends requests, and runs the conformance suite.
 func TestInit(t *testing.T) {
 	t.Parallel()
-	for _, router := range []string{"http", "echo", "echo5"} {
+	for _, router := range []string{"http", "echo5"} {
 		t.Run(router, func(t *testing.T) {
 			t.Parallel()
-			folder := filepath.Join(t.TempDir(), "team", "server")
-			execute(t, "..", "go", "run", "./cmd/gen", "init", "--dir", folder, "--router", router)
-			for _, dependency := range dependencies(t, folder, "./...") {
-				if slices.ContainsFunc(slices.Concat(iceberg, clouds, generators), func(name string) bool { return includes(name, dependency) }) {
-					t.Errorf("the server of a team must not depend on %s", dependency)
-				}
-			}
-			binary := filepath.Join(folder, "catalog-server")
-			execute(t, folder, "go", "build", "-ldflags=-s", "-o", binary, ".")
-			data := t.TempDir()
-			url := startServer(t, binary, data)
-			checkConfig(t, url)
-			checkRetries(t, url)
-			checkInvalidRequests(t, url)
-			checkClient(t, url)
-			checkRepeatedCommit(t, url)
-			checkPartialRepeats(t, url, data)
-			checkLocations(t, url)
-			checkUnknownMembers(t, url)
-			if router == "echo" {
-				checkLargeTable(t, url, data)
-				checkStartWhileLocked(t, binary, data)
-			}
-			if router != "echo" { // examples/catalog has its own test
-				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true})
-			}
+			folder, data := filepath.Join(testproc.StableDir(t), "team", "server"), t.TempDir()
+			execute(t, "..", buildGen(t), "init", "--dir", folder, "--router", router)
+			url := serveUntilInterrupt(t, testproc.Build(t, folder, "."), data)
+			checkStarter(t, folder, url, data)
+			conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true})
 		})
 	}
+}
+
+// checkStarter checks a server of "gen init". folder has its code, and data its tables.
+func checkStarter(t *testing.T, folder, url, data string) {
+	t.Helper()
+	for _, dependency := range dependencies(t, folder, "./...") {
+		if slices.ContainsFunc(slices.Concat(iceberg, clouds, generators), func(name string) bool { return includes(name, dependency) }) {
+			t.Errorf("the server of a team must not depend on %s", dependency)
+		}
+	}
+	checkConfig(t, url)
+	checkRetries(t, url)
+	checkInvalidRequests(t, url)
+	checkClient(t, url)
+	checkRepeatedCommit(t, url)
+	checkPartialRepeats(t, url, data)
+	checkLocations(t, url)
+	checkNamespaceLocation(t, url, data)
+	checkUnknownMembers(t, url)
 }
 
 // checkStartWhileLocked starts a server while another process writes to its SQLite database.
@@ -73,7 +77,7 @@ func checkStartWhileLocked(t *testing.T, binary, data string) {
 		t.Fatal(err)
 	}
 	defer tx.Rollback()
-	checkConfig(t, startServer(t, binary, data))
+	checkConfig(t, serveUntilInterrupt(t, binary, data))
 }
 
 // checkRetries sends a request with a key twice, and again with another key.
@@ -172,43 +176,29 @@ func checkConfig(t *testing.T, url string) {
 	}
 }
 
-// execute runs a command in a folder, without go.work.
-func execute(t *testing.T, folder, name string, args ...string) {
+// execute runs a command in a folder, without go.work, and returns its output.
+func execute(t *testing.T, folder, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Dir = folder
 	cmd.Env = append(os.Environ(), "GOWORK=off")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
-	}
+	return testproc.Output(t, cmd)
 }
 
-// startServer runs a server until the test ends, and returns the URL that the server prints.
-func startServer(t *testing.T, binary, folder string) string {
+func starterCommand(binary, data string) *exec.Cmd {
+	return exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", data)
+}
+
+// serveUntilInterrupt returns the URL of a server of "gen init". At the end of the test, the server must stop without an error.
+func serveUntilInterrupt(t *testing.T, binary, data string) string {
 	t.Helper()
-	cmd := exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", folder)
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	url, process := testproc.Serve(t, starterCommand(binary, data))
 	t.Cleanup(func() {
-		if err := cmd.Process.Signal(os.Interrupt); err != nil {
+		if err := errors.Join(process.Stop(syscall.SIGINT), process.Err()); err != nil {
 			t.Error(err)
 		}
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("the server failed: %v\n%s", err, stderr.String())
-		}
 	})
-	line, err := bufio.NewReader(stdout).ReadString('\n')
-	if err != nil {
-		t.Fatalf("the server did not print its address: %v\n%s", err, stderr.String())
-	}
-	return strings.TrimSpace(line)
+	return url
 }
 
 type response struct {
@@ -223,23 +213,32 @@ func create(t *testing.T, url, key string) response {
 
 func send(t *testing.T, method, url, key, body string) response {
 	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	got, err := sendAs(t.Context(), validToken, method, url, key, body)
 	if err != nil {
 		t.Fatal(err)
+	}
+	return got
+}
+
+// validToken is accepted by the servers in testdata.
+const validToken = "token-of-first"
+
+func sendAs(ctx context.Context, token, method, url, key, body string) (response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return response{}, err
 	}
 	if key != "" {
 		request.Header.Set("Idempotency-Key", key)
 	}
+	request.Header.Set("Authorization", "Bearer "+token)
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("X-Iceberg-Access-Delegation", "future-mechanism") // an offer that a server may ignore
 	resp, err := http.DefaultClient.Do(request)
 	if err != nil {
-		t.Fatal(err)
+		return response{}, err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return response{resp.StatusCode, resp.Header.Get("Idempotency-Replayed"), string(text)}
+	return response{resp.StatusCode, resp.Header.Get("Idempotency-Replayed"), string(text)}, err
 }

@@ -1,5 +1,5 @@
 // Command existing is a team's Echo server from plain oapi-codegen, without onceberg.
-// TestExistingServer applies the diff in docs/library/existing-server.md to a copy of it.
+// TestReadmeExistingServer adds the lines of the README to a copy of it.
 package main
 
 //go:generate go run github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen -generate types,echo-server,strict-server -package main -o api.gen.go openapi.yaml
@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"strings"
 
@@ -29,6 +31,11 @@ func run(ctx context.Context) error {
 	e.Use(authenticate)
 	e.Use(middleware.Gzip())
 	RegisterHandlersWithBaseURL(e, NewStrictHandler(&handlers{}, nil), "/iceberg")
+	// Another process stores the tables, so that they survive a crash of this one.
+	if host := os.Getenv("BACKEND"); host != "" {
+		backend := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: host})
+		e.Any("/iceberg/v1/namespaces/:name/tables*", echo.WrapHandler(backend))
+	}
 
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {

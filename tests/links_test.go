@@ -1,0 +1,182 @@
+package tests
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var external = flag.Bool("external", false, "also request the links to other sites")
+
+var (
+	// pageLink matches the target of a link or an image, of a definition, or of an HTML attribute.
+	pageLink = regexp.MustCompile(`(?m)(?:\]\(<?|^\[[^\]]+\]: +|\b(?:src|href)=")([^\s)">]+)`)
+	// labelLink matches "[text][label]" and "[label]".
+	labelLink  = regexp.MustCompile(`\[([^\[\]]+)\](?:[^(\[:]|$)`)
+	bareURL    = regexp.MustCompile(`https?://[^\s)">]*[\w/]`)
+	inlineCode = regexp.MustCompile("`[^`]*`")
+	// ownURL matches a URL of a file, a folder or the start page of this repository.
+	ownURL = regexp.MustCompile(`https://(?:github\.com/onceberg/onceberg(?:/(?:blob|tree|raw)/main/|(#))|raw\.githubusercontent\.com/onceberg/onceberg/main/)([\w./#-]*\w)`)
+	// docsPath matches the path of a page in any text, but not in a URL.
+	docsPath    = regexp.MustCompile(`(?:^|[^\w/]|\./|"/)(docs/[\w/-]+\.(?:md|png|svg)(?:#[\w-]+)?)`)
+	heading     = regexp.MustCompile(`(?m)^#+ (.*)`)
+	punctuation = regexp.MustCompile(`[^\pL\pN_ -]`)
+)
+
+// TestLinks checks the links of all pages, and the paths of pages in all other files.
+func TestLinks(t *testing.T) {
+	t.Parallel()
+	files, requested := repositoryFiles(t), map[string]bool{}
+	for name := range files {
+		if name == "tests/links_test.go" { // it has broken links as examples
+			continue
+		}
+		broken, urls := files.checkLinks(name)
+		for _, link := range broken {
+			t.Errorf("%s: broken link to %s", name, link)
+		}
+		for _, url := range urls {
+			if *external && !requested[url] {
+				requested[url] = true
+				if err := requestLink(t.Context(), url); err != nil {
+					t.Errorf("%s: %s: %v", name, url, err)
+				}
+			}
+		}
+	}
+}
+
+func TestIndexListsAllPages(t *testing.T) {
+	t.Parallel()
+	const index, pointer = "docs/README.md", "docs/middleware.md"
+	files := repositoryFiles(t)
+	if !files.has(pointer) {
+		t.Errorf("%s is missing, but a released gen prints its URL", pointer)
+	}
+	for name := range files {
+		page, isInManual := strings.CutPrefix(name, "docs/")
+		if isInManual && path.Ext(page) == ".md" && name != index && name != pointer && !strings.Contains(files[index], "]("+page+")") {
+			t.Errorf("%s does not list %s", index, page)
+		}
+	}
+}
+
+func TestBrokenLinksAreFound(t *testing.T) {
+	t.Parallel()
+	const own = "https://" + module
+	for _, test := range []struct{ file, format, good, bad string }{
+		{"docs/b.md", "[a](%s)", "a.md", "A.md"},
+		{"docs/b.md", "[`a`](%s \"title\")", "a.md#gen-init-flags", "a.md#comment"},
+		{"docs/b.md", "# B\n[b](%s)", "#b", "#a"},
+		{"docs/b.md", "![a](%s)", "a.png", "b.png"},
+		{"docs/b.md", `<img src="%s">`, "/docs/a.png", "../a.png"},
+		{"docs/b.md", "[a]\n\n[a]: %s", "a.md", "c.md"},
+		{"docs/b.md", "[text][%s]\n\n[a]: a.md", "a", "b"},
+		{"docs/b.md", "[a](" + own + "%s)", "#start", "#end"},
+		{"a.tmpl", "See " + own + "/blob/main/%s.", "README.md", "NEWS.md"},
+		{"a.go", "// %s has more.", "docs/a.md", "docs/c.md"},
+		{"a.yaml", "runbook: ../%s", "docs/a.md#gen-init-flags", "docs/a.md#flags"},
+	} {
+		for _, target := range []string{test.good, test.bad} {
+			files := tree{"README.md": "# Start", "docs/a.md": "## `gen init`: flags\n```\n# comment\n```", "docs/a.png": ""}
+			files[test.file] = fmt.Sprintf(test.format, target)
+			if broken, _ := files.checkLinks(test.file); len(broken) > 0 != (target == test.bad) {
+				t.Errorf("%q: broken links %q", files[test.file], broken)
+			}
+		}
+	}
+}
+
+func TestBrokenExternalLinksAreFound(t *testing.T) {
+	t.Parallel()
+	mux := http.NewServeMux()
+	mux.HandleFunc("/page", func(http.ResponseWriter, *http.Request) {})
+	mux.Handle("/moved", http.RedirectHandler("/page", http.StatusMovedPermanently))
+	site := httptest.NewServer(mux)
+	defer site.Close()
+	_, urls := tree{"a.md": fmt.Sprintf("[a](%[1]s/page), <%[1]s/moved>, `%[1]s/example` and %[1]s/gone.", site.URL)}.checkLinks("a.md")
+	if len(urls) != 3 {
+		t.Fatalf("found %q", urls)
+	}
+	for _, url := range urls {
+		if err := requestLink(t.Context(), url); (err != nil) != strings.HasSuffix(url, "/gone") {
+			t.Errorf("%s: error %v", url, err)
+		}
+	}
+}
+
+// checkLinks returns the broken links of a file into the repository, and the links of a page to other sites.
+func (files tree) checkLinks(name string) (broken, urls []string) {
+	var targets []string
+	for line := range strings.Lines(files[name]) {
+		if !strings.Contains(line, "docs/") && !strings.Contains(line, "https://") { // much quicker than the patterns
+			continue
+		}
+		for _, match := range docsPath.FindAllStringSubmatch(line, -1) {
+			targets = append(targets, match[1])
+		}
+		for _, match := range ownURL.FindAllStringSubmatch(line, -1) {
+			targets = append(targets, match[1]+match[2])
+		}
+	}
+	if path.Ext(name) == ".md" {
+		prose := inlineCode.ReplaceAllString(codeBlock.ReplaceAllString(files[name], ""), "code")
+		urls = slices.DeleteFunc(bareURL.FindAllString(prose, -1), ownURL.MatchString)
+		for _, match := range pageLink.FindAllStringSubmatch(prose, -1) {
+			switch target := match[1]; {
+			case strings.Contains(target, ":"):
+			case target[0] == '#':
+				targets = append(targets, name+target)
+			case target[0] == '/':
+				targets = append(targets, target[1:])
+			default:
+				targets = append(targets, path.Join(path.Dir(name), target))
+			}
+		}
+		for _, match := range labelLink.FindAllStringSubmatch(prose, -1) {
+			if label := "[" + match[1] + "]"; !strings.Contains(prose, "\n"+label+": ") {
+				broken = append(broken, label)
+			}
+		}
+	}
+	slices.Sort(targets)
+	return append(broken, slices.DeleteFunc(slices.Compact(targets), files.hasTarget)...), urls
+}
+
+// hasTarget reports whether a path exists, and the heading after its "#". A folder has the headings of its README.
+func (files tree) hasTarget(target string) bool {
+	name, anchor, hasAnchor := strings.Cut(target, "#")
+	if !hasAnchor {
+		return files.has(name)
+	}
+	prose := codeBlock.ReplaceAllString(files[name]+files[path.Join(name, "README.md")], "")
+	return slices.ContainsFunc(heading.FindAllStringSubmatch(prose, -1), func(match []string) bool {
+		return anchor == strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(match[1]), ""), " ", "-")
+	})
+}
+
+// requestLink returns an error unless a URL leads to a page.
+func requestLink(ctx context.Context, url string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := (&http.Client{Timeout: 30 * time.Second}).Do(request)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return errors.New(resp.Status)
+	}
+	return nil
+}

@@ -1,0 +1,213 @@
+package tests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+// guarantees has the checks for each row of the README's table, by its first cell.
+var guarantees = map[string][]func(*deployment){
+	"after a lost response":          {retryAfterLostResponse},
+	"during the first attempt":       {retryDuringAttempt},
+	"with its key, but another body": {reuseKey},
+	"after a conflict":               {retryAfterConflict},
+	"after a 5xx or a crash":         {retryAfterFailure, retryAfterCrash},
+	"with an expired token":          {retryWithExpiredToken},
+	"without a key, as DuckDB does":  {repeatWithoutKey},
+}
+
+// checkGuarantees runs each check on a new deployment. At the end, the table must have exactly the first append.
+func checkGuarantees(t *testing.T, deploy func(*deployment)) {
+	t.Helper()
+	var rows []string
+	for _, match := range regexp.MustCompile(`\|\n\| (.*?) \|`).FindAllStringSubmatch(readmeSection(t, "Guarantees"), -1) {
+		rows = append(rows, match[1])
+	}
+	if slices.Sort(rows); !slices.Equal(rows, slices.Sorted(maps.Keys(guarantees))) {
+		t.Fatalf("the README's guarantees differ from the checks: %q", rows)
+	}
+	for _, row := range rows {
+		for i, check := range guarantees[row] {
+			t.Run(fmt.Sprint(row, " ", i+1), func(t *testing.T) {
+				d := &deployment{t: t, key: uuid.Must(uuid.NewV7()).String(), faults: make(chan func() bool, 1)}
+				deploy(d)
+				check(d)
+				if len(d.faults) > 0 {
+					t.Error("the fault has not fired")
+				}
+				table := send(t, http.MethodGet, d.tables[1], "", "").body
+				if strings.Count(table, `"manifest-list"`) != 1 || !strings.Contains(table, `"1.avro"`) || strings.Count(table, `"metadata-file"`) != 1 {
+					t.Errorf("want one commit with snapshot 1: %s", table)
+				}
+			})
+		}
+	}
+}
+
+var firstAppend, rivalAppend = appendSnapshot(1, 1, "null"), appendSnapshot(2, 1, "null")
+
+func retryAfterLostResponse(d *deployment) {
+	first := d.commit(0, d.key, firstAppend, http.StatusOK)
+	for node := range d.nodes {
+		d.wantReplay(first, d.commit(node, d.key, firstAppend, http.StatusOK))
+	}
+	d.wantOneRun()
+}
+
+func retryDuringAttempt(d *deployment) {
+	finish := d.pauseAppend()
+	var retries sync.WaitGroup
+	for _, table := range d.tables {
+		retries.Go(func() {
+			if got, err := sendAs(d.t.Context(), validToken, http.MethodPost, table, d.key, firstAppend); got.status != http.StatusServiceUnavailable {
+				d.t.Errorf("got %+v, %v; want 503", got, err)
+			}
+		})
+	}
+	retries.Wait()
+	first := finish()
+	d.wantReplay(first, d.commit(1, d.key, firstAppend, http.StatusOK))
+	d.wantOneRun()
+}
+
+func reuseKey(d *deployment) {
+	d.commit(0, d.key, firstAppend, http.StatusOK)
+	d.commit(1, d.key, appendSnapshot(2, 2, "1"), http.StatusUnprocessableEntity)
+	d.wantOneRun()
+}
+
+func retryAfterConflict(d *deployment) {
+	d.commit(0, "", firstAppend, http.StatusOK)
+	first := d.commit(0, d.key, rivalAppend, http.StatusConflict)
+	d.wantReplay(first, d.commit(1, d.key, rivalAppend, http.StatusConflict))
+}
+
+func retryAfterFailure(d *deployment) {
+	d.faults <- func() bool { return false }
+	if got := send(d.t, http.MethodPost, d.tables[0], d.key, firstAppend); got.status/100 == 4 {
+		d.t.Errorf("the failed attempt got %+v", got)
+	}
+	d.commit(1, d.key, firstAppend, http.StatusOK)
+}
+
+func retryAfterCrash(d *deployment) {
+	finish := d.pauseAppend()
+	if err := d.nodes[0].Kill(); err != nil {
+		d.t.Fatal(err)
+	}
+	finish()
+	// The key of a dead node stays reserved for a while. This replaces a wait of one minute.
+	execSQL(d.t, d.records, "UPDATE iceberg_idempotency_key_meta SET created_at = created_at - 60000, lease_expires_at = lease_expires_at - 60000")
+	d.commit(1, d.key, firstAppend, http.StatusOK)
+}
+
+func retryWithExpiredToken(d *deployment) {
+	first := d.commit(0, d.key, firstAppend, http.StatusOK)
+	got, err := sendAs(d.t.Context(), "expired", http.MethodPost, d.tables[1], d.key, firstAppend)
+	if got.status != http.StatusInternalServerError || !strings.Contains(got.body, "CommitStateUnknownException") || strings.Contains(got.body, ".avro") {
+		d.t.Errorf("got %+v, %v; want an unknown state", got, err)
+	}
+	d.wantReplay(first, d.commit(1, d.key, firstAppend, http.StatusOK))
+	d.wantOneRun()
+}
+
+func repeatWithoutKey(d *deployment) {
+	d.commit(0, "", firstAppend, http.StatusOK)
+	d.commit(1, "", firstAppend, http.StatusOK)
+	d.commit(1, "", rivalAppend, http.StatusConflict)
+}
+
+// deployment is two processes of a server, with one database and one empty table.
+type deployment struct {
+	t       *testing.T
+	key     string
+	records string // the SQLite file with the keys
+	nodes   [2]*testproc.Process
+	tables  [2]string // the URL of the table on each node
+	runs    atomic.Int32
+	faults  chan func() (succeeds bool) // for the next commit, after its change
+}
+
+func (d *deployment) startNodes(basePath string, command func() *exec.Cmd) {
+	var url string
+	for i := range d.nodes {
+		url, d.nodes[i] = testproc.Serve(d.t, command())
+		url += basePath + "/v1/namespaces"
+		d.tables[i] = url + "/team/tables/orders"
+	}
+	create(d.t, url, "")
+	if got := send(d.t, http.MethodPost, url+"/team/tables", "", `{"name": "orders", `+oneColumn+`}`); got.status != http.StatusOK {
+		d.t.Fatalf("createTable got %+v", got)
+	}
+}
+
+// observeRun counts a run of the server's function for commits, and reports whether that run may succeed.
+func (d *deployment) observeRun() bool {
+	d.runs.Add(1)
+	select {
+	case fault := <-d.faults:
+		return fault()
+	default:
+		return true
+	}
+}
+
+// pauseAppend sends the first append to node 0, and stops it after its change. finish lets it continue.
+func (d *deployment) pauseAppend() (finish func() response) {
+	paused, result := make(chan struct{}), make(chan response, 1)
+	pause, resume := context.WithCancel(d.t.Context())
+	d.faults <- func() bool {
+		close(paused)
+		<-pause.Done()
+		return true
+	}
+	go func() {
+		got, _ := sendAs(d.t.Context(), validToken, http.MethodPost, d.tables[0], d.key, firstAppend) // the node may be killed
+		result <- got
+	}()
+	select {
+	case <-paused:
+	case got := <-result:
+		d.t.Fatalf("the append has not paused: %+v", got)
+	}
+	return func() response {
+		resume()
+		return <-result
+	}
+}
+
+func (d *deployment) commit(node int, key, body string, status int) response {
+	d.t.Helper()
+	got := send(d.t, http.MethodPost, d.tables[node], key, body)
+	if got.status != status {
+		d.t.Fatalf("got %+v, want %d", got, status)
+	}
+	return got
+}
+
+func (d *deployment) wantReplay(first, retry response) {
+	d.t.Helper()
+	if first.replayed != "" || retry != (response{first.status, "true", first.body}) {
+		d.t.Errorf("the first request got %+v, and the retry %+v", first, retry)
+	}
+}
+
+func (d *deployment) wantOneRun() {
+	d.t.Helper()
+	if runs := d.runs.Load(); runs != 1 {
+		d.t.Errorf("the function has run %d times", runs)
+	}
+}

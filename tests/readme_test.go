@@ -1,0 +1,197 @@
+package tests
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+// TestReadmeGeneratedServer follows the README in an empty folder.
+func TestReadmeGeneratedServer(t *testing.T) {
+	t.Parallel()
+	blocks := readmeBlocks(t, "Generate a server", 5)
+	spec, commands, generatedCode, function, curl := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	folder, data := testproc.StableDir(t), t.TempDir()
+
+	// Package install tests "go install". Here gen is that of the checkout, and only "go generate" leaves generated code.
+	commands = replaceOnce(t, commands, "go install "+module+"/cmd/gen@main",
+		`gen() { (cd "$checkout" && "$program" "$@" --dir "$folder") && rm -r catalog; }`)
+	commands = replaceOnce(t, commands, "go run . ", "") // the test needs the program, and a free port
+	execute(t, "..", "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
+	checkExcerpt(t, spec, readFile(t, folder, "rest-catalog-open-api.yaml"))
+	checkExcerpt(t, generatedCode, readFile(t, folder, "catalog/server.gen.go")+readFile(t, folder, "catalog/operations.gen.go"))
+	if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
+		t.Fatalf("namespaces.go lacks:\n%s", function)
+	}
+	writeFile(t, folder, "hooks.go", readFile(t, "testdata", "starter_hooks.go"))
+	binary := testproc.Build(t, folder, ".")
+
+	url := serveUntilInterrupt(t, binary, data)
+	curl = replaceOnce(t, curl, "http://127.0.0.1:8181", url)
+	for _, isRetry := range []bool{false, true} {
+		got := execute(t, folder, "sh", "-c", curl)
+		if !strings.HasPrefix(got, "HTTP/1.1 200") || !strings.Contains(got, `["sales"]`) || strings.Contains(got, "Idempotency-Replayed: true") != isRetry {
+			t.Errorf("retry %t: %s", isRetry, got)
+		}
+	}
+	checkStarter(t, folder, url, data)
+	checkLargeTable(t, url, data)
+	checkStartWhileLocked(t, binary, data)
+	checkGuarantees(t, func(d *deployment) { deployGenerated(d, binary) })
+}
+
+// deployGenerated prepares a database whose trigger reports the commits of a generated server.
+func deployGenerated(d *deployment, binary string) {
+	observer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !d.observeRun() {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	d.t.Cleanup(observer.Close)
+	data := d.t.TempDir()
+	d.startNodes("", func() *exec.Cmd {
+		cmd := starterCommand(binary, data)
+		cmd.Env = append(os.Environ(), "OBSERVER="+observer.URL)
+		return cmd
+	})
+	d.records = filepath.Join(data, "catalog.db")
+	execSQL(d.t, d.records, "CREATE TRIGGER observe AFTER UPDATE ON tables BEGIN SELECT report_commit(); END")
+}
+
+// TestReadmeExistingServer follows the README with an Echo server from plain oapi-codegen.
+func TestReadmeExistingServer(t *testing.T) {
+	t.Parallel()
+	lines, folder := readmeBlocks(t, "Protect an existing server", 1)[0], testproc.StableDir(t)
+	if err := os.CopyFS(folder, os.DirFS("testdata/existing")); err != nil {
+		t.Fatal(err)
+	}
+	execute(t, folder, "go", "mod", "init", "acme/lake")
+	printed := execute(t, "..", buildGen(t), "init", "--dir", folder)
+	checkExcerpt(t, lines, printed)
+
+	imports := strings.Join(regexp.MustCompile(`(?m)^\t".*"\n`).FindAllString(printed, -1), "")
+	source := replaceOnce(t, readFile(t, folder, "main.go"), "import (\n", "import (\n"+imports)
+	source = replaceOnce(t, source, "e.Use(authenticate)\n", "e.Use(authenticate)\n"+lines)
+	// The README has no principals, so only the conformance suite runs with them.
+	source = replaceOnce(t, source, `c.Set("user", user)`,
+		`if os.Getenv("PRINCIPALS") != "" { c.SetRequest(r.WithContext(runtime.WithPrincipal(r.Context(), user))) }`)
+	writeFile(t, folder, "main.go", source)
+	binary := testproc.Build(t, folder, ".")
+	checkGuarantees(t, func(d *deployment) { deployExisting(d, binary) })
+
+	cmd := exec.Command(binary)
+	cmd.Dir, cmd.Env = folder, append(os.Environ(), "PRINCIPALS=true")
+	url, _ := testproc.Serve(t, cmd)
+	conformance.Test(t, conformance.Target{URL: url + "/iceberg", Token: validToken, SecondToken: "token-of-second"}, conformance.Options{Strict: true})
+}
+
+// deployExisting prepares a backend without keys for the server in testdata/existing.
+func deployExisting(d *deployment, binary string) {
+	tables := &plaincatalog.Catalog{
+		NewLocation: func() string { return "s3://lake/orders" },
+		TableConfig: func() map[string]string { return map[string]string{} },
+	}
+	mux := http.NewServeMux()
+	for _, route := range tables.Routes() {
+		mux.HandleFunc(route.Method+" /iceberg/v1"+route.Path, func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body) // the handler refuses an incomplete body
+			status, result := route.Handle(r.Context(), plaincatalog.Request{
+				Name: plaincatalog.Name{Namespace: r.PathValue("namespace"), Table: r.PathValue("table")}, Body: body,
+			})
+			if route.Method == http.MethodPost && route.Path == plaincatalog.TablePath && !d.observeRun() {
+				status, result = plaincatalog.Failure(http.StatusInternalServerError, "ServiceFailureException", "The backend has failed")
+			}
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(status)
+			_ = json.NewEncoder(w).Encode(result) // the node may have been killed
+		})
+	}
+	backend, data := httptest.NewServer(mux), d.t.TempDir()
+	d.t.Cleanup(backend.Close)
+	d.startNodes("/iceberg", func() *exec.Cmd {
+		cmd := exec.Command(binary)
+		cmd.Dir, cmd.Env = data, append(os.Environ(), "BACKEND="+backend.Listener.Addr().String())
+		return cmd
+	})
+	d.records = filepath.Join(data, "keys.db")
+}
+
+// readmeSection returns the text below a heading of the README.
+func readmeSection(t *testing.T, heading string) string {
+	t.Helper()
+	_, text, _ := strings.Cut(readFile(t, "..", "README.md"), "\n## "+heading+"\n")
+	text, _, _ = strings.Cut(text, "\n## ")
+	return text
+}
+
+// readmeBlocks returns the code blocks below a heading of the README.
+func readmeBlocks(t *testing.T, heading string, count int) (blocks []string) {
+	t.Helper()
+	for _, match := range codeBlock.FindAllStringSubmatch(readmeSection(t, heading), -1) {
+		blocks = append(blocks, match[2])
+	}
+	if len(blocks) != count {
+		t.Fatalf("%q has %d code blocks, and the test uses %d", heading, len(blocks), count)
+	}
+	return blocks
+}
+
+// checkExcerpt checks that a text has the lines of an excerpt, in the same order.
+func checkExcerpt(t *testing.T, excerpt, text string) {
+	t.Helper()
+	for line := range strings.Lines(strings.ReplaceAll(excerpt, omission, "")) {
+		var found bool
+		if _, text, found = strings.Cut(text, line); !found {
+			t.Fatalf("gen has not written this line of the README: %s", line)
+		}
+	}
+}
+
+func replaceOnce(t *testing.T, text, old, replacement string) string {
+	t.Helper()
+	if strings.Count(text, old) != 1 {
+		t.Fatalf("want %q once in:\n%s", old, text)
+	}
+	return strings.Replace(text, old, replacement, 1)
+}
+
+func readFile(t *testing.T, folder, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(folder, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func writeFile(t *testing.T, folder, name, text string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// execSQL runs a statement in a file of SQLite.
+func execSQL(t *testing.T, file, statement string) {
+	t.Helper()
+	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+file, sqlstore.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if _, err := db.ExecContext(t.Context(), statement); err != nil {
+		t.Fatal(err)
+	}
+}
