@@ -7,9 +7,7 @@ package interop_test
 import (
 	"bytes"
 	"context"
-	"database/sql"
 	"errors"
-	"flag"
 	"io"
 	"net/http"
 	"os"
@@ -17,20 +15,21 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
 	"go.uber.org/goleak"
-	_ "modernc.org/sqlite"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/apache"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-var reportFolder = flag.String("out", "../../bin", "folder for the report about Apache's server")
 
 // knownFailures are the cases that Apache's server fails, as OPERATION/CASE, with the reason.
 // It was made for tests of Apache's clients and does not claim to support keys.
@@ -93,7 +92,7 @@ func TestApacheCatalog(t *testing.T) {
 
 func writeHTML(t *testing.T, report *conformance.Report) {
 	t.Helper()
-	file, err := os.Create(filepath.Join(*reportFolder, "conform-java.html"))
+	file, err := os.Create(filepath.Join(interop.Root, "bin", "conform-java.html"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,16 +130,39 @@ func TestApacheWaitsWithoutLimit(t *testing.T) {
 	server := startApache(t, time.Minute)
 	key := newKey()
 	unlock := lock(t, server.Database)
-	var first sync.WaitGroup
-	first.Go(func() { _, _ = createNamespace(t.Context(), server.URL, key) })
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	status, err := createNamespace(ctx, server.URL, key)
-	unlock()
-	first.Wait()
-	if !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("the retry gets %d, %v", status, err)
+	var requests sync.WaitGroup
+	var responses atomic.Int32
+	send := func(name string) {
+		requests.Go(func() {
+			defer responses.Add(1)
+			// A second execution would get 409.
+			if status, err := createNamespace(t.Context(), server.URL, key); status != http.StatusOK {
+				t.Errorf("%s gets %d, %v", name, status, err)
+			}
+		})
 	}
+	defer requests.Wait()
+	defer unlock()
+	send("the first attempt")
+	testkit.Wait(t, "the first attempt to reach the database", func() bool { return strings.Contains(threadDump(t, server), "JdbcCatalog.createNamespace(") })
+	send("the retry")
+	<-time.After(10 * time.Second)
+	threads := threadDump(t, server)
+	arrived, executing := strings.Count(threads, "RESTCatalogServlet.doPost("), strings.Count(threads, "JdbcCatalog.createNamespace(")
+	if arrived != 2 || executing != 1 || responses.Load() != 0 {
+		t.Errorf("%d requests are in the server, %d execute, and %d have a response; want 2, 1 and 0", arrived, executing, responses.Load())
+	}
+}
+
+// threadDump returns the stacks of all threads. A JVM prints them on SIGQUIT.
+func threadDump(t *testing.T, server apache.Server) string {
+	t.Helper()
+	start := len(server.Log.String())
+	if err := server.Signal(syscall.SIGQUIT); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Wait(t, "the end of the thread dump", func() bool { return strings.Contains(server.Log.String()[start:], "JNI global refs") })
+	return server.Log.String()[start:]
 }
 
 func newKey() string { return uuid.Must(uuid.NewV7()).String() }
@@ -164,36 +186,21 @@ func createNamespace(ctx context.Context, url, key string) (status int, err erro
 // lock locks an SQLite database for writing.
 func lock(t *testing.T, file string) (unlock func()) {
 	t.Helper()
-	db, err := sql.Open("sqlite", "file:"+file+"?_pragma=busy_timeout(10000)&_txlock=immediate")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	tx, err := db.BeginTx(t.Context(), nil)
+	release, err := interop.SQLiteLocker(file)(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	return func() {
-		if err := tx.Rollback(); err != nil {
+		if err := release(); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
-// buildApache compiles Apache's server and returns its class path.
-var buildApache = sync.OnceValues(func() (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
-	defer cancel()
-	if err := os.MkdirAll(*reportFolder, 0o755); err != nil {
-		return "", err
-	}
-	return apache.ClassPath(ctx, "../../tests/clients/java", filepath.Join(*reportFolder, "maven.log"))
-})
-
 // startApache starts Apache's server. It waits for a locked database for the given time.
 func startApache(t *testing.T, lockTimeout time.Duration) apache.Server {
 	t.Helper()
-	classPath, err := buildApache()
+	classPath, err := interop.PrepareJava()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,10 +19,13 @@ import (
 // prepareTimeout limits the downloads of the first run.
 const prepareTimeout = 15 * time.Minute
 
-// prepareJava compiles the Java project once and returns its class path.
-var prepareJava = sync.OnceValues(func() (string, error) {
+// PrepareJava compiles the Java project once and returns its class path.
+var PrepareJava = sync.OnceValues(func() (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), prepareTimeout)
 	defer cancel()
+	if err := os.MkdirAll(*out, 0o755); err != nil {
+		return "", err
+	}
 	return apache.ClassPath(ctx, ClientPath("java"), filepath.Join(*out, "maven.log"))
 })
 
@@ -71,7 +74,7 @@ func JavaTests(classes ...string) func(context.Context, *testing.T, Run) ([]repo
 
 // JUnit runs the selected tests against a server, with system properties.
 func JUnit(ctx context.Context, t *testing.T, r Run, properties map[string]string, Selectors ...string) ([]report.Test, error) {
-	classPath, err := prepareJava()
+	classPath, err := PrepareJava()
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +83,7 @@ func JUnit(ctx context.Context, t *testing.T, r Run, properties map[string]strin
 
 // ClassPathWith returns the compiled tests with the libraries of another release of Iceberg.
 func ClassPathWith(ctx context.Context, r Run, release string) (string, error) {
-	classPath, err := prepareJava()
+	classPath, err := PrepareJava()
 	if err != nil {
 		return "", err
 	}

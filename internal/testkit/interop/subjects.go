@@ -41,7 +41,7 @@ const Warehouse = "warehouse"
 // StartApache starts Apache's RESTCatalogServer.
 func StartApache(t *testing.T, r Run) Server {
 	t.Helper()
-	java, err := prepareJava()
+	java, err := PrepareJava()
 	if err != nil {
 		t.Fatal(err)
 	}
