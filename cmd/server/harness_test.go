@@ -16,6 +16,7 @@ import (
 	"github.com/google/uuid"
 	"go.uber.org/goleak"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
@@ -134,17 +135,10 @@ func (p *process) do(method, path, body string, headers ...string) httpResponse 
 // waitUntilReady polls the readiness probe, which may time out on a busy machine.
 func (p *process) waitUntilReady() {
 	p.t.Helper()
-	poll := time.NewTicker(50 * time.Millisecond)
-	defer poll.Stop()
-	for deadline := time.Now().Add(testTimeout); ; <-poll.C {
+	testkit.Wait(p.t, "the readiness probe", func() bool {
 		a := p.do(http.MethodGet, "/readyz", "")
-		if a.status == http.StatusOK && a.text == `{"status":"ready"}` {
-			return
-		}
-		if time.Now().After(deadline) {
-			p.t.Fatalf("readyz: %d %s", a.status, a.text)
-		}
-	}
+		return a.status == http.StatusOK && a.text == `{"status":"ready"}`
+	})
 }
 
 // createNamespace creates a namespace with an idempotency key.

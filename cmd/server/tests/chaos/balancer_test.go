@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit/specwatch"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // balancer forwards each request to a random node and records the responses, including lost
@@ -64,7 +65,7 @@ func (b *balancer) sendCopyLater(r *http.Request, next faultproxy.Upstream) {
 	b.copies.Add(1)
 	second := next.Detach(r)
 	b.delayed.Go(func() {
-		pause(b.ctx, rand.N(maxCopyDelay))
+		wait.For(b.ctx, rand.N(maxCopyDelay))
 		_, _ = b.forward(second, next) // no client waits for the response
 	})
 }

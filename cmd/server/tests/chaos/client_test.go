@@ -13,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/workload"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -61,8 +62,7 @@ func (c skewedClock) Now() time.Time { return time.Now().Add(c.skew) }
 
 // Wait implements client.Clock.
 func (c skewedClock) Wait(ctx context.Context, d time.Duration) error {
-	pause(ctx, d)
-	return ctx.Err()
+	return wait.For(ctx, d)
 }
 
 // work executes steps until the context active ends. The last step may take until ctx ends.
@@ -186,7 +186,7 @@ func (w *worker) buildCommit(ctx context.Context, table string, m *mutation) (st
 				return w.requests().Append(table, &found.Metadata, m.Mark), true
 			}
 		}
-		pause(ctx, 50*time.Millisecond)
+		wait.For(ctx, 50*time.Millisecond)
 	}
 	return "", false
 }

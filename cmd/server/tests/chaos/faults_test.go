@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/client/clienttest"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // markHeader contains the mark of the mutation, for the fault proxy.
@@ -60,7 +61,7 @@ func (f *faults) chooseFault(r *http.Request) clienttest.Fault {
 	random := f.newRandom(mark)
 	if random.IntN(100) < delays {
 		f.delayed.Add(1)
-		pause(f.ctx, time.Duration(5+random.IntN(300))*time.Millisecond)
+		wait.For(f.ctx, time.Duration(5+random.IntN(300))*time.Millisecond)
 	}
 	return f.randomFault(random)
 }
@@ -98,14 +99,4 @@ func randomLoss(random *rand.Rand) clienttest.Fault {
 		return clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: gateways[random.IntN(len(gateways))]}
 	}
 	return clienttest.Fault{Kind: clienttest.DropResponse}
-}
-
-// pause waits for d or until the context ends.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // node is a server process that can be killed and restarted. Each process has another port.
@@ -53,7 +54,7 @@ func (n *node) start(ctx context.Context) {
 			return
 		}
 		_ = process.Kill() // it has usually ended
-		pause(ctx, 100*time.Millisecond)
+		wait.For(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -95,7 +96,7 @@ func (n *node) freeze(ctx context.Context, d time.Duration) {
 	if err := l.Signal(syscall.SIGSTOP); err != nil {
 		n.t.Errorf("node %s: %v", n.name, err)
 	}
-	pause(ctx, d)
+	wait.For(ctx, d)
 	if err := l.Signal(syscall.SIGCONT); err != nil {
 		n.t.Errorf("node %s: %v", n.name, err)
 	}

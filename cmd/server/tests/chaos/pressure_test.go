@@ -15,6 +15,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/workload"
 )
 
@@ -50,7 +51,7 @@ func TestPressure(t *testing.T) {
 	storage := p.minio.Proxy(t)
 	storage.SetFault(func(w http.ResponseWriter, r *http.Request, minio faultproxy.Upstream) {
 		if r.Method == http.MethodPut {
-			pause(r.Context(), uploadTime)
+			wait.For(r.Context(), uploadTime)
 		}
 		minio.ServeHTTP(w, r)
 	})
@@ -123,12 +124,12 @@ func (r *run) applyPressure(ctx, active context.Context) {
 	}
 	repeat(active, hotWriters, workload.Step{Operation: "updateTable", Object: hotTable, Blind: true})
 	for active.Err() == nil {
-		pause(active, 5*time.Second)
+		wait.For(active, 5*time.Second)
 		locked, unlock := context.WithTimeout(active, 6*time.Second)
 		repeat(locked, 3*poolSize*len(r.nodes), workload.Step{Operation: "updateProperties", Object: lockedNamespace})
 		r.holdLock(ctx, locked)
 		unlock()
-		if pause(active, 6*time.Second); active.Err() == nil {
+		if wait.For(active, 6*time.Second); active.Err() == nil {
 			r.loseStandby(ctx)
 		}
 	}
@@ -145,7 +146,7 @@ func (r *run) holdLock(ctx, locked context.Context) {
 		r.t.Errorf("lock the namespace: %v", err)
 	}
 	r.pressure.saturations++
-	for ; locked.Err() == nil; pause(locked, 500*time.Millisecond) {
+	for ; locked.Err() == nil; wait.For(locked, 500*time.Millisecond) {
 		r.pressure.lockWaiters = max(r.pressure.lockWaiters, r.countSessions(ctx, "wait_event_type = 'Lock'"))
 	}
 }
@@ -164,11 +165,11 @@ func (r *run) loseStandby(ctx context.Context) {
 	defer r.pressure.outages.Add(1)
 	r.restarts.Add(1)
 	r.standby.Stop(r.t)
-	pause(ctx, time.Second)
+	wait.For(ctx, time.Second)
 	r.pressure.unreplicated += r.countSessions(ctx, "wait_event = 'SyncRep'")
 	r.server.Stop(r.t)
 	r.server.Start(r.t)
-	pause(ctx, 4*time.Second)
+	wait.For(ctx, 4*time.Second)
 	r.server.Kill(r.t)
 	r.standby.Start(r.t)
 	r.promoteStandby()
@@ -176,7 +177,7 @@ func (r *run) loseStandby(ctx context.Context) {
 
 // watchReadiness fails the test if a node is not ready although it runs and its database accepts changes.
 func (r *run) watchReadiness(active context.Context, n *node) {
-	for ; active.Err() == nil; pause(active, 250*time.Millisecond) {
+	for ; active.Err() == nil; wait.For(active, 250*time.Millisecond) {
 		outages, freezes, url := r.pressure.outages.Load(), n.freezes.Load(), n.address()
 		if outages%2 == 1 || n.frozen.Load() || url == "" {
 			continue

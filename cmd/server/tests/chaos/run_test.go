@@ -11,6 +11,7 @@ import (
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/workload"
 )
 
@@ -117,7 +118,7 @@ func (r *run) runClients() {
 func (r *run) killNodes(ctx, active context.Context) {
 	random := rand.New(rand.NewPCG(r.seed, 1<<62))
 	for {
-		pause(active, time.Duration(400+random.IntN(1600))*time.Millisecond)
+		wait.For(active, time.Duration(400+random.IntN(1600))*time.Millisecond)
 		if active.Err() != nil {
 			return
 		}
@@ -127,7 +128,7 @@ func (r *run) killNodes(ctx, active context.Context) {
 		}
 		n.kill()
 		r.kills.Add(1)
-		pause(active, time.Duration(random.IntN(600))*time.Millisecond)
+		wait.For(active, time.Duration(random.IntN(600))*time.Millisecond)
 		n.start(ctx)
 	}
 }
@@ -140,7 +141,7 @@ func (r *run) killNodes(ctx, active context.Context) {
 func (r *run) freezeNodes(ctx, active context.Context) {
 	random := rand.New(rand.NewPCG(r.seed, 1<<61))
 	for {
-		pause(active, time.Duration(4000+random.IntN(8000))*time.Millisecond)
+		wait.For(active, time.Duration(4000+random.IntN(8000))*time.Millisecond)
 		if active.Err() != nil {
 			return
 		}
@@ -155,7 +156,7 @@ func (r *run) restartDatabase(active context.Context) {
 	r.t.Helper()
 	random := rand.New(rand.NewPCG(r.seed, 1<<63))
 	for {
-		pause(active, 4*time.Second+time.Duration(random.IntN(6000))*time.Millisecond)
+		wait.For(active, 4*time.Second+time.Duration(random.IntN(6000))*time.Millisecond)
 		if active.Err() != nil {
 			return
 		}

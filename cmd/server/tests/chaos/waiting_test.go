@@ -16,6 +16,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/workload"
 )
 
@@ -195,6 +196,6 @@ func (s *sender) checkConnections(c *cluster) {
 			s.t.Errorf("%d database connections are in use while %d requests wait; want at most %d", used, waitingClients, most)
 			return
 		}
-		pause(s.t.Context(), 20*time.Millisecond)
+		wait.For(s.t.Context(), 20*time.Millisecond)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -58,7 +59,7 @@ func runProtectTest(ctx context.Context, t *testing.T, r interop.Run) ([]report.
 	}, interop.Selectors(interop.JavaPackage+"ProtectTest", nil)...)
 }
 
-// checkReadmeLines checks that the server has the first Go block of the README, with its own database.
+// checkReadmeLines checks that the server has the README's block with Protect, with its own database.
 func checkReadmeLines(t *testing.T) {
 	read := func(file string) string {
 		text, err := os.ReadFile(file)
@@ -67,8 +68,10 @@ func checkReadmeLines(t *testing.T) {
 		}
 		return strings.ReplaceAll(string(text), "\t", "")
 	}
-	_, lines, _ := strings.Cut(read(interop.Root+"/README.md"), "```go\n")
-	lines, _, _ = strings.Cut(lines, "```")
+	var lines string
+	if block := regexp.MustCompile("```go\n([^`]*echov4\\.Protect[^`]*)```").FindStringSubmatch(read(interop.Root + "/README.md")); block != nil {
+		lines = block[1]
+	}
 	if lines == "" || !strings.Contains(read("protect_server_test.go"), strings.Replace(lines, `"sqlite:keys.db"`, "dsn", 1)) {
 		t.Fatalf("protect_server_test.go lacks the lines of the README:\n%s", lines)
 	}

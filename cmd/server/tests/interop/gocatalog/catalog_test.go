@@ -24,7 +24,11 @@ import (
 // connect returns a client of the server.
 func connect(t *testing.T, opts ...rest.Option) *rest.Catalog {
 	t.Helper()
-	url := os.Getenv("ONCEBERG_TEST_URL")
+	return connectTo(t, os.Getenv("ONCEBERG_TEST_URL"), opts...)
+}
+
+func connectTo(t *testing.T, url string, opts ...rest.Option) *rest.Catalog {
+	t.Helper()
 	if url == "" {
 		t.Fatal("ONCEBERG_TEST_URL names no server to test")
 	}

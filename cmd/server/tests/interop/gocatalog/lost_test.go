@@ -17,71 +17,38 @@ import (
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-var errLost = errors.New("the response was lost")
-
-// lossyTransport loses the first response to each commit.
-type lossyTransport struct {
-	mu   sync.Mutex
-	lost map[string]bool // by the commit's body
-}
-
-// RoundTrip implements http.RoundTripper.
-func (f *lossyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	var body []byte
-	if r.Body != nil {
-		var err error
-		if body, err = io.ReadAll(r.Body); err != nil {
-			return nil, err
-		}
-		r.Body = io.NopCloser(bytes.NewReader(body))
-	}
-	response, err := http.DefaultTransport.RoundTrip(r)
-	if err != nil {
-		return nil, err
-	}
-	if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/tables/t") && f.isFirst(string(body)) {
-		_, err := io.Copy(io.Discard, response.Body)
-		return nil, errors.Join(errLost, err, response.Body.Close())
-	}
-	return addLifetime(r, response)
-}
-
-// isFirst reports whether the transport gets a commit with this body for the first time.
-func (f *lossyTransport) isFirst(body string) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	first := !f.lost[body]
-	f.lost[body] = true
-	return first
-}
-
 // addLifetime adds the lifetime of keys to the configuration if the server does not advertise one.
-func addLifetime(r *http.Request, response *http.Response) (*http.Response, error) {
-	lifetime := os.Getenv("ONCEBERG_TEST_ADVERTISE")
-	if lifetime == "" || !strings.HasSuffix(r.URL.Path, "/v1/config") {
-		return response, nil
-	}
-	text, err := io.ReadAll(response.Body)
+func addLifetime(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+	r.Host = "" // a server of -url expects its own name
+	r.Header.Del("Accept-Encoding")
+	response, err := next.Fetch(r)
 	if err != nil {
-		return nil, errors.Join(err, response.Body.Close())
+		w.WriteHeader(http.StatusBadGateway)
+		return
 	}
-	changed := strings.Replace(string(text), "{", `{"idempotency-key-lifetime":"`+lifetime+`",`, 1)
-	response.Body = io.NopCloser(strings.NewReader(changed))
-	response.ContentLength = int64(len(changed))
-	response.Header.Del("Content-Length")
-	return response, nil
+	if lifetime := os.Getenv("ONCEBERG_TEST_ADVERTISE"); lifetime != "" && strings.HasSuffix(r.URL.Path, "/v1/config") {
+		response.Body = bytes.Replace(response.Body, []byte("{"), []byte(`{"idempotency-key-lifetime":"`+lifetime+`",`), 1)
+	}
+	response.Send(w)
 }
 
 // TestLostResponses uses iceberg-go with package client, and loses the response to each commit.
 func TestLostResponses(t *testing.T) {
 	t.Parallel()
-	lossy := &lossyTransport{lost: map[string]bool{}}
+	var bodies sync.Map
+	proxy := testkit.StartHTTPProxy(t, testkit.Intercept(t, os.Getenv("ONCEBERG_TEST_URL"), addLifetime))
+	proxy.SetFaultFor(func(r *http.Request) bool {
+		_, isRetry := bodies.LoadOrStore(string(faultproxy.ReadBody(r)), true)
+		return !isRetry && r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/tables/t")
+	}, faultproxy.DropResponse)
 	var attempts []client.Attempt
 	transport, err := client.NewTransport(client.Options{
 		Operations: generated.Operations,
-		Base:       lossy,
+		Base:       &http.Transport{DisableKeepAlives: true}, // net/http itself may retry on a used connection
 		OnAttempt: func(a client.Attempt) {
 			if a.Operation.ID == "updateTable" {
 				attempts = append(attempts, a)
@@ -91,7 +58,7 @@ func TestLostResponses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := connect(t, rest.WithCustomTransport(transport))
+	c := connectTo(t, proxy.URL, rest.WithCustomTransport(transport))
 	ident := identifier(newNamespace(t, c), "t")
 	tbl := newTable(t, c, ident)
 	for _, id := range []int{1, 2, 3} {
@@ -114,7 +81,7 @@ func checkAppliedOnce(t *testing.T, tbl *table.Table, attempts []client.Attempt)
 	}
 	for i := 0; i < len(attempts); i += 2 {
 		first, second := attempts[i], attempts[i+1]
-		if first.Key != second.Key || !errors.Is(first.Cause, errLost) || second.Status != http.StatusOK {
+		if first.Key != second.Key || !errors.Is(first.Cause, io.EOF) || second.Status != http.StatusOK {
 			t.Errorf("the attempts of commit %d: %+v, %+v", i/2+1, first, second)
 		}
 	}
