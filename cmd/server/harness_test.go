@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
@@ -30,8 +30,8 @@ type process struct {
 	t      testing.TB
 	url    string
 	client *http.Client
-	stdout *output
-	stderr *output
+	stdout *testproc.Log
+	stderr *testproc.Log
 	cancel context.CancelFunc
 	exited chan int
 }
@@ -42,7 +42,7 @@ func start(t testing.TB, args ...string) *process {
 	ctx, cancel := context.WithCancel(context.Background())
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	p := &process{
-		t: t, cancel: cancel, stdout: newOutput(), stderr: newOutput(), exited: make(chan int, 1),
+		t: t, cancel: cancel, stdout: new(testproc.Log), stderr: new(testproc.Log), exited: make(chan int, 1),
 		client: &http.Client{Transport: specwatch.Transport(t, transport), Timeout: testTimeout},
 	}
 	args = append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", t.TempDir()}, args...)
@@ -51,8 +51,12 @@ func start(t testing.TB, args ...string) *process {
 		transport.CloseIdleConnections()
 		cancel()
 		p.wait()
+		if t.Failed() {
+			t.Logf("log of the server:\n%s", p.stderr.Tail())
+		}
 	})
-	_, url, found := strings.Cut(p.stdout.await(t, "\n"), "listening on ")
+	testkit.Wait(t, "the start of the server", func() bool { return strings.Contains(p.stdout.String(), "\n") || len(p.exited) > 0 })
+	_, url, found := strings.Cut(p.stdout.String(), "listening on ")
 	if !found {
 		t.Fatalf("the server did not start: exit code %d\n%s", p.wait(), p.stderr)
 	}
@@ -168,45 +172,8 @@ func run(t testing.TB, args ...string) (code int, stdout, stderr string) {
 	return code, out.String(), errs.String()
 }
 
-// output collects the output of a process.
-type output struct {
-	mu      sync.Mutex
-	text    strings.Builder
-	written chan struct{}
-}
-
-func newOutput() *output { return &output{written: make(chan struct{}, 1)} }
-
-// Write implements io.Writer.
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.text.Write(p)
-	select {
-	case o.written <- struct{}{}:
-	default:
-	}
-	return len(p), nil
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}
-
-// await waits until the output contains a text, and returns all output.
-func (o *output) await(t testing.TB, text string) string {
-	t.Helper()
-	deadline := time.After(testTimeout)
-	for {
-		if all := o.String(); strings.Contains(all, text) {
-			return all
-		}
-		select {
-		case <-o.written:
-		case <-deadline:
-			return o.String()
-		}
-	}
+// waitForLog waits until the log contains a text.
+func (p *process) waitForLog(text string) {
+	p.t.Helper()
+	testkit.Wait(p.t, text+" in the log", func() bool { return strings.Contains(p.stderr.String(), text) })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/middleware"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/memory"
 )
@@ -21,7 +22,7 @@ import (
 // only the log has the value.
 func TestPanics(t *testing.T) {
 	t.Parallel()
-	log := newOutput()
+	log := new(testproc.Log)
 	logger := logging.New(&settings.Settings{}, log)
 	records, err := memory.New(memory.Options{})
 	if err != nil {

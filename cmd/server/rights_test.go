@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -21,14 +21,7 @@ func (p *process) reload(message string) {
 	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
 		p.t.Fatal(err)
 	}
-	deadline := time.After(testTimeout)
-	for !strings.Contains(p.stderr.String()[before:], message) {
-		select {
-		case <-p.stderr.written:
-		case <-deadline:
-			p.t.Fatalf("no %q in\n%s", message, p.stderr.String()[before:])
-		}
-	}
+	testkit.Wait(p.t, message+" in the log", func() bool { return strings.Contains(p.stderr.String()[before:], message) })
 }
 
 // Messages in the log after SIGHUP.

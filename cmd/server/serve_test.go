@@ -46,7 +46,7 @@ func TestShutdownWaitsForRequests(t *testing.T) {
 	conn, finish := p.beginCreate(t, "a")
 	defer conn.Close()
 	p.cancel()
-	p.stderr.await(t, "msg=stopping")
+	p.waitForLog("msg=stopping")
 	if another, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://")); err == nil {
 		another.Close() // the listener may close shortly after the message
 	}

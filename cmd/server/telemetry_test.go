@@ -10,7 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 func TestMetrics(t *testing.T) {
@@ -69,19 +70,7 @@ func TestPurging(t *testing.T) {
 // waitForMetrics polls the metrics until done returns true.
 func (p *process) waitForMetrics(done func(metrics string) bool) {
 	p.t.Helper()
-	deadline, poll := time.After(testTimeout), time.NewTicker(50*time.Millisecond)
-	defer poll.Stop()
-	for {
-		text := p.do(http.MethodGet, "/metrics", "").text
-		if done(text) {
-			return
-		}
-		select {
-		case <-deadline:
-			p.t.Fatalf("timeout; the metrics are:\n%s", ownMetrics(text))
-		case <-poll.C:
-		}
-	}
+	testkit.Wait(p.t, "the metrics", func() bool { return done(p.do(http.MethodGet, "/metrics", "").text) })
 }
 
 func TestInFlightMetrics(t *testing.T) {
