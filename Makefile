@@ -46,6 +46,7 @@ SLOW   := ./store/bunstore ./tests ./conformance
 JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))
 
 .PHONY: test
+test: export TMPDIR ?= $(shell scripts/tmpdir)
 test: deps ## test the libraries and the generator, with the race detector
 	$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$' $(SLOW) $$(go list ./... | grep -v tests/golden)
 	@# The golden cases have no concurrency. Of the other two, only a part is quick with the race detector.

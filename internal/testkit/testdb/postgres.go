@@ -2,8 +2,13 @@ package testdb
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/pbkdf2"
+	"crypto/sha256"
 	"database/sql"
+	"encoding/base64"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"os"
@@ -71,8 +76,17 @@ var postgres = &kind{
 }
 
 func initPostgres(ctx context.Context, s *Server) error {
+	// Logins are slow under the race detector, so tests have the fewest iterations that lib/pq accepts.
+	iterations := 1000
+	if s.durable {
+		iterations = 4096 // PostgreSQL's default
+	}
+	secret, err := scramVerifier(iterations)
+	if err != nil {
+		return err
+	}
 	pwfile := filepath.Join(s.folder, "password")
-	if err := os.WriteFile(pwfile, []byte(password), 0o600); err != nil {
+	if err := os.WriteFile(pwfile, []byte(secret), 0o600); err != nil {
 		return err
 	}
 	if err := s.chown(pwfile); err != nil {
@@ -80,6 +94,19 @@ func initPostgres(ctx context.Context, s *Server) error {
 	}
 	return s.run(ctx, "initdb", "--pgdata="+s.dataFolder(), "--username="+userName, "--pwfile="+pwfile,
 		"--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync", "--no-instructions")
+}
+
+// scramVerifier returns the password in PostgreSQL's stored form. Before version 16, no setting chooses the iterations.
+func scramVerifier(iterations int) (string, error) {
+	sign := func(key []byte, text string) []byte {
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(text))
+		return mac.Sum(nil)
+	}
+	salt := []byte("salt of the test")
+	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
+	storedKey, encode := sha256.Sum256(sign(salted, "Client Key")), base64.StdEncoding.EncodeToString
+	return fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", iterations, encode(salt), encode(storedKey[:]), encode(sign(salted, "Server Key"))), err
 }
 
 func postgresCommand(s *Server) (program string, args []string) {
