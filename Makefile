@@ -44,13 +44,15 @@ RACE   := CGO_ENABLED=1 go test -race -vet=off $(NORACE) -exec 'env CGO_ENABLED=
 # Many tests wait for databases and timeouts. So the slowest packages start first, and one more package runs than there are cores.
 SLOW   := ./store/bunstore ./tests ./conformance
 JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))
+# These packages have no concurrency. The parallel tests of package generator run their code with the race detector.
+SERIAL := tests/golden generator/document generator/emit generator/plan generator/repair generator/report
 
 .PHONY: test
 test: export TMPDIR ?= $(shell scripts/tmpdir)
 test: deps ## test the libraries and the generator, with the race detector
-	$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$' $(SLOW) $$(go list ./... | grep -v tests/golden)
-	@# The golden cases have no concurrency. Of the other two, only a part is quick with the race detector.
-	go test -vet=off -p $(JOBS) -timeout 30m ./tests/golden ./tests/matrix ./examples/catalog
+	$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$' $(SLOW) $$(go list ./... | grep -v $(addprefix -e ,$(SERIAL)))
+	@# Of the first two packages, only a part is quick with the race detector.
+	go test -vet=off -p $(JOBS) -timeout 30m ./tests/matrix ./examples/catalog $(addprefix ./,$(SERIAL))
 
 .PHONY: test-server
 test-server: deps ## test the catalog server, with the race detector
