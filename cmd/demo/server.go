@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,8 +10,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
-	"time"
+	"syscall"
+
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 const spec = "spec/rest-catalog-open-api.yaml"
@@ -91,30 +90,18 @@ func runCommand(ctx context.Context, folder, program string, args ...string) (st
 // startServer runs the server on a free port, and returns its URL and a function that stops
 // it.
 func startServer(ctx context.Context, binary, folder string) (url string, stop func() error, err error) {
-	cmd := exec.CommandContext(ctx, binary, "-listen", "127.0.0.1:0", "-folder", filepath.Join(folder, "data"))
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay = 10 * time.Second
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	stdout, err := cmd.StdoutPipe()
+	server, err := testproc.Start(exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", filepath.Join(folder, "data")))
 	if err != nil {
 		return "", nil, err
 	}
-	if err := cmd.Start(); err != nil {
-		return "", nil, err
-	}
-	stop = sync.OnceValue(func() error {
-		if err := cmd.Cancel(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-			return err
-		}
-		if err := cmd.Wait(); err != nil {
-			return fmt.Errorf("the server: %w\n%s", err, &stderr)
+	stop = func() error {
+		if err := errors.Join(server.Stop(syscall.SIGINT), server.Err()); err != nil {
+			return fmt.Errorf("the server: %w\n%s", err, &server.Log)
 		}
 		return nil
-	})
-	line, err := bufio.NewReader(stdout).ReadString('\n')
-	if err != nil {
-		return "", nil, errors.Join(fmt.Errorf("the server did not start: %w", err), stop())
 	}
-	return strings.TrimSpace(line), stop, nil
+	if url, err = server.WaitForURL(ctx); err != nil {
+		return "", nil, errors.Join(err, stop())
+	}
+	return url, stop, nil
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -17,10 +16,11 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// startServers generates code for each router from the spec of this repository, and starts a program
-// that serves it. It returns the addresses by router. The program ends with the test.
+// startServers generates code for each router from the spec of this repository, and starts a server
+// for each. It returns the addresses by router. The servers end with the test.
 func startServers(t *testing.T) map[string]string {
 	t.Helper()
 	m := newModule(t)
@@ -42,33 +42,10 @@ func startServers(t *testing.T) map[string]string {
 	m.runGo(t, "vet", "./...")
 	m.runGo(t, "build", "-o", program, "./server")
 
-	cmd := exec.Command(program)
-	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		in.Close()
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("the server failed: %v", err)
-		}
-	})
 	addresses := map[string]string{}
-	lines := bufio.NewReader(out)
-	for range routers {
-		var router, address string
-		if _, err := fmt.Fscanln(lines, &router, &address); err != nil {
-			t.Fatal(err)
-		}
-		addresses[router] = address
+	for _, router := range routers {
+		url, _ := testproc.Serve(t, exec.Command(program, router))
+		addresses[router] = strings.TrimPrefix(url, "http://")
 	}
 	return addresses
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -218,7 +219,7 @@ func TestRepeatedCommitWaitsForStandby(t *testing.T) {
 	standby.Stop(t)
 	repeated := make(chan response, 1)
 	go func() { repeated <- n.post(tablePath("t"), commit) }()
-	eventually(t, "the wait for the standby", func() bool {
+	testkit.Wait(t, "the wait for the standby", func() bool {
 		waits, _ := config.DB.NewSelect().Table("pg_stat_activity").Where("wait_event = 'SyncRep'").Exists(t.Context())
 		return waits || len(repeated) > 0
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -272,7 +273,7 @@ func TestPurgeWithDamagedManifest(t *testing.T) {
 	for _, name := range []string{"damaged", "other"} {
 		l.must(204, l.do("DELETE", tablePath(name)+"?purgeRequested=true", ""))
 	}
-	eventually(t, "the other table was not purged, or the error was not logged", func() bool {
+	testkit.Wait(t, "the purge of the other table, and the error in the log", func() bool {
 		_, err := os.Stat(diskPath(other))
 		return os.IsNotExist(err) && strings.Contains(log.String(), "a manifest cannot be decoded")
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -271,7 +272,7 @@ func TestReplayOfExpiredMetadata(t *testing.T) {
 		for _, value := range []string{"1", "2", "3"} {
 			s.must(200, s.post(tablePath("t"), setProperty("later", value)))
 		}
-		eventually(t, "the old files still exist", func() bool { return len(s.metadataFiles()) == 3 })
+		testkit.Wait(t, "the deletion of the old files", func() bool { return len(s.metadataFiles()) == 3 })
 		if _, err := os.Stat(diskPath(old)); !os.IsNotExist(err) {
 			t.Fatal(err)
 		}
@@ -352,7 +353,7 @@ func TestReplayWithoutTable(t *testing.T) {
 		s.must(204, s.post("/v1/tables/rename", renaming("t", "t2")))
 		check("renamed")
 		s.must(204, s.do("DELETE", tablePath("t2")+"?purgeRequested=true", ""))
-		eventually(t, "the files still exist", func() bool { return len(s.metadataFiles()) == 0 })
+		testkit.Wait(t, "the deletion of the files", func() bool { return len(s.metadataFiles()) == 0 })
 		check("purged")
 		s.must(200, s.createTable("t"))
 		check("created again")

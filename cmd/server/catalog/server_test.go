@@ -450,18 +450,3 @@ func (s server) query(sql string) (n int) {
 	}
 	return n
 }
-
-// eventually waits until a condition is true.
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(testTimeout)
-	for !condition() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("timeout: " + what)
-		}
-	}
-}

@@ -16,6 +16,7 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -285,7 +286,7 @@ func setStatistics(kind, path string) string {
 func (s server) purge(t *testing.T, table string) {
 	t.Helper()
 	s.must(204, s.do("DELETE", tablePath(table)+"?purgeRequested=true", "", newKey()...))
-	eventually(t, "there are still files to delete", func() bool { return s.query("SELECT count(*) FROM iceberg_deletions") == 0 })
+	testkit.Wait(t, "the end of the deletions", func() bool { return s.query("SELECT count(*) FROM iceberg_deletions") == 0 })
 }
 
 // A purge deletes the files that the table's metadata contains, and keeps other files in the folder.

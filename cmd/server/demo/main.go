@@ -11,7 +11,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +34,7 @@ import (
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 func main() {
@@ -95,27 +95,17 @@ func startServer(ctx context.Context, folder string) (url string, stop func(), e
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", nil, fmt.Errorf("compile the server: %w\n%s", err, output)
 	}
-	ctx, kill := context.WithCancel(ctx)
-	server := exec.CommandContext(ctx, binary, "--listen", "127.0.0.1:0", "--data-folder", filepath.Join(folder, "data"),
+	cmd := exec.CommandContext(ctx, binary, "--listen", "127.0.0.1:0", "--data-folder", filepath.Join(folder, "data"),
 		"--idempotency.enabled", "--log.level", "error")
-	server.Stderr = os.Stderr
-	stdout, err := server.StdoutPipe()
-	if err == nil {
-		err = server.Start()
-	}
+	cmd.Stderr = os.Stderr
+	server, err := testproc.Start(cmd)
 	if err != nil {
-		kill()
 		return "", nil, err
 	}
-	stop = func() {
-		kill()
-		_ = server.Wait() // it reports the kill
-	}
-	line, err := bufio.NewReader(stdout).ReadString('\n')
-	url, found := strings.CutPrefix(strings.TrimSpace(line), "listening on ")
-	if !found {
+	stop = func() { _ = server.Kill() } // a server that has ended has printed the reason
+	if url, err = server.WaitForURL(ctx); err != nil {
 		stop()
-		return "", nil, fmt.Errorf("the server did not start: %w", err)
+		return "", nil, err
 	}
 	return url, stop, nil
 }

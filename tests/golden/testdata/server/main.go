@@ -1,11 +1,8 @@
-// Command server serves the generated code of each router. It prints a line with the name and
-// the address of each, and ends when its input does.
+// Command server serves the generated code of the router in its argument. It prints its URL.
 package main
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -17,23 +14,13 @@ import (
 )
 
 func main() {
-	for name, handler := range map[string]http.Handler{
-		"echo": echo.NewServer(), "echo5": echo5.NewServer(), "http": nethttp.NewServer(),
-	} {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			panic(err)
-		}
-		fmt.Println(name, listener.Addr())
-		server := &http.Server{Handler: addBasePath("/base", handler)}
-		defer server.Close()
-		go func() {
-			if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-				panic(err)
-			}
-		}()
+	handlers := map[string]http.Handler{"echo": echo.NewServer(), "echo5": echo5.NewServer(), "http": nethttp.NewServer()}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		panic(err)
 	}
-	_, _ = io.Copy(io.Discard, os.Stdin)
+	fmt.Println("http://" + listener.Addr().String())
+	panic(http.Serve(listener, addBasePath("/base", handlers[os.Args[1]])))
 }
 
 // addBasePath returns a handler that serves the same paths at the root and below a base path.
