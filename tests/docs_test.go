@@ -47,9 +47,9 @@ func TestDocumentedCommands(t *testing.T) {
 	t.Parallel()
 	files, source := repositoryFiles(t), goSource(t)
 	for pattern, exists := range map[string]func(string) bool{
-		"(?m)(?:^|`)make ([a-z-]+)":                func(name string) bool { return strings.Contains(files["Makefile"], "\n"+name+":") },
-		`\b(Test[A-Z]\w+)`:                         func(name string) bool { return strings.Contains(source, "\nfunc "+name) },
-		`-bench '?([A-Z]\w+)`:                      func(name string) bool { return strings.Contains(source, "\nfunc Benchmark"+name) },
+		"(?m)(?:^|`)make ([a-z-]+)":                 func(name string) bool { return strings.Contains(files["Makefile"], "\n"+name+":") },
+		`\b(Test[A-Z]\w+)`:                          func(name string) bool { return strings.Contains(source, "\nfunc "+name) },
+		`-bench '?([A-Z]\w+)`:                       func(name string) bool { return strings.Contains(source, "\nfunc Benchmark"+name) },
 		"go (?:test|run) [^`#\n]*?\\./(\\w[\\w/]*)": files.has,
 	} {
 		command := regexp.MustCompile(pattern)
