@@ -58,13 +58,13 @@ func (b *limitedBody) Read(p []byte) (int, error) {
 	if b.received += int64(n); wasSmall && b.received > smallSize {
 		if b.reserved.grow(b.ctx, b.reserved.limit.bodies, &b.reserved.body, b.size) != nil {
 			b.end(refused)
-			return 0, busyError()
+			return 0, BusyError()
 		}
 		b.slowTimer = time.AfterFunc(slowAfter, b.markSlow)
 	}
 	if err != nil && b.end(ended) != ended {
 		b.header.Set("Connection", "close") // an interrupted read cancels all later requests of the connection
-		return 0, busyError()
+		return 0, BusyError()
 	}
 	return n, err
 }

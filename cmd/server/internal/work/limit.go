@@ -1,13 +1,16 @@
 // Package work limits the bytes on which a server works at the same time, and so its memory.
 //
-// Half of a limit is for request bodies, and half for the metadata that handlers read and write. A request reserves
-// them in this order, so two requests never wait for each other.
+// Half of a limit is for request bodies, and half for the metadata and plans that handlers read and write. The server holds
+// several copies of these bytes. Other large responses have one copy, and may have the size of the limit in addition.
+//
+// A request reserves in the order body, plan, metadata, response, so two requests never wait for each other.
 package work
 
 import (
 	"context"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -20,7 +23,7 @@ const (
 	smallSize = 64 << 10
 	// maxWait is how long a request waits for a reservation.
 	maxWait = 2 * time.Second
-	// slowAfter is the time after which a client that still sends or reads is slow. It is shorter than maxWait, so that
+	// slowAfter is the time after which a client that still sends is slow. It is shorter than maxWait, so that
 	// a request behind a slow client still gets its reservation.
 	slowAfter = time.Second
 )
@@ -30,8 +33,23 @@ type Limit struct {
 	bodies, metadata *semaphore.Weighted
 	// slowBodies is the part of bodies that slow senders may keep.
 	slowBodies *semaphore.Weighted
+	// plans is the part of metadata that scans may use.
+	plans *semaphore.Weighted
+	// responses is for the responses that no reservation for metadata covers.
+	responses *semaphore.Weighted
+	// waiting is the number of requests that wait for a reservation.
+	waiting atomic.Int64
 	// largest is the largest reservation. Larger work counts as this size, so that it can run too.
 	largest int64
+
+	mu sync.Mutex
+	// readers has the number of responses that send each text. All loads of a cached table send the same memory.
+	readers map[sharedText]int
+}
+
+type sharedText struct {
+	start *byte
+	size  int64
 }
 
 // NewLimit returns an allowance of the given number of bytes.
@@ -40,6 +58,8 @@ func NewLimit(bytes int64) *Limit {
 	return &Limit{
 		bodies: semaphore.NewWeighted(2 * quarter), metadata: semaphore.NewWeighted(2 * quarter),
 		slowBodies: semaphore.NewWeighted(quarter), largest: quarter,
+		plans: semaphore.NewWeighted(quarter), responses: semaphore.NewWeighted(4*quarter + connectionSize),
+		readers: map[sharedText]int{},
 	}
 }
 
@@ -55,8 +75,48 @@ func (l *Limit) Handler(next http.Handler, maxBody int64) http.Handler {
 			r.Body = body
 		}
 		defer reserved.release()
-		next.ServeHTTP(releasingWriter{w, reserved}, r)
+		response := &limitedResponse{ResponseWriter: w, request: r, reserved: reserved, refusable: r.Method == http.MethodGet}
+		defer response.stopWatching()
+		next.ServeHTTP(response, r)
+		response.sendPrefix()
 	})
+}
+
+// acquire takes size bytes from a pool. After the timeout it returns a 503.
+func (l *Limit) acquire(ctx context.Context, pool *semaphore.Weighted, size int64, timeout time.Duration) error {
+	if pool.TryAcquire(size) {
+		return nil
+	}
+	l.waiting.Add(1)
+	defer l.waiting.Add(-1)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if pool.Acquire(ctx, size) != nil {
+		return BusyError()
+	}
+	return nil
+}
+
+// reserveResponse reserves the text of a response. If other responses send the same memory, it counts once.
+func (l *Limit) reserveResponse(ctx context.Context, text []byte) (release func(), _ error) {
+	shared := sharedText{&text[0], min(int64(len(text)), 2*l.largest)}
+	if err := l.acquire(ctx, l.responses, shared.size+connectionSize, maxWait); err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.readers[shared]++; l.readers[shared] > 1 {
+		l.responses.Release(shared.size)
+	}
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.readers[shared]--; l.readers[shared] == 0 {
+			delete(l.readers, shared)
+			l.responses.Release(shared.size)
+		}
+		l.responses.Release(connectionSize)
+	}, nil
 }
 
 // Reserve reserves bytes for metadata until the request of ctx ends. Call it before the request has changed anything:
@@ -77,10 +137,9 @@ type reservationKey struct{}
 type reservation struct {
 	limit *Limit
 
-	mu             sync.Mutex
-	body, metadata int64
-	released       bool
-	releaseTimer   *time.Timer
+	mu                   sync.Mutex
+	body, plan, metadata int64
+	released             bool
 }
 
 // grow increases held, the request's part of pool, to size.
@@ -93,53 +152,42 @@ func (r *reservation) grow(ctx context.Context, pool *semaphore.Weighted, held *
 	case pool.TryAcquire(more):
 		*held += more
 	case *held == 0:
-		waiting, cancel := context.WithTimeout(ctx, maxWait)
-		defer cancel()
-		if pool.Acquire(waiting, more) != nil {
-			return busyError()
+		if err := r.limit.acquire(ctx, pool, more, maxWait); err != nil {
+			return err
 		}
 		*held = more
 	}
 	return nil
 }
 
+// covers reports whether the reservation for metadata includes a response.
+func (r *reservation) covers(size int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return size <= 2*r.metadata // the response replaces the other copies
+}
+
+func (r *reservation) holdsAny() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.body+r.plan+r.metadata > 0
+}
+
 func (r *reservation) release() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.releaseTimer != nil {
-		r.releaseTimer.Stop()
-	}
-	if r.body+r.metadata > 0 {
+	if r.body+r.plan+r.metadata > 0 {
+		r.limit.plans.Release(r.plan)
 		r.limit.bodies.Release(r.body)
 		r.limit.metadata.Release(r.metadata)
 	}
-	r.body, r.metadata, r.released = 0, 0, true
+	r.body, r.plan, r.metadata, r.released = 0, 0, 0, true
 }
 
-func busyError() *runtime.Error {
+// BusyError returns the 503 for a request that does not fit the limit.
+func BusyError() error {
 	return &runtime.Error{
 		Status: http.StatusServiceUnavailable, RetryAfter: time.Second, NotApplied: true,
 		Message: "The server is busy with other large requests (limits.work); this attempt has changed nothing",
 	}
 }
-
-// releasingWriter ends the reservation of a client that reads its response slowly. The response continues,
-// because its change is applied.
-type releasingWriter struct {
-	http.ResponseWriter
-	reserved *reservation
-}
-
-// Write implements io.Writer.
-func (w releasingWriter) Write(p []byte) (int, error) {
-	r := w.reserved
-	r.mu.Lock()
-	if r.releaseTimer == nil && r.body+r.metadata > 0 {
-		r.releaseTimer = time.AfterFunc(slowAfter, r.release)
-	}
-	r.mu.Unlock()
-	return w.ResponseWriter.Write(p)
-}
-
-// Unwrap returns the writer for http.ResponseController.
-func (w releasingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -74,7 +74,7 @@ func TestLimit(t *testing.T) {
 				t.Errorf("a small request: %v", err)
 			}
 			refusal, refused := errors.AsType[*runtime.Error](large.serve(t, limit, atOnce))
-			if refused == large.slowReader || refused && (refusal.Status != 503 || refusal.RetryAfter == 0) {
+			if !refused || refusal.Status != 503 || refusal.RetryAfter == 0 {
 				t.Errorf("%+v beyond the limit: %v", large, refusal)
 			}
 			time.AfterFunc(time.Second, func() { close(later) })

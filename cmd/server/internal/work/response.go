@@ -1,0 +1,130 @@
+package work
+
+import (
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+const (
+	// A response is overdue after readingTime, plus one second for each readingRate bytes.
+	readingTime = 5 * time.Second
+	readingRate = 1 << 20
+	// connectionSize is the reservation for the buffers and the compressor of a large response.
+	connectionSize = 512 << 10
+	// maxPrefix is the number of bytes that a response keeps back until it knows whether large metadata follows.
+	maxPrefix = 4 << 10
+)
+
+// limitedResponse counts a large response until the client has read it. If other requests wait for memory, it disconnects
+// a client whose response is overdue.
+type limitedResponse struct {
+	http.ResponseWriter
+	request  *http.Request
+	reserved *reservation
+	// refusable is true while a 503 can replace the response: the request has changed nothing, and nothing was sent.
+	// status and prefix then have the start of the response.
+	refusable bool
+	status    int
+	prefix    []byte
+	refusal   error
+
+	mu        sync.Mutex
+	timer     *time.Timer
+	due       time.Time
+	uncounted bool
+	finished  bool
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w *limitedResponse) WriteHeader(status int) {
+	if w.status = status; !w.refusable {
+		w.ResponseWriter.WriteHeader(status)
+	}
+}
+
+// Write implements io.Writer.
+func (w *limitedResponse) Write(p []byte) (int, error) {
+	if w.refusal != nil {
+		return 0, w.refusal
+	}
+	if w.refusable && len(w.prefix)+len(p) <= maxPrefix {
+		w.prefix = append(w.prefix, p...)
+		return len(p), nil
+	}
+	isLarge, uncounted := len(p) > smallSize, false
+	if isLarge && (w.refusable || !w.reserved.covers(int64(len(p)))) {
+		release, err := w.reserved.limit.reserveResponse(w.request.Context(), p)
+		if uncounted = err != nil; uncounted && w.refusable {
+			w.refusable, w.refusal = false, err
+			runtime.WriteError(w.ResponseWriter, w.request, err)
+			return 0, err
+		}
+		if err == nil {
+			defer release()
+		}
+		if w.refusable { // a read holds only its response now
+			w.reserved.release()
+		}
+	}
+	if isLarge || w.reserved.holdsAny() {
+		w.watch(len(p), uncounted)
+	}
+	w.sendPrefix()
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *limitedResponse) sendPrefix() {
+	if !w.refusable {
+		return
+	}
+	w.refusable = false
+	if w.status != 0 {
+		w.ResponseWriter.WriteHeader(w.status)
+	}
+	if len(w.prefix) > 0 {
+		_, _ = w.ResponseWriter.Write(w.prefix) // fails only if the client has disconnected
+	}
+}
+
+// watch gives the client the time for size further bytes.
+func (w *limitedResponse) watch(size int, uncounted bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.timer == nil {
+		w.due, w.timer = time.Now().Add(readingTime), time.AfterFunc(readingTime, w.disconnectIfOverdue)
+	}
+	w.due = w.due.Add(time.Duration(size) * time.Second / readingRate)
+	w.uncounted = w.uncounted || uncounted
+}
+
+func (w *limitedResponse) disconnectIfOverdue() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.finished {
+		return
+	}
+	if time.Now().After(w.due) && (w.uncounted || w.reserved.limit.waiting.Load() > 0) {
+		_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now()) // fails only if the connection is closed
+	}
+	w.timer.Reset(maxWait / 4) // so that the waiting request still gets the memory
+}
+
+func (w *limitedResponse) stopWatching() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.finished = true; w.timer != nil {
+		w.timer.Stop()
+	}
+}
+
+// FlushError implements the Flush of http.ResponseController.
+func (w *limitedResponse) FlushError() error {
+	w.sendPrefix()
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}
+
+// Unwrap returns the writer for http.ResponseController.
+func (w *limitedResponse) Unwrap() http.ResponseWriter { return w.ResponseWriter }
