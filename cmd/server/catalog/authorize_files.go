@@ -89,18 +89,26 @@ type authorizedIO struct {
 
 // Open implements iceio.IO.
 func (s *authorizedIO) Open(location string) (iceio.File, error) {
+	if err := s.authorize(location); err != nil {
+		return nil, err
+	}
+	return s.IO.Open(location)
+}
+
+// authorize returns an error if the principal may not read a manifest.
+func (s *authorizedIO) authorize(location string) error {
 	file, err := s.catalog.files.Resolve(location)
 	if err != nil {
-		return s.IO.Open(location) // returns the error for the client
+		return nil //nolint:nilerr // Open returns the error for the client
 	}
 	folder := files.ParentFolder(file)
 	if _, ok := s.checked.Load(folder); !ok && !slices.Contains(files.ParentFolders(file), s.own) {
 		if err := s.catalog.authorizeReadingFile(s.ctx, s.catalog.db.Read(), "", location); err != nil {
-			return nil, err
+			return err
 		}
 		s.checked.Store(folder, true)
 	}
-	return s.IO.Open(location)
+	return nil
 }
 
 // manifestIO returns the storage for planning a scan of the table at a location.

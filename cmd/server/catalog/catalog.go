@@ -25,8 +25,8 @@
 //
 // # Scans
 //
-// The catalog plans a scan while the client waits, without storing anything. Plan IDs and
-// plan tasks contain the scan itself, so that any server can plan it again.
+// The catalog plans a scan part by part, while the client waits. Plan IDs and
+// plan tasks contain the scan itself, so that any server can continue it.
 //
 // # Namespaces
 //
@@ -50,6 +50,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/generated"
 )
 
@@ -102,6 +103,7 @@ type Catalog struct {
 	files      *files.Store
 	authorizer Authorizer // set by Authorize; nil allows everything
 	cache      *metadataCache
+	planner    *planning.Planner
 	// unusedObjects has the locations of unused metadata files, for RunDeletions.
 	unusedObjects chan string
 	// soleOwners has the time at which no other entry overlapped with a location.
@@ -137,6 +139,7 @@ func New(config Config) (*Catalog, error) {
 	return &Catalog{
 		config: config, separator: s, db: db, files: store, soleOwners: soleOwners,
 		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
+		planner:       planning.NewPlanner(config.Limits.Manifests),
 		unusedObjects: make(chan string, maxUnusedObjects),
 	}, nil
 }

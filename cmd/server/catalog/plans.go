@@ -3,13 +3,14 @@ package catalog
 import (
 	"context"
 	"errors"
-	"strings"
+	"fmt"
 
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
+	"github.com/onceberg/onceberg/cmd/server/internal/work"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -41,6 +42,9 @@ func (c *Catalog) loadTableToPlan(ctx context.Context, name string) (plannedTabl
 // planTableScan returns the files of a scan. If there are many, it returns the first files, and
 // plan tasks for the rest.
 func (c *Catalog) planTableScan(ctx context.Context, in generated.PlanTableScanInput) (*generated.PlanTableScanResult, error) {
+	if err := work.ReservePlan(ctx, planning.WorkOfRequest(runtime.RawBody(ctx))); err != nil {
+		return nil, err
+	}
 	parsed, err := planning.ParseRequest(runtime.RawBody(ctx))
 	if err != nil {
 		return nil, responseError(err)
@@ -78,22 +82,22 @@ func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *plan
 	})
 }
 
-// findFiles plans a scan for the client of the request.
-func (c *Catalog) findFiles(ctx context.Context, t plannedTable, scan *planning.Scan) (*planning.Plan, error) {
-	plan, err := scan.PlanTable(ctx, t.metadata, c.manifestIO(ctx, t.metadata.Location()), c.config.Limits.Manifests)
-	if err == nil && strings.HasPrefix(runtime.RequestHeader(ctx, "User-Agent"), "PyIceberg/") {
-		plan.OmitNullPartitions()
+// sourceOfPlan describes the table and the client of the request for the planner.
+func (c *Catalog) sourceOfPlan(ctx context.Context, t plannedTable) planning.Source {
+	source := planning.Source{
+		Table: t.metadata, Files: c.manifestIO(ctx, t.metadata.Location()),
+		Scope:  fmt.Sprintf("%q %q %q", runtime.Principal(ctx), []string(t.id.namespace), t.id.name),
+		Client: planning.ClientOf(runtime.RequestHeader(ctx, "User-Agent"), runtime.RequestHeader(ctx, "X-Client-Version")),
 	}
-	return plan, err
+	if checked, ok := source.Files.(*authorizedIO); ok {
+		source.Authorize = checked.authorize
+	}
+	return source
 }
 
 func (c *Catalog) planScan(ctx context.Context, t plannedTable, scan *planning.Scan, credentials bool) (generated.CompletedPlanningResult, error) {
 	result := generated.CompletedPlanningResult{Status: generated.PlanStatusCompleted}
-	plan, err := c.findFiles(ctx, t, scan)
-	if err != nil {
-		return result, err
-	}
-	first, err := plan.FirstPart()
+	first, err := c.planner.FirstPart(ctx, scan, c.sourceOfPlan(ctx, t))
 	if err != nil {
 		return result, err
 	}
@@ -108,6 +112,9 @@ func (c *Catalog) planScan(ctx context.Context, t plannedTable, scan *planning.S
 
 // fetchPlanningResult plans the scan in the plan ID again.
 func (c *Catalog) fetchPlanningResult(ctx context.Context, in generated.FetchPlanningResultInput) (*generated.FetchPlanningResult, error) {
+	if err := work.ReservePlan(ctx, planning.WorkOfToken(in.PlanId)); err != nil {
+		return nil, err
+	}
 	t, err := c.loadTableToPlan(ctx, in.Table)
 	if err != nil {
 		return nil, err
@@ -127,7 +134,8 @@ func (c *Catalog) fetchPlanningResult(ctx context.Context, in generated.FetchPla
 	return body, body.FromCompletedPlanningResult(result)
 }
 
-// cancelPlanning checks the plan ID. It does not cancel anything, because plans are not stored.
+// cancelPlanning checks the plan ID. It does not cancel anything: no work runs between requests, and equal scans share
+// their cached results.
 func (c *Catalog) cancelPlanning(ctx context.Context, in generated.CancelPlanningInput) error {
 	_, e, err := c.loadEntry(ctx, in.Table, database.Table)
 	if err != nil {
@@ -144,14 +152,17 @@ func (c *Catalog) cancelPlanning(ctx context.Context, in generated.CancelPlannin
 	return nil
 }
 
-// fetchScanTasks plans the scan of a plan task again, and returns the files of the task.
+// fetchScanTasks returns the files of a plan task.
 func (c *Catalog) fetchScanTasks(ctx context.Context, in generated.FetchScanTasksInput) (*generated.FetchScanTasksResult, error) {
+	if in.Body == nil {
+		return nil, badRequest("Request body is required")
+	}
+	if err := work.ReservePlan(ctx, planning.WorkOfToken(in.Body.PlanTask)); err != nil {
+		return nil, err
+	}
 	t, err := c.loadTableToPlan(ctx, in.Table)
 	if err != nil {
 		return nil, err
-	}
-	if in.Body == nil {
-		return nil, badRequest("Request body is required")
 	}
 	task, ok := planning.ParseTask(in.Body.PlanTask)
 	if !ok {
@@ -168,13 +179,8 @@ func (c *Catalog) fetchScanTasks(ctx context.Context, in generated.FetchScanTask
 	return body, nil
 }
 
-// filesOfPlanTask plans the scan again, and returns the files of the task.
 func (c *Catalog) filesOfPlanTask(ctx context.Context, t plannedTable, task *planning.Task) (*generated.ScanTasks, error) {
-	plan, err := c.findFiles(ctx, t, &task.Scan)
-	if err != nil {
-		return nil, err
-	}
-	part, err := plan.Part(task)
+	part, err := c.planner.Part(ctx, task, c.sourceOfPlan(ctx, t))
 	return &part, err
 }
 

@@ -16,6 +16,8 @@ type columns struct {
 	ids map[string]int
 	// comparable has the columns whose predicates the planner evaluates, by ID.
 	comparable map[int]*column
+	// required is true for the IDs of required columns whose parents are required too.
+	required map[int]bool
 }
 
 // column is a column with one primitive value in each row.
@@ -25,10 +27,11 @@ type column struct {
 	nested bool
 }
 
-func (c *columns) addComparable(fields []iceberg.NestedField, nested bool) {
+func (c *columns) addComparable(fields []iceberg.NestedField, nested, required bool) {
 	for _, field := range fields {
+		c.required[field.ID] = required && field.Required
 		if parent, ok := field.Type.(*iceberg.StructType); ok {
-			c.addComparable(parent.FieldList, true)
+			c.addComparable(parent.FieldList, true, c.required[field.ID])
 		} else if isComparable(field.Type) {
 			c.comparable[field.ID] = &column{field, nested}
 		}
@@ -43,8 +46,8 @@ func newColumns(schema *iceberg.Schema, ignoreCase bool) (*columns, error) {
 	if err != nil {
 		return nil, fmt.Errorf("index the columns of schema %d: %w", schema.ID, err)
 	}
-	c := &columns{schema, ignoreCase, names, map[int]*column{}}
-	c.addComparable(schema.Fields(), false)
+	c := &columns{schema, ignoreCase, names, map[int]*column{}, map[int]bool{}}
+	c.addComparable(schema.Fields(), false, true)
 	if ignoreCase {
 		c.ids = make(map[string]int, len(names))
 		for name, id := range names {

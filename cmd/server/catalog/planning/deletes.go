@@ -1,13 +1,16 @@
 package planning
 
 import (
+	"bytes"
 	"cmp"
+	"context"
+	"crypto/sha256"
+	"hash/fnv"
 	"math"
+	"slices"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
-
-	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 // filePathColumn is the column of a position delete file that has the paths of data files.
@@ -15,95 +18,146 @@ var filePathColumn = &column{NestedField: iceberg.NestedField{ID: math.MaxInt32 
 
 // deleteIndex finds the delete files that apply to a data file, by the rules of the table spec.
 type deleteIndex struct {
-	// global has the equality deletes of unpartitioned specs.
-	global      []*deleteEntry
+	// files has the delete files. Their positions are their IDs.
+	files packed[plannedDelete]
+	// digest is a hash of files.
+	digest uint64
+	// byPartition has lists with the newest file first. The equality deletes of unpartitioned specs have the key allPartitions.
 	byPartition map[string][]*deleteEntry
-	// byPath has the position deletes for a single data file.
-	byPath  map[string][]*deleteEntry
-	vectors map[string]*entry
-	isEmpty bool
+	// byPath is sorted by path.
+	byPath []fileDelete
 }
+
+const allPartitions = ""
 
 // deleteEntry is a delete file with the values that it may delete.
 type deleteEntry struct {
-	*entry
-	columns []*column
-	ranges  []valueRange
+	id         int
+	sequence   int64
+	isEquality bool
+	keys       []int
+	columns    []*column
+	ranges     []valueRange
 }
 
-func newDeleteIndex(deletes []*entry, columns *columns) (*deleteIndex, error) {
-	index := &deleteIndex{
-		byPartition: map[string][]*deleteEntry{}, byPath: map[string][]*deleteEntry{}, vectors: map[string]*entry{}, isEmpty: len(deletes) == 0,
-	}
-	for _, e := range deletes {
-		if err := cmp.Or(e.checkSequence(), index.add(e, columns)); err != nil {
-			return nil, err
+// fileDelete is a position delete file or a deletion vector for a single data file. A table can have one for each data file.
+type fileDelete struct {
+	path     pathHash
+	sequence int64
+	id       int32
+	isVector bool
+}
+
+type pathHash [16]byte
+
+func hashPath(path string) pathHash {
+	sum := sha256.Sum256([]byte(path))
+	return pathHash(sum[:])
+}
+
+func comparePaths(a, b fileDelete) int { return bytes.Compare(a.path[:], b.path[:]) }
+
+func (p *Plan) indexDeletes(ctx context.Context, all []manifest) (*deleteIndex, error) {
+	index := &deleteIndex{byPartition: map[string][]*deleteEntry{}}
+	err := p.visitEntries(ctx, all, func(e *entry) error {
+		if table.IsDeletionVector(e.file) && e.file.ReferencedDataFile() == nil {
+			return refusal("the deletion vector in %s does not name its data file", e.file.FilePath())
 		}
+		if err := cmp.Or(e.checkSequence(), p.memory.reserve(ctx, index.add(e, p.columns))); err != nil {
+			return err
+		}
+		return index.files.add(ctx, p.memory, encodeDeleteFile(e))
+	})
+	if err != nil {
+		return nil, err
 	}
-	return index, nil
+	slices.SortFunc(index.byPath, func(a, b fileDelete) int { return cmp.Or(comparePaths(a, b), cmp.Compare(a.id, b.id)) })
+	for _, list := range index.byPartition {
+		slices.SortStableFunc(list, func(a, b *deleteEntry) int { return cmp.Compare(b.sequence, a.sequence) })
+	}
+	err = index.files.flush(ctx, p.memory)
+	digest := fnv.New64a()
+	for _, b := range index.files.blocks {
+		digest.Write(b.text)
+	}
+	index.digest = digest.Sum64()
+	return index, err
 }
 
-func (index *deleteIndex) add(e *entry, columns *columns) error {
-	d, stats, path := &deleteEntry{entry: e}, &statistics{file: e.file}, e.file.ReferencedDataFile()
-	switch {
-	case e.file.ContentType() == iceberg.EntryContentEqDeletes:
-		for _, id := range e.file.EqualityFieldIDs() {
+// add adds the next file of index.files to the lists, and returns an estimate of the added bytes.
+func (index *deleteIndex) add(e *entry, columns *columns) (size int) {
+	const perFileDelete, perEntry, perKey, perBound = 40, 160, 16, 32
+	d := &deleteEntry{id: index.files.count, sequence: e.sequence, isEquality: e.file.ContentType() == iceberg.EntryContentEqDeletes}
+	if d.isEquality {
+		d.keys = e.file.EqualityFieldIDs()
+		for _, id := range d.keys {
 			if c := columns.comparable[id]; c != nil {
-				d.columns, d.ranges = append(d.columns, c), append(d.ranges, stats.rangeOf(c))
+				d.columns, d.ranges = append(d.columns, c), append(d.ranges, e.stats.rangeOf(c))
 			}
 		}
-		if e.spec.isUnpartitioned() {
-			index.global = append(index.global, d)
-			return nil
-		}
-	case table.IsDeletionVector(e.file):
-		if path == nil {
-			return fault.New(fault.Unsupported, "the deletion vector in %s does not name its data file", e.file.FilePath())
-		}
-		if index.vectors[*path] != nil {
-			return fault.New(fault.Unsupported, "the data file %s has several deletion vectors", *path)
-		}
-		index.vectors[*path] = e
-		return nil
-	default:
-		paths := stats.rangeOf(filePathColumn)
+	} else {
+		path, paths := e.file.ReferencedDataFile(), e.stats.rangeOf(filePathColumn)
 		if path == nil && paths.lower != nil && paths.upper != nil && *paths.lower == *paths.upper {
 			path = (*string)(paths.lower)
 		}
 		if d.ranges = []valueRange{paths}; path != nil {
-			index.byPath[*path] = append(index.byPath[*path], d)
-			return nil
+			index.byPath = append(index.byPath, fileDelete{hashPath(*path), e.sequence, int32(d.id), table.IsDeletionVector(e.file)})
+			return perFileDelete
 		}
 	}
-	partition := e.spec.partitionKey(e.partition)
-	index.byPartition[partition] = append(index.byPartition[partition], d)
-	return nil
-}
-
-// find returns the delete files for a data file.
-func (index *deleteIndex) find(data *entry) (found []*entry, err error) {
-	if index.isEmpty {
-		return nil, nil
+	partition := allPartitions
+	if !d.isEquality || !e.spec.isUnpartitioned() {
+		partition = e.spec.partitionKey(e.partition)
 	}
-	path, stats := data.file.FilePath(), &statistics{file: data.file}
-	onlyPath := rangeOfValue(filePathColumn.Type, path)
-	vector := index.vectors[path]
-	hasVector := vector != nil && vector.sequence >= data.sequence
-	for _, candidates := range [][]*deleteEntry{index.byPath[path], index.byPartition[data.spec.partitionKey(data.partition)], index.global} {
-		for _, d := range candidates {
-			if d.file.ContentType() == iceberg.EntryContentEqDeletes {
-				if d.sequence > data.sequence && d.mayEqual(stats) {
-					found = append(found, d.entry)
-				}
-			} else if !hasVector && d.sequence >= data.sequence && d.ranges[0].overlaps(onlyPath) { // a vector includes them
-				found = append(found, d.entry)
+	index.byPartition[partition] = append(index.byPartition[partition], d)
+	size = perEntry + len(partition) + perKey*len(d.keys)
+	for _, r := range d.ranges {
+		for _, bound := range []*key{r.lower, r.upper} {
+			if size += perBound; bound != nil {
+				size += len(*bound)
 			}
 		}
 	}
-	if hasVector {
-		found = append(found, vector)
+	return size
+}
+
+// find returns the IDs of the delete files for a data file.
+func (index *deleteIndex) find(data *entry) ([]int, error) {
+	if index.files.count == 0 {
+		return nil, nil
 	}
-	return found, data.checkSequence()
+	found, hasVector, err := index.findByPath(data)
+	onlyPath := rangeOfValue(filePathColumn.Type, data.file.FilePath())
+	for _, partition := range []string{data.spec.partitionKey(data.partition), allPartitions} {
+		for _, d := range index.byPartition[partition] {
+			if d.sequence < data.sequence {
+				break
+			}
+			if d.isEquality && d.sequence > data.sequence && d.mayEqual(data.stats) ||
+				!d.isEquality && !hasVector && d.ranges[0].overlaps(onlyPath) {
+				found, err = append(found, d.id), cmp.Or(err, checkDeleteKeys(d.keys, data))
+			}
+		}
+	}
+	return found, cmp.Or(err, data.checkSequence())
+}
+
+// findByPath returns the deletion vector of a data file, which includes all position deletes, or else its own position deletes.
+func (index *deleteIndex) findByPath(data *entry) (found []int, hasVector bool, _ error) {
+	wanted := fileDelete{path: hashPath(data.file.FilePath())}
+	i, _ := slices.BinarySearchFunc(index.byPath, wanted, comparePaths)
+	for ; i < len(index.byPath) && index.byPath[i].path == wanted.path; i++ {
+		switch d := index.byPath[i]; {
+		case d.sequence < data.sequence:
+		case d.isVector && hasVector:
+			return nil, false, refusal("the data file %s has several deletion vectors", data.file.FilePath())
+		case d.isVector:
+			found, hasVector = []int{int(d.id)}, true
+		case !hasVector:
+			found = append(found, int(d.id))
+		}
+	}
+	return found, hasVector, nil
 }
 
 // mayEqual reports whether a row of an equality delete file may equal a row of a data file.

@@ -1,11 +1,10 @@
 package planning
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/apache/iceberg-go"
@@ -13,43 +12,35 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// encoder converts the files of a plan to the types of the response. The response has each delete file once, even if it
-// applies to several data files.
-type encoder struct {
-	plan          *Plan
-	deletes       []generated.DeleteFile
-	deleteIndexes map[*entry]int64
+// plannedFile is a data file in a [packed] list.
+type plannedFile struct {
+	File generated.DataFile
+	// Problem is the result of encodePartition.
+	Problem string `json:",omitempty"`
+	// Deletes has the IDs of the delete files, each as the difference from the previous ID. Differences compress better.
+	Deletes []int `json:",omitempty"`
+	// Residual is a position in fileList.residuals.
+	Residual int `json:",omitempty"`
 }
 
-func (e *encoder) encodeTask(data *entry) (encoded generated.FileScanTask, err error) {
-	if encoded.DataFile, err = e.encodeDataFile(data); err != nil {
-		return encoded, err
-	}
-	var references []int64
-	for _, file := range data.deletes {
-		index, exists := e.deleteIndexes[file]
-		if !exists {
-			deletes, err := e.encodeDeleteFile(file)
-			if err != nil {
-				return encoded, err
-			}
-			index = int64(len(e.deletes))
-			e.deleteIndexes[file] = index
-			e.deletes = append(e.deletes, deletes)
-		}
-		references = append(references, index)
-	}
-	if references != nil {
-		encoded.DeleteFileReferences = &references
-	}
-	encoded.ResidualFilter = new(generated.Predicate) // also if it is "true", because some clients require it
-	return encoded, encoded.ResidualFilter.UnmarshalJSON(e.plan.residual(data).appendJSON(nil))
+// plannedDelete is a delete file in a [packed] list.
+type plannedDelete struct {
+	File    deleteFile
+	Problem string `json:",omitempty"`
 }
 
-func (e *encoder) encodeDataFile(of *entry) (generated.DataFile, error) {
+func (p *Plan) encodeDataFile(of *entry) (*plannedFile, error) {
+	deletes, deletesErr := p.index.deletes.find(of)
+	count, err := p.safePartitionValues(of)
+	if err := cmp.Or(deletesErr, err, p.checkLineage(of)); err != nil {
+		return nil, err
+	}
+	for i := len(deletes) - 1; i > 0; i-- {
+		deletes[i] -= deletes[i-1]
+	}
 	file := of.file
-	partition, err := e.encodePartition(of)
-	return generated.DataFile{
+	partition, problem := encodePartition(of.spec.fields[:count], of)
+	return &plannedFile{Problem: problem, Deletes: deletes, File: generated.DataFile{
 		Content:         generated.DataFileContentData,
 		FilePath:        file.FilePath(),
 		FileFormat:      fileFormat(file),
@@ -61,13 +52,13 @@ func (e *encoder) encodeDataFile(of *entry) (generated.DataFile, error) {
 		KeyMetadata:     keyMetadata(file),
 		SortOrderId:     sortOrderID(file),
 		SplitOffsets:    splitOffsets(file),
-		ColumnSizes:     e.encodeCounts(file.ColumnSizes),
-		ValueCounts:     e.encodeCounts(file.ValueCounts),
-		NullValueCounts: e.encodeCounts(file.NullValueCounts),
-		NanValueCounts:  e.encodeCounts(file.NaNValueCounts),
-		LowerBounds:     e.encodeBounds(file.LowerBoundValues),
-		UpperBounds:     e.encodeBounds(file.UpperBoundValues),
-	}, err
+		ColumnSizes:     p.encodeCounts(file.ColumnSizes),
+		ValueCounts:     p.encodeCounts(file.ValueCounts),
+		NullValueCounts: p.encodeCounts(file.NullValueCounts),
+		NanValueCounts:  p.encodeCounts(file.NaNValueCounts),
+		LowerBounds:     p.encodeBounds(file.LowerBoundValues),
+		UpperBounds:     p.encodeBounds(file.UpperBoundValues),
+	}}, nil
 }
 
 // deleteFile has the JSON members of all kinds of delete files. The spec lacks referenced-data-file, but Java clients
@@ -78,12 +69,9 @@ type deleteFile struct {
 	EqualityIDs        []int   `json:"equality-ids,omitempty"`
 }
 
-func (e *encoder) encodeDeleteFile(of *entry) (encoded generated.DeleteFile, err error) {
+func encodeDeleteFile(of *entry) *plannedDelete {
 	file := of.file
-	partition, err := e.encodePartition(of)
-	if err != nil {
-		return encoded, err
-	}
+	partition, problem := encodePartition(of.spec.fields, of)
 	members := deleteFile{
 		PositionDeleteFile: generated.PositionDeleteFile{
 			Content:            generated.PositionDeleteFileContentPositionDeletes,
@@ -105,9 +93,13 @@ func (e *encoder) encodeDeleteFile(of *entry) (encoded generated.DeleteFile, err
 		members.Content = generated.PositionDeleteFileContent(generated.EqualityDeleteFileContentEqualityDeletes)
 		members.EqualityIDs = file.EqualityFieldIDs()
 	}
-	text, err := json.Marshal(members)
+	return &plannedDelete{members, problem}
+}
+
+func (f *deleteFile) toUnion() (encoded generated.DeleteFile, _ error) {
+	text, err := json.Marshal(f)
 	if err != nil {
-		return encoded, fmt.Errorf("encode delete file %s: %w", file.FilePath(), err)
+		return encoded, fmt.Errorf("encode delete file %s: %w", f.FilePath, err)
 	}
 	return encoded, encoded.UnmarshalJSON(text)
 }
@@ -141,8 +133,8 @@ func splitOffsets(file iceberg.DataFile) *[]int64 {
 	return nil
 }
 
-func (e *encoder) encodeCounts(counts func() map[int]int64) *generated.CountMap {
-	ids, values := selectStats(e.plan.scan.Stats, counts)
+func (p *Plan) encodeCounts(counts func() map[int]int64) *generated.CountMap {
+	ids, values := selectStats(p.stats, counts)
 	if ids == nil {
 		return nil
 	}
@@ -151,8 +143,8 @@ func (e *encoder) encodeCounts(counts func() map[int]int64) *generated.CountMap 
 
 // encodeBounds returns the bounds in hexadecimal. The spec requires values of the column's type, but Java and Go clients
 // read only binary values.
-func (e *encoder) encodeBounds(bounds func() map[int][]byte) *generated.ValueMap {
-	ids, binary := selectStats(e.plan.scan.Stats, bounds)
+func (p *Plan) encodeBounds(bounds func() map[int][]byte) *generated.ValueMap {
+	ids, binary := selectStats(p.stats, bounds)
 	if ids == nil {
 		return nil
 	}
@@ -163,15 +155,15 @@ func (e *encoder) encodeBounds(bounds func() map[int][]byte) *generated.ValueMap
 	return &generated.ValueMap{Keys: &ids, Values: &values}
 }
 
-// selectStats returns the statistics of the given columns, in the order of the column IDs.
+// selectStats returns the statistics of the given columns.
 func selectStats[V any](columns []int, stats func() map[int]V) (ids []int64, values []V) {
 	if len(columns) == 0 {
 		return nil, nil
 	}
 	all := stats()
-	for _, id := range slices.Sorted(maps.Keys(all)) {
-		if slices.Contains(columns, id) {
-			ids, values = append(ids, int64(id)), append(values, all[id])
+	for _, id := range columns {
+		if value, exists := all[id]; exists {
+			ids, values = append(ids, int64(id)), append(values, value)
 		}
 	}
 	return ids, values

@@ -12,25 +12,21 @@ import (
 
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/isotime"
-	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// encodePartition returns the partition values of a file in the order of its partition spec.
-func (e *encoder) encodePartition(of *entry) ([]generated.PrimitiveTypeValue, error) {
-	values := make([]generated.PrimitiveTypeValue, len(of.spec.fields))
-	for i, field := range of.spec.fields {
+// encodePartition returns the partition values of a file. If a value has no JSON, it returns the values before it and a message.
+func encodePartition(fields []*partitionField, of *entry) (_ []generated.PrimitiveTypeValue, problem string) {
+	values := make([]generated.PrimitiveTypeValue, len(fields))
+	for i, field := range fields {
 		text, err := encodePartitionValue(of.partition, field)
-		if e.plan.omitNulls && (err != nil || string(text) == "null") {
-			return values[:i], nil
+		if err == nil {
+			err = values[i].UnmarshalJSON(text)
 		}
 		if err != nil {
-			return nil, fault.New(fault.Unsupported, "Partition field %s of %s: %w", field.Name, of.file.FilePath(), err)
-		}
-		if err := values[i].UnmarshalJSON(text); err != nil {
-			return nil, fmt.Errorf("partition field %s: %w", field.Name, err)
+			return values[:i], fmt.Sprintf("Partition field %s of %s: %v", field.Name, of.file.FilePath(), err)
 		}
 	}
-	return values, nil
+	return values, ""
 }
 
 // encodePartitionValue returns the value of a field as JSON, in the format of the spec.

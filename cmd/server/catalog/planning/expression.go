@@ -15,13 +15,18 @@ type expression struct {
 	comparison *comparison
 	// text is the JSON of a predicate.
 	text []byte
+	// source is the column of a predicate, or nil. transformed is true if the predicate applies a transform to it.
+	source      *iceberg.NestedField
+	transformed bool
 }
 
 var alwaysTrue, alwaysFalse = &expression{kind: "true"}, &expression{kind: "false"}
 
 // comparison is a predicate that compares a column with literals, or with null or NaN.
 type comparison struct {
-	column    *column
+	column *column
+	// transform is nil, or is applied to the column. Only partition fields with the same transform then exclude files.
+	transform iceberg.Transform
 	operation iceberg.Operation
 	literals  []literal
 	// matching is the condition for the column, and failing is its negation.
@@ -38,6 +43,9 @@ var anyOutcome = outcomes{true, true, true}
 type evaluator func(*comparison) outcomes
 
 func (c *comparison) outcomesFor(r valueRange) outcomes {
+	if c.transform != nil {
+		return anyOutcome
+	}
 	return outcomes{c.matching.mayMatch(r), c.failing.mayMatch(r), true}
 }
 

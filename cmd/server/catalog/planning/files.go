@@ -3,16 +3,24 @@ package planning
 import (
 	"cmp"
 	"context"
-	"iter"
-	"runtime"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"hash/fnv"
+	"io"
 	"slices"
-	"sync"
 
 	"github.com/apache/iceberg-go"
-	"github.com/apache/iceberg-go/table"
 
+	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
+
+// maxResiduals limits the total size of the residual filters of a scan, in bytes. The responses repeat the filter for each file.
+const maxResiduals = 1 << 30
+
+// errEnoughRows ends the search for files.
+var errEnoughRows = errors.New("the files have the requested rows")
 
 // entry is a data file or a delete file in a manifest.
 type entry struct {
@@ -22,8 +30,7 @@ type entry struct {
 	partition map[int]any
 	// sequence is the data sequence number, or -1 if the manifest lacks it.
 	sequence int64
-	// deletes has the delete files for a data file.
-	deletes []*entry
+	stats    *statistics
 }
 
 func (e *entry) checkSequence() error {
@@ -33,121 +40,95 @@ func (e *entry) checkSequence() error {
 	return nil
 }
 
-// manifest is a manifest that may have files of the scan.
-type manifest struct {
-	iceberg.ManifestFile
-	spec *partitioning
-	// addedBy is nil, or the snapshot that must have added a file.
-	addedBy *int64
+// fileList has the planned files of a section. Requests share it and must not change it.
+type fileList struct {
+	packed[plannedFile]
+	residuals []residual
+	// positions has the position in residuals for a hash of a spec's ID and the outcomes of all comparisons.
+	positions map[[sha256.Size]byte]int
+	// digest is a hash of the paths of all files.
+	digest uint64
+	// hasMinRows is true if the scan needs no further files.
+	hasMinRows bool
 }
 
-// findFiles sets the files of the plan. It stops when they have MinRows matching rows. It does not count the rows of a file
-// with deletes, or of a file in which some rows may not match the filter.
-func (p *Plan) findFiles(ctx context.Context, reader *manifestReader, snapshot *table.Snapshot) error {
-	data, deleteManifests, err := p.findManifests(ctx, reader, snapshot)
-	if err != nil {
-		return err
-	}
-	var deletes []*entry
-	for e, err := range p.entries(ctx, reader, deleteManifests) {
+// residual is the filter that the client must apply to the rows of a file.
+type residual struct {
+	predicate *generated.Predicate // also for "true", because some clients require it
+	size      int
+	isTrue    bool
+}
+
+// findFiles plans the files in data manifests. It stops when they have MinRows matching rows. It does not count the rows of a
+// file with deletes, or of a file in which some rows may not match the filter.
+func (p *Plan) findFiles(ctx context.Context, data []manifest) (*fileList, error) {
+	files, digest := &fileList{positions: map[[sha256.Size]byte]int{}}, fnv.New64a()
+	var rows, residualsSize int64
+	err := p.visitEntries(ctx, data, func(e *entry) error {
+		file, err := p.encodeDataFile(e)
 		if err != nil {
 			return err
 		}
-		deletes = append(deletes, e)
-	}
-	index, err := newDeleteIndex(deletes, p.columns)
-	if err != nil {
-		return err
-	}
-	var rows int64
-	for e, err := range p.entries(ctx, reader, data) {
-		if err != nil {
+		if file.Residual, err = p.addResidual(ctx, files, e); err != nil {
 			return err
 		}
-		e.deletes, err = index.find(e)
-		if err := cmp.Or(err, ctx.Err(), reader.reserveMemory(e.file.FilePath(), int64(len(e.deletes))*memoryPerDelete)); err != nil {
+		residual := files.residuals[file.Residual]
+		if residualsSize += int64(residual.size); residualsSize > maxResiduals {
+			return refusal("the plan would repeat the filter for each file, in more than %d MiB", maxResiduals>>20)
+		}
+		if err := files.add(ctx, p.memory, file); err != nil {
 			return err
 		}
-		p.files = append(p.files, e)
-		if p.scan.MinRows > 0 && len(e.deletes) == 0 && p.residual(e) == alwaysTrue {
+		_, _ = io.WriteString(digest, e.file.FilePath()+"\x00")
+		if p.scan.MinRows > 0 && len(file.Deletes) == 0 && residual.isTrue {
 			if rows += e.file.Count(); rows >= p.scan.MinRows {
-				break
+				return errEnoughRows
 			}
 		}
+		return nil
+	})
+	if files.hasMinRows = errors.Is(err, errEnoughRows); err != nil && !files.hasMinRows {
+		return nil, err
 	}
-	return nil
+	files.digest = digest.Sum64()
+	return files, files.flush(ctx, p.memory)
 }
 
-// findManifests returns the manifests whose partitions may match the filter.
-func (p *Plan) findManifests(ctx context.Context, reader *manifestReader, last *table.Snapshot) (data, deletes []manifest, _ error) {
-	snapshots := []table.Snapshot{*last}
-	if p.scan.After != nil {
-		snapshots, _ = table.AncestorsBetween(last.SnapshotID, *p.scan.After, p.table.SnapshotByID)
-		snapshots = slices.DeleteFunc(snapshots, func(s table.Snapshot) bool { return s.Summary == nil || s.Summary.Operation != table.OpAppend })
+// addResidual returns the position of a file's residual filter. Files share the text of equal filters.
+func (p *Plan) addResidual(ctx context.Context, files *fileList, e *entry) (int, error) {
+	const overhead = 160
+	evaluate, results := e.spec.ofPartition(e.partition), binary.AppendVarint(nil, int64(e.spec.id))
+	filter := p.filter.root.residual(func(c *comparison) outcomes {
+		result := evaluate(c)
+		results = append(results, byte(slices.Index([]outcomes{{match: true}, {fail: true}}, result)+1))
+		return result
+	})
+	key := sha256.Sum256(results)
+	if position, exists := files.positions[key]; exists {
+		return position, nil
 	}
-	specs := map[int32]*partitioning{}
-	for _, snapshot := range slices.Backward(snapshots) {
-		list, err := reader.readList(&snapshot)
+	text, predicate := filter.appendJSON(nil), new(generated.Predicate)
+	files.positions[key] = len(files.residuals)
+	files.residuals = append(files.residuals, residual{predicate, len(text), filter == alwaysTrue})
+	return files.positions[key], cmp.Or(p.checkResidual(filter, e.spec), predicate.UnmarshalJSON(text), p.memory.reserve(ctx, overhead+len(text)))
+}
+
+// visitEntries calls visit with the files in the manifests that may have matching rows, in order.
+func (p *Plan) visitEntries(ctx context.Context, all []manifest, visit func(*entry) error) error {
+	return p.reader.readManifests(ctx, all, func(m manifest, read iceberg.ManifestEntry) error {
+		spec, err := p.partitioningOf(m.ManifestFile)
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
-		for _, file := range list {
-			m, isData := manifest{ManifestFile: file}, file.ManifestContent() == iceberg.ManifestContentData
-			if p.scan.After != nil {
-				m.addedBy = &snapshot.SnapshotID
-			}
-			isOlder := file.SnapshotID() != snapshot.SnapshotID && file.SnapshotID() > 0 // old lists lack the ID
-			if m.addedBy != nil && (isOlder || !isData) || !file.HasAddedFiles() && !file.HasExistingFiles() {
-				continue
-			}
-			if specs[file.PartitionSpecID()] == nil {
-				specs[file.PartitionSpecID()], err = p.newPartitioning(int(file.PartitionSpecID()))
-			}
-			switch m.spec = specs[file.PartitionSpecID()]; {
-			case err != nil || ctx.Err() != nil:
-				return nil, nil, cmp.Or(err, ctx.Err())
-			case !p.filter.root.mayMatch(m.spec.ofManifest(file), false):
-			case isData:
-				data = append(data, m)
-			default:
-				deletes = append(deletes, m)
-			}
+		if e := p.selectEntry(m, spec, read); e != nil {
+			return visit(e)
 		}
-	}
-	return data, deletes, nil
-}
-
-// entries returns the files in the manifests that may have matching rows, in order. It reads several manifests at a time.
-func (p *Plan) entries(ctx context.Context, reader *manifestReader, all []manifest) iter.Seq2[*entry, error] {
-	return func(yield func(*entry, error) bool) {
-		for batch := range slices.Chunk(all, max(4, runtime.GOMAXPROCS(0))) {
-			found, errs := make([][]*entry, len(batch)), make([]error, len(batch))
-			var group sync.WaitGroup
-			for i, m := range batch {
-				group.Go(func() {
-					errs[i] = reader.readEntries(ctx, m.ManifestFile, func(read iceberg.ManifestEntry) {
-						if e := p.selectEntry(m, read); e != nil {
-							found[i] = append(found[i], e)
-						}
-					})
-				})
-			}
-			group.Wait()
-			if err := cmp.Or(errs...); err != nil {
-				yield(nil, err)
-				return
-			}
-			for _, e := range slices.Concat(found...) {
-				if !yield(e, nil) {
-					return
-				}
-			}
-		}
-	}
+		return nil
+	})
 }
 
 // selectEntry returns nil if the scan does not need a file.
-func (p *Plan) selectEntry(m manifest, read iceberg.ManifestEntry) *entry {
+func (p *Plan) selectEntry(m manifest, spec *partitioning, read iceberg.ManifestEntry) *entry {
 	file := read.DataFile()
 	if read.Status() == iceberg.EntryStatusDELETED || file.Count() == 0 ||
 		m.addedBy != nil && (read.Status() != iceberg.EntryStatusADDED || read.SnapshotID() != *m.addedBy) {
@@ -156,6 +137,9 @@ func (p *Plan) selectEntry(m manifest, read iceberg.ManifestEntry) *entry {
 	partition, stats := file.Partition(), &statistics{file: file}
 	byStatistics := func(c *comparison) outcomes {
 		isDelete := file.ContentType() != iceberg.EntryContentData
+		if isDelete && p.mayRewrite() {
+			return anyOutcome
+		}
 		if isDelete && !slices.Contains(file.EqualityFieldIDs(), c.column.ID) { // the deleted rows may have any value
 			return anyOutcome
 		}
@@ -163,10 +147,10 @@ func (p *Plan) selectEntry(m manifest, read iceberg.ManifestEntry) *entry {
 		r.cautious = isDelete
 		return c.outcomesFor(r)
 	}
-	if !p.filter.root.mayMatch(m.spec.ofPartition(partition), false) || !p.filter.root.mayMatch(byStatistics, false) {
+	if !p.filter.root.mayMatch(spec.ofPartition(partition), false) || !p.filter.root.mayMatch(byStatistics, false) {
 		return nil
 	}
-	e := &entry{file: file, spec: m.spec, partition: partition, sequence: read.SequenceNum()}
+	e := &entry{file: file, spec: spec, stats: stats, partition: partition, sequence: read.SequenceNum()}
 	if m.Version() == 1 {
 		e.sequence = 0
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
@@ -16,6 +17,8 @@ const (
 	maxFilterDepth = 1000
 	// maxFilterSize limits the length of a filter in bytes. Each plan task contains the filter.
 	maxFilterSize = 4 << 20
+	// maxLiterals limits the literals of a filter. A literal counts again for each partition field of its column.
+	maxLiterals = 1_000_000
 )
 
 // filter is a parsed filter of a request.
@@ -24,19 +27,30 @@ type filter struct {
 	columns *columns
 	// comparisons has the comparisons in root by the ID of their column.
 	comparisons map[int][]*comparison
+	literals    int
+	// readsAllRows is true if the residual filter must not let the client skip parts of a file.
+	readsAllRows bool
+}
+
+// countLiterals returns an error if the filter has too many literals with n further ones.
+func (f *filter) countLiterals(n int) error {
+	if f.literals += n; f.literals > maxLiterals {
+		return refusal("the filter has more than %d literals, with those for partition fields", maxLiterals)
+	}
+	return nil
 }
 
 // parseFilter parses the filter of a request. An empty filter matches all rows.
 //
 // It replaces iceberg-go's parser, which rounds literals, and supports neither case-insensitive column names nor the
 // newer predicates of the spec.
-func parseFilter(text json.RawMessage, columns *columns) (*filter, error) {
-	parsed := &filter{alwaysTrue, columns, map[int][]*comparison{}}
+func parseFilter(text json.RawMessage, columns *columns, readsAllRows bool) (*filter, error) {
+	parsed := &filter{root: alwaysTrue, columns: columns, comparisons: map[int][]*comparison{}, readsAllRows: readsAllRows}
 	if len(text) == 0 {
 		return parsed, nil
 	}
 	if len(text) > maxFilterSize {
-		return nil, fieldError("filter", "has %d bytes; the limit is %d", len(text), maxFilterSize)
+		return nil, fieldError("filter", "has %d bytes; the limit is %d. %s", len(text), maxFilterSize, useClientPlanning)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -44,6 +58,9 @@ func parseFilter(text json.RawMessage, columns *columns) (*filter, error) {
 	err := decoder.Decode(&predicate)
 	if err == nil {
 		parsed.root, err = parsed.parseExpression(predicate, 0)
+	}
+	if fault.Is(err, fault.Unsupported) {
+		return nil, fieldError("filter", "%w. %s", err, useClientPlanning)
 	}
 	if err != nil {
 		return nil, fieldError("filter", "%w", err)
@@ -83,12 +100,48 @@ func (f *filter) parseExpression(value any, depth int) (*expression, error) {
 		right, err := f.parseExpression(predicate["right"], depth+1)
 		return combine(kind, left, right), err
 	}
+	values := firstMember(predicate, "value", "values", "right")
+	if object, ok := values.(map[string]any); ok {
+		values = firstMember(object, "value", "values")
+	}
+	list, _ := values.([]any)
+	if err := f.countLiterals(len(list)); err != nil {
+		return nil, err
+	}
 	parsed, err := f.parseComparison(kind, predicate)
 	if parsed != nil || err != nil {
 		return parsed, err
 	}
-	text, err := json.Marshal(predicate)
-	return &expression{text: text}, err
+	parsed = f.parseOther(operations[kind], predicate)
+	parsed.text, err = json.Marshal(predicate)
+	return parsed, err
+}
+
+// parseOther converts a predicate that the residual filter repeats unchanged. It has a comparison if it compares a transform
+// with literals: Spark does not apply such a filter to rows if it selects whole partitions.
+func (f *filter) parseOther(operation iceberg.Operation, predicate map[string]any) *expression {
+	e := new(expression)
+	term, _ := predicate["term"].(map[string]any)
+	if term["type"] != "transform" {
+		e.source, _ = f.columns.findOperand(predicate)
+		return e
+	}
+	e.source, _ = f.columns.findOperand(term)
+	name, _ := term["transform"].(string)
+	transform, err := iceberg.ParseTransform(name)
+	if e.transformed = name != "identity"; err != nil || e.source == nil {
+		return e
+	}
+	result := resultType(iceberg.PartitionField{SourceIDs: []int{e.source.ID}, Transform: transform}, f.columns.schema)
+	if result == nil {
+		return e
+	}
+	c := &comparison{column: &column{NestedField: iceberg.NestedField{Type: result}}, transform: transform, operation: operation}
+	if _, err := c.parseLiterals(firstMember(predicate, "value", "values")); err == nil {
+		e.comparison = c
+		f.comparisons[e.source.ID] = append(f.comparisons[e.source.ID], c)
+	}
+	return e
 }
 
 // parseComparison converts a predicate that compares a column with literals, or with null or NaN. It returns nil for
@@ -118,7 +171,11 @@ func (f *filter) parseComparison(kind string, predicate map[string]any) (*expres
 	}
 	c.matching, c.failing = newCondition(operation, c.literals), newCondition(operation.Negate(), c.literals)
 	f.comparisons[field.ID] = append(f.comparisons[field.ID], c)
-	return &expression{comparison: c, text: fmt.Appendf(nil, `{"type":%q,"term":%s%s}`, kind, rawjson.OfString(name), member)}, nil
+	term := []byte(rawjson.OfString(name))
+	if f.readsAllRows { // Java evaluates a transform for rows, but does not skip row groups by it
+		term = fmt.Appendf(nil, `{"type":"transform","transform":"identity","term":%s}`, term)
+	}
+	return &expression{comparison: c, source: field, text: fmt.Appendf(nil, `{"type":%q,"term":%s%s}`, kind, term, member)}, nil
 }
 
 // parseLiterals sets the literals of the comparison. It returns them as a member of the residual filter, after a comma.

@@ -7,7 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
+	"slices"
+	"sync"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
@@ -15,39 +16,31 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/runtime"
 )
 
 const (
-	// maxMemory limits the memory for the manifests of one scan, in bytes.
-	maxMemory = 1 << 30
-	// memoryPerRecord estimates the bytes that iceberg-go allocates for each record of a manifest, in addition to its size.
-	memoryPerRecord = 512
-	// memoryPerFile estimates the bytes of a plan for each file that a manifest list counts.
-	memoryPerFile = 144
-	// memoryPerDelete is the size of a data file's reference to a delete file.
-	memoryPerDelete = 8
+	// maxManifestSize limits the size of a manifest after decompression, in bytes.
+	maxManifestSize = 2 << 30
+	// A request downloads prefetchCount manifests of at most prefetchSize bytes at a time, because an object store takes
+	// longer to respond than such a manifest takes to decode.
+	prefetchCount, prefetchSize = 8, 256 << 10
 )
 
-// manifestReader reads the manifests of one scan, within limits. It is safe for concurrent use.
+// manifestReader reads manifests block by block, so its memory does not grow with their files.
 type manifestReader struct {
 	files        iceio.IO
 	maxManifests int
-	// memory is the estimated memory for the scan so far, in bytes.
-	memory atomic.Int64
+	memory       *lease
 }
 
-// reserveMemory adds to the memory of the scan. It returns an error if the scan then needs more than maxMemory.
-func (r *manifestReader) reserveMemory(location string, memory int64) error {
-	if r.memory.Add(memory) > maxMemory {
-		return fault.New(fault.Unsupported, "the snapshot has too many files, or %s contains a wrong number of files", location)
-	}
-	return nil
-}
-
-// readList returns the manifests of a snapshot.
-func (r *manifestReader) readList(snapshot *table.Snapshot) (list []iceberg.ManifestFile, err error) {
+// readList returns the manifests of a snapshot. Call lease.endLargeRead after their use.
+func (r *manifestReader) readList(ctx context.Context, snapshot *table.Snapshot) (list []iceberg.ManifestFile, err error) {
 	if snapshot.ManifestList != "" {
-		err = r.decode("manifest list", snapshot.ManifestList, func(plain io.Reader) (err error) {
+		file := r.open(snapshot.ManifestList, 0)
+		defer file.close()
+		limits := manifests.Limits{Size: manifests.MaxSize, Records: min(int64(r.maxManifests), manifests.MaxRecords), Retained: true}
+		err = r.decode(ctx, "manifest list", file, limits, func(plain io.Reader) (err error) {
 			list, err = iceberg.ReadManifestList(plain)
 			return err
 		})
@@ -57,59 +50,116 @@ func (r *manifestReader) readList(snapshot *table.Snapshot) (list []iceberg.Mani
 		}
 	}
 	if len(list) > r.maxManifests {
-		return nil, fault.New(fault.Unsupported, "the manifest list %s has %d manifests, more than %d", snapshot.ManifestList, len(list), r.maxManifests)
+		return nil, refusal("it has %d manifests, more than %d", len(list), r.maxManifests)
 	}
 	return list, err
 }
 
-// readEntries calls visit with each entry of a manifest.
-func (r *manifestReader) readEntries(ctx context.Context, m iceberg.ManifestFile, visit func(iceberg.ManifestEntry)) error {
-	files := int64(max(0, m.AddedDataFiles())) + int64(max(0, m.ExistingDataFiles()))
-	if err := r.reserveMemory(m.FilePath(), files*memoryPerFile); err != nil {
-		return err
+// openFile is the result of opening a file and reading its start.
+type openFile struct {
+	location string
+	start    []byte
+	// rest is nil if start is the whole file.
+	rest iceio.File
+	err  error
+}
+
+func (r *manifestReader) open(location string, prefetch int64) *openFile {
+	file, err := r.files.Open(location)
+	if err != nil {
+		return &openFile{err: err}
 	}
-	return r.decode("manifest", m.FilePath(), func(plain io.Reader) error {
-		entries, err := iceberg.NewManifestReader(m, plain)
+	f := &openFile{location: location, rest: file}
+	if f.start, f.err = io.ReadAll(io.LimitReader(file, prefetch)); int64(len(f.start)) < prefetch {
+		f.close()
+	}
+	return f
+}
+
+func (f *openFile) close() {
+	if f != nil && f.rest != nil {
+		f.rest.Close()
+		f.rest = nil
+	}
+}
+
+// readManifests calls visit with each entry of the manifests, in order.
+func (r *manifestReader) readManifests(ctx context.Context, all []manifest, visit func(manifest, iceberg.ManifestEntry) error) error {
+	for batch := range slices.Chunk(all, prefetchCount) {
+		files := make([]*openFile, len(batch))
+		var downloads sync.WaitGroup
+		for i, m := range batch {
+			if m.Length() < prefetchSize {
+				downloads.Go(func() { files[i] = r.open(m.FilePath(), prefetchSize) })
+			}
+		}
+		downloads.Wait()
+		var err error
+		for i, m := range batch {
+			if err == nil && files[i] == nil {
+				files[i] = r.open(m.FilePath(), 0)
+			}
+			if err == nil {
+				err = r.readEntries(ctx, m, files[i], visit)
+			}
+			files[i].close()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *manifestReader) readEntries(ctx context.Context, m manifest, file *openFile, visit func(manifest, iceberg.ManifestEntry) error) error {
+	defer r.memory.endLargeRead()
+	var visitErr error
+	err := r.decode(ctx, "manifest", file, manifests.Limits{Size: maxManifestSize, Records: manifests.MaxRecords}, func(plain io.Reader) error {
+		entries, err := iceberg.NewManifestReader(m.ManifestFile, plain)
 		if err != nil {
 			return err
 		}
 		defer entries.Close()
-		for {
+		for visitErr == nil && ctx.Err() == nil {
 			entry, err := entries.ReadEntry()
 			if errors.Is(err, io.EOF) {
 				return nil
 			}
-			if err := cmp.Or(err, ctx.Err()); err != nil {
+			if err != nil {
 				return err
 			}
-			visit(entry)
+			visitErr = visit(m, entry)
 		}
+		return nil
 	})
+	return cmp.Or(err, visitErr, ctx.Err())
 }
 
-// decode calls parse with the decompressed content of a file. If the file is damaged, the kind of the error is
+// decode calls parse with the decompressed content of a file. If the file is damaged or too large, the kind of the error is
 // [fault.Unsupported].
-func (r *manifestReader) decode(noun, location string, parse func(plain io.Reader) error) (err error) {
-	file, err := r.files.Open(location)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	content, err := manifests.Read(file)
-	if err != nil {
-		return err
+func (r *manifestReader) decode(ctx context.Context, noun string, file *openFile, limits manifests.Limits, parse func(io.Reader) error) (err error) {
+	if file.err != nil {
+		return file.err
 	}
 	defer func() {
 		if value := recover(); value != nil { // iceberg-go panics for some damaged files
 			err = fmt.Errorf("panic: %v", value)
 		}
-		if err != nil && !fault.Is(err, fault.Unsupported) {
-			err = fault.Wrap(err, fault.Unsupported, "the %s %s cannot be decoded", noun, location)
+		_, isStorage := errors.AsType[*fault.Error](err)
+		_, isBusy := errors.AsType[*runtime.Error](err)
+		if limit, ok := errors.AsType[*manifests.LimitError](err); ok {
+			err = refusal("the %s %s has more than %d %s", noun, file.location, limit.Limit, limit.Unit)
+		} else if err != nil && !isStorage && !isBusy {
+			err = cmp.Or(ctx.Err(), fault.Wrap(err, fault.Unsupported, "the %s %s cannot be decoded", noun, file.location))
 		}
 	}()
-	plain, records, err := manifests.Unpack(content)
-	if err := cmp.Or(err, r.reserveMemory(location, int64(len(plain))+records*memoryPerRecord)); err != nil {
-		return err
+	content := io.Reader(bytes.NewReader(file.start))
+	if file.rest != nil {
+		content = io.MultiReader(content, file.rest)
 	}
-	return parse(bytes.NewReader(plain))
+	limits.BeforeLarge = func() error { return r.memory.startLargeRead(ctx) }
+	plain := manifests.NewReader(content, limits)
+	defer plain.Close()
+	err = parse(plain)
+	return cmp.Or(plain.Err(), err)
 }

@@ -33,14 +33,22 @@ type projection struct {
 	matching, failing *condition
 }
 
+func (p *Plan) partitioningOf(m iceberg.ManifestFile) (_ *partitioning, err error) {
+	id := m.PartitionSpecID()
+	if p.specs[id] == nil {
+		p.specs[id], err = p.newPartitioning(int(id))
+	}
+	return p.specs[id], err
+}
+
 func (p *Plan) newPartitioning(id int) (*partitioning, error) {
-	spec := p.table.PartitionSpecByID(id)
+	spec := p.source.Table.PartitionSpecByID(id)
 	if spec == nil {
 		return nil, fault.New(fault.Unsupported, "a manifest has the unknown partition spec %d", id)
 	}
 	result := &partitioning{id: id, projections: map[*comparison][]projection{}}
 	for position, field := range spec.Fields() {
-		typed := &partitionField{field, resultType(field, p.columns.schema), resultType(field, p.table.CurrentSchema())}
+		typed := &partitionField{field, resultType(field, p.columns.schema), resultType(field, p.currentColumns.schema)}
 		if typed.clientType == nil && field.Transform == (iceberg.IdentityTransform{}) {
 			// A scan of an old snapshot takes the dropped column from this value. With null, it would have wrong rows.
 			typed.clientType = typed.valueType
@@ -50,8 +58,18 @@ func (p *Plan) newPartitioning(id int) (*partitioning, error) {
 			continue
 		}
 		for _, c := range p.filter.comparisons[field.SourceID()] {
+			transform := field.Transform
+			if c.transform != nil {
+				if !c.transform.Equals(transform) {
+					continue
+				}
+				transform = iceberg.IdentityTransform{} // the literals are partition values
+			}
+			if err := p.filter.countLiterals(1 + len(c.literals)); err != nil {
+				return nil, err
+			}
 			result.projections[c] = append(result.projections[c], projection{
-				position, project(field.Transform, c.operation, c.literals), project(field.Transform, c.operation.Negate(), c.literals),
+				position, project(transform, c.operation, c.literals), project(transform, c.operation.Negate(), c.literals),
 			})
 		}
 	}
@@ -70,6 +88,16 @@ func resultType(field iceberg.PartitionField, schema *iceberg.Schema) iceberg.Ty
 		return nil
 	}
 	return field.Transform.ResultType(source)
+}
+
+// identityOf returns the field that has the values of a column, or nil.
+func (p *partitioning) identityOf(column int) *partitionField {
+	for _, field := range p.fields {
+		if field.SourceID() == column && field.Transform == (iceberg.IdentityTransform{}) {
+			return field
+		}
+	}
+	return nil
 }
 
 // isUnpartitioned reports whether all rows are in one partition. In version 1, dropped fields remain as void.
@@ -105,7 +133,7 @@ func (p *partitioning) evaluator(rangeOf func(position int) valueRange) evaluato
 		possible := anyOutcome
 		for _, field := range p.projections[c] {
 			r := rangeOf(field.position)
-			if mayHaveOverflowed(p.fields[field.position], r) {
+			if c.transform == nil && mayHaveOverflowed(p.fields[field.position], r) {
 				continue
 			}
 			possible.match = possible.match && field.matching.mayMatch(r)

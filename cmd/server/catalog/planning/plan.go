@@ -4,38 +4,55 @@
 // planner trusts bounds that other writers order differently or have written for an older type. A plan omits a file only
 // with proof: if a bound or a literal is in doubt, the file remains.
 //
-// [Request.ResolveTable] turns a request into a [Scan], and [Scan.PlanTable] returns the files. The server stores nothing: a plan
-// ID and a plan task contain the scan as text, and any server can plan it again.
+// [Request.ResolveTable] turns a request into a [Scan], and a [Planner] returns its files in parts. The first request reads the
+// manifest list and the delete manifests into an index, and divides the data manifests into sections. The request for a
+// section reads only its manifests. A cache keeps the index, and the files that did not fit into the section's response.
+//
+// A plan ID and a plan task contain the scan as text, so any server can continue a plan without the cache.
 //
 // Unsupported parts of a filter, such as functions, select all files. The client receives the filter again as the
 // residual filter of each file, and applies it to the rows.
 package planning
 
 import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"fmt"
-	"hash/fnv"
-	"io"
+	"slices"
+
+	"github.com/apache/iceberg-go"
 
 	"github.com/onceberg/onceberg/generated"
 )
 
-const (
-	// minPartSize is the number of files in each part, unless the plan would have more than maxParts. A response with
-	// so many files has about 1 MB.
-	minPartSize = 2000
-	// maxParts limits the number of parts, because the server plans the whole scan again for each part.
-	maxParts = 16
-)
+var errChanged = fmt.Errorf("%w: its files have changed", ErrExpired)
 
-// Plan has the files of a scan. The client fetches a large plan in several parts.
+// Plan has the files of a scan, or of one section. The client fetches a large plan in several parts.
 type Plan struct {
-	scan    *Scan
-	table   Table
-	columns *columns
-	filter  *filter
-	// files has the data files.
-	files     []*entry
+	scan      *Scan
+	source    Source
+	schema    *iceberg.Schema
+	reader    *manifestReader
+	memory    *lease
 	omitNulls bool
+
+	index                *scanIndex
+	section              [2]int
+	files                *fileList
+	indexItem, filesItem *item
+
+	// parsedScan is nil while all results come from the cache.
+	*parsedScan
+}
+
+// parsedScan has the form of a scan that selects files.
+type parsedScan struct {
+	columns, currentColumns *columns
+	filter                  *filter
+	specs                   map[int32]*partitioning
+	// stats is Scan.Stats, sorted and without duplicates.
+	stats []int
 }
 
 // OmitNullPartitions ends the partition values of each file before the first null or NaN. PyIceberg refuses a plan with
@@ -44,57 +61,94 @@ func (p *Plan) OmitNullPartitions() { p.omitNulls = true }
 
 // FirstPart returns the files of the first part, and a plan task for each further part.
 func (p *Plan) FirstPart() (generated.ScanTasks, error) {
-	size := max(minPartSize, (len(p.files)+maxParts-1)/maxParts)
-	first, err := p.encodeFiles(0, min(size, len(p.files)))
-	if err != nil || len(p.files) <= size {
-		return first, err
+	if p.section == allManifests {
+		return p.encodePart(0, p.files.count, firstPartFiles)
 	}
-	var others []generated.PlanTask
-	digest := p.digest()
-	for from := size; from < len(p.files); from += size {
-		task := Task{Scan: *p.scan, From: from, To: min(from+size, len(p.files)), Digest: digest}
-		others = append(others, task.Token())
-	}
-	first.PlanTasks = &others
-	return first, nil
+	return p.encodePart(0, p.files.count, p.files.count)
 }
 
-// Part returns the files of a plan task. The cause of the error is [ErrExpired] if the plan had different files when the
+// Part returns the files of a plan task, with further plan tasks if they do not fit into one response.
+//
+// The cause of the error is [ErrExpired] if the plan had different files when the
 // task was created. This can happen if another release of the server created the task.
 func (p *Plan) Part(t *Task) (generated.ScanTasks, error) {
-	if t.To > len(p.files) || t.Digest != p.digest() {
-		return generated.ScanTasks{}, fmt.Errorf("%w: its files have changed", ErrExpired)
+	if t.From < 0 || t.From > t.To || t.To > p.files.count || t.Digest != p.files.digest {
+		return generated.ScanTasks{}, errChanged
 	}
-	return p.encodeFiles(t.From, t.To)
+	return p.encodePart(t.From, t.To, t.To-t.From)
 }
 
-// digest returns a hash of the paths of all files.
-func (p *Plan) digest() uint64 {
-	h := fnv.New64a()
-	for _, e := range p.files {
-		_, _ = io.WriteString(h, e.file.FilePath()+"\x00")
+func (p *Plan) parseScan() (err error) {
+	if p.parsedScan != nil {
+		return nil
 	}
-	return h.Sum64()
+	p.parsedScan = &parsedScan{specs: map[int32]*partitioning{}, stats: slices.Compact(slices.Sorted(slices.Values(p.scan.Stats)))}
+	if p.columns, err = newColumns(p.schema, p.scan.IgnoreCase); err != nil {
+		return err
+	}
+	if p.currentColumns, err = newColumns(p.source.Table.CurrentSchema(), p.scan.IgnoreCase); err != nil {
+		return err
+	}
+	p.filter, err = parseFilter(p.scan.Filter, p.columns, p.mayRewrite())
+	return err
 }
 
-// encodeFiles returns the files of p.files[from:to], and the delete files that apply to them.
-func (p *Plan) encodeFiles(from, to int) (generated.ScanTasks, error) {
-	e := encoder{plan: p, deleteIndexes: map[*entry]int64{}}
-	tasks := make([]generated.FileScanTask, to-from)
-	for i, task := range p.files[from:to] {
-		var err error
-		if tasks[i], err = e.encodeTask(task); err != nil {
-			return generated.ScanTasks{}, err
+// load returns an item from the cache, or parses the scan and builds the item.
+func (p *Plan) load(ctx context.Context, key []byte, build func(*item) error) (*item, error) {
+	return p.memory.get(ctx, sha256.Sum256(key), func(it *item) error {
+		if err := p.parseScan(); err != nil {
+			return err
+		}
+		return p.scan.planError(build(it))
+	})
+}
+
+// loadIndex checks that the scan is still valid and allowed, and sets its index.
+func (p *Plan) loadIndex(ctx context.Context) error {
+	schema, snapshot, err := p.scan.findSchemaAndSnapshot(p.source.Table)
+	if err != nil {
+		return err
+	}
+	p.schema = schema
+	key, err := json.Marshal(p.scan)
+	if err != nil {
+		return fieldError("filter", "%w", err)
+	}
+	// The IDs are not enough, because a table can use them again after a registration.
+	key = fmt.Appendf(key, "%q %d %q %q", p.source.Scope, p.source.Client, schema, p.source.Table.CurrentSchema())
+	if snapshot != nil {
+		key = fmt.Appendf(key, "%q %q", snapshot.ManifestList, snapshot.ManifestLocations)
+	}
+	p.indexItem, err = p.load(ctx, key, func(it *item) (err error) {
+		it.index, err = p.buildIndex(ctx, snapshot)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if p.index = p.indexItem.index; p.source.Authorize != nil {
+		for _, location := range p.index.samples {
+			if err := p.source.Authorize(location); err != nil {
+				return p.scan.planError(err)
+			}
 		}
 	}
-	part := generated.ScanTasks{FileScanTasks: &tasks}
-	if len(e.deletes) > 0 {
-		part.DeleteFiles = &e.deletes
-	}
-	return part, nil
+	return nil
 }
 
-// residual returns the filter that the client must apply to the rows of a file.
-func (p *Plan) residual(e *entry) *expression {
-	return p.filter.root.residual(e.spec.ofPartition(e.partition))
+// loadFiles sets the files of a section.
+func (p *Plan) loadFiles(ctx context.Context, section [2]int) (err error) {
+	data := p.index.data
+	if p.section = section; section != allManifests {
+		data = data[section[0]:section[1]]
+	}
+	key := fmt.Append(nil, p.indexItem.key, p.index.digest, p.index.deletes.digest, section)
+	p.filesItem, err = p.load(ctx, key, func(it *item) (err error) {
+		it.files, err = p.findFiles(ctx, data)
+		return err
+	})
+	if err == nil {
+		p.files = p.filesItem.files
+	}
+	return err
 }

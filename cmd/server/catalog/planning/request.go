@@ -101,11 +101,26 @@ func (r *Request) ResolveTable(metadata Table) (*Scan, error) {
 		}
 		scan.Stats = append(scan.Stats, column.ID)
 	}
-	_, err = parseFilter(scan.Filter, columns)
+	scan.AllColumns = r.selectsAll(columns)
+	scan.Lineage = slices.ContainsFunc(r.Select, func(name string) bool {
+		return strings.EqualFold(name, iceberg.LastUpdatedSequenceNumberColumnName)
+	})
+	_, err = parseFilter(scan.Filter, columns, false)
 	return scan, err
 }
 
-// checkSelected returns an error if a selected column does not exist. The plan is the same for all selected columns.
+// selectsAll reports whether the request names all columns with primitive values.
+func (r *Request) selectsAll(columns *columns) bool {
+	selected := map[int]bool{}
+	for _, name := range r.Select {
+		if column, err := columns.find(name); err == nil && columns.comparable[column.ID] != nil {
+			selected[column.ID] = true
+		}
+	}
+	return len(selected) == len(columns.comparable)
+}
+
+// checkSelected returns an error if a selected column does not exist.
 func (r *Request) checkSelected(columns *columns) error {
 	for _, name := range r.Select {
 		if _, err := columns.find(name); err != nil && name != "*" && !isMetadataColumn(name) {

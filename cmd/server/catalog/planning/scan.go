@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/runtime"
 )
 
 // ErrExpired means that the client must start a new scan. Its plan ID or plan task is no longer valid, because the table
@@ -37,6 +38,10 @@ type Scan struct {
 	Stats []int `json:"m,omitempty"`
 	// MinRows is the number of rows that the client needs, or 0 if it needs all rows.
 	MinRows int64 `json:"r,omitempty"`
+	// AllColumns is true if the request names all columns of the schema.
+	AllColumns bool `json:"w,omitempty"`
+	// Lineage is true if the request selects the column _last_updated_sequence_number.
+	Lineage bool `json:"l,omitempty"`
 	// FilterRemoved is true in a plan ID without the filter, which would make the ID too long.
 	FilterRemoved bool `json:"x,omitempty"`
 }
@@ -58,28 +63,21 @@ func (s *Scan) Plan(ctx context.Context, metadata table.Metadata, files iceio.IO
 	return s.PlanTable(ctx, metadata, files, maxManifests)
 }
 
-// PlanTable finds the files of a scan. For the same scan, it always returns the same files in the same order.
+// PlanTable finds all files of a scan at once. For the same scan, it always returns the same files in the same order. A server
+// should use a [Planner], which does not plan the scan again for each part.
 //
 // The cause of the error is [ErrExpired], or the error has one of these kinds: [fault.NotFound] for a missing manifest;
 // [fault.Unavailable] or [fault.Denied] for an error of the storage; [fault.Unsupported] for a damaged manifest, or if the
 // snapshot has too many files or more than maxManifests manifests.
 func (s *Scan) PlanTable(ctx context.Context, metadata Table, files iceio.IO, maxManifests int) (*Plan, error) {
-	schema, snapshot, err := s.findSchemaAndSnapshot(metadata)
-	if err != nil {
+	const maxMemory = 1 << 30
+	plan := NewPlanner(maxManifests).newPlan(ctx, s, Source{Table: metadata, Files: files})
+	plan.memory.capacity = maxMemory
+	if err := plan.loadIndex(ctx); err != nil {
 		return nil, err
 	}
-	plan := &Plan{scan: s, table: metadata}
-	if plan.columns, err = newColumns(schema, s.IgnoreCase); err != nil {
+	if err := plan.loadFiles(ctx, allManifests); err != nil {
 		return nil, err
-	}
-	if plan.filter, err = parseFilter(s.Filter, plan.columns); err != nil {
-		return nil, err
-	}
-	if snapshot == nil {
-		return plan, nil
-	}
-	if err := plan.findFiles(ctx, &manifestReader{files: files, maxManifests: maxManifests}, snapshot); err != nil {
-		return nil, s.planError(err)
 	}
 	return plan, nil
 }
@@ -105,19 +103,28 @@ func (s *Scan) findSchemaAndSnapshot(metadata Table) (schema *iceberg.Schema, sn
 	return schema, snapshot, err
 }
 
+// useClientPlanning ends the message of each refusal.
+const useClientPlanning = "Use client planning: set scan-planning-mode to client"
+
+// refusal returns the error for a scan that the server does not plan.
+func refusal(reason string, args ...any) error { return fault.New(fault.Unsupported, reason, args...) }
+
 // planError converts an error of planning to an error for the client. The message omits the text of iceberg-go's errors,
 // which can contain parts of a file that the client may not read.
 func (s *Scan) planError(err error) error {
 	var known *fault.Error
+	var busy *runtime.Error
 	switch {
+	case err == nil, s.Snapshot == nil, errors.As(err, &busy):
+		return err
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("plan a scan of snapshot %d: %w", *s.Snapshot, err)
 	case !errors.As(err, &known):
-		return fault.Wrap(err, fault.Unsupported, "This server cannot plan a scan of snapshot %d. Set scan-planning-mode to client", *s.Snapshot)
+		return fault.Wrap(err, fault.Unsupported, "This server cannot plan a scan of snapshot %d. %s", *s.Snapshot, useClientPlanning)
 	}
-	kind := known.Kind
-	if kind == fault.Invalid { // a file with an invalid location or content
-		kind = fault.Unsupported
+	kind, message := known.Kind, known.Message
+	if kind == fault.Unsupported || kind == fault.Invalid { // Invalid is a file with an invalid location or content
+		kind, message = fault.Unsupported, message+". "+useClientPlanning
 	}
-	return fault.Wrap(cmp.Or(known.Unwrap(), err), kind, "Cannot plan a scan of snapshot %d: %s", *s.Snapshot, known.Message)
+	return fault.Wrap(cmp.Or(known.Unwrap(), err), kind, "Cannot plan a scan of snapshot %d: %s", *s.Snapshot, message)
 }

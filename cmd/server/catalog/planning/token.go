@@ -13,11 +13,14 @@ import (
 // Task is a plan task: it identifies one part of a plan.
 type Task struct {
 	Scan
-	// From is the index of the part's first file.
+	// Manifests is the section of the task: the index of its first data manifest, and the index after its last. It is zero
+	// for all manifests.
+	Manifests [2]int `json:"g,omitzero"`
+	// From is the index of the part's first file in the section.
 	From int `json:"b"`
-	// To is the index after the part's last file.
+	// To is the index after the part's last file. It is zero for a section that has not been read yet.
 	To int `json:"e"`
-	// Digest is the hash of the paths of all files in the plan.
+	// Digest is the hash of the paths of all files in the section or, if To is zero, of all data manifests.
 	Digest uint64 `json:"d"`
 }
 
@@ -69,7 +72,11 @@ func encodeToken(kind byte, value any) string {
 	var token bytes.Buffer
 	token.Write(make([]byte, checksumSize))
 	token.WriteByte(kind)
-	w, _ := flate.NewWriter(&token, flate.DefaultCompression)
+	level := flate.DefaultCompression
+	if len(text) > 16*maxPlanID { // each plan task repeats a long filter
+		level = flate.BestSpeed
+	}
+	w, _ := flate.NewWriter(&token, level)
 	_, _ = w.Write(text)
 	_ = w.Close()
 	binary.BigEndian.PutUint32(token.Bytes(), crc32.ChecksumIEEE(token.Bytes()[checksumSize:]))
@@ -78,11 +85,19 @@ func encodeToken(kind byte, value any) string {
 
 // decodeToken decodes a token into value. It returns false if the token is damaged or has another kind.
 func decodeToken(kind byte, text string, value any) bool {
-	token, err := base64.RawURLEncoding.Strict().DecodeString(text)
-	if err != nil || len(token) <= checksumSize || token[checksumSize] != kind ||
-		binary.BigEndian.Uint32(token) != crc32.ChecksumIEEE(token[checksumSize:]) {
+	actual, content := openToken(text)
+	if actual != kind {
 		return false
 	}
-	decoded, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(token[checksumSize+1:])), maxTokenSize+1))
+	decoded, err := io.ReadAll(content)
 	return err == nil && len(decoded) <= maxTokenSize && json.Unmarshal(decoded, value) == nil
+}
+
+// openToken returns the kind and the JSON of a token, or zero values if the token is damaged.
+func openToken(text string) (kind byte, _ io.Reader) {
+	token, err := base64.RawURLEncoding.Strict().DecodeString(text)
+	if err != nil || len(token) <= checksumSize || binary.BigEndian.Uint32(token) != crc32.ChecksumIEEE(token[checksumSize:]) {
+		return 0, nil
+	}
+	return token[checksumSize], io.LimitReader(flate.NewReader(bytes.NewReader(token[checksumSize+1:])), maxTokenSize+1)
 }

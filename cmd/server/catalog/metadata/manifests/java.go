@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"regexp"
 	"strconv"
 	"unicode/utf8"
@@ -17,20 +18,20 @@ import (
 // the name and N.
 var javaFixedField = regexp.MustCompile(`"name":"([^"]+)","type":\["null",(?:\{"type":"fixed","name":)?"fixed_(\d+)"(?:,"size":\d+\})?\]`)
 
-// withFixedAsBytes returns a manifest with a corrected schema, or nil if the schema is right. Java 1.11 declares partition
+func mayHaveJavaFixed(metadata map[string][]byte) bool {
+	schema := metadata["avro.schema"]
+	return metadata["iceberg.schema"] != nil && bytes.Contains(schema, []byte(`"fixed_`)) && javaFixedField.Match(schema)
+}
+
+// withFixedAsBytes returns the metadata of a manifest, with a corrected schema if necessary. Java 1.11 declares partition
 // values of type fixed[N] as Avro's fixed, but writes them as bytes, after their length. Other readers fail or get wrong
 // values. The header does not show the version of the writer, so the records decide.
-func withFixedAsBytes(metadata map[string][]byte, sync, blocks []byte) []byte {
-	schema := metadata["avro.schema"]
-	if metadata["iceberg.schema"] == nil || !bytes.Contains(schema, []byte(`"fixed_`)) {
-		return nil
-	}
-	metadata = maps.Clone(metadata)
-	metadata["avro.schema"] = javaFixedField.ReplaceAll(schema, []byte(`"name":"$1","type":["null","bytes"]`))
-	corrected := append(appendHeader(nil, metadata, sync), blocks...)
-	records, err := ocf.NewReader(bytes.NewReader(corrected))
+func withFixedAsBytes(metadata map[string][]byte, sync []byte, blocks net.Buffers) map[string][]byte {
+	schema, corrected := metadata["avro.schema"], maps.Clone(metadata)
+	corrected["avro.schema"] = javaFixedField.ReplaceAll(schema, []byte(`"name":"$1","type":["null","bytes"]`))
+	records, err := ocf.NewReader(new(append(net.Buffers{appendHeader(nil, corrected, sync)}, blocks...)))
 	if err != nil {
-		return nil
+		return metadata
 	}
 	defer records.Close()
 	fields := javaFixedField.FindAllStringSubmatch(string(schema), -1)
@@ -39,13 +40,13 @@ func withFixedAsBytes(metadata map[string][]byte, sync, blocks []byte) []byte {
 		if err := records.Decode(&entry); errors.Is(err, io.EOF) {
 			return corrected
 		} else if err != nil {
-			return nil
+			return metadata
 		}
 		file, _ := entry["data_file"].(map[string]any)
 		partition, _ := file["partition"].(map[string]any)
 		for _, field := range fields {
 			if value, ok := partition[field[1]].([]byte); ok && strconv.Itoa(len(value)) != field[2] {
-				return nil
+				return metadata
 			}
 		}
 	}

@@ -22,8 +22,8 @@ const (
 	MaxSize = 256 << 20
 	// maxBlock is the maximum size of a block in bytes. iceberg-go has the same limit.
 	maxBlock = 64 << 20
-	// maxRecords limits the number of records in a file, because iceberg-go allocates hundreds of bytes for each.
-	maxRecords = 1_000_000
+	// MaxRecords limits the number of records in a file, because iceberg-go allocates hundreds of bytes for each.
+	MaxRecords = 1_000_000
 	syncSize   = 16
 )
 
@@ -50,7 +50,7 @@ func (s IO) Open(location string) (iceio.File, error) {
 func Read(r io.Reader) ([]byte, error) {
 	content, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if err == nil && len(content) > MaxSize {
-		return nil, errTooLarge
+		return nil, &LimitError{MaxSize, "bytes"}
 	}
 	return content, err
 }
@@ -70,105 +70,32 @@ func (f *replacedFile) ReadAt(p []byte, off int64) (int, error) { return f.conte
 
 func (f *replacedFile) Seek(off int64, whence int) (int64, error) { return f.content.Seek(off, whence) }
 
+// LimitError is the error for a file that is too large.
+type LimitError struct {
+	Limit int64
+	// Unit names the counted things, such as "records".
+	Unit string
+}
+
+// Error returns the message.
+func (e *LimitError) Error() string {
+	return fmt.Sprintf("the file has more than %d %s", e.Limit, e.Unit)
+}
+
 var (
-	errTooLarge = fmt.Errorf("the file has more than %d bytes", MaxSize)
-	errTooMany  = fmt.Errorf("the file has more than %d records", maxRecords)
-	errBroken   = errors.New("the file is not an Avro file, or incomplete")
-	magic       = []byte("Obj\x01")
+	errBroken = errors.New("the file is not an Avro file, or incomplete")
+	magic     = []byte("Obj\x01")
 )
 
 // Unpack returns an Avro file without compression, and its number of records. It corrects the schema where other
 // Iceberg libraries depart from Avro's spec.
 func Unpack(content []byte) (plain []byte, records int64, err error) {
-	in := &input{rest: content}
-	if !bytes.Equal(in.readBytes(int64(len(magic))), magic) {
-		return nil, 0, errBroken
-	}
-	metadata := in.readMetadata()
-	sync := in.readBytes(syncSize)
-	if in.broken {
-		return nil, 0, errBroken
-	}
-	if err := checkDecimals(metadata["avro.schema"]); err != nil {
+	r := NewReader(bytes.NewReader(content), Limits{Size: MaxSize, Records: MaxRecords})
+	defer r.Close()
+	if plain, err = io.ReadAll(r); err != nil {
 		return nil, 0, err
 	}
-	codec, err := newCodec(string(metadata["avro.codec"]))
-	if err != nil {
-		return nil, 0, err
-	}
-	if codec != nil {
-		defer codec.Close()
-	}
-	metadata["avro.codec"] = []byte("null")
-	metadata["avro.schema"] = withASCIINames(metadata["avro.schema"])
-	out := appendHeader(nil, metadata, sync)
-	header := len(out)
-	for len(in.rest) > 0 {
-		count := in.readLong()
-		data := in.readBytes(in.readLong())
-		if !bytes.Equal(in.readBytes(syncSize), sync) || count < 0 {
-			return nil, 0, errBroken
-		}
-		if count > maxRecords-records {
-			return nil, 0, errTooMany
-		}
-		records += count
-		block, err := decompress(codec, data)
-		if err != nil {
-			return nil, 0, fmt.Errorf("decompress a block: %w", err)
-		}
-		if len(out)+len(block) > MaxSize {
-			return nil, 0, errTooLarge
-		}
-		out = appendBytes(binary.AppendVarint(out, count), block)
-		out = append(out, sync...)
-	}
-	if corrected := withFixedAsBytes(metadata, sync, out[header:]); corrected != nil {
-		out = corrected
-	}
-	return out, records, nil
-}
-
-// input reads Avro values. If the content is incomplete, the methods set broken and return zero values.
-type input struct {
-	rest   []byte
-	broken bool
-}
-
-func (in *input) readLong() int64 {
-	n, size := binary.Varint(in.rest)
-	if size <= 0 {
-		in.rest, in.broken = nil, true
-		return 0
-	}
-	in.rest = in.rest[size:]
-	return n
-}
-
-func (in *input) readBytes(n int64) []byte {
-	if n < 0 || n > int64(len(in.rest)) {
-		in.rest, in.broken = nil, true
-		return nil
-	}
-	taken := in.rest[:n]
-	in.rest = in.rest[n:]
-	return taken
-}
-
-// readMetadata reads the map in the file's header.
-func (in *input) readMetadata() map[string][]byte {
-	found := map[string][]byte{}
-	for count := in.readLong(); count != 0; count = in.readLong() {
-		if count < 0 { // the size of the pairs follows
-			count = -count
-			in.readLong()
-		}
-		for ; count > 0 && !in.broken; count-- {
-			key := string(in.readBytes(in.readLong()))
-			found[key] = in.readBytes(in.readLong())
-		}
-	}
-	return found
+	return plain, r.records, nil
 }
 
 func appendHeader(out []byte, metadata map[string][]byte, sync []byte) []byte {
@@ -230,12 +157,4 @@ func newCodec(name string) (ocf.Codec, error) {
 		return ocf.ZstdCodec(nil, nil)
 	}
 	return nil, fmt.Errorf("unknown codec %q", name)
-}
-
-// decompress returns the content of a block. The codec may be nil.
-func decompress(codec ocf.Codec, block []byte) ([]byte, error) {
-	if codec == nil {
-		return block, nil
-	}
-	return codec.(ocf.BoundedDecompressor).DecompressBounded(block, maxBlock)
 }

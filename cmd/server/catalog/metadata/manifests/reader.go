@@ -1,0 +1,228 @@
+package manifests
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+
+	"github.com/twmb/avro/ocf"
+)
+
+const (
+	// smallBuffer is the number of bytes that a Reader holds without a call of Limits.BeforeLarge.
+	smallBuffer = 1 << 20
+	// maxHeaderKeys limits the keys in the header of a file. Writers use fewer than ten.
+	maxHeaderKeys = 1000
+)
+
+// Limits are the limits of a [Reader].
+type Limits struct {
+	// Size is the maximum size of the file in bytes, before and after decompression.
+	Size int64
+	// Records is the maximum number of records.
+	Records int64
+	// BeforeLarge is called once, before the reader holds more than 1 MiB. Its error ends the reading. Optional.
+	BeforeLarge func() error
+	// Retained is true if the caller keeps all records. BeforeLarge then applies to the size of the whole file.
+	Retained bool
+}
+
+// Reader reads an Avro file block by block, and returns the same text as [Unpack].
+type Reader struct {
+	in        *bufio.Reader
+	limits    Limits
+	codecName string
+	codec     ocf.Codec
+	sync      []byte
+	// ready has the text for the next calls of Read.
+	ready             net.Buffers
+	received, size    int64
+	records           int64
+	isLarge, hasEnded bool
+	err               error
+}
+
+// NewReader reads the header of a file. Errors appear in [Reader.Read] and [Reader.Err].
+func NewReader(in io.Reader, limits Limits) *Reader {
+	r := &Reader{in: bufio.NewReader(in), limits: limits}
+	metadata := r.readHeader()
+	if r.err != nil {
+		return r
+	}
+	if mayHaveJavaFixed(metadata) { // any record may decide, so the whole file is needed
+		r.limits.Retained, r.limits.Size = true, min(limits.Size, MaxSize)
+		for !r.hasEnded && r.err == nil {
+			r.readBlock()
+		}
+		if r.err == nil {
+			metadata = withFixedAsBytes(metadata, r.sync, r.ready)
+		}
+	}
+	r.ready = append(net.Buffers{appendHeader(nil, metadata, r.sync)}, r.ready...)
+	return r
+}
+
+// Read implements [io.Reader].
+func (r *Reader) Read(p []byte) (int, error) {
+	for len(r.ready) == 0 && !r.hasEnded && r.err == nil {
+		r.readBlock()
+	}
+	if r.err != nil {
+		return 0, r.err
+	}
+	if len(r.ready) == 0 {
+		return 0, io.EOF
+	}
+	n, _ := r.ready.Read(p) // io.EOF is only the end of this block
+	return n, nil
+}
+
+// Err returns the first error. Check it after the last record, because a decoder can take an error for the end of the file.
+func (r *Reader) Err() error { return r.err }
+
+// Close frees the decompressor. It does not close the file.
+func (r *Reader) Close() {
+	if r.codec != nil {
+		r.codec.Close()
+	}
+}
+
+func (r *Reader) fail(err error) {
+	if err == io.EOF || err == io.ErrUnexpectedEOF { //nolint:errorlint // a wrapped io.EOF is an error of the storage
+		err = errBroken
+	}
+	if r.err == nil {
+		r.err = err
+	}
+}
+
+// readHeader returns the metadata for the file without compression.
+func (r *Reader) readHeader() map[string][]byte {
+	if !bytes.Equal(r.readBytes(int64(len(magic))), magic) {
+		r.fail(errBroken)
+	}
+	metadata := map[string][]byte{}
+	for count := r.readLong(); count != 0; count = r.readLong() {
+		if count < 0 { // the size of the pairs follows
+			count = -count
+			r.readLong()
+		}
+		for ; count > 0 && r.err == nil; count-- {
+			key := string(r.readBytes(r.readLong()))
+			metadata[key] = r.readBytes(r.readLong())
+			if r.hold(r.received); len(metadata) > maxHeaderKeys || r.received > maxBlock {
+				r.fail(errBroken)
+			}
+		}
+	}
+	r.sync = r.readBytes(syncSize)
+	r.fail(checkDecimals(metadata["avro.schema"]))
+	r.codecName = string(metadata["avro.codec"])
+	r.resetCodec()
+	metadata["avro.codec"] = []byte("null")
+	metadata["avro.schema"] = withASCIINames(metadata["avro.schema"])
+	return metadata
+}
+
+func (r *Reader) resetCodec() {
+	r.Close()
+	var err error
+	r.codec, err = newCodec(r.codecName)
+	r.fail(err)
+}
+
+func (r *Reader) readBlock() {
+	if _, err := r.in.Peek(1); err == io.EOF { //nolint:errorlint // as in fail
+		r.hasEnded = true
+		return
+	} else if err != nil {
+		r.fail(err)
+	}
+	count := r.readLong()
+	data := r.readBytes(r.readLong())
+	if !bytes.Equal(r.readBytes(syncSize), r.sync) || count < 0 {
+		r.fail(errBroken)
+	}
+	if count > r.limits.Records-r.records {
+		r.fail(&LimitError{r.limits.Records, "records"})
+	}
+	block := r.decompress(data)
+	r.records += count
+	if r.size += int64(len(block)); r.size > r.limits.Size {
+		r.fail(&LimitError{r.limits.Size, "bytes"})
+	}
+	if r.limits.Retained {
+		r.hold(max(r.size, r.received))
+	}
+	if count > 0 || len(block) > 0 {
+		r.ready = append(r.ready, binary.AppendVarint(binary.AppendVarint(nil, count), int64(len(block))), block, r.sync)
+	}
+}
+
+func (r *Reader) decompress(data []byte) []byte {
+	if r.codec == nil || r.err != nil {
+		return data
+	}
+	limit := int64(smallBuffer)
+	if r.isLarge {
+		limit = maxBlock
+	}
+	block, err := r.codec.(ocf.BoundedDecompressor).DecompressBounded(data, limit)
+	if err != nil && !r.isLarge {
+		r.hold(maxBlock)
+		return r.decompress(data)
+	}
+	if err != nil {
+		r.fail(fmt.Errorf("decompress a block: %w", err))
+	}
+	return block
+}
+
+// hold calls BeforeLarge if the reader needs more than a small buffer for the first time.
+func (r *Reader) hold(size int64) {
+	if size <= smallBuffer || r.isLarge || r.err != nil {
+		return
+	}
+	r.isLarge = true
+	r.resetCodec() // a codec may keep the limit of its first call
+	if r.limits.BeforeLarge != nil {
+		r.fail(r.limits.BeforeLarge())
+	}
+}
+
+// readLong returns 0 after an error.
+func (r *Reader) readLong() int64 {
+	if r.err != nil {
+		return 0
+	}
+	r.received++
+	n, err := binary.ReadVarint(r.in)
+	if r.fail(err); err != nil {
+		return 0
+	}
+	return n
+}
+
+// readBytes returns nil after an error.
+func (r *Reader) readBytes(n int64) []byte {
+	switch r.received += n; {
+	case n < 0:
+		r.fail(errBroken)
+	case n > maxBlock:
+		r.fail(&LimitError{maxBlock, "bytes in a block"})
+	case r.received > r.limits.Size:
+		r.fail(&LimitError{r.limits.Size, "bytes"})
+	}
+	if r.hold(n); r.err != nil {
+		return nil
+	}
+	data := make([]byte, n)
+	if _, err := io.ReadFull(r.in, data); err != nil {
+		r.fail(err)
+		return nil
+	}
+	return data
+}

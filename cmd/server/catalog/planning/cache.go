@@ -1,0 +1,240 @@
+package planning
+
+import (
+	"container/list"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/wait"
+)
+
+const (
+	// smallItem is the size up to which the reservation of a request covers an item, so small scans never wait for large ones.
+	smallItem = 512 << 10
+	// itemOverhead estimates the size of an empty item.
+	itemOverhead = 1 << 10
+	// maxIdle is how long the cache keeps an item after its last use.
+	maxIdle = 5 * time.Minute
+	// minIdle is how long a large item stays after its last use. Otherwise two scans that do not fit together would
+	// displace each other, and read their manifests for each part.
+	minIdle = 2 * time.Second
+	// pollInterval is the time between two attempts to get memory.
+	pollInterval = 20 * time.Millisecond
+)
+
+type cacheKey [sha256.Size]byte
+
+// cache holds the indexes and files of running scans. An item counts from its first byte, also while a request builds it.
+//
+// If the cache is full, only one request waits for memory. The others fail and free their memory, so no two requests wait
+// for each other.
+type cache struct {
+	mu    sync.Mutex
+	size  int64
+	items map[cacheKey]*item
+	// idle has the items without users, the oldest first.
+	idle list.List
+	// waiter is the item that may wait for memory until it is complete.
+	waiter *item
+	// largeRead has an element while a request holds a large block or manifest list.
+	largeRead chan struct{}
+}
+
+// item has an index or files. They and err are set before done is closed.
+type item struct {
+	index *scanIndex
+	files *fileList
+	err   error
+	done  chan struct{}
+
+	key       cacheKey
+	size      int64
+	users     int
+	idle      *list.Element
+	idleSince time.Time
+	// needed is true if a plan task refers to the item.
+	needed bool
+}
+
+func newCache() *cache {
+	return &cache{items: map[cacheKey]*item{}, largeRead: make(chan struct{}, 1)}
+}
+
+func (c *cache) remove(it *item) {
+	if it.idle != nil {
+		c.idle.Remove(it.idle)
+	}
+	if c.items[it.key] == it {
+		delete(c.items, it.key)
+	}
+	c.size -= it.size
+}
+
+// evict removes expired items, and then idle items until size further bytes fit.
+func (c *cache) evict(size, capacity int64) (fits bool) {
+	for e := c.idle.Front(); e != nil; {
+		it := e.Value.(*item)
+		age := time.Since(it.idleSince)
+		if age < maxIdle && c.size+size <= capacity {
+			break
+		}
+		if e = e.Next(); age >= minIdle || it.size <= capacity/4 {
+			c.remove(it)
+		}
+	}
+	return c.size+size <= capacity
+}
+
+// lease has the items that one request uses. The cache does not remove them.
+type lease struct {
+	cache    *cache
+	capacity int64
+	items    []*item
+	// readsLarge is true while the request has the element of cache.largeRead.
+	readsLarge bool
+}
+
+// get returns a cached item, or builds it. Concurrent requests share one call of build.
+func (l *lease) get(ctx context.Context, key cacheKey, build func(*item) error) (*item, error) {
+	for {
+		it, isNew := l.use(key)
+		if isNew {
+			l.build(it, build)
+			return it, it.err
+		}
+		select {
+		case <-it.done:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		if it.err == nil || fault.Is(it.err, fault.Unsupported) { // other errors may belong to the other request
+			return it, it.err
+		}
+	}
+}
+
+func (l *lease) use(key cacheKey) (_ *item, isNew bool) {
+	c := l.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.evict(0, l.capacity)
+	it, exists := c.items[key]
+	if !exists {
+		it = &item{key: key, size: itemOverhead, done: make(chan struct{})}
+		c.items[key] = it
+		c.size += it.size
+	}
+	if it.users++; it.idle != nil {
+		c.idle.Remove(it.idle)
+		it.idle = nil
+	}
+	l.items = append(l.items, it)
+	return it, !exists
+}
+
+func (l *lease) build(it *item, build func(*item) error) {
+	it.err = errors.New("planning has panicked")
+	defer func() {
+		c := l.cache
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.waiter == it {
+			c.waiter = nil
+		}
+		if it.err != nil {
+			c.remove(it)
+			it.size, it.index, it.files = 0, nil, nil
+		}
+		close(it.done)
+	}()
+	it.err = build(it)
+}
+
+// reserve adds bytes to the item that the request builds.
+func (l *lease) reserve(ctx context.Context, size int) error {
+	for range work.MaxPlanWait / pollInterval {
+		if ok, err := l.tryReserve(int64(size)); ok || err != nil {
+			return err
+		}
+		if err := wait.For(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+	return work.BusyError()
+}
+
+// tryReserve returns false and no error if the request may wait.
+func (l *lease) tryReserve(size int64) (ok bool, _ error) {
+	c, it, total := l.cache, l.items[len(l.items)-1], size
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, held := range l.items {
+		total += held.size
+	}
+	switch {
+	case total > l.capacity:
+		return false, l.tooLargeError()
+	case c.evict(size, l.capacity), it.size+size <= smallItem:
+		it.size += size
+		c.size += size
+		return true, nil
+	case c.waiter != nil && c.waiter != it, l.readsLarge: // others may hold memory while they wait for largeRead
+		return false, work.BusyError()
+	}
+	c.waiter = it
+	return false, nil
+}
+
+func (l *lease) tooLargeError() error {
+	return refusal("it needs more than %d MiB of memory (half of limits.work)", l.capacity>>20)
+}
+
+// startLargeRead waits until no other request holds a large block or manifest list.
+func (l *lease) startLargeRead(ctx context.Context) error {
+	select {
+	case l.cache.largeRead <- struct{}{}:
+		l.readsLarge = true
+		return nil
+	case <-time.After(work.MaxPlanWait):
+		return work.BusyError()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (l *lease) endLargeRead() {
+	if l.readsLarge {
+		l.readsLarge = false
+		<-l.cache.largeRead
+	}
+}
+
+// keep lets items stay in the cache after the request.
+func (l *lease) keep(items ...*item) {
+	l.cache.mu.Lock()
+	defer l.cache.mu.Unlock()
+	for _, it := range items {
+		it.needed = true
+	}
+}
+
+func (l *lease) release() {
+	c := l.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, it := range l.items {
+		switch it.users--; {
+		case it.users > 0:
+		case it.needed:
+			it.idle, it.idleSince = c.idle.PushBack(it), time.Now()
+		default:
+			c.remove(it)
+		}
+	}
+	l.items = nil
+}

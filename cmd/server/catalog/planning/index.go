@@ -1,0 +1,187 @@
+package planning
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/fnv"
+	"path"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
+)
+
+const (
+	// maxFiles limits the data files in the manifests that may match the filter.
+	maxFiles = 10_000_000
+	// memoryPerDelete estimates the bytes of a delete file in the index, before the manifests are read.
+	memoryPerDelete = 96
+	// sectionFiles is the number of files in a section. They usually fit into one response.
+	sectionFiles = 5000
+)
+
+// allManifests is the only section of a small scan.
+var allManifests [2]int
+
+// scanIndex has the results that all parts of a scan need. Requests share it and must not change it.
+type scanIndex struct {
+	// data has the data manifests whose partitions may match the filter.
+	data    []manifest
+	deletes *deleteIndex
+	// digest is a hash of the paths in data.
+	digest uint64
+	// samples has the location of one manifest or manifest list for each of their folders.
+	samples map[string]string
+}
+
+// manifest is a manifest that may have files of the scan.
+type manifest struct {
+	iceberg.ManifestFile
+	// addedBy is nil, or the snapshot that must have added a file.
+	addedBy *int64
+}
+
+// files returns the number of files according to the manifest list. Old lists lack it.
+func (m manifest) files() int64 {
+	return int64(max(0, m.AddedDataFiles())) + int64(max(0, m.ExistingDataFiles()))
+}
+
+// cost estimates the work for a manifest, as a number of files.
+func (m manifest) cost() int64 {
+	const costOfOpening, bytesPerFile = 20, 100
+	if m.AddedDataFiles() < 0 {
+		return max(costOfOpening, min(m.Length()/bytesPerFile, manifests.MaxRecords))
+	}
+	return max(costOfOpening, m.files())
+}
+
+// memory estimates the bytes that the index needs for a manifest.
+func (m manifest) memory() int {
+	const perManifest, perBound = 224, 48
+	size := perManifest + len(m.FilePath()) + len(m.KeyMetadata())
+	for _, summary := range m.Partitions() {
+		for _, bound := range []*[]byte{summary.LowerBound, summary.UpperBound} {
+			if size += perBound; bound != nil {
+				size += len(*bound)
+			}
+		}
+	}
+	return size
+}
+
+// sections divides the data manifests into ranges that separate requests read.
+//
+// A scan whose residual filters may exceed their limit has one section, so that the first request refuses it.
+func (index *scanIndex) sections(filterSize int) (sections [][2]int) {
+	var total int64
+	for _, m := range index.data {
+		total += m.cost()
+	}
+	if len(index.data) == 1 || total <= 2*sectionFiles || total*int64(filterSize) > maxResiduals {
+		return [][2]int{allManifests}
+	}
+	limit := max(sectionFiles, total/int64(maxTasks(filterSize)))
+	first, cost := 0, int64(0)
+	for i, m := range index.data {
+		if cost += m.cost(); cost > limit && i > first {
+			sections = append(sections, [2]int{first, i})
+			first, cost = i, m.cost()
+		}
+	}
+	return append(sections, [2]int{first, len(index.data)})
+}
+
+// addSample returns the bytes that it has added.
+func (index *scanIndex) addSample(location string) (size int) {
+	const perEntry = 64
+	folder, _ := path.Split(location)
+	if _, exists := index.samples[folder]; exists || location == "" {
+		return 0
+	}
+	index.samples[folder] = location
+	return perEntry + len(location)
+}
+
+// buildIndex reads the manifest lists and the delete manifests. The snapshot is nil for an empty table.
+func (p *Plan) buildIndex(ctx context.Context, last *table.Snapshot) (*scanIndex, error) {
+	var snapshots []table.Snapshot
+	if last != nil && p.scan.After != nil {
+		snapshots, _ = table.AncestorsBetween(last.SnapshotID, *p.scan.After, p.source.Table.SnapshotByID)
+		snapshots = slices.DeleteFunc(snapshots, func(s table.Snapshot) bool { return s.Summary == nil || s.Summary.Operation != table.OpAppend })
+	} else if last != nil {
+		snapshots = append(snapshots, *last)
+	}
+	index, digest := &scanIndex{samples: map[string]string{}}, fnv.New64a()
+	var deletes []manifest
+	for _, snapshot := range slices.Backward(snapshots) {
+		found, err := p.findManifests(ctx, &snapshot)
+		if err != nil {
+			return nil, err
+		}
+		size := index.addSample(snapshot.ManifestList)
+		for _, m := range found {
+			size += m.memory() + index.addSample(m.FilePath())
+			if m.ManifestContent() == iceberg.ManifestContentData {
+				index.data = append(index.data, m)
+				fmt.Fprint(digest, m.FilePath(), "\x01")
+			} else {
+				deletes = append(deletes, m)
+			}
+		}
+		if err := p.memory.reserve(ctx, size); err != nil {
+			return nil, err
+		}
+	}
+	index.digest = digest.Sum64()
+	err := cmp.Or(checkCounts(index.data, maxFiles, "data files"),
+		checkCounts(deletes, p.memory.capacity/memoryPerDelete, "delete files (limits.work)"))
+	if err == nil {
+		index.deletes, err = p.indexDeletes(ctx, deletes)
+	}
+	return index, err
+}
+
+// checkCounts refuses a scan by the numbers in the manifest lists, before it reads a manifest.
+func checkCounts(all []manifest, limit int64, noun string) error {
+	var total int64
+	for _, m := range all {
+		if total += m.files(); m.files() > manifests.MaxRecords {
+			return refusal("the manifest %s has more than %d files", m.FilePath(), manifests.MaxRecords)
+		}
+	}
+	if total > limit {
+		return refusal("its manifests have %d files, and the limit is %d %s", total, limit, noun)
+	}
+	return nil
+}
+
+// findManifests returns the manifests of a snapshot whose partitions may match the filter.
+func (p *Plan) findManifests(ctx context.Context, snapshot *table.Snapshot) (found []manifest, _ error) {
+	defer p.memory.endLargeRead()
+	list, err := p.reader.readList(ctx, snapshot)
+	if err != nil {
+		return nil, err
+	}
+	var addedBy *int64
+	if p.scan.After != nil {
+		addedBy = new(snapshot.SnapshotID)
+	}
+	for _, file := range list {
+		isOlder := file.SnapshotID() != snapshot.SnapshotID && file.SnapshotID() > 0 // old lists lack the ID
+		isData := file.ManifestContent() == iceberg.ManifestContentData
+		if addedBy != nil && (isOlder || !isData) || !file.HasAddedFiles() && !file.HasExistingFiles() {
+			continue
+		}
+		spec, err := p.partitioningOf(file)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		if p.filter.root.mayMatch(spec.ofManifest(file), false) {
+			found = append(found, manifest{file, addedBy})
+		}
+	}
+	return found, nil
+}

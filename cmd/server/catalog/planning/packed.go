@@ -1,0 +1,88 @@
+package planning
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"sort"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+const (
+	// blockSize is the size of a block before compression. It is small because a part reads delete files in any order.
+	blockSize = 16 << 10
+	// blockOverhead estimates the bytes of a block besides its text.
+	blockOverhead = 128
+)
+
+// The options are valid, and neither value starts a goroutine.
+var (
+	packer, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(64<<10),
+		zstd.WithEncoderCRC(false), zstd.WithEncoderConcurrency(8))
+	unpacker, _ = zstd.NewReader(nil)
+)
+
+// packed is a list of values as compressed lines of JSON. A file takes about 50 bytes in it, and kilobytes in the types of
+// iceberg-go. After flush, it is safe for concurrent use.
+type packed[T any] struct {
+	count  int
+	blocks []block
+	// pending has the lines that are in no block yet.
+	pending []byte
+}
+
+type block struct {
+	text []byte
+	// end is the index after the block's last value.
+	end int
+}
+
+func (p *packed[T]) add(ctx context.Context, memory *lease, value *T) error {
+	line, err := json.Marshal(value)
+	if err != nil {
+		return fmt.Errorf("encode a file: %w", err)
+	}
+	if len(line) > maxPartSize {
+		return refusal("the description of one file has more than %d MiB", maxPartSize>>20)
+	}
+	p.count++
+	if p.pending = append(append(p.pending, line...), '\n'); len(p.pending) < blockSize {
+		return nil
+	}
+	return p.flush(ctx, memory)
+}
+
+func (p *packed[T]) flush(ctx context.Context, memory *lease) error {
+	if len(p.pending) == 0 {
+		return nil
+	}
+	text := bytes.Clone(packer.EncodeAll(p.pending, nil)) // without spare capacity
+	p.blocks, p.pending = append(p.blocks, block{text, p.count}), nil
+	return memory.reserve(ctx, cap(text)+blockOverhead)
+}
+
+// cursor reads the values of a packed list. It keeps the block that it has read last.
+type cursor[T any] struct {
+	list  *packed[T]
+	text  []byte
+	lines [][]byte
+	first int
+}
+
+// get returns a value and the size of its JSON.
+func (c *cursor[T]) get(i int) (value T, size int, err error) {
+	if i < c.first || i >= c.first+len(c.lines) {
+		blocks := c.list.blocks
+		b := blocks[sort.Search(len(blocks), func(j int) bool { return blocks[j].end > i })]
+		if c.text, err = unpacker.DecodeAll(b.text, c.text[:0]); err != nil {
+			return value, 0, fmt.Errorf("decompress planned files: %w", err)
+		}
+		c.lines = bytes.Split(c.text[:len(c.text)-1], []byte("\n"))
+		c.first = b.end - len(c.lines)
+	}
+	line := c.lines[i-c.first]
+	err = json.Unmarshal(line, &value)
+	return value, len(line), err
+}

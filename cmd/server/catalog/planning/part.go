@@ -1,0 +1,169 @@
+package planning
+
+import (
+	"slices"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+)
+
+const (
+	// firstPartFiles is the number of files in the first part of a plan that has one section.
+	firstPartFiles = 2000
+	// maxPartSize is the size of the data files and residual filters at which a part ends, in bytes. It also limits the
+	// size of the part's plan tasks.
+	maxPartSize = 2 << 20
+	// maxPartDeletes limits the size of the delete files in a part, in bytes.
+	maxPartDeletes = 4 << 20
+	// referenceSize is the size of a reference to a delete file.
+	referenceSize = 8
+)
+
+// maxTasks returns the number of plan tasks that fit into a response. Each of them contains the filter.
+func maxTasks(filterSize int) int { return max(2, maxPartSize/(filterSize+1024)) }
+
+func addTask(part *generated.ScanTasks, t *Task) {
+	if part.PlanTasks == nil {
+		part.PlanTasks = new([]generated.PlanTask)
+	}
+	*part.PlanTasks = append(*part.PlanTasks, t.Token())
+}
+
+// encodeFiles returns as many files of a range as fit into a response, and at most maxFiles.
+func (p *Plan) encodeFiles(from, to, maxFiles int) (part generated.ScanTasks, _ error) {
+	e := partEncoder{plan: p, tasks: []generated.FileScanTask{}, references: map[int]int64{}}
+	e.dataFiles.list, e.deleteFiles.list = &p.files.packed, &p.index.deletes.files
+	for ; from < to && len(e.tasks) < maxFiles && e.size < maxPartSize; from++ {
+		fits, err := e.add(from)
+		if err != nil {
+			return part, err
+		}
+		if !fits && len(e.tasks) == 0 {
+			return part, p.scan.planError(refusal("the list of one data file's delete files has more than %d MiB", maxPartDeletes>>20))
+		}
+		if !fits {
+			break
+		}
+	}
+	part.FileScanTasks = new(e.tasks)
+	if len(e.deletes) > 0 {
+		part.DeleteFiles = new(e.deletes)
+	}
+	return part, nil
+}
+
+// addExactTasks adds plan tasks that each fit into one response. DuckDB would lose the files of plan tasks that it receives
+// for a plan task.
+func (p *Plan) addExactTasks(part *generated.ScanTasks, from, to int) error {
+	for left := maxTasks(len(p.scan.Filter)); from < to; left-- {
+		if left == 0 {
+			return p.scan.planError(refusal("its plan tasks do not fit into one response, as DuckDB requires"))
+		}
+		next, err := p.encodeFiles(from, to, to-from)
+		if err != nil {
+			return err
+		}
+		end := from + len(*next.FileScanTasks)
+		addTask(part, &Task{Scan: *p.scan, Manifests: p.section, From: from, To: end, Digest: p.files.digest})
+		from = end
+	}
+	return nil
+}
+
+// encodePart returns at most maxFiles of the files in a range, and plan tasks for the rest of the range.
+func (p *Plan) encodePart(from, to, maxFiles int) (generated.ScanTasks, error) {
+	part, err := p.encodeFiles(from, to, maxFiles)
+	if err != nil {
+		return part, err
+	}
+	step := len(*part.FileScanTasks)
+	if from += step; from == to {
+		return part, nil
+	}
+	p.memory.keep(p.indexItem, p.filesItem)
+	if p.source.Client == DuckDB {
+		err = p.addExactTasks(&part, from, to)
+		return part, err
+	}
+	if step < maxFiles {
+		step -= step / 10 // later files may be a little larger
+	}
+	step *= 1 + (to-from-1)/(step*maxTasks(len(p.scan.Filter)))
+	for ; from < to; from += step {
+		addTask(&part, &Task{Scan: *p.scan, Manifests: p.section, From: from, To: min(from+step, to), Digest: p.files.digest})
+	}
+	return part, nil
+}
+
+// partEncoder collects the files of a response. It has each delete file once, even if it applies to several data files.
+type partEncoder struct {
+	plan        *Plan
+	dataFiles   cursor[plannedFile]
+	deleteFiles cursor[plannedDelete]
+
+	tasks   []generated.FileScanTask
+	deletes []generated.DeleteFile
+	// references has the position in deletes for each position in the delete index.
+	references        map[int]int64
+	size, deletesSize int
+}
+
+// add adds a data file. If its delete files do not fit, the part is complete without it.
+func (e *partEncoder) add(position int) (fits bool, _ error) {
+	file, size, err := e.dataFiles.get(position)
+	if err != nil {
+		return false, err
+	}
+	if file.File.Partition, err = e.partitionForClient(file.File.Partition, file.Problem); err != nil {
+		return false, err
+	}
+	residual := e.plan.files.residuals[file.Residual]
+	task := generated.FileScanTask{DataFile: file.File, ResidualFilter: residual.predicate}
+	references, before, id := make([]int64, len(file.Deletes)), len(e.deletes), 0
+	for i, difference := range file.Deletes {
+		id += difference
+		if references[i], err = e.addDelete(id); err != nil || e.deletesSize > maxPartDeletes {
+			e.deletes = e.deletes[:before]
+			return false, err
+		}
+		task.DeleteFileReferences = &references
+	}
+	e.tasks = append(e.tasks, task)
+	e.size += size + residual.size + referenceSize*len(references)
+	return true, nil
+}
+
+func (e *partEncoder) addDelete(id int) (reference int64, _ error) {
+	if reference, exists := e.references[id]; exists {
+		return reference, nil
+	}
+	file, size, err := e.deleteFiles.get(id)
+	if err != nil {
+		return 0, err
+	}
+	if file.File.Partition, err = e.partitionForClient(file.File.Partition, file.Problem); err != nil {
+		return 0, err
+	}
+	encoded, err := file.File.toUnion()
+	e.references[id] = int64(len(e.deletes))
+	e.deletes = append(e.deletes, encoded)
+	e.deletesSize += size
+	return e.references[id], err
+}
+
+// partitionForClient checks the results of encodePartition.
+func (e *partEncoder) partitionForClient(values []generated.PrimitiveTypeValue, problem string) ([]generated.PrimitiveTypeValue, error) {
+	if e.plan.omitNulls {
+		if i := slices.IndexFunc(values, isNull); i >= 0 {
+			values = values[:i]
+		}
+	} else if problem != "" {
+		return nil, fault.New(fault.Unsupported, "%s. %s", problem, useClientPlanning)
+	}
+	return values, nil
+}
+
+func isNull(value generated.PrimitiveTypeValue) bool {
+	text, _ := value.MarshalJSON() // returns the stored text
+	return string(text) == "null"
+}
