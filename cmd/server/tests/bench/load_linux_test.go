@@ -47,16 +47,20 @@ func BenchmarkMemory(b *testing.B) {
 				}
 				clients.Wait()
 			}
-			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.process.PID()))
-			check(b, err)
-			_, peak, _ := strings.Cut(string(status), "VmHWM:")
-			var kibibytes float64
-			_, err = fmt.Sscan(peak, &kibibytes)
-			check(b, err)
-			b.ReportMetric(kibibytes*1024/1e6, "peak-MB")
+			s.reportPeakMemory(b)
 			b.ReportMetric(float64(refusals.Load())/float64(b.N), "503s/op")
 		})
 	}
+}
+
+func (s server) reportPeakMemory(b *testing.B) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.process.PID()))
+	check(b, err)
+	_, peak, _ := strings.Cut(string(status), "VmHWM:")
+	var kibibytes float64
+	_, err = fmt.Sscan(peak, &kibibytes)
+	check(b, err)
+	b.ReportMetric(kibibytes*1024/1e6, "peak-MB")
 }
 
 // BenchmarkSlowLink measures how long a client needs to load and decompress a table with 5,000 snapshots.

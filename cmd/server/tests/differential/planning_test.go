@@ -50,6 +50,12 @@ func (s scan) outcome() string {
 		return "limit: old snapshot with an identity partition of a dropped column"
 	case strings.Contains(s.Server.Error, "conversion to type float: ") && strings.Contains(s.Server.Error, "Infinity"):
 		return "limit: infinity in a filter"
+	case strings.Contains(s.Server.Error, "null is not a value of type") && strings.Contains(s.Filter, "inf"):
+		return "limit: infinity in a filter"
+	case s.OldSchema && strings.Contains(s.Server.Error, " later, and Java "):
+		return "refused: a column of the filter has changed since the snapshot"
+	case strings.Contains(s.Server.Error, "equality deletes use the dropped column"):
+		return "refused: equality deletes by a dropped partition column"
 	case s.Server.Error != "":
 		return ""
 	case len(s.Client.Rows)+len(s.Server.Rows) == 0:

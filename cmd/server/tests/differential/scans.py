@@ -35,10 +35,10 @@ def client(uri: str, mode: str) -> RestCatalog:
 
 
 def values_by_column(table: Table) -> dict[str, list[Any]]:
-    """Returns the values in the table that can be literals. PyIceberg sends infinity as null."""
+    """Returns the values in the table that can be literals."""
     columns = table.scan().to_arrow().sort_by("id").drop_columns("list").flatten()
     return {
-        name: [v for v in columns[name].to_pylist() if v is not None and (not isinstance(v, float) or math.isfinite(v))]
+        name: [v for v in columns[name].to_pylist() if v is not None and (not isinstance(v, float) or not math.isnan(v))]
         for name in columns.column_names
         if name != "other" and "[ns" not in str(columns[name].type)
     }
@@ -67,7 +67,7 @@ def predicate(chance: random.Random, column: str, values: list[Any]) -> e.Boolea
             return chance.choice([e.StartsWith, e.NotStartsWith])(column, value[:2])
         if isinstance(value, (datetime.date, datetime.time, uuid.UUID)):
             return parse(f"{column} {operator} '{str(value).replace(' ', 'T')}'")
-        if isinstance(value, (float, decimal.Decimal)):
+        if isinstance(value, (float, decimal.Decimal)) and math.isfinite(value):
             return parse(f"{column} {operator} {value:f}")
         if type(value) is int:
             return parse(f"{column} {operator} {value}.5")
@@ -100,7 +100,7 @@ def scan_table(uri: str, seed: str) -> list[dict[str, Any]]:
     try:
         here, there = (client(uri, mode).load_table(("n", "t" + seed)) for mode in ("client", "server"))
         if has_fixed_partition(here):
-            raise ValueError("a partition of type fixed")
+            here = there
         values = values_by_column(here)
     except Exception as error:  # for example, the table has equality deletes
         return [{"Client": {"Error": repr(error)}}]
@@ -109,7 +109,8 @@ def scan_table(uri: str, seed: str) -> list[dict[str, Any]]:
         chosen = row_filter(chance, values, 2) if i else e.AlwaysTrue()
         snapshot = chance.choice(here.snapshots()).snapshot_id if i == SCANS - 1 else None
         local, remote = (table.scan(chosen, snapshot_id=snapshot) for table in (here, there))
-        result = {"Filter": repr(chosen), "Client": read(local, local), "Server": read(remote, remote)}
+        reference = here.scan(snapshot_id=snapshot) if here is there else local  # all files, if its own planner may crash
+        result = {"Filter": repr(chosen), "Client": read(local, reference), "Server": read(remote, remote)}
         if result["Client"] != result["Server"]:
             result |= {"Unplanned": read(local, here.scan(snapshot_id=snapshot)), "Table": f"{here.schema()} {here.specs()}"}
         results.append(result)

@@ -42,7 +42,7 @@ final class Planning {
     here.snapshots().forEach(snapshots::add);
     List<Map<String, Object>> results = new ArrayList<>();
     for (int i = 0; i < SCANS; i++) {
-      Snapshot snapshot = i % 6 == 5 ? values.from(snapshots) : null;
+      Snapshot snapshot = i % 3 == 2 ? values.from(snapshots) : null;
       Schema schema = snapshot == null ? here.schema() : here.schemas().get(snapshot.schemaId());
       Expression filter = i == 0 ? Expressions.alwaysTrue() : new RandomFilters(values, here, schema).filter(2);
       Map<String, Object> result = new HashMap<>();

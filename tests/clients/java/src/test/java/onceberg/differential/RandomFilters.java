@@ -33,8 +33,6 @@ record RandomFilters(Values values, Table table, Schema schema) {
         .map(field -> schema.findColumnName(field.sourceId()))
         .filter(Objects::nonNull)
         .forEach(columns::add);
-    // Java binds a residual filter to the current schema, also in a scan of an old snapshot.
-    columns.removeIf(name -> !name.equals(table.schema().findColumnName(schema.findField(name).fieldId())));
     String column = values.from(columns);
     Type type = schema.findType(column);
     Type.TypeID kind = type.typeId();

@@ -1,10 +1,8 @@
 package onceberg.differential;
 
 import java.io.IOException;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.apache.iceberg.AppendFiles;
 import org.apache.iceberg.PartitionField;
 import org.apache.iceberg.RowDelta;
@@ -24,7 +22,6 @@ final class RandomTable {
   private final Values values;
   private final Table table;
   private final RandomFiles files;
-  private final Set<String> deleteKeys = new HashSet<>();
   private final boolean hasEqualityDeletes;
   private int version;
   private int names;
@@ -113,7 +110,6 @@ final class RandomTable {
     }
     if (hasEqualityDeletes && !values.oneIn(3)) {
       String key = values.pick("id", "a", "c");
-      deleteKeys.add(key);
       delta.addDeletes(files.equalityDeletes(key));
     } else {
       (version == 2 ? files.positionDeletes() : files.deletionVectors()).forEach(delta::addDeletes);
@@ -160,7 +156,7 @@ final class RandomTable {
   private void dropColumn() {
     List<PartitionField> fields = table.spec().fields();
     String column = fields.isEmpty() ? "a" : table.schema().findColumnName(fields.get(0).sourceId());
-    if (column.equals("s.x") || deleteKeys.contains(column)) {
+    if (column.equals("s.x")) {
       return;
     }
     if (!fields.isEmpty()) {
