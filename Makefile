@@ -147,7 +147,7 @@ lint: ## check the format, and run the linters
 BENCH := go test -run '^$$' -timeout 1h -bench
 
 .PHONY: bench
-bench: deps ## measure all figures of docs/server/performance.md, on Linux; needs Maven and Java 17; 17 minutes
+bench: deps ## measure all figures of docs/server/performance.md, on Linux; needs Maven and Java 17; 19 minutes
 	@scripts/deps interop && scripts/minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench

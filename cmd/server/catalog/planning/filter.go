@@ -171,11 +171,27 @@ func (f *filter) parseComparison(kind string, predicate map[string]any) (*expres
 	}
 	c.matching, c.failing = newCondition(operation, c.literals), newCondition(operation.Negate(), c.literals)
 	f.comparisons[field.ID] = append(f.comparisons[field.ID], c)
-	term := []byte(rawjson.OfString(name))
-	if f.readsAllRows { // Java evaluates a transform for rows, but does not skip row groups by it
-		term = fmt.Appendf(nil, `{"type":"transform","transform":"identity","term":%s}`, term)
+	return &expression{comparison: c, source: field, text: f.residualText(c, kind, name, member)}, nil
+}
+
+// residualText returns the JSON of a comparison in a residual filter.
+func (f *filter) residualText(c *comparison, kind, name, literals string) []byte {
+	const predicate = `{"type":%q,"term":%s%s}`
+	if !f.readsAllRows {
+		return fmt.Appendf(nil, predicate, kind, rawjson.OfString(name), literals)
 	}
-	return &expression{comparison: c, source: field, text: fmt.Appendf(nil, `{"type":%q,"term":%s%s}`, kind, term, member)}, nil
+	// Java evaluates a transform for rows, but does not skip row groups by it.
+	term := fmt.Sprintf(`{"type":"transform","transform":"identity","term":%s}`, rawjson.OfString(name))
+	text := fmt.Appendf(nil, predicate, kind, term, literals)
+	// Java throws an exception if it looks for null in a set of strings.
+	const guarded = `{"type":%q,"left":{"type":%q,"term":%s},"right":%s}`
+	switch isString := c.column.Type == (iceberg.StringType{}); {
+	case isString && c.operation == iceberg.OpIn:
+		return fmt.Appendf(nil, guarded, "and", "not-null", term, text)
+	case isString && c.operation == iceberg.OpNotIn:
+		return fmt.Appendf(nil, guarded, "or", "is-null", term, text)
+	}
+	return text
 }
 
 // parseLiterals sets the literals of the comparison. It returns them as a member of the residual filter, after a comma.

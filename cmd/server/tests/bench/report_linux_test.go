@@ -11,7 +11,7 @@ import (
 // table returns the results as Markdown.
 func (r results) table() string {
 	var out strings.Builder
-	out.WriteString("| files | request | snapshots | onceberg | floor | onceberg / floor | Apache | Apache / onceberg | onceberg with gzip |\n" +
+	out.WriteString("| files | request | snapshots | onceberg | without gzip | floor | without gzip / floor | Apache | Apache / without gzip |\n" +
 		"|---|---|---:|---:|---:|---:|---:|---:|---:|\n")
 	ratio := func(a, b samples) string {
 		if len(b) == 0 {
@@ -24,8 +24,8 @@ func (r results) table() string {
 			for _, snapshots := range snapshotCounts {
 				of := func(server string) samples { return r[series{storage, request, server, snapshots}] }
 				if ours := of("onceberg"); len(ours) > 0 {
-					fmt.Fprintf(&out, "| %s | %s | %d | %v | %v | %s | %v | %s | %v |\n", storage, request, snapshots,
-						ours, of("floor"), ratio(ours, of("floor")), of("Apache"), ratio(of("Apache"), ours), of("gzip"))
+					fmt.Fprintf(&out, "| %s | %s | %d | %v | %v | %v | %s | %v | %s |\n", storage, request, snapshots,
+						of("gzip"), ours, of("floor"), ratio(ours, of("floor")), of("Apache"), ratio(of("Apache"), ours))
 				}
 			}
 		}

@@ -30,6 +30,8 @@ type scan struct {
 	Table, Filter string
 	// OldSchema is true if the filter refers to the schema of an old snapshot.
 	OldSchema bool
+	// Lost is the number of rows that a compaction with the server's plan would not read.
+	Lost int
 	// Client and Server are the results with a plan of each. If they differ, Unplanned is the result of reading all files.
 	Client, Server, Unplanned struct {
 		Rows  []string
@@ -42,6 +44,8 @@ const equalRows = "equal rows"
 // outcome describes the results of a scan. It returns an empty string for a fault of the server.
 func (s scan) outcome() string {
 	switch {
+	case s.Lost > 0:
+		return ""
 	case s.Client.Error != "":
 		return fmt.Sprintf("fails with its own plan: %.90s", details.ReplaceAllString(s.Client.Error, "_"))
 	case strings.Contains(s.Server.Error, "unsupported value: NaN"):
@@ -50,7 +54,7 @@ func (s scan) outcome() string {
 		return "limit: old snapshot with an identity partition of a dropped column"
 	case strings.Contains(s.Server.Error, "conversion to type float: ") && strings.Contains(s.Server.Error, "Infinity"):
 		return "limit: infinity in a filter"
-	case strings.Contains(s.Server.Error, "null is not a value of type") && strings.Contains(s.Filter, "inf"):
+	case strings.Contains(s.Server.Error, "Field /filter") && strings.Contains(s.Server.Error, "null") && strings.Contains(s.Filter, "inf)"):
 		return "limit: infinity in a filter"
 	case s.OldSchema && strings.Contains(s.Server.Error, " later, and Java "):
 		return "refused: a column of the filter has changed since the snapshot"
@@ -102,7 +106,7 @@ func TestPlanning(t *testing.T) {
 			for _, s := range decode[[]scan](results) {
 				if counts[name+": "+cmp.Or(s.outcome(), "FAULT")]++; s.outcome() == "" && !reported {
 					reported = true
-					t.Errorf("seed %d: %s: %s %s\nold schema: %v; missing %q; further %q\n%s", seed, name, s.Server.Error, s.Filter, s.OldSchema,
+					t.Errorf("seed %d: %s: %s %s\nold schema: %v; lost %d; missing %q; further %q\n%s", seed, name, s.Server.Error, s.Filter, s.OldSchema, s.Lost,
 						without(s.Client.Rows, s.Server.Rows), without(s.Server.Rows, s.Client.Rows), strings.Join(strings.Fields(s.Table), " "))
 				}
 			}

@@ -15,11 +15,13 @@ import org.apache.iceberg.catalog.TableIdentifier;
 import org.apache.iceberg.data.IcebergGenerics;
 import org.apache.iceberg.data.InternalRecordWrapper;
 import org.apache.iceberg.data.Record;
+import org.apache.iceberg.data.parquet.GenericParquetReaders;
 import org.apache.iceberg.expressions.Evaluator;
 import org.apache.iceberg.expressions.Expression;
 import org.apache.iceberg.expressions.ExpressionParser;
 import org.apache.iceberg.expressions.Expressions;
 import org.apache.iceberg.io.CloseableIterable;
+import org.apache.iceberg.parquet.Parquet;
 import org.apache.iceberg.rest.RESTCatalog;
 import org.apache.iceberg.util.ByteBuffers;
 import org.apache.iceberg.util.JsonUtil;
@@ -52,11 +54,35 @@ final class Planning {
       result.put("Server", read(there, snapshot, filter, Expressions.alwaysTrue()));
       if (!result.get("Client").equals(result.get("Server"))) {
         result.put("Unplanned", read(here, snapshot, Expressions.alwaysTrue(), filter));
-        result.put("Table", schema + " " + here.specs().values());
+      }
+      result.put("Table", schema + " " + here.specs().values());
+      if (snapshot == null && ((Map<?, ?>) result.get("Server")).containsKey("Rows")) {
+        result.put("Lost", lostInRewrite(there, filter));
       }
       results.add(result);
     }
     return JsonUtil.mapper().writeValueAsString(results);
+  }
+
+  /** Counts the rows that a reader skips in the planned files. A compaction replaces these files by the rows that it reads. */
+  private static long lostInRewrite(Table table, Expression filter) throws IOException {
+    long lost = 0;
+    try (var tasks = table.newScan().filter(filter).ignoreResiduals().planFiles()) {
+      for (var task : tasks) {
+        lost += task.file().recordCount();
+        try (CloseableIterable<Record> rows =
+            Parquet.read(table.io().newInputFile(task.file().location()))
+                .project(table.schema())
+                .filter(task.residual())
+                .createReaderFunc(type -> GenericParquetReaders.buildReader(table.schema(), type))
+                .build()) {
+          for (Record unused : rows) {
+            lost--;
+          }
+        }
+      }
+    }
+    return lost;
   }
 
   /** Reads the rows of a scan with the filter planned, and then applies the filter afterwards. */

@@ -81,7 +81,7 @@ class PlanningTest {
     }
   }
 
-  /** For a filter with a transform, the server returns all files and a residual filter. */
+  /** For a filter with a transform, the server may return further files and a residual filter. */
   @ParameterizedTest(name = "{0}")
   @MethodSource("onceberg.interop.Scans#transforms")
   void filterWithTransformHasAllTasks(Expression filter) {

@@ -52,8 +52,16 @@ final class Tasks {
         text(task.spec(), task.file()),
         "from " + task.start() + " to " + task.length(),
         "row " + task.file().firstRowId(),
-        "residual " + residual,
+        "residual " + withoutIdentity(residual),
         task.deletes().stream().map(d -> text(task.spec(), d)).sorted().toList().toString());
+  }
+
+  /** Removes the transforms and null checks that the server adds to a scan of all columns. */
+  private static String withoutIdentity(Expression residual) {
+    return residual
+        .toString()
+        .replaceAll("identity\\((ref\\([^)]*\\))\\)", "$1")
+        .replaceAll("\\((?:not|is)_null\\((ref\\([^)]*\\))\\) (?:and|or) (\\1 (?:not )?in \\([^)]*\\))\\)", "$2");
   }
 
   private static String text(PartitionSpec spec, ContentFile<?> file) {
