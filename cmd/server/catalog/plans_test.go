@@ -106,6 +106,7 @@ func TestPlannedFile(t *testing.T) {
 	l := newLake(t, start(t, catalog.Config{}).withNamespace())
 	const name = "a&b"
 	created := l.append(l.table(name, false, iceberg.Properties{"format-version": "3"}), row(1, "a", "2024-01-01"), row(258, "b", "2024-01-02"))
+	l.must(406, l.post(tablePath(name)+"/plan", `{"select":["_last_updated_sequence_number"]}`))
 	file := l.plan(name, `{}`).Tasks[0].File
 	for member, want := range map[string]string{
 		"content": `"data"`, "file-format": `"parquet"`, "spec-id": `0`, "partition": `[]`, "record-count": `2`, "first-row-id": `0`,

@@ -1,7 +1,9 @@
 package planning
 
 import (
+	"bytes"
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -37,6 +39,42 @@ func ClientOf(userAgent, clientVersion string) Client {
 // copy-on-write DELETE. It then needs the rows that do not match the filter too, and their deletes. Java's option for this,
 // ignoreResiduals, is not a part of the request, and Java does not apply it to a server's plan.
 func (p *Plan) mayRewrite() bool { return p.source.Client == Java && p.scan.AllColumns }
+
+// checkRewrite refuses a residual filter by which Java may skip a whole file. Its own plan would omit the file, but with
+// the server's plan a rewrite would replace it by no rows.
+func (p *Plan) checkRewrite(e *expression, spec *partitioning, evaluate evaluator) error {
+	if e == nil || !p.mayRewrite() {
+		return nil
+	}
+	if e.source == nil {
+		return cmp.Or(p.checkRewrite(e.left, spec, evaluate), p.checkRewrite(e.right, spec, evaluate))
+	}
+	maySkip := false
+	if c := e.comparison; c != nil {
+		maySkip = spec.identityOf(e.source.ID) != nil && !evaluate(c).undefined || c.hasLiteralBeyondType()
+	} else if !isComparable(e.source.Type) {
+		_, isNested := e.source.Type.(iceberg.NestedType)
+		maySkip = !isNested || p.columns.required[e.source.ID] && bytes.Contains(e.text, []byte(`"is-null"`))
+	}
+	if maySkip {
+		return refusal("Java may skip a planned file by the filter on %q, and a scan of all columns may be a rewrite that loses these rows",
+			p.columns.fullName(e.source))
+	}
+	return nil
+}
+
+// hasLiteralBeyondType reports whether a literal does not fit a column of 32 bits. Java replaces such a comparison by a constant.
+func (c *comparison) hasLiteralBeyondType() bool {
+	switch c.column.Type.(type) {
+	case iceberg.Int32Type, iceberg.Float32Type, iceberg.DateType:
+		return slices.ContainsFunc(c.literals, func(l literal) bool {
+			n, _ := l.low.(iceberg.Int64Literal)
+			f, _ := l.low.(iceberg.Float64Literal)
+			return l.low == nil || n < math.MinInt32 || n > math.MaxInt32 || math.Abs(float64(f)) > math.MaxFloat32
+		})
+	}
+	return false
+}
 
 // checkResidual refuses a residual filter that Java would evaluate wrongly. If the file's spec has fields, Java binds the
 // filter to the current schema, also in a scan of an old snapshot, and simplifies it with the partition values.

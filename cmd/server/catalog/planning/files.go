@@ -100,17 +100,20 @@ func (p *Plan) addResidual(ctx context.Context, files *fileList, e *entry) (int,
 	evaluate, results := e.spec.ofPartition(e.partition), binary.AppendVarint(nil, int64(e.spec.id))
 	filter := p.filter.root.residual(func(c *comparison) outcomes {
 		result := evaluate(c)
-		results = append(results, byte(slices.Index([]outcomes{{match: true}, {fail: true}}, result)+1))
+		results = append(results, byte(slices.Index([]outcomes{{match: true}, {fail: true}, {match: true, fail: true}}, result)+1))
 		return result
 	})
 	key := sha256.Sum256(results)
 	if position, exists := files.positions[key]; exists {
 		return position, nil
 	}
+	if err := cmp.Or(p.checkResidual(filter, e.spec), p.checkRewrite(filter, e.spec, evaluate)); err != nil {
+		return 0, err
+	}
 	text, predicate := filter.appendJSON(nil), new(generated.Predicate)
 	files.positions[key] = len(files.residuals)
 	files.residuals = append(files.residuals, residual{predicate, len(text), filter == alwaysTrue})
-	return files.positions[key], cmp.Or(p.checkResidual(filter, e.spec), predicate.UnmarshalJSON(text), p.memory.reserve(ctx, overhead+len(text)))
+	return files.positions[key], cmp.Or(predicate.UnmarshalJSON(text), p.memory.reserve(ctx, overhead+len(text)))
 }
 
 // visitEntries calls visit with the files in the manifests that may have matching rows, in order.

@@ -141,6 +141,7 @@ func TestScansThatClientsMisread(t *testing.T) {
 		{strings.Replace(text, "identity", "bucket[8]", 1), bucket, planning.Java, `"file-scan-tasks":[]`},
 		{text, equal + `,"select":["c1","c2"]`, planning.Java, `"transform":"identity"`},
 		{text, equal + `,"select":["c1"]`, planning.Java, equal},
+		{text, predicate("eq", "c1", `,"value":7.5`) + `,"select":["c1","c2"]`, planning.Java, "may skip a planned file"},
 		{imported, "true", planning.PyIceberg, "PyIceberg misreads"},
 		{imported, "true", planning.Java, "1970-01-08"},
 		{

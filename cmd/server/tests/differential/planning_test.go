@@ -60,6 +60,8 @@ func (s scan) outcome() string {
 		return "refused: a column of the filter has changed since the snapshot"
 	case strings.Contains(s.Server.Error, "equality deletes use the dropped column"):
 		return "refused: equality deletes by a dropped partition column"
+	case strings.Contains(s.Server.Error, "Java may skip a planned file"):
+		return "refused: a rewrite may lose rows"
 	case s.Server.Error != "":
 		return ""
 	case len(s.Client.Rows)+len(s.Server.Rows) == 0:
