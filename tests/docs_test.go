@@ -63,6 +63,19 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
+// TestNoCommitHashes checks that the manual describes only the current release. A URL may contain a hash.
+func TestNoCommitHashes(t *testing.T) {
+	t.Parallel()
+	word, hash := regexp.MustCompile(`https://\S+|[\w-]+`), regexp.MustCompile(`^[0-9a-f]{7,40}$`)
+	for page, text := range currentPages(t) {
+		for _, found := range word.FindAllString(text, -1) {
+			if hash.MatchString(found) && strings.ContainsAny(found, "abcdef") && strings.ContainsAny(found, "0123456789") {
+				t.Errorf("%s names the commit %s; only %q may", page, found, historyPages)
+			}
+		}
+	}
+}
+
 // tree has the content of files by their paths. A folder has an empty content.
 type tree map[string]string
 
