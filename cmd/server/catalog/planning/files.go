@@ -72,15 +72,15 @@ func (p *Plan) findFiles(ctx context.Context, data []manifest) (*fileList, error
 		if file.Residual, err = p.addResidual(ctx, files, e); err != nil {
 			return err
 		}
-		residual := files.residuals[file.Residual]
-		if residualsSize += int64(residual.size); residualsSize > maxResiduals {
+		filter := files.residuals[file.Residual]
+		if residualsSize += int64(filter.size); residualsSize > maxResiduals {
 			return refusal("the plan would repeat the filter for each file, in more than %d MiB", maxResiduals>>20)
 		}
 		if err := files.add(ctx, p.memory, file); err != nil {
 			return err
 		}
 		_, _ = io.WriteString(digest, e.file.FilePath()+"\x00")
-		if p.scan.MinRows > 0 && len(file.Deletes) == 0 && residual.isTrue {
+		if p.scan.MinRows > 0 && len(file.Deletes) == 0 && filter.isTrue {
 			if rows += e.file.Count(); rows >= p.scan.MinRows {
 				return errEnoughRows
 			}

@@ -44,7 +44,7 @@ func resolve(t *testing.T, text, body string, client planning.Client) (*planning
 }
 
 // fetchPaths returns the data files of a part and its plan tasks, in order. It fetches the tasks concurrently.
-func fetchPaths(t *testing.T, planner *planning.Planner, source planning.Source, part generated.ScanTasks, deletes bool) (paths []string) {
+func fetchPaths(t *testing.T, metadata string, planner *planning.Planner, source planning.Source, part generated.ScanTasks, deletes bool) (paths []string) {
 	for _, task := range *part.FileScanTasks {
 		if paths = append(paths, task.DataFile.FilePath); deletes {
 			text, _ := (*part.DeleteFiles)[(*task.DeleteFileReferences)[0]].MarshalJSON()
@@ -59,14 +59,16 @@ func fetchPaths(t *testing.T, planner *planning.Planner, source planning.Source,
 	var fetches sync.WaitGroup
 	results := make([][]string, len(*part.PlanTasks))
 	for i, token := range *part.PlanTasks {
+		_, own := resolve(t, metadata, "", source.Client) // the table is not safe for concurrent use
+		own.Files = source.Files
 		fetches.Go(func() {
 			task, _ := planning.ParseTask(token)
-			next, err := planner.Part(t.Context(), task, source)
+			next, err := planner.Part(t.Context(), task, own)
 			if err != nil || source.Client == planning.DuckDB && next.PlanTasks != nil {
 				t.Error(err, next.PlanTasks)
 				return
 			}
-			results[i] = fetchPaths(t, planner, source, next, deletes)
+			results[i] = fetchPaths(t, metadata, planner, source, next, deletes)
 		})
 	}
 	fetches.Wait()
@@ -90,13 +92,14 @@ func TestLargePlans(t *testing.T) {
 		"long filter": {testtable.Shape{Files: 200, PerManifest: 200, Columns: 2}, longFilter, planning.Java, 2},
 		"DuckDB":      {testtable.Shape{Files: 200, PerManifest: 200, Columns: 2}, longFilter, planning.DuckDB, 2},
 	} {
-		scan, source := resolve(t, c.shape.Write(t, t.TempDir()), c.body, c.client)
+		metadata := c.shape.Write(t, t.TempDir())
+		scan, source := resolve(t, metadata, c.body, c.client)
 		planner := planning.NewPlanner(100)
 		first, err := planner.FirstPart(t.Context(), scan, source)
 		if err != nil || first.PlanTasks == nil {
 			t.Fatal(name, err)
 		}
-		paths, distinct, digest := fetchPaths(t, planner, source, first, c.shape.Deletes), map[string]bool{}, fnv.New64a()
+		paths, distinct, digest := fetchPaths(t, metadata, planner, source, first, c.shape.Deletes), map[string]bool{}, fnv.New64a()
 		for _, path := range paths {
 			distinct[path] = true
 			io.WriteString(digest, path+"\x00")
@@ -107,7 +110,7 @@ func TestLargePlans(t *testing.T) {
 		// Another node gets the same tasks, and a task in the form of older releases.
 		old := &planning.Task{Scan: *scan, From: 150, To: 200, Digest: digest.Sum64()}
 		*first.PlanTasks = append(*first.PlanTasks, old.Token())
-		again := fetchPaths(t, planning.NewPlanner(100), source, first, c.shape.Deletes)
+		again := fetchPaths(t, metadata, planning.NewPlanner(100), source, first, c.shape.Deletes)
 		if strings.Join(again, " ") != strings.Join(append(paths, paths[150:200]...), " ") {
 			t.Errorf("%s: another node returns other files", name)
 		}

@@ -135,7 +135,7 @@ func (r *Reader) resetCodec() {
 }
 
 func (r *Reader) readBlock() {
-	if _, err := r.in.Peek(1); err == io.EOF { //nolint:errorlint // as in fail
+	if _, err := r.in.Peek(1); err == io.EOF {
 		r.hasEnded = true
 		return
 	} else if err != nil {
