@@ -21,8 +21,8 @@ const (
 	// maxIdle is how long the cache keeps an item after its last use.
 	maxIdle = 5 * time.Minute
 	// minIdle is how long a large item stays after its last use. Otherwise two scans that do not fit together would
-	// displace each other, and read their manifests for each part.
-	minIdle = 2 * time.Second
+	// displace each other, and read their manifests for each part. minIdleAtEnd applies after the item's last part.
+	minIdle, minIdleAtEnd = 20 * time.Second, time.Second
 	// pollInterval is the time between two attempts to get memory.
 	pollInterval = 20 * time.Millisecond
 )
@@ -52,13 +52,16 @@ type item struct {
 	err   error
 	done  chan struct{}
 
-	key       cacheKey
+	// scan is the key of the scan's index.
+	key, scan cacheKey
 	size      int64
 	users     int
 	idle      *list.Element
 	idleSince time.Time
 	// needed is true if a plan task refers to the item.
 	needed bool
+	// atEnd is true if a client has fetched the last part of the item.
+	atEnd bool
 }
 
 func newCache() *cache {
@@ -75,15 +78,15 @@ func (c *cache) remove(it *item) {
 	c.size -= it.size
 }
 
-// evict removes expired items, and then idle items until size further bytes fit.
-func (c *cache) evict(size, capacity int64) (fits bool) {
+// evict removes expired items, and then idle items until size further bytes fit. A scan never waits for its own items.
+func (c *cache) evict(size, capacity int64, scan cacheKey) (fits bool) {
 	for e := c.idle.Front(); e != nil; {
 		it := e.Value.(*item)
 		age := time.Since(it.idleSince)
 		if age < maxIdle && c.size+size <= capacity {
 			break
 		}
-		if e = e.Next(); age >= minIdle || it.size <= capacity/4 {
+		if e = e.Next(); age >= minIdle || it.atEnd && age >= minIdleAtEnd || it.size <= capacity/4 || it.scan == scan {
 			c.remove(it)
 		}
 	}
@@ -122,7 +125,7 @@ func (l *lease) use(key cacheKey) (_ *item, isNew bool) {
 	c := l.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.evict(0, l.capacity)
+	c.evict(0, l.capacity, cacheKey{})
 	it, exists := c.items[key]
 	if !exists {
 		it = &item{key: key, size: itemOverhead, done: make(chan struct{})}
@@ -134,6 +137,7 @@ func (l *lease) use(key cacheKey) (_ *item, isNew bool) {
 		it.idle = nil
 	}
 	l.items = append(l.items, it)
+	it.scan = l.items[0].key
 	return it, !exists
 }
 
@@ -179,12 +183,17 @@ func (l *lease) tryReserve(size int64) (ok bool, _ error) {
 	switch {
 	case total > l.capacity:
 		return false, l.tooLargeError()
-	case c.evict(size, l.capacity), it.size+size <= smallItem:
+	case c.evict(size, l.capacity, it.scan), it.size+size <= smallItem:
 		it.size += size
 		c.size += size
 		return true, nil
 	case c.waiter != nil && c.waiter != it, l.readsLarge: // others may hold memory while they wait for largeRead
 		return false, work.BusyError()
+	}
+	for e := c.idle.Front(); e != nil; e = e.Next() {
+		if !e.Value.(*item).atEnd { // the next request of that scan may need this request's part of limits.work
+			return false, work.BusyError()
+		}
 	}
 	c.waiter = it
 	return false, nil
@@ -221,6 +230,12 @@ func (l *lease) keep(items ...*item) {
 	for _, it := range items {
 		it.needed = true
 	}
+}
+
+func (l *lease) markEnd(it *item) {
+	l.cache.mu.Lock()
+	defer l.cache.mu.Unlock()
+	it.atEnd = true
 }
 
 func (l *lease) release() {

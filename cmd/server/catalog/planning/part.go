@@ -78,6 +78,12 @@ func (p *Plan) encodePart(from, to, maxFiles int) (generated.ScanTasks, error) {
 	}
 	step := len(*part.FileScanTasks)
 	if from += step; from == to {
+		if to == p.files.count {
+			p.memory.markEnd(p.filesItem)
+			if p.section == allManifests || p.section[1] == len(p.index.data) {
+				p.memory.markEnd(p.indexItem)
+			}
+		}
 		return part, nil
 	}
 	p.memory.keep(p.indexItem, p.filesItem)
