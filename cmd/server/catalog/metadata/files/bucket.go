@@ -48,9 +48,15 @@ func connectBucket(ctx context.Context, root string, properties map[string]strin
 	}
 	if cloud, ok := fileIO.(*blobfs.FileIO); ok {
 		var client *s3.Client
+		isS3 := cloud.As(&client)
+		sse, err := parseEncryption(properties)
 		switch {
-		case s3Root.MatchString(root) && cloud.As(&client):
-			return &s3Bucket{client: client, name: name}, nil
+		case isS3 && err != nil:
+			return nil, fmt.Errorf("%w: %w", fs.ErrPermission, err)
+		case isS3 && s3Root.MatchString(root):
+			return &s3Bucket{client: client, name: name, encryption: sse}, nil
+		case isS3 && sse != encryption{}: // the file IO would not encrypt
+			return nil, errInvalidName
 		case gcsRoot.MatchString(root):
 			return newGCSBucket(cloud.Bucket), nil
 		case azureRoot.MatchString(root):

@@ -18,18 +18,27 @@ import (
 
 // s3Bucket is a bucket in S3 or in a compatible object store.
 type s3Bucket struct {
-	client *s3.Client
-	name   string
+	client     *s3.Client
+	name       string
+	encryption encryption
 	// unconditional is true if the store does not support If-None-Match for uploads.
 	unconditional atomic.Bool
 }
 
 func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
-	in := &s3.GetObjectInput{Bucket: &b.name, Key: &key}
+	c := b.encryption.customer
+	in := &s3.GetObjectInput{Bucket: &b.name, Key: &key, SSECustomerAlgorithm: c.algorithm, SSECustomerKey: c.key, SSECustomerKeyMD5: c.digest}
 	if offset > 0 {
 		in.Range = aws.String(fmt.Sprintf("bytes=%d-", offset))
 	}
 	out, err := b.client.GetObject(ctx, in)
+	if code := s3Code(err); c.key != nil && (code == "InvalidRequest" || code == "InvalidArgument") {
+		// S3 refuses a key for an object that was written without one.
+		plain, plainErr := b.client.GetObject(ctx, &s3.GetObjectInput{Bucket: in.Bucket, Key: in.Key, Range: in.Range})
+		if plainErr == nil {
+			out, err = plain, nil
+		}
+	}
 	if err = s3Error(err); isMissing(err) && escapedKey(key) != key {
 		return b.get(ctx, escapedKey(key), offset)
 	}
@@ -40,7 +49,10 @@ func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCl
 }
 
 func (b *s3Bucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
-	out, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: &key})
+	c := b.encryption.customer
+	out, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{
+		Bucket: &b.name, Key: &key, SSECustomerAlgorithm: c.algorithm, SSECustomerKey: c.key, SSECustomerKeyMD5: c.digest,
+	})
 	if err == nil {
 		return objectInfo{key, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
 	}
@@ -72,8 +84,11 @@ func (b *s3Bucket) create(ctx context.Context, key string, content []byte) error
 }
 
 func (b *s3Bucket) put(ctx context.Context, key string, content []byte, ifNoneMatch *string) error {
+	c := b.encryption.customer
 	_, err := b.client.PutObject(ctx, &s3.PutObjectInput{
 		Bucket: &b.name, Key: &key, IfNoneMatch: ifNoneMatch,
+		ServerSideEncryption: b.encryption.method, SSEKMSKeyId: b.encryption.kmsKey,
+		SSECustomerAlgorithm: c.algorithm, SSECustomerKey: c.key, SSECustomerKeyMD5: c.digest,
 		Body: bytes.NewReader(content), ContentType: aws.String(http.DetectContentType(content)),
 	}, func(o *s3.Options) { o.ContinueHeaderThresholdBytes = -1 }) // "Expect: 100-continue" would cost a round trip
 	return err
@@ -123,6 +138,7 @@ func s3Error(err error) error {
 	case "InvalidBucketName", "KeyTooLongError", "XMinioInvalidObjectName", "XMinioInvalidResourceName":
 		return errInvalidName
 	case "AccessDenied", "AllAccessDisabled", "Forbidden", "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken",
+		"KMS.NotFoundException", "KMS.DisabledException",
 		"PermanentRedirect", "AuthorizationHeaderMalformed": // the last two mean a wrong region
 		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
 	}
