@@ -61,11 +61,11 @@ func (t *Table) SelectSnapshots(mode string) (text json.RawMessage, etag string,
 		return nil, "", responseError(err)
 	}
 	text, err = t.engine.MetadataFor(parsed)
-	return text, tables.ETag(t.fileLocation, parsed), err
+	return text, t.engine.ETag(parsed), err
 }
 
 // ETag returns the header ETag for a response with all snapshots.
-func (t *Table) ETag() string { return tables.ETag(t.fileLocation, tables.AllSnapshots) }
+func (t *Table) ETag() string { return t.engine.ETag(tables.AllSnapshots) }
 
 // Size returns an estimate of the table's memory in bytes, for the limit of a cache.
 func (t *Table) Size() int { return int(t.engine.Size()) }

@@ -14,6 +14,9 @@ type index struct {
 	once    sync.Once
 	content *content
 	err     error
+
+	checksumOnce sync.Once
+	checksum     uint64
 }
 
 // isIndexed reports whether the table has an index of its text. A caller may have assigned another text to Metadata.

@@ -12,6 +12,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"github.com/onceberg/onceberg/internal/metadata"
@@ -107,7 +108,22 @@ func (t *Table) MetadataFor(mode SnapshotMode) ([]byte, error) {
 	return object.Text(), nil
 }
 
-// ETag returns the quoted entity tag of a table's metadata in a mode.
+// ETag returns the quoted entity tag of the metadata in a mode. It depends on the text too, because a user can repair a file
+// and register it again.
+func (t *Table) ETag(mode SnapshotMode) string {
+	i := t.index
+	if !t.isIndexed() {
+		i = &index{text: t.Metadata}
+	}
+	i.checksumOnce.Do(func() {
+		// Each commit needs a tag, and processors compute both CRCs much faster than SHA-256. Only a writer of the file could
+		// cause a collision on purpose.
+		i.checksum = uint64(crc32.ChecksumIEEE(i.text))<<32 | uint64(crc32.Checksum(i.text, crc32.MakeTable(crc32.Castagnoli)))
+	})
+	return ETag(fmt.Sprintf("%s\n%x", t.MetadataLocation, i.checksum), mode)
+}
+
+// ETag returns a quoted entity tag for a metadata file that never changes.
 func ETag(metadataLocation string, mode SnapshotMode) string {
 	sum := sha256.Sum256([]byte(string(mode) + "\n" + metadataLocation))
 	return fmt.Sprintf("%q", hex.EncodeToString(sum[:16]))
