@@ -30,7 +30,7 @@ x-node: &node
   volumes:
     - warehouse:/var/lib/onceberg
   restart: unless-stopped
-  # Longer than shutdown-timeout, so that running requests can finish.
+  # Longer than shutdown-timeout, which includes shutdown-delay, so that running requests can finish.
   stop_grace_period: 30s
 
 services:

@@ -2,6 +2,18 @@
 groups:
   - name: onceberg
     rules:
+      - alert: OncebergDown
+        # Each node has this metric from its start. Unlike "up", it needs no name of a job, and also shows that the
+        # targets have vanished. The first part finds one catalog among several; the second part has no time limit.
+        expr: >-
+          (group by (job) (last_over_time(onceberg_catalog_reports_total[1d]))
+          unless group by (job) (onceberg_catalog_reports_total))
+          or on () absent(onceberg_catalog_reports_total)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus reaches no node of the catalog.
+
       - alert: OncebergStoreFailing
         # The series of a histogram appears with the first failure, so it has no increase then. The counters
         # of events start at 0.

@@ -35,7 +35,7 @@ func TestDependencies(t *testing.T) {
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect"
 		engine    = "commitcheck internal/isotime internal/metadata/... "
-		catalog   = engine + "cmd/server/internal/work cmd/server/catalog/internal/... "
+		catalog   = engine + "cmd/server/internal/work cmd/server/internal/audit cmd/server/catalog/internal/... "
 	)
 	for _, test := range []struct {
 		packages  string // for go list

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -184,6 +185,11 @@ func checkProxy(t *testing.T, name string, s service, got *settings.Settings) {
 	match := serverTimeout.FindStringSubmatch(text)
 	if timeout, err := time.ParseDuration(match[1]); err != nil || timeout <= got.Idempotency.ExecutionTimeout {
 		t.Errorf("the proxy's timeout is %v (%v), shorter than the execution timeout %v", timeout, err, got.Idempotency.ExecutionTimeout)
+	}
+	var seconds, failures int
+	_, check, _ := strings.Cut(text, "check inter ")
+	if _, err := fmt.Sscanf(check, "%ds fall %d", &seconds, &failures); err != nil || time.Duration(seconds*failures)*time.Second >= settings.DefaultShutdownDelay {
+		t.Errorf("the proxy needs %d seconds to notice that a node stops (%v)", seconds*failures, err)
 	}
 	if !regexp.MustCompile(`(?m)^    retry-on conn-failure$`).MatchString(text) {
 		t.Error("the proxy may retry mutations")

@@ -10,8 +10,9 @@
 // implements the operations, and runtime.Guard makes retries safe. Package internal/node
 // connects them, and adds /healthz, /readyz and /metrics.
 //
-// SIGHUP reloads the files with tokens, clients, rules and the certificate. SIGINT and
-// SIGTERM stop the server after the running requests; a second signal stops it at once.
+// Changed files with tokens, clients, rules and the certificate take effect after about two
+// seconds, or at once after SIGHUP. SIGINT and SIGTERM stop the server after the running
+// requests; a second signal stops it at once.
 //
 // The exit status is 0 after a normal stop, 1 after a failure, and 2 for an invalid command
 // line or configuration.

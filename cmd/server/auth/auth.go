@@ -20,6 +20,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -30,26 +31,27 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/audit"
+	"github.com/onceberg/onceberg/cmd/server/internal/reload"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/runtime"
 )
 
 // Auth authenticates principals and checks their rights. It is safe for concurrent use.
 type Auth struct {
-	verifiers   []verifier
-	issuer      *tokenIssuer // nil without a token endpoint
-	rules       *file[*Rules]
-	openID      *openIDVerifier
-	reloads     []func() error
-	credentials []credentialsFile
-	log         *slog.Logger
+	verifiers []verifier
+	issuer    *tokenIssuer // nil without a token endpoint
+	rules     *file[*Rules]
+	openID    *openIDVerifier
+	sources   []*reload.Source
+	log       *slog.Logger
 }
 
 // verifier verifies one kind of tokens.
 type verifier interface {
-	// principal returns the principal of a valid token. Its errors wrap errInvalidToken,
+	// principal returns the principal of a valid token, and its groups. Its errors wrap errInvalidToken,
 	// errExpiredToken or a *runtime.Error.
-	principal(ctx context.Context, token string) (string, error)
+	principal(ctx context.Context, token string) (name string, groups []string, err error)
 }
 
 var (
@@ -57,16 +59,10 @@ var (
 	errExpiredToken = errors.New("the bearer token has expired")
 )
 
-// credentialsFile is a file with tokens or clients. count returns their number.
-type credentialsFile struct {
-	key, path string
-	count     func() int
-}
-
 // Open returns an Auth with the given settings, and reads the files that they name. now is the
 // clock for the expiry of tokens.
 func Open(s settings.Auth, now func() time.Time, log *slog.Logger) (*Auth, error) {
-	a := &Auth{log: log}
+	a := &Auth{log: cmp.Or(log, slog.Default())}
 	switch s.Type {
 	case settings.AuthTokens:
 		if err := a.openTokens(s, now); err != nil {
@@ -75,40 +71,33 @@ func Open(s settings.Auth, now func() time.Time, log *slog.Logger) (*Auth, error
 	case settings.AuthOIDC:
 		a.openID = newOpenIDVerifier(s, now, log)
 		a.verifiers = append(a.verifiers, a.openID)
-		a.reloads = append(a.reloads, a.openID.keys.expire)
 	}
 	if s.RulesFile != "" {
-		rules, err := openFile("auth.rules-file", s.RulesFile, ParseRules)
+		rules, err := openFile(a, "auth.rules-file", s.RulesFile, rulesFormat(s))
 		if err != nil {
 			return nil, err
 		}
 		a.rules = rules
-		a.reloads = append(a.reloads, rules.reload)
 	}
-	a.warnAboutEmptyFiles()
 	return a, nil
 }
 
 // openTokens opens the files with tokens, clients and signing keys.
 func (a *Auth) openTokens(s settings.Auth, now func() time.Time) error {
 	if s.TokensFile != "" {
-		tokens, err := openFile("auth.tokens-file", s.TokensFile, parseTokens)
+		tokens, err := openFile(a, "auth.tokens-file", s.TokensFile, credentialsFormat(parseTokens))
 		if err != nil {
 			return err
 		}
 		a.verifiers = append(a.verifiers, staticTokens{tokens})
-		a.reloads = append(a.reloads, tokens.reload)
-		a.credentials = append(a.credentials, credentialsFile{tokens.key, tokens.path, func() int { return len(tokens.get()) }})
 	}
 	if s.ClientsFile == "" {
 		return nil
 	}
-	clients, err := openFile("auth.clients-file", s.ClientsFile, parseClients)
+	clients, err := openFile(a, "auth.clients-file", s.ClientsFile, credentialsFormat(parseClients))
 	if err != nil {
 		return err
 	}
-	a.reloads = append(a.reloads, clients.reload)
-	a.credentials = append(a.credentials, credentialsFile{clients.key, clients.path, func() int { return len(clients.get()) }})
 	a.issuer = &tokenIssuer{clients: clients, lifetime: s.TokenLifetime, now: now}
 	a.verifiers = append(a.verifiers, a.issuer)
 	if s.TokenKeyFile == "" {
@@ -116,34 +105,12 @@ func (a *Auth) openTokens(s settings.Auth, now func() time.Time) error {
 		a.issuer.keys = func() [][]byte { return [][]byte{key} }
 		return nil
 	}
-	keys, err := openFile("auth.token-key-file", s.TokenKeyFile, parseSigningKeys)
+	keys, err := openFile(a, "auth.token-key-file", s.TokenKeyFile, format[[][]byte]{parse: parseSigningKeys, dropCutEnd: dropCutLine})
 	if err != nil {
 		return err
 	}
 	a.issuer.keys = keys.get
-	a.reloads = append(a.reloads, keys.reload)
 	return nil
-}
-
-// Reload reads all files again, and lets the cached keys of the OpenID issuer expire. The error names the
-// files that are not valid; their previous content stays in effect.
-func (a *Auth) Reload() error {
-	var problems []error
-	for _, reload := range a.reloads {
-		problems = append(problems, reload())
-	}
-	a.warnAboutEmptyFiles()
-	return errors.Join(problems...)
-}
-
-// warnAboutEmptyFiles logs a warning for each file without credentials. Such a file is valid: it
-// revokes all credentials. But its content may also have been lost.
-func (a *Auth) warnAboutEmptyFiles() {
-	for _, f := range a.credentials {
-		if f.count() == 0 {
-			a.log.Warn("the file contains no credentials", slog.String("key", f.key), slog.String("file", f.path))
-		}
-	}
 }
 
 // Close closes the connections to the OpenID issuer.
@@ -165,8 +132,8 @@ func (a *Auth) Authorizer() catalog.Authorizer {
 type authorizer struct{ rules *file[*Rules] }
 
 // Allows implements catalog.Authorizer.
-func (a authorizer) Allows(_ context.Context, principal string, access catalog.Access) (bool, error) {
-	return a.rules.get().Allows(principal, access), nil
+func (a authorizer) Allows(ctx context.Context, principal string, access catalog.Access) (bool, error) {
+	return a.rules.get().allows(principal, Groups(ctx), access), nil
 }
 
 // Authenticate is middleware that requires a valid bearer token and stores its principal
@@ -186,29 +153,30 @@ func (a *Auth) Authenticate(next echo.HandlerFunc) echo.HandlerFunc {
 			c.Response().Header().Set(echo.HeaderWWWAuthenticate, "Bearer")
 			return runtime.Errorf(http.StatusUnauthorized, "", "A bearer token is required")
 		}
-		principal, err := a.principal(r.Context(), token)
+		principal, groups, err := a.principal(r.Context(), token)
 		if err != nil {
 			return tokenError(c, err)
 		}
-		c.SetRequest(r.WithContext(runtime.WithPrincipal(r.Context(), principal)))
+		audit.Principal(r.Context(), principal, groups)
+		c.SetRequest(r.WithContext(withGroups(runtime.WithPrincipal(r.Context(), principal), groups)))
 		return next(c)
 	}
 }
 
 // principal returns the principal of a token from the first verifier that accepts the token. If all
 // verifiers refuse it, an error about an expired token takes precedence.
-func (a *Auth) principal(ctx context.Context, token string) (string, error) {
+func (a *Auth) principal(ctx context.Context, token string) (name string, groups []string, err error) {
 	refusal := errInvalidToken
 	for _, v := range a.verifiers {
-		principal, err := v.principal(ctx, token)
+		principal, groups, err := v.principal(ctx, token)
 		if err == nil {
-			return principal, nil
+			return principal, groups, nil
 		}
 		if !errors.Is(err, errInvalidToken) || !errors.Is(refusal, errExpiredToken) {
 			refusal = err
 		}
 	}
-	return "", refusal
+	return "", nil, refusal
 }
 
 // tokenError returns the error response for a token that the verifiers have refused.

@@ -9,10 +9,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
 
@@ -20,37 +18,6 @@ import (
 
 	"github.com/onceberg/onceberg/internal/textfile"
 )
-
-// file has the parsed content of a file that a setting names. If a reload fails, it keeps the
-// previous content.
-type file[T any] struct {
-	key, path string
-	parse     func(content []byte) (T, error)
-	content   atomic.Pointer[T]
-}
-
-// openFile reads and parses the file at path. key is the name of the setting, for errors.
-func openFile[T any](key, path string, parse func([]byte) (T, error)) (*file[T], error) {
-	f := &file[T]{key: key, path: path, parse: parse}
-	return f, f.reload()
-}
-
-// get returns the parsed content.
-func (f *file[T]) get() T { return *f.content.Load() }
-
-// reload reads the file again. After an error, get returns the previous content.
-func (f *file[T]) reload() error {
-	content, err := os.ReadFile(f.path)
-	if err != nil {
-		return fmt.Errorf("%s: %w", f.key, err)
-	}
-	parsed, err := f.parse(content)
-	if err != nil {
-		return fmt.Errorf("%s: %s: %w", f.key, f.path, err)
-	}
-	f.content.Store(&parsed)
-	return nil
-}
 
 // parseLines calls parse for each line, except for empty lines and comments, which begin
 // with #. The errors of parse must not quote the line, because it may contain a secret.
@@ -139,11 +106,11 @@ func parseTokens(content []byte) (map[digest]string, error) {
 // staticTokens verifies the tokens of a file.
 type staticTokens struct{ *file[map[digest]string] }
 
-func (s staticTokens) principal(_ context.Context, token string) (string, error) {
+func (s staticTokens) principal(_ context.Context, token string) (name string, groups []string, err error) {
 	if principal, ok := s.get()[digestOf(token)]; ok {
-		return principal, nil
+		return principal, nil, nil
 	}
-	return "", errInvalidToken
+	return "", nil, errInvalidToken
 }
 
 // clients has the credentials of the token endpoint's clients, by client ID.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -51,13 +52,18 @@ func (a *Auth) IssueToken(ctx context.Context, _ generated.GetTokenInput) (*gene
 	if err != nil {
 		return nil, err
 	}
+	audit.Principal(ctx, client.principal, nil)
+	audit.Objects(ctx, id)
 	if grant == tokenExchange && !a.mayRenew(ctx, form.Get("subject_token"), client) {
-		return nil, oauthError("invalid_request", "The subject token belongs to another client")
+		refusal := oauthError("invalid_request", "The subject token belongs to another client")
+		audit.Refusal(ctx, refusal.Message)
+		return nil, refusal
 	}
 	token, err := a.issuer.newToken(id, client)
 	if err != nil {
 		return nil, err
 	}
+	audit.Credentials(ctx, audit.Token)
 	seconds, tokenType := int64(a.issuer.lifetime.Seconds()), generated.TokenType(accessToken)
 	response := &generated.OAuthTokenResponse{
 		AccessToken: token, TokenType: generated.OAuthTokenResponseTokenTypeBearer, ExpiresIn: &seconds, IssuedTokenType: &tokenType,
@@ -106,6 +112,9 @@ func (a *Auth) authenticateClient(ctx context.Context, form url.Values) (id stri
 			return decodedID, client, nil
 		}
 	}
+	if _, ok := known[id]; ok { // an unknown ID may be a secret in the wrong field
+		audit.Objects(ctx, id)
+	}
 	return "", hashedSecret{}, oauthError("invalid_client", "The client is unknown, or its secret is wrong")
 }
 
@@ -122,7 +131,7 @@ func isRenewal(ctx context.Context, form url.Values) bool {
 // mayRenew reports whether a token has the client's principal. An issued token may have expired, and its signing
 // key may be gone after a restart. Its signature does not matter, because the client has sent its secret.
 func (a *Auth) mayRenew(ctx context.Context, token string, client hashedSecret) bool {
-	principal, err := a.principal(ctx, token)
+	principal, _, err := a.principal(ctx, token)
 	if err != nil {
 		principal = unverifiedSubject(token)
 	}

@@ -94,19 +94,19 @@ func (i *tokenIssuer) newToken(clientID string, client hashedSecret) (string, er
 
 // principal returns the principal of a token. The token is not valid if its client
 // is no longer in the file, or has another secret or principal there.
-func (i *tokenIssuer) principal(_ context.Context, token string) (string, error) {
+func (i *tokenIssuer) principal(_ context.Context, token string) (name string, groups []string, err error) {
 	claims, key, err := i.verifySignature(token)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	if claims.Expiry == nil || !i.now().Before(claims.Expiry.Time()) {
-		return "", errExpiredToken
+		return "", nil, errExpiredToken
 	}
 	client, known := i.clients.get()[claims.ClientID]
 	if !known || client.principal != claims.Subject || !hmac.Equal(claims.Secret, secretMAC(key, client)) {
-		return "", fmt.Errorf("%w: its client was removed or changed", errInvalidToken)
+		return "", nil, fmt.Errorf("%w: its client was removed or changed", errInvalidToken)
 	}
-	return claims.Subject, nil
+	return claims.Subject, nil, nil
 }
 
 // verifySignature returns the claims of a token and the key that signed it. The token may

@@ -2,10 +2,12 @@ package auth
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,13 +38,13 @@ func newOpenIDVerifier(s settings.Auth, now func() time.Time, log *slog.Logger) 
 
 // principal returns the principal of a valid token. It logs why a token is refused, but not the
 // token.
-func (o *openIDVerifier) principal(ctx context.Context, token string) (string, error) {
-	name, err := o.verify(ctx, token)
+func (o *openIDVerifier) principal(ctx context.Context, token string) (name string, groups []string, err error) {
+	name, groups, err = o.verify(ctx, token)
 	if errors.Is(err, errInvalidToken) || errors.Is(err, errExpiredToken) {
 		reason := fmt.Sprintf("%.300s", err) // it may contain long claims
 		o.log.InfoContext(ctx, "bearer token refused", slog.String("reason", reason))
 	}
-	return name, err
+	return name, groups, err
 }
 
 // keySet verifies the signature of one token. It notes whether the keys could not be fetched, because the
@@ -60,47 +62,57 @@ func (k *keySet) VerifySignature(ctx context.Context, token string) ([]byte, err
 }
 
 // verify returns the principal of a valid token.
-func (o *openIDVerifier) verify(ctx context.Context, token string) (principal string, err error) {
+func (o *openIDVerifier) verify(ctx context.Context, token string) (principal string, groups []string, err error) {
 	if strings.Contains(token, "{") { // oidc also accepts the JSON form, which RFC 7519 does not
-		return "", fmt.Errorf("%w: it is not in the compact form", errInvalidToken)
+		return "", nil, fmt.Errorf("%w: it is not in the compact form", errInvalidToken)
 	}
 	keys := &keySet{issuer: o.keys}
 	verifier := oidc.NewVerifier(o.settings.OIDC.Issuer, keys, &oidc.Config{
-		ClientID: o.settings.OIDC.Audience, SupportedSigningAlgs: signingAlgorithms, SkipExpiryCheck: true,
+		SkipClientIDCheck: true, SupportedSigningAlgs: signingAlgorithms, SkipExpiryCheck: true,
 	})
 	verified, err := verifier.Verify(ctx, token)
 	switch {
 	case keys.unavailable:
-		return "", errIssuerUnavailable
+		return "", nil, errIssuerUnavailable
 	case err != nil:
-		return "", fmt.Errorf("%w: %w", errInvalidToken, err)
+		return "", nil, fmt.Errorf("%w: %w", errInvalidToken, err)
 	}
 	return o.checkClaims(verified)
 }
 
 // checkClaims returns the principal of a token with a valid signature. It also checks the validity
-// period, because package oidc does not support the setting auth.oidc.clock-skew.
-func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, err error) {
+// period and the audience, because package oidc supports neither a clock skew nor several audiences.
+func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, groups []string, err error) {
 	var notBefore struct {
 		Seconds *float64 `json:"nbf"`
 	}
-	var claims map[string]any
+	var claims claimSet
 	if err := errors.Join(token.Claims(&notBefore), token.Claims(&claims)); err != nil {
-		return "", fmt.Errorf("%w: %w", errInvalidToken, err)
+		return "", nil, fmt.Errorf("%w: %w", errInvalidToken, err)
 	}
 	now, skew := o.now(), o.settings.OIDC.ClockSkew
-	principal, _ = claims[o.settings.OIDC.PrincipalClaim].(string)
+	_ = json.Unmarshal(claims.find(o.settings.OIDC.PrincipalClaim), &principal) // it stays empty unless the claim is a text
 	switch {
+	case !slices.ContainsFunc(token.Audience, o.acceptsAudience):
+		return "", nil, fmt.Errorf("%w: expected audience %q got %q", errInvalidToken, o.settings.OIDC.Audience, token.Audience)
 	case token.Expiry.IsZero():
-		return "", fmt.Errorf("%w: it has no expiry time", errInvalidToken)
+		return "", nil, fmt.Errorf("%w: it has no expiry time", errInvalidToken)
 	case !now.Before(token.Expiry.Add(skew)):
-		return "", errExpiredToken
+		return "", nil, errExpiredToken
 	case notBefore.Seconds != nil && float64(now.Add(skew).Unix()) < *notBefore.Seconds:
-		return "", fmt.Errorf("%w: it is not valid yet", errInvalidToken)
+		return "", nil, fmt.Errorf("%w: it is not valid yet", errInvalidToken)
 	case principal == "":
-		return "", fmt.Errorf("%w: the claim %s contains no principal", errInvalidToken, o.settings.OIDC.PrincipalClaim)
+		return "", nil, fmt.Errorf("%w: the claim %s contains no principal", errInvalidToken, o.settings.OIDC.PrincipalClaim)
 	}
-	return principal, nil
+	return principal, claims.groups(o.settings.GroupsClaim), nil
+}
+
+// acceptsAudience reports whether auth.oidc.audience contains an audience. Adjacent names also count together, because an
+// audience may contain commas.
+func (o *openIDVerifier) acceptsAudience(audience string) bool {
+	all := o.settings.OIDC.Audience
+	return audience != "" && (strings.Contains(","+all+",", ","+audience+",") ||
+		slices.ContainsFunc(strings.Split(all, ","), func(name string) bool { return strings.TrimSpace(name) == audience }))
 }
 
 // errIssuerUnavailable is the response if the server cannot verify a token. Its status is not 401,

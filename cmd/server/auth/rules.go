@@ -18,11 +18,12 @@ import (
 // wildcard matches every principal or action, and any text in a namespace or name.
 const wildcard = "*"
 
-// Rules are the rights of principals. A request is allowed if at least one rule allows it.
+// Rules are the rights of principals and groups. A request is allowed if at least one rule allows it.
 // Rules depend only on names, so they also apply to tables that do not exist, for example because
 // the first attempt of a retry has dropped them.
 type Rules struct {
-	byPrincipal map[string][]rule
+	// The maps are separate, so a principal gets no rights from a group with the same name.
+	byPrincipal, byGroup map[string][]rule
 }
 
 // rule allows actions on the namespaces and names that match its patterns.
@@ -37,10 +38,15 @@ type rule struct {
 }
 
 // Allows reports whether a principal has a right. An empty principal has the rights of the
-// principal "*".
+// principal "*". Rules for groups do not count; [Auth.Authorizer] applies them too.
 func (r *Rules) Allows(principal string, access catalog.Access) bool {
+	return r.allows(principal, nil, access)
+}
+
+func (r *Rules) allows(principal string, groups []string, access catalog.Access) bool {
 	matches := func(r rule) bool { return r.matches(access) }
-	return slices.ContainsFunc(r.byPrincipal[wildcard], matches) || slices.ContainsFunc(r.byPrincipal[principal], matches)
+	return slices.ContainsFunc(r.byPrincipal[wildcard], matches) || slices.ContainsFunc(r.byPrincipal[principal], matches) ||
+		slices.ContainsFunc(groups, func(group string) bool { return slices.ContainsFunc(r.byGroup[group], matches) })
 }
 
 func (r *rule) matches(access catalog.Access) bool {
@@ -68,7 +74,7 @@ func (r *rule) matchesNamespace(levels []string) bool {
 // ruleYAML is a rule in the file. A yaml.Node distinguishes an empty name, which is an error, from
 // a missing name, which means all names.
 type ruleYAML struct {
-	Principal, Actions, Namespace, Name yaml.Node
+	Principal, Group, Actions, Namespace, Name yaml.Node
 }
 
 // yamlValue matches the value that an error of the YAML library quotes. The value may be a secret,
@@ -81,7 +87,7 @@ var yamlValue = regexp.MustCompile("(?s) `.*?` into [^\n]*")
 //	  - principal: spark-etl
 //	    actions: [list, read, write]
 //	    namespace: sales.**
-//	  - principal: reports
+//	  - group: analysts
 //	    actions: [read]
 //	    namespace: sales.eu
 //	    name: monthly_*
@@ -100,36 +106,54 @@ func ParseRules(content []byte) (*Rules, error) {
 	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return nil, errors.New("more than one document")
 	}
-	rules := &Rules{map[string][]rule{}}
+	rules := &Rules{map[string][]rule{}, map[string][]rule{}}
 	for i, r := range file.Rules {
-		principal, parsed, err := r.parse()
-		if err != nil {
+		if err := rules.add(&r); err != nil {
 			return nil, fmt.Errorf("rule %d: %w", i+1, err)
 		}
-		rules.byPrincipal[principal] = append(rules.byPrincipal[principal], parsed)
 	}
 	return rules, nil
 }
 
-// parse returns the rule and its principal.
-func (r *ruleYAML) parse() (principal string, parsed rule, err error) {
-	if principal, err = parseText(&r.Principal); err != nil {
-		return "", rule{}, fmt.Errorf("principal: %w", err)
+// add adds a rule of the file to the rules of its principal or group.
+func (r *Rules) add(from *ruleYAML) error {
+	key, subject, rules := "principal", &from.Principal, r.byPrincipal
+	if !from.Group.IsZero() {
+		if !subject.IsZero() {
+			return fmt.Errorf("line %d: a rule has either a principal or a group", from.Group.Line)
+		}
+		if from.Group.Value == wildcard {
+			return fmt.Errorf(`group: line %d: must be a name; for everybody, write principal: "*"`, from.Group.Line)
+		}
+		key, subject, rules = "group", &from.Group, r.byGroup
 	}
+	name, err := parseText(subject)
+	if err != nil {
+		return fmt.Errorf("%s: %w", key, err)
+	}
+	parsed, err := from.parse()
+	if err != nil {
+		return err
+	}
+	rules[name] = append(rules[name], parsed)
+	return nil
+}
+
+func (r *ruleYAML) parse() (parsed rule, err error) {
 	if parsed.actions, err = parseActions(&r.Actions); err != nil {
-		return "", rule{}, fmt.Errorf("actions: %w", err)
+		return rule{}, fmt.Errorf("actions: %w", err)
 	}
 	if parsed.namespace, parsed.anyDepth, err = parseNamespace(&r.Namespace); err != nil {
-		return "", rule{}, fmt.Errorf("namespace: %w", err)
+		return rule{}, fmt.Errorf("namespace: %w", err)
 	}
 	if !r.Name.IsZero() {
 		name, err := parseText(&r.Name)
 		if err != nil {
-			return "", rule{}, fmt.Errorf("name: %w", err)
+			return rule{}, fmt.Errorf("name: %w", err)
 		}
 		parsed.name = compilePattern(name)
 	}
-	return principal, parsed, nil
+	return parsed, nil
 }
 
 // compilePattern returns a regular expression for a pattern such as "monthly_*".

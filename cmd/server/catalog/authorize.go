@@ -97,7 +97,7 @@ func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request
 	return func(ctx context.Context, req *runtime.Request) error {
 		markJavaLoad(req)
 		if a == nil {
-			return c.checkBody(req)
+			return c.checkAndAuditBody(ctx, req)
 		}
 		return responseError(c.authorizeRequest(ctx, req))
 	}
@@ -169,7 +169,7 @@ func (c *Catalog) authorizeRequest(ctx context.Context, req *runtime.Request) er
 	if err != nil {
 		return err
 	}
-	if err := c.checkBody(req); err != nil || rule.fromBody == nil {
+	if err := c.checkAndAuditBody(ctx, req); err != nil || rule.fromBody == nil {
 		return err
 	}
 	if accesses, err = rule.fromBody(c, ctx, req, rule.kind); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
@@ -34,7 +35,7 @@ func (c *Catalog) loadTable(ctx context.Context, in generated.LoadTableInput) (*
 	if err != nil {
 		return nil, err
 	}
-	tag := tables.ETag(t.MetadataLocation, mode)
+	tag := t.ETag(mode)
 	credentials := c.wantsCredentials(in.XIcebergAccessDelegation)
 	if given := in.IfNoneMatch; given != nil && matchesETag(*given, tag) && !credentials {
 		runtime.SetStatus(ctx, http.StatusNotModified)
@@ -75,6 +76,9 @@ func (c *Catalog) tableExists(ctx context.Context, in generated.TableExistsInput
 // its files later. Otherwise they stay, and the table can be registered again.
 func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) error {
 	purge := in.PurgeRequested != nil && *in.PurgeRequested
+	if purge {
+		audit.Options(ctx, "purge")
+	}
 	_, err := c.dropEntry(ctx, in.Table, database.Table, func(tx *database.Tx, e *database.Entry) error {
 		if !purge {
 			return nil
@@ -130,6 +134,6 @@ func (c *Catalog) tableResult(
 // setETag sets the entity tag of a table with all snapshots. A staged table has no tag.
 func setETag(ctx context.Context, t *tables.Table) {
 	if t.MetadataLocation != "" {
-		runtime.SetHeader(ctx, "ETag", tables.ETag(t.MetadataLocation, tables.AllSnapshots))
+		runtime.SetHeader(ctx, "ETag", t.ETag(tables.AllSnapshots))
 	}
 }

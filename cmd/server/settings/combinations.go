@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
@@ -34,7 +35,7 @@ func (s *Settings) checkCombinations() error {
 	rejectIf(a.Type != AuthTokens && a.ClientsFile != "", "auth.type", "must be tokens if auth.clients-file is set")
 	rejectIf(a.ClientsFile == "" && a.TokenKeyFile != "", "auth.clients-file", "is required with auth.token-key-file")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.Issuer == "", "auth.oidc.issuer", "is required with auth.type oidc")
-	rejectIf(a.Type == AuthOIDC && a.OIDC.Audience == "", "auth.oidc.audience", "is required with auth.type oidc")
+	rejectIf(a.Type == AuthOIDC && strings.Trim(a.OIDC.Audience, ", ") == "", "auth.oidc.audience", "is required with auth.type oidc")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.PrincipalClaim == "", "auth.oidc.principal-claim", "must not be empty")
 	rejectIf(a.Type != AuthOIDC && a.OIDC.Issuer+a.OIDC.Audience+a.OIDC.JWKSURL != "", "auth.type", "must be oidc if keys of auth.oidc are set")
 	rejectIf(i.Lease > i.KeyLifetime+i.Grace, "idempotency.lease", fmt.Sprintf(
@@ -43,6 +44,10 @@ func (s *Settings) checkCombinations() error {
 	rejectIf(catalog.CheckSeparator(s.Catalog.NamespaceSeparator) != nil, "catalog.namespace-separator", fmt.Sprintf(
 		"must be URL-encoded text without a letter, a digit or a slash; %s sets %q",
 		s.origin("catalog.namespace-separator"), s.Catalog.NamespaceSeparator))
+	rejectIf(s.ShutdownDelay != nil && *s.ShutdownDelay >= s.ShutdownTimeout, "shutdown-delay", "must be shorter than shutdown-timeout, which includes it")
+	if err := files.CheckProperties(s.Catalog.IO); err != nil {
+		problems = append(problems, fmt.Errorf("catalog.io: %w", err))
+	}
 	rejectIf(s.DataFolder == "", "data-folder", "must not be empty")
 	return errors.Join(problems...)
 }

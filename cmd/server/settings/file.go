@@ -2,6 +2,7 @@ package settings
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,16 +28,21 @@ func readFile(path string) (sourceTexts, error) {
 	if err != nil {
 		return nil, fmt.Errorf("configuration file: %w", err)
 	}
-	var root map[string]any
+	var document yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
-	if err := decoder.Decode(&root); err != nil && !errors.Is(err, io.EOF) {
+	if err = decoder.Decode(&document); err == nil {
+		err = document.Decode(new(map[string]any)) // finds duplicate keys, and aliases that contain themselves
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("configuration file %s: %s%s", path, describeYAMLError(err), yamlhint.For(string(content)))
 	}
 	if err := decoder.Decode(new(any)); !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("configuration file %s: more than one document", path)
 	}
 	f := fileReader{path: path, texts: sourceTexts{}}
-	f.addMapping("", root)
+	if len(document.Content) > 0 {
+		f.addMapping("", document.Content[0])
+	}
 	return f.texts, errors.Join(f.problems...)
 }
 
@@ -66,42 +72,51 @@ func (f *fileReader) addProblem(format string, args ...any) {
 }
 
 // addMapping adds the settings of a mapping. prefix is the start of their keys, such as "log.".
-func (f *fileReader) addMapping(prefix string, m map[string]any) {
-	for _, name := range slices.Sorted(maps.Keys(m)) { // sorted, for a stable order of errors
-		f.add(prefix+name, m[name])
+func (f *fileReader) addMapping(prefix string, mapping *yaml.Node) {
+	var members map[string]yaml.Node
+	if err := mapping.Decode(&members); err != nil {
+		f.addProblem("line %d: %s", mapping.Line, describeYAMLError(err))
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) { // sorted, for a stable order of errors
+		content := members[name]
+		f.add(prefix+name, cmp.Or(content.Alias, &content))
 	}
 }
 
 // add adds a key with its content, which is a value or the mapping of a section.
-func (f *fileReader) add(name string, content any) {
+func (f *fileReader) add(name string, content *yaml.Node) {
 	key, known := findKey(func(k Key) bool { return k.Name == name })
 	_, isSection := findKey(func(k Key) bool { return strings.HasPrefix(k.Name, name+".") })
-	section, isMapping := content.(map[string]any)
 	switch {
-	case isSection && (isMapping || content == nil):
-		f.addMapping(name+".", section)
+	case isSection && (content.Kind == yaml.MappingNode || isNull(content)):
+		f.addMapping(name+".", content)
 	case !known:
 		f.addProblem("unknown key %s", name)
-	case content != nil:
+	case !isNull(content):
 		f.set(key, content)
 	}
 }
 
 // set stores the value of a known key.
-func (f *fileReader) set(key Key, content any) {
+func (f *fileReader) set(key Key, content *yaml.Node) {
 	if _, duplicate := f.texts[key.Name]; duplicate {
 		f.addProblem("duplicate key %s", key.Name)
 		return
 	}
 	text, ok := scalarText(content)
 	switch key.value.(type) {
-	case listValue:
-		if items, isList := content.([]any); isList {
-			text, ok = joinItems(items)
+	case boolValue, intValue, sizeValue, sizeOrZeroValue, bothSizesValue:
+		var decoded any // YAML has further spellings, such as True and 10_000
+		if ok && content.Decode(&decoded) == nil {
+			text = fmt.Sprint(decoded)
+		}
+	case listValue, joinedListValue:
+		if content.Kind == yaml.SequenceNode {
+			text, ok = joinItems(content.Content)
 		}
 	case mapValue:
 		if text, ok = propertiesText(content); !ok {
-			f.addProblem("%s must be a list of name=value, or have a text for each name, such as s3.region: eu-central-1; put numbers in quotes", key.Name)
+			f.addProblem("%s must be a list of name=value, or have a text for each name, such as s3.region: eu-central-1", key.Name)
 			return
 		}
 	}
@@ -113,7 +128,7 @@ func (f *fileReader) set(key Key, content any) {
 }
 
 // joinItems joins the values of a list with commas. ok is false if an item is not a scalar.
-func joinItems(items []any) (text string, ok bool) {
+func joinItems(items []*yaml.Node) (text string, ok bool) {
 	names := make([]string, len(items))
 	for i, item := range items {
 		if names[i], ok = scalarText(item); !ok {
@@ -123,13 +138,11 @@ func joinItems(items []any) (text string, ok bool) {
 	return strings.Join(names, ","), true
 }
 
-// scalarText returns the text of a YAML value. ok is false for mappings and lists.
-func scalarText(content any) (text string, ok bool) {
-	switch content := content.(type) {
-	case string:
-		return content, true
-	case bool, int, int64, uint64, float64:
-		return fmt.Sprint(content), true
-	}
-	return "", false
+// scalarText returns a YAML value as it is written, also if it looks like a number or a date, such as 0123. ok is false for
+// mappings, lists and null.
+func scalarText(content *yaml.Node) (text string, ok bool) {
+	err := content.Decode(&text)
+	return text, err == nil && !isNull(content)
 }
+
+func isNull(content *yaml.Node) bool { return content.ShortTag() == "!!null" }

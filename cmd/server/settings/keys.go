@@ -53,11 +53,17 @@ func (s *Settings) serverKeys() []Key {
 			durationValue{&s.ShutdownTimeout, time.Millisecond, day},
 			"how long running requests may take to finish when the server stops",
 		},
+		{
+			"shutdown-delay", "",
+			optionalDurationValue{&s.ShutdownDelay},
+			"part of shutdown-timeout in which the server still accepts requests after SIGTERM, while /readyz fails; if empty, up to PT5S",
+		},
 		{"compress-responses", "true", boolValue{&s.CompressResponses}, "whether large responses are compressed with gzip for clients that accept it"},
 		{"tls.cert", "", stringValue{&s.TLS.Cert, "file"}, "PEM file with the certificate chain; with tls.key, serves HTTPS"},
 		{"tls.key", "", stringValue{&s.TLS.Key, "file"}, "PEM file with the certificate's private key"},
 		{"log.level", "info", choiceValue{&s.Log.Level, []string{"debug", "info", "warn", "error"}}, "lowest level that is logged"},
 		{"log.format", LogText, choiceValue{&s.Log.Format, []string{LogText, LogJSON}}, "format of the log on standard error"},
+		{"log.audit", "true", boolValue{&s.AuditLog}, "whether each change, refusal and grant of credentials is logged, at every log.level"},
 		{
 			"tracing.otlp-endpoint", "",
 			urlValue{&s.Tracing.Endpoint},
@@ -110,7 +116,7 @@ func (s *Settings) authKeys() []Key {
 		},
 		{"auth.token-lifetime", "PT1H", durationValue{&a.TokenLifetime, time.Second, 366 * day}, "how long tokens from POST /v1/oauth/tokens are valid"},
 		{"auth.oidc.issuer", "", urlValue{&a.OIDC.Issuer}, "OpenID issuer, exactly as in the claim iss of its tokens"},
-		{"auth.oidc.audience", "", stringValue{&a.OIDC.Audience, "text"}, "audience that a token must have"},
+		{"auth.oidc.audience", "", joinedListValue{stringValue{&a.OIDC.Audience, "text"}}, "audiences, separated by commas; a token must have one of them"},
 		{
 			"auth.oidc.jwks-url", "",
 			urlValue{&a.OIDC.JWKSURL},
@@ -122,6 +128,11 @@ func (s *Settings) authKeys() []Key {
 			"largest accepted difference between the clocks of the issuer and the server",
 		},
 		{"auth.oidc.principal-claim", "sub", stringValue{&a.OIDC.PrincipalClaim, "text"}, "claim of a token that contains the principal"},
+		{
+			"auth.oidc.groups-claim", "groups",
+			stringValue{&a.GroupsClaim, "text"},
+			"claim of a token that contains the groups for auth.rules-file, such as realm_access.roles",
+		},
 		{
 			"auth.rules-file", "",
 			stringValue{&a.RulesFile, "file"},

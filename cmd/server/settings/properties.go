@@ -7,6 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	iceio "github.com/apache/iceberg-go/io"
+	"go.yaml.in/yaml/v3"
 )
 
 // mapValue accepts name=value pairs separated by commas, or a JSON object of strings. The values may be secrets.
@@ -60,31 +63,34 @@ func splitPairs(s string) (pairs []string) {
 }
 
 // propertiesText returns a YAML mapping, list or scalar as the text of a mapValue.
-func propertiesText(content any) (text string, ok bool) {
-	switch content := content.(type) {
-	case map[string]any:
+func propertiesText(content *yaml.Node) (text string, ok bool) {
+	switch content.Kind {
+	case yaml.MappingNode:
 		return mappingText(content)
-	case []any:
-		for _, item := range content { // an item without a name would become a part of the value before it
+	case yaml.SequenceNode:
+		for _, item := range content.Content { // an item without a name would become a part of the value before it
 			if pair, _ := scalarText(item); !pairStart.MatchString(pair) {
 				return "", false
 			}
 		}
-		return joinItems(content)
+		return joinItems(content.Content)
 	}
 	return scalarText(content)
 }
 
-// mappingText returns a YAML mapping as the text of a mapValue. ok is false unless all values are texts or
-// booleans. Numbers need quotes, because YAML would change a key such as 0123.
-func mappingText(mapping map[string]any) (text string, ok bool) {
+// mappingText returns a YAML mapping as the text of a mapValue. ok is false unless all values are scalars.
+func mappingText(mapping *yaml.Node) (text string, ok bool) {
+	var members map[string]yaml.Node
+	if mapping.Decode(&members) != nil {
+		return "", false
+	}
 	values := map[string]string{}
-	for name, content := range mapping {
-		switch content.(type) {
-		case string, bool:
-			values[name], _ = scalarText(content)
-		default:
+	for name, content := range members {
+		if values[name], ok = scalarText(&content); !ok {
 			return "", false
+		}
+		if name == iceio.ADLSManagedIdentityEnabled { // iceberg-go would read YAML's True as false
+			values[name] = strings.ToLower(values[name])
 		}
 	}
 	encoded, err := json.Marshal(values)

@@ -9,11 +9,11 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 )
 
-// s3Properties are the properties that iceberg-go knows. It silently ignores all others.
+// s3Properties are the properties that iceberg-go and package files know. They silently ignore all others.
 var s3Properties = []string{
 	iceio.S3EndpointURL, iceio.S3Region, iceio.S3AccessKeyID, iceio.S3SecretAccessKey, iceio.S3SessionToken,
 	iceio.S3ForceVirtualAddressing, iceio.S3ProxyURI, iceio.S3ConnectTimeout, iceio.S3CompatMode,
-	iceio.S3SignerURI, iceio.S3RemoteSigningEnabled,
+	iceio.S3SignerURI, iceio.S3RemoteSigningEnabled, "s3.sse.type", "s3.sse.key", "s3.sse.md5",
 }
 
 // s3Warnings describes mistakes in catalog.io. After a misspelled endpoint or key, the server

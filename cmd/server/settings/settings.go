@@ -22,6 +22,8 @@ type Settings struct {
 	Listen            string
 	AllowedHosts      []string
 	ShutdownTimeout   time.Duration
+	ShutdownDelay     *time.Duration // nil if the server chooses the delay
+	AuditLog          bool
 	Limits            limits.Limits
 	MaxWork           int64
 	CompressResponses bool
@@ -43,6 +45,9 @@ type Settings struct {
 
 	origins map[string]string // the file, variable or flag that has set a key
 }
+
+// DefaultShutdownDelay is the longest delay that the server chooses if Settings.ShutdownDelay is nil.
+const DefaultShutdownDelay = 5 * time.Second
 
 // Idempotency has the settings for requests with an Idempotency-Key.
 type Idempotency struct {
@@ -76,7 +81,9 @@ type Auth struct {
 		ClockSkew                 time.Duration
 		PrincipalClaim            string
 	}
-	RulesFile string
+	// GroupsClaim is the setting auth.oidc.groups-claim.
+	GroupsClaim string
+	RulesFile   string
 }
 
 // SQL has the settings of a database connection.

@@ -25,7 +25,7 @@ func TestPropertiesWithCommas(t *testing.T) {
 			t.Errorf("%s%s: %q", c.file, c.flag, got)
 		}
 	}
-	for _, text := range []string{"'a=s3cr3t,'", "'a=s3cr3t,s3.region'", "'a=s3cr3t,s3.region:eu'", `'{"a":"s3cr3t"'`, "{s3: {key: s3cr3t}}", "{a: 0123}"} {
+	for _, text := range []string{"'a=s3cr3t,'", "'a=s3cr3t,s3.region'", "'a=s3cr3t,s3.region:eu'", `'{"a":"s3cr3t"'`, "{s3: {key: s3cr3t}}", "{a: }"} {
 		_, err := load(t, "catalog.io: "+text, nil, nil)
 		if err == nil || !strings.Contains(err.Error(), "catalog.io") || strings.Contains(err.Error(), "s3cr3t") {
 			t.Errorf("%s: %v", text, err)

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -133,6 +134,9 @@ func (v listValue) set(s string) error {
 	return nil
 }
 
+// joinedListValue is a text with names that are separated by commas. In a file, it may be a list.
+type joinedListValue struct{ stringValue }
+
 // addressValue accepts an address to listen on. The host may be empty.
 type addressValue struct{ to *string }
 
@@ -255,10 +259,32 @@ func (v durationValue) set(s string) error {
 			seconds += n * unit.Seconds()
 		}
 	}
-	if match == nil || strings.HasSuffix(s, "T") || seconds < v.min.Seconds() || seconds > v.max.Seconds() {
+	if match == nil || s == "P" || strings.HasSuffix(s, "T") || seconds < v.min.Seconds() || seconds > v.max.Seconds() {
 		return fmt.Errorf("an ISO 8601 duration such as PT30M or PT1M30S, without years and months, from %s to %s",
-			runtime.FormatDuration(v.min), runtime.FormatDuration(v.max))
+			formatDuration(v.min), runtime.FormatDuration(v.max))
 	}
 	*v.to = time.Duration(math.Round(seconds * float64(time.Second)))
 	return nil
 }
+
+// optionalDurationValue accepts a duration of up to a day, which may be zero, or an empty text.
+type optionalDurationValue struct{ to **time.Duration }
+
+func (v optionalDurationValue) describeFormat() string { return "duration" }
+
+func (v optionalDurationValue) String() string {
+	if *v.to == nil {
+		return ""
+	}
+	return formatDuration(**v.to)
+}
+
+func (v optionalDurationValue) set(s string) error {
+	if *v.to = nil; s == "" {
+		return nil
+	}
+	*v.to = new(time.Duration)
+	return durationValue{*v.to, 0, day}.set(s)
+}
+
+func formatDuration(d time.Duration) string { return cmp.Or(runtime.FormatDuration(d), "PT0S") }

@@ -47,7 +47,7 @@ func markFailure(err error) error {
 }
 
 // Run runs the command and returns the exit status. Cancelling ctx stops the server, as
-// SIGTERM does.
+// SIGINT does.
 func Run(ctx context.Context, build Build, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := newRootCommand(build)
 	root.SetArgs(args)

@@ -21,8 +21,9 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 		Use:   "serve",
 		Short: "Run the server (the default command)",
 		Long: "serve prints its address and runs until SIGINT or SIGTERM. Then running requests have\n" +
-			"shutdown-timeout to finish. A second signal stops the server at once. SIGHUP reloads\n" +
-			"the files that the settings of auth and tls name.",
+			"shutdown-timeout to finish. A second signal stops the server at once. Changes of\n" +
+			"the files that the settings of auth and tls name take effect after about two seconds,\n" +
+			"or at once after SIGHUP.",
 		Example: "  server serve --listen 127.0.0.1:0 --idempotency.enabled",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -31,7 +32,7 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 				return err
 			}
 			configureGC(s)
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			ctx, stop := untilSignal(cmd.Context())
 			defer stop()
 			log := logging.New(s, cmd.ErrOrStderr())
 			slog.SetDefault(log) // package runtime logs errors of the router there
@@ -48,10 +49,30 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 				scheme = "https"
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "listening on %s://%s\n", scheme, listener.Addr())
-			if err := n.Run(ctx, stop, listener); err != nil {
+			if err := n.Run(ctx, listener); err != nil {
 				return failure{err}
 			}
 			return nil
 		},
 	}
+}
+
+// untilSignal returns a context that ends with the first SIGINT or SIGTERM. A second signal ends the process.
+func untilSignal(ctx context.Context) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	go func() {
+		var cause error
+		select {
+		case received := <-signals:
+			if received == syscall.SIGTERM {
+				cause = node.ErrTerminated
+			}
+		case <-ctx.Done():
+		}
+		signal.Stop(signals)
+		cancel(cause)
+	}()
+	return ctx, func() { cancel(nil) }
 }

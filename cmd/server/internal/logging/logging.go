@@ -25,9 +25,14 @@ func New(s *settings.Settings, w io.Writer) *slog.Logger {
 // maxLogValue is the largest length of a logged value in bytes.
 const maxLogValue = 1000
 
-// truncateValue shortens the value of a log attribute to maxLogValue, except for stack traces. Long
+// truncateValue shortens the value of a log attribute to maxLogValue, except for stack traces and lists. Long
 // values may come from clients.
 func truncateValue(_ []string, attr slog.Attr) slog.Attr {
+	if attr.Value.Kind() == slog.KindAny {
+		if _, isList := attr.Value.Any().([]string); isList {
+			return attr // an audit line names all tables of a transaction
+		}
+	}
 	text := attr.Value.String()
 	if len(text) > maxLogValue && attr.Key != "stack" {
 		attr.Value = slog.StringValue(strings.ToValidUTF8(text[:maxLogValue], "") + "...")

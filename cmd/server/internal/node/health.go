@@ -18,6 +18,10 @@ type health struct {
 	log      *slog.Logger
 	checks   []readinessCheck
 	stopping atomic.Bool
+	// probed is true after the first request for /readyz.
+	probed atomic.Bool
+	// running counts the running requests that have started before the stop.
+	running atomic.Int64
 }
 
 // readinessCheck tests a dependency of the server. If run fails, clients get the reason, and only
@@ -42,6 +46,7 @@ func (h *health) serveReadiness(c echo.Context) error {
 	if h.stopping.Load() {
 		return c.JSON(http.StatusServiceUnavailable, healthStatus{"not ready", "the server is stopping"})
 	}
+	h.probed.Store(true)
 	ctx, cancel := context.WithTimeout(c.Request().Context(), readyTimeout)
 	defer cancel()
 	for _, check := range h.checks {
@@ -51,4 +56,18 @@ func (h *health) serveReadiness(c echo.Context) error {
 		}
 	}
 	return c.JSON(http.StatusOK, healthStatus{Status: "ready"})
+}
+
+// trackRequests is middleware that counts running requests. During the stop it closes each connection after its response, so
+// that the client's next request reaches another node.
+func (h *health) trackRequests(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c echo.Context) error {
+		if h.stopping.Load() {
+			c.Response().Header().Set(echo.HeaderConnection, "close")
+		} else {
+			h.running.Add(1)
+			defer h.running.Add(-1)
+		}
+		return next(c)
+	}
 }

@@ -42,12 +42,13 @@ type Node struct {
 	records         *backend.Records
 	telemetry       *telemetry.Telemetry
 	shutdownTimeout time.Duration
+	shutdownDelay   *time.Duration
 }
 
 // New opens the databases and files that the settings name, and returns a server that can
 // serve. If it fails, it closes them again.
 func New(ctx context.Context, s *settings.Settings, version string, now func() time.Time, log *slog.Logger) (n *Node, err error) {
-	n = &Node{version: version, now: now, log: log, shutdownTimeout: s.ShutdownTimeout}
+	n = &Node{version: version, now: now, log: log, shutdownTimeout: s.ShutdownTimeout, shutdownDelay: s.ShutdownDelay}
 	for _, warning := range s.Warnings() {
 		log.Warn(warning)
 	}
@@ -150,8 +151,12 @@ func newHandler(s *settings.Settings, n *Node) (http.Handler, error) {
 	limit := work.NewLimit(s.MaxWork)
 	for _, route := range generated.Routes(n.api(s), n.guard) {
 		id := route.Operation.ID
-		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(limit.Handler(route.Handler, s.Limits.MaxBody(id))),
-			metrics.Measure(id), middleware.RefuseWebPages(s), n.authenticate(route.Operation))
+		layers := []echo.MiddlewareFunc{n.health.trackRequests}
+		if s.AuditLog {
+			layers = append(layers, n.auditRequests(route.Operation, route.Path))
+		}
+		layers = append(layers, metrics.Measure(id), middleware.RefuseWebPages(s), n.authenticate(route.Operation))
+		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(limit.Handler(route.Handler, s.Limits.MaxBody(id))), layers...)
 	}
 	if !s.CompressResponses {
 		return e, nil

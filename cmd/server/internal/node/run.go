@@ -7,47 +7,57 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
-	"os/signal"
-	"syscall"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-// Run serves requests until ctx is done, and then stops the server. Before it stops the server, it
-// calls stopSignals, so that a second signal ends the process at once.
-func (n *Node) Run(ctx context.Context, stopSignals func(), listener net.Listener) error {
+// ErrTerminated is the cause with which the context of Run ends after SIGTERM. A service manager sends this signal, so a load
+// balancer may still send requests.
+var ErrTerminated = errors.New("terminated")
+
+// Run serves requests until ctx is done, and then stops the server.
+func (n *Node) Run(ctx context.Context, listener net.Listener) error {
+	stopReloading := n.startReloading(context.WithoutCancel(ctx))
+	defer stopReloading()
 	served := make(chan error, 1)
 	go func() { served <- n.serve(listener) }()
 	n.log.Info("serving", slog.String("address", listener.Addr().String()), slog.String("version", n.version))
-	hangUps := make(chan os.Signal, 1)
-	signal.Notify(hangUps, syscall.SIGHUP)
-	defer signal.Stop(hangUps)
 	var err error
-	for serving := true; serving; {
-		select {
-		case <-hangUps:
-			n.reload()
-			continue
-		case err = <-served:
-		case <-ctx.Done():
-		}
-		serving = false
+	select {
+	case err = <-served:
+	case <-ctx.Done():
 	}
-	stopSignals()
+	n.health.stopping.Store(true)
 	n.log.Info("stopping", slog.Duration("timeout", n.shutdownTimeout))
-	ctx, cancel := context.WithTimeout(context.Background(), n.shutdownTimeout)
+	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.shutdownTimeout)
 	defer cancel()
-	err = errors.Join(err, n.Stop(ctx))
+	n.announceStop(errors.Is(context.Cause(ctx), ErrTerminated) && n.mayHaveLoadBalancer(listener))
+	err = errors.Join(err, n.Stop(stopCtx))
 	n.log.Info("stopped")
 	return err
 }
 
-// reload reads the files with tokens, clients, rules and the certificate again.
-func (n *Node) reload() {
-	if err := errors.Join(n.auth.Reload(), n.certificate.reload()); err != nil {
-		n.log.Error("some files could not be reloaded; their previous content stays in effect", slog.Any("error", err))
-		return
+func (n *Node) mayHaveLoadBalancer(listener net.Listener) bool {
+	address, isTCP := listener.Addr().(*net.TCPAddr)
+	return n.shutdownDelay != nil || n.health.probed.Load() || !isTCP || !address.IP.IsLoopback()
+}
+
+// announceStop waits for shutdown-delay, while /readyz reports the stop and other requests are served as usual. Unless
+// wholeDelay is true, it returns when the requests from before the stop have ended.
+func (n *Node) announceStop(wholeDelay bool) {
+	delay := min(settings.DefaultShutdownDelay, n.shutdownTimeout/4)
+	if n.shutdownDelay != nil {
+		delay = *n.shutdownDelay
 	}
-	n.log.Info("reloaded the files")
+	end, poll := time.After(delay), time.Tick(10*time.Millisecond)
+	for wholeDelay || n.health.running.Load() > 0 {
+		select {
+		case <-end:
+			return
+		case <-poll:
+		}
+	}
 }
 
 // serve handles requests until Stop is called. Then it returns nil.
@@ -68,9 +78,6 @@ func (n *Node) serve(listener net.Listener) error {
 // error, when some fields are nil.
 func (n *Node) Stop(ctx context.Context) error {
 	var problems []error
-	if n.health != nil {
-		n.health.stopping.Store(true)
-	}
 	if n.http != nil {
 		if err := n.http.Shutdown(ctx); err != nil {
 			problems = append(problems, fmt.Errorf("running requests were aborted: %w", err), n.http.Close())

@@ -1,39 +1,52 @@
 package node
 
 import (
+	"bytes"
 	"crypto/tls"
-	"fmt"
+	"errors"
 	"sync/atomic"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/reload"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
 // certificate is the TLS certificate of the server. A nil certificate means plain HTTP.
 type certificate struct {
-	certFile, keyFile string
-	current           atomic.Pointer[tls.Certificate]
+	source  *reload.Source
+	current atomic.Pointer[tls.Certificate]
 }
 
 // openCertificate reads the certificate in the settings. It returns nil if there is none.
-func openCertificate(s *settings.Settings) (*certificate, error) {
+func openCertificate(s *settings.Settings) (c *certificate, err error) {
 	if s.TLS.Cert == "" {
 		return nil, nil
 	}
-	c := &certificate{certFile: s.TLS.Cert, keyFile: s.TLS.Key}
-	return c, c.reload()
+	c = new(certificate)
+	c.source, err = reload.Open("tls.cert and tls.key", c.load, s.TLS.Cert, s.TLS.Key)
+	return c, err
 }
 
-// reload reads the files again. New connections use the new certificate.
+// load uses a certificate for new connections, if the key belongs to it.
+func (c *certificate) load(contents [][]byte, mayBeCut bool) error {
+	chain, key := contents[0], contents[1]
+	pair, err := tls.X509KeyPair(chain, key)
+	if err != nil {
+		return err
+	}
+	// Package tls ignores an incomplete certificate at the end, but clients need the whole chain.
+	if mayBeCut && bytes.Count(chain, []byte("-----BEGIN CERTIFICATE-")) > len(pair.Certificate) {
+		return errors.New("a certificate of the chain is incomplete")
+	}
+	c.current.Store(&pair)
+	return nil
+}
+
+// reload reads the files again.
 func (c *certificate) reload() error {
 	if c == nil {
 		return nil
 	}
-	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
-	if err != nil {
-		return fmt.Errorf("tls.cert and tls.key: %w", err)
-	}
-	c.current.Store(&pair)
-	return nil
+	return c.source.Reload()
 }
 
 // config returns the TLS configuration of the server, or nil for plain HTTP.

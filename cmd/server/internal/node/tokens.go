@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
@@ -23,6 +25,9 @@ func (n *Node) authenticate(op *runtime.Operation) echo.MiddlewareFunc {
 		authenticate := n.auth.Authenticate(next)
 		return func(c echo.Context) error {
 			if err := authenticate(c); err != nil {
+				if refusal, ok := errors.AsType[*runtime.Error](err); ok {
+					audit.Refusal(c.Request().Context(), refusal.Message)
+				}
 				return n.guard.Refuse(c.Request(), op, err) // the token may have expired since the first attempt
 			}
 			return nil
@@ -38,7 +43,11 @@ func (n *Node) authorize() func(context.Context, *runtime.Request) error {
 			return runtime.Errorf(http.StatusNotImplemented, "",
 				"This server issues no tokens. Set oauth2-server-uri of the client to a server that does")
 		}
-		return authorize(ctx, req)
+		err := authorize(ctx, req)
+		if refusal, ok := errors.AsType[*runtime.Error](err); ok && refusal.Status == http.StatusForbidden {
+			audit.Refusal(ctx, refusal.Message)
+		}
+		return err
 	}
 }
 

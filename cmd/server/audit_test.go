@@ -1,0 +1,134 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
+)
+
+// expectAudit stops a server with a log in JSON, and compares its audit lines, except for the first skip lines. Their order
+// does not count, because the next request may begin before a line is written.
+func (p *process) expectAudit(skip int, want ...string) {
+	p.t.Helper()
+	p.stop()
+	var got []string
+	for text := range strings.Lines(p.stderr.String()) {
+		var l struct {
+			Msg, Principal, Operation, Result, Credentials string
+			Objects, Options, Groups                       []string
+			Status                                         int
+			Replayed                                       bool
+		}
+		if err := json.Unmarshal([]byte(text), &l); err != nil || strings.Contains(text, "s3cr3t") || strings.Contains(text, "token-of") {
+			p.t.Fatalf("not JSON, or with a secret: %s", text)
+		}
+		if l.Msg == "audit" {
+			line := fmt.Sprintln(l.Principal, l.Operation, l.Objects, l.Result, l.Status, l.Replayed, l.Credentials+strings.Join(append(l.Options, l.Groups...), " "))
+			got = append(got, strings.TrimSpace(line))
+		}
+	}
+	got = got[min(skip, len(got)):]
+	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+		p.t.Errorf("audit lines:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestAuditLines(t *testing.T) {
+	t.Parallel()
+	const (
+		tables = "/v1/namespaces/ns/tables"
+		commit = `{"requirements":[],"updates":[{"action":"set-properties","updates":{"password":"s3cr3t"}}]}`
+		rename = `{"source":{"namespace":["ns"],"name":"t2"},"destination":{"namespace":["ns"],"name":"t.3"}}`
+	)
+	transaction := func(names ...string) string {
+		var changes []string
+		for _, name := range names {
+			changes = append(changes, `{"identifier":{"namespace":["ns"],"name":"`+name+`"},`+commit[1:])
+		}
+		return `{"table-changes":[` + strings.Join(changes, ",") + `]}`
+	}
+	many := slices.Repeat([]string{"t2"}, 300)
+	for _, store := range []string{sqlStore, memoryStore} {
+		p, key := startWithRules(t, store, "--log.format=json", "--log.level=error"), []string{"Idempotency-Key", newKey(t)}
+		var want []string
+		send := func(line, principal, method, path, body string, headers ...string) {
+			if p.doAs(principal, method, path, body, headers...); line != "" {
+				want = append(want, line)
+			}
+		}
+		send("", "bob", "GET", tables+"/t1", "")
+		send("", "bob", "GET", tables+"/none", "")
+		send("", "bob", "POST", tables+"/t1/plan", "{}")
+		send("bob updateTable [ns.t1] success 200 false", "bob", "POST", tables+"/t1", commit, key...)
+		send("bob updateTable [ns.t1] success 200 true", "bob", "POST", tables+"/t1", commit, key...)
+		send("updateTable [ns.t1] refused 500 false", "nobody", "POST", tables+"/t1", commit, key...)
+		send("bob updateTable [ns.t1] failed 409 false", "bob", "POST", tables+"/t1", `{"requirements":[{"type":"assert-current-schema-id","current-schema-id":7}],"updates":[]}`)
+		send("loadTable [a.b.`c+d`] refused 401 false", "nobody", "GET", "/v1/namespaces/a%1Fb/tables/c+d", "")
+		send("getConfig [] refused 401 false", "nobody", "GET", "/v1/config", "")
+		send("carol listNamespaces [ns] refused 403 false", "carol", "GET", "/v1/namespaces?parent=ns", "")
+		send("bob commitTransaction [ns.t1 ns.t2] success 204 false", "bob", "POST", "/v1/transactions/commit", transaction("t1", "t2"))
+		send("dave commitTransaction [ns."+strings.Join(many, " ns.")+"] refused 403 false", "dave", "POST", "/v1/transactions/commit", transaction(many...))
+		send("renameTable [ns.t2 ns.`t.3`] refused 401 false", "nobody", "POST", "/v1/tables/rename", rename)
+		send("carol renameTable [ns.t2 ns.`t.3`] refused 403 false", "carol", "POST", "/v1/tables/rename", rename)
+		send("bob renameTable [ns.t2 ns.`t.3`] success 204 false", "bob", "POST", "/v1/tables/rename", rename)
+		send("bob createTable [ns.s] success 200 false stage-create", "bob", "POST", tables, `{"name":"s","stage-create":true,"schema":`+idSchema+`}`)
+		send("bob createTable [ns] failed 400 false", "bob", "POST", tables, `{"name":`)
+		send("bob dropTable [ns.`t.3`] success 204 false purge", "bob", "DELETE", tables+"/t.3?purgeRequested=true", "")
+		send("bob dropView [ns.v] failed 404 false", "bob", "DELETE", "/v1/namespaces/ns/views/v", "")
+		file, _ := p.doAs("bob", "GET", tables+"/t1", "").body["metadata-location"].(string)
+		overwrite(t, strings.TrimPrefix(file, "file://"), "damaged")
+		send("bob updateTable [ns.t1] unknown 500 false", "bob", "POST", tables+"/t1", commit)
+		p.expectAudit(3, want...)
+	}
+}
+
+func TestAuditOfTokens(t *testing.T) {
+	t.Parallel()
+	p := start(t, "--log.format=json", "--auth.type=tokens", "--auth.clients-file", writeFile(t, "clients", "etl "+tokenLine("s3cr3t", "ann")))
+	for _, client := range []string{"etl&client_secret=s3cr3t", "etl&client_secret=s3cr3t2", "s3cr3t&client_secret=etl"} {
+		p.requestToken("grant_type=client_credentials&client_id=" + client)
+	}
+	p.expectAudit(0, "ann getToken [etl] success 200 false token", "getToken [etl] refused 401 false", "getToken [] refused 401 false")
+}
+
+func TestAuditLineInText(t *testing.T) {
+	t.Parallel()
+	for flag, lines := range map[string]int{"--log.audit=true": 1, "--log.audit=false": 0} {
+		p := start(t, flag, "--log.level=error")
+		p.createNamespace(`a\"\n\u001b\u2028`, "")
+		p.stop()
+		const want = "objects=\"[`a\\\"\\n\\x1b\\u2028`]\" result=success"
+		if log := p.stderr.String(); strings.Count(log, "\n") != lines || strings.Count(log, want) != lines {
+			t.Errorf("%s: %s", flag, log)
+		}
+	}
+}
+
+// Each request has the groups of its own token, also a replay, and also when the handler checks the right on a file.
+func TestGroupsOfEachRequest(t *testing.T) {
+	t.Parallel()
+	issuer := authtest.NewIssuer(t)
+	p := start(t, "--log.format=json", "--idempotency.enabled", "--auth.type=oidc", "--auth.oidc.issuer", issuer.URL, "--auth.oidc.audience=a,b",
+		"--auth.rules-file", writeFile(t, "rules", `rules: [{group: all, actions: ["*"], namespace: ns}, {group: new, actions: [create], namespace: ns}]`))
+	post := func(group, key, path, body string) httpResponse {
+		token := issuer.Token(map[string]any{"iss": issuer.URL, "aud": "b", "sub": "ann", "groups": group, "exp": time.Now().Add(time.Hour).Unix()})
+		return p.do("POST", "/v1/namespaces"+path, body, "Idempotency-Key", key, "Authorization", "Bearer "+token)
+	}
+	key := newKey(t)
+	for _, group := range []string{"all", "other", "new"} {
+		post(group, key, "", `{"namespace":["ns"]}`)
+	}
+	file := post("all", newKey(t), "/ns/tables", `{"name":"t","schema":`+idSchema+`}`).body["metadata-location"]
+	for _, group := range []string{"new", "all"} {
+		post(group, newKey(t), "/ns/register", fmt.Sprintf(`{"name":"u","metadata-location":%q}`, file))
+	}
+	p.expectAudit(0,
+		"ann createNamespace [ns] success 200 false all", "ann createNamespace [ns] refused 403 false other",
+		"ann createNamespace [ns] success 200 true new", "ann createTable [ns.t] success 200 false all",
+		"ann registerTable [ns.u] refused 403 false new", "ann registerTable [ns.u] success 200 false all")
+}

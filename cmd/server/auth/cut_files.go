@@ -1,0 +1,75 @@
+package auth
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/onceberg/onceberg/internal/textfile"
+)
+
+// The beginning of a file can give more access than the whole file: the principal "admin-reports" becomes "admin", and a rule
+// without its last line "name" applies to all tables. Only the last entry can be affected. The other entries take effect, so
+// a revocation does not wait.
+
+// splitLines returns the lines of a file. The last one is empty if the file ends with a line break.
+func splitLines(content []byte) []string {
+	text, err := textfile.Decode(content)
+	if err != nil { // a signing key may consist of random bytes
+		text = string(content)
+	}
+	return strings.Split(text, "\n")
+}
+
+// dropCutLine removes a last line that is new and has no line break.
+func dropCutLine(previous, content []byte) (rest []byte, isCut bool) {
+	lines := splitLines(content)
+	last := strings.TrimSpace(lines[len(lines)-1])
+	isLast := func(line string) bool { return strings.TrimSpace(line) == last }
+	if last == "" || strings.HasPrefix(last, "#") || slices.ContainsFunc(splitLines(previous), isLast) {
+		return content, false
+	}
+	return []byte(strings.Join(lines[:len(lines)-1], "\n")), true
+}
+
+// ruleBeginnings has the beginnings of the rules in earlier versions of a file. The previous version is not enough: it may
+// be the first half of the file that a slow program still writes.
+type ruleBeginnings map[string]bool
+
+// dropCutRule removes a last rule that is new, if it has no line break or is the beginning of an earlier rule. A closing
+// brace or the line "# end" shows that the rule is complete. Both files are valid.
+func (b ruleBeginnings) dropCutRule(previous, content []byte) (rest []byte, isCut bool) {
+	var before, after struct{ Rules []yaml.Node }
+	if errors.Join(yaml.Unmarshal(previous, &before), yaml.Unmarshal(content, &after)) != nil || len(after.Rules) == 0 {
+		return content, false
+	}
+	lines, last := splitLines(content), &after.Rules[len(after.Rules)-1]
+	texts := scalarsOf(last)
+	isComplete := last.Style&yaml.FlowStyle != 0 || strings.HasSuffix(strings.TrimSpace(strings.Join(lines, "\n")), "# end")
+	for i := range before.Rules {
+		known := scalarsOf(&before.Rules[i])
+		isComplete = isComplete || slices.Equal(known, texts)
+		for size := range known {
+			b[strings.Join(known[:size], "\n")] = true
+		}
+	}
+	if isComplete || lines[len(lines)-1] == "" && !b[strings.Join(texts, "\n")] {
+		return content, false
+	}
+	after.Rules = after.Rules[:len(after.Rules)-1]
+	rest, _ = yaml.Marshal(after) // after an error, the text is empty, and ParseRules refuses it
+	return rest, true
+}
+
+// scalarsOf returns all keys and values in a node, in the order of the file.
+func scalarsOf(n *yaml.Node) (texts []string) {
+	if len(n.Content) == 0 {
+		return []string{n.Value}
+	}
+	for _, child := range n.Content {
+		texts = append(texts, scalarsOf(child)...)
+	}
+	return texts
+}

@@ -1,0 +1,107 @@
+package auth_test
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/settings"
+)
+
+const (
+	rulesOfAdmin  = "rules:\n  - principal: admin\n    actions: [read]\n    namespace: sales\n"
+	ruleOfReports = "  - principal: admin-reports\n    actions: [read]\n    namespace: sales\n"
+	limitedRules  = rulesOfAdmin + ruleOfReports + "    name: m*_public\n"
+)
+
+var reportsToken = sha256Hex("reports") + " admin-reports\n"
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// mount replaces the files in a folder as Kubernetes does.
+func mount(t *testing.T, folder, tokens, rules string) {
+	t.Helper()
+	version := t.TempDir()
+	overwrite(t, version+"/tokens", tokens)
+	overwrite(t, version+"/rules", rules)
+	check(t, errors.Join(os.Symlink(version, folder+"/..new"), os.Rename(folder+"/..new", folder+"/..data")))
+}
+
+// whileWatching runs a test on a fake clock. The folder has the files tokens and rules.
+func whileWatching(t *testing.T, test func(t *testing.T, sv testServer, folder string)) {
+	synctest.Test(t, func(t *testing.T) {
+		folder := t.TempDir()
+		mount(t, folder, reportsToken, limitedRules)
+		s := settings.Auth{Type: settings.AuthTokens, TokensFile: folder + "/tokens", RulesFile: folder + "/rules"}
+		check(t, errors.Join(os.Symlink("..data/tokens", s.TokensFile), os.Symlink("..data/rules", s.RulesFile)))
+		sv := open(t, s, time.Now)
+		go sv.Watch(t.Context())
+		test(t, sv, folder)
+	})
+}
+
+// expectSoon checks a right after the time in which a change must take effect.
+func (sv testServer) expectSoon(after, token, table string, want bool) {
+	sv.t.Helper()
+	time.Sleep(2 * time.Second)
+	synctest.Wait()
+	if sv.allows(token, table) != want {
+		sv.t.Fatalf("after %s: the right of %s on %s is not %v", after, token, table, want)
+	}
+}
+
+func TestWatch(t *testing.T) {
+	t.Parallel()
+	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
+		tokens, rules := folder+"/tokens", folder+"/rules"
+		mount(t, folder, sha256Hex("second")+" admin-reports", strings.TrimSpace(rulesOfAdmin+ruleOfReports))
+		sv.expectSoon("a swap of the link", "second", "margins", true)
+		sv.expectSoon("a swap of the link", "reports", "m_public", false)
+
+		overwrite(t, tokens, reportsToken)
+		sv.expectSoon("a write in place", "reports", "margins", true)
+		before, err := os.Stat(tokens)
+		check(t, err)
+		overwrite(t, tokens, sha256Hex("third")+" admin-reports\n")
+		check(t, os.Chtimes(tokens, before.ModTime(), before.ModTime()))
+		sv.expectSoon("a write with the same time and size", "third", "margins", true)
+
+		check(t, os.Remove(rules))
+		sv.expectSoon("the removal of the rules", "third", "margins", true)
+		overwrite(t, rules, limitedRules)
+		sv.expectSoon("their return", "third", "margins", false)
+		for _, invalid := range []string{"", "rules: ["} {
+			overwrite(t, rules, invalid)
+			sv.expectSoon("invalid rules", "third", "m_public", true)
+			sv.expectSoon("invalid rules", "third", "margins", false)
+		}
+		overwrite(t, tokens, "")
+		sv.expectSoon("a revocation beside invalid rules", "third", "m_public", false)
+	})
+}
+
+// A writer stops after each byte.
+func TestCutFilesGiveNoAccess(t *testing.T) {
+	t.Parallel()
+	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
+		for name, content := range map[string]string{"/tokens": "# new\n" + reportsToken, "/rules": "# new\n" + limitedRules} {
+			for size := range len(content) + 1 {
+				overwrite(t, folder+name, content[:size])
+				sv.expectSoon(content[:size], "reports", "margins", false)
+			}
+			sv.expectSoon(content, "reports", "m_public", true)
+		}
+		overwrite(t, folder+"/rules", rulesOfAdmin+ruleOfReports+"# end")
+		sv.expectSoon("the confirmed removal of a name", "reports", "margins", true)
+		overwrite(t, folder+"/rules", "rules:\n  - principal: other\n    actions: [read]\n    namespace: sales")
+		sv.expectSoon("a revocation in a file that may be cut", "reports", "m_public", false)
+	})
+}

@@ -1,0 +1,76 @@
+package node
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/audit"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// Limits for reading the names in the body of a refused request. Its sender may have no rights at all.
+const (
+	maxRefusedBody     = 64 << 10
+	refusedBodyTimeout = time.Second
+)
+
+// auditRequests returns middleware that writes the audit lines of a route. It must be outside the middleware that writes
+// error responses.
+func (n *Node) auditRequests(op *runtime.Operation, path string) echo.MiddlewareFunc {
+	changes := changesCatalog(op)
+	return func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c echo.Context) error {
+			r, response := c.Request(), c.Response()
+			ctx, entry := audit.Start(r.Context())
+			c.SetRequest(r.WithContext(ctx))
+			defer func() { // also after the panic with which the guard closes a connection
+				ended := audit.Request{
+					Operation: op.ID, Changes: changes, Remote: r.RemoteAddr,
+					Replayed:    response.Header().Get("Idempotency-Replayed") == "true",
+					FindObjects: func() []string { return n.findObjects(response, r, op, path) },
+				}
+				if response.Committed {
+					ended.Status = response.Status
+				}
+				entry.Write(ctx, n.log.Handler(), ended)
+			}()
+			return next(c)
+		}
+	}
+}
+
+func changesCatalog(op *runtime.Operation) bool {
+	return op.Method != http.MethodGet && op.Method != http.MethodHead && !slices.Contains(catalog.ReadOnlyOperations(), op) &&
+		!slices.Contains([]string{tokenOperation, "reportMetrics", "signRequest"}, op.ID)
+}
+
+// findObjects returns the names in a request that may not have reached the catalog.
+func (n *Node) findObjects(w http.ResponseWriter, r *http.Request, op *runtime.Operation, path string) (names []string) {
+	var pathDecoder *runtime.Guard // a nil guard only decodes the path, by the same rules as for the handler
+	pathDecoder.Handler(op, path, func(_ http.ResponseWriter, decoded *http.Request) error {
+		names = n.backend.ObjectNames(decoded, op, func() []byte { return readRefusedBody(w, r) })
+		return nil
+	}).ServeHTTP(discardedResponse{}, r)
+	return names
+}
+
+// readRefusedBody returns the body of a request if it is small and arrives soon.
+func readRefusedBody(w http.ResponseWriter, r *http.Request) []byte {
+	if r.ContentLength > maxRefusedBody || r.Header.Get("Expect") != "" ||
+		http.NewResponseController(w).SetReadDeadline(time.Now().Add(refusedBodyTimeout)) != nil {
+		return nil
+	}
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxRefusedBody)) // a part of a body is not valid JSON
+	return body
+}
+
+type discardedResponse struct{}
+
+func (discardedResponse) Header() http.Header         { return http.Header{} }
+func (discardedResponse) Write(p []byte) (int, error) { return len(p), nil }
+func (discardedResponse) WriteHeader(int)             {}

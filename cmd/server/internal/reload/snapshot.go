@@ -1,0 +1,55 @@
+package reload
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+)
+
+// snapshot is the result of reading some files.
+type snapshot struct {
+	contents [][]byte
+	files    []fs.FileInfo
+	err      error
+}
+
+func readFiles(paths []string) (s snapshot) {
+	for _, path := range paths {
+		content, info, err := readFile(path)
+		if err != nil {
+			return snapshot{err: err}
+		}
+		s.contents, s.files = append(s.contents, content), append(s.files, info)
+	}
+	return s
+}
+
+func readFile(path string) ([]byte, fs.FileInfo, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, nil, err
+	}
+	content, err := io.ReadAll(f)
+	return content, info, err
+}
+
+func (s snapshot) hasSameContents(other snapshot) bool {
+	return slices.EqualFunc(s.contents, other.contents, bytes.Equal)
+}
+
+func (s snapshot) hasSameFiles(other snapshot) bool {
+	return slices.EqualFunc(s.files, other.files, os.SameFile)
+}
+
+// isStream reports whether a path is a pipe or a device, such as /dev/stdin. A second read would block or return nothing.
+func isStream(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.Mode().IsRegular() && !info.IsDir()
+}

@@ -1,0 +1,63 @@
+package settings_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestScalarsKeepTheirText(t *testing.T) {
+	t.Parallel()
+	const file = `
+auth: {type: oidc, oidc: {issuer: "http://h", audience: [TEXT, b], groups-claim: TEXT}}
+catalog:
+  dsn: postgres://h/d
+  password: &alias TEXT
+  user: *alias
+  warehouses: [TEXT, *alias]
+  io: {a: TEXT, b: *alias, TEXT: c, <<: {d: TEXT}}
+  vending: {<<: {role: TEXT}, external-id: TEXT}
+`
+	for text := range strings.FieldsSeq(`7 012345678901 012345670123 123456789012345678901234567890 1e3 1.10 0x1F 0o17 1_000 +1 -0 .inf .NaN
+true True FALSE yes 2026-01-02 2026-01-02T03:04:05Z`) {
+		s, err := load(t, strings.ReplaceAll(file, "TEXT", text), nil, nil)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		c, v := s.Catalog, s.Storage.Vending
+		got := []string{s.Auth.GroupsClaim, c.SQL.Password, c.SQL.User, c.Warehouses[0], c.Warehouses[1], c.IO["a"], c.IO["b"], c.IO["d"], v.Role, v.ExternalID}
+		if !slices.Equal(got, slices.Repeat([]string{text}, len(got))) || c.IO[text] != "c" || s.Auth.OIDC.Audience != text+",b" {
+			t.Errorf("%s became %q, %q and %q", text, got, c.IO, s.Auth.OIDC.Audience)
+		}
+	}
+}
+
+func TestSpellingsOfNumbersAndBooleans(t *testing.T) {
+	t.Parallel()
+	s := mustLoad(t, "idempotency: {enabled: True, max-entries: 20_000, max-bytes: 0x100}\ncatalog.io: {adls.auth.managed-identity.enabled: True}", nil, nil)
+	if i := s.Idempotency; !i.Enabled || i.MaxEntries != 20000 || i.MaxBytes != 256 || s.Catalog.IO["adls.auth.managed-identity.enabled"] != "true" {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestInvalidEncryptionAndDelay(t *testing.T) {
+	t.Parallel()
+	custom := "catalog.io=s3.sse.type=custom,s3.sse.key="
+	for flag, want := range map[string]string{
+		"catalog.io=s3.sse.type=s3cr3t":                   "s3.sse.type must be",
+		"catalog.io=s3.sse.typ=kms":                       `"s3.sse.typ"`,
+		"catalog.io=s3.sse.key=s3cr3t":                    "s3.sse.key needs",
+		"catalog.io=s3.sse.type=s3,s3.sse.key=s3cr3t":     "s3.sse.key needs",
+		"catalog.io=s3.sse.type=kms,s3.sse.md5=s3cr3t":    "s3.sse.md5 needs",
+		"catalog.io=s3.sse.type=kms,s3.sse.key=s3cr3t\nb": "s3.sse.key must be",
+		custom:              "32 bytes",
+		custom + "s3cr3tAA": "32 bytes",
+		custom + strings.Repeat("A", 43) + "=,s3.sse.md5=s3cr3t": "s3.sse.md5 must be",
+		"shutdown-delay=PT25S": "shorter than shutdown-timeout",
+		"shutdown-delay=P":     "from PT0S",
+	} {
+		if _, err := load(t, "", nil, []string{"--" + flag}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cr3t") {
+			t.Errorf("%s: %v", flag, err)
+		}
+	}
+}
