@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }
 func TestMinIO(t *testing.T) {
 	minio := testminio.Start(t)
 	for name, test := range map[string]func(*testing.T, *lake){
-		"conformance": testConformance,
+		"conformance": testConformance, "encryption": testEncryption,
 
 		"outages": testOutages, "stall": testStall, "lost upload": testLostUpload, "unconditional": testUnconditional,
 		"missing file": testMissingFile, "purge": testPurge, "names": testNames, "seek": testSeek, "no deadline": testNoDeadline,
