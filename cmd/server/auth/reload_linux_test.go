@@ -15,10 +15,10 @@ func TestWatchWaitsForWriter(t *testing.T) {
 		check(t, err)
 		defer f.Close()
 		fmt.Fprint(f, "rules:\n  - principal: '*'\n    actions: [read]\n    namespace: sales\n")
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) //nolint:forbidigo // the clock is fake
 		sv.expectSoon("a part of a new rule", "reports", "margins", false)
 		fmt.Fprint(f, "    name: news\n")
-		time.Sleep(30 * time.Second)
+		time.Sleep(30 * time.Second) //nolint:forbidigo // the clock is fake
 		sv.expectSoon("the longest wait", "reports", "news", true)
 	})
 }

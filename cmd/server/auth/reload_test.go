@@ -51,7 +51,7 @@ func whileWatching(t *testing.T, test func(t *testing.T, sv testServer, folder s
 // expectSoon checks a right after the time in which a change must take effect.
 func (sv testServer) expectSoon(after, token, table string, want bool) {
 	sv.t.Helper()
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) //nolint:forbidigo // the clock is fake
 	synctest.Wait()
 	if sv.allows(token, table) != want {
 		sv.t.Fatalf("after %s: the right of %s on %s is not %v", after, token, table, want)
