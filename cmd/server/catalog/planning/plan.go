@@ -57,6 +57,8 @@ type parsedScan struct {
 
 // OmitNullPartitions ends the partition values of each file before the first null or NaN. PyIceberg refuses a plan with
 // such a value, and needs partition values only for columns that a data file lacks.
+//
+// Deprecated: Set [Source.Client] to [PyIceberg].
 func (p *Plan) OmitNullPartitions() { p.omitNulls = true }
 
 // FirstPart returns the files of the first part, and a plan task for each further part.

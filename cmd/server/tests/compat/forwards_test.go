@@ -15,11 +15,14 @@ import (
 	"testing"
 )
 
-// forwards has the packages below cmd/server/catalog/metadata with aliases for types that are now in the library.
+// forwards has the packages below cmd/server with aliases for types that are now in the library.
 // apidiff does not follow an alias into another package, and reports each use of it as a change of the type.
-var forwards = []string{"", "/fault", "/metadatatest", "/rawjson", "/schemas", "/tables", "/views"}
+var forwards = []string{
+	"catalog/metadata", "catalog/metadata/fault", "catalog/metadata/metadatatest", "catalog/metadata/rawjson",
+	"catalog/metadata/schemas", "catalog/metadata/tables", "catalog/metadata/views", "tests/interop/report",
+}
 
-var typeChangeInForward = regexp.MustCompile(`(?m)^- \.(?:/cmd/server)?/catalog/metadata(` + strings.Join(forwards, "|") + `)\.\S+: changed from .*\n`)
+var typeChangeInForward = regexp.MustCompile(`(?m)^- \.(?:/cmd/server)?/(` + strings.Join(forwards, "|") + `)\.\S+: changed from .*\n`)
 
 // TestForwards compiles a program that needs each released name of the forwards with its released type.
 func TestForwards(t *testing.T) {
@@ -30,7 +33,7 @@ func TestForwards(t *testing.T) {
 		})
 		p := &apiUser{imports: map[string]string{}}
 		for _, name := range forwards {
-			pkg, err := released.Import(module + "/cmd/server/catalog/metadata" + name)
+			pkg, err := released.Import(module + "/cmd/server/" + name)
 			check(t, err)
 			for _, name := range pkg.Scope().Names() {
 				if gotoken.IsExported(name) {
