@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 
@@ -11,20 +10,22 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
-	"github.com/onceberg/onceberg/runtime"
 )
 
-// authorizeReadingEntries returns an error unless the principal may read all tables and views that a
-// location belongs to.
-func (c *Catalog) authorizeReadingEntries(ctx context.Context, location string, entries []*database.LocatedEntry) error {
-	for _, e := range entries {
-		allowed, err := c.authorizer.Allows(ctx, runtime.Principal(ctx), Access{ActionRead, string(e.Kind), e.Namespace(), e.Name})
-		var response *runtime.Error
-		if errors.As(err, &response) {
+// authorizeReading returns an error unless the principal may read the owners of all claims.
+func (c *Catalog) authorizeReading(ctx context.Context, location string, claims []database.Claim) error {
+	for _, claim := range claims {
+		access, err := c.accessToClaim(ctx, claim)
+		if err != nil {
 			return err
 		}
-		if err != nil || !allowed {
-			return fault.Wrap(err, fault.Forbidden, "Not authorized to use %s: it belongs to another table or view", location)
+		if access >= readAccess {
+			continue
+		}
+		if empty, err := c.isAbandoned(ctx, claim); err != nil {
+			return err
+		} else if !empty {
+			return fault.New(fault.Forbidden, "Not authorized to use %s: it belongs to %s", location, describeOwner(claim))
 		}
 	}
 	return nil
@@ -40,38 +41,38 @@ func (c *Catalog) authorizeReadingFile(ctx context.Context, r *database.Reader, 
 	if err != nil {
 		return fault.New(fault.Invalid, "Cannot read file: %s: %w", location, err)
 	}
-	index, err := c.indexFolders(ctx, r, exceptID, files.ParentFolders(file))
+	claims, err := c.claimsAbove(ctx, r, file)
 	if err != nil {
 		return err
 	}
-	return c.authorizeReadingEntries(ctx, location, index.entriesOf(file))
+	return c.authorizeReading(ctx, location, slices.DeleteFunc(claims, func(claim database.Claim) bool {
+		// Without credentials, anybody can name any folder in a property, and must not lock its owner out.
+		isChecked := claim.Purpose == database.ForLocation || claim.Purpose == database.ForFile || c.isolates(location)
+		return claim.OwnerID == exceptID || !isChecked
+	}))
 }
 
-// authorizeAndSetFolders sets the folders of an entry with a new location. It refuses a location
-// that overlaps with the location of a table or view that the principal may not read.
+// authorizeLocation refuses a new location that overlaps with a location of a table or view that the principal may not read.
+// With credentials, the stricter rules of authorizeIsolatedFolder apply instead.
 //
-// The catalog puts new tables and views directly in defaultFolder. There, only an identical location
-// is refused. Otherwise, a table with the location defaultFolder would prevent other principals from
-// creating tables. With credentials, the stricter rules of authorizeIsolatedFolders apply.
-func (c *Catalog) authorizeAndSetFolders(ctx context.Context, r *database.Reader, e *database.Entry, defaultFolder, location string) error {
-	if err := c.setFolders(e, location); err != nil || c.authorizer == nil {
-		return err
+// The catalog puts new tables and views directly in the folder of their namespace. There, only an identical location is refused.
+// Otherwise, a table with that folder as its location would prevent other principals from creating tables.
+func (c *Catalog) authorizeLocation(ctx context.Context, r *database.Reader, p *claimPlan, f database.Claim) error {
+	if slices.ContainsFunc(p.held, func(held database.Claim) bool { return held.Path == f.Path && held.Purpose == database.ForLocation }) {
+		return nil
 	}
-	if c.isolates(location) || e.MetadataLocation != "" && c.isolates(e.MetadataLocation) {
-		return c.authorizeIsolatedFolders(ctx, r, e)
-	}
-	own := e.Folders.Location
-	folders, below := []string{own}, ""
-	if resolved, err := c.files.Resolve(defaultFolder); err != nil || files.ParentFolder(own) != resolved {
-		folders, below = append(folders, files.ParentFolders(own)...), own
-	}
-	entries, err := r.EntriesInFolders(ctx, folders, below)
+	around, err := c.claimsAround(ctx, r, f.Path)
 	if err != nil {
 		return err
 	}
-	return c.authorizeReadingEntries(ctx, location, slices.DeleteFunc(entries, func(other *database.LocatedEntry) bool {
-		overlaps := slices.Contains(folders, other.Location) || below != "" && slices.Contains(files.ParentFolders(other.Location), below)
-		return other.ID == e.ID || !overlaps
+	p.checked, p.seen = append(p.checked, f), append(p.seen, around...)
+	isUsual := false
+	if p.namespace != nil {
+		parent, err := c.files.Resolve(c.defaultFolder(p.id.namespace, p.namespace))
+		isUsual = err == nil && files.ParentFolder(f.Path) == parent
+	}
+	return c.authorizeReading(ctx, f.Location, slices.DeleteFunc(around, func(other database.Claim) bool {
+		return isOfNamespace(other) || p.isOwn(other) || other.Purpose != database.ForLocation || isUsual && other.Path != f.Path
 	}))
 }
 

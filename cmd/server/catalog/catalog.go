@@ -17,6 +17,11 @@
 // back, the new file is deleted. Files that a commit or a purge makes useless are
 // deleted later, by [Catalog.RunDeletions].
 //
+// # Folders
+//
+// The database records which folders belong to each table, view and namespace: these are its
+// claims. Credentials cover the claims of one table, and deletions avoid those of all others.
+//
 // # Replays
 //
 // For a response with metadata, the record contains only the location of the
@@ -42,12 +47,13 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
@@ -75,8 +81,8 @@ type Config struct {
 	// a negative size disables the cache.
 	CacheSize int64
 	// Credentials issues storage credentials to clients; package vending has an implementation
-	// for S3. With an Authorizer, locations in object stores may then overlap only for principals
-	// that may write all affected tables. Optional.
+	// for S3. With an Authorizer, folders in object stores may then overlap only within a namespace, and
+	// for principals that may write all affected tables. Optional.
 	Credentials Credentials
 	// Warehouses are the warehouse names that clients may request. All are names of this catalog.
 	// If the list is empty, every name is accepted.
@@ -106,11 +112,12 @@ type Catalog struct {
 	planner    *planning.Planner
 	// unusedObjects has the locations of unused metadata files, for RunDeletions.
 	unusedObjects chan string
-	// soleOwners has the time at which no other entry overlapped with a location.
-	soleOwners *lru.Cache[soleOwner, time.Time]
+	outside       *outside.Finder
+	// hasRecordedFolders is true after RecordFolders has succeeded.
+	hasRecordedFolders atomic.Bool
 }
 
-// New returns a catalog. Call RunDeletions too, or files are never deleted.
+// New returns a catalog. Call RecordFolders before it serves requests. Call RunDeletions too, or files are never deleted.
 func New(config Config) (*Catalog, error) {
 	s, err := newSeparator(config.Separator)
 	if err != nil {
@@ -135,9 +142,8 @@ func New(config Config) (*Catalog, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
-	soleOwners, _ := lru.New[soleOwner, time.Time](maxSoleOwners) // the count is valid
 	return &Catalog{
-		config: config, separator: s, db: db, files: store, soleOwners: soleOwners,
+		config: config, separator: s, db: db, files: store, outside: outside.NewFinder(),
 		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
 		planner:       planning.NewPlanner(config.Limits.Manifests),
 		unusedObjects: make(chan string, maxUnusedObjects),

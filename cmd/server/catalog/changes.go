@@ -20,6 +20,8 @@ type change struct {
 	// next is the entry after the change, or nil if it stays as it is.
 	next *database.Entry
 	file metadataFile
+	// claims is nil if the folders stay the same.
+	claims *claimPlan
 	// expired has the metadata files that the table does not need any more.
 	expired []string
 }
@@ -101,6 +103,13 @@ func (c *Catalog) changeEntry(ctx context.Context, id identifier, prepare func(*
 }
 
 func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *changeSet) error {
+	plans := make([]*claimPlan, len(set.changes))
+	for i, ch := range set.changes {
+		plans[i] = ch.claims
+	}
+	if err := c.lockClaims(ctx, tx, plans...); err != nil {
+		return err
+	}
 	isSingle := len(set.changes) == 1 && set.changes[0].next != nil // its own statement notices a conflict
 	if !isSingle {
 		if err := set.verify(ctx, tx, database.Exclusive); err != nil {
@@ -129,6 +138,9 @@ func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, i
 	default:
 		stored, err = c.swapEntry(ctx, tx, ch, isSingle)
 	}
+	if stored && err == nil && ch.claims != nil {
+		err = c.storeClaims(ctx, tx, ch.claims, ch.next)
+	}
 	if stored && !ch.file.written {
 		c.cacheWritten(ctx, ch.next, ch.file.content)
 	}
@@ -136,7 +148,7 @@ func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, i
 }
 
 func insertEntry(ctx context.Context, tx *database.Tx, ch change) (bool, error) {
-	locked, err := getNamespace(ctx, &tx.Reader, ch.id.namespace, database.Shared)
+	locked, err := lockNamespace(ctx, tx, ch.claims)
 	if err != nil {
 		return false, err
 	}
@@ -146,14 +158,16 @@ func insertEntry(ctx context.Context, tx *database.Tx, ch change) (bool, error) 
 
 func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change, isSingle bool) (bool, error) {
 	ch.next.ID, ch.next.Version = ch.base.ID, ch.base.Version+1 // an earlier change may have created the entry
-	if isSingle && ch.next.Folders.Location == "" && len(ch.expired) == 0 {
+	if isSingle && ch.claims == nil && len(ch.expired) == 0 {
 		return tx.SwapAtCommit(ctx, ch.base, ch.file.metadataLocation, ch.file.uuid)
 	}
 	if swapped, err := tx.Swap(ctx, ch.base, ch.file.metadataLocation, ch.file.uuid); !swapped {
 		return false, err
 	}
-	if err := c.replaceFolders(ctx, tx, ch.base, ch.next); err != nil {
-		return false, err
+	if ch.claims != nil {
+		if err := c.replaceStoredFolders(ctx, tx, ch.base, ch.next); err != nil {
+			return false, err
+		}
 	}
 	return true, c.scheduleDeletions(ctx, tx, ch.base, ch.file.location, ch.expired)
 }

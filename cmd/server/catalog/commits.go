@@ -61,7 +61,7 @@ func (c *Catalog) replaceView(ctx context.Context, in generated.ReplaceViewInput
 		if e == nil || e.Kind != database.View {
 			return ch, noSuchEntry(id, database.View)
 		}
-		view, ch, err = c.applyToView(ctx, tx, e, commit)
+		view, ch, err = c.applyToView(ctx, tx, id, e, commit)
 		return ch, err
 	})
 	if err != nil {
@@ -75,7 +75,7 @@ func (c *Catalog) replaceView(ctx context.Context, in generated.ReplaceViewInput
 func (c *Catalog) prepareCommit(ctx context.Context, tx *database.Tx, e *database.Entry, commit tableCommit) (*tables.Result, change, error) {
 	switch {
 	case e != nil && e.Kind == database.Table:
-		return c.applyToTable(ctx, tx, e, commit.Commit)
+		return c.applyToTable(ctx, tx, e, commit)
 	case !commit.Creates():
 		return nil, change{}, noSuchEntry(commit.id, database.Table)
 	case e != nil:
@@ -98,41 +98,37 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	if err != nil {
 		return nil, change{}, err
 	}
-	ch, err := c.prepareInsert(ctx, tx, commit.id, n, file)
+	p, err := c.planClaims(ctx, &tx.Reader, claimRequest{id: commit.id, file: file, namespace: n})
+	if err != nil {
+		return nil, change{}, err
+	}
+	ch, err := c.prepareInsert(ctx, tx, p)
 	return result, ch, err
 }
 
 // applyToTable applies a commit to a table, and writes the new metadata file.
-func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database.Entry, commit *tables.Commit) (*tables.Result, change, error) {
+func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database.Entry, commit tableCommit) (*tables.Result, change, error) {
 	base, err := c.baseOfCommit(ctx, e)
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
 	result, err := commit.Apply(ctx, base.table, c.config.Now(), uuid.NewString)
 	if isClientError(err) {
-		err = c.refusalUnlessApplied(ctx, commit, base.table, err)
+		err = c.refusalUnlessApplied(ctx, commit.Commit, base.table, err)
 	}
 	if err != nil || !result.Changed {
 		return result, change{base: e}, err
 	}
-	next, err := tableMetadataFile(result.Table)
-	if err != nil {
-		return nil, change{}, err
-	}
-	ch, err := c.prepareSwap(ctx, tx, e, next, result.Moved)
+	ch, err := c.prepareSwap(ctx, tx, commit.id, e, base, content{table: result.Table})
 	ch.expired = result.Expired
 	return result, ch, err
 }
 
 // applyToView applies a commit to a view, and writes the new metadata file.
-func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, e *database.Entry, commit *views.Commit) (*views.View, change, error) {
+func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry, commit *views.Commit) (*views.View, change, error) {
 	base, err := c.baseOfCommit(ctx, e)
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
-	}
-	before, err := viewMetadataFile(base.view)
-	if err != nil {
-		return nil, change{}, err
 	}
 	result, err := commit.Apply(ctx, base.view, c.config.Now(), uuid.NewString)
 	if err != nil {
@@ -141,11 +137,7 @@ func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, e *database.
 	if !result.Changed {
 		return result.View, change{base: e}, nil
 	}
-	next, err := viewMetadataFile(result.View)
-	if err != nil {
-		return nil, change{}, err
-	}
-	ch, err := c.prepareSwap(ctx, tx, e, next, before.location != next.location)
+	ch, err := c.prepareSwap(ctx, tx, id, e, base, content{view: result.View})
 	return result.View, ch, err
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
@@ -29,12 +28,13 @@ const (
 // are several, because the deletion only becomes visible when the guard commits its transaction.
 var pollDelays = []time.Duration{0, 20 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second, 20 * time.Second}
 
-// RunDeletions deletes the files that commits and purges have made useless, until ctx ends. Several
-// servers may run it at the same time.
+// RunDeletions deletes the files that commits and purges have made useless, until ctx ends. It also
+// ends the claims on folders that have become empty. Several servers may run it at the same time.
 func (c *Catalog) RunDeletions(ctx context.Context) {
-	var unused sync.WaitGroup
-	defer unused.Wait()
-	unused.Go(func() { c.deleteUnusedObjects(ctx) })
+	var others sync.WaitGroup
+	defer others.Wait()
+	others.Go(func() { c.deleteUnusedObjects(ctx) })
+	others.Go(func() { c.keepClaims(ctx) })
 	delays := pollDelays
 	for {
 		delay := idleInterval
@@ -95,12 +95,7 @@ func (c *Catalog) runOrPostponeDeletion(ctx context.Context, d *database.Deletio
 // deleteMetadataFile deletes an old metadata file. It keeps the file if a table or view was
 // registered with it after the deletion was scheduled.
 func (c *Catalog) deleteMetadataFile(ctx context.Context, location string) error {
-	file, err := c.files.Resolve(location)
-	if err != nil {
-		return err
-	}
-	index, err := c.indexFolders(ctx, c.db.Read(), "", []string{files.ParentFolder(file)})
-	if err != nil || len(index.byMetadata[file]) > 0 {
+	if isCurrent, err := c.isCurrentMetadata(ctx, location); isCurrent || err != nil {
 		return err
 	}
 	return c.files.Delete(ctx, location)

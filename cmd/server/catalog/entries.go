@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"path"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -75,19 +74,30 @@ func viewMetadataFile(v *views.View) (metadataFile, error) {
 	return metadataFile{database.View, identity.UUID, identity.Location, v.MetadataLocation, content{view: v}, false}, nil
 }
 
-// prepareInsert prepares a new table or view. It writes the metadata file if file.written is false.
-func (c *Catalog) prepareInsert(ctx context.Context, tx *database.Tx, id identifier, n *database.Namespace, file metadataFile) (change, error) {
-	e := &database.Entry{Name: id.name, Kind: file.kind, MetadataLocation: file.metadataLocation, UUID: file.uuid}
-	err := c.authorizeAndSetFolders(ctx, &tx.Reader, e, c.defaultFolder(id.namespace, n), file.location)
-	if err == nil && !file.written {
+func (c content) metadataFile() (metadataFile, error) {
+	if c.table != nil {
+		return tableMetadataFile(c.table)
+	}
+	return viewMetadataFile(c.view)
+}
+
+// prepareInsert prepares a new table or view. It writes the metadata file if it does not exist yet.
+func (c *Catalog) prepareInsert(ctx context.Context, tx *database.Tx, p *claimPlan) (_ change, err error) {
+	file := p.file
+	e := &database.Entry{Name: p.id.name, Kind: file.kind, MetadataLocation: file.metadataLocation, UUID: file.uuid, Folders: c.storedFolders(file)}
+	if !file.written {
 		err = c.writeFile(ctx, tx, file.metadataLocation, file.content.text())
 	}
-	return change{id: id, next: e, file: file}, err
+	return change{id: p.id, next: e, file: file, claims: p}, err
 }
 
 // createEntry adds a table or view. It returns an error if the name is taken.
-func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, id identifier, n *database.Namespace, file metadataFile) error {
-	ch, err := c.prepareInsert(ctx, tx, id, n, file)
+func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, p *claimPlan) error {
+	id, file := p.id, p.file
+	ch, err := c.prepareInsert(ctx, tx, p)
+	if err == nil {
+		err = c.lockClaims(ctx, tx, p)
+	}
 	if err != nil {
 		return err
 	}
@@ -105,25 +115,27 @@ func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, id identifie
 	return nameTakenError(id, file.kind, existing.Kind)
 }
 
-// prepareSwap prepares a new version of an entry, and writes its metadata file. moved means that the
-// location has changed.
-func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, e *database.Entry, file metadataFile, moved bool) (change, error) {
-	next := &database.Entry{ID: e.ID, Kind: e.Kind, Version: e.Version + 1, MetadataLocation: file.metadataLocation}
-	var err error
-	switch {
-	case moved:
-		err = c.authorizeAndSetFolders(ctx, &tx.Reader, next, "", file.location)
-	case path.Dir(e.MetadataLocation) == path.Dir(file.metadataLocation):
-		err = c.checkLocation(file.location) // the folders are unchanged
-	case c.isolates(file.location), c.isolates(file.metadataLocation):
-		err = c.authorizeAndSetFolders(ctx, &tx.Reader, next, "", file.location)
-	default:
-		err = c.setFolders(next, file.location)
+// prepareSwap prepares a new version of an entry, and writes its metadata file. base is the entry's current content.
+func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry, base, next content) (change, error) {
+	baseFile, err := base.metadataFile()
+	if err != nil {
+		return change{}, err
+	}
+	file, err := next.metadataFile()
+	if err != nil {
+		return change{}, err
+	}
+	ch := change{base: e, file: file, next: &database.Entry{ID: e.ID, Kind: e.Kind, Version: e.Version + 1, MetadataLocation: file.metadataLocation}}
+	if hasSameFolders(baseFile, file) {
+		err = c.checkLocation(file.location)
+	} else {
+		ch.claims, err = c.planClaims(ctx, &tx.Reader, claimRequest{id: id, file: file, base: e, baseFile: &baseFile})
+		ch.next.Folders = c.storedFolders(file)
 	}
 	if err == nil {
 		err = c.writeFile(ctx, tx, file.metadataLocation, file.content.text())
 	}
-	return change{base: e, next: next, file: file}, err
+	return ch, err
 }
 
 // dropEntry removes the table or view in the request's path from the catalog. It first calls
@@ -151,6 +163,9 @@ func (c *Catalog) dropEntry(
 			return err
 		}
 		c.cache.remove(e)
+		if err := c.keepClaimsOfDropped(ctx, tx, id, e); err != nil {
+			return err
+		}
 		return tx.Delete(ctx, e)
 	})
 }
@@ -170,6 +185,13 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 		if err := tx.AwaitTurn(ctx, from.namespace, from.name); err != nil {
 			return err
 		}
+		p, err := c.planRename(ctx, &tx.Reader, from, to)
+		if err == nil {
+			err = c.lockClaims(ctx, tx, p)
+		}
+		if err != nil {
+			return err
+		}
 		if kind == database.View { // the reference implementation reports a missing namespace first
 			if _, err := getNamespace(ctx, &tx.Reader, to.namespace, database.Exclusive); err != nil {
 				return err
@@ -178,6 +200,14 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 		e, err := getEntry(ctx, &tx.Reader, from, kind, database.Exclusive)
 		if err != nil {
 			return err
+		}
+		if p != nil {
+			if p.base.ID != e.ID {
+				return tx.Restart()
+			}
+			if err := tx.DeleteClaims(ctx, p.replaced...); err != nil {
+				return err
+			}
 		}
 		// While the namespace is locked, no other request can take the new name.
 		n, err := getNamespace(ctx, &tx.Reader, to.namespace, database.Exclusive)

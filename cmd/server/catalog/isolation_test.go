@@ -2,8 +2,9 @@ package catalog_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
-	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +18,29 @@ type accessAsSecret struct{}
 
 func (accessAsSecret) Vend(_ context.Context, s catalog.Storage) ([]generated.StorageCredential, error) {
 	secret := map[bool]string{false: "read", true: "write"}[s.Writable]
-	return []generated.StorageCredential{{Prefix: s.Location, Config: map[string]string{"s3.secret-access-key": secret}}}, nil
+	var issued []generated.StorageCredential
+	for _, folder := range append([]string{s.Location}, s.Folders...) {
+		issued = append(issued, generated.StorageCredential{Prefix: folder, Config: map[string]string{"s3.secret-access-key": secret, "s3.session-token": "t"}})
+	}
+	return issued, nil
+}
+
+func (accessAsSecret) Check(s catalog.Storage) error {
+	if len(s.Folders) > 4 {
+		return errors.New("too many folders")
+	}
+	return nil
+}
+
+// prefixes returns the sorted folders of the credentials in a response, relative to a folder.
+func (r response) prefixes(folder string) string {
+	var all []string
+	issued, _ := r.body["storage-credentials"].([]any)
+	for _, credential := range issued {
+		all = append(all, strings.TrimPrefix(credential.(map[string]any)["prefix"].(string), folder))
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
 }
 
 // tenants is a catalog with credentials. Each principal may do everything in the namespace with its name. In all
@@ -27,24 +50,82 @@ type tenants struct {
 	handler http.Handler
 	config  catalog.Config
 	bucket  *testBucket
+	catalog *catalog.Catalog
 }
 
 func newTenants(t *testing.T, databaseKind string) tenants {
 	bucket, root := newBucket(t)
-	config := newConfig(t, catalog.Config{
+	c := tenants{t: t, bucket: bucket, config: newConfig(t, catalog.Config{
 		Warehouse: root + "/w", Locations: []string{root}, Credentials: accessAsSecret{}, CacheSize: -1,
-	}, databaseKind)
-	handler, _ := newHandler(t, config, runtime.ModeTransactional, newRecords(t, config.DB, runtime.ModeTransactional), &authorizer{
+	}, databaseKind)}.start()
+	for _, name := range []string{"owner", "reader", "stranger"} {
+		c.expect(200, "", "admin", "", `{"namespace":["`+name+`"]}`)
+	}
+	return c
+}
+
+// start returns another node on the same database.
+func (c tenants) start() tenants {
+	c.handler, c.catalog = newHandler(c.t, c.config, runtime.ModeTransactional, newRecords(c.t, c.config.DB, runtime.ModeTransactional), &authorizer{
 		allow: func(who string, a catalog.Access) (bool, error) {
 			return who == "admin" || len(a.Namespace) > 0 && a.Namespace[0] == who ||
 				who == "reader" && a.Action == catalog.ActionRead || who == "creator" && a.Action == catalog.ActionCreate, nil
 		},
 	})
-	c := tenants{t, handler, config, bucket}
-	for _, name := range []string{"owner", "reader", "stranger"} {
-		c.expect(200, "", "admin", "", `{"namespace":["`+name+`"]}`)
-	}
 	return c
+}
+
+// withoutCredentials returns a node that issues no credentials, and therefore accepts overlaps.
+func (c tenants) withoutCredentials() tenants {
+	c.config.Credentials = nil
+	return c.start()
+}
+
+// onAllTenants runs a test on each database.
+func onAllTenants(t *testing.T, test func(t *testing.T, c tenants)) {
+	t.Parallel()
+	for kind := range databases {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			test(t, newTenants(t, kind))
+		})
+	}
+}
+
+func (c tenants) check(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// forget deletes the rows of tables in the database that an earlier release does not write.
+func (c tenants) forget(tables ...string) {
+	c.t.Helper()
+	for _, table := range tables {
+		_, err := c.config.DB.ExecContext(c.t.Context(), "DELETE FROM "+table)
+		c.check(err)
+	}
+}
+
+func (c tenants) put(file string) { c.check(c.bucket.WriteFile(file, []byte("rows"))) }
+
+func (c tenants) drop(who, table string) {
+	c.t.Helper()
+	if r := send(c.handler, who, "DELETE", "/v1/namespaces"+table, ""); r.status != 204 {
+		c.t.Fatalf("drop %s: %d %s", table, r.status, r.text)
+	}
+}
+
+// rename renames a table such as "owner.t".
+func (c tenants) rename(status int, who, from, to string) {
+	c.t.Helper()
+	name := func(table string) string {
+		return `{"namespace":["` + strings.Replace(table, ".", `"],"name":"`, 1) + `"}`
+	}
+	if r := send(c.handler, who, "POST", "/v1/tables/rename", `{"source":`+name(from)+`,"destination":`+name(to)+`}`); r.status != status {
+		c.t.Fatalf("rename %s to %s: %d %s", from, to, r.status, r.text)
+	}
 }
 
 // expect asks for credentials below /v1/namespaces, with GET if the body is empty. It checks the status and the access.
@@ -60,73 +141,150 @@ func (c tenants) expect(status int, access, who, path, body string, headers ...s
 
 func inFolder(location string) string { return `"location":` + toJSON(location) }
 
-// No request lets a principal choose a location that overlaps with a table that it may not write, or with future tables.
-func TestOverlappingLocationsAreRefused(t *testing.T) {
-	t.Parallel()
-	for kind := range databases {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
-			c := newTenants(t, kind)
-			w := c.config.Warehouse
-			for _, location := range []string{w, strings.TrimSuffix(w, "/w")} { // still without tables
-				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(location)))
-			}
-			home := w + "/ü/t"
-			file := c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(home))).metadataLocation()
-			c.expect(200, "write", "owner", "/owner/tables", newTable("apart", `"properties":{"write.metadata.path":"`+w+`/apart/m"}`))
-			c.expect(200, "", "owner", "/owner/properties", `{"updates":{`+inFolder(w+"/future/tables")+`}}`)
-			for _, who := range []string{"reader", "stranger"} {
-				tables := "/" + who + "/tables"
-				c.expect(200, "write", who, tables, newTable("own", inFolder(home+who)))
-				for _, location := range []string{home, home + "/", home + "/data", w + "/ü", w + "//ü", w + "/apart", w + "/future"} {
-					c.expect(403, "", who, tables, newTable("t", inFolder(location)))
-					c.expect(403, "", who, tables, newTable("t", inFolder(location), `"stage-create":true`))
-					c.expect(403, "", who, tables+"/own", setLocation(location))
-					c.expect(403, "", who, "/"+who+"/views", newView("v", inFolder(location)))
-				}
-				c.expect(403, "", who, tables+"/own", setProperty("write.metadata.path", home))
-				c.expect(403, "", who, "/"+who+"/register", registration("t", file))
-				c.expect(200, "", who, "/"+who+"/properties", `{"updates":{`+inFolder(home)+`}}`)
-				c.expect(403, "", who, tables, newTable("t", inFolder(home+"/data")))
-			}
-			c.expect(200, "write", "owner", "/owner/tables/t", "")
-			c.expect(200, "read", "reader", "/owner/tables/t", "")
-			// Tables of the first release have no stored folders.
-			if _, err := c.config.DB.ExecContext(t.Context(), "DELETE FROM iceberg_folders"); err != nil {
-				t.Fatal(err)
-			}
-			c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(home+"/data")))
-			c.expect(200, "write", "stranger", "/stranger/tables/own", "")
-		})
+const stageCreate = `"stage-create":true`
+
+func withProperty(key, value string) string {
+	return `"properties":` + toJSON(map[string]string{key: value})
+}
+
+// expectRefused sends all requests by which a principal could get a folder. It needs the table "own".
+func (c tenants) expectRefused(who, folder string) {
+	c.t.Helper()
+	tables := "/" + who + "/tables"
+	c.expect(403, "", who, tables, newTable("t", inFolder(folder)))
+	c.expect(403, "", who, tables, newTable("t", inFolder(folder), stageCreate))
+	c.expect(403, "", who, tables+"/own", setLocation(folder))
+	c.expect(403, "", who, "/"+who+"/views", newView("v", inFolder(folder)))
+	for _, key := range []string{"write.data.path", "write.metadata.path", "write.object-storage.path", "write.folder-storage.path"} {
+		c.expect(403, "", who, tables+"/own", setProperty(key, folder))
+		c.expect(403, "", who, tables, newTable("t", withProperty(key, folder), stageCreate))
 	}
 }
 
-// Credentials for the folder of a namespace do not cover its later tables.
-func TestCredentialsBeforeOtherTables(t *testing.T) {
+// No request lets a principal choose a folder that overlaps with a table that it may not write, or with future tables.
+func TestOverlappingLocationsAreRefused(t *testing.T) {
+	onAllTenants(t, func(_ *testing.T, c tenants) {
+		w := c.config.Warehouse
+		for _, location := range []string{w, strings.TrimSuffix(w, "/w")} { // still without tables
+			c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(location)))
+		}
+		home, long := w+"/ü/t", w+"/"+strings.Repeat("long/", 250)
+		file := c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(home))).metadataLocation()
+		c.expect(200, "write", "owner", "/owner/tables", newTable("apart", withProperty("write.metadata.path", w+"/apart/m")))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("data", withProperty("write.data.path", w+"/data/d")))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("staged", inFolder(w+"/staged"), stageCreate))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("long", inFolder(long+"t")))
+		c.expect(200, "", "owner", "/owner/properties", `{"updates":{`+inFolder(w+"/future/tables")+`}}`)
+		c.put(w + "/foreign/a/file")
+		for _, who := range []string{"reader", "stranger"} {
+			tables := "/" + who + "/tables"
+			c.expect(200, "write", who, tables, newTable("own", inFolder(home+who)))
+			for _, location := range []string{home, w + "/data/d/new", w + "/staged"} {
+				c.expectRefused(who, location)
+			}
+			for _, location := range []string{
+				home + "/", home + "/data", w + "/ü", w + "//ü", w + "/apart", w + "/data", w + "/future", w + "/future/tables/new",
+				w + "/foreign", w + "/foreign/a", long, long + "t/data", w + "/long",
+			} {
+				c.expect(403, "", who, tables, newTable("t", inFolder(location), stageCreate))
+			}
+			c.expect(403, "", who, "/"+who+"/register", registration("t", file))
+			c.expect(403, "", who, "/"+who+"/properties", `{"updates":{`+inFolder(w+"/future/tables")+`}}`)
+		}
+		c.expect(200, "", "stranger", "/stranger/properties", `{"updates":{`+inFolder(home)+`}}`)
+		c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(home+"/data")))
+		c.expect(403, "", "stranger", "/stranger/tables", newTable("t"))
+		// These are other folders, although a collation may find them equal.
+		for i, folder := range []string{w + "/u/t", w + "/Ü/t", w + "/u\u0308/t", home + " ", home + "0", home + ".", long + "u", w + "/foreign/b"} {
+			c.expect(200, "write", "stranger", "/stranger/tables", newTable(strings.Repeat("t", i+1), inFolder(folder)))
+		}
+		c.expect(200, "write", "owner", "/owner/tables/t", "")
+		c.expect(200, "read", "reader", "/owner/tables/t", "")
+		c.expect(200, "write", "admin", "/owner/tables", newTable("imported", inFolder(w+"/foreign/a")))
+	})
+}
+
+// Credentials for the folder of a future namespace do not cover its tables, and an existing namespace keeps others out.
+func TestFoldersOfNamespaces(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	c.expect(200, "write", "stranger", "/stranger/tables", newTable("t", inFolder(c.config.Warehouse+"/owner"), `"stage-create":true`))
-	location := c.expect(200, "write", "owner", "/owner/tables", newTable("t")).metadata()["location"].(string)
-	if path.Dir(location) != path.Clean(c.config.Warehouse) {
-		t.Errorf("the location is %s", location)
+	w := c.config.Warehouse
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own", inFolder(w+"/late"), stageCreate))
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
+	for _, name := range []string{`"late"`, `"owner","child"`} {
+		c.expect(200, "", "admin", "", `{"namespace":[`+name+`]}`)
 	}
+	for who, want := range map[string][2]string{"late": {"late", w}, "owner": {"owner%1Fchild", w + "/owner/child"}} {
+		location := c.expect(200, "", who, "/"+want[0], "").body["properties"].(map[string]any)["location"]
+		table := c.expect(200, "write", who, "/"+want[0]+"/tables", newTable("t")).metadata()["location"].(string)
+		if location != want[1] || !strings.HasPrefix(table, want[1]+"/t-") {
+			t.Errorf("%s: the location is %s, with the table %s", who, location, table)
+		}
+		// These are Trino's requests.
+		staged := c.expect(200, "write", who, "/"+want[0]+"/tables", newTable("s", inFolder(want[1]+"/s-1"), stageCreate))
+		c.put(want[1] + "/s-1/data/1")
+		c.expect(200, "", who, "/"+want[0]+"/tables/s", creationOf(staged))
+	}
+	for _, folder := range []string{"/owner", "/owner/new", "/owner/child/new"} {
+		c.expectRefused("stranger", w+folder)
+	}
+	c.expect(200, "write", "admin", "/stranger/tables", newTable("guest", inFolder(w+"/owner/guest")))
+	c.drop("admin", "/reader")
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("free", inFolder(w+"/reader")))
 }
 
 // If tables overlap, credentials allow only what the principal may do with all of them.
 func TestCredentialsOfOverlappingTables(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
+	before := c.withoutCredentials()
 	for name, folders := range map[string][2]string{"same": {"/a", "/a"}, "above": {"/b", "/b/t"}, "inside": {"/c/data", "/c"}} {
 		for who, access := range map[string]string{"reader": "read", "stranger": ""} {
 			root, table := c.config.Warehouse+"/"+who, "/"+who+"/tables/"+name
 			c.expect(200, "write", who, "/"+who+"/tables", newTable(name, inFolder(root+folders[0])))
 			c.expect(200, "write", who, table, "")
-			c.expect(200, "write", "admin", "/owner/tables", newTable(name+who, inFolder(root+folders[1])))
+			other := newTable(name+who, inFolder(root+folders[1]))
+			c.expect(403, "", "admin", "/owner/tables", other) // it would take the credentials from the first table
+			before.expect(200, "", "admin", "/owner/tables", other)
 			c.expect(200, access, who, table, "")
 			c.expect(map[string]int{"read": 200, "": 403}[access], access, who, table+"/credentials", "")
+			// The files of the other table stay in the shared folder.
+			before.expect(200, "", "admin", "/owner/tables/"+name+who, setLocation(root+"/away/"+name))
+			c.expect(200, access, who, table, "")
+			c.drop("admin", "/owner/tables/"+name+who)
+			c.expect(200, access, who, table, "")
 			c.expect(200, "", who, table, setLocation(root+"/moved/"+name))
-			c.expect(200, "write", who, table, "")
+			if got := c.expect(200, "write", who, table, "").prefixes(root); got != "/moved/"+name {
+				t.Errorf("%s of %s: credentials for %s", name, who, got)
+			}
 		}
+	}
+}
+
+// Tables of one namespace can share a folder, but then cannot leave the namespace.
+func TestSharedFolderInNamespace(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	shared := c.config.Warehouse + "/shared"
+	for _, name := range []string{"a", "b"} {
+		c.expect(200, "write", "owner", "/owner/tables", newTable(name, withProperty("write.data.path", shared)))
+	}
+	c.put(shared + "/1")
+	c.rename(204, "admin", "owner.a", "owner.c")
+	c.rename(403, "admin", "owner.c", "stranger.c")
+	c.drop("owner", "/owner/tables/b")
+	c.rename(403, "admin", "owner.c", "stranger.c")
+	c.check(c.bucket.Remove(shared + "/1"))
+	c.rename(204, "admin", "owner.c", "stranger.c")
+	c.put(shared + "/2")
+	c.expect(200, "write", "stranger", "/stranger/tables/c", "")
+
+	move := setLocation(c.config.Warehouse + "/both")[1:]
+	c.expect(200, "write", "owner", "/owner/tables", newTable("c"))
+	r := send(c.handler, "admin", "POST", "/v1/transactions/commit", `{"table-changes":[`+
+		`{"identifier":{"namespace":["owner"],"name":"c"},`+move+`,{"identifier":{"namespace":["stranger"],"name":"c"},`+move+`]}`)
+	if r.status != 403 {
+		t.Errorf("one transaction moves two tables to one folder: %d %s", r.status, r.text)
 	}
 }
 
@@ -143,8 +301,7 @@ func TestCredentialsOfOldRequests(t *testing.T) {
 	key = newKey()
 	c.expect(200, "write", "stranger", "/stranger/tables", newTable("t"), key...)
 	c.expect(200, "write", "stranger", "/stranger/tables/t", "")
-	send(c.handler, "admin", "POST", "/v1/tables/rename",
-		`{"source":{"namespace":["stranger"],"name":"t"},"destination":{"namespace":["owner"],"name":"given"}}`)
+	c.rename(204, "admin", "stranger.t", "owner.given")
 	c.expect(200, "", "stranger", "/stranger/tables", newTable("t"), key...)
 }
 
@@ -165,40 +322,43 @@ func TestCredentialsOfChangedFile(t *testing.T) {
 	}
 }
 
-// The files of a table stay in its old location after a move, so that location is protected until the table is dropped.
+// The files of a table stay in its old location after a move, and after a drop.
 func TestEarlierLocationsAreProtected(t *testing.T) {
-	t.Parallel()
-	for kind := range databases {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
-			c := newTenants(t, kind)
-			w, table := c.config.Warehouse, "/owner/tables/t"
-			key, body := newKey(), newTable("t", inFolder(w+"/ü/first"), `"stage-create":true`)
-			first := c.expect(200, "", "creator", table, creationOf(c.expect(200, "write", "creator", "/owner/tables", body, key...)))
-			// Tables of the first release have no stored folders.
-			if _, err := c.config.DB.ExecContext(t.Context(), "DELETE FROM iceberg_folders"); err != nil {
-				t.Fatal(err)
-			}
-			second := c.expect(200, "", "owner", table, setLocation(w+"/second"))
-			c.expect(200, "", "owner", table, setLocation(w+"/third"))
-			c.expect(200, "write", "owner", "/owner/register",
-				`{"name":"t","overwrite":true,"metadata-location":`+toJSON(second.metadataLocation())+`}`)
-			c.expect(200, "write", "reader", "/reader/tables", newTable("own", inFolder(w+"/third2")))
+	onAllTenants(t, func(t *testing.T, c tenants) {
+		w, table := c.config.Warehouse, "/owner/tables/t"
+		key, body := newKey(), newTable("t", inFolder(w+"/ü/first"), stageCreate)
+		first := c.expect(200, "", "creator", table, creationOf(c.expect(200, "write", "creator", "/owner/tables", body, key...)))
+		c.forget("iceberg_folders", "iceberg_claims")
+		second := c.expect(200, "", "owner", table, setLocation(w+"/second"))
+		c.expect(200, "", "owner", table, setLocation(w+"/third"))
+		registered := c.expect(200, "write", "owner", "/owner/register", registration("t", second.metadataLocation(), `"overwrite":true`))
+		c.expect(200, "write", "reader", "/reader/tables", newTable("own", inFolder(w+"/third2")))
+		expectProtected := func() {
+			t.Helper()
 			for _, location := range []string{w + "/ü", w + "/ü/first", w + "/ü/first/data", w + "/third"} {
-				c.expect(403, "", "reader", "/reader/tables", newTable("t", inFolder(location), `"stage-create":true`))
+				c.expect(403, "", "reader", "/reader/tables", newTable("t", inFolder(location), stageCreate))
 				c.expect(403, "", "reader", "/reader/tables/own", setLocation(location))
 			}
 			c.expect(403, "", "stranger", "/stranger/register", registration("t", first.metadataLocation()))
 			c.expect(200, "", "creator", "/owner/tables", body, key...)
+		}
+		expectProtected()
+		c.drop("owner", table)
+		expectProtected()
+		c.expect(403, "", "admin", "/stranger/tables", newTable("t", inFolder(w+"/second")))
 
-			send(c.handler, "owner", "DELETE", "/v1/namespaces"+table, "")
-			c.expect(200, "", "reader", "/reader/tables/own", setLocation(w+"/third"))
-			send(c.handler, "reader", "DELETE", "/v1/namespaces/reader/tables/own", "")
-			if rows, err := c.config.DB.NewSelect().Table("iceberg_folders").Count(t.Context()); rows != 0 || err != nil {
-				t.Errorf("%d folders remain without a table, error %v", rows, err)
+		again := c.expect(200, "write", "owner", "/owner/register", registration("again", second.metadataLocation()))
+		c.drop("owner", "/owner/tables/again")
+		given := c.expect(200, "write", "admin", "/stranger/register", registration("t", second.metadataLocation()))
+		for _, r := range []response{registered, again, given, c.expect(200, "write", "stranger", "/stranger/tables/t", "")} {
+			if got := r.prefixes(w); got != "/second /third /ü/first" {
+				t.Errorf("credentials for %s", got)
 			}
-		})
-	}
+		}
+		if got := c.expect(200, "write", "stranger", "/stranger/tables/t/credentials", "").prefixes(w); got != "/" {
+			t.Errorf("Java needs a single credential for all folders, not %s", got)
+		}
+	})
 }
 
 // Credentials can replace a file with another name, and a purge would trust the location in the new content.

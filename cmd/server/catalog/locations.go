@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"context"
 	"net/url"
 	"strings"
 
@@ -10,26 +11,42 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
+// maxIsolatedFolder and maxIsolatedName limit the parts of a default location, because STS limits the size of a policy.
+const maxIsolatedFolder, maxIsolatedName = 100, 100
+
 // chooseLocation returns the location in the request. If it is empty, chooseLocation returns
 // a new folder that was never used before.
-func (c *Catalog) chooseLocation(requested string, id identifier, n *database.Namespace) string {
+func (c *Catalog) chooseLocation(ctx context.Context, r *database.Reader, requested string, id identifier, n *database.Namespace) (string, error) {
 	if requested != "" {
-		return requested
+		return requested, nil
 	}
-	if namespaceLocation(n) == "" && c.isolates(c.config.Warehouse) {
-		// A principal could get credentials for the folder of a namespace before it has tables.
-		// The name is short, because STS limits the size of a policy.
-		name := folderName(id.String())
-		return c.config.Warehouse + "/" + name[:min(len(name), 100)] + "-" + uuid.NewString()
+	folder, err := c.folderForNewTables(ctx, r, id.namespace, n)
+	name := folderName(id.name)
+	if c.isolates(folder) {
+		name = name[:min(len(name), maxIsolatedName)]
 	}
-	return c.defaultFolder(id.namespace, n) + "/" + folderName(id.name) + "-" + uuid.NewString()
+	return folder + "/" + name + "-" + uuid.NewString(), err
+}
+
+// folderForNewTables returns the location of a namespace. It is the warehouse itself if credentials for another table would
+// cover the default folder.
+func (c *Catalog) folderForNewTables(ctx context.Context, r *database.Reader, name levels, n *database.Namespace) (string, error) {
+	folder := c.defaultFolder(name, n)
+	if namespaceLocation(n) != "" || !c.isolates(folder) {
+		return folder, nil
+	}
+	claims, err := c.claimsAbove(ctx, r, c.addFolder(nil, folder, database.ForLocation).paths()...)
+	if len(claims) > 0 || len(folder) > len(c.config.Warehouse)+maxIsolatedFolder {
+		return c.config.Warehouse, err
+	}
+	return folder, err
 }
 
 func namespaceLocation(n *database.Namespace) string {
 	return strings.TrimRight(n.Properties["location"], "/")
 }
 
-// defaultFolder returns the folder for tables and views that are created without a location.
+// defaultFolder returns the property "location" of a namespace, or else its folder in the warehouse.
 func (c *Catalog) defaultFolder(name levels, n *database.Namespace) string {
 	if folder := namespaceLocation(n); folder != "" {
 		return folder

@@ -107,7 +107,7 @@ func TestNamespacesAgainstModel(t *testing.T) {
 			"load": func(rt *rapid.T) {
 				levels := anyNamespace.Draw(rt, "name")
 				properties := m[strings.Join(levels, unitSeparator)]
-				r := s.get(namespacePath(levels...))
+				r := s.loadNamespace(levels...)
 				if properties == nil {
 					s.must(404, r)
 				} else if want := toJSON(map[string]any{"namespace": levels, "properties": properties}); r.text != want {
@@ -168,7 +168,7 @@ func TestConcurrentNamespaceChanges(t *testing.T) {
 	if count[200] != 1 || count[409] != callers-1 {
 		t.Errorf("statuses of the creates: %v", count)
 	}
-	if properties, _ := s.get(namespacePath("shared", "one")).body["properties"].(map[string]any); len(properties) != callers {
+	if properties, _ := s.loadNamespace("shared", "one").body["properties"].(map[string]any); len(properties) != callers {
 		t.Errorf("%d of %d updates were applied: %v", len(properties), callers, properties)
 	}
 	if names, _, _ := s.list("?parent=shared"); !cmp.Equal(names, []string{"shared|one"}) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -134,6 +135,30 @@ func (s separator) namespaceFromPath(segment string) (levels, error) {
 	}
 	return name, nil
 }
+
+// namespaceToPath returns the path segment for a namespace. It uses the unit separator only if no other text has the same meaning.
+func (s separator) namespaceToPath(name levels) string {
+	join := func(by string, replacer *strings.Replacer) string {
+		parts := make([]string, len(name))
+		for i, level := range name {
+			parts[i] = replacer.Replace(escapeSegment(level))
+		}
+		return strings.Join(parts, by)
+	}
+	// A level with the separator needs the other spelling of that character.
+	otherSpelling := strings.NewReplacer(s.encoded, s.decoded)
+	if s.encoded == s.decoded {
+		otherSpelling = strings.NewReplacer(s.decoded, fmt.Sprintf("%%%X", s.decoded))
+	}
+	segment := join(s.encoded, otherSpelling)
+	if parsed, err := s.namespaceFromPath(segment); err == nil && slices.Equal(parsed, name) && !strings.ContainsAny(segment, "?# +") {
+		return segment
+	}
+	return join(encodedUnitSeparator, strings.NewReplacer())
+}
+
+// escapeSegment returns a name for a path. The meaning of "+" depends on the client, so the result has none.
+func escapeSegment(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
 
 // namespaceFromQuery returns the namespace in a decoded query parameter. An empty value means the
 // root.

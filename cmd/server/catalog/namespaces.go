@@ -46,11 +46,21 @@ func (c *Catalog) createNamespace(ctx context.Context, _ generated.CreateNamespa
 		return nil, responseError(err)
 	}
 	err = c.inTransaction(ctx, func(tx *database.Tx) error {
+		if err := c.lockNamespaceFolder(ctx, tx, name, initial); err != nil {
+			return err
+		}
 		created, err := tx.CreateNamespace(ctx, name, initial)
 		if err == nil && !created {
 			return alreadyExists("Namespace already exists: %s", name)
 		}
-		return err
+		if err != nil || len(c.namespaceClaim(name, &database.Namespace{Properties: initial})) == 0 {
+			return err
+		}
+		n, err := getNamespace(ctx, &tx.Reader, name, database.Unlocked)
+		if err != nil {
+			return err
+		}
+		return c.storeNamespaceClaim(ctx, tx, name, n)
 	})
 	if err != nil {
 		return nil, err
@@ -72,11 +82,15 @@ func readStringMap(body *metadata.Reader, field string) map[string]string {
 	return values
 }
 
-// loadNamespaceMetadata returns a namespace's properties.
+// loadNamespaceMetadata returns a namespace's properties. They always have a location: without one, Trino does not stage new
+// tables, and a failed query leaves an empty table.
 func (c *Catalog) loadNamespaceMetadata(ctx context.Context, _ generated.LoadNamespaceMetadataInput) (*generated.GetNamespaceResponse, error) {
 	name, n, err := c.loadNamespace(ctx)
+	if err == nil && namespaceLocation(n) == "" {
+		n.Properties["location"], err = c.folderForNewTables(ctx, c.db.Read(), name, n)
+	}
 	if err != nil {
-		return nil, err
+		return nil, responseError(err)
 	}
 	return &generated.GetNamespaceResponse{Namespace: name, Properties: nullable.NewNullableWithValue(n.Properties)}, nil
 }
@@ -111,6 +125,9 @@ func (c *Catalog) dropNamespace(ctx context.Context, _ generated.DropNamespaceIn
 		if hasChildren || hasEntries {
 			return runtime.Errorf(http.StatusConflict, "NamespaceNotEmptyException", "Namespace is not empty: %s", name)
 		}
+		if err := deleteClaimsOf(ctx, tx, n.ID); err != nil {
+			return err
+		}
 		return tx.DropNamespace(ctx, n)
 	})
 }
@@ -139,7 +156,14 @@ func (c *Catalog) updateProperties(ctx context.Context, _ generated.UpdateProper
 		}
 	}
 	var removed, missing []string
+	_, moves := updates["location"]
+	moves = moves || slices.Contains(removals, "location")
 	err = c.inTransaction(ctx, func(tx *database.Tx) error {
+		if moves {
+			if err := c.lockNamespaceFolder(ctx, tx, name, updates); err != nil {
+				return err
+			}
+		}
 		n, err := getNamespace(ctx, &tx.Reader, name, database.Exclusive)
 		if err != nil {
 			return err
@@ -154,7 +178,10 @@ func (c *Catalog) updateProperties(ctx context.Context, _ generated.UpdateProper
 			}
 		}
 		maps.Copy(n.Properties, updates)
-		return tx.ReplaceProperties(ctx, n, n.Properties)
+		if err := tx.ReplaceProperties(ctx, n, n.Properties); err != nil || !moves {
+			return err
+		}
+		return c.storeNamespaceClaim(ctx, tx, name, n)
 	})
 	if err != nil {
 		return nil, err

@@ -27,6 +27,39 @@ func (s server) list(query string) (names []string, next string, r response) {
 	return names, next, r
 }
 
+// loadNamespace returns a namespace without its default location, which must be in the warehouse.
+func (s server) loadNamespace(levels ...string) response {
+	s.t.Helper()
+	r := s.get(namespacePath(levels...))
+	if r.status != 200 {
+		return r
+	}
+	properties, _ := r.body["properties"].(map[string]any)
+	if location, _ := properties["location"].(string); !strings.HasPrefix(location, s.warehouse+"/") {
+		s.t.Fatalf("no location in the warehouse: %s", r.text)
+	}
+	delete(properties, "location")
+	r.text = toJSON(r.body)
+	return r
+}
+
+// Trino stages its tables in the location of the namespace. The catalog puts its own there too.
+func TestLocationOfNamespace(t *testing.T) {
+	t.Parallel()
+	s := start(t, catalog.Config{}).withNamespace()
+	for i, c := range [][2]string{
+		{`{}`, "/ns"}, {`{"updates":{` + inFolder(s.warehouse+"/own") + `}}`, "/own"}, {`{"removals":["location"]}`, "/ns"},
+		{`{"updates":{"location":""}}`, "/ns"},
+	} {
+		s.must(200, s.post(namespacePath("ns")+"/properties", c[0]))
+		want, loaded := s.warehouse+c[1], s.get(namespacePath("ns"))
+		table := s.must(200, s.createTable(strings.Repeat("t", i+1))).metadata()["location"].(string)
+		if loaded.body["properties"].(map[string]any)["location"] != want || !strings.HasPrefix(table, want+"/t") {
+			t.Errorf("%s: %s, with a table in %s", c[0], loaded.text, table)
+		}
+	}
+}
+
 func TestCreateNamespace(t *testing.T) {
 	t.Parallel()
 	s := start(t, catalog.Config{})
@@ -36,7 +69,7 @@ func TestCreateNamespace(t *testing.T) {
 			want = `{"namespace":["` + name + `"],"properties":{"owner":"ann"}}`
 		}
 		created := s.must(200, s.post("/v1/namespaces", `{"namespace":["`+name+`"]`+properties+`}`))
-		if loaded := s.must(200, s.get(namespacePath(name))); created.text != want || loaded.text != want {
+		if loaded := s.loadNamespace(name); created.text != want || loaded.text != want {
 			t.Errorf("created %s, loaded %s; want %s", created.text, loaded.text, want)
 		}
 	}
@@ -195,7 +228,7 @@ func TestUpdateProperties(t *testing.T) {
 		}
 	}
 	want := `{"namespace":["a"],"properties":{"change":"4","keep":"1","new":"5"}}`
-	if r := s.get(namespacePath("a")); r.text != want {
+	if r := s.loadNamespace("a"); r.text != want {
 		t.Errorf("the properties are %s; want %s", r.text, want)
 	}
 }

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -18,17 +19,29 @@ type addedTable struct {
 	id identifier
 	// credentials is true if the client asks for credentials.
 	credentials bool
-	// table and result are set by prepareResponse.
+	// isRegistered is true if the metadata file exists.
+	isRegistered bool
+	// table and result are set by planTable.
 	table  *tables.Table
 	result *generated.LoadTableResult
 }
 
-// prepareResponse builds the response before the table is stored. So a failure to get credentials
+// planTable plans the claims of a table, and builds the response before the table is stored. So a failure to get credentials
 // changes nothing, and the database is not locked while the catalog waits for them.
-func (c *Catalog) prepareResponse(ctx context.Context, r *database.Reader, added *addedTable, t *tables.Table) (err error) {
+func (c *Catalog) planTable(ctx context.Context, r *database.Reader, added *addedTable, t *tables.Table, request claimRequest) (*claimPlan, error) {
+	file, err := tableMetadataFile(t)
+	if err != nil {
+		return nil, err
+	}
+	file.written = added.isRegistered
+	request.id, request.file = added.id, file
+	p, err := c.planClaims(ctx, r, request)
+	if err != nil {
+		return nil, err
+	}
 	added.table = t
-	added.result, err = c.tableResult(ctx, r, added.id, t, added.credentials)
-	return err
+	added.result, err = c.tableResult(ctx, r, added.id, t, p, added.credentials)
+	return p, err
 }
 
 // respond returns the response. It also sets the ETag header, and summarizes the response for replays.
@@ -52,60 +65,46 @@ func (c *Catalog) createTable(ctx context.Context, in generated.CreateTableInput
 		return nil, err
 	}
 	added := &addedTable{id: id, credentials: c.wantsCredentials(in.XIcebergAccessDelegation)}
-	if creation.Stage {
-		err = c.stageTable(ctx, added, creation)
-	} else {
-		err = c.inTransaction(ctx, func(tx *database.Tx) error { return c.insertNewTable(ctx, tx, added, creation) })
-	}
+	err = c.inTransaction(ctx, func(tx *database.Tx) error {
+		p, err := c.planNewTable(ctx, &tx.Reader, added, creation)
+		switch {
+		case err != nil:
+			return err
+		case creation.Stage:
+			return c.stageTable(ctx, tx, p)
+		}
+		return c.createEntry(ctx, tx, p)
+	})
 	if err != nil {
-		return nil, responseError(err)
+		return nil, err
 	}
 	return added.respond(ctx), nil
 }
 
-func (c *Catalog) insertNewTable(ctx context.Context, tx *database.Tx, added *addedTable, creation *tables.CreateRequest) error {
-	id := added.id
-	n, err := getNamespaceForNewEntry(ctx, &tx.Reader, id, database.Table)
+func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *addedTable, creation *tables.CreateRequest) (*claimPlan, error) {
+	n, err := getNamespaceForNewEntry(ctx, r, added.id, database.Table)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	t, err := creation.Build(c.chooseLocation(creation.Location, id, n), c.config.Now(), uuid.NewString)
+	location, err := c.chooseLocation(ctx, r, creation.Location, added.id, n)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	file, err := tableMetadataFile(t)
+	t, err := creation.Build(location, c.config.Now(), uuid.NewString)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := c.prepareResponse(ctx, &tx.Reader, added, t); err != nil {
-		return err
-	}
-	return c.createEntry(ctx, tx, id, n, file)
+	return c.planTable(ctx, r, added, t, claimRequest{namespace: n, isRandom: creation.Location == ""})
 }
 
-// stageTable builds the metadata of a table that a later commit creates. The catalog
-// does not contain the table yet. On a local disk it creates the folder for metadata, because
-// clients write manifests there before they commit.
-func (c *Catalog) stageTable(ctx context.Context, added *addedTable, creation *tables.CreateRequest) error {
-	id := added.id
-	r := c.db.Read()
-	n, err := getNamespaceForNewEntry(ctx, r, id, database.Table)
-	if err != nil {
+// stageTable prepares the storage for a table that a later commit creates. If clients can get credentials, it claims the folders.
+// On a local disk it creates the folder for metadata, because clients write manifests there before they commit.
+func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claimPlan) error {
+	folder := cmp.Or(p.file.content.property("write.metadata.path"), strings.TrimRight(p.file.location, "/")+"/metadata")
+	if err := c.files.MakeFolder(ctx, folder); err != nil || !slices.ContainsFunc(p.current.paths(), c.isolates) {
 		return err
 	}
-	location := c.chooseLocation(creation.Location, id, n)
-	if err := c.authorizeAndSetFolders(ctx, r, &database.Entry{}, c.defaultFolder(id.namespace, n), location); err != nil {
-		return err
-	}
-	staged, err := creation.Build(location, c.config.Now(), uuid.NewString)
-	if err != nil {
-		return err
-	}
-	if err := c.prepareResponse(ctx, r, added, staged); err != nil {
-		return err
-	}
-	folder := cmp.Or(creation.Property("write.metadata.path"), strings.TrimRight(location, "/")+"/metadata")
-	return c.files.MakeFolder(ctx, folder)
+	return c.storeStagedClaims(ctx, tx, p)
 }
 
 // registration is a request to add a table or view from an existing metadata file.
@@ -136,7 +135,7 @@ func (c *Catalog) registerTable(ctx context.Context, in generated.RegisterTableI
 	if err != nil {
 		return nil, err
 	}
-	added := &addedTable{id: r.id, credentials: c.wantsCredentials(in.XIcebergAccessDelegation)}
+	added := &addedTable{id: r.id, isRegistered: true, credentials: c.wantsCredentials(in.XIcebergAccessDelegation)}
 	err = c.changeEntry(ctx, r.id, func(tx *database.Tx, e *database.Entry) (change, error) {
 		return c.prepareRegistration(ctx, tx, r, added, e)
 	})
@@ -172,19 +171,13 @@ func (c *Catalog) prepareRegistration(
 	if err != nil {
 		return change{}, err
 	}
-	file, err := tableMetadataFile(t)
+	p, err := c.planTable(ctx, &tx.Reader, added, t, claimRequest{namespace: n, base: replaced})
 	if err != nil {
 		return change{}, err
 	}
-	if err := c.prepareResponse(ctx, &tx.Reader, added, t); err != nil {
-		return change{}, err
-	}
-	file.written = true
 	if replaced == nil {
-		return c.prepareInsert(ctx, tx, r.id, n, file)
+		return c.prepareInsert(ctx, tx, p)
 	}
-	if err := c.authorizeAndSetFolders(ctx, &tx.Reader, next, c.defaultFolder(r.id.namespace, n), file.location); err != nil {
-		return change{}, err
-	}
-	return change{base: replaced, next: next, file: file}, nil
+	next.Folders = c.storedFolders(p.file)
+	return change{base: replaced, next: next, file: p.file, claims: p}, nil
 }

@@ -5,50 +5,14 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// Clients choose the locations of tables and views, and every path in their metadata. So
-// the catalog must know which files belong to which entry: its current metadata file, and
-// all files in its location. It does not know files that an entry has elsewhere.
-
-// fileIndex finds the tables and views that a file belongs to.
-type fileIndex struct {
-	byLocation, byMetadata map[string][]*database.LocatedEntry
-}
-
-// indexFolders returns the index for the files in the folders. The index does not contain the
-// entry with the ID exceptID.
-func (c *Catalog) indexFolders(ctx context.Context, r *database.Reader, exceptID string, folders []string) (fileIndex, error) {
-	index := fileIndex{map[string][]*database.LocatedEntry{}, map[string][]*database.LocatedEntry{}}
-	for chunk := range slices.Chunk(folders, 500) {
-		entries, err := r.EntriesInFolders(ctx, chunk, "")
-		if err != nil {
-			return index, err
-		}
-		for _, e := range entries {
-			metadata, err := c.files.Resolve(e.MetadataLocation)
-			if e.ID == exceptID || err != nil {
-				continue
-			}
-			index.byLocation[e.Location] = append(index.byLocation[e.Location], e)
-			index.byMetadata[metadata] = append(index.byMetadata[metadata], e)
-		}
-	}
-	return index, nil
-}
-
-// entriesOf returns the tables and views that a file belongs to. The path must be resolved.
-func (i fileIndex) entriesOf(file string) []*database.LocatedEntry {
-	entries := slices.Clone(i.byMetadata[file])
-	for _, folder := range files.ParentFolders(file) {
-		entries = append(entries, i.byLocation[folder]...)
-	}
-	return entries
-}
+// Clients choose the locations of tables and views, and every path in their metadata. So the catalog deletes no file in a
+// folder that another table or view has claimed. It does not know files that an entry has elsewhere.
 
 // filterDeletable returns the files that may be deleted with a table: they are in its
 // location, and belong to no other table or view. It logs the remaining files.
@@ -58,25 +22,19 @@ func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, table
 		return nil, err
 	}
 	inside := map[string]string{} // the resolved paths of files in the location
-	folders := map[string]bool{}
 	for _, file := range all {
-		resolved, err := c.files.Resolve(file)
-		parents := files.ParentFolders(resolved)
-		if err != nil || c.files.CheckLocation(file) != nil || !slices.Contains(parents, own) {
-			continue
-		}
-		inside[file] = resolved
-		for _, folder := range parents {
-			folders[folder] = true
+		if resolved, err := c.files.Resolve(file); err == nil && c.files.CheckLocation(file) == nil && resolved != own && database.IsWithin(resolved, own) {
+			inside[file] = resolved
 		}
 	}
-	index, err := c.indexFolders(ctx, r, tableID, slices.Collect(maps.Keys(folders)))
+	claims, err := c.claimsAbove(ctx, r, slices.Collect(maps.Values(inside))...)
 	if err != nil {
 		return nil, err
 	}
+	foreign := folderList(slices.DeleteFunc(claims, func(claim database.Claim) bool { return claim.OwnerID == tableID || !claim.IsLive() }))
 	var deletable, kept []string
 	for _, file := range all {
-		if resolved, ok := inside[file]; ok && len(index.entriesOf(resolved)) == 0 {
+		if resolved, ok := inside[file]; ok && !foreign.contains(resolved) {
 			deletable = append(deletable, file)
 		} else {
 			kept = append(kept, file)
@@ -89,19 +47,41 @@ func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, table
 	return deletable, nil
 }
 
-// setFolders sets e.Folders from the location of the table or view and from
-// e.MetadataLocation.
-func (c *Catalog) setFolders(e *database.Entry, location string) error {
-	if err := c.checkLocation(location); err != nil {
+// isCurrentMetadata reports whether a table or view points to a metadata file.
+func (c *Catalog) isCurrentMetadata(ctx context.Context, location string) (bool, error) {
+	file, err := c.files.Resolve(location)
+	if err != nil {
+		return false, err
+	}
+	entries, err := c.db.Read().EntriesInFolders(ctx, []string{files.ParentFolder(file)}, "")
+	return slices.ContainsFunc(entries, func(e *database.LocatedEntry) bool {
+		current, err := c.files.Resolve(e.MetadataLocation)
+		return err == nil && current == file
+	}), err
+}
+
+// storedFolders returns the row of a metadata file in iceberg_folders. Nodes without claims rely on it.
+func (c *Catalog) storedFolders(file metadataFile) (row database.Folders) {
+	row.Location, _ = c.files.Resolve(file.location)                         // planClaims has checked it
+	if metadata, err := c.files.Resolve(file.metadataLocation); err == nil { // writing the file reports the error
+		row.Metadata = files.ParentFolder(metadata)
+	}
+	return row
+}
+
+// replaceStoredFolders stores the row of the next version of an entry. It keeps the location in an object store that the entry leaves.
+func (c *Catalog) replaceStoredFolders(ctx context.Context, tx *database.Tx, e, next *database.Entry) error {
+	old, err := tx.LocationOf(ctx, e)
+	if err != nil {
 		return err
 	}
-	own, err := c.files.Resolve(location)
-	if err != nil {
-		return fault.New(fault.Invalid, "Cannot use location: %w", err)
+	if metadata, err := c.files.Resolve(e.MetadataLocation); err == nil && old == "" { // the first release has stored no locations
+		old, _ = strings.CutSuffix(files.ParentFolder(metadata), "/metadata")
 	}
-	e.Folders = database.Folders{Location: own}
-	if metadata, err := c.files.Resolve(e.MetadataLocation); err == nil { // writing the file reports the error
-		e.Folders.Metadata = files.ParentFolder(metadata)
+	if old != "" && old != next.Folders.Location && !files.IsLocal(old) && !c.containsWarehouse(database.Claim{Path: old}) {
+		if err := tx.AddEarlierLocation(ctx, e, old); err != nil {
+			return err
+		}
 	}
-	return nil
+	return tx.ReplaceFolders(ctx, next)
 }

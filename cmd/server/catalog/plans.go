@@ -87,7 +87,7 @@ func (c *Catalog) sourceOfPlan(ctx context.Context, t plannedTable) planning.Sou
 	source := planning.Source{
 		Table: t.metadata, Files: c.manifestIO(ctx, t.metadata.Location()),
 		Scope:  fmt.Sprintf("%q %q %q", runtime.Principal(ctx), []string(t.id.namespace), t.id.name),
-		Client: planning.ClientOf(runtime.RequestHeader(ctx, "User-Agent"), runtime.RequestHeader(ctx, "X-Client-Version")),
+		Client: clientOf(ctx),
 	}
 	if checked, ok := source.Files.(*authorizedIO); ok {
 		source.Authorize = checked.authorize

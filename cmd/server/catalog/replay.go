@@ -120,7 +120,7 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 		return c.replayPlan(ctx, operation, s, t, credentials)
 	case "createTable", "registerTable":
 		setETag(ctx, t)
-		return c.tableResult(ctx, c.db.Read(), s.id(), t, credentials)
+		return c.tableResult(ctx, c.db.Read(), s.id(), t, nil, credentials)
 	}
 	return nil, fmt.Errorf("operation %s has no summaries", operation)
 }
@@ -148,8 +148,8 @@ func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySumm
 }
 
 // readSummarizedMetadata returns the metadata file of the first attempt. If a later commit has
-// deleted it, readSummarizedMetadata returns the current one. The spec allows this: "The response
-// body may reflect a newer state of the catalog than existed at the time of the commit".
+// deleted it, readSummarizedMetadata returns the current one. The spec allows a replay to
+// show later changes.
 //
 // It looks for the current file only under the name in the request, because rights depend on
 // names: after a rename, the principal may not be allowed to read the table.

@@ -45,7 +45,7 @@ func (c *Catalog) loadTable(ctx context.Context, in generated.LoadTableInput) (*
 	if err != nil {
 		return nil, err
 	}
-	result, err := c.tableResult(ctx, c.db.Read(), id, t, credentials)
+	result, err := c.tableResult(ctx, c.db.Read(), id, t, nil, credentials)
 	if err != nil {
 		return nil, responseError(err)
 	}
@@ -116,8 +116,9 @@ func (c *Catalog) renameTable(ctx context.Context, _ generated.RenameTableInput)
 	return c.rename(ctx, database.Table)
 }
 
+// tableResult returns the response for a table. p is the plan of a new table, or nil.
 func (c *Catalog) tableResult(
-	ctx context.Context, r *database.Reader, id identifier, t *tables.Table, credentials bool,
+	ctx context.Context, r *database.Reader, id identifier, t *tables.Table, p *claimPlan, credentials bool,
 ) (*generated.LoadTableResult, error) {
 	result := &generated.LoadTableResult{Metadata: t.Metadata}
 	if t.MetadataLocation != "" {
@@ -126,8 +127,8 @@ func (c *Catalog) tableResult(
 	if !credentials {
 		return result, nil
 	}
-	issued, err := c.vendIfAllowed(ctx, r, id, t)
-	addCredentials(result, issued)
+	offered, err := c.offerCredentials(ctx, r, id, t, p)
+	offered.addTo(result)
 	return result, err
 }
 

@@ -28,8 +28,13 @@ func (c *Catalog) createView(ctx context.Context, _ generated.CreateViewInput) (
 	if err != nil {
 		return nil, err
 	}
-	return c.addView(ctx, id, false, func(_ *database.Tx, n *database.Namespace) (*views.View, error) {
-		return creation.Build(c.chooseLocation(creation.Location, id, n), c.config.Now(), uuid.NewString)
+	request := claimRequest{id: id, isRandom: creation.Location == ""}
+	return c.addView(ctx, request, false, func(tx *database.Tx, n *database.Namespace) (*views.View, error) {
+		location, err := c.chooseLocation(ctx, &tx.Reader, creation.Location, id, n)
+		if err != nil {
+			return nil, err
+		}
+		return creation.Build(location, c.config.Now(), uuid.NewString)
 	})
 }
 
@@ -39,7 +44,7 @@ func (c *Catalog) registerView(ctx context.Context, _ generated.RegisterViewInpu
 	if err != nil {
 		return nil, err
 	}
-	return c.addView(ctx, r.id, true, func(tx *database.Tx, _ *database.Namespace) (*views.View, error) {
+	return c.addView(ctx, claimRequest{id: r.id}, true, func(tx *database.Tx, _ *database.Namespace) (*views.View, error) {
 		if err := c.authorizeReadingFile(ctx, &tx.Reader, "", r.location); err != nil {
 			return nil, err
 		}
@@ -54,9 +59,10 @@ func (c *Catalog) registerView(ctx context.Context, _ generated.RegisterViewInpu
 // addView calls build, adds the resulting view to the catalog, and returns the response body.
 // If written is true, the metadata file exists already.
 func (c *Catalog) addView(
-	ctx context.Context, id identifier, written bool, build func(tx *database.Tx, n *database.Namespace) (*views.View, error),
+	ctx context.Context, request claimRequest, written bool, build func(tx *database.Tx, n *database.Namespace) (*views.View, error),
 ) (*generated.LoadViewResult, error) {
 	var view *views.View
+	id := request.id
 	err := c.inTransaction(ctx, func(tx *database.Tx) error {
 		n, err := getNamespaceForNewEntry(ctx, &tx.Reader, id, database.View)
 		if err != nil {
@@ -70,7 +76,12 @@ func (c *Catalog) addView(
 			return err
 		}
 		file.written = written
-		return c.createEntry(ctx, tx, id, n, file)
+		request.file, request.namespace = file, n
+		p, err := c.planClaims(ctx, &tx.Reader, request)
+		if err != nil {
+			return err
+		}
+		return c.createEntry(ctx, tx, p)
 	})
 	if err != nil {
 		return nil, err

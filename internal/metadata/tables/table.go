@@ -56,6 +56,15 @@ func (t *Table) Identity() (*metadata.Identity, error) {
 	return metadata.ReadIdentity(t.MetadataLocation, t.Metadata, "table-uuid")
 }
 
+// Property returns a property of the table. It is empty if the table does not have it, or if the metadata is damaged.
+func (t *Table) Property(key string) string {
+	c, err := t.content()
+	if err != nil {
+		return ""
+	}
+	return c.StringProperty(key, "")
+}
+
 // PreviousLocations returns the locations of the earlier metadata files in the table's log, the latest first.
 func (t *Table) PreviousLocations() ([]string, error) {
 	c, err := t.content()

@@ -6,8 +6,10 @@
 //   - iceberg_namespaces: the namespaces and their properties.
 //   - iceberg_tables: the tables and views, with the location of their current metadata files. They share
 //     a unique index, because a table and a view of a namespace cannot have the same name.
-//   - iceberg_folders: the folders of the tables and views. The catalog deletes no file in a folder that
-//     belongs to another table. Further rows have the earlier locations; see [Tx.AddEarlierLocation].
+//   - iceberg_claims: the folders that belong to each table, view and namespace; see [Claim].
+//   - iceberg_claim_lock: the row of [Tx.LockClaims].
+//   - iceberg_folders: the locations of the tables and views, for nodes of releases without claims. These nodes
+//     can run beside new ones. Further rows have the earlier locations; see [Tx.AddEarlierLocation].
 //   - iceberg_deletions: the files to delete. A transaction that makes files useless also schedules their
 //     deletion.
 //

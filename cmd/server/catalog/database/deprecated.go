@@ -13,6 +13,8 @@ import (
 // EntriesAround returns the tables and views that may share files with a folder: their location or metadata folder is the
 // folder or is below it, or their location is one of its parents. The result also has all entries without a known location,
 // which the first release has created; their Location is empty. It reads the whole table iceberg_folders.
+//
+// Deprecated: Use [Reader.ClaimsAround], which uses an index.
 func (r *Reader) EntriesAround(ctx context.Context, folder string, parents []string) ([]*LocatedEntry, error) {
 	below := strings.TrimSuffix(folder, "/") + "/"
 	var entries []*LocatedEntry
@@ -29,6 +31,8 @@ func (r *Reader) EntriesAround(ctx context.Context, folder string, parents []str
 }
 
 // NamespaceLocations returns the property "location" of all namespaces that have it.
+//
+// Deprecated: Use [Reader.NamespaceClaims].
 func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
 	var rows []namespaceRow
 	if err := r.db.NewSelect().Model(&rows).Where("properties LIKE ?", `%"location"%`).Scan(ctx); err != nil {
@@ -45,4 +49,22 @@ func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
 		}
 	}
 	return locations, nil
+}
+
+// EntriesMovedFrom returns the tables and views with an earlier location that is a resolved folder, is below it, or is one
+// of its parents. Their Location is that earlier location. It reads the whole table iceberg_folders.
+//
+// Deprecated: Use [Reader.ClaimsAround], which uses an index.
+func (r *Reader) EntriesMovedFrom(ctx context.Context, folder string, parents []string) ([]*LocatedEntry, error) {
+	var entries []*LocatedEntry
+	err := r.db.NewSelect().TableExpr("iceberg_folders AS f").
+		Join("JOIN iceberg_tables AS e ON e.id = f.metadata_folder").Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").
+		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
+		Where("f.location IN (?)", bun.List(append([]string{folder}, parents...))).
+		WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(folder)+1, folder+"/").
+		Scan(ctx, &entries)
+	if err != nil {
+		return nil, r.wrapError("look for the tables and views that have left a folder", err)
+	}
+	return entries, nil
 }

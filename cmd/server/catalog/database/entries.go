@@ -70,6 +70,11 @@ func (r *Reader) EntryByID(ctx context.Context, id string) (*Entry, error) {
 	return r.findEntry(ctx, Unlocked, "id = ?", id)
 }
 
+// LockEntry is EntryByID with an Exclusive lock.
+func (tx *Tx) LockEntry(ctx context.Context, id string) (*Entry, error) {
+	return tx.findEntry(ctx, Exclusive, "id = ?", id)
+}
+
 func (r *Reader) findEntry(ctx context.Context, lock Lock, where string, args ...any) (*Entry, error) {
 	e := new(Entry)
 	found, err := r.find(ctx, e, lock, where, args...)
@@ -142,12 +147,12 @@ func (tx *Tx) Rename(ctx context.Context, e *Entry, to *Namespace, name string) 
 	return nil
 }
 
-// Delete removes an entry and its folders. The caller must have locked the entry as Exclusive.
+// Delete removes an entry and its folders, but not its claims. The caller must have locked the entry as Exclusive.
 func (tx *Tx) Delete(ctx context.Context, e *Entry) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_tables").Where("id = ?", e.ID).Exec(ctx); err != nil {
 		return tx.wrapError("delete entry", err)
 	}
-	if err := tx.removeEarlierLocations(ctx, e); err != nil {
+	if err := tx.RemoveEarlierLocation(ctx, e.ID, ""); err != nil {
 		return err
 	}
 	return tx.removeFolders(ctx, e)

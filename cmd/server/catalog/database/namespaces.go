@@ -52,6 +52,26 @@ func (r *Reader) Namespace(ctx context.Context, levels []string, lock Lock) (*Na
 	if !found {
 		return nil, nil
 	}
+	return row.namespace()
+}
+
+// AllNamespaces returns all namespaces by the result of [EncodeNamespace].
+func (r *Reader) AllNamespaces(ctx context.Context) (map[string]*Namespace, error) {
+	var rows []namespaceRow
+	err := r.db.NewSelect().Model(&rows).Scan(ctx)
+	if err != nil {
+		return nil, r.wrapError("read all namespaces", err)
+	}
+	all := make(map[string]*Namespace, len(rows))
+	for _, row := range rows {
+		if all[row.Name], err = row.namespace(); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func (row namespaceRow) namespace() (*Namespace, error) {
 	n := &Namespace{ID: row.ID}
 	if err := json.Unmarshal([]byte(row.Properties), &n.Properties); err != nil {
 		return nil, fmt.Errorf("decode the properties of namespace %s: %w", row.ID, err)

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf16"
@@ -13,7 +15,7 @@ import (
 // maxPolicy is the largest size of a session policy in bytes.
 const maxPolicy = 2048
 
-var errTooLong = errors.New("the location is too long for a policy")
+var errTooLong = errors.New("the names of the folders are too long for a policy")
 
 // policyDialect describes the policies that an object store understands.
 type policyDialect struct {
@@ -30,11 +32,25 @@ type policyDocument struct {
 type statement struct {
 	Effect    string
 	Action    []string
-	Resource  string
+	Resource  patterns
 	Condition condition `json:",omitzero"`
 }
 
-type condition struct{ StringLike map[string]string }
+type condition struct{ StringLike map[string]patterns }
+
+// patterns is a list in a policy.
+type patterns []string
+
+// MarshalJSON omits the brackets around a single pattern.
+func (p patterns) MarshalJSON() ([]byte, error) {
+	if len(p) == 1 {
+		return json.Marshal(p[0])
+	}
+	return json.Marshal([]string(p))
+}
+
+// folder is a folder in S3. An empty key is the whole bucket.
+type folder struct{ location, bucket, key string }
 
 var (
 	bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]*$`)
@@ -43,21 +59,19 @@ var (
 	awsEscaper = strings.NewReplacer("*", "${*}", "?", "${?}", "$", "${$}")
 )
 
-// policy returns the session policy for the objects in a folder. An empty folder is the whole bucket.
-func (d policyDialect) policy(bucket, folder string, writable bool) (string, error) {
-	switch {
-	case !bucketName.MatchString(bucket):
-		return "", errors.New("the name of the bucket is invalid")
-	case d.isAWS:
-		folder = awsEscaper.Replace(folder)
-	case special.MatchString(folder): // MinIO reads the star in "${*}" as a wildcard
-		return "", fmt.Errorf("a policy of this object store cannot contain %q as text", special.FindString(folder))
+// policy returns the session policy for the objects in some folders.
+func (d policyDialect) policy(folders []folder, writable bool) (string, error) {
+	keys := map[string]patterns{} // by the ARN of the bucket
+	for _, f := range folders {
+		pattern, err := d.keyPattern(f)
+		if err != nil {
+			return "", err
+		}
+		if bucket := "arn:" + d.partition + ":s3:::" + f.bucket; !slices.Contains(keys[bucket], pattern) {
+			keys[bucket] = append(keys[bucket], pattern)
+		}
 	}
-	keys := "*"
-	if folder != "" {
-		keys = folder + "/*"
-	}
-	text, err := json.Marshal(policyDocument{"2012-10-17", d.statements("arn:"+d.partition+":s3:::"+bucket, keys, writable)})
+	text, err := json.Marshal(policyDocument{"2012-10-17", d.statements(keys, writable)})
 	if err != nil {
 		return "", err
 	}
@@ -68,23 +82,44 @@ func (d policyDialect) policy(bucket, folder string, writable bool) (string, err
 	return policy, nil
 }
 
-// statements returns the statements for the ARN of a bucket and a pattern of keys.
-func (d policyDialect) statements(bucket, keys string, writable bool) []statement {
-	objects, encryption := []string{"s3:GetObject"}, []string{"kms:Decrypt"}
+// keyPattern returns the pattern for the keys in a folder.
+func (d policyDialect) keyPattern(f folder) (string, error) {
+	switch {
+	case !bucketName.MatchString(f.bucket):
+		return "", errors.New("the name of the bucket is invalid")
+	case f.key == "":
+		return "*", nil
+	case d.isAWS:
+		return awsEscaper.Replace(f.key) + "/*", nil
+	case special.MatchString(f.key): // MinIO reads the star in "${*}" as a wildcard
+		return "", fmt.Errorf("a policy of this object store cannot contain %q as text", special.FindString(f.key))
+	}
+	return f.key + "/*", nil
+}
+
+// statements returns the statements for the patterns of keys by the ARN of their bucket.
+func (d policyDialect) statements(keys map[string]patterns, writable bool) []statement {
+	actions, encryption := []string{"s3:GetObject"}, []string{"kms:Decrypt"}
 	if writable {
-		objects = append(objects, "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload")
+		actions = append(actions, "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload")
 		encryption = append(encryption, "kms:GenerateDataKey")
 	}
-	all := []statement{
-		{"Allow", objects, bucket + "/" + keys, condition{}},
-		{"Allow", []string{"s3:ListBucket"}, bucket, condition{map[string]string{"s3:prefix": keys}}},
-		{"Allow", []string{"s3:GetBucketLocation"}, bucket, condition{}},
+	var all []statement
+	var objects, metadataFiles patterns
+	buckets := slices.Sorted(maps.Keys(keys))
+	for _, bucket := range buckets {
+		for _, key := range keys[bucket] {
+			objects = append(objects, bucket+"/"+key)
+		}
+		metadataFiles = append(metadataFiles, bucket+"/*.metadata.json")
+		all = append(all, statement{"Allow", []string{"s3:ListBucket"}, patterns{bucket}, condition{map[string]patterns{"s3:prefix": keys[bucket]}}})
 	}
+	all = append(all, statement{"Allow", actions, objects, condition{}}, statement{"Allow", []string{"s3:GetBucketLocation"}, buckets, condition{}})
 	if writable { // the catalog has checked and cached these files, so they must not change
-		all = append(all, statement{"Deny", []string{"s3:PutObject"}, bucket + "/*.metadata.json", condition{}})
+		all = append(all, statement{"Deny", []string{"s3:PutObject"}, metadataFiles, condition{}})
 	}
 	if d.isAWS { // for buckets that are encrypted with a key of the role
-		all = append(all, statement{"Allow", encryption, "*", condition{map[string]string{"kms:ViaService": "s3.*"}}})
+		all = append(all, statement{"Allow", encryption, patterns{"*"}, condition{map[string]patterns{"kms:ViaService": {"s3.*"}}}})
 	}
 	return all
 }

@@ -1,4 +1,4 @@
-// Package vending issues temporary S3 credentials that are limited to the location of one table. It gets them from STS, the
+// Package vending issues temporary S3 credentials that are limited to the folders of one table. It gets them from STS, the
 // token service of AWS and of compatible object stores such as MinIO.
 package vending
 
@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"os"
 	"regexp"
 	"strconv"
@@ -103,7 +102,7 @@ func clientSettings(region, endpoint string, fileIO map[string]string) map[strin
 	settings := map[string]string{iceio.S3Region: region, iceio.S3ClientRegion: region}
 	if endpoint != "" {
 		virtual, _ := strconv.ParseBool(fileIO[iceio.S3ForceVirtualAddressing]) // false by default
-		settings[iceio.S3EndpointURL] = endpoint
+		settings[iceio.S3EndpointURL] = strings.TrimRight(endpoint, "/") + "/" // without the slash, ClickHouse doubles the path
 		settings[iceio.S3ForceVirtualAddressing] = strconv.FormatBool(virtual)
 		settings["s3.path-style-access"] = strconv.FormatBool(!virtual)
 	}
@@ -112,33 +111,45 @@ func clientSettings(region, endpoint string, fileIO map[string]string) map[strin
 
 var s3Location = regexp.MustCompile(`(?s)^(?i:s3[an]?)://([^/]*)/?(.*)$`)
 
-// Vend returns credentials for the location of a table, or none if it is not in S3.
+// foldersInS3 returns the folders of a table that are in S3.
+func foldersInS3(storage catalog.Storage) (folders []folder) {
+	for _, location := range append([]string{storage.Location}, storage.Folders...) {
+		if match := s3Location.FindStringSubmatch(strings.TrimRight(location, "/")); match != nil {
+			folders = append(folders, folder{location: match[0], bucket: match[1], key: match[2]})
+		}
+	}
+	return folders
+}
+
+// Check implements catalog.LimitedCredentials. It returns an error if no policy can describe the folders of a table.
+func (s *S3) Check(storage catalog.Storage) error {
+	_, err := s.dialect.policy(foldersInS3(storage), storage.Writable)
+	return err
+}
+
+// Vend returns the same credentials for each folder of a table that is in S3.
 func (s *S3) Vend(ctx context.Context, storage catalog.Storage) ([]generated.StorageCredential, error) {
-	location := strings.TrimRight(storage.Location, "/")
-	match := s3Location.FindStringSubmatch(location)
-	if match == nil {
+	folders := foldersInS3(storage)
+	if len(folders) == 0 {
 		return nil, nil
 	}
-	policy, err := s.dialect.policy(match[1], match[2], storage.Writable)
+	policy, err := s.dialect.policy(folders, storage.Writable)
 	if err != nil {
-		return nil, refusal(location, err)
+		return nil, refusal(folders[0].location, err)
 	}
 	issued, err := s.session(ctx, sessionKey{runtime.Principal(ctx), policy})
 	if err != nil {
-		return nil, stsError(location, err)
+		return nil, stsError(folders[0].location, err)
 	}
 	config := map[string]string{
 		iceio.S3AccessKeyID: issued.accessKey, iceio.S3SecretAccessKey: issued.secretKey, iceio.S3SessionToken: issued.token,
 		"s3.session-token-expires-at-ms":      strconv.FormatInt(issued.expires.UnixMilli(), 10),
-		"client.refresh-credentials-endpoint": refreshPath(storage),
+		"client.refresh-credentials-endpoint": storage.CredentialsPath(),
 	}
 	maps.Copy(config, s.settings)
-	return []generated.StorageCredential{{Prefix: location, Config: config}}, nil
-}
-
-// refreshPath returns the path of loadCredentials, relative to the URL of the catalog.
-func refreshPath(storage catalog.Storage) string {
-	// The meaning of "+" in a path depends on the client, so the path has none.
-	escape := func(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
-	return "v1/namespaces/" + escape(strings.Join(storage.Namespace, "\x1f")) + "/tables/" + escape(storage.Name) + "/credentials"
+	credentials := make([]generated.StorageCredential, len(folders))
+	for i, f := range folders {
+		credentials[i] = generated.StorageCredential{Prefix: f.location, Config: config}
+	}
+	return credentials, nil
 }

@@ -67,7 +67,7 @@ func TestRequestToAWS(t *testing.T) {
 		request.Get("RoleArn") != role || request.Get("RoleSessionName") != "onceberg-auth0__"+strings.Repeat("x", 48) {
 		t.Errorf("request: %v", request)
 	}
-	if c := issued[0].Config; c["s3.endpoint"] != "https://public.test" ||
+	if c := issued[0].Config; c["s3.endpoint"] != "https://public.test/" ||
 		c["client.refresh-credentials-endpoint"] != "v1/namespaces/a%20b%1Fc%2B/tables/t%2F/credentials" {
 		t.Errorf("credentials: %v", issued)
 	}

@@ -88,7 +88,7 @@ func newRootCommand(build Build) *cobra.Command {
 	flags := root.PersistentFlags()
 	flags.StringVar(&file, "config", "", "YAML file with the configuration")
 	settings.AddFlags(flags)
-	root.AddCommand(serve, newConfigCommand(&file), newMigrateCommand(&file), &cobra.Command{
+	root.AddCommand(serve, newConfigCommand(&file), newMigrateCommand(&file), newReleaseClaimCommand(&file), &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
 		Args:  cobra.NoArgs,

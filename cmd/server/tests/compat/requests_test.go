@@ -106,6 +106,9 @@ func checkSameResponses(t *testing.T, url string, exchanges []exchange) {
 			decoder.UseNumber()
 			check(t, decoder.Decode(&value))
 		}
+		if properties, ok := value["properties"].(map[string]any); ok { // earlier releases gave namespaces no default location
+			delete(properties, "location")
+		}
 		return value
 	}
 	for _, want := range exchanges {

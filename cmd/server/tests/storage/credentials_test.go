@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
 	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 const (
@@ -32,7 +34,7 @@ const (
 func (l *lake) expectAccess(r response, file, want string) {
 	t := l.t
 	t.Helper()
-	if len(r.Credentials) != 1 {
+	if len(r.Credentials) == 0 {
 		t.Fatalf("no credentials in %s", r.text)
 	}
 	l.put(file, []byte("rows"))
@@ -72,7 +74,7 @@ func testCredentials(t *testing.T, l *lake) {
 		config := r.Credentials[0].Config
 		expires, _ := strconv.ParseInt(config["s3.session-token-expires-at-ms"], 10, 64)
 		if left := time.Until(time.UnixMilli(expires)); left < 45*time.Minute || left > time.Hour ||
-			config["s3.endpoint"] != string(l.proxy.Endpoint) || config["client.region"] != testminio.Region ||
+			config["s3.endpoint"] != string(l.proxy.Endpoint)+"/" || config["client.region"] != testminio.Region ||
 			strings.Contains(r.text, testminio.SecretKey) {
 			t.Error(r.text)
 		}
@@ -108,6 +110,11 @@ func testCredentials(t *testing.T, l *lake) {
 		check(t, err)
 		stored += string(text)
 	}
+	for _, want := range []string{"credentials=write", "credentials=read"} {
+		if !strings.Contains(strings.NewReplacer(`":"`, "=").Replace(s.log.String()), want) {
+			t.Errorf("no audit line has %s", want)
+		}
+	}
 	for _, secret := range secrets {
 		if strings.Contains(stored, secret) {
 			t.Fatal("a secret is in the log, in the database, or in a response without delegation")
@@ -138,6 +145,41 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 		if r := s.must(403, "GET", fmt.Sprint(tables, "/", i, "/credentials"), ""); !strings.Contains(r.text, "as text") {
 			t.Error(r.text)
 		}
+	}
+}
+
+// One session covers all folders of a table, also in other buckets. A move that no policy can describe is refused.
+func testFolders(t *testing.T, l *lake) {
+	other := l.minio.Bucket(t)
+	s := l.start(vendingFlag, "--catalog.locations="+other)
+	first := s.create("t", `"properties":{"write.data.path":"`+other+`/data"}`).Metadata.Location
+	move := func(i int) response {
+		return s.do("POST", tables+"/t", `{"requirements":[],"updates":[{"action":"set-location",`+at(fmt.Sprint(first, "-", i))+`}]}`)
+	}
+	moves := 0
+	for ; move(moves).status == 200; moves++ {
+	}
+	if r := move(moves); moves < 5 || r.status != 400 || !strings.Contains(r.text, "too long") {
+		t.Errorf("after %d moves: %d %s", moves, r.status, r.text)
+	}
+	for _, r := range []response{s.must(200, "GET", tables+"/t", "", delegation), s.must(200, "GET", tables+"/t/credentials", "")} {
+		for _, folder := range []string{first, other + "/data", fmt.Sprint(first, "-", moves-1)} {
+			l.expectAccess(r, folder+"/file", readWrite)
+		}
+		l.expectAccess(r, other+"/data/1.metadata.json", "get list delete")
+		l.expectAccess(r, other+"/file", "")
+	}
+	release := exec.Command(buildServer(t), "release-claim", "--data-folder", l.folder, first)
+	if out := testproc.Output(t, release); !strings.Contains(out, "released") || move(moves).status != 200 {
+		t.Errorf("the release has freed no room: %s", out)
+	}
+
+	// Hadoop marks folders by empty objects.
+	s.must(200, "POST", "/v1/namespaces", `{"namespace":["red"]}`)
+	l.put(other+"/marked/a/", nil)
+	l.put(other+"/used/a/file", []byte("rows"))
+	for folder, status := range map[string]int{"/marked": 200, "/used": 403} {
+		s.must(status, "POST", "/v1/namespaces/red/tables", newTable(folder, at(other+folder)), "Authorization: Bearer red")
 	}
 }
 

@@ -38,6 +38,7 @@ func TestMinIO(t *testing.T) {
 		"work limit": testWorkLimit,
 
 		"credentials": testCredentials, "special characters": testSpecialCharacters, "without STS": testWithoutSTS,
+		"random changes": testRandomChanges, "folders": testFolders,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -81,6 +82,9 @@ const rules = `rules:
   - {principal: admin, actions: ["*"], namespace: "**"}
   - {principal: deputy, actions: ["*"], namespace: "**"}
   - {principal: reader, actions: [read], namespace: "**"}
+  - {principal: red, actions: ["*"], namespace: red}
+  - {principal: green, actions: ["*"], namespace: green}
+  - {principal: blue, actions: ["*"], namespace: blue}
 `
 
 var buildServer = testproc.Program("server")
@@ -99,7 +103,7 @@ func (l *lake) start(flags ...string) server {
 	t.Helper()
 	binary := buildServer(t)
 	var tokens []byte
-	for _, name := range []string{"admin", "deputy", "reader"} {
+	for _, name := range append([]string{"admin", "deputy", "reader"}, teams...) {
 		tokens = fmt.Appendf(tokens, "%x %s\n", sha256.Sum256([]byte(name)), name)
 	}
 	home := t.TempDir()

@@ -56,6 +56,20 @@ func (b blobBucket) remove(ctx context.Context, key string) error {
 	return nil
 }
 
+func (b blobBucket) hasObjects(ctx context.Context, prefix string) (bool, error) {
+	for objects := b.client.List(&blob.ListOptions{Prefix: prefix}); ; {
+		object, err := objects.Next(ctx)
+		switch {
+		case errors.Is(err, io.EOF):
+			return false, nil
+		case err != nil:
+			return false, b.convert(err)
+		case !isFolderMarker(object.Key):
+			return true, nil
+		}
+	}
+}
+
 // blobError converts an error by the portable code of the kit. This code is NotFound also for a failure of DNS in Azure, and
 // for a 403 of Google Cloud Storage. Only the first can be recognised without the SDK.
 func blobError(err error) error {

@@ -60,6 +60,25 @@ func (b customBucket) remove(_ context.Context, key string) error {
 	return customError(b.files.Remove(b.prefix + key))
 }
 
+// hasObjects returns true if the file IO cannot list, because the folder may have files.
+func (b customBucket) hasObjects(_ context.Context, prefix string) (found bool, err error) {
+	lister, ok := b.files.(iceio.ListableIO)
+	if !ok {
+		return true, nil
+	}
+	err = lister.WalkDir(b.prefix+prefix, func(_ string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			found = true
+			return fs.SkipAll
+		}
+		return err
+	})
+	if found || isMissing(err) {
+		return found, nil
+	}
+	return false, customError(err)
+}
+
 // customError converts an error of a file IO, which may use the SDK of S3, to an error of a bucket.
 func customError(err error) error {
 	switch {

@@ -102,6 +102,22 @@ func (b *s3Bucket) remove(ctx context.Context, key string) error {
 	return err
 }
 
+func (b *s3Bucket) hasObjects(ctx context.Context, prefix string) (bool, error) {
+	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix, MaxKeys: aws.Int32(20)}
+	for pages := s3.NewListObjectsV2Paginator(b.client, in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return false, s3Error(err)
+		}
+		for _, object := range page.Contents {
+			if !isFolderMarker(aws.ToString(object.Key)) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
 var escapedByFileIO = regexp.MustCompile(`[\x00-\x1f]|\.\./`)
 
 // escapedKey returns the key under which iceberg-go's file IO stores an object. It differs for control characters, and for

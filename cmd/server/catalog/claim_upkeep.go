@@ -1,0 +1,226 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+)
+
+const (
+	// upkeepBatch is the number of entries in one transaction, and of claims in one review.
+	upkeepBatch = 100
+	// upkeepReads is the number of metadata files that are read at the same time.
+	upkeepReads = 8
+)
+
+// RecordFolders adds the claims for tables, views and namespaces that an earlier release has written. With Config.Credentials,
+// it reads the metadata file of each such table and view once. Call it before the catalog serves requests; otherwise
+// [Catalog.RunDeletions] does the same in the background. Several servers may run it at the same time.
+//
+// If the storage is unavailable, RecordFolders leaves the remaining files to RunDeletions.
+func (c *Catalog) RecordFolders(ctx context.Context) error {
+	err := c.recordNamespaces(ctx)
+	if err == nil {
+		err = c.recordEntries(ctx, database.Unclaimed)
+	}
+	if err == nil && c.config.Credentials != nil {
+		err = c.recordEntries(ctx, database.Unread)
+	}
+	if err != nil && !fault.Is(err, fault.Unavailable) {
+		return fmt.Errorf("catalog: record the folders of tables: %w", err)
+	}
+	c.hasRecordedFolders.Store(true)
+	return nil
+}
+
+// keepClaims completes the claims once, and then ends those without files, until ctx ends.
+func (c *Catalog) keepClaims(ctx context.Context) {
+	for isComplete := false; ; {
+		var err error
+		if !isComplete {
+			err = c.completeClaims(ctx)
+			isComplete = err == nil
+		}
+		if err = errors.Join(err, c.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
+			c.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(idleInterval):
+		}
+	}
+}
+
+func (c *Catalog) completeClaims(ctx context.Context) error {
+	if !c.hasRecordedFolders.Load() {
+		if err := c.RecordFolders(ctx); err != nil {
+			return err
+		}
+	}
+	if c.config.Credentials == nil {
+		return c.recordEntries(ctx, database.Unread)
+	}
+	return c.recordEntries(ctx, database.Changed) // the database does not show which release has made a commit
+}
+
+// recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
+func (c *Catalog) recordNamespaces(ctx context.Context) error {
+	claims, err := c.db.Read().NamespaceClaims(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := c.db.Read().AllNamespaces(ctx)
+	if err != nil {
+		return err
+	}
+	claimed := map[string][]string{}
+	for _, claim := range claims {
+		claimed[claim.OwnerID] = append(claimed[claim.OwnerID], claim.Path)
+	}
+	levelsOf := func(encoded string) levels { return strings.Split(encoded, unitSeparator) }
+	maps.DeleteFunc(all, func(name string, n *database.Namespace) bool {
+		return slices.Equal(claimed[n.ID], c.namespaceClaim(levelsOf(name), n).paths())
+	})
+	for names := range slices.Chunk(slices.Sorted(maps.Keys(all)), upkeepBatch) {
+		err := c.db.Write(ctx, func(tx *database.Tx) error {
+			for _, name := range names {
+				n, err := tx.Namespace(ctx, levelsOf(name), database.Exclusive)
+				if n != nil {
+					err = c.storeNamespaceClaim(ctx, tx, levelsOf(name), n)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recordEntries completes the claims of all entries with a lag. For database.Unclaimed, it reads only the database.
+func (c *Catalog) recordEntries(ctx context.Context, lag database.Lag) error {
+	for after, count := "", 0; ; count += upkeepBatch {
+		entries, err := c.db.Read().LaggingEntries(ctx, lag, after, upkeepBatch)
+		if err != nil || len(entries) == 0 {
+			return err
+		}
+		if count%(100*upkeepBatch) == upkeepBatch {
+			c.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
+		}
+		found := make([]*entryFolders, len(entries))
+		reads, readCtx := errgroup.WithContext(ctx)
+		reads.SetLimit(upkeepReads)
+		for i, e := range entries {
+			reads.Go(func() (err error) {
+				found[i], err = c.findFolders(readCtx, e, lag != database.Unclaimed)
+				return err
+			})
+		}
+		if err := reads.Wait(); err != nil {
+			return err
+		}
+		if err := c.db.Write(ctx, func(tx *database.Tx) error { return c.storeFoundFolders(ctx, tx, found) }); err != nil {
+			return err
+		}
+		after = entries[len(entries)-1].ID
+	}
+}
+
+// entryFolders has the folders of a version of an entry.
+type entryFolders struct {
+	entry         *database.Entry
+	current, held folderList
+	wasRead       bool
+}
+
+// findFolders returns nil if it should read the metadata file, and that file is missing or damaged.
+func (c *Catalog) findFolders(ctx context.Context, e *database.Entry, read bool) (*entryFolders, error) {
+	if !read {
+		held, err := c.heldFolders(ctx, c.db.Read(), e, nil)
+		return &entryFolders{entry: e, current: held}, err
+	}
+	var file metadataFile
+	stored, err := c.readContent(ctx, e.Kind, e.MetadataLocation)
+	if err == nil {
+		file, err = stored.metadataFile()
+	}
+	if fault.Is(err, fault.Unavailable) || ctx.Err() != nil {
+		return nil, errors.Join(err, ctx.Err())
+	}
+	if err != nil {
+		c.config.Logger.WarnContext(ctx, "the folders in a metadata file were not recorded",
+			slog.String("location", e.MetadataLocation), slog.Any("cause", err))
+		return nil, nil
+	}
+	held, err := c.heldFolders(ctx, c.db.Read(), e, &file)
+	current := slices.DeleteFunc(c.foldersOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
+	return &entryFolders{e, current, held, true}, err
+}
+
+func (c *Catalog) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*entryFolders) error {
+	for _, found := range all {
+		if found == nil {
+			continue
+		}
+		e, err := tx.LockEntry(ctx, found.entry.ID)
+		if err != nil {
+			return err
+		}
+		stored, err := tx.ClaimsOf(ctx, found.entry.ID)
+		if err != nil {
+			return err
+		}
+		if e == nil || len(stored) > 0 && (!found.wasRead || stored[0].Version >= found.entry.Version) { // others were faster
+			continue
+		}
+		owner := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current}
+		if found.wasRead {
+			owner.Version = found.entry.Version
+		}
+		if err := c.putClaims(ctx, tx, owner, stored, found.current, found.held); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reviewClaims ends the claims of staged and dropped tables that have left no files. The others stay as dropped.
+func (c *Catalog) reviewClaims(ctx context.Context) error {
+	for {
+		claims, err := c.db.Read().ClaimsToReview(ctx, c.config.Now(), upkeepBatch)
+		if err != nil || len(claims) == 0 {
+			return err
+		}
+		for _, claim := range claims {
+			claim.State, claim.ReviewAt = database.Dropped, 0
+			isEmpty, err := c.isAbandoned(ctx, claim)
+			if fault.Is(err, fault.Unavailable) { // after any other error the claim stays, and a request can still end it
+				return err
+			}
+			err = c.db.Write(ctx, func(tx *database.Tx) error {
+				if isEmpty {
+					return tx.DeleteClaims(ctx, claim)
+				}
+				return tx.PutClaim(ctx, claim)
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+}

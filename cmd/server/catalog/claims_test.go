@@ -1,0 +1,255 @@
+package catalog_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/internal/testkit"
+)
+
+// Of several principals that ask two nodes for overlapping folders at the same time, exactly one succeeds.
+func TestClaimsAreAtomic(t *testing.T) {
+	onAllTenants(t, func(t *testing.T, c tenants) {
+		nodes := []tenants{c, c.start()}
+		for round := range 12 {
+			folder, name := fmt.Sprint(c.config.Warehouse, "/race-", round), fmt.Sprint("t", round)
+			c.expect(200, "write", "reader", "/reader/tables", newTable(name))
+			var winners atomic.Int32
+			var requests sync.WaitGroup
+			for i, r := range [][3]string{
+				{"owner", "/owner/tables", newTable(name, inFolder(folder))},
+				{"stranger", "/stranger/tables", newTable(name, inFolder(folder+"/a"), stageCreate)},
+				{"reader", "/reader/tables/" + name, setProperty("write.data.path", folder+"/a/b")},
+			} {
+				requests.Go(func() {
+					switch got := send(nodes[(i+round)%2].handler, r[0], "POST", "/v1/namespaces"+r[1], r[2], wantCredentials...); got.status {
+					case 200:
+						winners.Add(1)
+					case 403:
+					default:
+						t.Errorf("%s: %d %s", r[0], got.status, got.text)
+					}
+				})
+			}
+			requests.Wait()
+			if winners.Load() != 1 {
+				t.Errorf("round %d: %d requests got the folder", round, winners.Load())
+			}
+		}
+	})
+}
+
+// A rival claims the folder after the check, while the first request writes its metadata file.
+func TestClaimAfterCheck(t *testing.T) {
+	onAllTenants(t, func(_ *testing.T, c tenants) {
+		folder := c.config.Warehouse + "/contested"
+		rival := func(string) {
+			c.bucket.onCall.Store(nil)
+			c.expect(200, "write", "stranger", "/stranger/tables", newTable("t", inFolder(folder+"/data"), stageCreate))
+		}
+		c.bucket.onCall.Store(&rival)
+		c.expect(403, "", "owner", "/owner/tables", newTable("t", inFolder(folder)))
+	})
+}
+
+// The folders of tables that an earlier release has written are protected, and their owners get credentials for them.
+func TestFoldersOfEarlierReleases(t *testing.T) {
+	onAllTenants(t, func(t *testing.T, c tenants) {
+		w := c.config.Warehouse
+		c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/first"), withProperty("write.data.path", w+"/data")))
+		c.expect(200, "", "owner", "/owner/tables/t", setLocation(w+"/second"))
+		c.expect(200, "", "owner", "/owner/views", newView("v", inFolder(w+"/view")))
+		for _, forgotten := range [][]string{{"iceberg_claims"}, {"iceberg_claims", "iceberg_folders"}} {
+			c.forget(forgotten...)
+			if len(forgotten) == 1 { // as while a node of that release runs
+				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/second/data")))
+			}
+			for range 2 {
+				if got := c.expect(200, "write", "owner", "/owner/tables/t", "").prefixes(w); got != "/data /first /second" {
+					t.Errorf("without %s: credentials for %s", forgotten, got)
+				}
+				c.check(c.catalog.RecordFolders(t.Context()))
+			}
+			for _, folder := range []string{"/first/data", "/second/data", "/data", "/view/new", "/owner/new"} {
+				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+folder)))
+			}
+		}
+		c.forget("iceberg_claims")
+		c.bucket.fail(errUnreachable)
+		c.check(c.catalog.RecordFolders(t.Context()))
+		c.bucket.fail(nil)
+		c.runUntil(func() bool { return c.countClaims("purpose = 'data'") == 1 })
+		// An earlier release drops a table and leaves its claims.
+		_, err := c.config.DB.ExecContext(t.Context(), "DELETE FROM iceberg_tables WHERE name = 't'")
+		c.check(err)
+		c.expectRefused("stranger", w+"/second/data")
+		c.expect(200, "write", "admin", "/stranger/tables", newTable("t", inFolder(w+"/second")))
+		c.expect(200, "write", "stranger", "/stranger/tables/t", "")
+	})
+}
+
+func (c tenants) countClaims(where string) int {
+	n, err := c.config.DB.NewSelect().Table("iceberg_claims").Where(where).Count(c.t.Context())
+	c.check(err)
+	return int(n)
+}
+
+// runUntil runs the background work of the catalog.
+func (c tenants) runUntil(done func() bool) {
+	ctx, cancel := context.WithCancel(c.t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	running.Go(func() { c.catalog.RunDeletions(ctx) })
+	testkit.Wait(c.t, "the claims", done)
+}
+
+func (c tenants) finishPurges() {
+	c.runUntil(func() bool {
+		n, err := c.config.DB.NewSelect().Table("iceberg_deletions").Count(c.t.Context())
+		return n == 0 && err == nil
+	})
+}
+
+// The claims of staged and dropped tables end when their files are gone.
+func TestClaimsEnd(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	w := c.config.Warehouse
+	for _, name := range []string{"failed", "unused"} {
+		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(w+"/"+name), stageCreate))
+	}
+	c.put(w + "/failed/data/1")
+	for range 3 {
+		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/daily")))
+		c.rename(204, "admin", "owner.t", "owner.daily")
+		c.drop("owner", "/owner/tables/daily")
+	}
+	for _, name := range []string{"purged", "reused"} {
+		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(w+"/"+name)))
+		c.drop("owner", "/owner/tables/"+name+"?purgeRequested=true")
+	}
+	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/reused")))
+	c.finishPurges()
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own", inFolder(w+"/reused")))
+
+	c.config.Now = func() time.Time { return time.Now().Add(25 * time.Hour) }
+	c = c.start()
+	c.runUntil(func() bool { return c.countClaims("review_at > 0") == 0 })
+	if n := c.countClaims("state <> 'current'"); n != 2 {
+		t.Errorf("%d claims remain, not those on failed and daily", n)
+	}
+	c.expectRefused("stranger", w+"/failed")
+	c.expectRefused("stranger", w+"/daily")
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/unused")))
+	c.expect(200, "write", "owner", "/owner/tables", newTable("failed", inFolder(w+"/failed"), stageCreate))
+}
+
+// A move is refused if credentials could not cover the table afterwards. An administrator can release an earlier folder.
+func TestTooManyFolders(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	w, table := c.config.Warehouse, "/owner/tables/t"
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/0")))
+	for i := 1; i < 5; i++ {
+		c.expect(200, "", "owner", table, setLocation(fmt.Sprint(w, "/", i)))
+	}
+	c.expect(400, "", "owner", table, setLocation(w+"/5"))
+	c.expect(200, "", "owner", table, setLocation(w+"/1"))
+	for argument, want := range map[string]string{w + "/1": "owner.t still uses", w + "/9": "no claim", "x": "no claim"} {
+		if _, err := c.catalog.ReleaseClaim(t.Context(), argument); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", argument, err)
+		}
+	}
+	_, id, _ := strings.Cut(c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/2"))).message(), "(claim ")
+	for _, argument := range []string{w + "/0", strings.TrimSuffix(id, ")")} {
+		_, err := c.catalog.ReleaseClaim(t.Context(), argument)
+		c.check(err)
+	}
+	c.expect(200, "", "owner", table, setProperty("a", "b"))
+	c.expect(200, "", "owner", table, setLocation(w+"/5"))
+	if got := c.expect(200, "write", "owner", table, "").prefixes(w); got != "/1 /3 /4 /5" {
+		t.Errorf("credentials for %s", got)
+	}
+}
+
+// Credentials that cover only a part of a table must not replace the client's own keys.
+func TestFilesOutsideOfFolders(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	w := c.config.Warehouse
+	plain := c.config
+	plain.Credentials = nil
+	l := newLake(t, startServer(t, plain, "").withNamespace())
+	table := l.appendFiles(l.table("t", false, nil), 3)
+	c.expect(200, "write", "admin", "/ns/tables/t", "")
+
+	imported, err := iceberg.NewDataFileBuilder(*iceberg.UnpartitionedSpec, iceberg.EntryContentData,
+		w+"/hive/1.parquet", iceberg.ParquetFile, nil, nil, nil, 1, 100)
+	c.check(err)
+	tx := table.NewTransaction()
+	c.check(tx.AddDataFiles(t.Context(), []iceberg.DataFile{imported.Build()}, nil))
+	l.append(l.commit(tx), row(1, "a", "2024-01-01"))
+	if r := c.expect(200, "", "admin", "/ns/tables/t", ""); r.body["config"] != nil {
+		t.Error(r.text)
+	}
+	if r := c.expect(200, "write", "admin", "/ns/tables/t", "", "X-Client-Version", "Apache Iceberg 1.11.0"); r.body["config"] != nil {
+		t.Error(r.text)
+	}
+	c.expect(200, "write", "admin", "/ns/tables/t/credentials", "")
+	// A folder stays with the table after it has left the property.
+	c.expect(200, "", "admin", "/ns/tables/t", setProperty("write.data.path", w+"/hive"))
+	c.expect(200, "", "admin", "/ns/tables/t", update(`{"action":"remove-properties","removals":["write.data.path"]}`))
+	if r := c.expect(200, "write", "admin", "/ns/tables/t", ""); r.body["config"] == nil {
+		t.Error(r.text)
+	}
+	c.expect(200, "", "admin", "/ns/tables", newTable("far", withProperty("write.data.path", "test://elsewhere/data")))
+}
+
+// A purge deletes no files in the data folder or in an earlier location of another table, also without credentials.
+func TestPurgeInFoldersOfOthers(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite").withoutCredentials()
+	w := c.config.Warehouse
+	c.expect(200, "", "owner", "/owner/tables", newTable("t", inFolder(w+"/first"), withProperty("write.data.path", w+"/data")))
+	c.expect(200, "", "owner", "/owner/tables/t", setLocation(w+"/second"))
+	for _, folder := range []string{w + "/first", w + "/data"} {
+		c.put(folder + "/1")
+		c.expect(200, "", "reader", "/reader/tables", newTable("t", inFolder(folder)))
+		c.expect(200, "", "reader", "/reader/tables/t", update(setStatistics("statistics", folder+"/1")))
+		c.drop("reader", "/reader/tables/t?purgeRequested=true")
+		c.finishPurges()
+		_, err := c.bucket.Open(folder + "/1")
+		c.check(err)
+	}
+	c.drop("owner", "/owner/tables/t")
+	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/second")))
+}
+
+// The path for renewing credentials has the configured separator, and leads to the table.
+func TestCredentialsPath(t *testing.T) {
+	t.Parallel()
+	for _, separator := range []string{"%2E", ".", "%24", "$"} {
+		config := newConfig(t, catalog.Config{Separator: separator}, "sqlite")
+		handler, _ := newHandler(t, config, "", nil, nil)
+		for _, levels := range [][]string{{"a", "b"}, {"a.b", "c$d"}, {"a.b$c"}, {"a b", "ü+"}} {
+			send(handler, "", "POST", "/v1/namespaces", toJSON(map[string]any{"namespace": levels}))
+			path := "/" + catalog.Storage{Namespace: levels, Name: "t/+", Separator: separator}.CredentialsPath()
+			namespace, _, _ := strings.Cut(path, "/tables/")
+			loaded := send(handler, "", "GET", namespace, "")
+			send(handler, "", "POST", namespace+"/tables", newTable("t/+"))
+			if r := send(handler, "", "GET", path, ""); r.status != 200 || strings.Contains(path, "%1F") || toJSON(loaded.body["namespace"]) != toJSON(levels) {
+				t.Errorf("%q with %s: %s: %d %s", levels, separator, path, r.status, r.text)
+			}
+		}
+	}
+}

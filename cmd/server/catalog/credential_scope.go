@@ -1,0 +1,213 @@
+package catalog
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+)
+
+// storageOf returns the folders of a table with the principal's access to them. If it has no access, the error has the kind
+// fault.Forbidden. p is the plan of a new table, or nil.
+func (c *Catalog) storageOf(ctx context.Context, r *database.Reader, id identifier, t *tables.Table, p *claimPlan) (Storage, error) {
+	file, err := tableMetadataFile(t)
+	if err != nil {
+		return Storage{}, err
+	}
+	if err := c.files.CheckLocation(file.location); err != nil {
+		return Storage{}, fault.New(fault.Forbidden, "Cannot issue credentials: %w", err)
+	}
+	access := writeAccess // the right to create a table includes writing its first files
+	if file.metadataLocation != "" {
+		if access, err = c.accessTo(ctx, database.Table, id); err != nil {
+			return Storage{}, err
+		}
+	}
+	if access == noAccess {
+		return Storage{}, fault.New(fault.Forbidden, "Not authorized to read table %s", id)
+	}
+	var own folderList
+	if p != nil {
+		own = slices.Concat(p.current, p.held)
+	} else if p, err = c.planOfExisting(ctx, r, id, file); err != nil {
+		return Storage{}, err
+	} else {
+		own = p.held
+	}
+	current, earlier := c.foldersForCredentials(c.foldersOf(file), own)
+	if earlier, access, err = c.limitBySharing(ctx, r, p, own, current, earlier, access); err != nil {
+		return Storage{}, err
+	}
+	storage := c.newStorage(id, file, slices.Concat(current, earlier))
+	if c.checkStorage(storage) != nil {
+		storage = c.newStorage(id, file, current)
+	}
+	storage.Writable = access == writeAccess
+	return storage, nil
+}
+
+// planOfExisting returns a plan that changes nothing. For a replay, the name may have no entry or another one. The plan then
+// has no folders.
+func (c *Catalog) planOfExisting(ctx context.Context, r *database.Reader, id identifier, file metadataFile) (*claimPlan, error) {
+	p := &claimPlan{claimRequest: claimRequest{id: id, file: file}}
+	e, err := findEntry(ctx, r, id)
+	if e == nil || e.Kind != database.Table || !strings.EqualFold(e.UUID, file.uuid) || p.isStaged() {
+		return p, err
+	}
+	if p.base = e; e.MetadataLocation == file.metadataLocation {
+		p.baseFile = &file
+	}
+	p.held, err = c.heldFolders(ctx, r, e, p.baseFile)
+	return p, err
+}
+
+// foldersForCredentials returns the current folders and the other own folders that credentials can cover. The location is first.
+func (c *Catalog) foldersForCredentials(named, own folderList) (current, earlier folderList) {
+	for i, f := range slices.Concat(named, own) {
+		switch {
+		case f.Purpose == database.ForFile, i > 0 && c.containsWarehouse(f):
+		case i < len(named):
+			current = append(current, f)
+		case !slices.ContainsFunc(slices.Concat(current, earlier), func(o database.Claim) bool { return database.IsWithin(f.Location, o.Location) }):
+			earlier = c.addFolder(earlier, f.Location, f.Purpose)
+		}
+	}
+	return current, earlier
+}
+
+// limitBySharing reduces an access to what the principal may do with all tables and views that share the current folders. It
+// returns the earlier folders that allow this access too.
+func (c *Catalog) limitBySharing(
+	ctx context.Context, r *database.Reader, p *claimPlan, own, current, earlier folderList, access fileAccess,
+) (folderList, fileAccess, error) {
+	all := slices.Concat(current, earlier)
+	isolated := slices.DeleteFunc(all.paths(), func(path string) bool { return !c.isolates(path) })
+	if slices.ContainsFunc(all, func(f database.Claim) bool { return c.isolates(f.Path) && c.containsWarehouse(f) }) {
+		return nil, noAccess, defaultFolderError(current[0])
+	}
+	others, err := c.claimsAround(ctx, r, isolated...)
+	if err != nil {
+		return nil, noAccess, err
+	}
+	others = slices.DeleteFunc(others, func(o database.Claim) bool { return isOfNamespace(o) || p.isOwn(o) })
+	for _, f := range current {
+		if !c.isolates(f.Path) {
+			continue
+		}
+		// Somebody with keys of the storage has changed the metadata file, or a replayed table has lost its folder.
+		if !own.contains(f.Path) && (p.base != nil || !folderList(others).contains(f.Path)) {
+			return nil, noAccess, fault.New(fault.Forbidden, "Not authorized to use %s: the table has no claim on it", f.Location)
+		}
+		if access, err = c.accessToFolder(ctx, f, others, access); err != nil {
+			return nil, noAccess, err
+		}
+	}
+	var allowed folderList
+	for _, f := range earlier {
+		shared, err := c.accessToFolder(ctx, f, others, access)
+		if shared == access {
+			allowed = append(allowed, f)
+		} else if err != nil && !fault.Is(err, fault.Forbidden) {
+			return nil, noAccess, err
+		}
+	}
+	return allowed, access, nil
+}
+
+// accessToFolder reduces an access by the claims that overlap with a folder. For noAccess it returns an error.
+func (c *Catalog) accessToFolder(ctx context.Context, f database.Claim, others []database.Claim, access fileAccess) (fileAccess, error) {
+	for _, other := range others {
+		if !overlaps(f, other) {
+			continue
+		}
+		shared, err := c.accessToClaim(ctx, other)
+		if err != nil {
+			return noAccess, err
+		}
+		if shared >= access {
+			continue
+		}
+		switch empty, err := c.isAbandoned(ctx, other); {
+		case err != nil:
+			return noAccess, err
+		case empty && !database.IsWithin(f.Path, other.Path):
+		case shared == noAccess:
+			return noAccess, overlapError(f, other)
+		default:
+			access = shared
+		}
+	}
+	return access, nil
+}
+
+// newStorage returns the storage for folders, of which the first is the location.
+func (c *Catalog) newStorage(id identifier, file metadataFile, folders folderList) Storage {
+	s := Storage{
+		Namespace: id.namespace, Name: id.name, Location: file.location, MetadataLocation: file.metadataLocation,
+		Writable: true, Separator: c.config.Separator,
+	}
+	for _, f := range folders[min(1, len(folders)):] {
+		s.Folders = append(s.Folders, f.Location)
+	}
+	return s
+}
+
+func (c *Catalog) checkStorage(storage Storage) error {
+	if limited, ok := c.config.Credentials.(LimitedCredentials); ok {
+		return limited.Check(storage)
+	}
+	return nil
+}
+
+// checkCredentialsFit refuses a commit after which credentials could not cover all folders of a table any more.
+func (c *Catalog) checkCredentialsFit(p *claimPlan) error {
+	if p.baseFile == nil || p.file.kind != database.Table {
+		return nil
+	}
+	check := func(file metadataFile) error {
+		current, earlier := c.foldersForCredentials(c.foldersOf(file), p.held)
+		return c.checkStorage(c.newStorage(p.id, file, slices.Concat(current, earlier)))
+	}
+	if err := check(p.file); err != nil && check(*p.baseFile) == nil {
+		return fault.New(fault.Invalid, "Cannot change the folders of %s, because its earlier folders need credentials too: %v", p.id, err)
+	}
+	return nil
+}
+
+// findFileOutside returns a file or folder of a table that credentials for the storage do not cover, or an empty text.
+func (c *Catalog) findFileOutside(ctx context.Context, t *tables.Table, storage Storage) string {
+	var covered []string
+	stores := map[string]bool{}
+	scheme := func(resolved string) string { return resolved[:max(strings.Index(resolved, "://"), 0)] }
+	for _, folder := range storage.allFolders() {
+		if resolved, err := c.files.Resolve(folder); err == nil && !files.IsLocal(resolved) {
+			covered, stores[scheme(resolved)] = append(covered, resolved), true
+		}
+	}
+	place := func(location string) outside.Place {
+		if files.IsLocal(location) {
+			return outside.OtherStore
+		}
+		switch resolved, err := c.files.Resolve(location); {
+		case err != nil || !stores[scheme(resolved)]:
+			return outside.OtherStore
+		case slices.ContainsFunc(covered, func(folder string) bool { return database.IsWithin(resolved, folder) }):
+			return outside.Covered
+		}
+		return outside.Uncovered
+	}
+	if len(covered) == 0 {
+		return ""
+	}
+	for _, p := range folderProperties {
+		if folder := t.Property(p.key); place(folder) == outside.Uncovered {
+			return folder
+		}
+	}
+	return c.outside.Find(ctx, t, outside.Scope{Name: strings.Join(covered, "\x00"), Place: place, Open: c.files.IO})
+}

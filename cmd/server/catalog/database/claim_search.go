@@ -1,0 +1,147 @@
+package database
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/uptrace/bun"
+)
+
+const (
+	// maxPathKey is the number of bytes of a path in the index. All databases can index keys of this length.
+	maxPathKey = 1024
+	// maxListLength limits the values after IN.
+	maxListLength = 500
+)
+
+// pathKey returns the indexed form of a path. The keys of all paths in a folder begin with the key of the folder. Long paths
+// can have the same key.
+func pathKey(path string) string {
+	key := strings.TrimSuffix(path, "/") + "/"
+	return key[:min(len(key), maxPathKey)]
+}
+
+// IsWithin reports whether a path is a folder or is below it. Both must come from files.Store.Resolve.
+func IsWithin(path, folder string) bool {
+	rest, ok := strings.CutPrefix(path, folder)
+	return ok && (rest == "" || rest[0] == '/' || folder == "/")
+}
+
+// ClaimsAbove returns the claims that contain at least one of the resolved paths, sorted by ID.
+func (r *Reader) ClaimsAbove(ctx context.Context, paths ...string) ([]Claim, error) {
+	return r.searchClaims(ctx, paths, false)
+}
+
+// ClaimsAround returns the claims that contain at least one of the resolved paths or are inside of one, sorted by ID.
+func (r *Reader) ClaimsAround(ctx context.Context, paths ...string) ([]Claim, error) {
+	return r.searchClaims(ctx, paths, true)
+}
+
+func (r *Reader) searchClaims(ctx context.Context, paths []string, alsoInside bool) ([]Claim, error) {
+	found := map[string]Claim{}
+	search := func(where string, args ...any) error {
+		claims, err := r.selectClaims(ctx, 0, where, args...)
+		for _, c := range claims {
+			if slices.ContainsFunc(paths, func(p string) bool { return IsWithin(p, c.Path) || alsoInside && IsWithin(c.Path, p) }) {
+				found[c.ID] = c
+			}
+		}
+		return err
+	}
+	for keys := range slices.Chunk(keysAbove(paths), maxListLength) {
+		if err := search("c.path_key IN (?)", bun.List(keys)); err != nil {
+			return nil, err
+		}
+	}
+	for _, path := range paths {
+		if key := pathKey(path); alsoInside && len(key) < maxPathKey {
+			// "0" is the byte after "/". With OR, databases would choose between the index and the whole table less reliably.
+			if err := search("c.path_key > ? AND c.path_key < ?", []byte(key), []byte(key[:len(key)-1]+"0")); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(found), func(a, b Claim) int { return strings.Compare(a.ID, b.ID) }), nil
+}
+
+// keysAbove returns the keys of the paths and of all their parents.
+func keysAbove(paths []string) (keys [][]byte) {
+	seen := map[string]bool{}
+	for _, path := range paths {
+		key := pathKey(path)
+		for i := range len(key) {
+			if prefix := key[:i+1]; (key[i] == '/' || i == len(key)-1) && !seen[prefix] {
+				seen[prefix] = true
+				keys = append(keys, []byte(prefix))
+			}
+		}
+	}
+	return keys
+}
+
+// ClaimsOf returns the claims of an owner, sorted by ID.
+func (r *Reader) ClaimsOf(ctx context.Context, ownerID string) ([]Claim, error) {
+	return r.selectClaims(ctx, 0, "c.owner_id = ?", ownerID)
+}
+
+// ClaimsWithID returns the claim with an ID, or an empty list.
+func (r *Reader) ClaimsWithID(ctx context.Context, id string) ([]Claim, error) {
+	return r.selectClaims(ctx, 0, "c.id = ?", id)
+}
+
+// ClaimsToReview returns up to limit claims whose ReviewAt has passed.
+func (r *Reader) ClaimsToReview(ctx context.Context, now time.Time, limit int) ([]Claim, error) {
+	return r.selectClaims(ctx, limit, "c.review_at > 0 AND c.review_at <= ?", now.UnixMilli())
+}
+
+// NamespaceClaims returns the claims of all namespaces. It reads the whole table.
+func (r *Reader) NamespaceClaims(ctx context.Context) ([]Claim, error) {
+	return r.selectClaims(ctx, 0, "c.kind = ?", NamespaceKind)
+}
+
+// selectClaims returns up to limit claims, sorted by ID. A limit of 0 means all.
+func (r *Reader) selectClaims(ctx context.Context, limit int, where string, args ...any) ([]Claim, error) {
+	var rows []claimRow
+	// Subqueries keep the plan independent of the statistics of the other tables.
+	err := r.db.NewSelect().Model(&rows).ColumnExpr("?TableColumns").
+		ColumnExpr("(SELECT e.name FROM iceberg_tables AS e WHERE e.id = c.owner_id) AS live_name").
+		ColumnExpr("(SELECT n.name FROM iceberg_namespaces AS n WHERE n.id = "+
+			"COALESCE((SELECT e.namespace_id FROM iceberg_tables AS e WHERE e.id = c.owner_id), c.owner_id)) AS live_namespace").
+		Where(where, args...).Limit(int64(limit)).Scan(ctx)
+	if err != nil {
+		return nil, r.wrapError("read claims", err)
+	}
+	claims := make([]Claim, len(rows))
+	for i := range rows {
+		claims[i] = rows[i].claim()
+	}
+	slices.SortFunc(claims, func(a, b Claim) int { return strings.Compare(a.ID, b.ID) })
+	return claims, nil
+}
+
+// Lag describes entries whose claims may be incomplete, because a node that knows no claims has written them.
+type Lag string
+
+// The lags, each as a condition that no claim of such an entry meets.
+const (
+	// Unclaimed entries have no claim.
+	Unclaimed Lag = "1 = 1"
+	// Unread entries have no claim that comes from their metadata.
+	Unread Lag = "c.version > 0"
+	// Changed entries have had a commit since their claims were compared with their metadata.
+	Changed Lag = "c.version = e.version"
+)
+
+// LaggingEntries returns up to limit entries with a lag whose IDs are greater than after, sorted by ID.
+func (r *Reader) LaggingEntries(ctx context.Context, lag Lag, after string, limit int) ([]*Entry, error) {
+	var entries []*Entry
+	q := r.db.NewSelect().Model(&entries).
+		Where("NOT EXISTS (SELECT 1 FROM iceberg_claims AS c WHERE c.owner_id = e.id AND ?)", bun.Safe(lag))
+	if err := q.Where("e.id > ?", after).Order("e.id").Limit(int64(limit)).Scan(ctx); err != nil {
+		return nil, r.wrapError("look for entries without claims", err)
+	}
+	return entries, nil
+}

@@ -1,0 +1,162 @@
+package database
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/uptrace/bun"
+)
+
+// NamespaceKind is the Kind in the claim of a namespace. No entry has it.
+const NamespaceKind Kind = "namespace"
+
+// ClaimState is the relation between a claim and its owner.
+type ClaimState string
+
+// The states of a claim.
+const (
+	// Current means that the owner puts new files into the folder.
+	Current ClaimState = "current"
+	// Earlier means that the owner has left the folder. Its files are still there.
+	Earlier ClaimState = "earlier"
+	// Staged means that the owner is a table that no commit has created yet.
+	Staged ClaimState = "staged"
+	// Dropped means that the owner has left the catalog. It can be registered again.
+	Dropped ClaimState = "dropped"
+)
+
+// Purpose is the reason for a claim.
+type Purpose string
+
+// The purposes of a claim.
+const (
+	// ForLocation is the location of a table, view or namespace.
+	ForLocation Purpose = "location"
+	// ForData is a folder for data files, such as write.data.path.
+	ForData Purpose = "data"
+	// ForMetadata is a folder for metadata files, such as write.metadata.path.
+	ForMetadata Purpose = "metadata"
+	// ForFile is a single metadata file outside of these folders.
+	ForFile Purpose = "file"
+)
+
+// Claim records that a folder belongs to a table, view or namespace.
+type Claim struct {
+	ID string
+	// OwnerID is the ID of the entry or namespace. A staged table has a random ID.
+	OwnerID string
+	Kind    Kind
+	State   ClaimState
+	Purpose Purpose
+	// Path is the folder, from files.Store.Resolve. Location is the same folder as the metadata spells it.
+	Path, Location string
+	// Namespace and Name are the owner's name today, or its last name. They are empty if a node that knows no claims has
+	// dropped the owner.
+	Namespace []string
+	Name      string
+	// UUID is the UUID of a dropped table or view.
+	UUID string
+	// Principal identifies the principal that has staged a table.
+	Principal string
+	// Version is the version of the entry whose metadata the claims reflect. It is 0 if the metadata was not read.
+	Version int64
+	// ReviewAt is the time at which [Reader.ClaimsToReview] returns the claim, in milliseconds since 1970. 0 means never.
+	ReviewAt int64
+}
+
+// IsLive reports whether the owner is in the catalog.
+func (c Claim) IsLive() bool { return c.State == Current || c.State == Earlier }
+
+// claimRow has bytes instead of text, so that no encoding or collation of the database applies.
+type claimRow struct {
+	bun.BaseModel `bun:"table:iceberg_claims,alias:c"`
+
+	ID        string     `bun:"id,pk"`
+	OwnerID   string     `bun:"owner_id"`
+	Kind      Kind       `bun:"kind"`
+	State     ClaimState `bun:"state"`
+	Purpose   Purpose    `bun:"purpose"`
+	PathKey   []byte     `bun:"path_key"`
+	Path      []byte     `bun:"path"`
+	Location  []byte     `bun:"location"`
+	Namespace []byte     `bun:"namespace"`
+	Name      []byte     `bun:"name"`
+	UUID      []byte     `bun:"uuid"`
+	Principal []byte     `bun:"principal"`
+	Version   int64      `bun:"version"`
+	ReviewAt  int64      `bun:"review_at"`
+
+	// The name of a live owner comes from its own row, so a rename changes no claim.
+	LiveNamespace string `bun:"live_namespace,scanonly"`
+	LiveName      string `bun:"live_name,scanonly"`
+}
+
+func newClaimRow(c Claim) *claimRow {
+	if c.IsLive() {
+		c.Namespace, c.Name = nil, ""
+	}
+	return &claimRow{
+		ID: c.ID, OwnerID: c.OwnerID, Kind: c.Kind, State: c.State, Purpose: c.Purpose,
+		PathKey: []byte(pathKey(c.Path)), Path: []byte(c.Path), Location: []byte(c.Location),
+		Namespace: []byte(EncodeNamespace(c.Namespace)), Name: []byte(c.Name), UUID: []byte(c.UUID), Principal: []byte(c.Principal),
+		Version: c.Version, ReviewAt: c.ReviewAt,
+	}
+}
+
+func (row *claimRow) claim() Claim {
+	c := Claim{
+		ID: row.ID, OwnerID: row.OwnerID, Kind: row.Kind, State: row.State, Purpose: row.Purpose,
+		Path: string(row.Path), Location: string(row.Location), Name: cmp.Or(row.LiveName, string(row.Name)),
+		UUID: string(row.UUID), Principal: string(row.Principal), Version: row.Version, ReviewAt: row.ReviewAt,
+	}
+	if namespace := cmp.Or(row.LiveNamespace, string(row.Namespace)); namespace != "" {
+		c.Namespace = strings.Split(namespace, separator)
+	} else {
+		c.State = Dropped
+	}
+	return c
+}
+
+// LockClaims makes other transactions that call it wait until this one has ended. Overlapping folders share no row that could
+// be locked instead. Call it before any other lock.
+func (tx *Tx) LockClaims(ctx context.Context) error {
+	if err := tx.beginOnce(); err != nil {
+		return err
+	}
+	// After a lock without a change, a stricter isolation level would hide the claims of the previous holder.
+	if _, err := tx.writer.ExecContext(ctx, "UPDATE iceberg_claim_lock SET changes = changes + 1 WHERE id = 1"); err != nil {
+		return tx.wrapError("lock the claims", err)
+	}
+	return nil
+}
+
+// PutClaim adds a claim without an ID, or replaces the claim with its ID.
+func (tx *Tx) PutClaim(ctx context.Context, c Claim) (err error) {
+	if err := tx.beginOnce(); err != nil {
+		return err
+	}
+	if c.ID == "" {
+		c.ID = newID()
+		_, err = tx.writer.NewInsert().Model(newClaimRow(c)).Exec(ctx)
+	} else {
+		_, err = tx.writer.NewUpdate().Model(newClaimRow(c)).WherePK().Exec(ctx)
+	}
+	if err != nil {
+		return tx.wrapError("store a claim", err)
+	}
+	return nil
+}
+
+// DeleteClaims deletes claims one by one, because MySQL may lock other rows too for a list of IDs.
+func (tx *Tx) DeleteClaims(ctx context.Context, claims ...Claim) error {
+	for _, c := range claims {
+		if err := tx.beginOnce(); err != nil {
+			return err
+		}
+		if _, err := tx.writer.NewDelete().Table("iceberg_claims").Where("id = ?", c.ID).Exec(ctx); err != nil {
+			return tx.wrapError("delete a claim", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+package catalog
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// fileAccess is what a principal may do with files. Each value includes the smaller ones.
+type fileAccess int
+
+const (
+	noAccess fileAccess = iota
+	readAccess
+	writeAccess
+)
+
+// allows reports whether the principal has a right. Only a failure of the authorizer with a 5xx is an error.
+func (c *Catalog) allows(ctx context.Context, access Access) (bool, error) {
+	if c.authorizer == nil {
+		return true, nil
+	}
+	allowed, err := c.authorizer.Allows(ctx, runtime.Principal(ctx), access)
+	if response, ok := errors.AsType[*runtime.Error](err); ok && !isClientError(response) {
+		return false, err
+	}
+	return allowed && err == nil, nil
+}
+
+// accessTo returns what the principal may do with the files of a table or view.
+func (c *Catalog) accessTo(ctx context.Context, kind database.Kind, id identifier) (fileAccess, error) {
+	access := noAccess
+	for _, action := range []Action{ActionRead, ActionWrite} {
+		if allowed, err := c.allows(ctx, Access{action, string(kind), id.namespace, id.name}); !allowed {
+			return access, err
+		}
+		access++
+	}
+	return access, nil
+}
+
+// accessToRoot returns what the principal may do with files that have no owner.
+func (c *Catalog) accessToRoot(ctx context.Context) (fileAccess, error) {
+	return c.accessTo(ctx, database.NamespaceKind, identifier{})
+}
+
+// accessToClaim returns what the principal may do with the files in the claim of a table or view.
+func (c *Catalog) accessToClaim(ctx context.Context, claim database.Claim) (fileAccess, error) {
+	if claim.Name == "" {
+		return c.accessToRoot(ctx)
+	}
+	if claim.Principal == principalID(ctx) { // the right to create a table includes its first files
+		if allowed, err := c.allows(ctx, Access{ActionCreate, kindTable, claim.Namespace, claim.Name}); allowed || err != nil {
+			return writeAccess, err
+		}
+	}
+	return c.accessTo(ctx, claim.Kind, identifier{claim.Namespace, claim.Name})
+}
+
+// principalID identifies the principal in a claim. It is a hash, because an authenticator may use a token as the name.
+func principalID(ctx context.Context) string {
+	sum := sha256.Sum256([]byte(runtime.Principal(ctx)))
+	return hex.EncodeToString(sum[:])
+}
+
+// hasFiles reports whether the folder of a claim may have files.
+func (c *Catalog) hasFiles(ctx context.Context, claim database.Claim) (bool, error) {
+	if c.files.CheckLocation(claim.Location) != nil { // the settings have changed, so the catalog cannot look
+		return true, nil
+	}
+	if claim.Purpose != database.ForFile {
+		return c.files.HasFiles(ctx, claim.Location)
+	}
+	_, err := c.files.Stat(ctx, claim.Location)
+	if fault.Is(err, fault.NotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// isAbandoned reports whether a claim belongs to a dropped table or view whose files are gone.
+func (c *Catalog) isAbandoned(ctx context.Context, claim database.Claim) (bool, error) {
+	if claim.State != database.Dropped {
+		return false, nil
+	}
+	found, err := c.hasFiles(ctx, claim)
+	return !found && err == nil, err
+}

@@ -1,0 +1,207 @@
+package catalog
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+)
+
+// folderProperties has the properties that send new files to another folder than the location.
+var folderProperties = []struct {
+	key     string
+	purpose database.Purpose
+}{
+	{"write.metadata.path", database.ForMetadata},
+	{"write.data.path", database.ForData},
+	{"write.object-storage.path", database.ForData}, // older clients use these two
+	{"write.folder-storage.path", database.ForData},
+}
+
+// metadataSuffix ends the names of the files that credentials cannot replace.
+const metadataSuffix = ".metadata.json"
+
+func (c content) property(key string) string {
+	if c.table != nil {
+		return c.table.Property(key)
+	}
+	value, _ := rawjson.AsString(rawjson.Member(rawjson.Member(c.view.Metadata, "properties"), key)) // empty if it is missing
+	return value
+}
+
+// hasSameFolders reports whether two versions of a table or view put their files into the same folders.
+func hasSameFolders(a, b metadataFile) bool {
+	for _, p := range folderProperties {
+		if a.content.property(p.key) != b.content.property(p.key) {
+			return false
+		}
+	}
+	return a.location == b.location && path.Dir(a.metadataLocation) == path.Dir(b.metadataLocation)
+}
+
+// folderList has the folders of one owner. Those that come from the database have an ID.
+type folderList []database.Claim
+
+// contains reports whether a resolved path is in one of the folders.
+func (l folderList) contains(resolved string) bool {
+	return slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(resolved, f.Path) })
+}
+
+// index returns the position of the folder with exactly this spelling, or -1. Clients find their credentials by the spelling.
+func (l folderList) index(location string) int {
+	return slices.IndexFunc(l, func(f database.Claim) bool { return f.Location == location })
+}
+
+func (l folderList) paths() []string {
+	paths := make([]string, len(l))
+	for i, f := range l {
+		paths[i] = f.Path
+	}
+	return paths
+}
+
+func overlaps(a, b database.Claim) bool {
+	return database.IsWithin(a.Path, b.Path) || database.IsWithin(b.Path, a.Path)
+}
+
+// addFolder appends a folder, unless the list has its spelling or the catalog may not use it.
+func (c *Catalog) addFolder(l folderList, location string, purpose database.Purpose) folderList {
+	if location == "" || c.files.CheckLocation(location) != nil {
+		return l
+	}
+	resolved, err := c.files.Resolve(location)
+	if location = strings.TrimRight(location, "/"); err != nil || l.index(location) >= 0 {
+		return l
+	}
+	return append(l, database.Claim{Path: resolved, Location: location, Purpose: purpose})
+}
+
+// addFolderOutside is addFolder for a folder that needs no claim if it is inside of another one.
+func (c *Catalog) addFolderOutside(l folderList, location string, purpose database.Purpose) folderList {
+	if slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(location, f.Location) }) {
+		return l
+	}
+	return c.addFolder(l, location, purpose)
+}
+
+// foldersOf returns the folders that a metadata file names, and the file itself if it is elsewhere.
+func (c *Catalog) foldersOf(file metadataFile) folderList {
+	l := c.addFolder(nil, file.location, database.ForLocation)
+	for _, p := range folderProperties {
+		l = c.addFolderOutside(l, file.content.property(p.key), p.purpose)
+	}
+	return c.addFolderOutside(l, file.metadataLocation, database.ForFile)
+}
+
+// addLoggedFolders appends the locations that the log of earlier metadata files shows.
+func (c *Catalog) addLoggedFolders(l folderList, file metadataFile) folderList {
+	if file.content.table == nil {
+		return l
+	}
+	previous, _ := file.content.table.PreviousLocations() // a damaged log shows none
+	for _, logged := range previous {
+		if location, ok := strings.CutSuffix(logged[:max(strings.LastIndex(logged, "/"), 0)], "/metadata"); ok {
+			l = c.addFolderOutside(l, location, database.ForMetadata)
+		}
+	}
+	return l
+}
+
+// containsWarehouse reports whether a folder contains all tables with a default location, also future ones.
+func (c *Catalog) containsWarehouse(folder database.Claim) bool {
+	warehouse, err := c.files.Resolve(c.config.Warehouse)
+	return err == nil && database.IsWithin(warehouse, folder.Path)
+}
+
+// heldFolders returns the claims of an entry, and the folders that a node without claims has given it. file is the entry's
+// metadata file, or nil if it was not read.
+func (c *Catalog) heldFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *metadataFile) (folderList, error) {
+	claims, err := r.ClaimsOf(ctx, e.ID)
+	if err != nil || len(claims) > 0 && claims[0].Version == e.Version {
+		return claims, err
+	}
+	held, wasRead := folderList(claims), len(claims) > 0 && claims[0].Version > 0
+	location, err := r.LocationOf(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	if file != nil && strings.HasSuffix(file.metadataLocation, metadataSuffix) { // a client may have replaced any other file
+		for _, f := range c.foldersOf(*file) {
+			if f.Purpose != database.ForLocation || location == "" || location == f.Path {
+				held = c.addFolder(held, f.Location, f.Purpose)
+			}
+		}
+	}
+	earlier, err := r.EarlierLocations(ctx, e)
+	for _, row := range append(earlier, database.Folders{Location: location}) {
+		if !slices.Contains(held.paths(), row.Location) {
+			held = c.addFolder(held, row.Location, database.ForLocation)
+		}
+	}
+	if file != nil && !wasRead { // not all releases have stored the earlier locations
+		held = c.addLoggedFolders(held, *file)
+	}
+	if resolved, err := c.files.Resolve(e.MetadataLocation); err == nil && !held.contains(resolved) {
+		held = c.addFolder(held, e.MetadataLocation, database.ForFile)
+	}
+	return held, err
+}
+
+// claimsAbove returns the claims of tables and views that contain one of the resolved paths.
+func (c *Catalog) claimsAbove(ctx context.Context, r *database.Reader, paths ...string) ([]database.Claim, error) {
+	claims, err := r.ClaimsAbove(ctx, paths...)
+	if err != nil {
+		return nil, err
+	}
+	return c.addUnrecordedClaims(ctx, r, slices.DeleteFunc(claims, isOfNamespace), paths)
+}
+
+// claimsAround returns the claims that overlap with one of the resolved paths, also those of namespaces.
+func (c *Catalog) claimsAround(ctx context.Context, r *database.Reader, paths ...string) ([]database.Claim, error) {
+	claims, err := r.ClaimsAround(ctx, paths...)
+	if err != nil {
+		return nil, err
+	}
+	return c.addUnrecordedClaims(ctx, r, claims, paths)
+}
+
+func isOfNamespace(claim database.Claim) bool { return claim.Kind == database.NamespaceKind }
+
+// addUnrecordedClaims adds the locations and metadata files that contain one of the paths but have no claim. A node without
+// claims can write them during an upgrade. RecordFolders gives them a claim when the next node starts.
+func (c *Catalog) addUnrecordedClaims(ctx context.Context, r *database.Reader, claims []database.Claim, paths []string) ([]database.Claim, error) {
+	isAbove, recorded := map[string]bool{}, map[[2]string]bool{}
+	var folders []string
+	for _, p := range paths {
+		for _, folder := range append(files.ParentFolders(p), p) {
+			if !isAbove[folder] {
+				isAbove[folder], folders = true, append(folders, folder)
+			}
+		}
+	}
+	for _, claim := range claims {
+		recorded[[2]string{claim.OwnerID, claim.Path}] = true
+	}
+	for chunk := range slices.Chunk(folders, 500) {
+		entries, err := r.EntriesInFolders(ctx, chunk, "")
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			claim := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current, Namespace: e.Namespace(), Name: e.Name}
+			claim.Path, claim.Purpose = e.Location, database.ForLocation
+			if !isAbove[e.Location] {
+				claim.Path, _ = c.files.Resolve(e.MetadataLocation) // an invalid location is above no path
+				claim.Purpose = database.ForFile
+			}
+			if key := [2]string{e.ID, claim.Path}; isAbove[claim.Path] && !recorded[key] {
+				recorded[key], claims = true, append(claims, claim)
+			}
+		}
+	}
+	return claims, nil
+}

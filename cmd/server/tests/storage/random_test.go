@@ -1,0 +1,298 @@
+//go:build interop
+
+package storage
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/generated"
+)
+
+var (
+	seed  = flag.Uint64("seed", 1, "seed of the random changes")
+	steps = flag.Int("steps", 400, "number of random changes")
+)
+
+// teams has the principals that may do everything in the namespace with their name, and nothing else.
+var teams = []string{"red", "green", "blue"}
+
+// modelTable is a table as the test knows it.
+type modelTable struct {
+	team, name string
+	// stagedBy is the principal that has staged the table, until a commit creates it.
+	stagedBy string
+	isLive   bool
+	last     response
+}
+
+func (m *modelTable) path() string { return "/v1/namespaces/" + m.team + "/tables/" + m.name }
+
+type modelFile struct {
+	location string
+	owner    *modelTable // nil for a file of another program
+}
+
+// randomRun makes random changes, and knows the owner of each file.
+type randomRun struct {
+	*lake
+	server server
+	random *rand.Rand
+	tables []*modelTable
+	files  []*modelFile
+	// probes has the results of MinIO by session, method and file.
+	probes map[[3]string]bool
+	counts map[string]int
+}
+
+// After any changes by any principals, no new credential reaches a file without the right on its table, and each team reads
+// all files of its tables.
+func testRandomChanges(t *testing.T, l *lake) {
+	r := &randomRun{lake: l, server: l.start(vendingFlag), random: rand.New(rand.NewPCG(*seed, 0)), probes: map[[3]string]bool{}, counts: map[string]int{}}
+	for _, team := range teams {
+		r.server.must(200, "POST", "/v1/namespaces", `{"namespace":["`+team+`"]}`)
+	}
+	for _, folder := range []string{"/0/a", "/1"} {
+		r.files = append(r.files, &modelFile{location: l.warehouse + folder + "/foreign"})
+		l.put(l.warehouse+folder+"/foreign", []byte("rows"))
+	}
+	changes := []func(){r.create, r.create, r.commitStaged, r.move, r.move, r.rename, r.drop, r.register}
+	for step := 0; step < *steps && !t.Failed(); step++ {
+		pick(r, changes)()
+		for _, m := range r.tables {
+			if m.isLive && (step%10 == 9 || r.random.IntN(8) == 0) {
+				r.checkLoads(m)
+			}
+		}
+	}
+	t.Logf("seed %d: %v; %d files, %d probes", *seed, r.counts, len(r.files), len(r.probes))
+	for _, kind := range []string{"create", "stage", "move", "data path", "rename", "register"} {
+		if r.counts[kind] == 0 || r.counts[kind+" refused"] == 0 && kind != "rename" {
+			t.Errorf("%s was not both allowed and refused", kind)
+		}
+	}
+}
+
+func pick[T any](r *randomRun, values []T) T { return values[r.random.IntN(len(values))] }
+
+// pickTable returns a table with a property, or nil.
+func (r *randomRun) pickTable(wanted func(*modelTable) bool) *modelTable {
+	candidates := slices.DeleteFunc(slices.Clone(r.tables), func(m *modelTable) bool { return !wanted(m) })
+	if len(candidates) == 0 {
+		return nil
+	}
+	return pick(r, candidates)
+}
+
+func isLive(m *modelTable) bool { return m.isLive }
+
+// pickFolder returns a folder that often overlaps with others. New folders appear while the test runs.
+func (r *randomRun) pickFolder() string {
+	if len(r.tables) > 0 && r.random.IntN(4) == 0 {
+		return pick(r, r.tables).last.Metadata.Location + pick(r, []string{"", "", "/data"})
+	}
+	folder := fmt.Sprint(r.warehouse, pick(r, []string{"", "", "", "/red", "/blue"}), "/", r.random.IntN(3+len(r.files)/3))
+	return folder + pick(r, []string{"", "/a", "/a/b", "/b"})
+}
+
+func (r *randomRun) pickPrincipal(team string) string {
+	return pick(r, []string{team, team, team, "admin"})
+}
+func (r *randomRun) pickName() string { return fmt.Sprint("t", r.random.IntN(5)) }
+
+// send sends a change. The catalog may refuse it, but must not fail.
+func (r *randomRun) send(kind, who, method, path, body string) (_ response, ok bool) {
+	got := r.server.do(method, path, body, "Authorization: Bearer "+who, delegation)
+	if testing.Verbose() {
+		r.t.Logf("%s: %s %s %.150s: %d", who, method, path, body, got.status)
+	}
+	switch got.status {
+	case 200, 204:
+		r.counts[kind]++
+		return got, true
+	case 400, 403:
+		r.counts[kind+" refused"]++
+	case 409:
+	default:
+		r.t.Fatalf("%s: %s %s: %d %s", who, method, path, got.status, got.text)
+	}
+	return got, false
+}
+
+func (r *randomRun) create() {
+	m := &modelTable{team: pick(r, teams), name: r.pickName(), isLive: r.random.IntN(3) > 0}
+	who, kind := r.pickPrincipal(m.team), "create"
+	var members []string
+	if r.random.IntN(4) > 0 {
+		members = append(members, at(r.pickFolder()))
+	}
+	if r.random.IntN(4) == 0 {
+		members = append(members, fmt.Sprintf(`"properties":{"write.data.path":%q}`, r.pickFolder()))
+	}
+	if !m.isLive {
+		m.stagedBy, kind, members = who, "stage", append(members, `"stage-create":true`)
+	}
+	if got, ok := r.send(kind, who, "POST", "/v1/namespaces/"+m.team+"/tables", newTable(m.name, members...)); ok {
+		r.tables = append(r.tables, m)
+		r.changed(m, who, got)
+	}
+}
+
+func (r *randomRun) commitStaged() {
+	m := r.pickTable(func(m *modelTable) bool { return m.stagedBy != "" })
+	if m == nil {
+		return
+	}
+	properties, _ := json.Marshal(m.last.Metadata.Properties)
+	body := fmt.Sprintf(`{"requirements":[{"type":"assert-create"}],"updates":[`+
+		`{"action":"add-schema","schema":{"type":"struct","fields":[]}},{"action":"set-current-schema","schema-id":-1},`+
+		`{"action":"add-spec","spec":{"spec-id":0,"fields":[]}},{"action":"set-default-spec","spec-id":-1},`+
+		`{"action":"add-sort-order","sort-order":{"order-id":0,"fields":[]}},{"action":"set-default-sort-order","sort-order-id":-1},`+
+		`{"action":"set-location",%s},{"action":"set-properties","updates":%s}]}`, at(m.last.Metadata.Location), properties)
+	if got, ok := r.send("commit", m.stagedBy, "POST", m.path(), body); ok {
+		who := m.stagedBy
+		m.stagedBy, m.isLive = "", true
+		r.changed(m, who, got)
+	}
+}
+
+func (r *randomRun) move() {
+	m := r.pickTable(isLive)
+	if m == nil {
+		return
+	}
+	who, kind, update := r.pickPrincipal(m.team), "move", `{"action":"set-location",`+at(r.pickFolder())+`}`
+	if r.random.IntN(2) == 0 {
+		kind, update = "data path", fmt.Sprintf(`{"action":"set-properties","updates":{"write.data.path":%q}}`, r.pickFolder())
+	}
+	if got, ok := r.send(kind, who, "POST", m.path(), `{"requirements":[],"updates":[`+update+`]}`); ok {
+		r.changed(m, who, got)
+	}
+}
+
+func (r *randomRun) rename() {
+	m := r.pickTable(isLive)
+	if m == nil {
+		return
+	}
+	team, name := pick(r, teams), r.pickName()
+	body := fmt.Sprintf(`{"source":{"namespace":[%q],"name":%q},"destination":{"namespace":[%q],"name":%q}}`, m.team, m.name, team, name)
+	if _, ok := r.send("rename", r.pickPrincipal("admin"), "POST", "/v1/tables/rename", body); ok {
+		m.team, m.name = team, name
+		r.checkLoads(m)
+	}
+}
+
+func (r *randomRun) drop() {
+	if m := r.pickTable(isLive); m != nil {
+		request := pick(r, [][2]string{{"DELETE", ""}, {"POST", "/unregister"}})
+		_, ok := r.send("drop", m.team, request[0], m.path()+request[1], "")
+		m.isLive = !ok
+	}
+}
+
+func (r *randomRun) register() {
+	m := r.pickTable(func(m *modelTable) bool { return !m.isLive && m.stagedBy == "" })
+	if m == nil {
+		return
+	}
+	team, name := pick(r, append([]string{m.team}, teams...)), r.pickName()
+	who, body := r.pickPrincipal(team), fmt.Sprintf(`{"name":%q,"metadata-location":%q}`, name, m.last.File)
+	if got, ok := r.send("register", who, "POST", "/v1/namespaces/"+team+"/register", body); ok {
+		if who != "admin" && who != m.team && slices.ContainsFunc(r.files, func(f *modelFile) bool { return f.owner == m }) {
+			r.t.Errorf("%s has registered a table of %s", who, m.team)
+		}
+		m.team, m.name, m.isLive = team, name, true
+		r.changed(m, who, got)
+	}
+}
+
+// changed follows a change of a table's folders. It hands over files as the manual describes, checks the credentials, and adds a file.
+func (r *randomRun) changed(m *modelTable, who string, got response) {
+	m.last = got
+	data := got.Metadata.Properties["write.data.path"]
+	if data == "" {
+		data = got.Metadata.Location + "/data"
+	}
+	for _, f := range r.files {
+		if o := f.owner; strings.HasPrefix(f.location, got.Metadata.Location+"/") || strings.HasPrefix(f.location, data+"/") {
+			if o == nil && who == "admin" || o != nil && !o.isLive && (o.stagedBy == who || m.isLive && o.path() == m.path()) {
+				f.owner = m
+			}
+		}
+	}
+	r.checkCredentials(who, got.Credentials)
+	file := &modelFile{fmt.Sprint(data, "/", len(r.files), ".parquet"), m}
+	if m.isLive {
+		got = r.server.must(200, "GET", m.path(), "", "Authorization: Bearer "+m.team, delegation)
+	}
+	if !r.reaches(got.Credentials, "PUT", file.location) {
+		r.t.Errorf("%s cannot write %s of %s", m.team, file.location, m.path())
+	}
+	r.files = append(r.files, file)
+}
+
+// checkLoads checks the credentials that the team and the reader get for a table.
+func (r *randomRun) checkLoads(m *modelTable) {
+	for _, who := range []string{m.team, "reader"} {
+		issued := r.server.must(200, "GET", m.path(), "", "Authorization: Bearer "+who, delegation).Credentials
+		r.checkCredentials(who, issued)
+		for _, f := range r.files {
+			if f.owner == m && !r.reaches(issued, "GET", f.location) {
+				r.t.Errorf("%s cannot read %s of %s", who, f.location, m.path())
+			}
+		}
+	}
+}
+
+// checkCredentials tries the files that a principal has no right on: all near the folders of the credentials, and some others.
+func (r *randomRun) checkCredentials(who string, issued []generated.StorageCredential) {
+	for i, f := range r.files {
+		if who == "admin" || f.owner != nil && f.owner.team == who {
+			continue
+		}
+		isNear := slices.ContainsFunc(issued, func(c generated.StorageCredential) bool {
+			top, _, _ := strings.Cut(strings.TrimPrefix(c.Prefix, r.warehouse+"/"), "/")
+			return strings.HasPrefix(f.location, r.warehouse+"/"+top) && !slices.Contains(teams, top) || strings.HasPrefix(f.location, c.Prefix)
+		})
+		if !isNear && i%25 != 0 {
+			continue
+		}
+		for _, method := range []string{"GET", "PUT"} {
+			if mayRead := who == "reader" && f.owner != nil; !(mayRead && method == "GET") && r.reaches(issued, method, f.location) {
+				r.t.Errorf("%s can %s %s of %+v", who, method, f.location, f.owner)
+			}
+		}
+	}
+}
+
+// reaches reports whether MinIO allows a request with one of the credentials.
+func (r *randomRun) reaches(issued []generated.StorageCredential, method, file string) bool {
+	return slices.ContainsFunc(issued, func(c generated.StorageCredential) bool {
+		probe := [3]string{c.Config["s3.access-key-id"], method, file}
+		if allowed, ok := r.probes[probe]; ok {
+			return allowed
+		}
+		client := r.minio.ClientWith(c.Config["s3.access-key-id"], c.Config["s3.secret-access-key"], c.Config["s3.session-token"])
+		bucket, key := testminio.Split(file)
+		var err error
+		if method == "PUT" {
+			_, err = client.PutObject(r.t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("rows")})
+		} else {
+			_, err = client.HeadObject(r.t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
+		}
+		if err != nil && !strings.Contains(err.Error(), "StatusCode: 403") {
+			r.t.Fatal(err)
+		}
+		r.probes[probe] = err == nil
+		return err == nil
+	})
+}
