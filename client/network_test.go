@@ -15,17 +15,8 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/client"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
-
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = listener.Close() })
-	return listener
-}
 
 // serveConnection sends one response for each request on the next connection. It closes the
 // connection when it has read a request for which there is no response.
@@ -58,7 +49,7 @@ func TestRepeatedByNetHTTP(t *testing.T) {
 		"HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n":      401,
 		"HTTP/1.1 429 Too Many Requests\r\nContent-Length: 0\r\n\r\n": 429,
 	} {
-		listener := listen(t)
+		listener := testkit.Listen(t)
 		transport := newNetworkTransport(t, &http.Transport{}, func(o *client.Options) { o.MaxAttempts = 1 })
 		done := make(chan struct{})
 		go func() {
@@ -97,7 +88,7 @@ func (s *singleConnListener) Addr() net.Addr            { return s.LocalAddr() }
 // If no connection could be opened, the mutation was not applied.
 func TestConnectionRefused(t *testing.T) {
 	t.Parallel()
-	listener := listen(t)
+	listener := testkit.Listen(t)
 	url := "http://" + listener.Addr().String()
 	go serveConnection(listener, fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(configWithKeys), configWithKeys))
 	transport := newNetworkTransport(t, &http.Transport{}, func(o *client.Options) { o.MaxAttempts = 3 })
