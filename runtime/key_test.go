@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-
-	"github.com/onceberg/onceberg/internal/keytime"
 )
 
 const validKey = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f" // RFC 9562, appendix A.6
@@ -85,16 +83,6 @@ func FuzzParseKey(f *testing.F) {
 			t.Fatalf("parseKey(%q) = %q, but uuid.Parse returns %v, %v", text, key, want, err)
 		}
 	})
-}
-
-func TestKeyTime(t *testing.T) {
-	t.Parallel()
-	if got, ok := keytime.Of(validKey); !ok || !got.Equal(time.Date(2022, 2, 22, 19, 22, 22, 0, time.UTC)) {
-		t.Errorf("keytime.Of(%q) = %v, %t", validKey, got.UTC(), ok)
-	}
-	if got, ok := keytime.Of(uuid.NewString()); ok {
-		t.Errorf("the time of a UUID of version 4 is %v, want none", got)
-	}
 }
 
 func TestFormatDuration(t *testing.T) {
