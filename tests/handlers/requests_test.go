@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/examples/catalog/catalog"
+	"github.com/onceberg/onceberg/examples/catalog/catalog" //nolint:staticcheck // has models of version 1 with validate
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/memory"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/examples/catalog/catalog"
+	"github.com/onceberg/onceberg/examples/catalog/catalog" //nolint:staticcheck // has models of version 1 with validate
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
