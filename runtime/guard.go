@@ -23,12 +23,13 @@ type Guard struct {
 	durable       store.Durable       // likewise, in both modes
 	createdAt     time.Time
 
-	served    servedOperations
-	hasWarned atomic.Bool // see warnOfPosition
-	arrivals  arrivals
-	commits   recentCommits
-	calls     inFlightCalls
-	waiting   atomic.Int64
+	served        servedOperations
+	hasWarned     atomic.Bool // see warnOfPosition
+	hasIgnoredKey atomic.Bool // see warnOfIgnoredKeys
+	arrivals      arrivals
+	commits       recentCommits
+	calls         inFlightCalls
+	waiting       atomic.Int64
 
 	mu       sync.Mutex
 	closed   bool
@@ -201,6 +202,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestStat
 		}
 	}()
 	op := state.op
+	markReachedGuard(r.Context())
 	state.entry = g.claimEntry(r, state)
 	r = r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state))
 	g.warnOfPosition(r, state)

@@ -19,7 +19,8 @@ import (
 // applied and whether the caller may see a replay, and they give a replay new credentials.
 //
 // The default of operations is IcebergOperations. For a spec with more operations, pass the variable
-// Operations of the generated package. With a nil guard, Protect returns server.
+// Operations of the generated package. Other routes ignore keys, and the guard logs one warning if a
+// mutation on such a route has a key. With a nil guard, Protect returns server.
 //
 // Config.Authorize must run after your authentication. If it is set, server must contain Middleware
 // or generated handlers with the same guard. Protect panics otherwise; see also Guard.CheckOperations.
@@ -32,12 +33,12 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 		if len(operations) == 0 {
 			operations = icebergOperations()
 		}
-		return withSafeReads(g.wrapOutermost(server, operations), server)
+		return withSafeReads(g.warnOfIgnoredKeys(g.wrapOutermost(server, operations)), server)
 	case len(g.served.list()) == 0:
 		panic("runtime: Protect would call Config.Authorize before your authentication; " +
 			"also add runtime.Middleware(guard, runtime.IcebergOperations()) after the authentication")
 	}
-	return withSafeReads(g.wrapServer(server), server)
+	return withSafeReads(g.warnOfIgnoredKeys(g.wrapServer(server)), server)
 }
 
 // routerOf returns a server for the guard's reads. It returns nil if the server is mounted for a single

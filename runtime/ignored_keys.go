@@ -1,0 +1,46 @@
+package runtime
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+)
+
+// reachedGuardKey is the context key for an *atomic.Bool, which is true once a guard has served the request.
+type reachedGuardKey struct{}
+
+// markReachedGuard records for warnOfIgnoredKeys that a guard serves the request.
+func markReachedGuard(ctx context.Context) {
+	if reached, ok := ctx.Value(reachedGuardKey{}).(*atomic.Bool); ok {
+		reached.Store(true)
+	}
+}
+
+// warnOfIgnoredKeys wraps a protected server, and logs a warning for the first mutation whose key no guard
+// handles. It decides after the request, because the server may rewrite the path or have another guard.
+func (g *Guard) warnOfIgnoredKeys(server http.Handler) http.Handler {
+	if g.store == nil {
+		return server
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		isRead := isOneOf(r.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
+		if isRead || r.Header.Get("Idempotency-Key") == "" || g.hasIgnoredKey.Load() || r.Context().Value(reachedGuardKey{}) != nil {
+			server.ServeHTTP(w, r)
+			return
+		}
+		var reached atomic.Bool
+		method, path := r.Method, escapedPath(r)
+		server.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), reachedGuardKey{}, &reached)))
+		if reached.Load() {
+			return
+		}
+		// The authentication may have refused the request before it reached a generated handler.
+		if route, _ := newRoutes(g.served.list()).find(method, path); route == nil && !g.hasIgnoredKey.Swap(true) {
+			// The log omits the path, because the path of an unknown route may contain a secret.
+			g.cfg.Logger.Warn("Idempotency-Key ignored on a route that Protect does not know, so a retry runs again; "+
+				"declare the route with its key in your spec, generate a package, and pass its Operations to Protect (logged once)",
+				slog.String("method", method[:min(len(method), 16)]))
+		}
+	})
+}
