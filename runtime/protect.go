@@ -101,6 +101,9 @@ func (w *refusalWriter) WriteHeader(status int) {
 		maps.Copy(w.Header(), w.outer)
 		w.ResponseWriter.WriteHeader(http.StatusNoContent)
 		return
+	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) &&
+		!w.point.IsClaimed() && w.g.repeatsJavaCommit(w.r, w.op):
+		e = refusedRetryError(e)
 	case isClientError(status) && !w.point.IsClaimed():
 		e = toError(w.g.Refuse(w.r, w.op, e))
 	}

@@ -32,6 +32,11 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	if toError(refusal).Status == http.StatusTooManyRequests {
 		return throttledRetryError(refusal)
 	}
+	return refusedRetryError(refusal)
+}
+
+// refusedRetryError replaces the refusal of a commit that an earlier attempt may have applied.
+func refusedRetryError(refusal error) *Error {
 	return stateUnknownError("This request is refused, but an earlier attempt may have been applied: "+toError(refusal).Message, refusal)
 }
 
@@ -43,9 +48,22 @@ func (g *Guard) repeatsSuccess(r *http.Request) bool {
 	}
 	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
 	id := newCommitID(r, body)
-	if g.awaitOtherAttempts(r.Context(), id); !g.commits.others(id).succeeded {
+	g.awaitOtherAttempts(r.Context(), id)
+	return g.commits.others(id).succeeded && isRecognizableCommit(body)
+}
+
+// repeatsJavaCommit reports whether a refused request of Iceberg's Java client has no key, and repeats a
+// commit that this node may have applied. Unlike DuckDB and PyIceberg, Java does not renew its token after a 401.
+func (g *Guard) repeatsJavaCommit(r *http.Request, op *Operation) bool {
+	if !isJavaClient(r) || r.Header.Get(op.KeyHeader) != "" || r.Body == nil {
 		return false
 	}
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
+	return g.commits.others(newCommitID(r, body)).mayBeApplied && isRecognizableCommit(body)
+}
+
+// isRecognizableCommit reports whether a body is a commit with random IDs, so that an equal body is its repetition.
+func isRecognizableCommit(body []byte) bool {
 	request, err := commitcheck.ParseTransaction(body)
 	if err == nil && len(request.Changes) == 0 {
 		request, err = commitcheck.ParseUpdateTable(body)
