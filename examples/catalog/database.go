@@ -79,10 +79,6 @@ func createTables(ctx context.Context, db bun.IDB) error {
 	return nil
 }
 
-// conn returns the transaction of a request that changes the catalog, and the database for other
-// requests. The guard commits the transaction if the handler succeeds.
-func (s *server) conn(ctx context.Context) bun.IDB { return sqlstore.DB(ctx, s.db) }
-
 func (s *server) exec(ctx context.Context, statement string, args ...any) error {
 	_, err := s.conn(ctx).ExecContext(ctx, statement, args...)
 	return err
@@ -93,7 +89,7 @@ func (s *server) exec(ctx context.Context, statement string, args ...any) error 
 func (s *server) selectLocked(ctx context.Context) *bun.SelectQuery {
 	tx, err := sqlstore.Tx(ctx)
 	query := s.conn(ctx).NewSelect().Err(err)
-	if tx != nil && s.db.Dialect().Name() == dialect.PG { // a transaction of SQLite locks the whole database
+	if tx != nil && query.Dialect().Name() == dialect.PG { // a transaction of SQLite locks the whole database
 		return query.For("UPDATE")
 	}
 	return query

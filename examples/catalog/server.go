@@ -8,16 +8,22 @@ import (
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
+	"github.com/onceberg/onceberg/store/sqlstore"
 
 	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
 )
 
 type server struct {
-	db         *bun.DB
-	files      *warehouse
-	cache      tableCache
-	guard      *runtime.Guard
-	closeGuard func() error
+	// conn returns the transaction of a request that changes the catalog, and the pool for other
+	// requests. Pass the handler's context. The guard commits the transaction if the handler succeeds.
+	//
+	// The server has no field for the pool. A statement on the pool would survive a rollback, or wait
+	// for the locks of its own request.
+	conn    func(context.Context) bun.IDB
+	files   *warehouse
+	cache   tableCache
+	guard   *runtime.Guard
+	closeDB func() error
 }
 
 // openServer opens the warehouse and the database of a catalog. It creates both if they are new.
@@ -26,21 +32,25 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 	if s.files, err = openWarehouse(folders); err != nil {
 		return nil, err
 	}
-	if s.db, err = openDatabase(ctx, s.files.folders[0], dsn); err != nil {
+	db, err := openDatabase(ctx, s.files.folders[0], dsn)
+	if err != nil {
 		return nil, err
 	}
 	// The handlers need transactional mode: each change of the catalog runs in a transaction, which
 	// also stores the response for retries.
-	s.guard, s.closeGuard, err = sqlguard.New(ctx, s.db, runtime.Config{Mode: runtime.ModeTransactional})
+	guard, closeGuard, err := sqlguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional})
 	if err != nil {
-		s.db.Close()
+		db.Close()
 		return nil, err
 	}
+	s.guard = guard
+	s.conn = func(ctx context.Context) bun.IDB { return sqlstore.DB(ctx, db) }
+	s.closeDB = func() error { return errors.Join(closeGuard(), db.Close()) }
 	return s, nil
 }
 
 // Close waits for running requests and closes the database.
-func (s *server) Close() error { return errors.Join(s.closeGuard(), s.db.Close()) }
+func (s *server) Close() error { return s.closeDB() }
 
 // api returns the operations that this server supports. GET /v1/config lists them.
 // The server responds to all other operations with 501.
