@@ -20,16 +20,19 @@ import (
 
 // guarantees has the checks for each row of the README's table, by its first cell.
 var guarantees = map[string][]func(*deployment){
-	"after a lost response":          {retryAfterLostResponse},
-	"during the first attempt":       {retryDuringAttempt},
-	"with its key, but another body": {reuseKey},
-	"after a conflict":               {retryAfterConflict},
-	"after a 5xx or a crash":         {retryAfterFailure, retryAfterCrash},
-	"with an expired token":          {retryWithExpiredToken},
-	"without a key, as DuckDB does":  {repeatWithoutKey},
+	"after a lost response":                    {retryAfterLostResponse},
+	"during the first attempt":                 {retryDuringAttempt},
+	"with its key, but another body":           {reuseKey, reuseKeyAfterFailure},
+	"by another user":                          {retryAsOtherUser},
+	"after a conflict":                         {retryAfterConflict},
+	"after a 5xx or a crash":                   {retryAfterFailure, retryAfterCrash},
+	"after a failure and a rival's commit":     {retryAfterRival, retryAppliedAfterRival},
+	"with an expired token":                    {retryWithExpiredToken, retryRunningWithExpiredToken, retryConflictWithExpiredToken},
+	"without a key, as DuckDB does":            {repeatWithoutKey},
+	"without a key, and with an expired token": {repeatWithExpiredToken},
 }
 
-// checkGuarantees runs each check on a new deployment. At the end, the table must have exactly the first append.
+// checkGuarantees runs each check on a new deployment. At the end, the table must have the first append once.
 func checkGuarantees(t *testing.T, deploy func(*deployment)) {
 	t.Helper()
 	var rows []string
@@ -45,12 +48,12 @@ func checkGuarantees(t *testing.T, deploy func(*deployment)) {
 				d := &deployment{t: t, key: uuid.Must(uuid.NewV7()).String(), faults: make(chan func() bool, 1)}
 				deploy(d)
 				check(d)
-				if len(d.faults) > 0 {
+				if len(d.faults) > 0 || d.failsEarly.Load() {
 					t.Error("the fault has not fired")
 				}
-				table := send(t, http.MethodGet, d.tables[1], "", "").body
-				if strings.Count(table, `"manifest-list"`) != 1 || !strings.Contains(table, `"1.avro"`) || strings.Count(table, `"metadata-file"`) != 1 {
-					t.Errorf("want one commit with snapshot 1: %s", table)
+				table, want := send(t, http.MethodGet, d.tables[1], "", "").body, 1+d.laterCommits
+				if strings.Count(table, `"manifest-list"`) != want || !strings.Contains(table, `"1.avro"`) || strings.Count(table, `"metadata-file"`) != want {
+					t.Errorf("want %d commits, one with snapshot 1: %s", want, table)
 				}
 			})
 		}
@@ -89,6 +92,28 @@ func reuseKey(d *deployment) {
 	d.wantOneRun()
 }
 
+// The generated server rolls back, and releases the key. For the existing server, the outcome is unknown.
+func reuseKeyAfterFailure(d *deployment) {
+	d.failWithoutEffect(rivalAppend)
+	key := d.key
+	if !d.isGenerated {
+		d.commit(1, key, firstAppend, http.StatusUnprocessableEntity)
+		key = ""
+	}
+	d.commit(1, key, firstAppend, http.StatusOK)
+}
+
+// Only the generated server has principals. All users of the existing server may read the table.
+func retryAsOtherUser(d *deployment) {
+	first := d.commit(0, d.key, firstAppend, http.StatusOK)
+	if d.isGenerated {
+		d.commitAs("token-of-second", 1, d.key, firstAppend, http.StatusUnprocessableEntity)
+	} else {
+		d.wantReplay(first, d.commitAs("token-of-second", 1, d.key, firstAppend, http.StatusOK))
+	}
+	d.wantOneRun()
+}
+
 func retryAfterConflict(d *deployment) {
 	d.commit(0, "", firstAppend, http.StatusOK)
 	first := d.commit(0, d.key, rivalAppend, http.StatusConflict)
@@ -109,25 +134,67 @@ func retryAfterCrash(d *deployment) {
 		d.t.Fatal(err)
 	}
 	finish()
-	// The key of a dead node stays reserved for a while. This replaces a wait of one minute.
-	execSQL(d.t, d.records, "UPDATE iceberg_idempotency_key_meta SET created_at = created_at - 60000, lease_expires_at = lease_expires_at - 60000")
+	// The key of a dead node stays reserved for a while, which may already be over.
+	if got := send(d.t, http.MethodPost, d.tables[1], d.key, firstAppend); got.status != http.StatusServiceUnavailable && got.status != http.StatusOK {
+		d.t.Errorf("the early retry got %+v", got)
+	}
+	// This replaces a wait of 30 seconds.
+	execSQL(d.t, d.records, "UPDATE iceberg_idempotency_key_meta SET created_at = created_at - 30000, lease_expires_at = lease_expires_at - 30000")
+	d.commit(1, d.key, firstAppend, http.StatusOK)
+}
+
+func retryAfterRival(d *deployment) {
+	d.commit(0, "", firstAppend, http.StatusOK)
+	d.failWithoutEffect(appendSnapshot(3, 2, "1"))
+	d.commit(0, "", appendSnapshot(2, 2, "1"), http.StatusOK)
+	d.laterCommits++
+	d.commit(1, d.key, appendSnapshot(3, 2, "1"), http.StatusConflict)
+}
+
+// The generated server rolls a failed append back, so there an attempt without a key applies it.
+func retryAppliedAfterRival(d *deployment) {
+	d.faults <- func() bool { return false }
+	send(d.t, http.MethodPost, d.tables[0], d.key, firstAppend)
+	if d.isGenerated {
+		d.commit(0, "", firstAppend, http.StatusOK)
+	}
+	d.commit(0, "", appendSnapshot(2, 2, "1"), http.StatusOK)
+	d.laterCommits++
 	d.commit(1, d.key, firstAppend, http.StatusOK)
 }
 
 func retryWithExpiredToken(d *deployment) {
 	first := d.commit(0, d.key, firstAppend, http.StatusOK)
-	got, err := sendAs(d.t.Context(), "expired", http.MethodPost, d.tables[1], d.key, firstAppend)
-	if got.status != http.StatusInternalServerError || !strings.Contains(got.body, "CommitStateUnknownException") || strings.Contains(got.body, ".avro") {
-		d.t.Errorf("got %+v, %v; want an unknown state", got, err)
-	}
+	d.wantUnknownWithExpiredToken(http.StatusInternalServerError)
 	d.wantReplay(first, d.commit(1, d.key, firstAppend, http.StatusOK))
 	d.wantOneRun()
+}
+
+func retryRunningWithExpiredToken(d *deployment) {
+	finish := d.pauseAppend()
+	d.wantUnknownWithExpiredToken(http.StatusInternalServerError, http.StatusServiceUnavailable)
+	d.wantReplay(finish(), d.commit(1, d.key, firstAppend, http.StatusOK))
+	d.wantOneRun()
+}
+
+func retryConflictWithExpiredToken(d *deployment) {
+	d.commit(0, "", firstAppend, http.StatusOK)
+	d.commit(0, d.key, rivalAppend, http.StatusConflict)
+	d.commitAs("expired", 1, d.key, rivalAppend, http.StatusUnauthorized)
 }
 
 func repeatWithoutKey(d *deployment) {
 	d.commit(0, "", firstAppend, http.StatusOK)
 	d.commit(1, "", firstAppend, http.StatusOK)
 	d.commit(1, "", rivalAppend, http.StatusConflict)
+}
+
+func repeatWithExpiredToken(d *deployment) {
+	d.commit(0, "", firstAppend, http.StatusOK)
+	for node := range d.nodes {
+		d.commitAs("expired", node, "", firstAppend, http.StatusUnauthorized)
+		d.commit(node, "", firstAppend, http.StatusOK)
+	}
 }
 
 // deployment is two processes of a server, with one database and one empty table.
@@ -139,6 +206,10 @@ type deployment struct {
 	tables  [2]string // the URL of the table on each node
 	runs    atomic.Int32
 	faults  chan func() (succeeds bool) // for the next commit, after its change
+
+	isGenerated  bool        // the server has principals and transactional mode
+	failsEarly   atomic.Bool // the next commit fails without effect
+	laterCommits int         // the number of commits that follow the first append
 }
 
 func (d *deployment) startNodes(basePath string, command func() *exec.Cmd) {
@@ -161,7 +232,16 @@ func (d *deployment) observeRun() bool {
 	case fault := <-d.faults:
 		return fault()
 	default:
-		return true
+		return !d.failsEarly.Swap(false)
+	}
+}
+
+// failWithoutEffect sends an append with the key to node 0, where it fails and changes nothing.
+func (d *deployment) failWithoutEffect(body string) {
+	d.t.Helper()
+	d.failsEarly.Store(true)
+	if got := send(d.t, http.MethodPost, d.tables[0], d.key, body); got.status/100 != 5 {
+		d.t.Fatalf("the failed attempt got %+v", got)
 	}
 }
 
@@ -191,11 +271,25 @@ func (d *deployment) pauseAppend() (finish func() response) {
 
 func (d *deployment) commit(node int, key, body string, status int) response {
 	d.t.Helper()
-	got := send(d.t, http.MethodPost, d.tables[node], key, body)
-	if got.status != status {
-		d.t.Fatalf("got %+v, want %d", got, status)
+	return d.commitAs(validToken, node, key, body, status)
+}
+
+func (d *deployment) commitAs(token string, node int, key, body string, status int) response {
+	d.t.Helper()
+	got, err := sendAs(d.t.Context(), token, http.MethodPost, d.tables[node], key, body)
+	if err != nil || got.status != status {
+		d.t.Fatalf("got %+v, %v; want %d", got, err, status)
 	}
 	return got
+}
+
+func (d *deployment) wantUnknownWithExpiredToken(statuses ...int) {
+	d.t.Helper()
+	got, err := sendAs(d.t.Context(), "expired", http.MethodPost, d.tables[1], d.key, firstAppend)
+	isUnknown := got.status == http.StatusServiceUnavailable || strings.Contains(got.body, "CommitStateUnknownException")
+	if !slices.Contains(statuses, got.status) || !isUnknown || strings.Contains(got.body, ".avro") {
+		d.t.Errorf("got %+v, %v; want an unknown state", got, err)
+	}
 }
 
 func (d *deployment) wantReplay(first, retry response) {

@@ -30,6 +30,7 @@ func TestReadmeGeneratedServer(t *testing.T) {
 		`gen() { (cd "$checkout" && "$program" "$@" --dir "$folder") && rm -r catalog; }`)
 	commands = replaceOnce(t, commands, "go run . ", "") // the test needs the program, and a free port
 	execute(t, "..", "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
+	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
 	checkExcerpt(t, spec, readFile(t, folder, "rest-catalog-open-api.yaml"))
 	checkExcerpt(t, generatedCode, readFile(t, folder, "catalog/server.gen.go")+readFile(t, folder, "catalog/operations.gen.go"))
 	if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
@@ -66,7 +67,7 @@ func deployGenerated(d *deployment, binary string) {
 		cmd.Env = append(os.Environ(), "OBSERVER="+observer.URL)
 		return cmd
 	})
-	d.records = filepath.Join(data, "catalog.db")
+	d.records, d.isGenerated = filepath.Join(data, "catalog.db"), true
 	execSQL(d.t, d.records, "CREATE TRIGGER observe AFTER UPDATE ON tables BEGIN SELECT report_commit(); END")
 }
 
@@ -80,6 +81,7 @@ func TestReadmeExistingServer(t *testing.T) {
 	execute(t, folder, "go", "mod", "init", "acme/lake")
 	printed := execute(t, "..", buildGen(t), "init", "--dir", folder)
 	checkExcerpt(t, lines, printed)
+	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
 
 	imports := strings.Join(regexp.MustCompile(`(?m)^\t".*"\n`).FindAllString(printed, -1), "")
 	source := replaceOnce(t, readFile(t, folder, "main.go"), "import (\n", "import (\n"+imports)
@@ -106,11 +108,16 @@ func deployExisting(d *deployment, binary string) {
 	mux := http.NewServeMux()
 	for _, route := range tables.Routes() {
 		mux.HandleFunc(route.Method+" /iceberg/v1"+route.Path, func(w http.ResponseWriter, r *http.Request) {
+			isCommit := route.Method == http.MethodPost && route.Path == plaincatalog.TablePath
+			if isCommit && d.failsEarly.Swap(false) {
+				w.WriteHeader(http.StatusInternalServerError)
+				return
+			}
 			body, _ := io.ReadAll(r.Body) // the handler refuses an incomplete body
 			status, result := route.Handle(r.Context(), plaincatalog.Request{
 				Name: plaincatalog.Name{Namespace: r.PathValue("namespace"), Table: r.PathValue("table")}, Body: body,
 			})
-			if route.Method == http.MethodPost && route.Path == plaincatalog.TablePath && !d.observeRun() {
+			if isCommit && !d.observeRun() {
 				status, result = plaincatalog.Failure(http.StatusInternalServerError, "ServiceFailureException", "The backend has failed")
 			}
 			w.Header().Set("Content-Type", "application/json")

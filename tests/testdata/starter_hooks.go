@@ -9,14 +9,14 @@ import (
 	"modernc.org/sqlite"
 )
 
-// TestReadmeGeneratedServer adds this file to a server of "gen init". It sets a user, and defines the SQL
+// TestReadmeGeneratedServer adds this file to a server of "gen init". It sets two users, and defines the SQL
 // function with which a trigger reports each commit to the test. The test can delay the commit or let it fail.
 func init() {
 	observer := os.Getenv("OBSERVER")
 	if observer == "" {
 		return
 	}
-	users["token-of-first"] = "first"
+	users["token-of-first"], users["token-of-second"] = "first", "second"
 	sqlite.MustRegisterScalarFunction("report_commit", 0, func(*sqlite.FunctionContext, []driver.Value) (driver.Value, error) {
 		response, err := http.Post(observer, "", nil)
 		if err != nil {
