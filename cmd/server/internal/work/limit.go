@@ -3,7 +3,8 @@
 // Half of a limit is for request bodies, and half for the metadata and plans that handlers read and write. The server holds
 // several copies of these bytes. Other large responses have one copy, and may have the size of the limit in addition.
 //
-// A request reserves in the order body, plan, metadata, response, so two requests never wait for each other.
+// A request reserves in the order body, plan, metadata, response, so two requests never wait for each other. Plans count as
+// metadata too, but leave room for the largest reservation.
 package work
 
 import (
@@ -122,7 +123,7 @@ func (l *Limit) reserveResponse(ctx context.Context, text []byte) (release func(
 // Reserve reserves bytes for metadata until the request of ctx ends. Call it before the request has changed anything:
 // the error is a 503 that lets the client retry. Without [Limit.Handler], Reserve has no effect.
 //
-// Only the first reservation of a request can wait or fail. Later calls increase it to size, if the limit allows that.
+// Only the first call of a request can wait or fail. Later calls increase it to size, if the limit allows that.
 func Reserve(ctx context.Context, size int64) error {
 	r, ok := ctx.Value(reservationKey{}).(*reservation)
 	if !ok || size <= smallSize {
@@ -164,7 +165,7 @@ func (r *reservation) grow(ctx context.Context, pool *semaphore.Weighted, held *
 func (r *reservation) covers(size int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return size <= 2*r.metadata // the response replaces the other copies
+	return size <= 2*(r.plan+r.metadata) // the response replaces the other copies
 }
 
 func (r *reservation) holdsAny() bool {
@@ -179,7 +180,7 @@ func (r *reservation) release() {
 	if r.body+r.plan+r.metadata > 0 {
 		r.limit.plans.Release(r.plan)
 		r.limit.bodies.Release(r.body)
-		r.limit.metadata.Release(r.metadata)
+		r.limit.metadata.Release(r.plan + r.metadata)
 	}
 	r.body, r.plan, r.metadata, r.released = 0, 0, 0, true
 }

@@ -14,7 +14,7 @@ const (
 )
 
 // ReservePlan is [Reserve] for a request that plans a scan. Such requests get at most half of the bytes for metadata, so that
-// commits continue. Only the first call of a request has an effect.
+// commits continue. Only the first call of a request has an effect. A later Reserve counts in addition, and can use the other half.
 func ReservePlan(ctx context.Context, size int64) error {
 	r, ok := ctx.Value(reservationKey{}).(*reservation)
 	if !ok {
@@ -32,11 +32,11 @@ func ReservePlan(ctx context.Context, size int64) error {
 	if err := l.acquire(ctx, l.plans, size, MaxPlanWait); err != nil {
 		return err
 	}
-	r.plan = size
 	if err := l.acquire(ctx, l.metadata, size, MaxPlanWait); err != nil {
+		l.plans.Release(size)
 		return err
 	}
-	r.metadata = size
+	r.plan = size
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,5 +70,32 @@ func TestPlansAfterMetadata(t *testing.T) {
 			requests.Go(func() { handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", nil)) })
 		}
 		requests.Wait()
+	})
+}
+
+// A plan reads the metadata of its table after its own reservation. The metadata must fit too, and fits beside any plans.
+func TestMetadataAfterPlans(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var admitted atomic.Int64
+		handler := work.NewLimit(32*megabyte).Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			if err := work.ReservePlan(r.Context(), megabyte); err != nil {
+				t.Error(err)
+			}
+			<-time.After(time.Second)
+			if work.Reserve(r.Context(), 8*megabyte) == nil {
+				admitted.Add(1)
+			}
+			<-time.After(5 * time.Second)
+		}), 0)
+		for round := range int64(2) {
+			var requests sync.WaitGroup
+			for range 8 {
+				requests.Go(func() { handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", nil)) })
+			}
+			if requests.Wait(); admitted.Swap(0) != 1 {
+				t.Errorf("round %d: 16 MiB must have room for 8 plans and exactly one table", round)
+			}
+		}
 	})
 }
