@@ -16,6 +16,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -386,5 +387,26 @@ func (l *lake) removeDataFileNames(from *table.Table) {
 			l.t.Fatal(err)
 		}
 		writeFile(l.t, m.FilePath(), content.Bytes())
+	}
+}
+
+// The cached files of a large plan do not outlive a repair of the partition spec.
+func TestPlanAfterRepairedSpec(t *testing.T) {
+	t.Parallel()
+	l := newLake(t, start(t, catalog.Config{}).withNamespace())
+	folder := diskPath(l.table("old", false, nil).Location()) + "-large"
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	text := testtable.Shape{Files: 2001, PerManifest: 2001, Columns: 2}.Write(t, folder)
+	for _, c := range []struct{ source, residual string }{{"1", "true"}, {"2", `{"type":"eq","term":"c1","value":7}`}} {
+		file := folder + "/" + c.source + ".metadata.json"
+		if err := os.WriteFile(file, []byte(strings.Replace(text, `"source-id":1`, `"source-id":`+c.source, 1)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l.must(200, l.post("/v1/namespaces/ns/register", registration("t", "file:"+file, `"overwrite":true`)))
+		if got := string(l.plan("t", `{"filter":{"type":"eq","term":"c1","value":7}}`).Tasks[0].Residual); got != c.residual {
+			t.Errorf("partitioned by column %s: the residual filter is %s", c.source, got)
+		}
 	}
 }

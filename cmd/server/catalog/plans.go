@@ -86,7 +86,7 @@ func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *plan
 func (c *Catalog) sourceOfPlan(ctx context.Context, t plannedTable) planning.Source {
 	source := planning.Source{
 		Table: t.metadata, Files: c.manifestIO(ctx, t.metadata.Location()),
-		Scope:  fmt.Sprintf("%q %q %q", runtime.Principal(ctx), []string(t.id.namespace), t.id.name),
+		Scope:  fmt.Sprintf("%q %q %q %s", runtime.Principal(ctx), []string(t.id.namespace), t.id.name, t.metadata.SpecsText()),
 		Client: planning.ClientOf(runtime.RequestHeader(ctx, "User-Agent"), runtime.RequestHeader(ctx, "X-Client-Version")),
 	}
 	if checked, ok := source.Files.(*authorizedIO); ok {

@@ -27,7 +27,8 @@ type Source struct {
 	// Authorize returns an error if the client may not read a manifest or a manifest list. The planner calls it for one file
 	// in each folder, also if an earlier request has read the files. Optional.
 	Authorize func(location string) error
-	// Scope separates requests that must not share results, such as those of different principals.
+	// Scope separates requests that must not share results, such as those of different principals, or for different partition
+	// specs with the same ID.
 	Scope  string
 	Client Client
 }

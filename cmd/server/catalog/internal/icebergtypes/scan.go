@@ -65,6 +65,11 @@ func (m *ScanMetadata) Schemas() []*iceberg.Schema {
 	return slices.Clone(*m.schemas)
 }
 
+// SpecsText returns a text that changes if another metadata file gives the ID of a partition spec another meaning.
+func (m *ScanMetadata) SpecsText() []byte {
+	return slices.Concat(m.parts.Object.Get("partition-specs"), m.parts.Object.Get("partition-spec"))
+}
+
 // PartitionSpecByID returns a partition spec, or nil.
 func (m *ScanMetadata) PartitionSpecByID(id int) *iceberg.PartitionSpec {
 	parsed, err := m.parts.PartitionFields(id)
