@@ -9,6 +9,23 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
+// The certificate is written in place and cut, and its key is renamed.
+func TestCutChainWithRenamedKey(t *testing.T) {
+	t.Parallel()
+	cert, key := selfSigned(t)
+	newCert, newKey := selfSigned(t)
+	p := start(t, "--tls.cert", cert, "--tls.key", key)
+	leaf, err := os.ReadFile(newCert)
+	if err != nil {
+		t.Fatal(err)
+	}
+	overwrite(t, cert, string(leaf)+string(leaf[:len(leaf)/2]))
+	if err := os.Rename(newKey, key); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Wait(t, "the error about the chain", func() bool { return strings.Contains(p.stderr.String(), "chain is incomplete") })
+}
+
 func TestFilesChangeWithoutSignal(t *testing.T) {
 	t.Parallel()
 	cert, key := selfSigned(t)

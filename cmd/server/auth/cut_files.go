@@ -34,33 +34,65 @@ func dropCutLine(previous, content []byte) (rest []byte, isCut bool) {
 	return []byte(strings.Join(lines[:len(lines)-1], "\n")), true
 }
 
-// ruleBeginnings has the beginnings of the rules in earlier versions of a file. The previous version is not enough: it may
-// be the first half of the file that a slow program still writes.
-type ruleBeginnings map[string]bool
+// earlierRules has the rules in earlier versions of a file, by their text. The previous version is not enough: it may be the
+// first half of the file that a slow program still writes.
+type earlierRules map[string]ruleScalars
+
+// ruleScalars has the keys and values of a rule, in the order of the file.
+type ruleScalars struct{ all, withoutActions []string }
+
+func scalarsOfRule(rule *yaml.Node) ruleScalars {
+	scalars := ruleScalars{all: scalarsOf(rule)}
+	for member := range slices.Chunk(rule.Content, 2) {
+		if member[0].Value != "actions" {
+			scalars.withoutActions = append(scalars.withoutActions, scalarsOf(&yaml.Node{Content: member})...)
+		}
+	}
+	return scalars
+}
+
+func (r ruleScalars) text() string { return strings.Join(r.all, "\n") }
 
 // dropCutRule removes a last rule that is new, if it has no line break or is the beginning of an earlier rule. A closing
 // brace or the line "# end" shows that the rule is complete. Both files are valid.
-func (b ruleBeginnings) dropCutRule(previous, content []byte) (rest []byte, isCut bool) {
+func (earlier earlierRules) dropCutRule(previous, content []byte) (rest []byte, isCut bool) {
 	var before, after struct{ Rules []yaml.Node }
 	if errors.Join(yaml.Unmarshal(previous, &before), yaml.Unmarshal(content, &after)) != nil || len(after.Rules) == 0 {
 		return content, false
 	}
 	lines, last := splitLines(content), &after.Rules[len(after.Rules)-1]
-	texts := scalarsOf(last)
+	scalars := scalarsOfRule(last)
 	isComplete := last.Style&yaml.FlowStyle != 0 || strings.HasSuffix(strings.TrimSpace(strings.Join(lines, "\n")), "# end")
 	for i := range before.Rules {
-		known := scalarsOf(&before.Rules[i])
-		isComplete = isComplete || slices.Equal(known, texts)
-		for size := range known {
-			b[strings.Join(known[:size], "\n")] = true
-		}
+		known := scalarsOfRule(&before.Rules[i])
+		isComplete = isComplete || slices.Equal(known.all, scalars.all)
+		earlier[known.text()] = known
 	}
-	if isComplete || lines[len(lines)-1] == "" && !b[strings.Join(texts, "\n")] {
+	if isComplete || lines[len(lines)-1] == "" && !earlier.beginWith(scalars, after.Rules) {
 		return content, false
 	}
 	after.Rules = after.Rules[:len(after.Rules)-1]
 	rest, _ = yaml.Marshal(after) // after an error, the text is empty, and ParseRules refuses it
 	return rest, true
+}
+
+// beginWith reports whether a rule is the beginning of an earlier rule. If the current rules lack the earlier rule, the
+// writer may have changed its actions, so they may differ.
+func (earlier earlierRules) beginWith(rule ruleScalars, current []yaml.Node) bool {
+	remains := map[string]bool{}
+	for i := range current {
+		remains[scalarsOfRule(&current[i]).text()] = true
+	}
+	for text, known := range earlier {
+		if isBeginning(rule.all, known.all) || !remains[text] && isBeginning(rule.withoutActions, known.withoutActions) {
+			return true
+		}
+	}
+	return false
+}
+
+func isBeginning(part, whole []string) bool {
+	return len(part) < len(whole) && slices.Equal(part, whole[:len(part)])
 }
 
 // scalarsOf returns all keys and values in a node, in the order of the file.

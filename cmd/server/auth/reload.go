@@ -67,7 +67,7 @@ func credentialsFormat[M ~map[K]V, K comparable, V any](parse func([]byte) (M, e
 }
 
 func rulesFormat(s settings.Auth) format[*Rules] {
-	return format[*Rules]{ParseRules, ruleBeginnings{}.dropCutRule, func(r *Rules) string {
+	return format[*Rules]{ParseRules, earlierRules{}.dropCutRule, func(r *Rules) string {
 		if len(r.byGroup) > 0 && (s.Type != settings.AuthOIDC || s.GroupsClaim == "") {
 			return "rules for groups have no effect: they need auth.type oidc and auth.oidc.groups-claim"
 		}

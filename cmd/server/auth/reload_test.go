@@ -105,3 +105,29 @@ func TestCutFilesGiveNoAccess(t *testing.T) {
 		sv.expectSoon("a revocation in a file that may be cut", "reports", "m_public", false)
 	})
 }
+
+// A writer changes the actions of a rule, and stops before its name.
+func TestChangedRuleKeepsItsName(t *testing.T) {
+	t.Parallel()
+	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
+		changed := strings.Replace(ruleOfReports, "[read]", "[list, read]", 1)
+		overwrite(t, folder+"/rules", rulesOfAdmin+changed)
+		sv.expectSoon("a part of a changed rule", "reports", "margins", false)
+		overwrite(t, folder+"/rules", limitedRules+changed)
+		sv.expectSoon("a further rule", "reports", "margins", true)
+	})
+}
+
+// Only a rename shows that a file is complete. A file that returns after a failed read may be cut.
+func TestCutFileAfterFailedRead(t *testing.T) {
+	t.Parallel()
+	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
+		for name, cut := range map[string]string{"/tokens": strings.TrimSuffix(reportsToken, "-reports\n"), "/rules": rulesOfAdmin + ruleOfReports} {
+			check(t, os.Remove(folder+name))
+			sv.expectSoon("the removal of "+name, "reports", "margins", false)
+			overwrite(t, folder+name, cut)
+			sv.expectSoon("the return of a part of "+name, "reports", "margins", false)
+			overwrite(t, folder+"/tokens", reportsToken)
+		}
+	})
+}

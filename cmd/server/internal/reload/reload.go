@@ -24,7 +24,7 @@ const (
 )
 
 // Load applies the contents of a source's files, or returns an error and keeps the previous contents in effect. If mayBeCut
-// is true, a file was written in place, so a writer that has failed may have left only its beginning.
+// is true, a file may have been written in place, so a writer that has failed may have left only its beginning.
 type Load func(contents [][]byte, mayBeCut bool) error
 
 // Source is one or more files that are only valid together. It is safe for concurrent use.
@@ -100,12 +100,13 @@ func (s *Source) poll() bool {
 	if s.seen.hasSameContents(previous) {
 		s.age++
 		// A rename confirms that the content is complete.
-		if s.inPlace && !s.seen.hasSameFiles(previous) {
+		if s.inPlace && !s.seen.sharesFileWith(previous) {
 			s.pending, s.inPlace = true, false
 		}
 		return false
 	}
-	s.pending, s.age, s.inPlace = true, 0, s.seen.hasSameFiles(previous)
+	// After a failed read, it is unknown whether the file was renamed.
+	s.pending, s.age, s.inPlace = true, 0, previous.err != nil || s.seen.sharesFileWith(previous)
 	return true
 }
 

@@ -44,8 +44,14 @@ func (s snapshot) hasSameContents(other snapshot) bool {
 	return slices.EqualFunc(s.contents, other.contents, bytes.Equal)
 }
 
-func (s snapshot) hasSameFiles(other snapshot) bool {
-	return slices.EqualFunc(s.files, other.files, os.SameFile)
+// sharesFileWith reports whether at least one path leads to the same file in both snapshots.
+func (s snapshot) sharesFileWith(other snapshot) bool {
+	for i := range min(len(s.files), len(other.files)) {
+		if os.SameFile(s.files[i], other.files[i]) {
+			return true
+		}
+	}
+	return false
 }
 
 // isStream reports whether a path is a pipe or a device, such as /dev/stdin. A second read would block or return nothing.
