@@ -78,7 +78,10 @@ func TestAuditLines(t *testing.T) {
 		send("bob renameTable [ns.t2 ns.`t.3`] success 204 false", "bob", "POST", "/v1/tables/rename", rename)
 		send("bob createTable [ns.s] success 200 false stage-create", "bob", "POST", tables, `{"name":"s","stage-create":true,"schema":`+idSchema+`}`)
 		send("bob createTable [ns] failed 400 false", "bob", "POST", tables, `{"name":`)
-		send("bob dropTable [ns.`t.3`] success 204 false purge", "bob", "DELETE", tables+"/t.3?purgeRequested=true", "")
+		key = []string{"Idempotency-Key", newKey(t)}
+		send("carol dropTable [ns.`t.3`] refused 403 false purge", "carol", "DELETE", tables+"/t.3?purgeRequested=true", "")
+		send("bob dropTable [ns.`t.3`] success 204 false purge", "bob", "DELETE", tables+"/t.3?purgeRequested=True", "", key...)
+		send("bob dropTable [ns.`t.3`] success 204 true purge", "bob", "DELETE", tables+"/t.3?purgeRequested=True", "", key...)
 		send("bob dropView [ns.v] failed 404 false", "bob", "DELETE", "/v1/namespaces/ns/views/v", "")
 		file, _ := p.doAs("bob", "GET", tables+"/t1", "").body["metadata-location"].(string)
 		overwrite(t, strings.TrimPrefix(file, "file://"), "damaged")
@@ -103,7 +106,7 @@ func TestAuditLineInText(t *testing.T) {
 		p.createNamespace(`a\"\n\u001b\u2028`, "")
 		p.stop()
 		const want = "objects=\"[`a\\\"\\n\\x1b\\u2028`]\" result=success"
-		if log := p.stderr.String(); strings.Count(log, "\n") != lines || strings.Count(log, want) != lines {
+		if log := p.stderr.String(); strings.Count(log, "msg=audit") != lines || strings.Count(log, want) != lines {
 			t.Errorf("%s: %s", flag, log)
 		}
 	}

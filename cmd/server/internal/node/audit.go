@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/labstack/echo/v4"
@@ -28,6 +29,9 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 			r, response := c.Request(), c.Response()
 			ctx, entry := audit.Start(r.Context())
 			c.SetRequest(r.WithContext(ctx))
+			if isPurge(op, r) { // the handler does not see a refusal or a replay
+				audit.Options(ctx, "purge")
+			}
 			defer func() { // also after the panic with which the guard closes a connection
 				ended := audit.Request{
 					Operation: op.ID, Changes: changes, Remote: r.RemoteAddr,
@@ -47,6 +51,14 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 func changesCatalog(op *runtime.Operation) bool {
 	return op.Method != http.MethodGet && op.Method != http.MethodHead && !slices.Contains(catalog.ReadOnlyOperations(), op) &&
 		!slices.Contains([]string{tokenOperation, "reportMetrics", "signRequest"}, op.ID)
+}
+
+func isPurge(op *runtime.Operation, r *http.Request) bool {
+	if op.ID != "dropTable" {
+		return false
+	}
+	purge, _ := strconv.ParseBool(r.URL.Query().Get("purgeRequested")) // the handler refuses an invalid value
+	return purge
 }
 
 // findObjects returns the names in a request that may not have reached the catalog.
