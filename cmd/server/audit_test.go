@@ -19,15 +19,18 @@ func (p *process) expectAudit(skip int, want ...string) {
 	var got []string
 	for text := range strings.Lines(p.stderr.String()) {
 		var l struct {
-			Msg, Principal, Operation, Result, Credentials string
-			Objects, Options, Groups                       []string
-			Status                                         int
-			Replayed                                       bool
+			Msg, Principal, Operation, Result, Credentials, Reason string
+			Objects, Options, Groups                               []string
+			Status                                                 int
+			Replayed                                               bool
 		}
 		if err := json.Unmarshal([]byte(text), &l); err != nil || strings.Contains(text, "s3cr3t") || strings.Contains(text, "token-of") {
 			p.t.Fatalf("not JSON, or with a secret: %s", text)
 		}
 		if l.Msg == "audit" {
+			if l.Status == 403 && l.Reason == "" {
+				p.t.Errorf("a refusal without a reason: %s", text)
+			}
 			line := fmt.Sprintln(l.Principal, l.Operation, l.Objects, l.Result, l.Status, l.Replayed, l.Credentials+strings.Join(append(l.Options, l.Groups...), " "))
 			got = append(got, strings.TrimSpace(line))
 		}

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -17,6 +18,8 @@ type Request struct {
 	Replayed bool
 	// Remote is the address of the client, or of its proxy.
 	Remote string
+	// Reason is the message of a refusal. A reason of [Refusal] has precedence.
+	Reason string
 	// FindObjects is called if the request needs a line, and [Objects] has recorded no names.
 	FindObjects func() []string
 }
@@ -70,8 +73,8 @@ func (e *Entry) Write(ctx context.Context, to slog.Handler, r Request) {
 		line.AddAttrs(slog.String("credentials", string(e.grant)))
 		addList("locations", e.locations)
 	}
-	if e.refusal != "" {
-		line.AddAttrs(slog.String("reason", e.refusal))
+	if reason := cmp.Or(e.refusal, r.Reason); reason != "" {
+		line.AddAttrs(slog.String("reason", reason))
 	}
 	addList("groups", e.groups)
 	line.AddAttrs(slog.String("remote", r.Remote))

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"slices"
@@ -32,9 +33,11 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 			if isPurge(op, r) { // the handler does not see a refusal or a replay
 				audit.Options(ctx, "purge")
 			}
+			refusal := &refusalRecorder{ResponseWriter: response.Writer, response: response}
+			response.Writer = refusal
 			defer func() { // also after the panic with which the guard closes a connection
 				ended := audit.Request{
-					Operation: op.ID, Changes: changes, Remote: r.RemoteAddr,
+					Operation: op.ID, Changes: changes, Remote: r.RemoteAddr, Reason: refusal.message(),
 					Replayed:    response.Header().Get("Idempotency-Replayed") == "true",
 					FindObjects: func() []string { return n.findObjects(response, r, op, path) },
 				}
@@ -46,6 +49,35 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 			return next(c)
 		}
 	}
+}
+
+// refusalRecorder keeps the body of a 403. A handler can refuse a request after the check of its rights, such as for a file of
+// another table.
+type refusalRecorder struct {
+	http.ResponseWriter
+	response *echo.Response
+	body     []byte
+}
+
+// Write implements io.Writer.
+func (w *refusalRecorder) Write(p []byte) (int, error) {
+	if w.response.Status == http.StatusForbidden {
+		w.body = append(w.body, p...)
+	}
+	return w.ResponseWriter.Write(p)
+}
+
+// Unwrap returns the writer for http.ResponseController.
+func (w *refusalRecorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// message returns the message of a 403, or an empty text.
+func (w *refusalRecorder) message() string {
+	if len(w.body) == 0 {
+		return ""
+	}
+	var body struct{ Error struct{ Message string } }
+	_ = json.Unmarshal(w.body, &body) // another body has no message
+	return body.Error.Message
 }
 
 func changesCatalog(op *runtime.Operation) bool {
