@@ -94,6 +94,7 @@ type Authorizer interface {
 // authorizer allows at least one action of the operation on the name in the path.
 func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request) error {
 	c.authorizer = a
+	c.hasAuthorizer.Store(a != nil)
 	return func(ctx context.Context, req *runtime.Request) error {
 		markJavaLoad(req)
 		if a == nil {

@@ -15,6 +15,9 @@ import (
 // authorizeReading returns an error unless the principal may read the owners of all claims.
 func (c *Catalog) authorizeReading(ctx context.Context, location string, claims []database.Claim) error {
 	for _, claim := range claims {
+		if claim.State == database.Dropped && claim.UUID == "" && !c.isolates(location) { // it is purged, or its owner is unknown
+			continue
+		}
 		access, err := c.accessToClaim(ctx, claim)
 		if err != nil {
 			return err

@@ -115,6 +115,8 @@ type Catalog struct {
 	outside       *outside.Finder
 	// hasRecordedFolders is true after RecordFolders has succeeded.
 	hasRecordedFolders atomic.Bool
+	// hasAuthorizer is for RunDeletions, which may start before Authorize is called.
+	hasAuthorizer atomic.Bool
 }
 
 // New returns a catalog. Call RecordFolders before it serves requests. Call RunDeletions too, or files are never deleted.

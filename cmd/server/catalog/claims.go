@@ -44,6 +44,8 @@ type claimPlan struct {
 	// checked has the folders that were compared with the claims of others, and seen has these claims.
 	checked folderList
 	seen    []database.Claim
+	// withFiles has the folders of dropped tables in which files were found. Many tables can have the same data folder.
+	withFiles []string
 }
 
 // isOwn reports whether a claim belongs to the table or view of the plan, or ends with the plan.
@@ -63,6 +65,9 @@ func (c *Catalog) planClaims(ctx context.Context, r *database.Reader, request cl
 		return nil, fault.New(fault.Invalid, "Cannot use %s: in a catalog that issues credentials, the name must end with %s", name, metadataSuffix)
 	}
 	p = &claimPlan{claimRequest: request, current: c.foldersOf(file)}
+	if err := c.authorizeUnreachableFolders(ctx, p); err != nil {
+		return nil, err
+	}
 	if request.base != nil && request.base.ID != "" { // without an ID, an earlier commit of the same request creates it
 		if p.held, err = c.heldFolders(ctx, r, request.base, request.baseFile); err != nil {
 			return nil, err
@@ -131,7 +136,7 @@ func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *
 		if err != nil {
 			return err
 		}
-		if access < readAccess || access < writeAccess && c.isolates(dropped.Path) {
+		if access < writeAccess {
 			continue
 		}
 		claims, err := r.ClaimsOf(ctx, dropped.OwnerID)
@@ -268,7 +273,7 @@ func (c *Catalog) deservesClaim(claim database.Claim) bool {
 }
 
 // keepClaimsOfDropped marks the claims of an entry as dropped. Call it before the entry is deleted.
-func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry) error {
+func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry, purges bool) error {
 	held, err := c.heldFolders(ctx, &tx.Reader, e, nil)
 	if err != nil {
 		return err
@@ -285,10 +290,14 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id i
 		return err
 	}
 	stored := slices.DeleteFunc(slices.Clone(held), func(f database.Claim) bool { return f.ID == "" })
-	return c.putClaims(ctx, tx, database.Claim{
-		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.namespace, Name: id.name, UUID: e.UUID,
+	owner := database.Claim{
+		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.namespace, Name: id.name,
 		ReviewAt: c.config.Now().Add(reviewDelay).UnixMilli(),
-	}, stored, held, nil)
+	}
+	if !purges {
+		owner.UUID = e.UUID
+	}
+	return c.putClaims(ctx, tx, owner, stored, held, nil)
 }
 
 func isOwnedBy(claim database.Claim, id identifier) bool {

@@ -164,6 +164,9 @@ func TestTooManyFolders(t *testing.T) {
 		c.expect(200, "", "owner", table, setLocation(fmt.Sprint(w, "/", i)))
 	}
 	c.expect(400, "", "owner", table, setLocation(w+"/5"))
+	staged := c.expect(200, "write", "owner", "/owner/tables", newTable("s", inFolder(w+"/other"), stageCreate))
+	c.check(c.bucket.WriteFile(w+"/other/1.metadata.json", []byte(toJSON(staged.metadata()))))
+	c.expect(400, "", "owner", "/owner/register", registration("t", w+"/other/1.metadata.json", `"overwrite":true`))
 	c.expect(200, "", "owner", table, setLocation(w+"/1"))
 	for argument, want := range map[string]string{w + "/1": "owner.t still uses", w + "/9": "no claim", "x": "no claim"} {
 		if _, err := c.catalog.ReleaseClaim(t.Context(), argument); err == nil || !strings.Contains(err.Error(), want) {
@@ -215,24 +218,91 @@ func TestFilesOutsideOfFolders(t *testing.T) {
 	c.expect(200, "", "admin", "/ns/tables", newTable("far", withProperty("write.data.path", "test://elsewhere/data")))
 }
 
-// A purge deletes no files in the data folder or in an earlier location of another table, also without credentials.
+// A purge deletes no files in the folders of another table, also without credentials, and after that table was dropped.
 func TestPurgeInFoldersOfOthers(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
 	w := c.config.Warehouse
+	purge := func(who, folder string) (isKept bool) {
+		members := []string{inFolder(folder)}
+		if folder == "" {
+			members = nil
+		}
+		file := c.expect(200, "", who, "/"+who+"/tables", newTable("purged", members...)).metadata()["location"].(string) + "/1"
+		c.put(file)
+		c.expect(200, "", who, "/"+who+"/tables/purged", update(setStatistics("statistics", file)))
+		c.drop(who, "/"+who+"/tables/purged?purgeRequested=true")
+		c.finishPurges()
+		_, err := c.bucket.Open(file)
+		return err == nil
+	}
 	c.expect(200, "", "owner", "/owner/tables", newTable("t", inFolder(w+"/first"), withProperty("write.data.path", w+"/data")))
 	c.expect(200, "", "owner", "/owner/tables/t", setLocation(w+"/second"))
-	for _, folder := range []string{w + "/first", w + "/data"} {
-		c.put(folder + "/1")
-		c.expect(200, "", "reader", "/reader/tables", newTable("t", inFolder(folder)))
-		c.expect(200, "", "reader", "/reader/tables/t", update(setStatistics("statistics", folder+"/1")))
-		c.drop("reader", "/reader/tables/t?purgeRequested=true")
-		c.finishPurges()
-		_, err := c.bucket.Open(folder + "/1")
-		c.check(err)
+	for _, isDropped := range []bool{false, true} {
+		if isDropped {
+			c.drop("owner", "/owner/tables/t")
+		}
+		for _, folder := range []string{"/first", "/second", "/data", "/data/day=1"} {
+			if !purge("reader", w+folder) {
+				t.Errorf("a file in %s was deleted; dropped: %v", folder, isDropped)
+			}
+		}
 	}
-	c.drop("owner", "/owner/tables/t")
 	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/second")))
+	c.expect(200, "", "stranger", "/stranger/tables", newTable("t", withProperty("write.data.path", w+"/owner")))
+	if purge("owner", "") || purge("owner", w+"/second") {
+		t.Error("the owner cannot purge its table")
+	}
+}
+
+// No spelling and no later setting gives a table files that nobody has checked.
+func TestFoldersThatWereNotChecked(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	w := c.config.Warehouse
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own", inFolder(w+"//later")))
+	for _, folder := range []string{"/foreign", "/later"} {
+		c.put(w + folder + "/1")
+	}
+	for _, folder := range []string{w + "//foreign", w + "/foreign", w + "/later"} {
+		c.expectRefused("stranger", folder)
+	}
+	c.expect(403, "", "stranger", "/stranger/tables/own", setProperty("write.data.path", "test://not-allowed-yet/finance"))
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/external/t")))
+	c.expect(403, "", "stranger", "/stranger/properties", `{"updates":{`+inFolder(w+"/external")+`}}`)
+}
+
+// The metadata file of an attempt that has not committed does not keep its retry out of the folder.
+func TestFileOfFailedAttempt(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	folder, table := c.config.Warehouse+"/new", "/owner/tables/t"
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t"))
+	other := c.start()
+	rival := func(name string) {
+		if strings.HasPrefix(name, folder) {
+			c.bucket.onCall.Store(nil)
+			other.expect(200, "", "owner", table, setProperty("a", "b"))
+		}
+	}
+	c.bucket.onCall.Store(&rival)
+	c.expect(200, "", "owner", table, setLocation(folder)) // nothing deletes the file of its first run
+	if c.bucket.onCall.Load() != nil {
+		t.Error("the rival has not committed")
+	}
+}
+
+// After an upgrade, the log of a copied table does not take the credentials from the original.
+func TestCopyOfEarlierRelease(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	before := c.withoutCredentials()
+	file := c.expect(200, "write", "owner", "/owner/tables", newTable("t")).metadataLocation()
+	before.expect(200, "", "reader", "/reader/register", registration("copy", file))
+	before.expect(200, "", "reader", "/reader/tables/copy", setLocation(c.config.Warehouse+"/copy"))
+	c.forget("iceberg_claims", "iceberg_folders WHERE entry_id NOT IN (SELECT id FROM iceberg_tables)")
+	c.check(c.catalog.RecordFolders(t.Context()))
+	c.expect(200, "write", "owner", "/owner/tables/t", "")
 }
 
 // The path for renewing credentials has the configured separator, and leads to the table.

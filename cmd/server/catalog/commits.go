@@ -5,8 +5,6 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/google/uuid"
-
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -90,7 +88,7 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	if err != nil {
 		return nil, change{}, err
 	}
-	result, err := commit.Apply(ctx, nil, c.config.Now(), uuid.NewString)
+	result, err := commit.Apply(ctx, nil, c.config.Now(), c.uuidSource(ctx))
 	if err != nil {
 		return nil, change{}, err
 	}
@@ -112,7 +110,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
-	result, err := commit.Apply(ctx, base.table, c.config.Now(), uuid.NewString)
+	result, err := commit.Apply(ctx, base.table, c.config.Now(), c.uuidSource(ctx))
 	if isClientError(err) {
 		err = c.refusalUnlessApplied(ctx, commit.Commit, base.table, err)
 	}
@@ -130,7 +128,7 @@ func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id identifie
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
-	result, err := commit.Apply(ctx, base.view, c.config.Now(), uuid.NewString)
+	result, err := commit.Apply(ctx, base.view, c.config.Now(), c.uuidSource(ctx))
 	if err != nil {
 		return nil, change{}, err
 	}

@@ -44,8 +44,9 @@ func (c *Catalog) storageOf(ctx context.Context, r *database.Reader, id identifi
 		return Storage{}, err
 	}
 	storage := c.newStorage(id, file, slices.Concat(current, earlier))
-	if c.checkStorage(storage) != nil {
-		storage = c.newStorage(id, file, current)
+	for len(earlier) > 0 && c.checkStorage(storage) != nil { // the table has got them before it had credentials
+		earlier = earlier[1:]
+		storage = c.newStorage(id, file, slices.Concat(current, earlier))
 	}
 	storage.Writable = access == writeAccess
 	return storage, nil
@@ -164,16 +165,20 @@ func (c *Catalog) checkStorage(storage Storage) error {
 	return nil
 }
 
-// checkCredentialsFit refuses a commit after which credentials could not cover all folders of a table any more.
+// checkCredentialsFit refuses a change after which credentials could not cover all folders of a table any more.
 func (c *Catalog) checkCredentialsFit(p *claimPlan) error {
-	if p.baseFile == nil || p.file.kind != database.Table {
+	if len(p.held) == 0 || p.file.kind != database.Table {
 		return nil
 	}
-	check := func(file metadataFile) error {
-		current, earlier := c.foldersForCredentials(c.foldersOf(file), p.held)
-		return c.checkStorage(c.newStorage(p.id, file, slices.Concat(current, earlier)))
+	check := func(named folderList) error {
+		current, earlier := c.foldersForCredentials(named, p.held)
+		all := slices.Concat(current, earlier)
+		if len(all) == 0 {
+			return nil
+		}
+		return c.checkStorage(c.newStorage(p.id, metadataFile{location: all[0].Location}, all))
 	}
-	if err := check(p.file); err != nil && check(*p.baseFile) == nil {
+	if err := check(p.current); err != nil && p.base != nil && check(nil) == nil {
 		return fault.New(fault.Invalid, "Cannot change the folders of %s, because its earlier folders need credentials too: %v", p.id, err)
 	}
 	return nil

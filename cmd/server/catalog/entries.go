@@ -141,7 +141,7 @@ func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id identifie
 // dropEntry removes the table or view in the request's path from the catalog. It first calls
 // the function before, in the same transaction but without a lock.
 func (c *Catalog) dropEntry(
-	ctx context.Context, name string, kind database.Kind, before func(tx *database.Tx, e *database.Entry) error,
+	ctx context.Context, name string, kind database.Kind, purges bool, before func(tx *database.Tx, e *database.Entry) error,
 ) (identifier, error) {
 	id, err := c.pathIdentifier(ctx, name)
 	if err != nil {
@@ -163,7 +163,7 @@ func (c *Catalog) dropEntry(
 			return err
 		}
 		c.cache.remove(e)
-		if err := c.keepClaimsOfDropped(ctx, tx, id, e); err != nil {
+		if err := c.keepClaimsOfDropped(ctx, tx, id, e, purges); err != nil {
 			return err
 		}
 		return tx.Delete(ctx, e)
@@ -202,7 +202,7 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 			return err
 		}
 		if p != nil {
-			if p.base.ID != e.ID {
+			if !isSameVersion(p.base, e) {
 				return tx.Restart()
 			}
 			if err := tx.DeleteClaims(ctx, p.replaced...); err != nil {

@@ -5,6 +5,9 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"strings"
+
+	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -68,13 +71,40 @@ func principalID(ctx context.Context) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// hasFiles reports whether the folder of a claim may have files.
-func (c *Catalog) hasFiles(ctx context.Context, claim database.Claim) (bool, error) {
+// uuidSource returns the source of UUIDs for new metadata. With credentials, they end with a mark of the principal.
+//
+// A request writes its metadata file before it claims the folder. If the request runs again, or twice at the same time, it finds
+// that file. The mark in the name shows that the file is not foreign.
+func (c *Catalog) uuidSource(ctx context.Context) func() string {
+	if c.config.Credentials == nil || c.authorizer == nil {
+		return uuid.NewString
+	}
+	return func() string {
+		id := uuid.NewString()
+		return id[:len(id)-markLength] + principalID(ctx)[:markLength]
+	}
+}
+
+// markLength leaves 90 random bits in a UUID.
+const markLength = 8
+
+// hasMark reports whether the catalog has written a metadata file for the principal.
+func hasMark(ctx context.Context, name string) bool {
+	name, ok := strings.CutSuffix(name, metadataSuffix)
+	return ok && strings.HasSuffix(strings.TrimSuffix(name, ".gz"), principalID(ctx)[:markLength])
+}
+
+// hasFiles reports whether the folder of a claim may have files. ignore is as for files.Store.HasFiles.
+func (c *Catalog) hasFiles(ctx context.Context, claim database.Claim, ignore func(name string) bool) (bool, error) {
 	if c.files.CheckLocation(claim.Location) != nil { // the settings have changed, so the catalog cannot look
 		return true, nil
 	}
 	if claim.Purpose != database.ForFile {
-		return c.files.HasFiles(ctx, claim.Location)
+		found, err := c.files.HasFiles(ctx, claim.Location, ignore)
+		if err == nil && !found && strings.Contains(withoutScheme(claim.Location), "//") { // some stores ignore the second slash
+			return c.files.HasFiles(ctx, claim.Path, ignore)
+		}
+		return found, err
 	}
 	_, err := c.files.Stat(ctx, claim.Location)
 	if fault.Is(err, fault.NotFound) {
@@ -88,6 +118,6 @@ func (c *Catalog) isAbandoned(ctx context.Context, claim database.Claim) (bool, 
 	if claim.State != database.Dropped {
 		return false, nil
 	}
-	found, err := c.hasFiles(ctx, claim)
+	found, err := c.hasFiles(ctx, claim, nil)
 	return !found && err == nil, err
 }

@@ -64,6 +64,19 @@ func (l folderList) paths() []string {
 	return paths
 }
 
+// covers reports whether credentials for a folder reach all files of another one. In S3, "a//b" and "a/b" are different
+// folders, although they have the same Path.
+func covers(outer, inner database.Claim) bool {
+	return database.IsWithin(inner.Path, outer.Path) && database.IsWithin(withoutScheme(inner.Location), withoutScheme(outer.Location))
+}
+
+func withoutScheme(location string) string {
+	if _, rest, ok := strings.Cut(location, "://"); ok {
+		return rest
+	}
+	return location
+}
+
 func overlaps(a, b database.Claim) bool {
 	return database.IsWithin(a.Path, b.Path) || database.IsWithin(b.Path, a.Path)
 }
@@ -137,18 +150,45 @@ func (c *Catalog) heldFolders(ctx context.Context, r *database.Reader, e *databa
 		}
 	}
 	earlier, err := r.EarlierLocations(ctx, e)
+	if err != nil {
+		return nil, err
+	}
 	for _, row := range append(earlier, database.Folders{Location: location}) {
 		if !slices.Contains(held.paths(), row.Location) {
 			held = c.addFolder(held, row.Location, database.ForLocation)
 		}
 	}
 	if file != nil && !wasRead { // not all releases have stored the earlier locations
-		held = c.addLoggedFolders(held, *file)
+		if held, err = c.addOwnLoggedFolders(ctx, r, held, e, *file); err != nil {
+			return nil, err
+		}
 	}
 	if resolved, err := c.files.Resolve(e.MetadataLocation); err == nil && !held.contains(resolved) {
 		held = c.addFolder(held, e.MetadataLocation, database.ForFile)
 	}
-	return held, err
+	return held, nil
+}
+
+// addOwnLoggedFolders is addLoggedFolders without the folders of the table that an entry is a copy of.
+func (c *Catalog) addOwnLoggedFolders(ctx context.Context, r *database.Reader, l folderList, e *database.Entry, file metadataFile) (folderList, error) {
+	for _, f := range c.addLoggedFolders(slices.Clone(l), file)[len(l):] {
+		claims, err := c.claimsAbove(ctx, r, f.Path)
+		if err != nil {
+			return nil, err
+		}
+		isOfOriginal := false
+		for _, claim := range claims {
+			other, err := r.EntryByID(ctx, claim.OwnerID)
+			if err != nil {
+				return nil, err
+			}
+			isOfOriginal = isOfOriginal || other != nil && other.ID != e.ID && strings.EqualFold(other.UUID, e.UUID)
+		}
+		if !isOfOriginal {
+			l = append(l, f)
+		}
+	}
+	return l, nil
 }
 
 // claimsAbove returns the claims of tables and views that contain one of the resolved paths.
@@ -198,6 +238,7 @@ func (c *Catalog) addUnrecordedClaims(ctx context.Context, r *database.Reader, c
 				claim.Path, _ = c.files.Resolve(e.MetadataLocation) // an invalid location is above no path
 				claim.Purpose = database.ForFile
 			}
+			claim.Location = claim.Path
 			if key := [2]string{e.ID, claim.Path}; isAbove[claim.Path] && !recorded[key] {
 				recorded[key], claims = true, append(claims, claim)
 			}

@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
@@ -45,7 +47,7 @@ func (c *Catalog) authorizeFolders(ctx context.Context, r *database.Reader, p *c
 
 func (c *Catalog) isHeld(p *claimPlan, f database.Claim) bool {
 	return slices.ContainsFunc(p.held, func(held database.Claim) bool {
-		return held.Path == f.Path || database.IsWithin(f.Path, held.Path) && !c.containsWarehouse(held)
+		return covers(held, f) && (held.Path == f.Path || !c.containsWarehouse(held))
 	})
 }
 
@@ -71,7 +73,7 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 		if err != nil {
 			return err
 		}
-		hasOwner = hasOwner || counts && database.IsWithin(f.Path, other.Path) && !c.containsWarehouse(other)
+		hasOwner = hasOwner || counts && covers(other, f) && !c.containsWarehouse(other)
 	}
 	if hasOwner || isRandom {
 		return nil
@@ -93,9 +95,12 @@ func (c *Catalog) authorizeSharing(ctx context.Context, p *claimPlan, f, other d
 	if p.isOwn(other) {
 		return true, nil
 	}
-	if empty, err := c.isAbandoned(ctx, other); empty || err != nil {
-		p.replaced = append(p.replaced, other)
-		return false, err
+	if other.State == database.Dropped && !slices.Contains(p.withFiles, other.Location) {
+		if empty, err := c.isAbandoned(ctx, other); empty || err != nil {
+			p.replaced = append(p.replaced, other)
+			return false, err
+		}
+		p.withFiles = append(p.withFiles, other.Location)
 	}
 	access, err := c.accessToClaim(ctx, other)
 	switch {
@@ -146,11 +151,27 @@ func (c *Catalog) authorizeFilesWithoutOwner(ctx context.Context, f database.Cla
 	if access, err := c.accessToRoot(ctx); access == writeAccess || err != nil {
 		return err
 	}
-	if found, err := c.hasFiles(ctx, f); !found {
+	if found, err := c.hasFiles(ctx, f, func(name string) bool { return hasMark(ctx, name) }); !found {
 		return err
 	}
 	return fault.New(fault.Forbidden,
 		"Not authorized to use %s: it has files that belong to no table. Taking them needs read and write on the root namespace", f.Location)
+}
+
+// authorizeUnreachableFolders refuses a new folder outside of Config.Locations, unless the principal may take any files. The catalog
+// cannot check such a folder, and the table would get it if an administrator allowed it later.
+func (c *Catalog) authorizeUnreachableFolders(ctx context.Context, p *claimPlan) error {
+	for _, property := range folderProperties {
+		folder := p.file.content.property(property.key)
+		err := c.files.CheckLocation(folder)
+		if !errors.Is(err, files.ErrNotAllowed) || !c.isolates(folder) || p.baseFile != nil && p.baseFile.content.property(property.key) == folder {
+			continue
+		}
+		if access, failed := c.accessToRoot(ctx); access < writeAccess {
+			return cmp.Or(failed, fault.New(fault.Forbidden, "Not authorized to use %s: %w", property.key, err))
+		}
+	}
+	return nil
 }
 
 // planRename refuses to move a table or view away from the others that share its folders. The plan is nil if no rule applies.

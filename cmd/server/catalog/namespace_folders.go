@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -18,7 +19,7 @@ func (c *Catalog) namespaceClaim(name levels, n *database.Namespace) folderList 
 	return slices.DeleteFunc(c.addFolder(nil, folder, database.ForLocation), c.containsWarehouse)
 }
 
-// lockNamespaceFolder refuses a location in the folder of a foreign namespace, and locks the claims. Call it before a
+// lockNamespaceFolder refuses a location that belongs to others, and locks the claims. Call it before a
 // namespace gets new properties, and before other locks.
 func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name levels, properties map[string]string) error {
 	claim := c.namespaceClaim(name, &database.Namespace{Properties: properties})
@@ -26,17 +27,34 @@ func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name
 		return nil
 	}
 	if properties["location"] != "" {
-		above, err := tx.ClaimsAbove(ctx, claim[0].Path)
-		if err != nil {
-			return err
-		}
-		byDefault := asNamespaceClaims("", name, c.namespaceClaim(name, &database.Namespace{})) // it may always return there
-		above = append(above, byDefault...)
-		if err := c.authorizeInNamespaceFolder(ctx, identifier{namespace: name}, database.Table, claim[0], above); err != nil {
+		if err := c.authorizeNamespaceFolder(ctx, &tx.Reader, name, claim[0]); err != nil {
 			return err
 		}
 	}
 	return tx.LockClaims(ctx)
+}
+
+// authorizeNamespaceFolder refuses a folder that another namespace has, or in which others keep their tables.
+func (c *Catalog) authorizeNamespaceFolder(ctx context.Context, r *database.Reader, name levels, f database.Claim) error {
+	around, err := r.ClaimsAround(ctx, f.Path)
+	if err != nil {
+		return err
+	}
+	around = append(around, asNamespaceClaims("", name, c.namespaceClaim(name, &database.Namespace{}))...) // it may return to its default
+	if slices.ContainsFunc(around, func(o database.Claim) bool {
+		return isOfNamespace(o) && o.Path == f.Path && slices.Equal(o.Namespace, name)
+	}) {
+		return nil
+	}
+	for _, other := range around {
+		if isOfNamespace(other) || !other.IsLive() || database.IsWithin(f.Path, other.Path) || slices.Equal(other.Namespace, name) {
+			continue
+		}
+		if access, err := c.accessToClaim(ctx, other); access < writeAccess {
+			return cmp.Or(err, overlapError(f, other))
+		}
+	}
+	return c.authorizeInNamespaceFolder(ctx, identifier{namespace: name}, database.Table, f, around)
 }
 
 // asNamespaceClaims makes a namespace the owner of folders.

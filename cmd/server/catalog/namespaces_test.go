@@ -48,7 +48,9 @@ func TestLocationOfNamespace(t *testing.T) {
 	t.Parallel()
 	s := start(t, catalog.Config{}).withNamespace()
 	for i, c := range [][2]string{
-		{`{}`, "/ns"}, {`{"updates":{` + inFolder(s.warehouse+"/own") + `}}`, "/own"}, {`{"removals":["location"]}`, "/ns"},
+		{`{}`, "/ns"},
+		{`{"updates":{` + inFolder(s.warehouse+"/own") + `}}`, "/own"},
+		{`{"removals":["location"]}`, "/ns"},
 		{`{"updates":{"location":""}}`, "/ns"},
 	} {
 		s.must(200, s.post(namespacePath("ns")+"/properties", c[0]))

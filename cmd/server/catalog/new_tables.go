@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
-
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -90,7 +88,7 @@ func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *a
 	if err != nil {
 		return nil, err
 	}
-	t, err := creation.Build(location, c.config.Now(), uuid.NewString)
+	t, err := creation.Build(location, c.config.Now(), c.uuidSource(ctx))
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -31,7 +32,7 @@ func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, table
 	if err != nil {
 		return nil, err
 	}
-	foreign := folderList(slices.DeleteFunc(claims, func(claim database.Claim) bool { return claim.OwnerID == tableID || !claim.IsLive() }))
+	foreign := folderList(slices.DeleteFunc(claims, func(claim database.Claim) bool { return claim.OwnerID == tableID || !c.protects(claim, own) }))
 	var deletable, kept []string
 	for _, file := range all {
 		if resolved, ok := inside[file]; ok && !foreign.contains(resolved) {
@@ -45,6 +46,20 @@ func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, table
 			slog.String("location", tableLocation), slog.Int("files", len(kept)), slog.String("first", kept[0]))
 	}
 	return deletable, nil
+}
+
+// randomName matches the end of a location that the catalog or Trino has chosen.
+var randomName = regexp.MustCompile(`-[0-9a-f]{8}(-?[0-9a-f]{4}){4}[0-9a-f]{8}$`)
+
+// protects reports whether a claim keeps the table at a resolved location from deleting files.
+func (c *Catalog) protects(claim database.Claim, location string) bool {
+	switch {
+	case claim.Purpose != database.ForLocation && claim.Path != location && database.IsWithin(location, claim.Path) && randomName.MatchString(location):
+		return false // otherwise, one write.data.path could stop all purges in a namespace
+	case claim.State == database.Dropped:
+		return claim.UUID != "" && c.hasAuthorizer.Load() // without rights, the sender could register and purge that table too
+	}
+	return true
 }
 
 // isCurrentMetadata reports whether a table or view points to a metadata file.

@@ -8,7 +8,6 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
@@ -76,10 +75,7 @@ func (c *Catalog) tableExists(ctx context.Context, in generated.TableExistsInput
 // its files later. Otherwise they stay, and the table can be registered again.
 func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) error {
 	purge := in.PurgeRequested != nil && *in.PurgeRequested
-	if purge {
-		audit.Options(ctx, "purge")
-	}
-	_, err := c.dropEntry(ctx, in.Table, database.Table, func(tx *database.Tx, e *database.Entry) error {
+	_, err := c.dropEntry(ctx, in.Table, database.Table, purge, func(tx *database.Tx, e *database.Entry) error {
 		if !purge {
 			return nil
 		}
@@ -92,7 +88,7 @@ func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) er
 // metadata.
 func (c *Catalog) unregisterTable(ctx context.Context, in generated.UnregisterTableInput) (*generated.UnregisterTableResult, error) {
 	var t *tables.Table
-	id, err := c.dropEntry(ctx, in.Table, database.Table, func(tx *database.Tx, e *database.Entry) error {
+	id, err := c.dropEntry(ctx, in.Table, database.Table, false, func(tx *database.Tx, e *database.Entry) error {
 		file, err := c.contentOf(ctx, e)
 		if err != nil {
 			return readErrorUnlessChanged(ctx, tx, e, err)

@@ -3,8 +3,6 @@ package catalog
 import (
 	"context"
 
-	"github.com/google/uuid"
-
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/views"
@@ -34,7 +32,7 @@ func (c *Catalog) createView(ctx context.Context, _ generated.CreateViewInput) (
 		if err != nil {
 			return nil, err
 		}
-		return creation.Build(location, c.config.Now(), uuid.NewString)
+		return creation.Build(location, c.config.Now(), c.uuidSource(ctx))
 	})
 }
 
@@ -108,7 +106,7 @@ func (c *Catalog) viewExists(ctx context.Context, in generated.ViewExistsInput) 
 // dropView removes a view from the catalog. Its metadata file stays, so that the view can be
 // registered again.
 func (c *Catalog) dropView(ctx context.Context, in generated.DropViewInput) error {
-	_, err := c.dropEntry(ctx, in.View, database.View, func(*database.Tx, *database.Entry) error { return nil })
+	_, err := c.dropEntry(ctx, in.View, database.View, false, func(*database.Tx, *database.Entry) error { return nil })
 	return err
 }
 

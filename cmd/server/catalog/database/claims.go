@@ -55,7 +55,7 @@ type Claim struct {
 	// dropped the owner.
 	Namespace []string
 	Name      string
-	// UUID is the UUID of a dropped table or view.
+	// UUID is the UUID of a dropped table or view. It is empty if the table is purged.
 	UUID string
 	// Principal identifies the principal that has staged a table.
 	Principal string

@@ -102,7 +102,7 @@ func clientSettings(region, endpoint string, fileIO map[string]string) map[strin
 	settings := map[string]string{iceio.S3Region: region, iceio.S3ClientRegion: region}
 	if endpoint != "" {
 		virtual, _ := strconv.ParseBool(fileIO[iceio.S3ForceVirtualAddressing]) // false by default
-		settings[iceio.S3EndpointURL] = strings.TrimRight(endpoint, "/") + "/" // without the slash, ClickHouse doubles the path
+		settings[iceio.S3EndpointURL] = strings.TrimRight(endpoint, "/") + "/"  // without the slash, ClickHouse doubles the path
 		settings[iceio.S3ForceVirtualAddressing] = strconv.FormatBool(virtual)
 		settings["s3.path-style-access"] = strconv.FormatBool(!virtual)
 	}

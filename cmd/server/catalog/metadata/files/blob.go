@@ -56,7 +56,7 @@ func (b blobBucket) remove(ctx context.Context, key string) error {
 	return nil
 }
 
-func (b blobBucket) hasObjects(ctx context.Context, prefix string) (bool, error) {
+func (b blobBucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
 	for objects := b.client.List(&blob.ListOptions{Prefix: prefix}); ; {
 		object, err := objects.Next(ctx)
 		switch {
@@ -64,7 +64,7 @@ func (b blobBucket) hasObjects(ctx context.Context, prefix string) (bool, error)
 			return false, nil
 		case err != nil:
 			return false, b.convert(err)
-		case !isFolderMarker(object.Key):
+		case counts(object.Key):
 			return true, nil
 		}
 	}

@@ -24,8 +24,8 @@ type bucket interface {
 	// create returns fs.ErrExist instead of replacing an object.
 	create(ctx context.Context, key string, content []byte) error
 	remove(ctx context.Context, key string) error
-	// hasObjects reports whether the key of an object begins with prefix. It ignores the markers of folders.
-	hasObjects(ctx context.Context, prefix string) (bool, error)
+	// hasObjects reports whether an object counts whose key begins with prefix.
+	hasObjects(ctx context.Context, prefix string, counts func(name string) bool) (bool, error)
 }
 
 // These match the start of a location at a cloud provider. They exclude other spellings of the same bucket, such as with a
@@ -80,9 +80,6 @@ func checkAbsent(ctx context.Context, b bucket, key string) error {
 	}
 	return err
 }
-
-// isFolderMarker reports whether a key only marks a folder. Hadoop and the consoles of object stores write such objects.
-func isFolderMarker(key string) bool { return strings.HasSuffix(key, "/") }
 
 // objectInfo implements fs.FileInfo.
 type objectInfo struct {

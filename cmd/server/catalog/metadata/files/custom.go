@@ -61,13 +61,13 @@ func (b customBucket) remove(_ context.Context, key string) error {
 }
 
 // hasObjects returns true if the file IO cannot list, because the folder may have files.
-func (b customBucket) hasObjects(_ context.Context, prefix string) (found bool, err error) {
+func (b customBucket) hasObjects(_ context.Context, prefix string, counts func(string) bool) (found bool, err error) {
 	lister, ok := b.files.(iceio.ListableIO)
 	if !ok {
 		return true, nil
 	}
-	err = lister.WalkDir(b.prefix+prefix, func(_ string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
+	err = lister.WalkDir(b.prefix+prefix, func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && counts(name) {
 			found = true
 			return fs.SkipAll
 		}

@@ -7,15 +7,19 @@ import (
 	"strings"
 )
 
-// HasFiles reports whether there is a file in a folder or below it.
-func (s *Store) HasFiles(ctx context.Context, location string) (found bool, err error) {
+// HasFiles reports whether there is a file in a folder or below it. It skips the files for whose path or key ignore returns
+// true. ignore is optional.
+func (s *Store) HasFiles(ctx context.Context, location string, ignore func(name string) bool) (found bool, err error) {
+	counts := func(name string) bool { // Hadoop and the consoles of object stores mark a folder by a key that ends with a slash
+		return !strings.HasSuffix(name, "/") && (ignore == nil || !ignore(name))
+	}
 	folder, err := s.parseAllowed(location)
 	switch {
 	case err != nil:
 	case folder.isLocal():
-		found, err = hasLocalFiles(folder.path)
+		found, err = hasLocalFiles(folder.path, counts)
 	default:
-		found, err = s.hasObjects(ctx, folder)
+		found, err = s.hasObjects(ctx, folder, counts)
 	}
 	if err != nil {
 		return false, storageError("list", location, err)
@@ -23,10 +27,10 @@ func (s *Store) HasFiles(ctx context.Context, location string) (found bool, err 
 	return found, nil
 }
 
-func hasLocalFiles(folder string) (found bool, err error) {
+func hasLocalFiles(folder string, counts func(string) bool) (found bool, err error) {
 	// The slash makes WalkDir follow a folder that is a link.
-	err = filepath.WalkDir(folder+"/", func(_ string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
+	err = filepath.WalkDir(folder+"/", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && counts(name) {
 			found = true
 			return fs.SkipAll
 		}
@@ -38,7 +42,7 @@ func hasLocalFiles(folder string) (found bool, err error) {
 	return found, err
 }
 
-func (s *Store) hasObjects(ctx context.Context, folder parsedLocation) (bool, error) {
+func (s *Store) hasObjects(ctx context.Context, folder parsedLocation, counts func(string) bool) (bool, error) {
 	prefix := strings.TrimRight(folder.key(), "/")
 	if prefix != "" {
 		prefix += "/"
@@ -49,6 +53,6 @@ func (s *Store) hasObjects(ctx context.Context, folder parsedLocation) (bool, er
 		if err != nil {
 			return false, err
 		}
-		return b.hasObjects(ctx, prefix)
+		return b.hasObjects(ctx, prefix, counts)
 	})
 }

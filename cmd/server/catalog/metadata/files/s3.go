@@ -102,7 +102,7 @@ func (b *s3Bucket) remove(ctx context.Context, key string) error {
 	return err
 }
 
-func (b *s3Bucket) hasObjects(ctx context.Context, prefix string) (bool, error) {
+func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
 	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix, MaxKeys: aws.Int32(20)}
 	for pages := s3.NewListObjectsV2Paginator(b.client, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
@@ -110,7 +110,7 @@ func (b *s3Bucket) hasObjects(ctx context.Context, prefix string) (bool, error) 
 			return false, s3Error(err)
 		}
 		for _, object := range page.Contents {
-			if !isFolderMarker(aws.ToString(object.Key)) {
+			if counts(aws.ToString(object.Key)) {
 				return true, nil
 			}
 		}
