@@ -147,11 +147,11 @@ lint: ## check the format, and run the linters
 BENCH := go test -run '^$$' -timeout 1h -bench
 
 .PHONY: bench
-bench: deps ## measure all figures of docs/server/performance.md, on Linux; needs Maven and Java 17; 19 minutes
+bench: deps ## measure all figures of docs/server/performance.md, on Linux; needs Maven and Java 17; 25 minutes
 	@scripts/deps interop && scripts/minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench
-	$(BENCH) ManyTables -benchtime 15x ./cmd/server/tests/bench
+	$(BENCH) ManyTables -benchtime 10x ./cmd/server/tests/bench
 	$(BENCH) Planning -benchtime 1x ./cmd/server/tests/bench
 	$(BENCH) Memory -benchtime 1x -count 3 ./cmd/server/tests/bench
 	$(BENCH) 'Keys//10-columns/10-snapshots/updateTable' -benchtime 21x ./cmd/server

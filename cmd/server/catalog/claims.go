@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
@@ -243,6 +244,9 @@ func (c *Catalog) putClaims(ctx context.Context, tx *database.Tx, owner database
 		}
 		done = append(done, f)
 		claim, isCurrent := owner, i < len(current)
+		if isCurrent && owner.State != database.Dropped {
+			audit.Folders(ctx, f.Location)
+		}
 		claim.Path, claim.Location, claim.Purpose = f.Path, f.Location, f.Purpose
 		if !isCurrent {
 			claim.State = database.Earlier

@@ -215,6 +215,9 @@ func TestFilesOutsideOfFolders(t *testing.T) {
 	if r := c.expect(200, "write", "admin", "/ns/tables/t", ""); r.body["config"] == nil {
 		t.Error(r.text)
 	}
+	if _, err := c.catalog.ReleaseClaim(t.Context(), w+"/hive"); err == nil || !strings.Contains(err.Error(), "still uses "+w+"/hive/1.parquet") {
+		t.Errorf("release of a folder with data: %v", err)
+	}
 	c.expect(200, "", "admin", "/ns/tables", newTable("far", withProperty("write.data.path", "test://elsewhere/data")))
 }
 
@@ -250,8 +253,32 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 	}
 	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/second")))
 	c.expect(200, "", "stranger", "/stranger/tables", newTable("t", withProperty("write.data.path", w+"/owner")))
-	if purge("owner", "") || purge("owner", w+"/second") {
+	c.expect(200, "", "owner", "/owner/tables", newTable("purged", inFolder(w+"/again")))
+	c.drop("owner", "/owner/tables/purged")
+	if purge("owner", "") || purge("owner", w+"/again") {
 		t.Error("the owner cannot purge its table")
+	}
+}
+
+// A purge also runs if a job has already created the next table in the same folder. It spares a table with older snapshots.
+func TestPurgeBeforeNewTable(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	for name, isOlder := range map[string]bool{"new": false, "older": true} {
+		folder, table := c.config.Warehouse+"/"+name, "/owner/tables/"+name
+		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(folder)))
+		c.put(folder + "/1")
+		c.expect(200, "", "owner", table, update(setStatistics("statistics", folder+"/1")))
+		c.drop("owner", table+"?purgeRequested=true")
+		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(folder)))
+		if isOlder {
+			c.expect(200, "", "owner", table, appendSnapshot(1))
+		}
+		c.finishPurges()
+		if _, err := c.bucket.Open(folder + "/1"); (err == nil) != isOlder {
+			t.Errorf("%s: open the file of the purged table: %v", name, err)
+		}
+		c.expect(200, "write", "owner", table, "")
 	}
 }
 

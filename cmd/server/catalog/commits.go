@@ -160,7 +160,7 @@ func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, e *dat
 	if len(expired) == 0 {
 		return nil
 	}
-	expired, err := c.filterDeletable(ctx, &tx.Reader, e.ID, location, expired)
+	expired, err := c.filterDeletable(ctx, &tx.Reader, deleter{entryID: e.ID, location: location}, expired)
 	if err != nil {
 		return err
 	}

@@ -179,7 +179,8 @@ func (c *Catalog) checkCredentialsFit(p *claimPlan) error {
 		return c.checkStorage(c.newStorage(p.id, metadataFile{location: all[0].Location}, all))
 	}
 	if err := check(p.current); err != nil && p.base != nil && check(nil) == nil {
-		return fault.New(fault.Invalid, "Cannot change the folders of %s, because its earlier folders need credentials too: %v", p.id, err)
+		return fault.New(fault.Invalid, "Cannot change the folders of %s, because its earlier folders need credentials too: %v. "+
+			"An administrator can end an unused one with release-claim: %s", p.id, err, strings.Join(p.held.paths(), ", "))
 	}
 	return nil
 }

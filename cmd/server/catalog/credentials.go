@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -92,11 +93,19 @@ func (c *Catalog) offerCredentials(ctx context.Context, r *database.Reader, id i
 		result.issued, err = c.vend(ctx, storage)
 	}
 	if fault.Is(err, fault.Forbidden) {
-		audit.Credentials(ctx, audit.RefusedCredentials)
+		audit.NoCredentials(ctx, responseMessage(err))
 		c.config.Logger.WarnContext(ctx, "no storage credentials were issued", slog.String("table", id.String()), slog.Any("cause", err))
 		return result, nil
 	}
 	return result, err
+}
+
+// responseMessage returns the text of an error that a client may see.
+func responseMessage(err error) string {
+	if problem, ok := errors.AsType[*fault.Error](err); ok {
+		return problem.Message
+	}
+	return ""
 }
 
 func clientOf(ctx context.Context) planning.Client {
@@ -166,7 +175,7 @@ func (c *Catalog) loadCredentials(ctx context.Context, in generated.LoadCredenti
 		issued, err = c.vend(ctx, storage)
 	}
 	if fault.Is(err, fault.Forbidden) {
-		audit.Credentials(ctx, audit.RefusedCredentials)
+		audit.NoCredentials(ctx, responseMessage(err))
 	}
 	return &generated.LoadCredentialsResponse{StorageCredentials: mergeCredentials(issued)}, responseError(err)
 }

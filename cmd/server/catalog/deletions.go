@@ -76,7 +76,7 @@ func (c *Catalog) runOrPostponeDeletion(ctx context.Context, d *database.Deletio
 	case database.DeleteFile:
 		err = c.deleteMetadataFile(ctx, d.Location)
 	case database.DeleteTable:
-		err = c.purgeTable(ctx, d.Location)
+		err = c.purgeTable(ctx, d)
 	default:
 		err = fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
 	}
@@ -103,7 +103,8 @@ func (c *Catalog) deleteMetadataFile(ctx context.Context, location string) error
 
 // purgeTable deletes the files that a table's last metadata file refers to, and then that file. If
 // the file is missing, an earlier attempt has deleted everything.
-func (c *Catalog) purgeTable(ctx context.Context, metadataLocation string) error {
+func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
+	metadataLocation := d.Location
 	file, err := c.readContent(ctx, database.Table, metadataLocation)
 	if fault.Is(err, fault.NotFound) {
 		return nil
@@ -126,7 +127,7 @@ func (c *Catalog) purgeTable(ctx context.Context, metadataLocation string) error
 		return nil
 	}
 	return purge.Table(ctx, file.table, c.files.IO(ctx), func(useless []string) error {
-		useless, err := c.filterDeletable(ctx, c.db.Read(), "", identity.Location, useless)
+		useless, err := c.filterDeletable(ctx, c.db.Read(), deleter{location: identity.Location, purgeID: d.ID}, useless)
 		if err != nil {
 			return err
 		}

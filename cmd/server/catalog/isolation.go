@@ -199,7 +199,8 @@ func (c *Catalog) planRename(ctx context.Context, r *database.Reader, from, to i
 		if empty, err := c.isAbandoned(ctx, other); err != nil {
 			return nil, err
 		} else if !empty {
-			return nil, fault.New(fault.Forbidden, "Not authorized to move %s to another namespace: it shares a folder with %s", from, describeOwner(other))
+			return nil, fault.New(fault.Forbidden, "Not authorized to move %s to another namespace: it shares a folder with %s. "+
+				"An administrator can end an unused claim with release-claim", from, describeOwner(other))
 		}
 		p.replaced = append(p.replaced, other) // it would count again as soon as the folder has files
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 )
 
 // namespaceClaim returns the folder that a namespace claims. It is empty for a local folder, which needs no protection from
@@ -96,6 +97,7 @@ func (c *Catalog) storeNamespaceClaim(ctx context.Context, tx *database.Tx, name
 		return err
 	}
 	for _, claim := range asNamespaceClaims(n.ID, name, c.namespaceClaim(name, n)) {
+		audit.Folders(ctx, claim.Location)
 		if err := tx.PutClaim(ctx, claim); err != nil {
 			return err
 		}

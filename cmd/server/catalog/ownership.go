@@ -10,15 +10,20 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/keytime"
+	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
 // Clients choose the locations of tables and views, and every path in their metadata. So the catalog deletes no file in a
 // folder that another table or view has claimed. It does not know files that an entry has elsewhere.
 
+// deleter is the table whose files are deleted. It has the ID of its entry for a commit, or that of the deletion for a purge.
+type deleter struct{ location, entryID, purgeID string }
+
 // filterDeletable returns the files that may be deleted with a table: they are in its
 // location, and belong to no other table or view. It logs the remaining files.
-func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, tableID, tableLocation string, all []string) ([]string, error) {
-	own, err := c.files.Resolve(tableLocation)
+func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, d deleter, all []string) ([]string, error) {
+	own, err := c.files.Resolve(d.location)
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +37,16 @@ func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, table
 	if err != nil {
 		return nil, err
 	}
-	foreign := folderList(slices.DeleteFunc(claims, func(claim database.Claim) bool { return claim.OwnerID == tableID || !c.protects(claim, own) }))
+	var foreign folderList
+	for _, claim := range claims {
+		if claim.OwnerID == d.entryID || !c.protects(claim, own) {
+			continue
+		}
+		if file := c.metadataOfSuccessor(ctx, r, claim, d.purgeID); file != "" {
+			claim.Path = file
+		}
+		foreign = append(foreign, claim)
+	}
 	var deletable, kept []string
 	for _, file := range all {
 		if resolved, ok := inside[file]; ok && !foreign.contains(resolved) {
@@ -43,7 +57,7 @@ func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, table
 	}
 	if len(kept) > 0 {
 		c.config.Logger.WarnContext(ctx, "files were not deleted: they are outside of the table's location, or belong to another table or view",
-			slog.String("location", tableLocation), slog.Int("files", len(kept)), slog.String("first", kept[0]))
+			slog.String("location", d.location), slog.Int("files", len(kept)), slog.String("first", kept[0]))
 	}
 	return deletable, nil
 }
@@ -60,6 +74,34 @@ func (c *Catalog) protects(claim database.Claim, location string) bool {
 		return claim.UUID != "" && c.hasAuthorizer.Load() // without rights, the sender could register and purge that table too
 	}
 	return true
+}
+
+// metadataOfSuccessor returns the resolved metadata file of a claim's owner, if that table and all its snapshots are newer than a purge.
+// A job that purges a table often creates the next one in the same folder, before the purge has run. Otherwise the result is empty.
+func (c *Catalog) metadataOfSuccessor(ctx context.Context, r *database.Reader, claim database.Claim, purgeID string) string {
+	purged, ok := keytime.Of(purgeID)
+	if !ok || !claim.IsLive() || claim.Kind != database.Table || claim.OwnerID < purgeID { // IDs increase with time
+		return ""
+	}
+	e, _ := r.EntryByID(ctx, claim.OwnerID) // after any error, the whole folder stays protected
+	if e == nil {
+		return ""
+	}
+	file, err := c.contentOf(ctx, e)
+	if err != nil {
+		return ""
+	}
+	parts, err := file.table.Parts()
+	if err != nil {
+		return ""
+	}
+	for _, snapshot := range parts.Snapshots.Items() {
+		if made, err := rawjson.AsInt64(rawjson.Member(snapshot.Text, "timestamp-ms")); err != nil || made < purged.UnixMilli() {
+			return ""
+		}
+	}
+	resolved, _ := c.files.Resolve(e.MetadataLocation)
+	return resolved
 }
 
 // isCurrentMetadata reports whether a table or view points to a metadata file.

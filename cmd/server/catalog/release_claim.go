@@ -7,16 +7,23 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
 )
 
 // ReleaseClaim ends a claim of a staged or dropped table, or on an earlier folder, and returns it. The argument is the ID of the
 // claim, or a folder with only one such claim. ReleaseClaim deletes no file and checks no right: it is for administrators.
 func (c *Catalog) ReleaseClaim(ctx context.Context, idOrFolder string) (claim database.Claim, err error) {
+	if claim, err = c.findReleasable(ctx, c.db.Read(), idOrFolder); err != nil {
+		return claim, err
+	}
+	if err := c.checkUnused(ctx, claim); err != nil {
+		return claim, err
+	}
 	err = c.db.Write(ctx, func(tx *database.Tx) error {
 		if err := tx.LockClaims(ctx); err != nil {
 			return err
 		}
-		if claim, err = c.findReleasable(ctx, &tx.Reader, idOrFolder); err != nil {
+		if _, err := c.findReleasable(ctx, &tx.Reader, claim.ID); err != nil { // the table may have returned to the folder
 			return err
 		}
 		if err := tx.RemoveEarlierLocation(ctx, claim.OwnerID, claim.Path); err != nil { // heldFolders would restore the claim
@@ -56,6 +63,36 @@ func (c *Catalog) findReleasable(ctx context.Context, r *database.Reader, idOrFo
 		return found, nil
 	}
 	return found, fmt.Errorf("several claims have this folder; name one of %s", strings.Join(candidates, ", "))
+}
+
+// checkUnused returns an error if the current snapshot of a table has a file that only this claim covers.
+func (c *Catalog) checkUnused(ctx context.Context, claim database.Claim) error {
+	e, err := c.db.Read().EntryByID(ctx, claim.OwnerID)
+	if e == nil || e.Kind != database.Table {
+		return err
+	}
+	t, err := c.readTable(ctx, e.MetadataLocation)
+	if err != nil {
+		return fmt.Errorf("read the table %s: %w", ownerName(claim), err)
+	}
+	claims, err := c.db.Read().ClaimsOf(ctx, e.ID)
+	if err != nil {
+		return err
+	}
+	remaining := folderList(slices.DeleteFunc(claims, func(other database.Claim) bool { return other.ID == claim.ID }))
+	place := func(location string) outside.Place {
+		switch resolved, err := c.files.Resolve(location); {
+		case err != nil:
+			return outside.OtherStore
+		case database.IsWithin(resolved, claim.Path) && !remaining.contains(resolved):
+			return outside.Uncovered
+		}
+		return outside.Covered
+	}
+	if file := outside.NewFinder().Find(ctx, t, outside.Scope{Place: place, Open: c.files.IO}); file != "" {
+		return fmt.Errorf("the table %s still uses %s: rewrite its files or drop it first", ownerName(claim), file)
+	}
+	return nil
 }
 
 func ownerName(claim database.Claim) string {

@@ -6,6 +6,7 @@ package audit
 
 import (
 	"context"
+	"slices"
 	"sync"
 )
 
@@ -31,6 +32,9 @@ type Entry struct {
 	refusal   string
 	grant     Grant
 	locations []string
+	// noGrant is the reason for RefusedCredentials.
+	noGrant string
+	folders []string
 }
 
 type entryKey struct{}
@@ -70,7 +74,23 @@ func Refusal(ctx context.Context, reason string) {
 	update(ctx, func(e *Entry) { e.refusal = reason })
 }
 
-// Credentials records that the response has credentials for some locations, or that they were refused. The last call counts.
+// Credentials records that the response has credentials for some locations. The last call counts.
 func Credentials(ctx context.Context, grant Grant, locations ...string) {
-	update(ctx, func(e *Entry) { e.grant, e.locations = grant, locations })
+	update(ctx, func(e *Entry) { e.grant, e.locations, e.noGrant = grant, locations, "" })
+}
+
+// NoCredentials records why the response lacks the credentials that the client has asked for. The reason must contain no secret.
+func NoCredentials(ctx context.Context, reason string) {
+	update(ctx, func(e *Entry) { e.grant, e.locations, e.noGrant = RefusedCredentials, nil, reason })
+}
+
+// Folders records the folders that the request gives to a table, view or namespace.
+func Folders(ctx context.Context, folders ...string) {
+	update(ctx, func(e *Entry) {
+		for _, folder := range folders {
+			if !slices.Contains(e.folders, folder) { // a transaction can run twice
+				e.folders = append(e.folders, folder)
+			}
+		}
+	})
 }

@@ -58,7 +58,7 @@ func Open(ctx context.Context, s *settings.Settings, t *telemetry.Telemetry, now
 	config := catalog.Config{
 		DB:         db,
 		Warehouse:  warehouseLocation(s),
-		Locations:  append([]string{warehouseLocation(s)}, s.Catalog.Locations...),
+		Locations:  allowedLocations(s),
 		FileIO:     s.Catalog.IO,
 		Warehouses: s.Catalog.Warehouses,
 		Separator:  s.Catalog.NamespaceSeparator,
@@ -125,6 +125,10 @@ func warehouseLocation(s *settings.Settings) string {
 		return s.Catalog.Warehouse
 	}
 	return "file://" + filepath.Join(s.DataFolder, "warehouse")
+}
+
+func allowedLocations(s *settings.Settings) []string {
+	return append([]string{warehouseLocation(s)}, s.Catalog.Locations...)
 }
 
 // schemeTags has the build tag that adds support for an object store, by URI scheme.

@@ -19,7 +19,9 @@ func ReleaseClaim(ctx context.Context, s *settings.Settings, idOrFolder string, 
 	if err := requireTables(ctx, s, db); err != nil {
 		return database.Claim{}, err
 	}
-	c, err := catalog.New(catalog.Config{DB: db, Warehouse: warehouseLocation(s), Logger: log})
+	c, err := catalog.New(catalog.Config{
+		DB: db, Warehouse: warehouseLocation(s), Locations: allowedLocations(s), FileIO: s.Catalog.IO, Logger: log,
+	})
 	if err != nil {
 		return database.Claim{}, err
 	}

@@ -110,8 +110,8 @@ func testCredentials(t *testing.T, l *lake) {
 		check(t, err)
 		stored += string(text)
 	}
-	for _, want := range []string{"credentials=write", "credentials=read"} {
-		if !strings.Contains(strings.NewReplacer(`":"`, "=").Replace(s.log.String()), want) {
+	for _, want := range []string{"credentials=write", "credentials=read", "folders=[" + l.warehouse + "/ns/t-"} {
+		if !strings.Contains(s.log.String(), want) {
 			t.Errorf("no audit line has %s", want)
 		}
 	}
@@ -169,7 +169,8 @@ func testFolders(t *testing.T, l *lake) {
 		l.expectAccess(r, other+"/data/1.metadata.json", "get list delete")
 		l.expectAccess(r, other+"/file", "")
 	}
-	release := exec.Command(buildServer(t), "release-claim", "--data-folder", l.folder, first)
+	release := exec.Command(buildServer(t), "release-claim", "--data-folder", l.folder, "--catalog.warehouse", l.warehouse, l.proxy.Flag(), first)
+	release.Env = []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}
 	if out := testproc.Output(t, release); !strings.Contains(out, "released") || move(moves).status != 200 {
 		t.Errorf("the release has freed no room: %s", out)
 	}
