@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// A request claims folders in the two steps of each change. First it compares them with the claims of others, which can need
-// the object store. In its transaction it then locks all claims, and starts again if those of the others have changed.
+// A request claims folders in two steps. First it compares the folders with existing claims, which can need the object store.
+// Then its transaction locks all claims, and starts again if the compared claims have changed.
 
 // reviewDelay is the time after which the claims of a staged or dropped table end if their folders are empty. It is longer
 // than the lifetime of all credentials.

@@ -52,7 +52,7 @@ func (c *Catalog) storageOf(ctx context.Context, r *database.Reader, id identifi
 	return storage, nil
 }
 
-// planOfExisting returns a plan that changes nothing. For a replay, the name may have no entry or another one. The plan then
+// planOfExisting returns the held folders of a table as a plan. In a replay, the table may no longer have its name. The plan then
 // has no folders.
 func (c *Catalog) planOfExisting(ctx context.Context, r *database.Reader, id identifier, file metadataFile) (*claimPlan, error) {
 	p := &claimPlan{claimRequest: claimRequest{id: id, file: file}}

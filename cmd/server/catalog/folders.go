@@ -43,7 +43,7 @@ func hasSameFolders(a, b metadataFile) bool {
 	return a.location == b.location && path.Dir(a.metadataLocation) == path.Dir(b.metadataLocation)
 }
 
-// folderList has the folders of one owner. Those that come from the database have an ID.
+// folderList has the folders of a table, view or namespace. A folder has an ID only if it is stored in the database.
 type folderList []database.Claim
 
 // contains reports whether a resolved path is in one of the folders.
@@ -93,7 +93,7 @@ func (c *Catalog) addFolder(l folderList, location string, purpose database.Purp
 	return append(l, database.Claim{Path: resolved, Location: location, Purpose: purpose})
 }
 
-// addFolderOutside is addFolder for a folder that needs no claim if it is inside of another one.
+// addFolderOutside is addFolder, but skips a folder that the list already covers.
 func (c *Catalog) addFolderOutside(l folderList, location string, purpose database.Purpose) folderList {
 	if slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(location, f.Location) }) {
 		return l
