@@ -1,6 +1,8 @@
 """DuckDB without storage keys: the catalog's rules decide what it can do in the object store."""
 
+import json
 import os
+import urllib.request
 import uuid
 
 import duckdb
@@ -64,3 +66,27 @@ def test_neighbour(writer):
     assert session.execute("FROM read_parquet(?)", [own]).fetchall() == [(1,)]
     with denied():
         session.execute("FROM read_parquet(?)", [other])
+
+
+def commit(table: str, update: dict[str, object]) -> None:
+    """Sends an update to the catalog. DuckDB has no statement that moves a table."""
+    url = f"{os.environ['ONCEBERG_TEST_URL']}/v1/namespaces/duck/tables/{table.rpartition('.')[2]}"
+    body = json.dumps({"requirements": [], "updates": [update]}).encode()
+    headers = {"Authorization": "Bearer writer", "Content-Type": "application/json"}
+    urllib.request.urlopen(urllib.request.Request(url, body, headers), timeout=60).close()
+
+
+def folders_of(session: duckdb.DuckDBPyConnection, table: str) -> set[str]:
+    return {file.rpartition("/")[0] for (file,) in session.execute(f"SELECT file_path FROM iceberg_metadata({table})").fetchall()}
+
+
+def test_moved_table_with_data_path(writer: duckdb.DuckDBPyConnection) -> None:
+    table = new_table(writer)
+    (first,) = folders_of(writer, table)
+    moved, data = (f"s3://{first.split('/')[2]}/{uuid.uuid4().hex}" for _ in range(2))
+    commit(table, {"action": "set-location", "location": moved})
+    writer.execute(f"INSERT INTO {table} VALUES (2)")
+    commit(table, {"action": "set-properties", "updates": {"write.data.path": data}})
+    writer.execute(f"INSERT INTO {table} VALUES (3)")
+    assert connect("reader").execute(f"SELECT id FROM {table} ORDER BY id").fetchall() == [(1,), (2,), (3,)]
+    assert folders_of(writer, table) == {first, f"{moved}/data", data}

@@ -1,11 +1,14 @@
 """PyIceberg without storage keys: the catalog's rules decide what it can do in the object store."""
 
+import json
 import os
 import uuid
 
 import pyarrow as pa
+import pyarrow.parquet as pq
 import pytest
 from pyiceberg.catalog import load_catalog
+from pyiceberg.table.update import SetLocationUpdate, SetPropertiesUpdate
 
 ROWS = pa.table({"id": [1, 2, 3]})
 
@@ -50,3 +53,36 @@ def test_neighbour():
     with denied(), table.io.new_output(task.file.file_path).create(overwrite=True) as file:
         file.write(b"other")
     assert neighbour.scan().to_arrow() == ROWS
+
+
+def new_folder(location: str) -> str:
+    """Returns an unused folder in the bucket of a location."""
+    return f"s3://{location.split('/')[2]}/{uuid.uuid4().hex}"
+
+
+def test_moved_table_with_data_path() -> None:
+    name, writer = new_table(), connect("writer")
+    first = writer.load_table(name).location()
+    moved, data = new_folder(first), new_folder(first)
+    for update in [SetLocationUpdate(location=moved), SetPropertiesUpdate(updates={"write.data.path": data})]:
+        writer.commit_table(writer.load_table(name), (), (update,))
+        writer.load_table(name).append(ROWS)
+    for planning in ["client", "server"]:
+        scan = connect("reader", **{"scan-planning-mode": planning}).load_table(name).scan()
+        assert sorted(scan.to_arrow()["id"].to_pylist()) == [1, 1, 1, 2, 2, 2, 3, 3, 3]
+        assert {task.file.file_path.rpartition("/")[0] for task in scan.plan_files()} == {f"{first}/data", f"{moved}/data", data}
+
+
+def test_own_keys_read_added_file() -> None:
+    """Vended credentials would replace the client's keys, and would not cover the file."""
+    name, keys = new_table(), json.loads(os.environ["ONCEBERG_TEST_STORAGE_KEYS"])
+    # The table has no outside file yet, so the writer must not ask for vended credentials.
+    table = connect("writer", **keys, **{"header.X-Iceberg-Access-Delegation": "remote-signing"}).load_table(name)
+    file = f"{new_folder(table.location())}/added.parquet"
+    with table.io.new_output(file).create() as output:
+        pq.write_table(pa.table({"id": [4]}), output)
+    assert "s3.session-token" in connect("reader", **keys).load_table(name).io.properties
+    table.add_files([file])
+    for planning in ["client", "server"]:
+        table = connect("reader", **keys, **{"scan-planning-mode": planning}).load_table(name)
+        assert sorted(table.scan().to_arrow()["id"].to_pylist()) == [1, 2, 3, 4]

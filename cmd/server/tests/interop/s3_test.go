@@ -5,6 +5,7 @@ package interop_test
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -25,25 +26,32 @@ import (
 func TestS3(t *testing.T) {
 	minio := testminio.Start(t)
 	removeStorageKeys(t)
-	onMinIO := func(settings ...string) interop.Subject {
-		return interop.Subject{Name: "minio", Start: func(t *testing.T, r interop.Run) interop.Server {
-			r.Settings = append(settings, minio.Flag(), "--catalog.warehouse", minio.Bucket(t), "--catalog.vending.role", testminio.Role)
-			return startOnSQLite(t, r)
-		}}
+	keys, err := json.Marshal(minio.Properties())
+	if err != nil {
+		t.Fatal(err)
 	}
+	t.Setenv("ONCEBERG_TEST_STORAGE_KEYS", string(keys)) // for the test of a client with its own keys
 	t.Run("pyiceberg", func(t *testing.T) {
-		interop.RunSuite(t, onMinIO(), interop.Suite{Name: "pyiceberg", AtLeast: 29, Run: interop.PyIcebergTests("--ignore=test_login.py")})
+		interop.RunSuite(t, onMinIO(minio), interop.Suite{Name: "pyiceberg", AtLeast: 29, Run: interop.PyIcebergTests("--ignore=test_login.py")})
 	})
 	for _, s := range []interop.Suite{
-		{Name: "pyiceberg-vending", AtLeast: 4, Run: interop.Pytest("s3", interop.PyIceberg.Requirements, "test_pyiceberg.py")},
-		{Name: "duckdb-vending", AtLeast: 3, Run: interop.Pytest("s3", interop.DuckDB.Requirements, "test_duckdb.py")},
-		{Name: "java-vending", AtLeast: 5, Run: func(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
+		{Name: "pyiceberg-vending", AtLeast: 6, Run: interop.Pytest("s3", interop.PyIceberg.Requirements, "test_pyiceberg.py")},
+		{Name: "duckdb-vending", AtLeast: 4, Run: interop.Pytest("s3", interop.DuckDB.Requirements, "test_duckdb.py")},
+		{Name: "java-vending", AtLeast: 8, Run: func(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
 			properties := map[string]string{"interop.expired-uri": withExpiredCredentials(t, r.Server.URL)}
 			return interop.JUnit(ctx, t, r, properties, interop.Selectors(interop.JavaPackage+"VendingTest", nil)...)
 		}},
 	} {
-		t.Run(s.Name, func(t *testing.T) { interop.RunSuite(t, onMinIO(writerAndReader(t)...), s) })
+		t.Run(s.Name, func(t *testing.T) { interop.RunSuite(t, onMinIO(minio, writerAndReader(t)...), s) })
 	}
+}
+
+// onMinIO returns our server with a warehouse in a new bucket. It vends credentials.
+func onMinIO(minio *testminio.Server, settings ...string) interop.Subject {
+	return interop.Subject{Name: "minio", Start: func(t *testing.T, r interop.Run) interop.Server {
+		r.Settings = append(settings, minio.Flag(), "--catalog.warehouse", minio.Bucket(t), "--catalog.vending.role", testminio.Role)
+		return startOnSQLite(t, r)
+	}}
 }
 
 // removeStorageKeys leaves the clients only the credentials that a catalog vends.

@@ -29,7 +29,7 @@ final class Rows {
 
   /** Writes a data file, but does not commit it. */
   static DataFile write(Table table, long... ids) {
-    String location = table.location() + "/data/" + UUID.randomUUID() + ".avro";
+    String location = table.locationProvider().newDataLocation(UUID.randomUUID() + ".avro");
     org.apache.iceberg.io.DataWriter<Record> writer;
     try {
       writer =

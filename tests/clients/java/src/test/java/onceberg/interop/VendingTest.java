@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.util.Map;
+import java.util.UUID;
+import org.apache.iceberg.DataFile;
 import org.apache.iceberg.Table;
 import org.apache.iceberg.Transaction;
 import org.apache.iceberg.catalog.TableIdentifier;
@@ -60,6 +62,45 @@ class VendingTest {
       assertThat(table.io().properties()).containsEntry("s3.secret-access-key", "1");
       assertThat(Rows.read(table)).containsExactly(1L);
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"client", "server"})
+  void movedTableWithDataPathIsRead(String planning) throws IOException {
+    try (RESTCatalog reader = connect(Subject.uri(), "reader", planning)) {
+      assertThat(Rows.read(reader.loadTable(newMovedTable()))).containsExactly(1L, 2L, 3L);
+    }
+  }
+
+  @Test
+  void refreshedCredentialsCoverAllFolders() throws IOException {
+    try (RESTCatalog expired = connect(System.getProperty("interop.expired-uri"), "writer", "client")) {
+      Table table = expired.loadTable(newMovedTable());
+      assertThat(table.io().properties()).containsEntry("s3.secret-access-key", "1");
+      table.newAppend().appendFile(Rows.write(table, 4)).commit();
+      assertThat(Rows.read(table)).containsExactly(1L, 2L, 3L, 4L);
+    }
+  }
+
+  /** Returns a table with one row in each folder: its first location, its new one, and write.data.path. */
+  private TableIdentifier newMovedTable() {
+    TableIdentifier name = newTable();
+    String bucket = "s3://" + writer.loadTable(name).location().split("/")[2] + "/";
+    String moved = bucket + UUID.randomUUID();
+    String data = bucket + UUID.randomUUID();
+    writer.loadTable(name).updateLocation().setLocation(moved).commit();
+    assertThat(append(name, 2)).startsWith(moved);
+    writer.loadTable(name).updateProperties().set("write.data.path", data).commit();
+    assertThat(append(name, 3)).startsWith(data);
+    return name;
+  }
+
+  /** Loads a table, appends a row, and returns the location of its file. */
+  private String append(TableIdentifier name, long id) {
+    Table table = writer.loadTable(name);
+    DataFile file = Rows.write(table, id);
+    table.newAppend().appendFile(file).commit();
+    return file.location();
   }
 
   /** Writes one row to a staged table, and commits it. */
