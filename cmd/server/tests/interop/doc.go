@@ -7,7 +7,7 @@
 //   - tests with PyIceberg (python) and iceberg-go (gocatalog);
 //   - logins of all three clients, by the server's token endpoint and by an identity provider;
 //   - Java 1.12 and DuckDB with faults, on an ordinary Echo server with the lines of the README (TestProtect);
-//   - SQL statements with DuckDB and Spark, and conform engine with both, PyIceberg and Trino (engines).
+//   - SQL statements with DuckDB, Spark and Trino, and conform engine with these and PyIceberg (engines).
 //
 // The folders java, python and engines are in tests/clients.
 //
@@ -21,7 +21,7 @@
 //	go test -tags interop -v -count=1 ./cmd/server/tests/interop -run 'TestInterop/postgres/java-lost'
 //	go test -tags interop -v -count=1 ./cmd/server/tests/interop -url http://127.0.0.1:8181 -run TestInterop/given
 //
-// The tests need Java 17 with Maven, and Python 3. Trino needs JDK 25 too, in /usr/lib/jvm or
-// JAVA25_HOME. The first run downloads packages. Logs and reports
+// The tests need Java 17 with Maven, and Python 3. Trino needs JDK 25 too: scripts/deps finds or
+// installs it, unless JAVA25_HOME is set. The first run downloads packages. Logs and reports
 // are in the folder of -out, by default bin/interop.
 package interop

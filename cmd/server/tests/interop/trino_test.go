@@ -3,12 +3,14 @@
 package interop_test
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
@@ -17,19 +19,50 @@ import (
 
 // TestTrino runs conform engine with Trino, directly and through the proxy.
 func TestTrino(t *testing.T) {
-	t.Setenv("TRINO_URL", startTrino(t))
-	trino := interop.Engine{Name: "trino", Requirements: "engines/trino.txt", Outcomes: maps.Clone(interop.PyIceberg.Outcomes)}
+	t.Setenv("TRINO_URL", startTrino(t, ""))
+	trino := interop.Engine{Name: "trino", Requirements: trinoRequirements, Outcomes: maps.Clone(interop.PyIceberg.Outcomes)}
 	trino.Outcomes["503-retry-after"], trino.Outcomes["unapplied-503-retry-after"] = conformance.WrittenOnce, conformance.WrittenOnce
 	trino.RunThroughProxy(t, interop.Subject{Name: "sqlite", Start: startOnSQLite})
 	trino.RunThroughProxyOnApache(t)
 	t.Run("direct", func(t *testing.T) { trino.RunConform(t, interop.Subject{Name: "sqlite", Start: startOnSQLite}) })
 }
 
-// startTrino returns the URL of a Trino server that ends with the test.
-func startTrino(t *testing.T) string {
+// TestTrinoStatements runs SQL statements with Trino: on local files, and on MinIO with vended credentials only.
+// TRINO_VERSION=476 selects that release.
+func TestTrinoStatements(t *testing.T) {
+	t.Setenv("TRINO_URL", startTrino(t, os.Getenv("TRINO_VERSION")))
+	t.Run("local", func(t *testing.T) {
+		interop.RunSuite(t, interop.Subject{Name: "sqlite", Start: startOnSQLite},
+			interop.Suite{Name: "trino", AtLeast: 8, Run: interop.Pytest("engines", trinoRequirements, "test_trino.py")})
+	})
+	t.Run("minio", func(t *testing.T) {
+		minio, folder := testminio.Start(t), t.TempDir()
+		t.Setenv("ONCEBERG_TEST_S3_ENDPOINT", string(minio.Endpoint))
+		t.Setenv("ONCEBERG_TEST_S3_REGION", testminio.Region)
+		subject := onMinIO(minio, "--auth.type=tokens",
+			"--auth.clients-file="+write(t, folder, "clients", fmt.Sprintf("sales %s sales\nadmin %[1]s admin\n", digest("secret"))),
+			"--auth.rules-file="+write(t, folder, "rules.yaml", trinoRules))
+		interop.RunSuite(t, subject,
+			interop.Suite{Name: "trino", AtLeast: 9, Run: interop.Pytest("engines", trinoRequirements, "test_trino.py")})
+	})
+}
+
+const trinoRequirements = "engines/trino.txt"
+
+// trinoRules give the principal sales rights in only one namespace.
+const trinoRules = `rules:
+  - {principal: admin, actions: ["*"], namespace: "**"}
+  - {principal: sales, actions: ["*"], namespace: sales}
+`
+
+// startTrino returns the URL of a Trino server that ends with the test. An empty version means that of trino/pom.xml.
+func startTrino(t *testing.T, version string) string {
 	java, dir := findJava25(t), t.TempDir()
 	file := filepath.Join(dir, "classpath")
 	maven := interop.Command(t.Context(), "trino", "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
+	if version != "" {
+		maven.Args = append(maven.Args, "-Dtrino.version="+version)
+	}
 	if err := interop.RunToFile(maven, filepath.Join(dir, "maven.log")); err != nil {
 		t.Fatal(err)
 	}
@@ -38,22 +71,27 @@ func startTrino(t *testing.T) string {
 		t.Fatal(err)
 	}
 	port := testkit.FreePort(t)
-	trino := testproc.Run(t, interop.ServerCommand(t, java, "-Xmx3g", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+dir,
+	server := interop.ServerCommand(t, java, "-Xmx3g", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+dir,
 		"--add-modules=jdk.incubator.vector", "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
-		"-Djdk.attach.allowAttachSelf=true", "-cp", strings.TrimSpace(string(classPath)), "trino/Server.java", port))
+		"-Djdk.attach.allowAttachSelf=true", "-cp", strings.TrimSpace(string(classPath)), "trino/Server.java", port)
+	// If Trino ignores the vended credentials, it must fail, and must not contact AWS.
+	server.Env = append(server.Env, "AWS_ACCESS_KEY_ID=invalid", "AWS_SECRET_ACCESS_KEY=invalid", "AWS_ENDPOINT_URL="+wrongEndpoint(t),
+		"AWS_SHARED_CREDENTIALS_FILE="+os.DevNull, "AWS_CONFIG_FILE="+os.DevNull)
+	trino := testproc.Run(t, server)
 	if err := trino.WaitUntil(t.Context(), func() bool { return strings.Contains(trino.Log.String(), "Trino listens on ") }); err != nil {
 		t.Fatal(err)
 	}
 	return "http://127.0.0.1:" + port
 }
 
+// findJava25 returns the path of Java 25, and installs it if necessary.
 func findJava25(t *testing.T) string {
-	if home := os.Getenv("JAVA25_HOME"); home != "" {
-		return filepath.Join(home, "bin", "java")
+	var messages strings.Builder
+	deps := interop.Command(t.Context(), interop.Root, filepath.Join(interop.Root, "scripts", "deps"), "trino")
+	deps.Stderr = &messages
+	path, err := deps.Output()
+	if err != nil {
+		t.Fatalf("scripts/deps trino: %v\n%s", err, messages.String())
 	}
-	found, _ := filepath.Glob("/usr/lib/jvm/*-25*/bin/java")
-	if len(found) == 0 {
-		t.Fatal("Trino needs JDK 25: set JAVA25_HOME to its folder")
-	}
-	return found[0]
+	return strings.TrimSpace(string(path))
 }
