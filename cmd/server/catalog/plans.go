@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,7 +156,8 @@ func (c *Catalog) cancelPlanning(ctx context.Context, in generated.CancelPlannin
 // fetchScanTasks returns the files of a plan task.
 func (c *Catalog) fetchScanTasks(ctx context.Context, in generated.FetchScanTasksInput) (*generated.FetchScanTasksResult, error) {
 	if in.Body == nil {
-		return nil, badRequest("Request body is required")
+		_, _, err := c.loadEntry(ctx, in.Table, database.Table) // a missing table comes first
+		return nil, cmp.Or[error](err, badRequest("Request body is required"))
 	}
 	if err := work.ReservePlan(ctx, planning.WorkOfToken(in.Body.PlanTask)); err != nil {
 		return nil, err
