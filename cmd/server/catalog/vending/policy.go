@@ -12,8 +12,9 @@ import (
 	"unicode/utf16"
 )
 
-// maxPolicy is the largest size of a session policy in bytes.
-const maxPolicy = 2048
+// maxPolicy is the largest size of a session policy in bytes. STS allows 2,048, but MinIO measures its own encoding of the policy.
+// That encoding has a list for each value, as ours has, and may add empty members.
+const maxPolicy = 2048 - 64
 
 var errTooLong = errors.New("the names of the folders are too long for a policy")
 
@@ -32,22 +33,11 @@ type policyDocument struct {
 type statement struct {
 	Effect    string
 	Action    []string
-	Resource  patterns
+	Resource  []string
 	Condition condition `json:",omitzero"`
 }
 
-type condition struct{ StringLike map[string]patterns }
-
-// patterns is a list in a policy.
-type patterns []string
-
-// MarshalJSON omits the brackets around a single pattern.
-func (p patterns) MarshalJSON() ([]byte, error) {
-	if len(p) == 1 {
-		return json.Marshal(p[0])
-	}
-	return json.Marshal([]string(p))
-}
+type condition struct{ StringLike map[string][]string }
 
 // folder is a folder in S3. An empty key is the whole bucket.
 type folder struct{ location, bucket, key string }
@@ -61,7 +51,7 @@ var (
 
 // policy returns the session policy for the objects in some folders.
 func (d policyDialect) policy(folders []folder, writable bool) (string, error) {
-	keys := map[string]patterns{} // by the ARN of the bucket
+	keys := map[string][]string{} // by the ARN of the bucket
 	for _, f := range folders {
 		pattern, err := d.keyPattern(f)
 		if err != nil {
@@ -98,28 +88,28 @@ func (d policyDialect) keyPattern(f folder) (string, error) {
 }
 
 // statements returns the statements for the patterns of keys by the ARN of their bucket.
-func (d policyDialect) statements(keys map[string]patterns, writable bool) []statement {
+func (d policyDialect) statements(keys map[string][]string, writable bool) []statement {
 	actions, encryption := []string{"s3:GetObject"}, []string{"kms:Decrypt"}
 	if writable {
 		actions = append(actions, "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload")
 		encryption = append(encryption, "kms:GenerateDataKey")
 	}
 	var all []statement
-	var objects, metadataFiles patterns
+	var objects, metadataFiles []string
 	buckets := slices.Sorted(maps.Keys(keys))
 	for _, bucket := range buckets {
 		for _, key := range keys[bucket] {
 			objects = append(objects, bucket+"/"+key)
 		}
 		metadataFiles = append(metadataFiles, bucket+"/*.metadata.json")
-		all = append(all, statement{"Allow", []string{"s3:ListBucket"}, patterns{bucket}, condition{map[string]patterns{"s3:prefix": keys[bucket]}}})
+		all = append(all, statement{"Allow", []string{"s3:ListBucket"}, []string{bucket}, condition{map[string][]string{"s3:prefix": keys[bucket]}}})
 	}
 	all = append(all, statement{"Allow", actions, objects, condition{}}, statement{"Allow", []string{"s3:GetBucketLocation"}, buckets, condition{}})
 	if writable { // the catalog has checked and cached these files, so they must not change
 		all = append(all, statement{"Deny", []string{"s3:PutObject"}, metadataFiles, condition{}})
 	}
 	if d.isAWS { // for buckets that are encrypted with a key of the role
-		all = append(all, statement{"Allow", encryption, patterns{"*"}, condition{map[string]patterns{"kms:ViaService": {"s3.*"}}}})
+		all = append(all, statement{"Allow", encryption, []string{"*"}, condition{map[string][]string{"kms:ViaService": {"s3.*"}}}})
 	}
 	return all
 }

@@ -63,7 +63,7 @@ func TestRequestToAWS(t *testing.T) {
 	const keys = `${*}${?}${$}{x}\"\u8868/*"`
 	request := sts.requests[0]
 	policy := request.Get("Policy")
-	if !strings.Contains(policy, `["s3:GetObject"],"Resource":"arn:aws-cn:s3:::b/`+keys) || !strings.Contains(policy, `"s3:prefix":"`+keys) ||
+	if !strings.Contains(policy, `["s3:GetObject"],"Resource":["arn:aws-cn:s3:::b/`+keys) || !strings.Contains(policy, `"s3:prefix":["`+keys) ||
 		request.Get("RoleArn") != role || request.Get("RoleSessionName") != "onceberg-auth0__"+strings.Repeat("x", 48) {
 		t.Errorf("request: %v", request)
 	}

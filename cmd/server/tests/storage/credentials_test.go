@@ -175,6 +175,17 @@ func testFolders(t *testing.T, l *lake) {
 		t.Errorf("the release has freed no room: %s", out)
 	}
 
+	// MinIO accepts the longest policy that the server sends.
+	issued := map[bool]bool{}
+	for length := 700; length < 800; length += 4 {
+		folder := fmt.Sprint(other, "/", length, strings.Repeat("/"+strings.Repeat("x", 199), 4))
+		r := s.must(200, "POST", tables, newTable(fmt.Sprint(length), at(folder[:length]), `"stage-create":true`), delegation)
+		issued[len(r.Credentials) > 0] = true
+	}
+	if len(issued) != 2 {
+		t.Errorf("no location is near the limit of a policy: %v", issued)
+	}
+
 	// Hadoop marks folders by empty objects.
 	s.must(200, "POST", "/v1/namespaces", `{"namespace":["red"]}`)
 	l.put(other+"/marked/a/", nil)
