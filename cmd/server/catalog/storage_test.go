@@ -67,6 +67,7 @@ func newBucket(t *testing.T) (*testBucket, string) {
 	name := strings.ToLower(strings.NewReplacer("/", "-", "_", "-").Replace(t.Name()))
 	registerBuckets()
 	bucket, _ := buckets.LoadOrStore(name, &testBucket{MemFS: iceio.NewMemFS()})
+	t.Cleanup(func() { buckets.Delete(name) }) // with -count, the next run needs an empty bucket
 	return bucket.(*testBucket), "test://" + name
 }
 
