@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// fileAccess is what a principal may do with files. Each value includes the smaller ones.
+// fileAccess is a principal's access to files. Each value includes the smaller values.
 type fileAccess int
 
 const (
@@ -35,7 +35,7 @@ func (c *Catalog) allows(ctx context.Context, access Access) (bool, error) {
 	return allowed && err == nil, nil
 }
 
-// accessTo returns what the principal may do with the files of a table or view.
+// accessTo returns the principal's access to the files of a table or view.
 func (c *Catalog) accessTo(ctx context.Context, kind database.Kind, id identifier) (fileAccess, error) {
 	access := noAccess
 	for _, action := range []Action{ActionRead, ActionWrite} {
@@ -47,12 +47,12 @@ func (c *Catalog) accessTo(ctx context.Context, kind database.Kind, id identifie
 	return access, nil
 }
 
-// accessToRoot returns what the principal may do with files that have no owner.
+// accessToRoot returns the principal's access to files that have no owner.
 func (c *Catalog) accessToRoot(ctx context.Context) (fileAccess, error) {
 	return c.accessTo(ctx, database.NamespaceKind, identifier{})
 }
 
-// accessToClaim returns what the principal may do with the files in the claim of a table or view.
+// accessToClaim returns the principal's access to the files in the claim of a table or view.
 func (c *Catalog) accessToClaim(ctx context.Context, claim database.Claim) (fileAccess, error) {
 	if claim.Name == "" {
 		return c.accessToRoot(ctx)

@@ -10,8 +10,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 )
 
-// namespaceClaim returns the folder that a namespace claims. It is empty for a local folder, which needs no protection from
-// credentials, and for one that all namespaces share.
+// namespaceClaim returns the folder that a namespace claims. The result is empty for a local folder, because no credentials
+// reach it. It is also empty for a folder that contains the warehouse.
 func (c *Catalog) namespaceClaim(name levels, n *database.Namespace) folderList {
 	folder := c.defaultFolder(name, n)
 	if files.IsLocal(folder) {
@@ -20,7 +20,7 @@ func (c *Catalog) namespaceClaim(name levels, n *database.Namespace) folderList 
 	return slices.DeleteFunc(c.addFolder(nil, folder, database.ForLocation), c.containsWarehouse)
 }
 
-// lockNamespaceFolder refuses a location that belongs to others, and locks the claims. Call it before a
+// lockNamespaceFolder checks the location of a namespace, and locks the claims. Call it before a
 // namespace gets new properties, and before other locks.
 func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name levels, properties map[string]string) error {
 	claim := c.namespaceClaim(name, &database.Namespace{Properties: properties})
@@ -35,7 +35,7 @@ func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name
 	return tx.LockClaims(ctx)
 }
 
-// authorizeNamespaceFolder refuses a folder that another namespace has, or in which others keep their tables.
+// authorizeNamespaceFolder refuses a folder with foreign tables, or inside the folder of a foreign namespace.
 func (c *Catalog) authorizeNamespaceFolder(ctx context.Context, r *database.Reader, name levels, f database.Claim) error {
 	around, err := r.ClaimsAround(ctx, f.Path)
 	if err != nil {
@@ -67,8 +67,8 @@ func asNamespaceClaims(id string, name levels, folders folderList) folderList {
 	return folders
 }
 
-// authorizeInNamespaceFolder returns an error if a folder is in that of another namespace, in which the principal may not
-// create the table or view. The innermost namespaces among the claims decide.
+// authorizeInNamespaceFolder checks a folder inside the folder of another namespace. The principal needs the right
+// to create the table or view in that namespace. If the folders of namespaces are nested, the innermost folder counts.
 func (c *Catalog) authorizeInNamespaceFolder(ctx context.Context, id identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
 	var innermost []database.Claim
 	for _, claim := range claims {
