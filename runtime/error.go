@@ -128,16 +128,16 @@ var typeNames = map[int]string{
 // statusAuthenticationTimeout is the status 419 of Iceberg's spec. net/http has no name for it.
 const statusAuthenticationTimeout = 419
 
-// WriteError writes err as the response, in Iceberg's form, and logs it to slog.Default. It is
-// for middlewares and routers; handlers return their errors. Within the generated Register and
-// Handler, it applies Config.ErrorBody.
+// WriteError writes err as the response, in Iceberg's form, and logs it to the logger of WithLogger
+// or to slog.Default. It is for middlewares and routers; handlers return their errors. Within the
+// generated Register and Handler, it applies Config.ErrorBody.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	var op *Operation
 	if state := requestStateOf(r.Context()); state != nil {
 		op = state.op
 	}
 	e := toError(err)
-	logError(r, slog.Default(), errorLevel(r.Context(), e), op, e)
+	logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), op, e)
 	writeError(w, r, op, e)
 }
 

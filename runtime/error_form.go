@@ -37,7 +37,7 @@ type problem struct {
 // encodeError returns the media type and the body of an error response. op may be nil.
 func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, text []byte) {
 	form, _ := r.Context().Value(errorFormKey{}).(errorForm)
-	body, log := e.Body, slog.Default()
+	body, log := e.Body, loggerOf(r.Context())
 	if form.guard != nil {
 		log = form.guard.cfg.Logger
 		if hook := form.guard.cfg.ErrorBody; body == nil && hook != nil && (op == nil || !op.OAuthErrors) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -74,6 +75,16 @@ func TestWriteError(t *testing.T) {
 	w := httptest.NewRecorder()
 	runtime.WriteError(w, httptest.NewRequest(http.MethodGet, "/other", nil), errors.New("disk is full"))
 	(&response{w, t}).want(500, `{"error":{"message":"Internal server error","type":"InternalServerException","code":500}}`)
+}
+
+func TestWriteErrorUsesTheLoggerOfTheContext(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	ctx := runtime.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
+	runtime.WriteError(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/other", nil), errors.New("disk is full"))
+	if !strings.Contains(log.String(), "disk is full") {
+		t.Errorf("the log is %q", log.String())
+	}
 }
 
 func TestOAuthErrors(t *testing.T) {
