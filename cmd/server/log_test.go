@@ -57,6 +57,16 @@ func TestAccessLog(t *testing.T) {
 	}
 }
 
+// TestServersHaveTheirOwnLogs checks that an error outside of the guard is in the log of its server, and in no other.
+func TestServersHaveTheirOwnLogs(t *testing.T) {
+	t.Parallel()
+	first, second := start(t, "--log.level=debug"), start(t, "--log.level=debug")
+	first.do(http.MethodGet, "/nope", "")
+	if !strings.Contains(first.stderr.String(), "request failed") || strings.Contains(second.stderr.String(), "request failed") {
+		t.Errorf("the first log is\n%s\nthe second log is\n%s", first.stderr, second.stderr)
+	}
+}
+
 func TestRequestIDs(t *testing.T) {
 	t.Parallel()
 	p := start(t)

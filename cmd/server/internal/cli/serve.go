@@ -35,7 +35,10 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 			ctx, stop := untilSignal(cmd.Context())
 			defer stop()
 			log := logging.New(s, cmd.ErrOrStderr())
-			slog.SetDefault(log) // package runtime logs errors of the router there
+			if cmd.ErrOrStderr() == os.Stderr {
+				// Libraries write to the default logger, which shares this output and must have the same format.
+				slog.SetDefault(log)
+			}
 			n, err := node.New(ctx, s, build.version(), build.Now, log)
 			if err != nil {
 				return markFailure(err)

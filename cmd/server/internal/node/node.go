@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"time"
 
@@ -88,6 +89,7 @@ func New(ctx context.Context, s *settings.Settings, version string, now func() t
 	}
 	n.http = &http.Server{
 		Handler:           middleware.LimitWriteTime(handler, middleware.WriteTimeout(s.ShutdownTimeout)),
+		BaseContext:       func(net.Listener) context.Context { return runtime.WithLogger(context.Background(), log) },
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		IdleTimeout:       idleTimeout,
