@@ -119,7 +119,7 @@ func TestAuditLineInText(t *testing.T) {
 func TestGroupsOfEachRequest(t *testing.T) {
 	t.Parallel()
 	issuer := authtest.NewIssuer(t)
-	p := start(t, "--log.format=json", "--idempotency.enabled", "--auth.type=oidc", "--auth.oidc.issuer", issuer.URL, "--auth.oidc.audience=a,b",
+	p := start(t, "--log.format=json", "--idempotency.enabled", "--auth.type=oidc", "--auth.oidc.issuer", issuer.URL, "--auth.oidc.audiences=a,b",
 		"--auth.rules-file", writeFile(t, "rules", `rules: [{group: all, actions: ["*"], namespace: ns}, {group: new, actions: [create], namespace: ns}]`))
 	post := func(group, key, path, body string) httpResponse {
 		token := issuer.Token(map[string]any{"iss": issuer.URL, "aud": "b", "sub": "ann", "groups": group, "exp": time.Now().Add(time.Hour).Unix()})

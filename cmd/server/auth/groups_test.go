@@ -32,7 +32,7 @@ func TestGroupsAndAudiences(t *testing.T) {
 	t.Parallel()
 	i, c := authtest.NewIssuer(t), newClock()
 	s := openIDSettings(i.URL)
-	s.OIDC.Audience = "onceberg, lake,CN=a,O=b"
+	s.OIDC.Audience, s.Audiences = "CN=a,O=b", "onceberg, lake,"
 	s.RulesFile = writeFile(t, `rules:
   - {group: admins, actions: [read], namespace: sales}
   - {group: 12345678901234567890, actions: [read], namespace: sales}
@@ -60,6 +60,7 @@ func TestGroupsAndAudiences(t *testing.T) {
 		{"", `{"sub":"root","aud":["x","lake"]}`, true},
 		{"", `{"sub":"root","aud":"CN=a,O=b"}`, true},
 		{"", `{"sub":"root","aud":["","once","Lake"]}`, false},
+		{"", `{"sub":"root","aud":["CN=a","O=b","onceberg, lake"]}`, false},
 		{"", `{"sub":"root","aud":null}`, false},
 	} {
 		var members map[string]json.RawMessage

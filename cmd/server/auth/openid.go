@@ -92,9 +92,10 @@ func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, gro
 	}
 	now, skew := o.now(), o.settings.OIDC.ClockSkew
 	_ = json.Unmarshal(claims.find(o.settings.OIDC.PrincipalClaim), &principal) // it stays empty unless the claim is a text
+	audiences := o.settings.AcceptedAudiences()
 	switch {
-	case !slices.ContainsFunc(token.Audience, o.acceptsAudience):
-		return "", nil, fmt.Errorf("%w: expected audience %q got %q", errInvalidToken, o.settings.OIDC.Audience, token.Audience)
+	case !slices.ContainsFunc(token.Audience, func(name string) bool { return slices.Contains(audiences, name) }):
+		return "", nil, fmt.Errorf("%w: expected audience %q got %q", errInvalidToken, strings.Join(audiences, " or "), token.Audience)
 	case token.Expiry.IsZero():
 		return "", nil, fmt.Errorf("%w: it has no expiry time", errInvalidToken)
 	case !now.Before(token.Expiry.Add(skew)):
@@ -105,14 +106,6 @@ func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, gro
 		return "", nil, fmt.Errorf("%w: the claim %s contains no principal", errInvalidToken, o.settings.OIDC.PrincipalClaim)
 	}
 	return principal, claims.groups(o.settings.GroupsClaim), nil
-}
-
-// acceptsAudience reports whether auth.oidc.audience contains an audience. Adjacent names also count together, because an
-// audience may contain commas.
-func (o *openIDVerifier) acceptsAudience(audience string) bool {
-	all := o.settings.OIDC.Audience
-	return audience != "" && (strings.Contains(","+all+",", ","+audience+",") ||
-		slices.ContainsFunc(strings.Split(all, ","), func(name string) bool { return strings.TrimSpace(name) == audience }))
 }
 
 // errIssuerUnavailable is the response if the server cannot verify a token. Its status is not 401,

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
@@ -35,9 +34,9 @@ func (s *Settings) checkCombinations() error {
 	rejectIf(a.Type != AuthTokens && a.ClientsFile != "", "auth.type", "must be tokens if auth.clients-file is set")
 	rejectIf(a.ClientsFile == "" && a.TokenKeyFile != "", "auth.clients-file", "is required with auth.token-key-file")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.Issuer == "", "auth.oidc.issuer", "is required with auth.type oidc")
-	rejectIf(a.Type == AuthOIDC && strings.Trim(a.OIDC.Audience, ", ") == "", "auth.oidc.audience", "is required with auth.type oidc")
+	rejectIf(a.Type == AuthOIDC && len(a.AcceptedAudiences()) == 0, "auth.oidc.audience", "is required with auth.type oidc")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.PrincipalClaim == "", "auth.oidc.principal-claim", "must not be empty")
-	rejectIf(a.Type != AuthOIDC && a.OIDC.Issuer+a.OIDC.Audience+a.OIDC.JWKSURL != "", "auth.type", "must be oidc if keys of auth.oidc are set")
+	rejectIf(a.Type != AuthOIDC && a.OIDC.Issuer+a.OIDC.Audience+a.Audiences+a.OIDC.JWKSURL != "", "auth.type", "must be oidc if keys of auth.oidc are set")
 	rejectIf(i.Lease > i.KeyLifetime+i.Grace, "idempotency.lease", fmt.Sprintf(
 		"must not be longer than idempotency.key-lifetime plus idempotency.grace; %s sets %s",
 		s.origin("idempotency.lease"), runtime.FormatDuration(i.Lease)))

@@ -110,9 +110,16 @@ func (f *fileReader) set(key Key, content *yaml.Node) {
 		if ok && content.Decode(&decoded) == nil {
 			text = fmt.Sprint(decoded)
 		}
-	case listValue, joinedListValue:
+	case listValue:
 		if content.Kind == yaml.SequenceNode {
 			text, ok = joinItems(content.Content)
+		}
+	case joinedListValue:
+		if content.Kind == yaml.SequenceNode {
+			if text, ok = joinItems(content.Content); text != "" && strings.Count(text, ",") >= len(content.Content) {
+				f.addProblem("%s: a name in the list must not contain a comma", key.Name)
+				return
+			}
 		}
 	case mapValue:
 		if text, ok = propertiesText(content); !ok {

@@ -9,7 +9,7 @@ import (
 func TestScalarsKeepTheirText(t *testing.T) {
 	t.Parallel()
 	const file = `
-auth: {type: oidc, oidc: {issuer: "http://h", audience: [TEXT, b], groups-claim: TEXT}}
+auth: {type: oidc, oidc: {issuer: "http://h", audience: TEXT, audiences: [TEXT, b], groups-claim: TEXT}}
 catalog:
   dsn: postgres://h/d
   password: &alias TEXT
@@ -26,9 +26,18 @@ true True FALSE yes 2026-01-02 2026-01-02T03:04:05Z`) {
 		}
 		c, v := s.Catalog, s.Storage.Vending
 		got := []string{s.Auth.GroupsClaim, c.SQL.Password, c.SQL.User, c.Warehouses[0], c.Warehouses[1], c.IO["a"], c.IO["b"], c.IO["d"], v.Role, v.ExternalID}
-		if !slices.Equal(got, slices.Repeat([]string{text}, len(got))) || c.IO[text] != "c" || s.Auth.OIDC.Audience != text+",b" {
-			t.Errorf("%s became %q, %q and %q", text, got, c.IO, s.Auth.OIDC.Audience)
+		if !slices.Equal(got, slices.Repeat([]string{text}, len(got))) || c.IO[text] != "c" || !slices.Equal(s.Auth.AcceptedAudiences(), []string{text, text, "b"}) {
+			t.Errorf("%s became %q, %q and %q", text, got, c.IO, s.Auth.AcceptedAudiences())
 		}
+	}
+}
+
+// The parts of such a name would be accepted as audiences.
+func TestAudienceListWithComma(t *testing.T) {
+	t.Parallel()
+	_, err := load(t, `auth: {type: oidc, oidc: {issuer: "http://h", audiences: ["CN=a,O=b", c]}}`, nil, nil)
+	if err == nil || !strings.Contains(err.Error(), "auth.oidc.audiences: a name in the list must not contain a comma") {
+		t.Error(err)
 	}
 }
 

@@ -91,6 +91,7 @@ func TestSources(t *testing.T) {
 		"auth.token-key-file": {"auth.type=tokens", "auth.clients-file=f"},
 		"auth.oidc.issuer":    {"auth.type=oidc", "auth.oidc.audience=x"},
 		"auth.oidc.audience":  {"auth.type=oidc", "auth.oidc.issuer=http://h"},
+		"auth.oidc.audiences": {"auth.type=oidc", "auth.oidc.issuer=http://h"},
 		"auth.oidc.jwks-url":  {"auth.type=oidc", "auth.oidc.issuer=http://h", "auth.oidc.audience=x"},
 		"catalog.user":        {"catalog.dsn=mysql://h/d"}, "catalog.password": {"catalog.dsn=mysql://h/d"},
 		"idempotency.sql.dsn":      {"idempotency.store-type=sql"},

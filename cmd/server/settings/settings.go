@@ -10,6 +10,7 @@ package settings
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,9 +82,20 @@ type Auth struct {
 		ClockSkew                 time.Duration
 		PrincipalClaim            string
 	}
+	// Audiences is the setting auth.oidc.audiences, with commas between the names.
+	Audiences string
 	// GroupsClaim is the setting auth.oidc.groups-claim.
 	GroupsClaim string
 	RulesFile   string
+}
+
+// AcceptedAudiences returns the names in auth.oidc.audience and auth.oidc.audiences. A token needs one of them.
+func (a Auth) AcceptedAudiences() []string {
+	names := []string{a.OIDC.Audience}
+	for name := range strings.SplitSeq(a.Audiences, ",") {
+		names = append(names, strings.TrimSpace(name))
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
 // SQL has the settings of a database connection.
