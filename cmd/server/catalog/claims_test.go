@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/apache/iceberg-go"
-
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/internal/testkit"
 )
@@ -183,42 +181,6 @@ func TestTooManyFolders(t *testing.T) {
 	if got := c.expect(200, "write", "owner", table, "").prefixes(w); got != "/1 /3 /4 /5" {
 		t.Errorf("credentials for %s", got)
 	}
-}
-
-// Credentials that cover only a part of a table must not replace the client's own keys.
-func TestFilesOutsideOfFolders(t *testing.T) {
-	t.Parallel()
-	c := newTenants(t, "sqlite")
-	w := c.config.Warehouse
-	plain := c.config
-	plain.Credentials = nil
-	l := newLake(t, startServer(t, plain, "").withNamespace())
-	table := l.appendFiles(l.table("t", false, nil), 3)
-	c.expect(200, "write", "admin", "/ns/tables/t", "")
-
-	imported, err := iceberg.NewDataFileBuilder(*iceberg.UnpartitionedSpec, iceberg.EntryContentData,
-		w+"/hive/1.parquet", iceberg.ParquetFile, nil, nil, nil, 1, 100)
-	c.check(err)
-	tx := table.NewTransaction()
-	c.check(tx.AddDataFiles(t.Context(), []iceberg.DataFile{imported.Build()}, nil))
-	l.append(l.commit(tx), row(1, "a", "2024-01-01"))
-	if r := c.expect(200, "", "admin", "/ns/tables/t", ""); r.body["config"] != nil {
-		t.Error(r.text)
-	}
-	if r := c.expect(200, "write", "admin", "/ns/tables/t", "", "X-Client-Version", "Apache Iceberg 1.11.0"); r.body["config"] != nil {
-		t.Error(r.text)
-	}
-	c.expect(200, "write", "admin", "/ns/tables/t/credentials", "")
-	// A folder stays with the table after it has left the property.
-	c.expect(200, "", "admin", "/ns/tables/t", setProperty("write.data.path", w+"/hive"))
-	c.expect(200, "", "admin", "/ns/tables/t", update(`{"action":"remove-properties","removals":["write.data.path"]}`))
-	if r := c.expect(200, "write", "admin", "/ns/tables/t", ""); r.body["config"] == nil {
-		t.Error(r.text)
-	}
-	if _, err := c.catalog.ReleaseClaim(t.Context(), w+"/hive"); err == nil || !strings.Contains(err.Error(), "still uses "+w+"/hive/1.parquet") {
-		t.Errorf("release of a folder with data: %v", err)
-	}
-	c.expect(200, "", "admin", "/ns/tables", newTable("far", withProperty("write.data.path", "test://elsewhere/data")))
 }
 
 // A purge deletes no files in the folders of another table, also without credentials, and after that table was dropped.

@@ -65,7 +65,7 @@ func (c *Catalog) findReleasable(ctx context.Context, r *database.Reader, idOrFo
 	return found, fmt.Errorf("several claims have this folder; name one of %s", strings.Join(candidates, ", "))
 }
 
-// checkUnused returns an error if the current snapshot of a table has a file that only this claim covers.
+// checkUnused returns an error if a snapshot of the table may have a file that only this claim covers.
 func (c *Catalog) checkUnused(ctx context.Context, claim database.Claim) error {
 	e, err := c.db.Read().EntryByID(ctx, claim.OwnerID)
 	if e == nil || e.Kind != database.Table {
@@ -89,8 +89,12 @@ func (c *Catalog) checkUnused(ctx context.Context, claim database.Claim) error {
 		}
 		return outside.Covered
 	}
-	if file := outside.NewFinder().Find(ctx, t, outside.Scope{Place: place, Open: c.files.IO}); file != "" {
-		return fmt.Errorf("the table %s still uses %s: rewrite its files or drop it first", ownerName(claim), file)
+	file, err := outside.FindInHistory(ctx, t, outside.Scope{Place: place, Open: c.files.IO})
+	if err != nil {
+		return fmt.Errorf("check whether the table %s still uses %s: %w", ownerName(claim), claim.Location, err)
+	}
+	if file != "" {
+		return fmt.Errorf("the table %s still uses %s: rewrite its files and expire the older snapshots, or drop it first", ownerName(claim), file)
 	}
 	return nil
 }

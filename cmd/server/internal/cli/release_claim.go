@@ -17,7 +17,7 @@ func newReleaseClaimCommand(file *string) *cobra.Command {
 		Long: "release-claim ends a claim of a staged or dropped table, or on an earlier folder of a table.\n" +
 			"Name it by the ID in an error, or by its folder if only one such claim has that folder.\n" +
 			"No file is deleted. If the folder overlaps with another table, the readers of that table\n" +
-			"then reach its files. A folder with files of the table's current snapshot is refused.\n" +
+			"then reach its files. A folder with files of any snapshot of the table is refused.\n" +
 			"The nodes may keep running.",
 		Example: "  server release-claim --config server.yaml 019b2c6e-79b0-7cc3-98c4-dc0c0c07398f\n" +
 			"  server release-claim --config server.yaml s3://lake/warehouse/orders-2024",

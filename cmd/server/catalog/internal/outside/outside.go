@@ -27,6 +27,8 @@ import (
 const (
 	// timeout limits one search. The next search for the table continues with the remaining manifests.
 	timeout = 5 * time.Second
+	// minEntries of each manifest are read before its time limit applies, so that slow storage cannot hide all of its files.
+	minEntries = 1000
 	// maxResults limits the cache. Each result needs about 150 bytes.
 	maxResults = 100_000
 	// maxLocation limits the bytes of a result, which a client chooses.
@@ -63,12 +65,13 @@ type Scope struct {
 type Finder struct {
 	results         *lru.Cache[[sha256.Size]byte, string]
 	searches, large *semaphore.Weighted
+	exhaustive      bool // set by FindInHistory
 }
 
 // NewFinder returns a Finder.
 func NewFinder() *Finder {
 	results, _ := lru.New[[sha256.Size]byte, string](maxResults) // the count is valid
-	return &Finder{results, semaphore.NewWeighted(maxSearches), semaphore.NewWeighted(1)}
+	return &Finder{results: results, searches: semaphore.NewWeighted(maxSearches), large: semaphore.NewWeighted(1)}
 }
 
 // Find returns an uncovered file of the table's current snapshot, or an empty text. It skips manifests that it cannot read.
@@ -86,6 +89,28 @@ func (f *Finder) Find(ctx context.Context, t *tables.Table, scope Scope) string 
 	return found
 }
 
+// FindInHistory returns an uncovered file of any snapshot of the table, or an empty text. Unlike Find, it has no time limit, and
+// fails if it cannot read a manifest. So an empty text proves that there is no such file.
+func FindInHistory(ctx context.Context, t *tables.Table, scope Scope) (string, error) {
+	parts, err := t.Parts()
+	if err != nil {
+		return "", err
+	}
+	f := NewFinder()
+	f.exhaustive = true
+	for _, snapshot := range slices.Backward(parts.Snapshots.Items()) {
+		list := manifestList(snapshot.Text)
+		found, err := f.remember(scope, list, func() (string, error) { return f.searchList(ctx, scope, list) })
+		if err != nil {
+			return "", fmt.Errorf("snapshot %d: %w", snapshot.ID, err)
+		}
+		if found != "" {
+			return found, nil
+		}
+	}
+	return "", nil
+}
+
 func currentManifestList(t *tables.Table) string {
 	parts, err := t.Parts()
 	if err != nil {
@@ -95,7 +120,11 @@ func currentManifestList(t *tables.Table) string {
 	if !ok {
 		return ""
 	}
-	list, _ := rawjson.AsString(rawjson.Member(parts.Snapshots.Find(id), "manifest-list")) // empty if it is missing
+	return manifestList(parts.Snapshots.Find(id))
+}
+
+func manifestList(snapshot rawjson.Value) string {
+	list, _ := rawjson.AsString(rawjson.Member(snapshot, "manifest-list")) // empty if it is missing
 	return list
 }
 
@@ -106,6 +135,9 @@ func (f *Finder) remember(scope Scope, location string, search func() (string, e
 	case Uncovered:
 		return location, nil
 	case OtherStore:
+		if f.exhaustive {
+			return "", fmt.Errorf("read %q: the server has no access to this location", location)
+		}
 		return "", nil
 	case Covered:
 	}
@@ -157,7 +189,8 @@ func (f *Finder) searchManifest(ctx context.Context, scope Scope, manifest icebe
 		}
 		defer entries.Close()
 		// Without its own time limit, a huge manifest would delay every search.
-		for found == "" && ctx.Err() == nil && time.Since(start) < timeout/2 {
+		hasTime := func(count int) bool { return f.exhaustive || count < minEntries || time.Since(start) < timeout/2 }
+		for count := 0; found == "" && ctx.Err() == nil && hasTime(count); count++ {
 			entry, err := entries.ReadEntry()
 			if err != nil {
 				return err
@@ -171,7 +204,8 @@ func (f *Finder) searchManifest(ctx context.Context, scope Scope, manifest icebe
 	return found, err
 }
 
-// read calls parse with the decompressed content of a file. It returns only errors after which another attempt can succeed.
+// read calls parse with the decompressed content of a file. Unless the search is exhaustive, it returns only errors after which
+// another attempt can succeed.
 func (f *Finder) read(ctx context.Context, scope Scope, location string, limits manifests.Limits, parse func(io.Reader) error) (err error) {
 	isLarge := false
 	defer func() {
@@ -181,7 +215,10 @@ func (f *Finder) read(ctx context.Context, scope Scope, location string, limits 
 		if isLarge {
 			f.large.Release(1)
 		}
-		if !fault.Is(err, fault.Unavailable) {
+		switch {
+		case f.exhaustive && err != nil:
+			err = fmt.Errorf("read %s: %w", location, err)
+		case !fault.Is(err, fault.Unavailable):
 			err = ctx.Err()
 		}
 	}()

@@ -1,0 +1,105 @@
+package catalog_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+)
+
+// importFile creates the table ns.t with the file hive/1.parquet of the warehouse, as add_files does. Its first snapshot has only
+// files of its own.
+func importFile(t *testing.T, c tenants) *table.Table {
+	plain := c.config
+	plain.Credentials = nil
+	l := newLake(t, startServer(t, plain, "").withNamespace())
+	tx := l.appendFiles(l.table("t", false, nil), 3).NewTransaction()
+	c.expect(200, "write", "admin", "/ns/tables/t", "")
+
+	imported, err := iceberg.NewDataFileBuilder(*iceberg.UnpartitionedSpec, iceberg.EntryContentData,
+		c.config.Warehouse+"/hive/1.parquet", iceberg.ParquetFile, nil, nil, nil, 1, 100)
+	c.check(err)
+	c.check(tx.AddDataFiles(t.Context(), []iceberg.DataFile{imported.Build()}, nil))
+	return l.append(l.commit(tx), row(1, "a", "2024-01-01"))
+}
+
+// includeImportedFolder gives ns.t an earlier folder. A folder stays with the table after it has left the property.
+func (c tenants) includeImportedFolder() {
+	c.expect(200, "", "admin", "/ns/tables/t", setProperty("write.data.path", c.config.Warehouse+"/hive"))
+	c.expect(200, "", "admin", "/ns/tables/t", update(`{"action":"remove-properties","removals":["write.data.path"]}`))
+}
+
+// Credentials that cover only a part of a table must not replace the client's own keys.
+func TestFilesOutsideOfFolders(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	importFile(t, c)
+	if r := c.expect(200, "", "admin", "/ns/tables/t", ""); r.body["config"] != nil {
+		t.Error(r.text)
+	}
+	if r := c.expect(200, "write", "admin", "/ns/tables/t", "", "X-Client-Version", "Apache Iceberg 1.11.0"); r.body["config"] != nil {
+		t.Error(r.text)
+	}
+	c.expect(200, "write", "admin", "/ns/tables/t/credentials", "")
+	c.includeImportedFolder()
+	if r := c.expect(200, "write", "admin", "/ns/tables/t", ""); r.body["config"] == nil {
+		t.Error(r.text)
+	}
+	c.expect(200, "", "admin", "/ns/tables", newTable("far", withProperty("write.data.path", "test://elsewhere/data")))
+}
+
+// A manifest that arrives after its time limit is still searched.
+func TestFilesOutsideOnSlowStorage(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	list := importFile(t, c).CurrentSnapshot().ManifestList
+	c.bucket.onCall.Store(new(func(name string) {
+		if strings.HasSuffix(name, ".avro") && name != list {
+			time.Sleep(3 * time.Second)
+		}
+	}))
+	send(c.handler, "admin", "GET", tablePath("t"), "", wantCredentials...) // on a busy machine, this search may time out
+	c.bucket.onCall.Store(nil)
+	c.expect(200, "", "admin", "/ns/tables/t", "")
+}
+
+// A folder is released only with the proof that no snapshot has files in it.
+func TestReleaseOfFolderWithData(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	folder, imported := c.config.Warehouse+"/hive", importFile(t, c)
+	c.includeImportedFolder()
+	expectRefusal := func(want string) {
+		t.Helper()
+		if _, err := c.catalog.ReleaseClaim(t.Context(), folder); err == nil || !strings.Contains(err.Error(), want) {
+			t.Fatalf("got %v, want an error with %q", err, want)
+		}
+	}
+	expectRefusal("still uses " + folder + "/1.parquet")
+
+	list := imported.CurrentSnapshot().ManifestList
+	for _, failure := range []error{errUnreachable, os.ErrPermission, os.ErrNotExist} {
+		c.bucket.onCall.Store(new(func(name string) {
+			if name == list {
+				c.bucket.fail(failure)
+			}
+		}))
+		expectRefusal("read " + list)
+		c.bucket.onCall.Store(nil)
+		c.bucket.fail(nil)
+	}
+
+	snapshots := imported.Metadata().Snapshots()
+	c.expect(200, "", "admin", "/ns/tables/t",
+		update(fmt.Sprintf(`{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%d}`, snapshots[0].SnapshotID)))
+	expectRefusal("still uses " + folder + "/1.parquet")
+
+	c.expect(200, "", "admin", "/ns/tables/t",
+		update(fmt.Sprintf(`{"action":"remove-snapshots","snapshot-ids":[%d,%d]}`, snapshots[1].SnapshotID, snapshots[2].SnapshotID)))
+	_, err := c.catalog.ReleaseClaim(t.Context(), folder)
+	c.check(err)
+}
