@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -116,6 +117,29 @@ func TestAuditLineInText(t *testing.T) {
 }
 
 // Each request has the groups of its own token, also a replay, and also when the handler checks the right on a file.
+// slowRefusalLog needs longer for the audit line of a refusal than the server waits for a refused body.
+type slowRefusalLog struct{}
+
+func (slowRefusalLog) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), "result=refused") {
+		time.Sleep(1500 * time.Millisecond)
+	}
+	return len(line), nil
+}
+
+func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
+	t.Parallel()
+	p := startWithLog(t, slowRefusalLog{}, "--auth.type=tokens", "--auth.tokens-file", writeFile(t, "tokens", tokenLine("token", "ann")))
+	p.client = &http.Client{Transport: new(http.Transport)} // the usual transport would send an empty body in chunks
+	defer p.client.CloseIdleConnections()
+	for i, body := range []string{"", `{"namespace":["a"]}`} {
+		refused := p.do("POST", "/v1/namespaces", body)
+		if next := p.do("POST", "/v1/namespaces", fmt.Sprintf(`{"namespace":["%d"]}`, i), "Authorization", "Bearer token"); refused.status != 401 || next.status != 200 {
+			t.Errorf("%d for the body %q, then %d %s", refused.status, body, next.status, next.text)
+		}
+	}
+}
+
 func TestGroupsOfEachRequest(t *testing.T) {
 	t.Parallel()
 	issuer := authtest.NewIssuer(t)

@@ -39,6 +39,12 @@ type process struct {
 // start runs the server on a free port until the test ends or stop is called.
 func start(t testing.TB, args ...string) *process {
 	t.Helper()
+	return startWithLog(t, io.Discard, args...)
+}
+
+// startWithLog is start with a second writer for the log.
+func startWithLog(t testing.TB, log io.Writer, args ...string) *process {
+	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	p := &process{
@@ -46,7 +52,7 @@ func start(t testing.TB, args ...string) *process {
 		client: &http.Client{Transport: specwatch.Transport(t, transport), Timeout: testTimeout},
 	}
 	args = append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", t.TempDir()}, args...)
-	go func() { p.exited <- runCommandLine(ctx, args, strings.NewReader(""), p.stdout, p.stderr) }()
+	go func() { p.exited <- runCommandLine(ctx, args, strings.NewReader(""), p.stdout, io.MultiWriter(p.stderr, log)) }()
 	t.Cleanup(func() {
 		transport.CloseIdleConnections()
 		cancel()

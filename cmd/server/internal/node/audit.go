@@ -105,11 +105,17 @@ func (n *Node) findObjects(w http.ResponseWriter, r *http.Request, op *runtime.O
 
 // readRefusedBody returns the body of a request if it is small and arrives soon.
 func readRefusedBody(w http.ResponseWriter, r *http.Request) []byte {
+	connection := http.NewResponseController(w)
 	if r.ContentLength > maxRefusedBody || r.Header.Get("Expect") != "" ||
-		http.NewResponseController(w).SetReadDeadline(time.Now().Add(refusedBodyTimeout)) != nil {
+		connection.SetReadDeadline(time.Now().Add(refusedBodyTimeout)) != nil {
 		return nil
 	}
-	body, _ := io.ReadAll(io.LimitReader(r.Body, maxRefusedBody)) // a part of a body is not valid JSON
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxRefusedBody+1))
+	if err != nil || len(body) > maxRefusedBody {
+		return nil
+	}
+	// After the body, net/http waits for a disconnect. If that read times out, it cancels all later requests of the connection.
+	_ = connection.SetReadDeadline(time.Time{}) // fails only if the connection is closed
 	return body
 }
 
