@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -29,6 +30,7 @@ var tableSizes = []struct{ columns, snapshots int }{{10, 10}, {1000, 10}, {10, 5
 //
 // docs/server/performance.md has the results of "make bench".
 func BenchmarkKeys(b *testing.B) {
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // as in a server with its own process
 	for _, name := range []string{"sqlite", "postgres", "postgres-separate-records"} {
 		b.Run(name, func(b *testing.B) {
 			args := []string{"--catalog.dsn", "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")}
@@ -59,6 +61,7 @@ func BenchmarkKeys(b *testing.B) {
 // BenchmarkSmallChanges measures the latency of small changes on SQLite, alone and while another client commits to a
 // table with 1,000 columns and 40 schemas.
 func BenchmarkSmallChanges(b *testing.B) {
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // as in a server with its own process
 	s := newBenchmarkServer(b, "--catalog.dsn", "sqlite:"+filepath.Join(b.TempDir(), "catalog.db"))
 	s.registerTables(b, 1000, 1)
 	for i := range 39 {

@@ -31,13 +31,12 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			configureGC(s)
 			ctx, stop := untilSignal(cmd.Context())
 			defer stop()
 			log := logging.New(s, cmd.ErrOrStderr())
-			if cmd.ErrOrStderr() == os.Stderr {
-				// Libraries write to the default logger, which shares this output and must have the same format.
-				slog.SetDefault(log)
+			if cmd.ErrOrStderr() == os.Stderr { // otherwise the server shares its process, as in tests
+				configureGC(s)
+				slog.SetDefault(log) // for libraries
 			}
 			n, err := node.New(ctx, s, build.version(), build.Now, log)
 			if err != nil {
