@@ -7,8 +7,8 @@ import (
 
 type loggerKey struct{}
 
-// WithLogger returns a context whose requests make WriteError log to log. Use it in the BaseContext
-// of an http.Server, to get the errors of routers and middlewares in the log of Config.Logger.
+// WithLogger returns a context in which WriteError uses log. Call it in http.Server.BaseContext, so
+// that the errors of routers and middlewares are in your server's log.
 func WithLogger(ctx context.Context, log *slog.Logger) context.Context {
 	return context.WithValue(ctx, loggerKey{}, log)
 }

@@ -34,7 +34,7 @@ func (s *Settings) checkCombinations() error {
 	rejectIf(a.Type != AuthTokens && a.ClientsFile != "", "auth.type", "must be tokens if auth.clients-file is set")
 	rejectIf(a.ClientsFile == "" && a.TokenKeyFile != "", "auth.clients-file", "is required with auth.token-key-file")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.Issuer == "", "auth.oidc.issuer", "is required with auth.type oidc")
-	rejectIf(a.Type == AuthOIDC && len(a.AcceptedAudiences()) == 0, "auth.oidc.audience", "is required with auth.type oidc")
+	rejectIf(a.Type == AuthOIDC && len(a.AcceptedAudiences()) == 0, "auth.oidc.audience", "or auth.oidc.audiences is required with auth.type oidc")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.PrincipalClaim == "", "auth.oidc.principal-claim", "must not be empty")
 	rejectIf(a.Type != AuthOIDC && a.OIDC.Issuer+a.OIDC.Audience+a.Audiences+a.OIDC.JWKSURL != "", "auth.type", "must be oidc if keys of auth.oidc are set")
 	rejectIf(i.Lease > i.KeyLifetime+i.Grace, "idempotency.lease", fmt.Sprintf(

@@ -117,7 +117,7 @@ func (f *fileReader) set(key Key, content *yaml.Node) {
 	case joinedListValue:
 		if content.Kind == yaml.SequenceNode {
 			if text, ok = joinItems(content.Content); text != "" && strings.Count(text, ",") >= len(content.Content) {
-				f.addProblem("%s: a name in the list must not contain a comma", key.Name)
+				f.addProblem("%s: a name in the list must not contain a comma; put it in auth.oidc.audience", key.Name)
 				return
 			}
 		}

@@ -116,8 +116,8 @@ func (s *Settings) authKeys() []Key {
 		},
 		{"auth.token-lifetime", "PT1H", durationValue{&a.TokenLifetime, time.Second, 366 * day}, "how long tokens from POST /v1/oauth/tokens are valid"},
 		{"auth.oidc.issuer", "", urlValue{&a.OIDC.Issuer}, "OpenID issuer, exactly as in the claim iss of its tokens"},
-		{"auth.oidc.audience", "", stringValue{&a.OIDC.Audience, "text"}, "audience that a token must have"},
-		{"auth.oidc.audiences", "", joinedListValue{stringValue{&a.Audiences, "names"}}, "further audiences, separated by commas; a token must have one of them, or auth.oidc.audience"},
+		{"auth.oidc.audience", "", stringValue{&a.OIDC.Audience, "text"}, "accepted audience of tokens"},
+		{"auth.oidc.audiences", "", joinedListValue{stringValue{&a.Audiences, "names"}}, "further accepted audiences, separated by commas"},
 		{
 			"auth.oidc.jwks-url", "",
 			urlValue{&a.OIDC.JWKSURL},
