@@ -18,6 +18,7 @@ import (
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
@@ -166,15 +167,20 @@ func TestEachFault(t *testing.T) {
 			t.Parallel()
 			var mutations atomic.Int32
 			var last client.Attempt
+			var isApplied atomic.Pointer[func() bool]
 			c := newCatalog(t, time.Minute, func(r *http.Request) clienttest.Fault {
 				if r.Method != http.MethodGet && mutations.Add(1)%3 != 0 {
 					return fault
+				}
+				if r.Method != http.MethodGet && fault.Kind == clienttest.CloseEarly { // the earlier attempts may still be in the proxy
+					_ = testkit.Poll(t.Context(), *isApplied.Load())
 				}
 				return clienttest.Fault{}
 			}, func(o *client.Options) { o.OnAttempt = func(a client.Attempt) { last = a } })
 			defer c.close()
 			for _, m := range []mutation{{name: "db"}, {name: "db", drop: true}} {
 				mutations.Store(0)
+				isApplied.Store(new(func() bool { return c.count(m.String()) > 0 }))
 				if status, err := m.send(t.Context(), c); err != nil || status > 299 || c.count(m.String()) != 1 {
 					t.Errorf("%v: %d %v, applied %v", m, status, err, c.applied)
 				}

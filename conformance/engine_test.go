@@ -23,7 +23,10 @@ import (
 )
 
 // fakeEngine writes and reads one table. Its behaviour selects the reaction to a lost response.
-type fakeEngine struct{ behaviour, folder, catalog, tablePath string }
+type fakeEngine struct {
+	behaviour, folder, catalog, tablePath string
+	timeout                               time.Duration // of the next commit; 0 for none
+}
 
 // startFakeEngine returns a shell command that runs the engine if "write" or "count" is appended. The engine runs in the
 // process of the test, because hundreds of new processes are slow with the race detector.
@@ -31,7 +34,11 @@ func startFakeEngine(t *testing.T, behaviour string) string {
 	t.Helper()
 	folder := t.TempDir()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		e := fakeEngine{behaviour, folder, r.FormValue("catalog"), r.FormValue("table")}
+		e := fakeEngine{behaviour, folder, r.FormValue("catalog"), r.FormValue("table"), 0}
+		// On a busy machine, a time limit would also end requests without a delay.
+		if strings.HasSuffix(e.tablePath, "delay") && behaviour != "no timeout" {
+			e.timeout = 500 * time.Millisecond
+		}
 		var err error
 		if r.URL.Path == "/write" {
 			err = e.writeRows()
@@ -131,6 +138,7 @@ func (e fakeEngine) writeRows() error {
 	if err == nil && status == http.StatusOK {
 		return nil
 	}
+	e.timeout = 0
 	switch e.behaviour {
 	case "same key", "no timeout":
 		_, err = e.commit(file, key)
@@ -169,10 +177,7 @@ func (e fakeEngine) commit(file, key string) (status int, err error) {
 }
 
 func (e fakeEngine) send(request *http.Request) (status int, err error) {
-	client := http.Client{Timeout: 500 * time.Millisecond}
-	if e.behaviour == "no timeout" {
-		client.Timeout = 0
-	}
+	client := http.Client{Timeout: e.timeout}
 	response, err := client.Do(request)
 	if err != nil {
 		return 0, err

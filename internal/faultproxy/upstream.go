@@ -32,6 +32,7 @@ func (u Upstream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Stream forwards a request and its response. The request ends if the client disconnects.
 // If Stream returns an error, it has written no response.
 func (u Upstream) Stream(w http.ResponseWriter, r *http.Request) error {
+	ReadBody(r) // net/http closes the body when the response begins, and the transport may still read it then
 	return u.forward(w, r, nil)
 }
 

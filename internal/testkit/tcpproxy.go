@@ -1,9 +1,9 @@
 package testkit
 
 import (
-	"bytes"
 	"io"
 	"net"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,7 +31,7 @@ type TCPProxy struct {
 // fault is a planned fault. It happens once, at the first request that contains the text.
 type fault struct {
 	expected     *expectedFault
-	text         []byte
+	text         *regexp.Regexp
 	loseResponse bool // lose the response instead of the request
 	cut          bool // then refuse all connections
 	happened     chan struct{}
@@ -97,17 +97,22 @@ func (p *TCPProxy) Restore() {
 // LoseRequest plans a fault: the next request that contains the text does not reach the server, and
 // its connection is closed. Then the returned channel is closed.
 func (p *TCPProxy) LoseRequest(text string) <-chan struct{} {
-	return p.planFault(&fault{expected: p.expected.add(), text: []byte(text)})
+	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text)})
 }
 
 // LoseResponse is like LoseRequest, but the request reaches the server, and its response is lost.
 func (p *TCPProxy) LoseResponse(text string) <-chan struct{} {
-	return p.planFault(&fault{expected: p.expected.add(), text: []byte(text), loseResponse: true})
+	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text), loseResponse: true})
 }
 
-// CutAtResponse is like LoseResponse, and then refuses connections until Restore is called.
+// CutAtResponse is like LoseResponse, but also closes all other connections, and refuses new ones until Restore is called.
 func (p *TCPProxy) CutAtResponse(text string) <-chan struct{} {
-	return p.planFault(&fault{expected: p.expected.add(), text: []byte(text), loseResponse: true, cut: true})
+	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text), loseResponse: true, cut: true})
+}
+
+// wholeText matches a text unless a capital follows it. MySQL's connections begin with READ COMMITTED, which is no COMMIT.
+func wholeText(text string) *regexp.Regexp {
+	return regexp.MustCompile(regexp.QuoteMeta(text) + `(?:[^A-Z]|$)`)
 }
 
 func (p *TCPProxy) planFault(f *fault) <-chan struct{} {
@@ -118,18 +123,23 @@ func (p *TCPProxy) planFault(f *fault) <-chan struct{} {
 	return f.happened
 }
 
-// takeFault returns the planned fault if it applies to the request.
-func (p *TCPProxy) takeFault(request []byte) *fault {
+// takeFault returns the planned fault if it applies to a request of the client.
+func (p *TCPProxy) takeFault(client net.Conn, request []byte) *fault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.fault
-	if f == nil || !bytes.Contains(request, f.text) {
+	if f == nil || !f.text.Match(request) {
 		return nil
 	}
 	p.fault = nil
 	f.expected.happened.Store(true)
 	if f.cut {
 		p.cut = f.expected
+		for conn := range p.conns {
+			if conn != client {
+				conn.Close()
+			}
+		}
 	}
 	return f
 }
@@ -182,7 +192,7 @@ func (p *TCPProxy) serve(client net.Conn) {
 			p.roundTrips.Add(1)
 			<-time.After(time.Duration(p.delay.Load()))
 		}
-		f := p.takeFault(request)
+		f := p.takeFault(client, request)
 		if f != nil && f.loseResponse {
 			lost.Store(f)
 			return true

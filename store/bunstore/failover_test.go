@@ -28,6 +28,7 @@ func TestFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	primary.Kill(t)
+	testkit.Wait(t, "the end of the connection to the primary", func() bool { return db.PingContext(t.Context()) != nil })
 	if err := db.PingContext(t.Context()); err == nil {
 		t.Error("a connection to the standby")
 	}

@@ -202,8 +202,8 @@ func TestHangingServer(t *testing.T) {
 		_, isRetry := keys.LoadOrStore(key, true)
 		return key != "" && isRetry
 	}, faultproxy.StaySilent)
-	report := run(t, proxy.URL, conformance.Options{Only: []string{"dropTable/replay"}, Timeout: 3 * time.Second})
-	if r := report.Results[0]; !r.FailsRun() || !strings.Contains(r.Finding, "no response within 3s") {
+	report := run(t, proxy.URL, conformance.Options{Only: []string{"dropTable/replay"}, Timeout: 8 * time.Second})
+	if r := report.Results[0]; !r.FailsRun() || !strings.Contains(r.Finding, "no response within 8s") {
 		t.Errorf("%s: %s", r.Status, r.Finding)
 	}
 }

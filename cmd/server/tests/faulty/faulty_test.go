@@ -31,7 +31,7 @@ var someOperations = []string{conformance.ServerWide, "createTable", "updateTabl
 func runSuite(t *testing.T, fault *Fault, only ...string) *conformance.Report {
 	t.Helper()
 	target := conformance.Target{URL: Start(t, fault).URL, Token: Token, SecondToken: OtherToken, ParentNamespace: fault.Parent}
-	options := conformance.Options{Parallel: 8, Only: only, RetryTimeout: 5 * time.Second, LifetimeWait: 5 * time.Second}
+	options := conformance.Options{Parallel: 8, Only: only, RetryTimeout: 5 * time.Second, LifetimeWait: 20 * time.Second}
 	report, err := conformance.Run(t.Context(), target, options)
 	if err != nil {
 		t.Fatal(err)

@@ -97,6 +97,7 @@ func testStall(t *testing.T, l *lake) {
 	l.proxy.SetFault(faultproxy.StaySilent)
 	s.must(503, "POST", tables+"/t", setProperty("1"), key)
 	l.proxy.Restore()
+	testkit.Wait(t, "a retry within the time limit", func() bool { return s.do("POST", tables+"/t", setProperty("1"), key).status != 503 })
 	s.must(200, "POST", tables+"/t", setProperty("1"), key)
 
 	l.proxy.SetFault(faultproxy.StaySilent)
