@@ -60,7 +60,7 @@ func (b blobBucket) hasObjects(ctx context.Context, prefix string, counts func(s
 	for objects := b.client.List(&blob.ListOptions{Prefix: prefix}); ; {
 		object, err := objects.Next(ctx)
 		switch {
-		case errors.Is(err, io.EOF):
+		case err == io.EOF: //nolint:errorlint // a wrapped io.EOF is a broken connection
 			return false, nil
 		case err != nil:
 			return false, b.convert(err)

@@ -106,18 +106,17 @@ func TestCloudWrites(t *testing.T) {
 	}
 }
 
-// withoutDNS is a transport that fails without a connection.
-type withoutDNS struct{}
+// failingTransport fails without a connection.
+type failingTransport struct{ err error }
 
-func (withoutDNS) Do(r *http.Request) (*http.Response, error) {
-	return nil, &net.DNSError{Err: "no such host", Name: r.URL.Host, IsNotFound: true}
-}
+func (f failingTransport) Do(*http.Request) (*http.Response, error) { return nil, f.err }
 
-func TestAzureWithoutDNS(t *testing.T) {
+// failAzure lets all requests for wasb:// fail with an error.
+func failAzure(failure error) {
 	iceio.Unregister("wasb")
 	iceio.Register("wasb", func(ctx context.Context, _ *url.URL, _ map[string]string) (iceio.IO, error) {
 		client, err := container.NewClientWithNoCredential("http://account.test/container", &container.ClientOptions{
-			ClientOptions: azcore.ClientOptions{Transport: withoutDNS{}, Retry: policy.RetryOptions{MaxRetries: -1}},
+			ClientOptions: azcore.ClientOptions{Transport: failingTransport{failure}, Retry: policy.RetryOptions{MaxRetries: -1}},
 		})
 		if err != nil {
 			return nil, err
@@ -125,8 +124,20 @@ func TestAzureWithoutDNS(t *testing.T) {
 		bucket, err := azureblob.OpenBucket(ctx, client, nil)
 		return blobfs.New(ctx, bucket, nil), err
 	})
+}
+
+func TestAzureWithoutDNS(t *testing.T) {
+	failAzure(&net.DNSError{Err: "no such host", Name: "account.test", IsNotFound: true})
 	_, err := files.NewStore(nil).Read(t.Context(), "wasb://container@account.test/file")
 	if !fault.Is(err, fault.Unavailable) || !strings.Contains(errors.Unwrap(err).Error(), "no such host") {
 		t.Errorf("%v: %v", err, errors.Unwrap(err))
+	}
+}
+
+// A broken connection is not the end of a list.
+func TestAzureClosesConnection(t *testing.T) {
+	failAzure(&url.Error{Op: "Get", URL: "http://account.test/container", Err: io.EOF})
+	if _, err := files.NewStore(nil).HasFiles(t.Context(), "wasb://container@account.test/folder", nil); !fault.Is(err, fault.Unavailable) {
+		t.Errorf("got %v", err)
 	}
 }
