@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ const (
 // it reads the metadata file of each such table and view once. Call it before the catalog serves requests; otherwise
 // [Catalog.RunDeletions] does the same in the background. Several servers may run it at the same time.
 //
-// If the storage is unavailable, RecordFolders leaves the remaining files to RunDeletions.
+// If the storage is unavailable or refuses access, RecordFolders leaves the remaining files to RunDeletions.
 func (c *Catalog) RecordFolders(ctx context.Context) error {
 	err := c.recordNamespaces(ctx)
 	if err == nil {
@@ -36,7 +37,7 @@ func (c *Catalog) RecordFolders(ctx context.Context) error {
 	if err == nil && c.config.Credentials != nil {
 		err = c.recordEntries(ctx, database.Unread)
 	}
-	if err != nil && !fault.Is(err, fault.Unavailable) {
+	if err != nil && !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Denied) {
 		return fmt.Errorf("catalog: record the folders of tables: %w", err)
 	}
 	c.hasRecordedFolders.Store(true)
@@ -112,22 +113,27 @@ func (c *Catalog) recordNamespaces(ctx context.Context) error {
 	return nil
 }
 
-// recordEntries completes the claims of all entries with a lag. For database.Unclaimed, it reads only the database.
+// recordEntries completes the claims of all entries with a lag. For database.Unclaimed, it reads only the database. If the storage
+// refuses access to a file, recordEntries continues with the others, and returns that error at the end.
 func (c *Catalog) recordEntries(ctx context.Context, lag database.Lag) error {
+	var denied error
 	for after, count := "", 0; ; count += upkeepBatch {
 		entries, err := c.db.Read().LaggingEntries(ctx, lag, after, upkeepBatch)
 		if err != nil || len(entries) == 0 {
-			return err
+			return cmp.Or(err, denied)
 		}
 		if count%(100*upkeepBatch) == upkeepBatch {
 			c.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
 		}
-		found := make([]*entryFolders, len(entries))
+		found, refusals := make([]*entryFolders, len(entries)), make([]error, len(entries))
 		reads, readCtx := errgroup.WithContext(ctx)
 		reads.SetLimit(upkeepReads)
 		for i, e := range entries {
 			reads.Go(func() (err error) {
 				found[i], err = c.findFolders(readCtx, e, lag != database.Unclaimed)
+				if fault.Is(err, fault.Denied) {
+					refusals[i], err = err, nil
+				}
 				return err
 			})
 		}
@@ -137,7 +143,7 @@ func (c *Catalog) recordEntries(ctx context.Context, lag database.Lag) error {
 		if err := c.db.Write(ctx, func(tx *database.Tx) error { return c.storeFoundFolders(ctx, tx, found) }); err != nil {
 			return err
 		}
-		after = entries[len(entries)-1].ID
+		after, denied = entries[len(entries)-1].ID, cmp.Or(denied, cmp.Or(refusals...))
 	}
 }
 
@@ -159,7 +165,7 @@ func (c *Catalog) findFolders(ctx context.Context, e *database.Entry, read bool)
 	if err == nil {
 		file, err = stored.metadataFile()
 	}
-	if fault.Is(err, fault.Unavailable) || ctx.Err() != nil {
+	if fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Denied) || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
 	if err != nil {

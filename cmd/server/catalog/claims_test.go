@@ -3,6 +3,8 @@ package catalog_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // Of several principals that ask two nodes for overlapping folders at the same time, exactly one succeeds.
@@ -93,6 +96,22 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 		c.expect(200, "write", "admin", "/stranger/tables", newTable("t", inFolder(w+"/second")))
 		c.expect(200, "write", "stranger", "/stranger/tables/t", "")
 	})
+}
+
+// If the storage refuses access to a metadata file, the server starts, and reads the file later.
+func TestFoldersOfDeniedFile(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", c.config.Warehouse+"/data")))
+	c.forget("iceberg_claims")
+	log := new(testproc.Log)
+	c.config.Logger = slog.New(slog.NewTextHandler(log, nil))
+	c = c.start()
+	c.bucket.fail(os.ErrPermission)
+	c.check(c.catalog.RecordFolders(t.Context()))
+	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will try again") })
+	c.bucket.fail(nil)
+	c.runUntil(func() bool { return c.countClaims("purpose = 'data'") == 1 })
 }
 
 func (c tenants) countClaims(where string) int {
