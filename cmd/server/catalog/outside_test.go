@@ -9,6 +9,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // importFile creates the table ns.t with the file hive/1.parquet of the warehouse, as add_files does. Its first snapshot has only
@@ -59,12 +61,35 @@ func TestFilesOutsideOnSlowStorage(t *testing.T) {
 	list := importFile(t, c).CurrentSnapshot().ManifestList
 	c.bucket.onCall.Store(new(func(name string) {
 		if strings.HasSuffix(name, ".avro") && name != list {
-			time.Sleep(3 * time.Second)
+			_ = wait.For(t.Context(), 3*time.Second) // fails only after the test
 		}
 	}))
 	send(c.handler, "admin", "GET", tablePath("t"), "", wantCredentials...) // on a busy machine, this search may time out
 	c.bucket.onCall.Store(nil)
 	c.expect(200, "", "admin", "/ns/tables/t", "")
+}
+
+func TestFilesOutsideAfterDeniedRead(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	c.failFrom(importFile(t, c).CurrentSnapshot().ManifestList, os.ErrPermission)
+	c.expect(200, "write", "admin", "/ns/tables/t", "")
+	c.restoreBucket()
+	c.expect(200, "", "admin", "/ns/tables/t", "")
+}
+
+// failFrom lets the bucket fail from the first call for a file.
+func (c tenants) failFrom(file string, failure error) {
+	c.bucket.onCall.Store(new(func(name string) {
+		if name == file {
+			c.bucket.fail(failure)
+		}
+	}))
+}
+
+func (c tenants) restoreBucket() {
+	c.bucket.onCall.Store(nil)
+	c.bucket.fail(nil)
 }
 
 // A folder is released only with the proof that no snapshot has files in it.
@@ -83,14 +108,9 @@ func TestReleaseOfFolderWithData(t *testing.T) {
 
 	list := imported.CurrentSnapshot().ManifestList
 	for _, failure := range []error{errUnreachable, os.ErrPermission, os.ErrNotExist} {
-		c.bucket.onCall.Store(new(func(name string) {
-			if name == list {
-				c.bucket.fail(failure)
-			}
-		}))
+		c.failFrom(list, failure)
 		expectRefusal("read " + list)
-		c.bucket.onCall.Store(nil)
-		c.bucket.fail(nil)
+		c.restoreBucket()
 	}
 
 	snapshots := imported.Metadata().Snapshots()
@@ -100,6 +120,22 @@ func TestReleaseOfFolderWithData(t *testing.T) {
 
 	c.expect(200, "", "admin", "/ns/tables/t",
 		update(fmt.Sprintf(`{"action":"remove-snapshots","snapshot-ids":[%d,%d]}`, snapshots[1].SnapshotID, snapshots[2].SnapshotID)))
+
+	// A commit adds statistics while the server reads the manifests.
+	commitDuringCheck := func(change string) {
+		c.bucket.onCall.Store(new(func(name string) {
+			if name == snapshots[0].ManifestList {
+				c.bucket.onCall.Store(nil)
+				c.expect(200, "", "admin", "/ns/tables/t", change)
+			}
+		}))
+	}
+	commitDuringCheck(update(fmt.Sprintf(`{"action":"set-statistics","statistics":{"snapshot-id":%d,"statistics-path":%q,`+
+		`"file-size-in-bytes":9,"file-footer-size-in-bytes":1,"blob-metadata":[]}}`, snapshots[0].SnapshotID, folder+"/1.stats")))
+	expectRefusal("still uses " + folder + "/1.stats")
+
+	c.expect(200, "", "admin", "/ns/tables/t", update(fmt.Sprintf(`{"action":"remove-statistics","snapshot-id":%d}`, snapshots[0].SnapshotID)))
+	commitDuringCheck(setProperty("a", "b"))
 	_, err := c.catalog.ReleaseClaim(t.Context(), folder)
 	c.check(err)
 }

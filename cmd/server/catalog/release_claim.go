@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,18 +11,46 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
 )
 
+// releaseAttempts limits how often ReleaseClaim checks a table that gets commits during the check.
+const releaseAttempts = 20
+
+var errChangedDuringCheck = errors.New("the table has changed during each check: pause its writers, and try again")
+
 // ReleaseClaim ends a claim of a staged or dropped table, or on an earlier folder, and returns it. The argument is the ID of the
 // claim, or a folder with only one such claim. ReleaseClaim deletes no file and checks no right: it is for administrators.
 func (c *Catalog) ReleaseClaim(ctx context.Context, idOrFolder string) (claim database.Claim, err error) {
 	if claim, err = c.findReleasable(ctx, c.db.Read(), idOrFolder); err != nil {
 		return claim, err
 	}
-	if err := c.checkUnused(ctx, claim); err != nil {
-		return claim, err
+	finder := outside.NewHistoryFinder()
+	for range releaseAttempts {
+		if err = c.releaseIfUnused(ctx, finder, claim); !errors.Is(err, errChangedDuringCheck) {
+			break
+		}
 	}
-	err = c.db.Write(ctx, func(tx *database.Tx) error {
+	return claim, err
+}
+
+func (c *Catalog) releaseIfUnused(ctx context.Context, finder outside.HistoryFinder, claim database.Claim) error {
+	checked, err := c.db.Read().EntryByID(ctx, claim.OwnerID)
+	if err != nil {
+		return err
+	}
+	if checked != nil && checked.Kind == database.Table {
+		if err := c.checkUnused(ctx, finder, checked, claim); err != nil {
+			return err
+		}
+	}
+	return c.db.Write(ctx, func(tx *database.Tx) error {
 		if err := tx.LockClaims(ctx); err != nil {
 			return err
+		}
+		current, err := tx.LockEntry(ctx, claim.OwnerID)
+		if err != nil {
+			return err
+		}
+		if !isSameVersion(checked, current) { // a job that began before the move may have added files in the folder
+			return errChangedDuringCheck
 		}
 		if _, err := c.findReleasable(ctx, &tx.Reader, claim.ID); err != nil { // the table may have returned to the folder
 			return err
@@ -31,7 +60,6 @@ func (c *Catalog) ReleaseClaim(ctx context.Context, idOrFolder string) (claim da
 		}
 		return tx.DeleteClaims(ctx, claim)
 	})
-	return claim, err
 }
 
 func (c *Catalog) findReleasable(ctx context.Context, r *database.Reader, idOrFolder string) (database.Claim, error) {
@@ -66,11 +94,7 @@ func (c *Catalog) findReleasable(ctx context.Context, r *database.Reader, idOrFo
 }
 
 // checkUnused returns an error if a snapshot of the table may have a file that only this claim covers.
-func (c *Catalog) checkUnused(ctx context.Context, claim database.Claim) error {
-	e, err := c.db.Read().EntryByID(ctx, claim.OwnerID)
-	if e == nil || e.Kind != database.Table {
-		return err
-	}
+func (c *Catalog) checkUnused(ctx context.Context, finder outside.HistoryFinder, e *database.Entry, claim database.Claim) error {
 	t, err := c.readTable(ctx, e.MetadataLocation)
 	if err != nil {
 		return fmt.Errorf("read the table %s: %w", ownerName(claim), err)
@@ -89,7 +113,7 @@ func (c *Catalog) checkUnused(ctx context.Context, claim database.Claim) error {
 		}
 		return outside.Covered
 	}
-	file, err := outside.FindInHistory(ctx, t, outside.Scope{Place: place, Open: c.files.IO})
+	file, err := finder.Find(ctx, t, outside.Scope{Name: strings.Join(remaining.paths(), "\x00"), Place: place, Open: c.files.IO})
 	if err != nil {
 		return fmt.Errorf("check whether the table %s still uses %s: %w", ownerName(claim), claim.Location, err)
 	}

@@ -55,6 +55,12 @@ func (p *Parts) AuxiliaryFiles() []string {
 	for _, previous := range p.state.metadataLog.Items() {
 		locations = append(locations, previous.ID)
 	}
+	return append(locations, p.StatisticsFiles()...)
+}
+
+// StatisticsFiles returns the locations of the statistics of tables and of partitions.
+func (p *Parts) StatisticsFiles() []string {
+	var locations []string
 	for _, file := range slices.Concat(p.state.statistics.Items(), p.state.partitionStatistics.Items()) {
 		if path, err := rawjson.AsString(rawjson.Member(file.Text, "statistics-path")); err == nil {
 			locations = append(locations, path)

@@ -65,7 +65,7 @@ type Scope struct {
 type Finder struct {
 	results         *lru.Cache[[sha256.Size]byte, string]
 	searches, large *semaphore.Weighted
-	exhaustive      bool // set by FindInHistory
+	exhaustive      bool // set for a HistoryFinder
 }
 
 // NewFinder returns a Finder.
@@ -87,28 +87,6 @@ func (f *Finder) Find(ctx context.Context, t *tables.Table, scope Scope) string 
 		return f.remember(scope, list, func() (string, error) { return f.searchList(limited, scope, list) }) // another request may have finished
 	})
 	return found
-}
-
-// FindInHistory returns an uncovered file of any snapshot of the table, or an empty text. Unlike Find, it has no time limit, and
-// fails if it cannot read a manifest. So an empty text proves that there is no such file.
-func FindInHistory(ctx context.Context, t *tables.Table, scope Scope) (string, error) {
-	parts, err := t.Parts()
-	if err != nil {
-		return "", err
-	}
-	f := NewFinder()
-	f.exhaustive = true
-	for _, snapshot := range slices.Backward(parts.Snapshots.Items()) {
-		list := manifestList(snapshot.Text)
-		found, err := f.remember(scope, list, func() (string, error) { return f.searchList(ctx, scope, list) })
-		if err != nil {
-			return "", fmt.Errorf("snapshot %d: %w", snapshot.ID, err)
-		}
-		if found != "" {
-			return found, nil
-		}
-	}
-	return "", nil
 }
 
 func currentManifestList(t *tables.Table) string {
@@ -156,6 +134,9 @@ func (f *Finder) remember(scope Scope, location string, search func() (string, e
 func (f *Finder) searchList(ctx context.Context, scope Scope, location string) (string, error) {
 	var list []iceberg.ManifestFile
 	limits := manifests.Limits{Size: 32 << 20, Records: maxManifests, Retained: true}
+	if f.exhaustive {
+		limits.Records = manifests.MaxRecords
+	}
 	err := f.read(ctx, scope, location, limits, func(plain io.Reader) (err error) {
 		list, err = iceberg.ReadManifestList(plain)
 		return err
@@ -218,7 +199,7 @@ func (f *Finder) read(ctx context.Context, scope Scope, location string, limits 
 		switch {
 		case f.exhaustive && err != nil:
 			err = fmt.Errorf("read %s: %w", location, err)
-		case !fault.Is(err, fault.Unavailable):
+		case !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Denied):
 			err = ctx.Err()
 		}
 	}()
