@@ -33,10 +33,12 @@ type fakeEngine struct {
 func startFakeEngine(t *testing.T, behaviour string) string {
 	t.Helper()
 	folder := t.TempDir()
+	var usedTables sync.Map
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		e := fakeEngine{behaviour, folder, r.FormValue("catalog"), r.FormValue("table"), 0}
 		// On a busy machine, a time limit would also end requests without a delay.
-		if strings.HasSuffix(e.tablePath, "delay") && behaviour != "no timeout" {
+		_, exists := usedTables.LoadOrStore(e.tablePath, true)
+		if strings.HasSuffix(e.tablePath, "delay") && exists == strings.Contains(e.tablePath, "second") && behaviour != "no timeout" {
 			e.timeout = 500 * time.Millisecond
 		}
 		var err error

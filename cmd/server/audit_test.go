@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // expectAudit stops a server with a log in JSON, and compares its audit lines, except for the first skip lines. Their order
@@ -116,20 +117,19 @@ func TestAuditLineInText(t *testing.T) {
 	}
 }
 
-// Each request has the groups of its own token, also a replay, and also when the handler checks the right on a file.
 // slowRefusalLog needs longer for the audit line of a refusal than the server waits for a refused body.
-type slowRefusalLog struct{}
+type slowRefusalLog struct{ t *testing.T }
 
-func (slowRefusalLog) Write(line []byte) (int, error) {
+func (l slowRefusalLog) Write(line []byte) (int, error) {
 	if strings.Contains(string(line), "result=refused") {
-		time.Sleep(1500 * time.Millisecond)
+		return len(line), wait.For(l.t.Context(), 1500*time.Millisecond)
 	}
 	return len(line), nil
 }
 
 func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
 	t.Parallel()
-	p := startWithLog(t, slowRefusalLog{}, "--auth.type=tokens", "--auth.tokens-file", writeFile(t, "tokens", tokenLine("token", "ann")))
+	p := startWithLog(t, slowRefusalLog{t}, "--auth.type=tokens", "--auth.tokens-file", writeFile(t, "tokens", tokenLine("token", "ann")))
 	p.client = &http.Client{Transport: new(http.Transport)} // the usual transport would send an empty body in chunks
 	defer p.client.CloseIdleConnections()
 	for i, body := range []string{"", `{"namespace":["a"]}`} {
@@ -140,6 +140,7 @@ func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
 	}
 }
 
+// Each request has the groups of its own token, also a replay, and also when the handler checks the right on a file.
 func TestGroupsOfEachRequest(t *testing.T) {
 	t.Parallel()
 	issuer := authtest.NewIssuer(t)

@@ -52,7 +52,9 @@ func startWithLog(t testing.TB, log io.Writer, args ...string) *process {
 		client: &http.Client{Transport: specwatch.Transport(t, transport), Timeout: testTimeout},
 	}
 	args = append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", t.TempDir()}, args...)
-	go func() { p.exited <- runCommandLine(ctx, args, strings.NewReader(""), p.stdout, io.MultiWriter(p.stderr, log)) }()
+	go func() {
+		p.exited <- runCommandLine(ctx, args, strings.NewReader(""), p.stdout, io.MultiWriter(p.stderr, log))
+	}()
 	t.Cleanup(func() {
 		transport.CloseIdleConnections()
 		cancel()
