@@ -405,7 +405,7 @@ var Faults = append(otherFaults, []Fault{
 		Operations: []string{"server/lifetime*"},
 		install: func(g *guard) http.Handler {
 			g.lifetime = time.Second
-			return changeConfig(func(config map[string]any) { config[lifetimeField] = "PT20S" })(g)
+			return changeConfig(func(config map[string]any) { config[lifetimeField] = "PT5S" })(g)
 		},
 	},
 	{

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,7 +32,7 @@ var someOperations = []string{conformance.ServerWide, "createTable", "updateTabl
 func runSuite(t *testing.T, fault *Fault, only ...string) *conformance.Report {
 	t.Helper()
 	target := conformance.Target{URL: Start(t, fault).URL, Token: Token, SecondToken: OtherToken, ParentNamespace: fault.Parent}
-	options := conformance.Options{Parallel: 8, Only: only, RetryTimeout: 5 * time.Second, LifetimeWait: 20 * time.Second}
+	options := conformance.Options{Parallel: 8, Only: only, RetryTimeout: 5 * time.Second, LifetimeWait: 5 * time.Second}
 	report, err := conformance.Run(t.Context(), target, options)
 	if err != nil {
 		t.Fatal(err)
@@ -124,6 +125,11 @@ func compareReport(t *testing.T, name string, report *conformance.Report) {
 	}
 }
 
+// missedLifetime reports whether a case has no verdict because the machine was too slow for a lifetime of a few seconds.
+func missedLifetime(r conformance.Result) bool {
+	return r.Status == conformance.Inconclusive && strings.Contains(r.Finding, "took longer than the lifetime")
+}
+
 // Each fault fails its cases and no others.
 func TestFaults(t *testing.T) {
 	t.Parallel()
@@ -131,6 +137,9 @@ func TestFaults(t *testing.T) {
 		t.Run(fault.Name, func(t *testing.T) {
 			t.Parallel()
 			report := runSuite(t, &fault, fault.selectedCases()...)
+			for repeats := 0; repeats < 5 && slices.ContainsFunc(report.Results, missedLifetime); repeats++ {
+				report = runSuite(t, &fault, fault.selectedCases()...)
+			}
 			failed := map[string]string{}
 			for _, r := range report.Results {
 				switch {
