@@ -15,7 +15,7 @@ type Proxy struct {
 	URL string
 
 	server  *http.Server
-	network *http.Transport // the default of Upstream.Transport
+	network *http.Transport // the default transport of Upstream.Fetch
 	ctx     context.Context // ends at Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -29,9 +29,7 @@ func Start(next Upstream, handle Fault) (*Proxy, error) {
 	}
 	p := &Proxy{URL: "http://" + listener.Addr().String(), network: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	if next.proxy = p; next.Transport == nil {
-		next.Transport = p.network
-	}
+	next.proxy = p
 	p.server = &http.Server{
 		BaseContext: func(net.Listener) context.Context { return p.ctx },
 		ConnState:   p.countConnection,

@@ -33,11 +33,19 @@ func (u Upstream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // If Stream returns an error, it has written no response.
 func (u Upstream) Stream(w http.ResponseWriter, r *http.Request) error {
 	ReadBody(r) // net/http closes the body when the response begins, and the transport may still read it then
+	if u.Transport == nil {
+		// net/http reuses a connection before it has delivered a response without a body. In a pool,
+		// the disconnect of one client could end the request of another.
+		u.Transport = &http.Transport{DisableCompression: true, DisableKeepAlives: true}
+	}
 	return u.forward(w, r, nil)
 }
 
 // Fetch forwards a request and returns the complete response. The request continues if the client disconnects.
 func (u Upstream) Fetch(r *http.Request) (response Response, err error) {
+	if u.Transport == nil {
+		u.Transport = u.proxy.network
+	}
 	err = u.forward(httptest.NewRecorder(), u.Detach(r), func(got *http.Response) (err error) {
 		response = Response{Status: got.StatusCode, Header: got.Header}
 		response.Body, err = io.ReadAll(got.Body)

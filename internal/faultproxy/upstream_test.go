@@ -3,9 +3,11 @@ package faultproxy_test
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/faultproxy"
@@ -41,5 +43,33 @@ func TestProxyIsTransparent(t *testing.T) {
 				t.Errorf("%s, %s:\ngot  %s\nwant %s", name, method, got, want)
 			}
 		}
+	}
+}
+
+// A client's disconnect closes the connection to the server, so no other request may use that connection.
+func TestForwardReusesNoConnection(t *testing.T) {
+	var connections atomic.Int64
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+		}
+	}
+	server.Start()
+	defer server.Close()
+	proxy := testkit.Intercept(t, server.URL, faultproxy.Forward)
+	const requests = 3
+	for range requests {
+		r, _ := http.NewRequestWithContext(t.Context(), http.MethodDelete, proxy, http.NoBody)
+		response, err := server.Client().Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if response.Body.Close(); response.Close {
+			t.Error("the proxy closes the client's connection")
+		}
+	}
+	if got := connections.Load(); got != requests {
+		t.Errorf("the server has %d connections for %d requests", got, requests)
 	}
 }

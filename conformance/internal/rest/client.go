@@ -174,6 +174,10 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if o.Disconnect {
+		// net/http reuses a connection before it has delivered a response without a body. So closing a
+		// connection of the pool can end the previous or the next request on it.
+		s = s.WithOwnConnections()
+		s.Transport.DisableKeepAlives = true
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { cancel() }})
 	}
 	httpRequest, err := s.newHTTPRequest(ctx, r, o, token)
