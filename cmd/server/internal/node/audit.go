@@ -106,7 +106,7 @@ func (n *Node) findObjects(w http.ResponseWriter, r *http.Request, op *runtime.O
 // readRefusedBody returns the body of a request if it is small and arrives soon.
 func readRefusedBody(w http.ResponseWriter, r *http.Request) []byte {
 	connection := http.NewResponseController(w)
-	if r.ContentLength > maxRefusedBody || r.Header.Get("Expect") != "" ||
+	if r.ContentLength == 0 || r.ContentLength > maxRefusedBody || r.Header.Get("Expect") != "" ||
 		connection.SetReadDeadline(time.Now().Add(refusedBodyTimeout)) != nil {
 		return nil
 	}
