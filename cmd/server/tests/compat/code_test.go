@@ -91,7 +91,8 @@ func testServerOfInit(t *testing.T, baseline release) {
 		server := filepath.Join(t.TempDir(), "server")
 		run(t, folder, "go", "build", "-ldflags=-s", "-o", server, ".")
 		url, _ := testproc.Serve(t, command(t.TempDir(), server, "--listen=127.0.0.1:0"))
-		run(t, folder, baseline.program("conform"), url)
+		// In the baselines, a case that disconnects can end the request of a parallel case.
+		run(t, folder, baseline.program("conform"), "--parallel=1", url)
 	}
 	t.Run("unchanged", conform)
 	config := filepath.Join(folder, "onceberg.yaml")
