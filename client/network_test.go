@@ -10,7 +10,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -43,29 +45,17 @@ func serveConnection(listener net.Listener, responses ...string) {
 // second result. The first request may have been applied, even if the second is refused.
 func TestRepeatedByNetHTTP(t *testing.T) {
 	t.Parallel()
-	config := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(configWithKeys), configWithKeys)
 	for second, status := range map[string]int{
 		"": 0, // connection refused
 		"HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n":      401,
 		"HTTP/1.1 429 Too Many Requests\r\nContent-Length: 0\r\n\r\n": 429,
 	} {
-		listener := testkit.Listen(t)
-		transport := newNetworkTransport(t, &http.Transport{}, func(o *client.Options) { o.MaxAttempts = 1 })
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			if second != "" {
-				serveConnection(listener, config)
-				serveConnection(listener, second)
-				return
-			}
-			conn, err := listener.Accept()
-			_ = listener.Close()
-			if err == nil {
-				serveConnection(&singleConnListener{conn}, config)
-			}
-		}()
-		_, err := transport.RoundTrip(newPost(t, "http://"+listener.Addr().String()+"/v1/namespaces"))
+		// On a busy machine, net/http may close the first connection instead of reusing it.
+		var err error
+		testkit.Wait(t, "a reused connection", func() (isReused bool) {
+			isReused, err = postOnBrokenConnection(t, second)
+			return isReused
+		})
 		var e *client.Error
 		if !errors.As(err, &e) || !e.StateUnknown || e.Attempts != 1 {
 			t.Errorf("%q: %v", second, err)
@@ -75,9 +65,34 @@ func TestRepeatedByNetHTTP(t *testing.T) {
 		if status > 0 && (!errors.As(err, &s) || s.Status != status) || status == 0 && (!errors.As(err, &dial) || dial.Op != "dial") {
 			t.Errorf("%q: %v", second, err)
 		}
-		transport.CloseIdleConnections()
-		<-done
 	}
+}
+
+// postOnBrokenConnection sends a mutation to a server that closes the connection after the configuration.
+// The next connection gets the response second. If that is empty, the connection is refused.
+func postOnBrokenConnection(t *testing.T, second string) (isReused bool, err error) {
+	config := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(configWithKeys), configWithKeys)
+	listener := testkit.Listen(t)
+	transport := newNetworkTransport(t, &http.Transport{}, func(o *client.Options) { o.MaxAttempts = 1 })
+	var server sync.WaitGroup
+	defer server.Wait()
+	defer transport.CloseIdleConnections()
+	server.Go(func() {
+		if second != "" {
+			serveConnection(listener, config)
+			serveConnection(listener, second)
+			return
+		}
+		conn, err := listener.Accept()
+		_ = listener.Close()
+		if err == nil {
+			serveConnection(&singleConnListener{conn}, config)
+		}
+	})
+	request := newPost(t, "http://"+listener.Addr().String()+"/v1/namespaces")
+	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { isReused = isReused || c.Reused }}
+	_, err = transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(t.Context(), trace)))
+	return isReused, err
 }
 
 type singleConnListener struct{ net.Conn }

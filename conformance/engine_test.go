@@ -39,7 +39,7 @@ func startFakeEngine(t *testing.T, behaviour string) string {
 		// On a busy machine, a time limit would also end requests without a delay.
 		_, exists := usedTables.LoadOrStore(e.tablePath, true)
 		if strings.HasSuffix(e.tablePath, "delay") && exists == strings.Contains(e.tablePath, "second") && behaviour != "no timeout" {
-			e.timeout = 500 * time.Millisecond
+			e.timeout = 2 * time.Second
 		}
 		var err error
 		if r.URL.Path == "/write" {
@@ -116,10 +116,16 @@ func startFakeCatalog(t *testing.T) string {
 	return server.URL
 }
 
+// client returns a client without a pool. Each httptest.Server closes the idle connections of the default
+// pool, and these may still have a response without a body.
+func (fakeEngine) client(timeout time.Duration) *http.Client {
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout}
+}
+
 // tableURL returns the URL of the table. Like Iceberg's clients, it follows an override of uri.
 func (e fakeEngine) tableURL() string {
 	var config struct{ Overrides struct{ URI string } }
-	if response, err := http.Get(e.catalog + "/v1/config"); err == nil {
+	if response, err := e.client(0).Get(e.catalog + "/v1/config"); err == nil {
 		defer response.Body.Close()
 		_ = json.NewDecoder(response.Body).Decode(&config)
 	}
@@ -179,8 +185,7 @@ func (e fakeEngine) commit(file, key string) (status int, err error) {
 }
 
 func (e fakeEngine) send(request *http.Request) (status int, err error) {
-	client := http.Client{Timeout: e.timeout}
-	response, err := client.Do(request)
+	response, err := e.client(e.timeout).Do(request)
 	if err != nil {
 		return 0, err
 	}
@@ -191,7 +196,7 @@ func (e fakeEngine) send(request *http.Request) (status int, err error) {
 
 // countRows prints the number of rows in all files of the table.
 func (e fakeEngine) countRows(w io.Writer) error {
-	response, err := http.Get(e.tableURL())
+	response, err := e.client(0).Get(e.tableURL())
 	if err != nil {
 		return err
 	}
@@ -218,9 +223,12 @@ func (e fakeEngine) countRows(w io.Writer) error {
 // The script is the write command, in which APPEND runs the engine.
 func runFakeEngine(t *testing.T, behaviour, script string) (*conformance.EngineReport, error) {
 	t.Helper()
-	command := startFakeEngine(t, behaviour)
+	command, delay := startFakeEngine(t, behaviour), time.Minute // it ends when the engine disconnects
+	if behaviour == "no timeout" {
+		delay = time.Second
+	}
 	return conformance.RunEngine(t.Context(), conformance.Target{URL: startFakeCatalog(t)}, conformance.Engine{
-		Write: []string{"sh", "-c", strings.ReplaceAll(script, "APPEND", command+"write")}, Check: command + "count", Delay: time.Second,
+		Write: []string{"sh", "-c", strings.ReplaceAll(script, "APPEND", command+"write")}, Check: command + "count", Delay: delay,
 	})
 }
 

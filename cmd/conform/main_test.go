@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 var update = flag.Bool("update", false, "update the golden files")
@@ -124,8 +125,7 @@ func TestReportFiles(t *testing.T) {
 
 func TestInvalidArguments(t *testing.T) {
 	t.Parallel()
-	stopped := httptest.NewServer(http.NotFoundHandler())
-	stopped.Close()
+	stopped := "http://127.0.0.1:" + testkit.FreePort(t)
 	const server = "http://127.0.0.1:1"
 	for name, test := range map[string]struct {
 		args []string
@@ -135,7 +135,7 @@ func TestInvalidArguments(t *testing.T) {
 		"two URLs":             {[]string{server, server}, "one URL is needed, got 2"},
 		"no scheme":            {[]string{"localhost:8181"}, "must begin with http:// or https://"},
 		"user in URL":          {[]string{"http://me:secret@localhost"}, "must have no user"},
-		"stopped server":       {[]string{stopped.URL}, "connection refused"},
+		"stopped server":       {[]string{stopped}, "connection refused"},
 		"unknown case":         {[]string{"--only", "createTable/unknown", server}, `only "createTable/unknown" matches no case`},
 		"header":               {[]string{"--header", "secret", server}, "--header must be 'Name: value'"},
 		"credential":           {[]string{"--credential", ":", server}, "--credential must be ID:SECRET"},
@@ -156,7 +156,7 @@ func TestInvalidArguments(t *testing.T) {
 		"engine, no check":     {[]string{"engine", "--catalog", server, "--", "y"}, "the check command is missing"},
 		"engine, no write":     {[]string{"engine", "--catalog", server, "--check", "x"}, "the write command is missing"},
 		"engine, same file":    {[]string{"engine", "--catalog", server, "--json", "a", "--html", "a"}, "write to the same file a"},
-		"engine, no server":    {[]string{"engine", "--catalog", stopped.URL, "--check", "x", "--", "y"}, "connection refused"},
+		"engine, no server":    {[]string{"engine", "--catalog", stopped, "--check", "x", "--", "y"}, "connection refused"},
 	} {
 		exitCode, stdout, stderr := conform(t, test.args...)
 		if exitCode != conformance.ExitInconclusive || stdout != "" || !strings.Contains(stderr, test.want) || strings.Count(stderr, "\n") != 1 {

@@ -106,6 +106,10 @@ func (c *scriptedCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// engineNetwork replaces http.DefaultTransport. Each httptest.Server closes the idle connections of
+// that pool, and these may still have a response without a body.
+var engineNetwork = &http.Transport{}
+
 // send sends a request as an engine. header has names and values in turn.
 func send(tb testing.TB, method, url, body string, header ...string) (reply, http.Header) {
 	tb.Helper()
@@ -118,7 +122,7 @@ func send(tb testing.TB, method, url, body string, header ...string) (reply, htt
 		r.Header.Set(pair[0], pair[1])
 	}
 	r.Host = r.Header.Get("Host")
-	response, err := http.DefaultTransport.RoundTrip(r)
+	response, err := engineNetwork.RoundTrip(r)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -5,7 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -197,9 +199,13 @@ func TestDatabaseOutage(t *testing.T) {
 	}
 	p := start(t, args...)
 	database.Stop(t)
-	if a := p.do(http.MethodGet, "/readyz", ""); a.status != 503 || !strings.Contains(a.text, "store") {
-		t.Errorf("readyz: %d %s", a.status, a.text)
-	}
+	testkit.Wait(t, "the store as the reason", func() bool { // on a busy machine, the catalog's check may time out first
+		a := p.do(http.MethodGet, "/readyz", "")
+		if a.status != 503 {
+			t.Fatalf("readyz: %d %s", a.status, a.text)
+		}
+		return strings.Contains(a.text, "store")
+	})
 	if a := p.do(http.MethodGet, "/healthz", ""); a.status != 200 || a.text != `{"status":"ok"}` {
 		t.Errorf("healthz: %d %s", a.status, a.text)
 	}
@@ -259,9 +265,14 @@ func TestReadOnlyDatabase(t *testing.T) {
 		t.Errorf("a read: %d %s", a.status, a.text)
 	}
 	setReadOnly("off")
-	if a := p.do(http.MethodGet, "/readyz", ""); a.status != 200 {
-		t.Errorf("readyz uses an old connection: %d %s", a.status, a.text)
-	}
+	testkit.Wait(t, "a probe within its time limit", func() bool {
+		began := time.Now()
+		a := p.do(http.MethodGet, "/readyz", "")
+		if a.status != 200 && time.Since(began) < 2*time.Second {
+			t.Fatalf("readyz uses an old connection: %d %s", a.status, a.text)
+		}
+		return a.status == 200
+	})
 	if a := p.createNamespace("a", newKey(t)); a.status != 200 {
 		t.Errorf("after the failover: %d %s", a.status, a.text)
 	}

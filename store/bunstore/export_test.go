@@ -29,6 +29,9 @@ func (s *Store) Now(ctx context.Context) (time.Time, error) {
 // SetResolveTimeout sets how long the store looks for the record of a lost commit.
 func (s *Store) SetResolveTimeout(d time.Duration) { s.resolveTimeout = d }
 
+// SetSizeTestTimeout sets how long the store waits for the connections of a pool that hides its size.
+func (s *Store) SetSizeTestTimeout(d time.Duration) { s.heartbeats.conn.sizeTestTimeout = d }
+
 // Internal functions for tests.
 var (
 	EncodeHeader = encodeHeader

@@ -31,6 +31,8 @@ type heartbeatConn struct {
 	pool    *sqlpool.Pool
 	sending chan struct{} // has a value during use, which keeps the heartbeats in order
 
+	sizeTestTimeout time.Duration // tests change it
+
 	borrowing  chan struct{} // has a value during acquire, and protects the next two fields
 	isLarge    bool
 	sizeTested time.Time
@@ -41,7 +43,7 @@ type heartbeatConn struct {
 }
 
 func newHeartbeatConn(pool *sqlpool.Pool) *heartbeatConn {
-	return &heartbeatConn{pool: pool, sending: make(chan struct{}, 1), borrowing: make(chan struct{}, 1)}
+	return &heartbeatConn{pool: pool, sending: make(chan struct{}, 1), borrowing: make(chan struct{}, 1), sizeTestTimeout: sizeTestTimeout}
 }
 
 // acquire returns true if heartbeats have a connection of their own until release is called.
@@ -126,7 +128,7 @@ func (c *heartbeatConn) canLend(ctx context.Context) bool {
 		return false
 	}
 	c.sizeTested = time.Now()
-	ctx, cancel := context.WithTimeout(ctx, sizeTestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.sizeTestTimeout)
 	defer cancel()
 	for range minLendingPool { // database/sql does not know the limit of a pgxpool below it
 		conn, err := c.pool.DB.DB.Conn(ctx)

@@ -60,6 +60,9 @@ func TestExhaustedPool(t *testing.T) {
 			t.Parallel()
 			other, dsn := d.openMigrated(t)
 			s, claims, leased := d.open(t, dsn), []store.Claim{newClaim(), newClaim(), newClaim()}, newClaim()
+			if d.name == "pgxpool-4" {
+				s.SetSizeTestTimeout(time.Minute) // a busy machine must not make the pool look small
+			}
 			mustReserve(t, s, leased)
 			var started, attempts sync.WaitGroup
 			finish := make(chan struct{})

@@ -163,6 +163,8 @@ func TestRestrictedUser(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
+	// A cancelled heartbeat closes the connection, and the database counts it a little longer.
+	testkit.Wait(t, "the connection", func() bool { return db.PingContext(t.Context()) == nil })
 	runStatements(t, s)
 
 	leased := newClaim()

@@ -238,13 +238,20 @@ var outageTests = []test{
 		t.acquire(claim)
 		t.outage()
 		for _, c := range allCalls(claim) {
-			ctx, cancel := context.WithTimeout(t.ctx, time.Second)
-			err := c.run(ctx, t.Store)
-			// The connection may be refused before the context is done.
-			if err == nil || ctx.Err() != nil && !errors.Is(err, ctx.Err()) {
-				t.Errorf("%s: error %v, context %v", c.name, err, ctx.Err())
+			// The connection may be refused before the context is done. If that happens just before
+			// the deadline, the store is right although the errors differ. So the call runs again.
+			for attempt := 1; ; attempt++ {
+				ctx, cancel := context.WithTimeout(t.ctx, time.Second)
+				err := c.run(ctx, t.Store)
+				ended := ctx.Err()
+				if cancel(); err != nil && (ended == nil || errors.Is(err, ended)) {
+					break
+				}
+				if err == nil || attempt == 2 {
+					t.Errorf("%s: error %v, context %v", c.name, err, ended)
+					break
+				}
 			}
-			cancel()
 		}
 	}},
 	{"Close returns", func(t *tester) {

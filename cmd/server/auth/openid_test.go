@@ -24,6 +24,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/auth"
 	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
 	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 const skew = time.Minute
@@ -193,17 +194,21 @@ func TestOpenIDRotation(t *testing.T) {
 	}
 	i.RotateKey(false)
 	fresh := i.Token(claims(i, c, nil))
+	// go-oidc ends a fetch shortly after it has returned the keys. A request in between gets the old keys.
+	waitUntilAccepted := func(token string) {
+		testkit.Wait(t, "the new key", func() bool {
+			status, _, _ := sv.request(token)
+			return status == 200
+		})
+	}
 	c.advance(time.Second)
-	for _, token := range []string{fresh, old} {
-		if status, text, _ := sv.request(token); status != 200 {
-			t.Errorf("%d %s", status, text)
-		}
+	waitUntilAccepted(fresh)
+	if status, text, _ := sv.request(old); status != 200 {
+		t.Errorf("%d %s", status, text)
 	}
 	i.RotateKey(true)
 	c.advance(time.Second)
-	if status, text, _ := sv.request(i.Token(claims(i, c, nil))); status != 200 {
-		t.Errorf("%d %s", status, text)
-	}
+	waitUntilAccepted(i.Token(claims(i, c, nil)))
 	before := i.Requests("/keys")
 	for range 5 {
 		if status, text, _ := sv.request(old); status != 401 {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
@@ -194,10 +193,13 @@ func TestDatabaseTimeoutsGet503(t *testing.T) {
 		}
 		defer lock.Rollback()
 		lock.Exec("LOCK iceberg_tables IN SHARE MODE")
-		limited.DB.Exec("SET " + setting + " = 50")
 		for _, n := range nodes {
 			for path, body := range map[string]string{tablePath("t"): setProperty("p", "1"), tablesPath: newTable("u")} {
 				for _, key := range [][]string{nil, newKey()} {
+					testkit.Wait(t, "the setting", func() bool { // a timeout can replace the connection
+						_, err := limited.DB.Exec("SET " + setting + " = 50")
+						return err == nil
+					})
 					if r := send(n, "", "POST", path, body, key...); r.status != 503 || r.header.Get("Retry-After") == "" {
 						t.Errorf("%s: %s with %v: %d %s", setting, path, key, r.status, r.message())
 					}
@@ -219,17 +221,21 @@ func TestRepeatedCommitWaitsForStandby(t *testing.T) {
 	standby.Stop(t)
 	repeated := make(chan response, 1)
 	go func() { repeated <- n.post(tablePath("t"), commit) }()
-	testkit.Wait(t, "the wait for the standby", func() bool {
-		waits, _ := config.DB.NewSelect().Table("pg_stat_activity").Where("wait_event = 'SyncRep'").Exists(t.Context())
-		return waits || len(repeated) > 0
-	})
+	waitingSessions := func() int64 {
+		count, _ := config.DB.NewSelect().Table("pg_stat_activity").Where("wait_event = 'SyncRep'").Count(t.Context())
+		return count
+	}
+	testkit.Wait(t, "the wait for the standby", func() bool { return waitingSessions() > 0 || len(repeated) > 0 })
 	if len(repeated) > 0 {
 		t.Error("the repetition has a response without the standby")
 	}
 	c, _ := catalog.New(config)
-	short, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
-	defer cancel()
-	if err := c.AwaitDurable(short); !errors.Is(err, database.ErrUnknownOutcome) {
+	ctx, cancel := context.WithCancel(t.Context())
+	awaited := make(chan error, 1)
+	go func() { awaited <- c.AwaitDurable(ctx) }()
+	testkit.Wait(t, "the second wait for the standby", func() bool { return waitingSessions() > 1 || len(awaited) > 0 })
+	cancel()
+	if err := <-awaited; !errors.Is(err, database.ErrUnknownOutcome) {
 		t.Errorf("AwaitDurable without the standby: %v", err)
 	}
 	standby.Start(t)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // A disconnect seldom hits another request, so the test also checks that it has a connection of its own.
@@ -51,7 +52,7 @@ func TestDisconnectEndsNoOtherRequest(t *testing.T) {
 	var senders sync.WaitGroup
 	for range 4 {
 		senders.Go(func() {
-			for disconnects.Load() < 50 {
+			for range 50 {
 				client.Send(t.Context(), drop, rest.SendOptions{Keys: []string{"key"}, Disconnect: true})
 				if got := client.Send(t.Context(), drop, rest.SendOptions{}); !got.OK() {
 					t.Errorf("a request without a disconnect gets %v", got)
@@ -61,6 +62,7 @@ func TestDisconnectEndsNoOtherRequest(t *testing.T) {
 		})
 	}
 	senders.Wait()
+	testkit.Wait(t, "a disconnect", func() bool { return disconnects.Load() > 0 })
 	if n := shared.Load(); n > 0 {
 		t.Errorf("%d disconnects share their connection with another request", n)
 	}

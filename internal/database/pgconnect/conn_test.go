@@ -117,7 +117,7 @@ func TestSilentHost(t *testing.T) {
 				if cancel(); err == nil {
 					break
 				}
-				if probes == 5 {
+				if probes == 8 { // fewer than if each probe used up one idle connection
 					t.Fatalf("with %d idle connections: %v", idle, err)
 				}
 			}

@@ -130,6 +130,14 @@ func missedLifetime(r conformance.Result) bool {
 	return r.Status == conformance.Inconclusive && strings.Contains(r.Finding, "took longer than the lifetime")
 }
 
+// missedDisconnect reports whether the case "disconnect" has not found its fault. On a busy machine, the retry can
+// arrive before the first request.
+func missedDisconnect(fault Fault, report *conformance.Report) bool {
+	return slices.Contains(fault.Fails, "disconnect") && !slices.ContainsFunc(report.Results, func(r conformance.Result) bool {
+		return r.Case == "disconnect" && r.Status == conformance.Fail
+	})
+}
+
 // Each fault fails its cases and no others.
 func TestFaults(t *testing.T) {
 	t.Parallel()
@@ -137,7 +145,7 @@ func TestFaults(t *testing.T) {
 		t.Run(fault.Name, func(t *testing.T) {
 			t.Parallel()
 			report := runSuite(t, &fault, fault.selectedCases()...)
-			for repeats := 0; repeats < 5 && slices.ContainsFunc(report.Results, missedLifetime); repeats++ {
+			for repeats := 0; repeats < 5 && (slices.ContainsFunc(report.Results, missedLifetime) || missedDisconnect(fault, report)); repeats++ {
 				report = runSuite(t, &fault, fault.selectedCases()...)
 			}
 			failed := map[string]string{}

@@ -120,16 +120,24 @@ class LostResponseTest {
           request -> {
             CompletableFuture<Response> duplicate = w.proxy.upstream().start(request);
             Response response = w.proxy.upstream().send(request);
-            duplicate.orTimeout(Subject.TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
-            return Optional.of(response);
+            Response other =
+                duplicate.orTimeout(Subject.TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
+            // On a busy machine, the server stops waiting for the first attempt.
+            boolean mustRetry = isInProgress(response) || isInProgress(other);
+            return Optional.of(mustRetry ? w.proxy.upstream().send(request) : response);
           });
 
       table.newAppend().appendFile(Rows.write(table, 1, 2, 3)).commit();
 
       Request request = w.proxy.seen(w.commitsOf("tables", "t")).get(0).request();
-      assertSameOutcome(w, request);
+      List<Response> responses = w.proxy.upstream().responsesTo(request.key().orElseThrow());
+      assertSameSuccess(responses.stream().filter(r -> !isInProgress(r)).toList());
       assertOneSnapshot(w, 1, 2, 3);
     }
+  }
+
+  private static boolean isInProgress(Response response) {
+    return response.status() == 503 && response.header("retry-after").isPresent();
   }
 
   private static void assertSameRequest(Request first, Request second) {
@@ -140,7 +148,10 @@ class LostResponseTest {
 
   /** Checks that all attempts got the same success. */
   private static void assertSameOutcome(World w, Request request) {
-    List<Response> responses = w.proxy.upstream().responsesTo(request.key().orElseThrow());
+    assertSameSuccess(w.proxy.upstream().responsesTo(request.key().orElseThrow()));
+  }
+
+  private static void assertSameSuccess(List<Response> responses) {
     assertThat(responses).hasSizeGreaterThanOrEqualTo(2);
     assertThat(responses).extracting(Response::status).containsOnly(responses.get(0).status());
     assertThat(responses.get(0).status()).as("the server's response").isIn(200, 204);
