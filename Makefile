@@ -6,6 +6,8 @@ LINT   = $(shell GOWORK=off go tool -modfile=tools/go.mod -n golangci-lint)
 # All builds disable cgo, as the container image does, so that they share the build cache. Only the
 # race detector needs cgo.
 export CGO_ENABLED = 0
+# Property tests get the same inputs in each run. With 0, they get new ones.
+export RAPID_SEED ?= 1
 FUZZTIME ?= 10s
 FUZZ    ?= .
 INTEROP ?= .
