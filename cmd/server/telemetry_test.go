@@ -138,9 +138,13 @@ func TestTraces(t *testing.T) {
 // TestUnreachableCollector checks that the server works without the OTLP endpoint.
 func TestUnreachableCollector(t *testing.T) {
 	t.Parallel()
-	p := start(t, "--tracing.otlp-endpoint", "http://127.0.0.1:1", "--shutdown-timeout", "PT0.2S")
-	if a := p.createNamespace("a", ""); a.status != 200 {
-		t.Errorf("%d %s", a.status, a.text)
+	// The stop times out during the export of the spans, or before it. TestMain checks that the export ends.
+	for _, timeout := range []string{"PT0.2S", "PT0.001S"} {
+		silent := testkit.Listen(t)
+		p := start(t, "--idempotency.enabled", "--tracing.otlp-endpoint", "http://"+silent.Addr().String(), "--shutdown-timeout", timeout)
+		if a := p.createNamespace("a", newKey(t)); a.status != 200 {
+			t.Errorf("%d %s", a.status, a.text)
+		}
+		p.stop()
 	}
-	p.stop()
 }

@@ -2,6 +2,7 @@
 package telemetry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,9 +74,14 @@ func (t *Telemetry) startTracing(ctx context.Context, endpoint, version string, 
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		log.Warn("metrics or traces could not be exported", slog.Any("cause", err))
 	}))
-	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter), sdktrace.WithResource(
+	batcher := sdktrace.NewBatchSpanProcessor(exporter)
+	provider := sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(batcher), sdktrace.WithResource(
 		resource.NewSchemaless(attribute.String("service.name", "onceberg"), attribute.String("service.version", version))))
-	t.traces, t.stopTraces = provider, provider.Shutdown
+	t.traces = provider
+	t.stopTraces = func(ctx context.Context) error {
+		// If ctx ends, the provider leaves the batcher and its export running. A second Shutdown does nothing.
+		return cmp.Or(provider.Shutdown(ctx), batcher.Shutdown(ctx), exporter.Shutdown(ctx))
+	}
 	return nil
 }
 
