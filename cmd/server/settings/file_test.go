@@ -62,8 +62,9 @@ func TestInvalidEncryptionAndDelay(t *testing.T) {
 		custom:              "32 bytes",
 		custom + "s3cr3tAA": "32 bytes",
 		custom + strings.Repeat("A", 43) + "=,s3.sse.md5=s3cr3t": "s3.sse.md5 must be",
-		"shutdown-delay=PT25S": "shorter than shutdown-timeout",
-		"shutdown-delay=P":     "from PT0S",
+		"shutdown-delay=PT25S":  "shorter than shutdown-timeout",
+		"shutdown-timeout=PT0S": "from PT0.001S",
+		"shutdown-delay=P":      "from PT0S",
 	} {
 		if _, err := load(t, "", nil, []string{"--" + flag}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cr3t") {
 			t.Errorf("%s: %v", flag, err)

@@ -248,7 +248,7 @@ type durationValue struct {
 // depends on the calendar.
 var isoDuration = regexp.MustCompile(`^P(?:(\d{1,9})W)?(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?$`)
 
-func (v durationValue) String() string         { return runtime.FormatDuration(*v.to) }
+func (v durationValue) String() string         { return formatDuration(*v.to) }
 func (v durationValue) describeFormat() string { return "duration" }
 
 func (v durationValue) set(s string) error {
@@ -287,4 +287,7 @@ func (v optionalDurationValue) set(s string) error {
 	return durationValue{*v.to, 0, day}.set(s)
 }
 
-func formatDuration(d time.Duration) string { return cmp.Or(runtime.FormatDuration(d), "PT0S") }
+// formatDuration is like runtime.FormatDuration, but also formats durations below a second.
+func formatDuration(d time.Duration) string {
+	return cmp.Or(runtime.FormatDuration(d), "PT"+strconv.FormatFloat(d.Seconds(), 'f', -1, 64)+"S")
+}
