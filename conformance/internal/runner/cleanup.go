@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	cleanUpTimeout = 30 * time.Second
-	cleanUps       = 6 // attempts
-	busyDrops      = 3 // retries of a drop after a 503, which Send does not repeat
+	cleanUpTimeout = 30 * time.Second // without progress
+	cleanUps       = 6                // attempts
+	busyDrops      = 3                // retries of a drop after a 503, which Send does not repeat
 )
 
 // CleanUp removes the namespaces of the case and their files. It describes each object that it
@@ -40,16 +40,24 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	case errors.As(context.Cause(r.Ctx), &unreachable):
 		return []string{names + ": the server is unreachable"}
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Ctx), cleanUpTimeout)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Ctx))
+	defer cancel(nil)
+	timeout := time.AfterFunc(cleanUpTimeout, func() { cancel(fmt.Errorf("no request has succeeded for %v", cleanUpTimeout)) })
+	defer timeout.Stop()
+	// A slow server needs minutes for a case with hundreds of objects.
+	extendTimeout := func(call rest.Call) {
+		if call.Response.OK() || call.Response.Status == http.StatusNotFound {
+			timeout.Reset(cleanUpTimeout)
+		}
+	}
 	if r.noResponse {
 		_ = wait.For(ctx, time.Second) // the server may still execute the request
 	}
-	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, name: r.name, namespaces: r.namespaces}
+	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, OnResponse: extendTimeout, name: r.name, namespaces: r.namespaces}
 	leftovers = c.removeNamespaces(r.namespaces)
 	for _, node := range r.Nodes {
 		if node != r.Client {
-			other := &Session{Ctx: ctx, Client: node, Options: r.Options, name: r.name}
+			other := &Session{Ctx: ctx, Client: node, Options: r.Options, OnResponse: extendTimeout, name: r.name}
 			leftovers = append(leftovers, other.removeNamespaces(other.existing(r.namespaces))...)
 		}
 	}

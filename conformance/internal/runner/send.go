@@ -68,7 +68,7 @@ func (r *Session) Conclude(err error) error {
 
 // SendOnce sends a request without retries.
 func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
-	if err := cmp.Or(r.Err, r.Ctx.Err()); err != nil {
+	if err := cmp.Or(r.Err, context.Cause(r.Ctx)); err != nil {
 		return rest.Response{Err: err}
 	}
 	o.Via = cmp.Or(o.Via, r.Client)
