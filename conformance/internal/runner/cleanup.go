@@ -42,11 +42,11 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	}
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Ctx))
 	defer cancel(nil)
-	timeout := time.AfterFunc(cleanUpTimeout, func() { cancel(fmt.Errorf("no request has succeeded for %v", cleanUpTimeout)) })
+	timeout := time.AfterFunc(cleanUpTimeout, func() { cancel(fmt.Errorf("the server has removed no object for %v", cleanUpTimeout)) })
 	defer timeout.Stop()
 	// A slow server needs minutes for a case with hundreds of objects.
 	extendTimeout := func(call rest.Call) {
-		if call.Response.OK() || call.Response.Status == http.StatusNotFound {
+		if !call.Request.IsRead() && (call.Response.OK() || call.Response.Status == http.StatusNotFound) {
 			timeout.Reset(cleanUpTimeout)
 		}
 	}

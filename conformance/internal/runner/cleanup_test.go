@@ -13,17 +13,20 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// slowServer responds to each request with its status after five seconds, and counts the successful drops.
-type slowServer struct{ status, drops int }
+// slowServer responds after five seconds. Its reads succeed, and its drops get dropStatus.
+type slowServer struct{ dropStatus, drops int }
 
 func (s *slowServer) RoundTrip(r *http.Request) (*http.Response, error) {
-	if <-time.After(5 * time.Second); r.Method == http.MethodDelete && s.status == http.StatusOK {
+	<-time.After(5 * time.Second)
+	status := http.StatusOK
+	if r.Method == http.MethodDelete {
+		status = s.dropStatus
 		s.drops++
 	}
-	return &http.Response{StatusCode: s.status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+	return &http.Response{StatusCode: status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader("{}"))}, nil
 }
 
-// CleanUp continues while a slow server works, and soon gives up on a server that only fails.
+// CleanUp continues while a slow server works, and soon gives up on a server that removes no object.
 func TestCleanUpOnSlowServer(t *testing.T) {
 	t.Parallel()
 	const namespaces = 20
@@ -38,7 +41,7 @@ func TestCleanUpOnSlowServer(t *testing.T) {
 	client.Transport.RegisterProtocol("http", server) // the fake clock does not work with sockets
 	synctest.Test(t, func(t *testing.T) {
 		cleanUp := func(status int) (leftovers []string) {
-			server.status = status
+			server.dropStatus = status
 			session := runner.NewSession(t.Context(), client, runner.Options{})
 			for range namespaces {
 				session.NewNamespaceName()
@@ -48,9 +51,11 @@ func TestCleanUpOnSlowServer(t *testing.T) {
 		if leftovers := cleanUp(http.StatusOK); len(leftovers) > 0 || server.drops != namespaces {
 			t.Errorf("%d drops, leftovers %q", server.drops, leftovers)
 		}
-		leftovers := cleanUp(http.StatusInternalServerError)
-		if len(leftovers) != namespaces || !strings.Contains(leftovers[namespaces-1], "no request has succeeded for 30s") {
-			t.Errorf("leftovers %q", leftovers)
+		for _, status := range []int{http.StatusInternalServerError, http.StatusServiceUnavailable} {
+			leftovers := cleanUp(status)
+			if len(leftovers) != namespaces || !strings.Contains(leftovers[namespaces-1], "has removed no object for 30s") {
+				t.Errorf("status %d: leftovers %q", status, leftovers)
+			}
 		}
 	})
 }
