@@ -6,7 +6,7 @@ LINT   = $(shell GOWORK=off go tool -modfile=tools/go.mod -n golangci-lint)
 # All builds disable cgo, as the container image does, so that they share the build cache. Only the
 # race detector needs cgo.
 export CGO_ENABLED = 0
-# Property tests get the same inputs in each run. With 0, they get new ones.
+# Property tests get the same inputs in each run. For new ones, add RAPID_SEED=0 GOFLAGS=-count=1.
 export RAPID_SEED ?= 1
 FUZZTIME ?= 10s
 FUZZ    ?= .

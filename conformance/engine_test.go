@@ -116,8 +116,8 @@ func startFakeCatalog(t *testing.T) string {
 	return server.URL
 }
 
-// client returns a client without a pool. Each httptest.Server closes the idle connections of the default
-// pool, and these may still have a response without a body.
+// client returns a client without a pool. httptest.Server.Close closes the idle connections of the default
+// pool, which can fail a parallel request whose response has no body.
 func (fakeEngine) client(timeout time.Duration) *http.Client {
 	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout}
 }

@@ -106,8 +106,8 @@ func (c *scriptedCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// engineNetwork replaces http.DefaultTransport. Each httptest.Server closes the idle connections of
-// that pool, and these may still have a response without a body.
+// engineNetwork replaces http.DefaultTransport. httptest.Server.Close closes the idle connections of
+// that pool, which can fail a parallel request whose response has no body.
 var engineNetwork = &http.Transport{}
 
 // send sends a request as an engine. header has names and values in turn.

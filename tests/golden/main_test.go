@@ -1,7 +1,6 @@
 package golden
 
 import (
-	"errors"
 	"flag"
 	"testing"
 
@@ -15,7 +14,7 @@ func TestMain(m *testing.M) {
 	isSet := false
 	flag.Visit(func(f *flag.Flag) { isSet = isSet || f.Name == "rapid.checks" || f.Name == "rapid.seed" })
 	if !isSet {
-		if err := errors.Join(flag.Set("rapid.checks", "25"), flag.Set("rapid.seed", "1")); err != nil {
+		if err := flag.Set("rapid.checks", "25"); err != nil {
 			panic(err)
 		}
 	}

@@ -117,7 +117,7 @@ func TestSilentHost(t *testing.T) {
 				if cancel(); err == nil {
 					break
 				}
-				if probes == 8 { // fewer than if each probe used up one idle connection
+				if probes == 8 { // if each probe closed only one idle connection, 9 probes would be needed
 					t.Fatalf("with %d idle connections: %v", idle, err)
 				}
 			}

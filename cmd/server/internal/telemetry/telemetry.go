@@ -79,7 +79,7 @@ func (t *Telemetry) startTracing(ctx context.Context, endpoint, version string, 
 		resource.NewSchemaless(attribute.String("service.name", "onceberg"), attribute.String("service.version", version))))
 	t.traces = provider
 	t.stopTraces = func(ctx context.Context) error {
-		// If ctx ends, the provider leaves the batcher and its export running. A second Shutdown does nothing.
+		// If ctx ends, the provider leaves the batcher and its export running, so stop both directly.
 		return cmp.Or(provider.Shutdown(ctx), batcher.Shutdown(ctx), exporter.Shutdown(ctx))
 	}
 	return nil

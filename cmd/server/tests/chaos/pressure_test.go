@@ -180,6 +180,8 @@ func (r *run) loseStandby(ctx context.Context) {
 func (r *run) watchReadiness(active context.Context, n *node) {
 	hasFailed := false
 	for ; active.Err() == nil; wait.For(active, 250*time.Millisecond) {
+		followsFailure := hasFailed
+		hasFailed = false
 		outages, freezes, url := r.pressure.outages.Load(), n.freezes.Load(), n.address()
 		if outages%2 == 1 || n.frozen.Load() || url == "" {
 			continue
@@ -194,7 +196,7 @@ func (r *run) watchReadiness(active context.Context, n *node) {
 		if outages != r.pressure.outages.Load() || freezes != n.freezes.Load() {
 			continue
 		}
-		if r.pressure.probes.Add(1); hasFailed && got.StatusCode != http.StatusOK {
+		if r.pressure.probes.Add(1); followsFailure && got.StatusCode != http.StatusOK {
 			r.t.Errorf("node %s is healthy, but /readyz returns %s", n.name, text)
 		}
 		hasFailed = got.StatusCode != http.StatusOK
