@@ -11,6 +11,9 @@
 //
 // If the test process is killed, Linux kills the servers, and the next run deletes their folders.
 //
+// With the flag -short, which "make test" sets, a test is skipped if it asks for MariaDB or PgBouncer.
+// So such a test should be a subtest, beside those for SQLite and PostgreSQL.
+//
 // If a program is missing, the test fails with a message that explains how to install it. The
 // environment variables ONCEBERG_TEST_POSTGRES (a postgres:// URL) and ONCEBERG_TEST_MYSQL (a DSN of
 // go-sql-driver/mysql) replace the shared servers of tests. Their users need the right to create
@@ -102,6 +105,7 @@ func MariaDB(tb testing.TB) *Server {
 // get returns the server. The first call starts it.
 func (s *shared) get(tb testing.TB) *Server {
 	tb.Helper()
+	s.kind.skipIfShort(tb)
 	s.once.Do(func() {
 		if dsn := os.Getenv(s.kind.variable); dsn != "" && !s.durable {
 			s.server = &Server{kind: s.kind, external: dsn}
@@ -137,6 +141,7 @@ func NewMariaDB(tb testing.TB) *Server {
 
 func startForTest(tb testing.TB, k *kind) *Server {
 	tb.Helper()
+	k.skipIfShort(tb)
 	s, err := newServer(tb, k, false)
 	if err != nil {
 		tb.Fatal(err)
@@ -147,4 +152,12 @@ func startForTest(tb testing.TB, k *kind) *Server {
 		}
 	})
 	return s
+}
+
+// skipIfShort skips a test if the flag -short is set and the server is not PostgreSQL.
+func (k *kind) skipIfShort(tb testing.TB) {
+	tb.Helper()
+	if testing.Short() && k != postgres {
+		tb.Skipf("make test-full runs the tests with %s", k.name)
+	}
 }
