@@ -1,0 +1,73 @@
+package iceberg
+
+import (
+	"net/http"
+	"strings"
+)
+
+// Engine is the program that has sent a request. Each method reports a habit. An unknown program has
+// none of these habits.
+//
+// tests/matrix has a model of each engine, and `make interop` confirms the habits with the real engines.
+type Engine struct{ userAgent, clientVersion string }
+
+// EngineOf returns the engine that the headers of a request name.
+func EngineOf(h http.Header) Engine {
+	return Engine{h.Get("User-Agent"), h.Get("X-Client-Version")}
+}
+
+// isJava reports whether the engine uses Iceberg's Java library, as Spark, Flink and Trino do.
+func (e Engine) isJava() bool { return strings.HasPrefix(e.clientVersion, "Apache Iceberg ") }
+
+func (e Engine) isDuckDB() bool { return strings.Contains(strings.ToLower(e.userAgent), "duckdb") }
+
+func (e Engine) isPyIceberg() bool { return strings.HasPrefix(e.userAgent, "PyIceberg/") }
+
+// DeletesAfterAnyError reports whether the engine keeps the files of a commit only after a success. Such
+// an engine ignores the body of that success, and repeats a commit after most errors but not after a 502.
+//
+// DuckDB 1.4 and 1.5 do this, in IcebergTransaction. The fix for later versions is
+// https://github.com/duckdb/duckdb-iceberg/pull/1120.
+func (e Engine) DeletesAfterAnyError() bool {
+	return strings.HasPrefix(e.userAgent, "duckdb/v1.4.") || strings.HasPrefix(e.userAgent, "duckdb/v1.5.")
+}
+
+// RepeatsWithoutKey reports whether the engine repeats every mutation without a key: after a network
+// error, after 30 seconds without a response, and after 408, 429, 500, 503 and 504.
+//
+// DuckDB 1.5 does this, in HTTPUtil. The result is true for all versions of DuckDB.
+func (e Engine) RepeatsWithoutKey() bool { return e.isDuckDB() }
+
+// RenewsToken reports whether the engine is known to get a new token after a 401, and to send the
+// request again.
+//
+// DuckDB 1.5 does this in OAuth2Authorization, and PyIceberg 0.12 in RestCatalog. The result is true for
+// all versions of both.
+func (e Engine) RenewsToken() bool { return e.isDuckDB() || e.isPyIceberg() }
+
+// DeletesAfterExpiredToken reports whether the engine takes a 401 as the failure of a commit, and deletes
+// the commit's files. Its retries keep the token of the first attempt.
+//
+// Java 1.11 and 1.12 do this, in ErrorHandlers and SnapshotProducer. The result is true for all versions.
+func (e Engine) DeletesAfterExpiredToken() bool { return e.isJava() }
+
+// TakesConflictAsFinal reports whether the engine reads every 409 as "already exists" or "commit failed",
+// but retries after a 503 with Retry-After.
+//
+// Java 1.11 and 1.12 do this, in ErrorHandlers and ExponentialHttpRequestRetryStrategy. The result is
+// true for all versions.
+func (e Engine) TakesConflictAsFinal() bool { return e.isJava() }
+
+// HasFewRetries reports whether the engine gives up after five retries, and waits before each of them as
+// long as Retry-After says. So short pauses would use up its retries.
+//
+// Java 1.11 and 1.12 do this by default, in ExponentialHttpRequestRetryStrategy. The result is true for
+// all versions.
+func (e Engine) HasFewRetries() bool { return e.isJava() }
+
+// EncodesSpaceAsPlus reports whether a "+" in the engine's paths means a space. In the paths of other
+// engines it means a plus.
+//
+// Java does this, because RESTUtil.encodeString encodes names as HTML forms do. The result is true for
+// all versions.
+func (e Engine) EncodesSpaceAsPlus() bool { return e.isJava() }

@@ -1,0 +1,175 @@
+package iceberg_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+func TestEachMutationOfTheSpecHasARule(t *testing.T) {
+	var reads []string
+	for _, op := range generated.Operations {
+		if op.Method == http.MethodGet {
+			reads = append(reads, op.Path)
+		}
+	}
+	for _, op := range generated.Operations {
+		row := iceberg.ByID(op.ID)
+		if op.Method == http.MethodGet || op.Method == http.MethodHead {
+			if row.IsKnown() {
+				t.Errorf("%s is a read, but has the rule %+v", op.ID, row)
+			}
+			continue
+		}
+		if !row.IsKnown() || row.Method != op.Method || row.Path != strings.TrimPrefix(op.Path, iceberg.BasePath) {
+			t.Errorf("%s is %s, but its row is %+v", op.ID, op.Endpoint(), row)
+		}
+		if isCommit := row.Effect == iceberg.Commit || row.Effect == iceberg.Replace; isCommit != op.StateUnknown {
+			t.Errorf("%s: StateUnknown is %v, but the effect is %d", op.ID, op.StateUnknown, row.Effect)
+		}
+		if op.Idempotent == (row.Effect == iceberg.NoChange) {
+			t.Errorf("%s: Idempotent is %v, but the effect is %d", op.ID, op.Idempotent, row.Effect)
+		}
+		if !op.Idempotent {
+			continue
+		}
+		if !slices.Contains(reads, iceberg.BasePath+row.Read) {
+			t.Errorf("%s: the spec has no GET %s", op.ID, row.Read)
+		}
+		if got := iceberg.Identify("renamed", op.Method, op.Path); got != row {
+			t.Errorf("%s is identified as %+v", op.ID, got)
+		}
+		if same := iceberg.ByID(row.StandardID()); same.Effect != row.Effect || same.Kind != row.Kind || same.Name != row.Name {
+			t.Errorf("%s has the standard ID of %+v", op.ID, same)
+		}
+	}
+}
+
+func TestIdentify(t *testing.T) {
+	const table = "/namespaces/{namespace}/tables/{table}"
+	for _, c := range []struct{ id, method, template, wantID, wantPath string }{
+		{"commit", "POST", "/api/v1/{prefix}/namespaces/{ns}/tables/{name}", "updateTable", table},
+		{"DropTable", "DELETE", "/catalog" + table, "dropTable", table},
+		{"remove", "DELETE", "/catalog" + table, "", "/catalog" + table},
+		{"remove", "DELETE", "/v1/{tenant}" + table, "", "/v1/{tenant}" + table},
+		{"dropTable", "PUT", "/v1/{prefix}" + table, "", table},
+		{"dropTable", "DELETE", "/v1/{prefix}/orders/{id}", "", "/orders/{id}"},
+		{"reportMetrics", "POST", "/v1/{prefix}" + table + "/metrics", "", table + "/metrics"},
+	} {
+		got := iceberg.Identify(c.id, c.method, c.template)
+		if got.ID != c.wantID || got.Path != c.wantPath || got.Rule != iceberg.ByID(c.wantID).Rule {
+			t.Errorf("%s %s %s: got %+v", c.id, c.method, c.template, got)
+		}
+	}
+}
+
+func TestUnknownOperationHasNoPrivileges(t *testing.T) {
+	var rule iceberg.Rule
+	body := func() []byte { return []byte(`{"name":"t","stage-create":true}`) }
+	before, after := rule.ObjectPaths([]string{"namespaces", "n"}, body, "")
+	if rule.IsKnown() || rule.IsHarmless(body) || rule.ReturnsObject() || rule.StandardID() != "" || before+after != "" {
+		t.Errorf("the zero Rule is not opaque; its paths are %q and %q", before, after)
+	}
+}
+
+func TestObjectPaths(t *testing.T) {
+	const (
+		table   = "/namespaces/n/tables/t"
+		rename  = `{"source":{"namespace":["a","b"],"name":"x y"},"destination":{"namespace":["c"],"name":"x+/"}}`
+		changes = `{"table-changes":[{"identifier":{"namespace":["n"],"name":"t"}},{"identifier":{"namespace":["n"],"name":"u"}}]}`
+	)
+	for _, c := range []struct {
+		id, path, body string
+		separator      iceberg.Separator
+		before, after  string // after is empty if it equals before
+	}{
+		{id: "createNamespace", path: "namespaces", body: `{"namespace":["a","b"]}`, before: "/namespaces/a%1Fb"},
+		{id: "createNamespace", path: "namespaces", body: `{"namespace":["a","b"]}`, separator: ".", before: "/namespaces/a.b"},
+		{id: "createNamespace", path: "namespaces", body: `{"namespace":[],"name":"t"}`},
+		{id: "dropNamespace", path: "namespaces/a%1fb", before: "/namespaces/a%1fb"},
+		{id: "updateProperties", path: "namespaces/n/properties", before: "/namespaces/n"},
+		{id: "createTable", path: "namespaces/n/tables", body: `{"namespace":1,"name":"t"}`, before: table},
+		{id: "createTable", path: "namespaces/n/tables", body: `{"name":"t"`},
+		{id: "registerTable", path: "namespaces/n/register", body: `{"name":"t"}`, before: table},
+		{id: "createView", path: "namespaces/n/views", body: `{"name":"{v}"}`, before: "/namespaces/n/views/%7Bv%7D"},
+		{id: "registerView", path: "namespaces/n/register-view", body: `{"name":"v"}`, before: "/namespaces/n/views/v"},
+		{id: "updateTable", path: table[1:], before: table},
+		{id: "unregisterTable", path: table[1:] + "/unregister", before: table},
+		{id: "cancelPlanning", path: table[1:] + "/plan/1", before: table},
+		{id: "dropView", path: "views/v", before: "/views/v"},
+		{id: "commitTransaction", path: "transactions/commit", body: changes, before: table},
+		{id: "commitTransaction", path: "transactions/commit", body: `{"table-changes":[]}`},
+		{id: "renameTable", path: "tables/rename", body: rename, before: "/namespaces/a%1Fb/tables/x%20y", after: "/namespaces/c/tables/x%2B%2F"},
+		{id: "renameView", path: "views/rename", body: rename, separator: ".", before: "/namespaces/a.b/views/x%20y", after: "/namespaces/c/views/x%2B%2F"},
+	} {
+		rule := iceberg.ByID(c.id).Rule
+		before, after := rule.ObjectPaths(strings.Split(c.path, "/"), func() []byte {
+			if rule.Name == iceberg.InPath {
+				t.Errorf("%s: the body is read, although the path has the name", c.id)
+			}
+			return []byte(c.body)
+		}, c.separator)
+		if c.after == "" {
+			c.after = c.before
+		}
+		if before != c.before || after != c.after {
+			t.Errorf("%s %s: got %q and %q, want %q and %q", c.id, c.body, before, after, c.before, c.after)
+		}
+	}
+}
+
+func TestPropertiesOfRules(t *testing.T) {
+	staged := func() []byte { return []byte(`{"stage-create":true}`) }
+	const objects = "createTable createView registerTable registerView replaceView"
+	for name, c := range map[string]struct {
+		holds func(iceberg.Rule) bool
+		want  string
+	}{
+		"IsTransaction":     {iceberg.Rule.IsTransaction, "commitTransaction"},
+		"ReturnsObject":     {iceberg.Rule.ReturnsObject, objects + " updateTable"},
+		"ReturnsDetails":    {iceberg.Rule.ReturnsDetails, objects + " updateTable createNamespace planTableScan unregisterTable"},
+		"returns metadata":  {func(r iceberg.Rule) bool { return r.ReturnsMember("metadata-location") }, objects + " updateTable"},
+		"returns config":    {func(r iceberg.Rule) bool { return r.ReturnsMember("config") }, objects},
+		"can be staged":     {func(r iceberg.Rule) bool { return r.IsStaged(staged) }, "createTable"},
+		"can be harmless":   {func(r iceberg.Rule) bool { return r.IsHarmless(staged) }, "createTable planTableScan fetchScanTasks cancelPlanning"},
+		"harmless for sure": {func(r iceberg.Rule) bool { return r.IsHarmless(func() []byte { return nil }) }, "planTableScan fetchScanTasks cancelPlanning"},
+	} {
+		for _, op := range generated.Operations {
+			if got := c.holds(iceberg.ByID(op.ID).Rule); got != slices.Contains(strings.Fields(c.want), op.ID) {
+				t.Errorf("%s, %s: got %v", name, op.ID, got)
+			}
+		}
+	}
+}
+
+func TestHabitsOfEngines(t *testing.T) {
+	habits := map[string]func(iceberg.Engine) bool{
+		"DeletesAfterAnyError":     iceberg.Engine.DeletesAfterAnyError,
+		"RepeatsWithoutKey":        iceberg.Engine.RepeatsWithoutKey,
+		"RenewsToken":              iceberg.Engine.RenewsToken,
+		"DeletesAfterExpiredToken": iceberg.Engine.DeletesAfterExpiredToken,
+		"TakesConflictAsFinal":     iceberg.Engine.TakesConflictAsFinal,
+		"HasFewRetries":            iceberg.Engine.HasFewRetries,
+		"EncodesSpaceAsPlus":       iceberg.Engine.EncodesSpaceAsPlus,
+	}
+	for _, c := range []struct{ userAgent, clientVersion, want string }{
+		{"Apache-HttpClient/5.6", "Apache Iceberg 1.12.0", "DeletesAfterExpiredToken TakesConflictAsFinal HasFewRetries EncodesSpaceAsPlus"},
+		{"duckdb/v1.4.1(linux_amd64) cli", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
+		{"duckdb/v1.5.5(linux_amd64) python/3.11", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
+		{"duckdb/v1.50.0(linux_amd64)", "", "RepeatsWithoutKey RenewsToken"},
+		{"cpp-httplib DuckDB", "", "RepeatsWithoutKey RenewsToken"},
+		{"PyIceberg/0.12.0", "PyIceberg 0.12.0", "RenewsToken"},
+		{"Go-http-client/1.1", "", ""},
+	} {
+		engine := iceberg.EngineOf(http.Header{"User-Agent": {c.userAgent}, "X-Client-Version": {c.clientVersion}})
+		for name, has := range habits {
+			if got := has(engine); got != slices.Contains(strings.Fields(c.want), name) {
+				t.Errorf("%s, %s: got %v", c.userAgent, name, got)
+			}
+		}
+	}
+}

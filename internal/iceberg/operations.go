@@ -1,0 +1,111 @@
+package iceberg
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+)
+
+// Operation is an operation of Iceberg's spec with its rule.
+type Operation struct {
+	// ID is the operationId in Iceberg's spec. It is empty for an unknown operation.
+	ID     string
+	Method string
+	// Path is the path template after the prefix.
+	Path string
+	Rule
+}
+
+// BasePath is the start of the path templates in Iceberg's spec, up to the prefix.
+const BasePath = "/v1/{prefix}"
+
+// NamespacesPath is the path that lists the namespaces, after the prefix.
+const NamespacesPath = "/namespaces"
+
+const (
+	namespace = NamespacesPath + "/{namespace}"
+	table     = namespace + "/tables/{table}"
+	view      = namespace + "/views/{view}"
+
+	post, del = http.MethodPost, http.MethodDelete
+)
+
+// operations has each operation of Iceberg's spec that is no read. A test compares it with the spec.
+var operations = []Operation{
+	{"createNamespace", post, NamespacesPath, Rule{Create, Namespace, InBody, namespace, Details}},
+	{"dropNamespace", del, namespace, Rule{Drop, Namespace, InPath, namespace, NoDetails}},
+	{"updateProperties", post, namespace + "/properties", Rule{SetProperties, Namespace, InPath, namespace, NoDetails}},
+
+	{"createTable", post, namespace + "/tables", Rule{Create, Table, InBody, table, Loaded}},
+	{"registerTable", post, namespace + "/register", Rule{Register, Table, InBody, table, Loaded}},
+	{"updateTable", post, table, Rule{Commit, Table, InPath, table, Metadata}},
+	{"commitTransaction", post, "/transactions/commit", Rule{Commit, Table, InChanges, table, NoDetails}},
+	{"renameTable", post, "/tables/rename", Rule{Rename, Table, InSourceAndDestination, table, NoDetails}},
+	{"dropTable", del, table, Rule{Drop, Table, InPath, table, NoDetails}},
+	{"unregisterTable", post, table + "/unregister", Rule{Drop, Table, InPath, table, Details}},
+
+	{"planTableScan", post, table + "/plan", Rule{Plan, Table, InPath, table, Details}},
+	{"fetchScanTasks", post, table + "/tasks", Rule{Plan, Table, InPath, table, NoDetails}},
+	{"cancelPlanning", del, table + "/plan/{plan-id}", Rule{Plan, Table, InPath, table, NoDetails}},
+
+	{"createView", post, namespace + "/views", Rule{Create, View, InBody, view, Loaded}},
+	{"registerView", post, namespace + "/register-view", Rule{Register, View, InBody, view, Loaded}},
+	{"replaceView", post, view, Rule{Replace, View, InPath, view, Loaded}},
+	{"renameView", post, "/views/rename", Rule{Rename, View, InSourceAndDestination, view, NoDetails}},
+	{"dropView", del, view, Rule{Drop, View, InPath, view, NoDetails}},
+
+	// These operations accept no key. The path of getToken has no prefix.
+	{"getToken", post, "/v1/oauth/tokens", Rule{Effect: NoChange}},
+	{"reportMetrics", post, table + "/metrics", Rule{Effect: NoChange}},
+	{"signRequest", post, table + "/sign", Rule{Effect: NoChange}},
+}
+
+// ByID returns the operation that has an operationId in Iceberg's spec. For a read, and for any other
+// ID, it returns the zero value.
+func ByID(id string) Operation {
+	for _, op := range operations {
+		if op.ID == id {
+			return op
+		}
+	}
+	return Operation{}
+}
+
+// Identify returns the keyed operation of Iceberg's spec that an operation of a team's spec stands for.
+// The method and the end of the path template must be Iceberg's. The team may have changed the ID or
+// the base path, but not both, because the operation may then belong to another API.
+//
+// For any other operation the result has no ID and the zero Rule. This includes the operations with
+// NoChange: if a team gives them a key, their handlers have an effect that is unknown here.
+func Identify(id, method, template string) Operation {
+	unnamed := withoutNames(template)
+	for _, op := range operations {
+		if op.Effect == NoChange || op.Method != method {
+			continue
+		}
+		base, hasSameEnd := strings.CutSuffix(unnamed, withoutNames(op.Path))
+		hasSameBase := strings.HasSuffix(base, withoutNames(BasePath)) && strings.Contains(template, BasePath)
+		if hasSameEnd && (hasSameBase || strings.EqualFold(id, op.ID)) {
+			return op
+		}
+	}
+	if _, afterPrefix, ok := strings.Cut(template, "/{prefix}"); ok {
+		template = afterPrefix
+	}
+	return Operation{Method: method, Path: template}
+}
+
+var parameter = regexp.MustCompile(`\{[^{}/]+\}`)
+
+func withoutNames(template string) string { return parameter.ReplaceAllString(template, "{}") }
+
+// StandardID returns the ID of an operation in Iceberg's spec that makes the same kind of change, or an
+// empty string. It is for the public functions of commitcheck, which take an ID instead of a Rule.
+func (r Rule) StandardID() string {
+	for _, op := range operations {
+		if op.Effect == r.Effect && op.Kind == r.Kind && op.Name == r.Name {
+			return op.ID
+		}
+	}
+	return ""
+}

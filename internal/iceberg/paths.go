@@ -1,0 +1,96 @@
+package iceberg
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/url"
+	"strings"
+)
+
+// Identifier is the name of a table or view.
+type Identifier struct {
+	Namespace []string
+	Name      string
+}
+
+// Separator joins the levels of a namespace in a path. A server may advertise its own separator.
+type Separator string
+
+// DefaultSeparator is the separator that applies if a server advertises no other. An empty Separator
+// has the same meaning.
+const DefaultSeparator Separator = "\x1f"
+
+func (s Separator) join(levels []string) string {
+	return strings.Join(levels, string(cmp.Or(s, DefaultSeparator)))
+}
+
+// escape encodes both space and plus, because some servers read "+" as a space and others do not.
+func escape(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
+
+// PathOf returns the escaped path that loads a table or view, after the prefix.
+func (r Rule) PathOf(id Identifier, separator Separator) string {
+	values := []string{separator.join(id.Namespace), id.Name}
+	return parameter.ReplaceAllStringFunc(r.Read, func(string) (value string) {
+		if len(values) > 0 {
+			value, values = values[0], values[1:]
+		}
+		return escape(value)
+	})
+}
+
+// ObjectPaths returns the escaped paths that load the object of a request before and after the request.
+// They differ only for a rename. The object of a transaction is its first table. Both paths are empty if
+// the request names no object.
+//
+// segments are the escaped segments of the request's path. Like the results, they start after the prefix.
+// body returns the body of the request, and is called only if the name is there.
+func (r Rule) ObjectPaths(segments []string, body func() []byte, separator Separator) (before, after string) {
+	switch r.Name {
+	case InPath:
+		after = firstSegments(segments, strings.Count(r.Read, "/"))
+	case InBody:
+		after = r.childPath(segments, decode[Identifier](body()), separator)
+	case InSourceAndDestination:
+		rename := decode[struct{ Source, Destination Identifier }](body())
+		return r.PathOf(rename.Source, separator), r.PathOf(rename.Destination, separator)
+	case InChanges:
+		if changes := decode[transaction](body()).Changes; len(changes) > 0 {
+			after = r.PathOf(changes[0].Identifier, separator)
+		}
+	}
+	return after, after
+}
+
+type transaction struct {
+	Changes []struct{ Identifier Identifier } `json:"table-changes"`
+}
+
+// childPath returns the path of an object that a request adds below the parent in its path.
+func (r Rule) childPath(segments []string, child Identifier, separator Separator) string {
+	name, hasName := child.Name, child.Name != ""
+	if r.Kind == Namespace {
+		name, hasName = separator.join(child.Namespace), len(child.Namespace) > 0
+	}
+	// The template of the load has the segments of the parent, then the collection, and then the name.
+	template := strings.Split(r.Read, "/")[1:]
+	parent := len(template) - 2
+	if !hasName || parent < 0 {
+		return ""
+	}
+	return firstSegments(segments, parent) + "/" + template[parent] + "/" + escape(name)
+}
+
+// firstSegments returns the path that consists of at most n segments.
+func firstSegments(segments []string, n int) string {
+	if n = min(n, len(segments)); n == 0 {
+		return ""
+	}
+	return "/" + strings.Join(segments[:n], "/")
+}
+
+// decode returns the members of a body that fit T. It reports no error, because the catalog refuses an
+// invalid body.
+func decode[T any](body []byte) (members T) {
+	_ = json.Unmarshal(body, &members)
+	return members
+}
