@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime"
@@ -72,58 +73,64 @@ func insertRecord(t *testing.T, s store.Store, binding store.Binding, final bool
 
 func TestRecordsOfOtherReleases(t *testing.T) {
 	t.Parallel()
-	for _, mode := range modes {
-		for _, test := range releasedHashes {
-			server := newServerWithStore(t, newTransactionalStore(t), respondWith(200, "{}"), withMode(mode), func(cfg *runtime.Config) {
-				cfg.RefuseRerun = func(context.Context, *runtime.Request) bool { return false }
-			})
-			r := test.request
-			r.key = newKey()
-			server.send(r).want(200, "{}")
-			binding := server.record(r.key).Binding
-			if got := binding.Request.String(); got != test.v2 {
-				t.Errorf("%.40s: hash %s, which running nodes of an earlier release do not recognise", r.body, got)
-			}
-			binding.Operation = strings.TrimSuffix(binding.Operation, " hash=2")
-			for _, hash := range []string{test.v2, test.v1} {
-				hex.Decode(binding.Request[:], []byte(hash))
-				r.key = insertRecord(t, server.store, binding, true)
-				server.send(r).wantReplay(204, "")
-				server.send(request{method: r.method, path: r.path, key: r.key, body: "7"}).wantError(422, runtime.TypeKeyReused)
-				r.key = insertRecord(t, server.store, binding, false)
+	synctest.Test(t, func(t *testing.T) {
+		for _, mode := range modes {
+			for _, test := range releasedHashes {
+				server := newServerWithStore(t, newTransactionalStore(t), respondWith(200, "{}"), withMode(mode), func(cfg *runtime.Config) {
+					cfg.RefuseRerun = func(context.Context, *runtime.Request) bool { return false }
+				})
+				r := test.request
+				r.key = newKey()
 				server.send(r).want(200, "{}")
-				server.send(r).wantReplay(200, "{}")
+				binding := server.record(r.key).Binding
+				if got := binding.Request.String(); got != test.v2 {
+					t.Errorf("%.40s: hash %s, which running nodes of an earlier release do not recognise", r.body, got)
+				}
+				binding.Operation = strings.TrimSuffix(binding.Operation, " hash=2")
+				for _, hash := range []string{test.v2, test.v1} {
+					hex.Decode(binding.Request[:], []byte(hash))
+					r.key = insertRecord(t, server.store, binding, true)
+					server.send(r).wantReplay(204, "")
+					server.send(request{method: r.method, path: r.path, key: r.key, body: "7"}).wantError(422, runtime.TypeKeyReused)
+					r.key = insertRecord(t, server.store, binding, false)
+					server.send(r).want(200, "{}")
+					server.send(r).wantReplay(200, "{}")
+				}
+				binding.Operation += " hash=3"
+				r.key = insertRecord(t, server.store, binding, true)
+				typ := "InternalServerException"
+				if strings.Contains(r.path, "/tables/") && r.method == "" {
+					typ = runtime.TypeStateUnknown // it is a commit
+				}
+				server.send(r).wantError(500, typ)
+				server.wantRuns(3)
 			}
-			binding.Operation += " hash=3"
-			r.key = insertRecord(t, server.store, binding, true)
-			if got := server.send(r); got.Code != 500 {
-				t.Errorf("record with an unknown version: got %d, want 500", got.Code)
-			}
-			server.wantRuns(3)
 		}
-	}
+	})
 }
 
 // Two base paths can be two catalogs, also if the router removes them.
 func TestBasePathBelongsToKey(t *testing.T) {
 	t.Parallel()
-	for _, strip := range []bool{false, true} {
-		for _, status := range []int{200, 500} {
-			server := newServer(t, respondWith(status, "{}"))
-			mux := http.NewServeMux()
-			for _, base := range []string{"/a", "/b"} {
-				handler := server.guard.Handler(createTable, "/v1/namespaces/{namespace}/tables", server.handle)
-				if strip {
-					handler = http.StripPrefix(base, handler)
+	synctest.Test(t, func(t *testing.T) {
+		for _, strip := range []bool{false, true} {
+			for _, status := range []int{200, 500} {
+				server := newServer(t, respondWith(status, "{}"))
+				mux := http.NewServeMux()
+				for _, base := range []string{"/a", "/b"} {
+					handler := server.guard.Handler(createTable, "/v1/namespaces/{namespace}/tables", server.handle)
+					if strip {
+						handler = http.StripPrefix(base, handler)
+					}
+					mux.Handle(base+"/", handler)
 				}
-				mux.Handle(base+"/", handler)
+				server.http = mux
+				key := newKey()
+				server.send(request{path: "/a" + tablesPath, key: key}).want(status, "{}")
+				server.send(request{path: "/b" + tablesPath, key: key}).wantError(422, runtime.TypeKeyReused)
+				server.wantRuns(1)
+				server.send(request{path: "/a" + tablesPath, key: key}).check(status, "{}", status == 200)
 			}
-			server.http = mux
-			key := newKey()
-			server.send(request{path: "/a" + tablesPath, key: key}).want(status, "{}")
-			server.send(request{path: "/b" + tablesPath, key: key}).wantError(422, runtime.TypeKeyReused)
-			server.wantRuns(1)
-			server.send(request{path: "/a" + tablesPath, key: key}).check(status, "{}", status == 200)
 		}
-	}
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime"
@@ -30,7 +31,7 @@ func TestErrorResponses(t *testing.T) {
 		"request too large":   {failWith(&http.MaxBytesError{Limit: 7}), tablesPath, 413, "PayloadTooLargeException", ""},
 		"other error":         {failWith(secret), tablesPath, 500, "InternalServerException", ""},
 		"other error, commit": {failWith(secret), tablePath, 500, "CommitStateUnknownException", ""},
-		"panic":               {func(http.ResponseWriter, *http.Request) error { panic(secret) }, tablesPath, 500, "InternalServerException", ""},
+		"panic":               {func(http.ResponseWriter, *http.Request) error { panic(plannedPanic + secret.Error()) }, tablesPath, 500, "InternalServerException", ""},
 		"502, commit":         {failWith(&runtime.Error{Status: 502, Message: "m", Cause: secret}), tablePath, 502, "CommitStateUnknownException", ""},
 		"503, commit":         {failWith(&runtime.Error{Status: 503, Message: "m", RetryAfter: 1500 * time.Millisecond}), tablePath, 503, "ServiceUnavailableException", "2"},
 		"retry after 1 ns":    {failWith(&runtime.Error{Status: 429, Message: "m", RetryAfter: 1}), tablesPath, 429, "TooManyRequestsException", "1"},
@@ -40,34 +41,38 @@ func TestErrorResponses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for _, key := range []string{"", newKey()} {
-				server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
-					w.Header().Set("ETag", `"of a success"`)
-					w.Header().Set("Content-Length", "999")
-					return test.handler(w, r)
-				})
-				got := server.send(request{path: test.path, key: key}).wantError(test.status, test.typ)
-				if strings.Contains(got.Body.String(), "hunter2") {
-					t.Errorf("the response contains the cause: %s", got.Body)
+			synctest.Test(t, func(t *testing.T) {
+				for _, key := range []string{"", newKey()} {
+					server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+						w.Header().Set("ETag", `"of a success"`)
+						w.Header().Set("Content-Length", "999")
+						return test.handler(w, r)
+					})
+					got := server.send(request{path: test.path, key: key}).wantError(test.status, test.typ)
+					if strings.Contains(got.Body.String(), "hunter2") {
+						t.Errorf("the response contains the cause: %s", got.Body)
+					}
+					if retryAfter := got.Header().Get("Retry-After"); retryAfter != test.retryAfter {
+						t.Errorf("Retry-After %q, want %q", retryAfter, test.retryAfter)
+					}
+					if got.Header().Get("ETag") != "" || got.Header().Get("Content-Length") != "" {
+						t.Errorf("headers %v, want none of the success response", got.Header())
+					}
+					if log := server.log.String(); strings.Count(log, "level=") != 1 {
+						t.Errorf("want one line in the log:\n%s", log)
+					}
 				}
-				if retryAfter := got.Header().Get("Retry-After"); retryAfter != test.retryAfter {
-					t.Errorf("Retry-After %q, want %q", retryAfter, test.retryAfter)
-				}
-				if got.Header().Get("ETag") != "" || got.Header().Get("Content-Length") != "" {
-					t.Errorf("headers %v, want none of the success response", got.Header())
-				}
-				if log := server.log.String(); strings.Count(log, "level=") != 1 {
-					t.Errorf("want one line in the log:\n%s", log)
-				}
-			}
+			})
 		})
 	}
 }
 
 func TestErrorOfHeadHasNoBody(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, failWithStatus(404))
-	server.send(request{method: http.MethodHead, path: tablePath}).want(404, "")
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, failWithStatus(404))
+		server.send(request{method: http.MethodHead, path: tablePath}).want(404, "")
+	})
 }
 
 func TestWriteError(t *testing.T) {
@@ -89,60 +94,64 @@ func TestWriteErrorUsesTheLoggerOfTheContext(t *testing.T) {
 
 func TestOAuthErrors(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct {
-		err    error
-		status int
-		want   string
-	}{
-		{runtime.Errorf(400, "", `grant "x" is \ not ü`), 400, "invalid_request"},
-		{runtime.Errorf(400, "unsupported_grant_type", "m"), 400, "unsupported_grant_type"},
-		{runtime.Errorf(401, "", "m"), 401, "invalid_client"},
-		{runtime.Errorf(403, "", "m"), 403, "unauthorized_client"},
-		{runtime.NotImplemented(getToken), 501, "server_error"},
-		{errors.New("m"), 500, "server_error"},
-		{runtime.Errorf(503, "", "m"), 503, "temporarily_unavailable"},
-	} {
-		got := newServer(t, failWith(test.err)).send(request{path: "/v1/oauth/tokens"})
-		var body map[string]string
-		if err := json.Unmarshal(got.Body.Bytes(), &body); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		for _, test := range []struct {
+			err    error
+			status int
+			want   string
+		}{
+			{runtime.Errorf(400, "", `grant "x" is \ not ü`), 400, "invalid_request"},
+			{runtime.Errorf(400, "unsupported_grant_type", "m"), 400, "unsupported_grant_type"},
+			{runtime.Errorf(401, "", "m"), 401, "invalid_client"},
+			{runtime.Errorf(403, "", "m"), 403, "unauthorized_client"},
+			{runtime.NotImplemented(getToken), 501, "server_error"},
+			{errors.New("m"), 500, "server_error"},
+			{runtime.Errorf(503, "", "m"), 503, "temporarily_unavailable"},
+		} {
+			got := newServer(t, failWith(test.err)).send(request{path: "/v1/oauth/tokens"})
+			var body map[string]string
+			if err := json.Unmarshal(got.Body.Bytes(), &body); err != nil {
+				t.Fatal(err)
+			}
+			if got.Code != test.status || body["error"] != test.want || len(body) != 2 || strings.ContainsAny(body["error_description"], "\"\\ü") {
+				t.Errorf("%v: got %d %s, want %d %s", test.err, got.Code, got.Body, test.status, test.want)
+			}
 		}
-		if got.Code != test.status || body["error"] != test.want || len(body) != 2 || strings.ContainsAny(body["error_description"], "\"\\ü") {
-			t.Errorf("%v: got %d %s, want %d %s", test.err, got.Code, got.Body, test.status, test.want)
-		}
-	}
+	})
 }
 
 // If a handler fails after the response has started, the connection is closed, so that the
 // client does not take the response for complete. Handlers can also close it on purpose.
 func TestConnectionIsClosed(t *testing.T) {
 	t.Parallel()
-	failLate := func(w http.ResponseWriter, _ *http.Request) error {
-		_, _ = w.Write([]byte("half"))
-		if err := http.NewResponseController(w).Flush(); err != nil {
-			t.Errorf("flush without a key: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		failLate := func(w http.ResponseWriter, _ *http.Request) error {
+			_, _ = w.Write([]byte("half"))
+			if err := http.NewResponseController(w).Flush(); err != nil {
+				t.Errorf("flush without a key: %v", err)
+			}
+			return errors.New("failed")
 		}
-		return errors.New("failed")
-	}
-	abort := func(http.ResponseWriter, *http.Request) error { panic(http.ErrAbortHandler) }
-	for name, test := range map[string]struct {
-		handler runtime.Handler
-		key     string
-	}{
-		"failure after the start": {failLate, ""},
-		"abort":                   {abort, ""},
-		"abort, with a key":       {abort, newKey()},
-	} {
-		server := newServer(t, test.handler)
-		func() {
-			defer func() {
-				if got, _ := recover().(error); !errors.Is(got, http.ErrAbortHandler) {
-					t.Errorf("%s: panic %v, want %v", name, got, http.ErrAbortHandler)
-				}
+		abort := func(http.ResponseWriter, *http.Request) error { panic(http.ErrAbortHandler) }
+		for name, test := range map[string]struct {
+			handler runtime.Handler
+			key     string
+		}{
+			"failure after the start": {failLate, ""},
+			"abort":                   {abort, ""},
+			"abort, with a key":       {abort, newKey()},
+		} {
+			server := newServer(t, test.handler)
+			func() {
+				defer func() {
+					if got, _ := recover().(error); !errors.Is(got, http.ErrAbortHandler) {
+						t.Errorf("%s: panic %v, want %v", name, got, http.ErrAbortHandler)
+					}
+				}()
+				server.send(request{key: test.key})
 			}()
-			server.send(request{key: test.key})
-		}()
-	}
+		}
+	})
 }
 
 // If an error is caused by a client that has disconnected, it is logged at the debug level.
@@ -161,23 +170,31 @@ func TestLogLevel(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, disconnect := context.WithCancel(t.Context())
-			defer disconnect()
-			server := newServer(t, func(http.ResponseWriter, *http.Request) error {
-				if test.disconnects {
-					disconnect()
+			synctest.Test(t, func(t *testing.T) {
+				ctx, disconnect := context.WithCancel(t.Context())
+				defer disconnect()
+				server := newServer(t, func(http.ResponseWriter, *http.Request) error {
+					if test.disconnects {
+						disconnect()
+					}
+					return test.err
+				})
+				server.send(request{ctx: ctx})
+				if log := server.log.String(); strings.Count(log, "level=") != 1 || !strings.Contains(log, "level="+test.want) {
+					t.Errorf("want one line with the level %s:\n%s", test.want, log)
 				}
-				return test.err
 			})
-			server.send(request{ctx: ctx})
-			if log := server.log.String(); strings.Count(log, "level=") != 1 || !strings.Contains(log, "level="+test.want) {
-				t.Errorf("want one line with the level %s:\n%s", test.want, log)
-			}
 		})
 	}
-	server := newServer(t, panickingHandler)
-	server.send(request{})
-	if log := server.log.String(); !strings.Contains(log, "panic: broken") || !strings.Contains(log, "server_test.go") {
-		t.Errorf("want the panic and its stack:\n%s", log)
-	}
+}
+
+func TestPanicIsLoggedWithItsStack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, panickingHandler)
+		server.send(request{})
+		if log := server.log.String(); !strings.Contains(log, "panic: broken") || !strings.Contains(log, "server_test.go") {
+			t.Errorf("want the panic and its stack:\n%s", log)
+		}
+	})
 }

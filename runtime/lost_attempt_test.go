@@ -103,35 +103,40 @@ func TestReconcile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			calls := 0
-			server := newServer(t, failWith(errors.New("connection closed during the commit")), func(cfg *runtime.Config) {
-				cfg.Reconcile = func(ctx context.Context, r *runtime.Request) (runtime.ReconcileResult, any, error) {
-					if body, err := r.Body(); r.Operation != updateTable || string(body) != `{"name":"t"}` || err != nil {
-						t.Errorf("hook is called with %s %q, %v", r.Operation.ID, body, err)
+			synctest.Test(t, func(t *testing.T) {
+				calls := 0
+				server := newServer(t, failWith(errors.New("connection closed during the commit")), func(cfg *runtime.Config) {
+					cfg.Reconcile = func(ctx context.Context, r *runtime.Request) (runtime.ReconcileResult, any, error) {
+						if body, err := r.Body(); r.Operation != updateTable || string(body) != `{"name":"t"}` || err != nil {
+							t.Errorf("hook is called with %s %q, %v", r.Operation.ID, body, err)
+						}
+						if test.results == nil {
+							panic(plannedPanic)
+						}
+						result := test.results[calls]
+						calls++
+						runtime.SetHeader(ctx, "ETag", "hook")
+						return result.result, result.body, result.err
 					}
-					result := test.results[calls] // panics if there is none
-					calls++
-					runtime.SetHeader(ctx, "ETag", "hook")
-					return result.result, result.body, result.err
+				})
+				r := request{path: tablePath, key: newKey()}
+				server.send(r).wantError(500, runtime.TypeStateUnknown)
+				server.setHandler(test.handler)
+				got := server.send(r)
+				if got.Code != test.status || !strings.Contains(got.Body.String(), test.body) {
+					t.Errorf("got %d %s, want %d %s", got.Code, got.Body, test.status, test.body)
+				}
+				if etag := got.Header()["ETag"]; (len(etag) == 1) != (test.body == "hook") {
+					t.Errorf("ETag %q; only a response of the hook has one", etag)
+				}
+				if calls != len(test.results) {
+					t.Errorf("hook was called %d times, want %d", calls, len(test.results))
+				}
+				server.wantRuns(1 + test.runs)
+				if recorded := server.isRecorded(r.key); recorded != test.recorded {
+					t.Errorf("recorded: %t, want %t", recorded, test.recorded)
 				}
 			})
-			r := request{path: tablePath, key: newKey()}
-			server.send(r).wantError(500, runtime.TypeStateUnknown)
-			server.setHandler(test.handler)
-			got := server.send(r)
-			if got.Code != test.status || !strings.Contains(got.Body.String(), test.body) {
-				t.Errorf("got %d %s, want %d %s", got.Code, got.Body, test.status, test.body)
-			}
-			if etag := got.Header()["ETag"]; (len(etag) == 1) != (test.body == "hook") {
-				t.Errorf("ETag %q; only a response of the hook has one", etag)
-			}
-			if calls != len(test.results) {
-				t.Errorf("hook was called %d times, want %d", calls, len(test.results))
-			}
-			server.wantRuns(1 + test.runs)
-			if recorded := server.isRecorded(r.key); recorded != test.recorded {
-				t.Errorf("recorded: %t, want %t", recorded, test.recorded)
-			}
 		})
 	}
 }
@@ -201,19 +206,21 @@ func TestVolatileStore(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			server := newServer(t, failWithStatus(test.status), func(cfg *runtime.Config) { cfg.Volatile = test.volatile })
-			if test.status == 200 {
-				server.setHandler(respondWith(200, "{}"))
-			}
-			r := request{path: tablePath, key: keyWithTime(time.Now().Add(-test.keyAge))}
-			first := server.send(r)
-			if test.want == 500 {
-				first.wantError(500, runtime.TypeStateUnknown)
-				server.setHandler(respondWith(200, "{}"))
-				server.send(r).want(200, "{}")
-				return
-			}
-			server.send(r).wantReplay(test.want, first.Body.String())
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, failWithStatus(test.status), func(cfg *runtime.Config) { cfg.Volatile = test.volatile })
+				if test.status == 200 {
+					server.setHandler(respondWith(200, "{}"))
+				}
+				r := request{path: tablePath, key: keyWithTime(time.Now().Add(-test.keyAge))}
+				first := server.send(r)
+				if test.want == 500 {
+					first.wantError(500, runtime.TypeStateUnknown)
+					server.setHandler(respondWith(200, "{}"))
+					server.send(r).want(200, "{}")
+					return
+				}
+				server.send(r).wantReplay(test.want, first.Body.String())
+			})
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
@@ -13,31 +14,33 @@ import (
 // The tests in examples/orders cover the other rules for specs that are not Iceberg's.
 func TestTextKeyAndProblem(t *testing.T) {
 	t.Parallel()
-	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "keys.db"), runtime.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = closeGuard() })
-	op := &runtime.Operation{
-		ID: "order", Method: http.MethodPost, Path: "/", Idempotent: true, KeyHeader: "Idempotency-Key",
-		CheckKey: func(string) error { return nil }, ErrorMediaType: "application/problem+json",
-	}
-	var keys []string
-	handler := guard.Handler(op, op.Path, func(_ http.ResponseWriter, r *http.Request) error {
-		keys = append(keys, runtime.Key(r.Context()))
-		return runtime.Errorf(http.StatusConflict, "", "Sold out")
-	})
-	const derived = "db33c79b-74be-8984-e875-897fd6e45efe" // stored records have this key
-	for _, key := range []string{"order-1234", "order-1234", derived} {
-		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(runtime.WithPrincipal(t.Context(), "shop"), http.MethodPost, "/", nil)
-		r.Header.Set(op.KeyHeader, key)
-		handler.ServeHTTP(w, r)
-		const want = `{"type":"about:blank","title":"Conflict","status":409,"detail":"Sold out"}`
-		if w.Body.String() != want || w.Header().Get("Content-Type") != op.ErrorMediaType {
-			t.Errorf("%s: %v %s", key, w.Header(), w.Body)
+	synctest.Test(t, func(t *testing.T) {
+		guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "keys.db"), runtime.Config{})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if len(keys) != 2 || keys[0] != derived || keys[1] == derived {
-		t.Errorf("the handler ran with the keys %q", keys)
-	}
+		t.Cleanup(func() { _ = closeGuard() })
+		op := &runtime.Operation{
+			ID: "order", Method: http.MethodPost, Path: "/", Idempotent: true, KeyHeader: "Idempotency-Key",
+			CheckKey: func(string) error { return nil }, ErrorMediaType: "application/problem+json",
+		}
+		var keys []string
+		handler := guard.Handler(op, op.Path, func(_ http.ResponseWriter, r *http.Request) error {
+			keys = append(keys, runtime.Key(r.Context()))
+			return runtime.Errorf(http.StatusConflict, "", "Sold out")
+		})
+		const derived = "db33c79b-74be-8984-e875-897fd6e45efe" // stored records have this key
+		for _, key := range []string{"order-1234", "order-1234", derived} {
+			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(runtime.WithPrincipal(t.Context(), "shop"), http.MethodPost, "/", nil)
+			r.Header.Set(op.KeyHeader, key)
+			handler.ServeHTTP(w, r)
+			const want = `{"type":"about:blank","title":"Conflict","status":409,"detail":"Sold out"}`
+			if w.Body.String() != want || w.Header().Get("Content-Type") != op.ErrorMediaType {
+				t.Errorf("%s: %v %s", key, w.Header(), w.Body)
+			}
+		}
+		if len(keys) != 2 || keys[0] != derived || keys[1] == derived {
+			t.Errorf("the handler ran with the keys %q", keys)
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime"
@@ -24,26 +25,28 @@ func TestOutcomes(t *testing.T) {
 		name    string
 		handler runtime.Handler
 		status  int
+		typ     string // empty if the response is no error
 		want    runtime.Event
 	}
+	const internal = "InternalServerException"
 	tests := []test{
-		{"200", respondWith(200, "{}"), 200, executed},
-		{"204", respondWith(204, ""), 204, executed},
-		{"302", respondWith(302, ""), 302, unknown},
-		{"409 written by the handler", respondWith(409, `{"error":{"message":"m","type":"ConflictException","code":409}}`), 409, executed},
-		{"wrapped 409", failWith(fmt.Errorf("commit: %w", runtime.Errorf(409, "", "m"))), 409, executed},
-		{"nothing written", func(http.ResponseWriter, *http.Request) error { return nil }, 200, executed},
-		{"not implemented", failWith(runtime.NotImplemented(createTable)), 501, released},
-		{"500, not applied", failWith(&runtime.Error{Status: 500, Message: "m", NotApplied: true}), 500, released},
-		{"503 with Retry-After", failWith(&runtime.Error{Status: 503, Message: "m", RetryAfter: 1}), 503, released},
-		{"307", respondWith(307, ""), 307, released},
-		{"other error", failWith(errors.New("m")), 500, unknown},
-		{"panic", panickingHandler, 500, unknown},
-		{"error with status 200", failWithStatus(200), 500, unknown},
+		{"200", respondWith(200, "{}"), 200, "", executed},
+		{"204", respondWith(204, ""), 204, "", executed},
+		{"302", respondWith(302, ""), 302, "", unknown},
+		{"409 written by the handler", respondWith(409, `{"error":{"message":"m","type":"ConflictException","code":409}}`), 409, "ConflictException", executed},
+		{"wrapped 409", failWith(fmt.Errorf("commit: %w", runtime.Errorf(409, "", "m"))), 409, "ConflictException", executed},
+		{"nothing written", func(http.ResponseWriter, *http.Request) error { return nil }, 200, "", executed},
+		{"not implemented", failWith(runtime.NotImplemented(createTable)), 501, "UnsupportedOperationException", released},
+		{"500, not applied", failWith(&runtime.Error{Status: 500, Message: "m", NotApplied: true}), 500, internal, released},
+		{"503 with Retry-After", failWith(&runtime.Error{Status: 503, Message: "m", RetryAfter: 1}), 503, "ServiceUnavailableException", released},
+		{"307", respondWith(307, ""), 307, "", released},
+		{"other error", failWith(errors.New("m")), 500, internal, unknown},
+		{"panic", panickingHandler, 500, internal, unknown},
+		{"error with status 200", failWithStatus(200), 500, "X", unknown},
 		{"error after a part of the response", func(w http.ResponseWriter, _ *http.Request) error {
 			_, _ = w.Write([]byte("half"))
 			return errors.New("encoding failed")
-		}, 500, unknown},
+		}, 500, internal, unknown},
 	}
 	for event, statuses := range map[runtime.Event][]int{
 		executed: {400, 404, 406, 409, 422},
@@ -51,31 +54,36 @@ func TestOutcomes(t *testing.T) {
 		unknown:  {408, 499, 500, 502, 503, 504},
 	} {
 		for _, status := range statuses {
-			tests = append(tests, test{fmt.Sprint("error ", status), failWithStatus(status), status, event})
+			tests = append(tests, test{fmt.Sprint("error ", status), failWithStatus(status), status, "X", event})
 		}
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			server := newServer(t, test.handler)
-			r := request{key: newKey()}
-			first := server.send(r)
-			if first.Code != test.status || server.events.count(test.want) != 1 {
-				t.Errorf("got %d %s, events %v, want %d, %s", first.Code, first.Body, server.events.counts, test.status, test.want)
-			}
-			record := server.record(r.key)
-			if server.isRecorded(r.key) != (test.want == executed) || (record == nil) != (test.want == released) {
-				t.Errorf("record %+v does not fit %s", record, test.want)
-			}
-			server.setHandler(respondWith(200, `{"attempt":2}`))
-			if test.want == executed {
-				server.send(r).wantReplay(test.status, first.Body.String())
-				return
-			}
-			server.send(r).want(200, `{"attempt":2}`)
-			if got := server.events.count(runtime.EventTakenOver) == 1; got != (test.want == unknown) {
-				t.Errorf("taken over: %t, want %t", got, !got)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, test.handler)
+				r := request{key: newKey()}
+				first := server.send(r)
+				if first.Code != test.status || server.events.count(test.want) != 1 {
+					t.Errorf("got %d %s, events %v, want %d, %s", first.Code, first.Body, server.events.counts, test.status, test.want)
+				}
+				if test.typ != "" {
+					first.wantType(test.typ)
+				}
+				record := server.record(r.key)
+				if server.isRecorded(r.key) != (test.want == executed) || (record == nil) != (test.want == released) {
+					t.Errorf("record %+v does not fit %s", record, test.want)
+				}
+				server.setHandler(respondWith(200, `{"attempt":2}`))
+				if test.want == executed {
+					server.send(r).wantReplay(test.status, first.Body.String())
+					return
+				}
+				server.send(r).want(200, `{"attempt":2}`)
+				if got := server.events.count(runtime.EventTakenOver) == 1; got != (test.want == unknown) {
+					t.Errorf("taken over: %t, want %t", got, !got)
+				}
+			})
 		})
 	}
 }
@@ -98,23 +106,25 @@ func TestReplayedBodies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
-				w.Header().Set("Content-Type", "application/octet-stream")
-				_, err := w.Write([]byte(test.body))
-				return err
-			}, func(cfg *runtime.Config) { cfg.MaxStoredBody = 100 << 10 })
-			r := request{path: tablePath, key: newKey()}
-			server.send(r).want(200, test.body)
-			if test.kind != store.KindOmitted {
-				server.send(r).wantReplay(200, test.body)
-			} else if got := server.send(r).wantError(500, runtime.TypeStateUnknown); !strings.Contains(got.Body.String(), "too large to be stored") {
-				t.Errorf("message does not contain the reason: %s", got.Body)
-			}
-			server.wantRuns(1)
-			outcome := server.record(r.key).Outcome
-			if outcome.Kind != test.kind || test.kind != store.KindBody && len(outcome.Payload) > 1000 {
-				t.Errorf("stored as %q with %d bytes, want %q", outcome.Kind, len(outcome.Payload), test.kind)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
+					w.Header().Set("Content-Type", "application/octet-stream")
+					_, err := w.Write([]byte(test.body))
+					return err
+				}, func(cfg *runtime.Config) { cfg.MaxStoredBody = 100 << 10 })
+				r := request{path: tablePath, key: newKey()}
+				server.send(r).want(200, test.body)
+				if test.kind != store.KindOmitted {
+					server.send(r).wantReplay(200, test.body)
+				} else if got := server.send(r).wantError(500, runtime.TypeStateUnknown); !strings.Contains(got.Body.String(), "too large to be stored") {
+					t.Errorf("message does not contain the reason: %s", got.Body)
+				}
+				server.wantRuns(1)
+				outcome := server.record(r.key).Outcome
+				if outcome.Kind != test.kind || test.kind != store.KindBody && len(outcome.Payload) > 1000 {
+					t.Errorf("stored as %q with %d bytes, want %q", outcome.Kind, len(outcome.Payload), test.kind)
+				}
+			})
 		})
 	}
 }
@@ -122,17 +132,19 @@ func TestReplayedBodies(t *testing.T) {
 // A response without a body has no Content-Type, even if the handler sets it.
 func TestReplayWithoutBody(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(204)
-		return nil
-	})
-	r := request{method: http.MethodDelete, path: tablePath, key: newKey()}
-	for _, got := range []*response{server.send(r).want(204, ""), server.send(r).wantReplay(204, "")} {
-		if _, ok := got.Header()["Content-Type"]; ok {
-			t.Errorf("headers %v, want no Content-Type", got.Header())
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(204)
+			return nil
+		})
+		r := request{method: http.MethodDelete, path: tablePath, key: newKey()}
+		for _, got := range []*response{server.send(r).want(204, ""), server.send(r).wantReplay(204, "")} {
+			if _, ok := got.Header()["Content-Type"]; ok {
+				t.Errorf("headers %v, want no Content-Type", got.Header())
+			}
 		}
-	}
+	})
 }
 
 // If a record is damaged, the client gets an error and the request does not run again.
@@ -156,25 +168,34 @@ func TestDamagedRecords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			server := newServerWithStore(t, damagedStore{newMemory(t), outcome}, respondWith(200, "{}"))
-			r := request{key: newKey()}
-			server.send(r).want(200, "{}")
-			got := server.send(r).wantError(500, "InternalServerException")
-			if !strings.Contains(got.Body.String(), "not executed again") {
-				t.Errorf("message does not say that the request did not run: %s", got.Body)
-			}
-			server.wantRuns(1)
-			log := server.log.String()
-			if strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "key "+r.key[:8]) || strings.Contains(log, r.key) {
-				t.Errorf("want one error that contains only the first 8 characters of the key:\n%s", log)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				server := newServerWithStore(t, damagedStore{newMemory(t), outcome}, respondWith(200, "{}"))
+				r := request{key: newKey()}
+				server.send(r).want(200, "{}")
+				got := server.send(r).wantError(500, "InternalServerException")
+				if !strings.Contains(got.Body.String(), "not executed again") {
+					t.Errorf("message does not say that the request did not run: %s", got.Body)
+				}
+				server.wantRuns(1)
+				log := server.log.String()
+				if strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "key "+r.key[:8]) || strings.Contains(log, r.key) {
+					t.Errorf("want one error that contains only the first 8 characters of the key:\n%s", log)
+				}
+			})
 		})
 	}
-	corrupt := &faultyStore{Store: newMemory(t), reserve: failAlways(fmt.Errorf("row 7: %w", store.ErrCorrupt))}
-	server := newServerWithStore(t, corrupt, respondWith(200, "{}"),
-		func(cfg *runtime.Config) { cfg.OnStoreError = runtime.StoreErrorBypass })
-	server.send(request{key: newKey(), path: tablePath}).wantError(500, runtime.TypeStateUnknown)
-	server.wantRuns(0)
+}
+
+// A corrupt record is no failure of the store, so Config.OnStoreError does not let the request run.
+func TestCorruptRecord(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		corrupt := &faultyStore{Store: newMemory(t), reserve: failAlways(fmt.Errorf("row 7: %w", store.ErrCorrupt))}
+		server := newServerWithStore(t, corrupt, respondWith(200, "{}"),
+			func(cfg *runtime.Config) { cfg.OnStoreError = runtime.StoreErrorBypass })
+		server.send(request{key: newKey(), path: tablePath}).wantError(500, runtime.TypeStateUnknown)
+		server.wantRuns(0)
+	})
 }
 
 // damagedStore replaces the outcome of each record that Reserve returns.
@@ -194,69 +215,73 @@ func (s damagedStore) Reserve(ctx context.Context, claim store.Claim) (store.Res
 // The summary is stored instead of the body. Config.Replay rebuilds the response from it.
 func TestSummary(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
-		runtime.Summarize(r.Context(), []byte("replaced by the next call"))
-		runtime.Summarize(r.Context(), []byte("s3://warehouse/1.json"))
-		w.Header().Set("ETag", `"old"`)
-		return respondWith(200, `"first"`)(w, r)
-	}, func(cfg *runtime.Config) {
-		cfg.Replay = func(ctx context.Context, r *runtime.Request, summary []byte) (any, error) {
-			runtime.SetHeader(ctx, "ETag", `"new"`)
-			return r.Operation.ID + " " + string(summary), nil
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			runtime.Summarize(r.Context(), []byte("replaced by the next call"))
+			runtime.Summarize(r.Context(), []byte("s3://warehouse/1.json"))
+			w.Header().Set("ETag", `"old"`)
+			return respondWith(200, `"first"`)(w, r)
+		}, func(cfg *runtime.Config) {
+			cfg.Replay = func(ctx context.Context, r *runtime.Request, summary []byte) (any, error) {
+				runtime.SetHeader(ctx, "ETag", `"new"`)
+				return r.Operation.ID + " " + string(summary), nil
+			}
+		})
+		r := request{path: tablePath, key: newKey()}
+		server.send(r).want(200, `"first"`)
+		if outcome := server.record(r.key).Outcome; outcome.Kind != store.KindSummary || string(outcome.Payload) != "s3://warehouse/1.json" {
+			t.Errorf("stored %q %q, want the summary", outcome.Kind, outcome.Payload)
 		}
-	})
-	r := request{path: tablePath, key: newKey()}
-	server.send(r).want(200, `"first"`)
-	if outcome := server.record(r.key).Outcome; outcome.Kind != store.KindSummary || string(outcome.Payload) != "s3://warehouse/1.json" {
-		t.Errorf("stored %q %q, want the summary", outcome.Kind, outcome.Payload)
-	}
-	got := server.send(r).wantReplay(200, "\"updateTable s3://warehouse/1.json\"\n")
-	if etag := got.Header()["ETag"]; len(etag) != 1 || etag[0] != `"new"` {
-		t.Errorf("ETag %q, want the one of Config.Replay", etag)
-	}
+		got := server.send(r).wantReplay(200, "\"updateTable s3://warehouse/1.json\"\n")
+		if etag := got.Header()["ETag"]; len(etag) != 1 || etag[0] != `"new"` {
+			t.Errorf("ETag %q, want the one of Config.Replay", etag)
+		}
 
-	server.setHandler(func(_ http.ResponseWriter, r *http.Request) error {
-		runtime.Summarize(r.Context(), []byte("not used for errors"))
-		return runtime.Errorf(409, "", "conflict")
+		server.setHandler(func(_ http.ResponseWriter, r *http.Request) error {
+			runtime.Summarize(r.Context(), []byte("not used for errors"))
+			return runtime.Errorf(409, "", "conflict")
+		})
+		r.key = newKey()
+		server.send(r).wantError(409, "ConflictException")
+		server.send(r).wantReplay(409, `{"error":{"message":"conflict","type":"ConflictException","code":409}}`)
+		server.wantRuns(2)
 	})
-	r.key = newKey()
-	server.send(r).wantError(409, "ConflictException")
-	server.send(r).wantReplay(409, `{"error":{"message":"conflict","type":"ConflictException","code":409}}`)
-	server.wantRuns(2)
 }
 
 // With a summary, a large body is encoded after the record has been stored.
 func TestDeferBody(t *testing.T) {
 	t.Parallel()
-	var server *testServer
-	r := request{path: tablePath, key: newKey()}
-	server = newServer(t, func(w http.ResponseWriter, request *http.Request) error {
-		encode := func() ([]byte, error) {
-			if server.record(r.key).Outcome == nil {
-				t.Error("the body is encoded before the record is stored")
+	synctest.Test(t, func(t *testing.T) {
+		var server *testServer
+		r := request{path: tablePath, key: newKey()}
+		server = newServer(t, func(w http.ResponseWriter, request *http.Request) error {
+			encode := func() ([]byte, error) {
+				if server.record(r.key).Outcome == nil {
+					t.Error("the body is encoded before the record is stored")
+				}
+				return []byte("{}"), nil
 			}
-			return []byte("{}"), nil
+			if runtime.DeferBody(w, request, encode) {
+				t.Error("the body is deferred although the guard stores it")
+			}
+			runtime.Summarize(request.Context(), []byte("summary"))
+			if !runtime.DeferBody(w, request, encode) {
+				t.Error("the body is not deferred")
+			}
+			runtime.WriteResponse(w, request, "application/json", nil)
+			return nil
+		})
+		got := server.send(r).want(200, "{}")
+		if mediaType := got.Header().Get("Content-Type"); mediaType != "application/json" {
+			t.Errorf("Content-Type %q", mediaType)
 		}
-		if runtime.DeferBody(w, request, encode) {
-			t.Error("the body is deferred although the guard stores it")
-		}
-		runtime.Summarize(request.Context(), []byte("summary"))
-		if !runtime.DeferBody(w, request, encode) {
-			t.Error("the body is not deferred")
-		}
-		runtime.WriteResponse(w, request, "application/json", nil)
-		return nil
 	})
-	got := server.send(r).want(200, "{}")
-	if mediaType := got.Header().Get("Content-Type"); mediaType != "application/json" {
-		t.Errorf("Content-Type %q", mediaType)
-	}
 }
 
 // If Config.Replay fails, the client must not get a 4xx, because the request was applied.
 func TestReplayHookFails(t *testing.T) {
 	t.Parallel()
-	ctx, disconnect := context.WithCancel(t.Context())
+	var disconnect context.CancelFunc
 	for name, test := range map[string]struct {
 		replay func(context.Context) (any, error)
 		status int
@@ -267,26 +292,28 @@ func TestReplayHookFails(t *testing.T) {
 		"503":     {func(context.Context) (any, error) { return nil, runtime.Errorf(503, "", "later") }, 503, "ServiceUnavailableException"},
 		"no body": {func(context.Context) (any, error) { return nil, nil }, 500, runtime.TypeStateUnknown},
 		"no JSON": {func(context.Context) (any, error) { return func() {}, nil }, 500, runtime.TypeStateUnknown},
-		"panic":   {func(context.Context) (any, error) { panic("broken") }, 500, runtime.TypeStateUnknown},
+		"panic":   {func(context.Context) (any, error) { panic(plannedPanic) }, 500, runtime.TypeStateUnknown},
 		"client disconnects": {func(ctx context.Context) (any, error) {
 			disconnect()
 			return nil, fmt.Errorf("read the file: %w", ctx.Err())
 		}, 503, runtime.TypeInProgress},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
-				runtime.Summarize(r.Context(), []byte("s"))
-				return respondWith(200, "{}")(w, r)
-			}, func(cfg *runtime.Config) {
-				cfg.Replay = func(ctx context.Context, _ *runtime.Request, _ []byte) (any, error) { return test.replay(ctx) }
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+					runtime.Summarize(r.Context(), []byte("s"))
+					return respondWith(200, "{}")(w, r)
+				}, func(cfg *runtime.Config) {
+					cfg.Replay = func(ctx context.Context, _ *runtime.Request, _ []byte) (any, error) { return test.replay(ctx) }
+				})
+				r := request{path: tablePath, key: newKey()}
+				server.send(r).want(200, "{}")
+				if test.typ == runtime.TypeInProgress {
+					r.ctx, disconnect = context.WithCancel(t.Context())
+				}
+				server.send(r).wantError(test.status, test.typ)
+				server.wantRuns(1)
 			})
-			r := request{path: tablePath, key: newKey()}
-			server.send(r).want(200, "{}")
-			if test.typ == runtime.TypeInProgress {
-				r.ctx = ctx
-			}
-			server.send(r).wantError(test.status, test.typ)
-			server.wantRuns(1)
 		})
 	}
 }
@@ -294,55 +321,61 @@ func TestReplayHookFails(t *testing.T) {
 // The handler of a request with a key runs to its end if the client disconnects.
 func TestClientDisconnects(t *testing.T) {
 	t.Parallel()
-	ctx, disconnect := context.WithCancel(t.Context())
-	server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
-		disconnect()
-		select {
-		case <-r.Context().Done():
-			t.Errorf("context of the handler: %v", r.Context().Err())
-		case <-time.After(10 * time.Millisecond):
-		}
-		return respondWith(202, "{}")(w, r)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, disconnect := context.WithCancel(t.Context())
+		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			disconnect()
+			select {
+			case <-r.Context().Done():
+				t.Errorf("context of the handler: %v", r.Context().Err())
+			case <-time.After(time.Second):
+			}
+			return respondWith(202, "{}")(w, r)
+		})
+		key := newKey()
+		server.send(request{key: key, ctx: ctx})
+		server.send(request{key: key}).wantReplay(202, "{}")
+		server.wantRuns(1)
 	})
-	key := newKey()
-	server.send(request{key: key, ctx: ctx})
-	server.send(request{key: key}).wantReplay(202, "{}")
-	server.wantRuns(1)
 }
 
 // The outcome is stored before the client gets any part of the response.
 func TestResponseIsSentAfterRecord(t *testing.T) {
 	t.Parallel()
-	w := httptest.NewRecorder()
-	s := &faultyStore{Store: newMemory(t), finalize: func(int64) (error, bool) {
-		if w.Flushed || w.Body.Len() > 0 || len(w.Header()) > 0 {
-			t.Errorf("response was sent before the outcome was stored: %v %s", w.Header(), w.Body)
+	synctest.Test(t, func(t *testing.T) {
+		w := httptest.NewRecorder()
+		s := &faultyStore{Store: newMemory(t), finalize: func(int64) (error, bool) {
+			if w.Flushed || w.Body.Len() > 0 || len(w.Header()) > 0 {
+				t.Errorf("response was sent before the outcome was stored: %v %s", w.Header(), w.Body)
+			}
+			return nil, false
+		}}
+		server := newServerWithStore(t, s, respondWith(200, "{}"))
+		server.http.ServeHTTP(w, request{key: newKey()}.http())
+		(&response{w, t}).want(200, "{}")
+		if got := s.finalizes.Load(); got != 1 {
+			t.Errorf("%d calls of Finalize, want 1", got)
 		}
-		return nil, false
-	}}
-	server := newServerWithStore(t, s, respondWith(200, "{}"))
-	server.http.ServeHTTP(w, request{key: newKey()}.http())
-	(&response{w, t}).want(200, "{}")
-	if got := s.finalizes.Load(); got != 1 {
-		t.Errorf("%d calls of Finalize, want 1", got)
-	}
+	})
 }
 
 func TestResponseIsBuffered(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
-		controller := http.NewResponseController(w)
-		if _, _, err := controller.Hijack(); err == nil {
-			t.Error("the handler can hijack the connection")
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
+			controller := http.NewResponseController(w)
+			if _, _, err := controller.Hijack(); err == nil {
+				t.Error("the handler can hijack the connection")
+			}
+			w.WriteHeader(http.StatusEarlyHints) // ignored
+			w.WriteHeader(http.StatusNoContent)
+			if _, err := w.Write([]byte("x")); !errors.Is(err, http.ErrBodyNotAllowed) {
+				t.Errorf("writing a body after status 204 returns %v, want %v", err, http.ErrBodyNotAllowed)
+			}
+			return controller.Flush()
+		})
+		if server.send(request{key: newKey()}).want(204, "").Flushed {
+			t.Error("the response was flushed before it was recorded")
 		}
-		w.WriteHeader(http.StatusEarlyHints) // ignored
-		w.WriteHeader(http.StatusNoContent)
-		if _, err := w.Write([]byte("x")); !errors.Is(err, http.ErrBodyNotAllowed) {
-			t.Errorf("writing a body after status 204 returns %v, want %v", err, http.ErrBodyNotAllowed)
-		}
-		return controller.Flush()
 	})
-	if server.send(request{key: newKey()}).want(204, "").Flushed {
-		t.Error("the response was flushed before it was recorded")
-	}
 }

@@ -105,7 +105,7 @@ func (s *simulation) handle(w http.ResponseWriter, r *http.Request) error {
 	case s.happens(20):
 		return runtime.Errorf(503, "", "overloaded")
 	case s.happens(10):
-		panic("before the commit")
+		panic(plannedPanic + " before the commit")
 	case history.applied > 0:
 		return runtime.Errorf(409, "CommitFailedException", "Requirement failed")
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -67,25 +68,29 @@ func TestPathValue(t *testing.T) {
 
 func TestRawPathValue(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
-		_, err := io.WriteString(w, runtime.RawPathValue(r.Context(), "namespace")+" "+runtime.RawPathValue(r.Context(), "prefix"))
-		return err
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			_, err := io.WriteString(w, runtime.RawPathValue(r.Context(), "namespace")+" "+runtime.RawPathValue(r.Context(), "prefix"))
+			return err
+		})
+		server.send(request{path: "/v1/namespaces/a%252E%2Eb+c/tables"}).want(200, "a%252E%2Eb%2Bc ")
+		if got := runtime.RawPathValue(t.Context(), "namespace"); got != "" {
+			t.Errorf("without a request: %q, want an empty string", got)
+		}
 	})
-	server.send(request{path: "/v1/namespaces/a%252E%2Eb+c/tables"}).want(200, "a%252E%2Eb%2Bc ")
-	if got := runtime.RawPathValue(t.Context(), "namespace"); got != "" {
-		t.Errorf("without a request: %q, want an empty string", got)
-	}
 }
 
 func TestInvalidPathEncoding(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, respondWith(200, "{}"))
-	r := request{key: newKey()}.http()
-	r.URL.Path, r.URL.RawPath = "/v1/namespaces/%zz/tables", "/v1/namespaces/%zz/tables"
-	w := httptest.NewRecorder()
-	server.http.ServeHTTP(w, r)
-	(&response{w, t}).wantError(400, "BadRequestException")
-	server.wantRuns(0)
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, respondWith(200, "{}"))
+		r := request{key: newKey()}.http()
+		r.URL.Path, r.URL.RawPath = "/v1/namespaces/%zz/tables", "/v1/namespaces/%zz/tables"
+		w := httptest.NewRecorder()
+		server.http.ServeHTTP(w, r)
+		(&response{w, t}).wantError(400, "BadRequestException")
+		server.wantRuns(0)
+	})
 }
 
 // PathValue returns each value that a client has escaped.
@@ -112,29 +117,31 @@ func FuzzPathValue(f *testing.F) {
 // The handler and the hooks can read the body, in any way and more than once.
 func TestRequestBody(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
-		body, err := runtime.ReadBody(r)
-		if err != nil {
-			return err
-		}
-		if raw := runtime.RawBody(r.Context()); string(raw) != string(body) {
-			t.Errorf("RawBody returns %q, want %q", raw, body)
-		}
-		if runtime.Key(r.Context()) != "" {
-			if read, err := io.ReadAll(r.Body); string(read) != string(body) || err != nil {
-				t.Errorf("r.Body contains %q, %v, want %q", read, err, body)
+	newEchoServer := func(t *testing.T) *testServer {
+		return newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			body, err := runtime.ReadBody(r)
+			if err != nil {
+				return err
 			}
-		}
-		return respondWith(200, string(body))(w, r)
-	}, func(cfg *runtime.Config) {
-		cfg.MaxRequestBody = 20
-		cfg.MaxRequestBodyOf = func(op *runtime.Operation) int64 {
-			if op == updateTable {
-				return 5
+			if raw := runtime.RawBody(r.Context()); string(raw) != string(body) {
+				t.Errorf("RawBody returns %q, want %q", raw, body)
 			}
-			return 20
-		}
-	})
+			if runtime.Key(r.Context()) != "" {
+				if read, err := io.ReadAll(r.Body); string(read) != string(body) || err != nil {
+					t.Errorf("r.Body contains %q, %v, want %q", read, err, body)
+				}
+			}
+			return respondWith(200, string(body))(w, r)
+		}, func(cfg *runtime.Config) {
+			cfg.MaxRequestBody = 20
+			cfg.MaxRequestBodyOf = func(op *runtime.Operation) int64 {
+				if op == updateTable {
+					return 5
+				}
+				return 20
+			}
+		})
+	}
 	for name, test := range map[string]struct {
 		request request
 		status  int
@@ -150,46 +157,54 @@ func TestRequestBody(t *testing.T) {
 		"identity, then zstd": {request{header: http.Header{"Content-Encoding": {"identity", " zstd "}}}, 415, "UnsupportedMediaTypeException"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, key := range []string{"", newKey()} {
-				r := test.request
-				r.key = key
-				got := server.send(r)
-				if test.status != 200 {
-					got.wantError(test.status, test.typ)
-					if key != "" && server.record(key) != nil {
-						t.Error("the refused request has a record")
+			synctest.Test(t, func(t *testing.T) {
+				server := newEchoServer(t)
+				for _, key := range []string{"", newKey()} {
+					r := test.request
+					r.key = key
+					got := server.send(r)
+					if test.status != 200 {
+						got.wantError(test.status, test.typ)
+						if key != "" && server.record(key) != nil {
+							t.Error("the refused request has a record")
+						}
+					} else if got.Code != 200 {
+						t.Errorf("got %d %s, want 200", got.Code, got.Body)
 					}
-				} else if got.Code != 200 {
-					t.Errorf("got %d %s, want 200", got.Code, got.Body)
 				}
-			}
+			})
 		})
 	}
 	// A request without a body has no coding either.
-	server.setHandler(respondWith(204, ""))
-	server.send(request{
-		method: http.MethodDelete, path: tablePath, key: newKey(), header: http.Header{"Content-Encoding": {"gzip"}},
-	}).want(204, "")
+	synctest.Test(t, func(t *testing.T) {
+		server := newEchoServer(t)
+		server.setHandler(respondWith(204, ""))
+		server.send(request{
+			method: http.MethodDelete, path: tablePath, key: newKey(), header: http.Header{"Content-Encoding": {"gzip"}},
+		}).want(204, "")
+	})
 }
 
 func TestBodyCannotBeRead(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, respondWith(200, "{}"))
-	for _, test := range []struct {
-		err    error
-		status int
-		typ    string
-	}{
-		{io.ErrUnexpectedEOF, 400, "BadRequestException"},
-		{&http.MaxBytesError{Limit: 7}, 413, "PayloadTooLargeException"}, // of a middleware
-	} {
-		r := request{key: newKey()}.http()
-		r.Body = io.NopCloser(iotest.ErrReader(test.err))
-		w := httptest.NewRecorder()
-		server.http.ServeHTTP(w, r)
-		(&response{w, t}).wantError(test.status, test.typ)
-	}
-	server.wantRuns(0)
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, respondWith(200, "{}"))
+		for _, test := range []struct {
+			err    error
+			status int
+			typ    string
+		}{
+			{io.ErrUnexpectedEOF, 400, "BadRequestException"},
+			{&http.MaxBytesError{Limit: 7}, 413, "PayloadTooLargeException"}, // of a middleware
+		} {
+			r := request{key: newKey()}.http()
+			r.Body = io.NopCloser(iotest.ErrReader(test.err))
+			w := httptest.NewRecorder()
+			server.http.ServeHTTP(w, r)
+			(&response{w, t}).wantError(test.status, test.typ)
+		}
+		server.wantRuns(0)
+	})
 }
 
 // A key belongs to a single request. JSON bodies are compared by value, other bodies byte by byte.
@@ -226,25 +241,27 @@ func TestKeyReuse(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			server := newServer(t, respondWith(200, `{"id":"first"}`))
-			first := first
-			first.key = newKey()
-			second := first
-			test.change(&second)
-			server.send(first).want(200, `{"id":"first"}`)
-			before := server.record(first.key)
-			if got := server.send(second); test.same {
-				got.wantReplay(200, `{"id":"first"}`)
-			} else {
-				got.wantError(422, "IdempotencyKeyReusedException")
-				if body := got.Body.String(); strings.Contains(body, "first\"") || strings.Contains(body, "alice") {
-					t.Errorf("the error contains data of the first request: %s", body)
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, respondWith(200, `{"id":"first"}`))
+				first := first
+				first.key = newKey()
+				second := first
+				test.change(&second)
+				server.send(first).want(200, `{"id":"first"}`)
+				before := server.record(first.key)
+				if got := server.send(second); test.same {
+					got.wantReplay(200, `{"id":"first"}`)
+				} else {
+					got.wantError(422, "IdempotencyKeyReusedException")
+					if body := got.Body.String(); strings.Contains(body, "first\"") || strings.Contains(body, "alice") {
+						t.Errorf("the error contains data of the first request: %s", body)
+					}
 				}
-			}
-			server.wantRuns(1)
-			if diff := cmp.Diff(before, server.record(first.key)); diff != "" {
-				t.Errorf("the record has changed (-before +after)\n%s", diff)
-			}
+				server.wantRuns(1)
+				if diff := cmp.Diff(before, server.record(first.key)); diff != "" {
+					t.Errorf("the record has changed (-before +after)\n%s", diff)
+				}
+			})
 		})
 	}
 	for _, test := range []struct {
@@ -270,15 +287,17 @@ func TestKeyReuse(t *testing.T) {
 // The record names the operation and its path, but not the query or the principal.
 func TestStoredBinding(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, respondWith(200, "{}"))
-	key := newKey()
-	server.send(request{key: key, user: "alice", path: "/v1/p/namespaces/ü%1Fx/tables?token=hidden"}).want(200, "{}")
-	binding := server.record(key).Binding
-	if want := "createTable /v1/p/namespaces/%C3%BC%1Fx/tables hash=2"; binding.Operation != want {
-		t.Errorf("operation %q, want %q", binding.Operation, want)
-	}
-	const hashOfAlice = "2bd806c97f0e00af1a1fc3328fa763a9269723c8db8fac4f93af71db186d6e90"
-	if got := binding.Principal.String(); got != hashOfAlice {
-		t.Errorf("principal %s, want %s", got, hashOfAlice)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, respondWith(200, "{}"))
+		key := newKey()
+		server.send(request{key: key, user: "alice", path: "/v1/p/namespaces/ü%1Fx/tables?token=hidden"}).want(200, "{}")
+		binding := server.record(key).Binding
+		if want := "createTable /v1/p/namespaces/%C3%BC%1Fx/tables hash=2"; binding.Operation != want {
+			t.Errorf("operation %q, want %q", binding.Operation, want)
+		}
+		const hashOfAlice = "2bd806c97f0e00af1a1fc3328fa763a9269723c8db8fac4f93af71db186d6e90"
+		if got := binding.Principal.String(); got != hashOfAlice {
+			t.Errorf("principal %s, want %s", got, hashOfAlice)
+		}
+	})
 }

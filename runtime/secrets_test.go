@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -13,17 +14,19 @@ import (
 
 func TestSecretsAreNotStored(t *testing.T) {
 	t.Parallel()
-	const body = `{"metadata-location":"s3://w/1","metadata":{"snapshot-id":9007199254740993,"a":"<&>"},` +
-		`"config":{"s3.access-key-id":"hidden","s3.secret-access-key":"hidden","client.region":"eu"},` +
-		`"storage-credentials":[{"prefix":"s3://w","config":{"s3.secret-access-key":"hidden"}}]}`
-	const stored = `{"config":{"client.region":"eu"},"metadata":{"a":"<&>","snapshot-id":9007199254740993},"metadata-location":"s3://w/1"}`
-	server := newServer(t, respondWith(200, body))
-	r := request{key: newKey()}
-	server.send(r).want(200, body)
-	if got := string(server.record(r.key).Outcome.Payload); got != stored {
-		t.Errorf("stored %s, want %s", got, stored)
-	}
-	server.send(r).wantReplay(200, stored)
+	synctest.Test(t, func(t *testing.T) {
+		const body = `{"metadata-location":"s3://w/1","metadata":{"snapshot-id":9007199254740993,"a":"<&>"},` +
+			`"config":{"s3.access-key-id":"hidden","s3.secret-access-key":"hidden","client.region":"eu"},` +
+			`"storage-credentials":[{"prefix":"s3://w","config":{"s3.secret-access-key":"hidden"}}]}`
+		const stored = `{"config":{"client.region":"eu"},"metadata":{"a":"<&>","snapshot-id":9007199254740993},"metadata-location":"s3://w/1"}`
+		server := newServer(t, respondWith(200, body))
+		r := request{key: newKey()}
+		server.send(r).want(200, body)
+		if got := string(server.record(r.key).Outcome.Payload); got != stored {
+			t.Errorf("stored %s, want %s", got, stored)
+		}
+		server.send(r).wantReplay(200, stored)
+	})
 }
 
 func TestRemoveSecrets(t *testing.T) {
@@ -60,19 +63,21 @@ func TestRemoveSecrets(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			server := newServer(t, respondWith(200, test.body))
-			op := *createTable
-			op.Secrets = test.secrets
-			server.http = server.guard.Handler(&op, "/v1/x", server.handle)
-			key := newKey()
-			server.send(request{path: "/v1/x", key: key}).want(200, test.body)
-			outcome := server.record(key).Outcome
-			if diff := cmp.Diff(test.stored, string(outcome.Payload)); diff != "" {
-				t.Errorf("stored body (-want +got)\n%s", diff)
-			}
-			if omitted := outcome.Kind == store.KindOmitted; omitted != (test.stored == "") {
-				t.Errorf("kind %q", outcome.Kind)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, respondWith(200, test.body))
+				op := *createTable
+				op.Secrets = test.secrets
+				server.http = server.guard.Handler(&op, "/v1/x", server.handle)
+				key := newKey()
+				server.send(request{path: "/v1/x", key: key}).want(200, test.body)
+				outcome := server.record(key).Outcome
+				if diff := cmp.Diff(test.stored, string(outcome.Payload)); diff != "" {
+					t.Errorf("stored body (-want +got)\n%s", diff)
+				}
+				if omitted := outcome.Kind == store.KindOmitted; omitted != (test.stored == "") {
+					t.Errorf("kind %q", outcome.Kind)
+				}
+			})
 		})
 	}
 }
@@ -80,25 +85,27 @@ func TestRemoveSecrets(t *testing.T) {
 // The guard recognizes secret settings by their names. Iceberg's clients use these names.
 func TestSecretSettings(t *testing.T) {
 	t.Parallel()
-	secret := []string{
-		"token", "TOKEN", "s3.access-key-id", "s3.secret-access-key", "s3.session-token", "s3.sse.key", "gcs.oauth2.token",
-		"adls.sas-token.account.dfs.core.windows.net", "adls.auth.shared-key.account.key", "adls.connection-string.sas",
-		"credential", "credentials", "oauth2-client-secret", "rest.signer.signature", "password", "jdbc.password",
-		"private_key", "client.private-key", "gcs.encryption-key", "gcs.decryption-key", "header.Authorization", "apiKey",
-		"accessKey", "bearer", "io.passphrase", "adls.connection-string.account", "header.Cookie",
-	}
-	public := []string{
-		"client.region", "s3.endpoint", "s3.path-style-access", "io-impl", "uri", "warehouse", "s3.signer.uri", "gcs.project-id",
-		"write.format.default", "disaster.recovery", "cache-enabled", "s3.delete-enabled", "owner", "prefix", "keyspace", "signer",
-	}
-	server := newServer(t, nil)
-	for _, name := range append(secret, public...) {
-		server.setHandler(respondWith(200, `{"config":{"`+name+`":"v"}}`))
-		key := newKey()
-		server.send(request{key: key})
-		stored := strings.Contains(string(server.record(key).Outcome.Payload), name)
-		if want := slices.Contains(public, name); stored != want {
-			t.Errorf("%s is stored: %t, want %t", name, stored, want)
+	synctest.Test(t, func(t *testing.T) {
+		secret := []string{
+			"token", "TOKEN", "s3.access-key-id", "s3.secret-access-key", "s3.session-token", "s3.sse.key", "gcs.oauth2.token",
+			"adls.sas-token.account.dfs.core.windows.net", "adls.auth.shared-key.account.key", "adls.connection-string.sas",
+			"credential", "credentials", "oauth2-client-secret", "rest.signer.signature", "password", "jdbc.password",
+			"private_key", "client.private-key", "gcs.encryption-key", "gcs.decryption-key", "header.Authorization", "apiKey",
+			"accessKey", "bearer", "io.passphrase", "adls.connection-string.account", "header.Cookie",
 		}
-	}
+		public := []string{
+			"client.region", "s3.endpoint", "s3.path-style-access", "io-impl", "uri", "warehouse", "s3.signer.uri", "gcs.project-id",
+			"write.format.default", "disaster.recovery", "cache-enabled", "s3.delete-enabled", "owner", "prefix", "keyspace", "signer",
+		}
+		server := newServer(t, nil)
+		for _, name := range append(secret, public...) {
+			server.setHandler(respondWith(200, `{"config":{"`+name+`":"v"}}`))
+			key := newKey()
+			server.send(request{key: key})
+			stored := strings.Contains(string(server.record(key).Outcome.Payload), name)
+			if want := slices.Contains(public, name); stored != want {
+				t.Errorf("%s is stored: %t, want %t", name, stored, want)
+			}
+		}
+	})
 }

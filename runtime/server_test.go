@@ -18,11 +18,16 @@ import (
 	"github.com/google/uuid"
 	"go.uber.org/goleak"
 
+	"github.com/onceberg/onceberg/internal/testkit/warmup"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// Tests with a guard run in synctest.Test, so that its time limits do not depend on the machine's speed.
+func TestMain(m *testing.M) {
+	warmup.Compression()
+	goleak.VerifyTestMain(m)
+}
 
 const keyHeader = "Idempotency-Key"
 
@@ -102,6 +107,7 @@ func newServerWithStore(t *testing.T, s store.Store, handler runtime.Handler, co
 		if err := guard.Close(ctx); err != nil {
 			t.Error(err)
 		}
+		server.wantOnlyPlannedPanics()
 	})
 	server.http = newRouter(guard, server.handle)
 	return server
@@ -148,6 +154,20 @@ func (s *testServer) wantRuns(want int64) {
 	s.t.Helper()
 	if got := s.runs.Load(); got != want {
 		s.t.Errorf("handler ran %d times, want %d", got, want)
+	}
+}
+
+// plannedPanic begins the value of each panic that a test causes on purpose.
+const plannedPanic = "broken"
+
+// wantOnlyPlannedPanics checks the log for other panics. The response does not show them: for a commit, the guard
+// turns a panic into the same status and error type as an unknown outcome.
+func (s *testServer) wantOnlyPlannedPanics() {
+	for line := range strings.Lines(s.log.String()) {
+		_, value, found := strings.Cut(line, "panic: ")
+		if found && !strings.HasPrefix(value, plannedPanic) && !strings.HasPrefix(value, http.ErrAbortHandler.Error()) {
+			s.t.Errorf("the guard has recovered a panic: %s", line)
+		}
 	}
 }
 
@@ -294,6 +314,15 @@ func (r *response) wantError(status int, typ string) *response {
 	return r
 }
 
+// wantType checks the type of an error response, which may be a replay.
+func (r *response) wantType(typ string) *response {
+	r.t.Helper()
+	if !strings.Contains(r.Body.String(), `"type":"`+typ+`"`) {
+		r.t.Errorf("got %d %s, want the error type %s", r.Code, r.Body, typ)
+	}
+	return r
+}
+
 // events counts the events and the store calls that the guard reports.
 type events struct {
 	mu     sync.Mutex
@@ -385,7 +414,7 @@ func failWithStatus(status int) runtime.Handler {
 	return failWith(runtime.Errorf(status, "X", "failed"))
 }
 
-func panickingHandler(http.ResponseWriter, *http.Request) error { panic("broken") }
+func panickingHandler(http.ResponseWriter, *http.Request) error { panic(plannedPanic) }
 
 // blockingHandler returns a handler that sends to started, and runs next after release was
 // called.

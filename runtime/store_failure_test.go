@@ -17,39 +17,41 @@ import (
 // runs without a record. If the store is full, it never runs.
 func TestReserveFails(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct {
-		err     error
-		setting runtime.OnStoreError
-		runs    int64
-		message string
-	}{
-		{errConnection, "", 0, "does not respond"},
-		{errConnection, runtime.StoreErrorBypass, 1, ""},
-		{store.ErrFull, runtime.StoreErrorFail, 0, "is full"},
-		{store.ErrFull, runtime.StoreErrorBypass, 0, "is full"},
-		{store.ErrClosed, "", 0, "does not respond"},
-	} {
-		faulty := &faultyStore{Store: newMemory(t), reserve: failFirst(1, fmt.Errorf("reserve: %w", test.err), false)}
-		server := newServerWithStore(t, faulty, func(w http.ResponseWriter, r *http.Request) error {
-			if key := runtime.Key(r.Context()); key != "" {
-				t.Errorf("Key returns %q for a request without a record", key)
+	synctest.Test(t, func(t *testing.T) {
+		for _, test := range []struct {
+			err     error
+			setting runtime.OnStoreError
+			runs    int64
+			message string
+		}{
+			{errConnection, "", 0, "does not respond"},
+			{errConnection, runtime.StoreErrorBypass, 1, ""},
+			{store.ErrFull, runtime.StoreErrorFail, 0, "is full"},
+			{store.ErrFull, runtime.StoreErrorBypass, 0, "is full"},
+			{store.ErrClosed, "", 0, "does not respond"},
+		} {
+			faulty := &faultyStore{Store: newMemory(t), reserve: failFirst(1, fmt.Errorf("reserve: %w", test.err), false)}
+			server := newServerWithStore(t, faulty, func(w http.ResponseWriter, r *http.Request) error {
+				if key := runtime.Key(r.Context()); key != "" {
+					t.Errorf("Key returns %q for a request without a record", key)
+				}
+				return respondWith(200, "{}")(w, r)
+			}, func(cfg *runtime.Config) { cfg.OnStoreError = test.setting })
+			got := server.send(request{key: newKey()})
+			server.wantRuns(test.runs)
+			if test.runs == 1 {
+				got.want(200, "{}")
+				continue
 			}
-			return respondWith(200, "{}")(w, r)
-		}, func(cfg *runtime.Config) { cfg.OnStoreError = test.setting })
-		got := server.send(request{key: newKey()})
-		server.wantRuns(test.runs)
-		if test.runs == 1 {
-			got.want(200, "{}")
-			continue
+			got.wantError(503, "ServiceUnavailableException")
+			if body := got.Body.String(); !strings.Contains(body, test.message) || strings.Contains(body, "refused") {
+				t.Errorf("%v: got %s, want %q without the cause", test.err, body, test.message)
+			}
+			if retryAfter := got.Header().Get("Retry-After"); retryAfter != "1" {
+				t.Errorf("Retry-After %q, want 1", retryAfter)
+			}
 		}
-		got.wantError(503, "ServiceUnavailableException")
-		if body := got.Body.String(); !strings.Contains(body, test.message) || strings.Contains(body, "refused") {
-			t.Errorf("%v: got %s, want %q without the cause", test.err, body, test.message)
-		}
-		if retryAfter := got.Header().Get("Retry-After"); retryAfter != "1" {
-			t.Errorf("Retry-After %q, want 1", retryAfter)
-		}
-	}
+	})
 }
 
 // If Reserve times out, the key may be reserved. The guard releases it in the background. If
@@ -59,11 +61,12 @@ func TestReserveTimesOut(t *testing.T) {
 	for _, test := range []struct {
 		reserved, lostAttempt bool
 		retryStatus           int
+		retryType             string
 	}{
-		{true, false, 404},
-		{false, false, 404},
-		{true, true, 500},
-		{false, true, 500},
+		{true, false, 404, "X"},
+		{false, false, 404, "X"},
+		{true, true, 500, runtime.TypeStateUnknown},
+		{false, true, 500, runtime.TypeStateUnknown},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newMemory(t)
@@ -79,7 +82,7 @@ func TestReserveTimesOut(t *testing.T) {
 			server.send(r).wantError(503, "ServiceUnavailableException")
 			server.wantRuns(0)
 			sleep(time.Second)
-			if got := server.send(r); got.Code != test.retryStatus {
+			if got := server.send(r).wantType(test.retryType); got.Code != test.retryStatus {
 				t.Errorf("%+v: retry got %d %s", test, got.Code, got.Body)
 			}
 			server.wantRuns(1)

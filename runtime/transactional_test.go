@@ -38,32 +38,37 @@ func TestTransaction(t *testing.T) {
 		for _, path := range []string{tablePath, tablesPath} {
 			t.Run(test.name+" "+path, func(t *testing.T) {
 				t.Parallel()
-				isReadOnly := path == tablesPath
-				s := newTransactionalStore(t)
-				server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
-					if got := inTransaction(r.Context()); got == isReadOnly {
-						t.Errorf("handler runs in a transaction: %t", got)
+				synctest.Test(t, func(t *testing.T) {
+					isReadOnly := path == tablesPath
+					s := newTransactionalStore(t)
+					server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
+						if got := inTransaction(r.Context()); got == isReadOnly {
+							t.Errorf("handler runs in a transaction: %t", got)
+						}
+						writeRow(r.Context(), "t", "1")
+						return test.handler(w, r)
+					}, withReadOnly)
+					r := request{path: path, key: newKey()}
+					first := server.send(r)
+					if first.Code != test.status {
+						t.Errorf("got %d %s, want %d", first.Code, first.Body, test.status)
 					}
-					writeRow(r.Context(), "t", "1")
-					return test.handler(w, r)
-				}, withReadOnly)
-				r := request{path: path, key: newKey()}
-				first := server.send(r)
-				if first.Code != test.status {
-					t.Errorf("got %d %s, want %d", first.Code, first.Body, test.status)
-				}
-				if changed := s.row("t") != ""; changed != (test.changed && !isReadOnly) {
-					t.Errorf("row is written: %t", changed)
-				}
-				server.setHandler(respondWith(200, `{"attempt":2}`))
-				if test.recorded {
-					server.send(r).wantReplay(test.status, first.Body.String())
-				} else {
-					server.send(r).want(200, `{"attempt":2}`)
-				}
-				if got := server.events.count(runtime.EventTakenOver); got != 0 {
-					t.Errorf("%d events taken_over, want 0", got)
-				}
+					if test.status == 500 {
+						first.wantType(map[string]string{tablePath: runtime.TypeStateUnknown, tablesPath: "InternalServerException"}[path])
+					}
+					if changed := s.row("t") != ""; changed != (test.changed && !isReadOnly) {
+						t.Errorf("row is written: %t", changed)
+					}
+					server.setHandler(respondWith(200, `{"attempt":2}`))
+					if test.recorded {
+						server.send(r).wantReplay(test.status, first.Body.String())
+					} else {
+						server.send(r).want(200, `{"attempt":2}`)
+					}
+					if got := server.events.count(runtime.EventTakenOver); got != 0 {
+						t.Errorf("%d events taken_over, want 0", got)
+					}
+				})
 			})
 		}
 	}
@@ -87,26 +92,28 @@ func TestConcurrentTransactions(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			s := newTransactionalStore(t)
-			handler, started, release := blockingHandler(func(w http.ResponseWriter, r *http.Request) error {
-				writeRow(r.Context(), "t", "2")
-				return test.handler(w, r)
+			synctest.Test(t, func(t *testing.T) {
+				s := newTransactionalStore(t)
+				handler, started, release := blockingHandler(func(w http.ResponseWriter, r *http.Request) error {
+					writeRow(r.Context(), "t", "2")
+					return test.handler(w, r)
+				})
+				server1 := newServerWithStore(t, s, respondWith(200, `{"server":1}`), withReadOnly)
+				server2 := newServerWithStore(t, s, handler, withReadOnly)
+				test.second.key = newKey()
+				second := server2.sendAsync(test.second)
+				<-started
+				server1.send(request{path: test.second.path, key: test.second.key}).want(200, `{"server":1}`)
+				release()
+				if got := <-second; test.status == 200 {
+					got.wantReplay(200, `{"server":1}`)
+				} else {
+					got.wantError(test.status, runtime.TypeKeyReused)
+				}
+				if got := s.row("t"); got != "" {
+					t.Errorf("row %q of the second server was not rolled back", got)
+				}
 			})
-			server1 := newServerWithStore(t, s, respondWith(200, `{"server":1}`), withReadOnly)
-			server2 := newServerWithStore(t, s, handler, withReadOnly)
-			test.second.key = newKey()
-			second := server2.sendAsync(test.second)
-			<-started
-			server1.send(request{path: test.second.path, key: test.second.key}).want(200, `{"server":1}`)
-			release()
-			if got := <-second; test.status == 200 {
-				got.wantReplay(200, `{"server":1}`)
-			} else {
-				got.wantError(test.status, runtime.TypeKeyReused)
-			}
-			if got := s.row("t"); got != "" {
-				t.Errorf("row %q of the second server was not rolled back", got)
-			}
 		})
 	}
 }
@@ -115,32 +122,34 @@ func TestConcurrentTransactions(t *testing.T) {
 // changes and errors of earlier runs are discarded.
 func TestTransactionIsRepeated(t *testing.T) {
 	t.Parallel()
-	s := newTransactionalStore(t)
-	s.deadlocks = 2
-	server := newServerWithStore(t, s, nil, withMode(runtime.ModeTransactional))
-	server.setHandler(func(w http.ResponseWriter, r *http.Request) error {
-		run := server.runs.Load()
-		writeRow(r.Context(), fmt.Sprint("run ", run), "x")
-		switch run {
-		case 1:
-			runtime.Summarize(r.Context(), []byte("first run"))
-			w.Header().Set("Location", "/first")
-		case 2:
-			return errors.New("could not serialize access")
+	synctest.Test(t, func(t *testing.T) {
+		s := newTransactionalStore(t)
+		s.deadlocks = 2
+		server := newServerWithStore(t, s, nil, withMode(runtime.ModeTransactional))
+		server.setHandler(func(w http.ResponseWriter, r *http.Request) error {
+			run := server.runs.Load()
+			writeRow(r.Context(), fmt.Sprint("run ", run), "x")
+			switch run {
+			case 1:
+				runtime.Summarize(r.Context(), []byte("first run"))
+				w.Header().Set("Location", "/first")
+			case 2:
+				return errors.New("could not serialize access")
+			}
+			return respondWith(200, fmt.Sprintf(`{"run":%d}`, run))(w, r)
+		})
+		r := request{key: newKey()}
+		if got := server.send(r).want(200, `{"run":3}`); got.Header().Get("Location") != "" {
+			t.Errorf("headers %v, want none of the first run", got.Header())
 		}
-		return respondWith(200, fmt.Sprintf(`{"run":%d}`, run))(w, r)
+		server.send(r).wantReplay(200, `{"run":3}`)
+		if len(s.rows) != 1 || s.row("run 3") == "" {
+			t.Errorf("rows %v, want only the one of the third run", s.rows)
+		}
+		if log := server.log.String(); strings.Contains(log, "level=ERROR") || !strings.Contains(log, "could not serialize access") {
+			t.Errorf("want the error of the second run at the debug level:\n%s", log)
+		}
 	})
-	r := request{key: newKey()}
-	if got := server.send(r).want(200, `{"run":3}`); got.Header().Get("Location") != "" {
-		t.Errorf("headers %v, want none of the first run", got.Header())
-	}
-	server.send(r).wantReplay(200, `{"run":3}`)
-	if len(s.rows) != 1 || s.row("run 3") == "" {
-		t.Errorf("rows %v, want only the one of the third run", s.rows)
-	}
-	if log := server.log.String(); strings.Contains(log, "level=ERROR") || !strings.Contains(log, "could not serialize access") {
-		t.Errorf("want the error of the second run at the debug level:\n%s", log)
-	}
 }
 
 func TestTransactionFails(t *testing.T) {
@@ -170,19 +179,21 @@ func TestTransactionFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newTransactionalStore(t)
-			test.fail(s)
-			server := newServerWithStore(t, s, test.handler, withReadOnly)
-			r := request{path: test.path, key: newKey()}
-			server.send(r).wantError(test.status, test.typ)
-			server.wantRuns(test.runs)
-			s.beginErr, s.commitErr, s.confirmErr, s.loadErr = nil, nil, nil, nil
-			server.setHandler(success)
-			if test.applied {
-				server.send(r).wantReplay(200, "{}")
-			} else {
-				server.send(r).want(200, "{}")
-			}
+			synctest.Test(t, func(t *testing.T) {
+				s := newTransactionalStore(t)
+				test.fail(s)
+				server := newServerWithStore(t, s, test.handler, withReadOnly)
+				r := request{path: test.path, key: newKey()}
+				server.send(r).wantError(test.status, test.typ)
+				server.wantRuns(test.runs)
+				s.beginErr, s.commitErr, s.confirmErr, s.loadErr = nil, nil, nil, nil
+				server.setHandler(success)
+				if test.applied {
+					server.send(r).wantReplay(200, "{}")
+				} else {
+					server.send(r).want(200, "{}")
+				}
+			})
 		})
 	}
 }
@@ -190,19 +201,21 @@ func TestTransactionFails(t *testing.T) {
 // StoreErrorBypass is only for requests whose handler has not run.
 func TestTransactionBypass(t *testing.T) {
 	t.Parallel()
-	s := newTransactionalStore(t)
-	server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
-		if key := runtime.Key(r.Context()); (key == "") == inTransaction(r.Context()) {
-			t.Errorf("Key returns %q, want a key only in a transaction", key)
-		}
-		return respondWith(200, "{}")(w, r)
-	}, withMode(runtime.ModeTransactional),
-		func(cfg *runtime.Config) { cfg.OnStoreError = runtime.StoreErrorBypass })
-	s.beginErr = errConnection
-	server.send(request{key: newKey()}).want(200, "{}")
-	s.beginErr, s.commitErr = nil, errConnection
-	server.send(request{key: newKey()}).wantError(503, "ServiceUnavailableException")
-	server.wantRuns(2)
+	synctest.Test(t, func(t *testing.T) {
+		s := newTransactionalStore(t)
+		server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
+			if key := runtime.Key(r.Context()); (key == "") == inTransaction(r.Context()) {
+				t.Errorf("Key returns %q, want a key only in a transaction", key)
+			}
+			return respondWith(200, "{}")(w, r)
+		}, withMode(runtime.ModeTransactional),
+			func(cfg *runtime.Config) { cfg.OnStoreError = runtime.StoreErrorBypass })
+		s.beginErr = errConnection
+		server.send(request{key: newKey()}).want(200, "{}")
+		s.beginErr, s.commitErr = nil, errConnection
+		server.send(request{key: newKey()}).wantError(503, "ServiceUnavailableException")
+		server.wantRuns(2)
+	})
 }
 
 // A retry does not run the handler, whatever the time in its key is.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -92,65 +93,67 @@ const (
 // A guard's reports become metrics and spans.
 func TestGuardReports(t *testing.T) {
 	t.Parallel()
-	c := newTestObserver(t)
-	records, err := memory.New(memory.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	guard, err := runtime.NewGuard(records, runtime.Config{Observer: c.observer})
-	if err != nil {
-		t.Fatal(err)
-	}
-	op := &runtime.Operation{ID: "createThing", Method: http.MethodPost, Path: "/things", Idempotent: true, KeyHeader: "Idempotency-Key"}
-	handler := guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
-		runtime.WriteResponse(w, r, "text/plain", []byte("done"))
-		return nil
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestObserver(t)
+		records, err := memory.New(memory.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		guard, err := runtime.NewGuard(records, runtime.Config{Observer: c.observer})
+		if err != nil {
+			t.Fatal(err)
+		}
+		op := &runtime.Operation{ID: "createThing", Method: http.MethodPost, Path: "/things", Idempotent: true, KeyHeader: "Idempotency-Key"}
+		handler := guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
+			runtime.WriteResponse(w, r, "text/plain", []byte("done"))
+			return nil
+		})
+		for _, request := range []struct{ key, body string }{
+			{firstKey, "{}"}, {firstKey, "{}"}, {firstKey, `{"a":1}`}, {secondKey, "{}"}, {"secret", "{}"}, {"", "{}"},
+		} {
+			r := httptest.NewRequest(http.MethodPost, "/things", strings.NewReader(request.body))
+			if request.key != "" {
+				r.Header.Set("Idempotency-Key", request.key)
+			}
+			ctx, span := c.traces.Tracer("test").Start(t.Context(), "request")
+			handler.ServeHTTP(httptest.NewRecorder(), r.WithContext(ctx))
+			span.End()
+		}
+		want := map[string]int{
+			"operation=createThing outcome=executed":    2,
+			"operation=createThing outcome=replayed":    1,
+			"operation=createThing outcome=mismatch":    1,
+			"operation=createThing outcome=invalid_key": 1,
+		}
+		if got := c.counts(t, "onceberg.idempotency.events"); !cmp.Equal(got, want) {
+			t.Error(cmp.Diff(want, got))
+		}
+		want = map[string]int{"outcome=executed": 2, "outcome=replayed": 1, "outcome=mismatch": 1, "outcome=invalid_key": 1}
+		if got := c.counts(t, "onceberg.idempotency.duration"); !cmp.Equal(got, want) {
+			t.Error(cmp.Diff(want, got))
+		}
+		want = map[string]int{"call=reserve outcome=ok": 4, "call=finalize outcome=ok": 2}
+		if got := c.counts(t, "onceberg.store.call.duration"); !cmp.Equal(got, want) {
+			t.Error(cmp.Diff(want, got))
+		}
+		names := map[string]int{}
+		for _, span := range c.spans.Ended() {
+			names[span.Name()]++
+			if span.Name() != "request" && !span.Parent().IsValid() {
+				t.Errorf("%s has no parent", span.Name())
+			}
+			if text := fmt.Sprint(span.Attributes(), span.Events()); strings.Contains(text, "secret") || strings.Contains(text, firstKey[:8]) {
+				t.Errorf("%s contains data of the request: %s", span.Name(), text)
+			}
+		}
+		want = map[string]int{
+			"request": 6, "idempotency executed": 2, "idempotency replayed": 1, "idempotency mismatch": 1, "idempotency invalid_key": 1,
+			"idempotency store reserve": 4, "idempotency store finalize": 2,
+		}
+		if !cmp.Equal(names, want) {
+			t.Error(cmp.Diff(want, names))
+		}
 	})
-	for _, request := range []struct{ key, body string }{
-		{firstKey, "{}"}, {firstKey, "{}"}, {firstKey, `{"a":1}`}, {secondKey, "{}"}, {"secret", "{}"}, {"", "{}"},
-	} {
-		r := httptest.NewRequest(http.MethodPost, "/things", strings.NewReader(request.body))
-		if request.key != "" {
-			r.Header.Set("Idempotency-Key", request.key)
-		}
-		ctx, span := c.traces.Tracer("test").Start(t.Context(), "request")
-		handler.ServeHTTP(httptest.NewRecorder(), r.WithContext(ctx))
-		span.End()
-	}
-	want := map[string]int{
-		"operation=createThing outcome=executed":    2,
-		"operation=createThing outcome=replayed":    1,
-		"operation=createThing outcome=mismatch":    1,
-		"operation=createThing outcome=invalid_key": 1,
-	}
-	if got := c.counts(t, "onceberg.idempotency.events"); !cmp.Equal(got, want) {
-		t.Error(cmp.Diff(want, got))
-	}
-	want = map[string]int{"outcome=executed": 2, "outcome=replayed": 1, "outcome=mismatch": 1, "outcome=invalid_key": 1}
-	if got := c.counts(t, "onceberg.idempotency.duration"); !cmp.Equal(got, want) {
-		t.Error(cmp.Diff(want, got))
-	}
-	want = map[string]int{"call=reserve outcome=ok": 4, "call=finalize outcome=ok": 2}
-	if got := c.counts(t, "onceberg.store.call.duration"); !cmp.Equal(got, want) {
-		t.Error(cmp.Diff(want, got))
-	}
-	names := map[string]int{}
-	for _, span := range c.spans.Ended() {
-		names[span.Name()]++
-		if span.Name() != "request" && !span.Parent().IsValid() {
-			t.Errorf("%s has no parent", span.Name())
-		}
-		if text := fmt.Sprint(span.Attributes(), span.Events()); strings.Contains(text, "secret") || strings.Contains(text, firstKey[:8]) {
-			t.Errorf("%s contains data of the request: %s", span.Name(), text)
-		}
-	}
-	want = map[string]int{
-		"request": 6, "idempotency executed": 2, "idempotency replayed": 1, "idempotency mismatch": 1, "idempotency invalid_key": 1,
-		"idempotency store reserve": 4, "idempotency store finalize": 2,
-	}
-	if !cmp.Equal(names, want) {
-		t.Error(cmp.Diff(want, names))
-	}
 }
 
 func TestStoreOutcomes(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	echo4 "github.com/labstack/echo/v4"
 	"github.com/labstack/echo/v4/middleware"
@@ -19,50 +20,52 @@ func TestProtectWarnsOfIgnoredKey(t *testing.T) {
 	own := &runtime.Operation{ID: "own", Method: "POST", Path: "/v1/own", Status: 200, Idempotent: true, KeyHeader: "Idempotency-Key"}
 	for _, name := range []string{"http", "echo", "authorize"} {
 		t.Run(name, func(t *testing.T) {
-			var log strings.Builder
-			cfg := runtime.Config{Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))}
-			if name == "authorize" {
-				cfg.Authorize = func(context.Context, *runtime.Request) error { return nil }
-			}
-			guard, runs := newGuard(t, cfg), 0
-			e := echo4.New()
-			e.Pre(middleware.Rewrite(map[string]string{"/alias": "/v1/own"}))
-			e.Use(echo4.WrapMiddleware(authenticate))
-			e.POST(own.Path, echo4.WrapHandler(guard.Handler(own, own.Path, succeed)))
-			e.Any("/*", func(c echo4.Context) error {
-				runs++
-				return c.NoContent(http.StatusNoContent)
-			})
-			var server http.Handler = e
-			if name == "http" {
-				server = runtime.Protect(e, guard)
-			} else {
-				echov4.Protect(e, guard)
-			}
-
-			const unknown = "/v1/namespaces/n/private?token=private"
-			send(server, "POST "+unknown, "", "Authorization", "alice-1")
-			for _, request := range []string{"GET " + unknown, "POST /v1/namespaces", "POST " + tableURL + "/metrics", "POST /v1/own", "POST /alias"} {
-				if got := send(server, request, newKey(), "Authorization", "alice-1"); got.Code/100 != 2 {
-					t.Errorf("%s got %d %s", request, got.Code, got.Body)
+			synctest.Test(t, func(t *testing.T) {
+				var log strings.Builder
+				cfg := runtime.Config{Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))}
+				if name == "authorize" {
+					cfg.Authorize = func(context.Context, *runtime.Request) error { return nil }
 				}
-			}
-			send(server, "POST /v1/own", newKey()) // refused before its handler
-			if log.Len() > 0 {
-				t.Fatalf("a warning without an ignored key: %s", &log)
-			}
+				guard, runs := newGuard(t, cfg), 0
+				e := echo4.New()
+				e.Pre(middleware.Rewrite(map[string]string{"/alias": "/v1/own"}))
+				e.Use(echo4.WrapMiddleware(authenticate))
+				e.POST(own.Path, echo4.WrapHandler(guard.Handler(own, own.Path, succeed)))
+				e.Any("/*", func(c echo4.Context) error {
+					runs++
+					return c.NoContent(http.StatusNoContent)
+				})
+				var server http.Handler = e
+				if name == "http" {
+					server = runtime.Protect(e, guard)
+				} else {
+					echov4.Protect(e, guard)
+				}
 
-			key, before := newKey(), runs
-			for range 2 {
-				wantResponse(t, send(server, "POST "+unknown, key, "Authorization", "alice-1"), http.StatusNoContent, "", false)
-			}
-			text := log.String()
-			if runs != before+2 || strings.Count(text, "\n") != 1 || !strings.Contains(text, "pass its Operations to Protect") {
-				t.Errorf("%d runs, log: %s", runs-before, text)
-			}
-			if strings.Contains(text, "private") || strings.Contains(text, key) {
-				t.Errorf("the log has the URL or the key: %s", text)
-			}
+				const unknown = "/v1/namespaces/n/private?token=private"
+				send(server, "POST "+unknown, "", "Authorization", "alice-1")
+				for _, request := range []string{"GET " + unknown, "POST /v1/namespaces", "POST " + tableURL + "/metrics", "POST /v1/own", "POST /alias"} {
+					if got := send(server, request, newKey(), "Authorization", "alice-1"); got.Code/100 != 2 {
+						t.Errorf("%s got %d %s", request, got.Code, got.Body)
+					}
+				}
+				send(server, "POST /v1/own", newKey()) // refused before its handler
+				if log.Len() > 0 {
+					t.Fatalf("a warning without an ignored key: %s", &log)
+				}
+
+				key, before := newKey(), runs
+				for range 2 {
+					wantResponse(t, send(server, "POST "+unknown, key, "Authorization", "alice-1"), http.StatusNoContent, "", false)
+				}
+				text := log.String()
+				if runs != before+2 || strings.Count(text, "\n") != 1 || !strings.Contains(text, "pass its Operations to Protect") {
+					t.Errorf("%d runs, log: %s", runs-before, text)
+				}
+				if strings.Contains(text, "private") || strings.Contains(text, key) {
+					t.Errorf("the log has the URL or the key: %s", text)
+				}
+			})
 		})
 	}
 }

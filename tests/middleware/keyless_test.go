@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	echo4 "github.com/labstack/echo/v4"
 
@@ -17,40 +18,45 @@ import (
 // After a 401, Java deletes the files of its commit. Other clients need the 401 to renew their token.
 func TestRepetitionWithoutKeyAndToken(t *testing.T) {
 	t.Parallel()
-	const (
-		java, duckDB = "X-Client-Version: Apache Iceberg 1.10.0", "User-Agent: duckdb/v1.5.5"
-		setProperty  = `{"requirements":[],"updates":[{"action":"set-properties","updates":{"a":"b"}}]}`
-		addSnapshot  = `{"requirements":[],"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":%d,"sequence-number":1,` +
-			`"timestamp-ms":1,"manifest-list":"1.avro","summary":{"operation":"append"}}}]}`
-	)
-	api := generated.API{UpdateTable: func(context.Context, generated.UpdateTableInput) (*generated.CommitTableResponse, error) {
-		return &generated.CommitTableResponse{MetadataLocation: "private"}, nil
-	}}
-	e := echo4.New()
-	e.Use(echo4.WrapMiddleware(authenticate))
-	generated.Register(e, api, guardOn(t, newRecords(t), runtime.Config{}))
-	protected := runtime.Protect(authenticate(generated.Handler(api, nil)), guardOn(t, newRecords(t), runtime.Config{}))
+	synctest.Test(t, func(t *testing.T) {
+		const (
+			java, duckDB = "X-Client-Version: Apache Iceberg 1.10.0", "User-Agent: duckdb/v1.5.5"
+			setProperty  = `{"requirements":[],"updates":[{"action":"set-properties","updates":{"a":"b"}}]}`
+			addSnapshot  = `{"requirements":[],"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":%d,"sequence-number":1,` +
+				`"timestamp-ms":1,"manifest-list":"1.avro","summary":{"operation":"append"}}}]}`
+		)
+		api := generated.API{UpdateTable: func(context.Context, generated.UpdateTableInput) (*generated.CommitTableResponse, error) {
+			return &generated.CommitTableResponse{MetadataLocation: "private"}, nil
+		}}
+		e := echo4.New()
+		e.Use(echo4.WrapMiddleware(authenticate))
+		generated.Register(e, api, guardOn(t, newRecords(t), runtime.Config{}))
+		protected := runtime.Protect(authenticate(generated.Handler(api, nil)), guardOn(t, newRecords(t), runtime.Config{}))
 
-	for name, server := range map[string]http.Handler{"Register": e, "Protect": protected} {
-		for i, step := range []struct {
-			client, token, body string
-			want                int
-		}{
-			{java, "alice-1", fmt.Sprintf(addSnapshot, 1), 200},
-			{java, "expired", fmt.Sprintf(addSnapshot, 1), 500},
-			{java, "expired", fmt.Sprintf(addSnapshot, 2), 401},
-			{duckDB, "expired", fmt.Sprintf(addSnapshot, 1), 401},
-			{java, "alice-1", setProperty, 200},
-			{java, "expired", setProperty, 401}, // it may be a new request
-		} {
-			r, w := httptest.NewRequest(http.MethodPost, tableURL, strings.NewReader(step.body)), httptest.NewRecorder()
-			header, value, _ := strings.Cut(step.client, ": ")
-			r.Header = http.Header{header: {value}, "Authorization": {step.token}, "Content-Type": {"application/json"}}
-			server.ServeHTTP(w, r)
-			body := w.Body.String()
-			if w.Code != step.want || w.Code == 500 && (!strings.Contains(body, runtime.TypeStateUnknown) || strings.Contains(body, "private")) {
-				t.Errorf("%s, step %d: got %d %s, want %d", name, i, w.Code, body, step.want)
+		for name, server := range map[string]http.Handler{"Register": e, "Protect": protected} {
+			for i, step := range []struct {
+				client, token, body string
+				want                int
+			}{
+				{java, "alice-1", fmt.Sprintf(addSnapshot, 1), 200},
+				{java, "expired", fmt.Sprintf(addSnapshot, 1), 500},
+				{java, "expired", fmt.Sprintf(addSnapshot, 2), 401},
+				{duckDB, "expired", fmt.Sprintf(addSnapshot, 1), 401},
+				{java, "alice-1", setProperty, 200},
+				{java, "expired", setProperty, 401}, // it may be a new request
+			} {
+				r, w := httptest.NewRequest(http.MethodPost, tableURL, strings.NewReader(step.body)), httptest.NewRecorder()
+				header, value, _ := strings.Cut(step.client, ": ")
+				r.Header = http.Header{header: {value}, "Authorization": {step.token}, "Content-Type": {"application/json"}}
+				server.ServeHTTP(w, r)
+				if step.want == 500 {
+					wantError(t, w, 500, runtime.TypeStateUnknown)
+				}
+				body := w.Body.String()
+				if w.Code != step.want || w.Code == 500 && strings.Contains(body, "private") {
+					t.Errorf("%s, step %d: got %d %s, want %d", name, i, w.Code, body, step.want)
+				}
 			}
 		}
-	}
+	})
 }

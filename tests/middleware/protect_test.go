@@ -76,50 +76,55 @@ func TestIcebergOperationsFollowTheSpec(t *testing.T) {
 }
 
 func TestLargeResponseIsRebuilt(t *testing.T) {
-	records, key, runs := newRecords(t), newKey(), map[string]int{}
-	table := tableJSON("a", strings.Repeat("x", 4<<20))
-	server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		runs[r.Method]++
-		w.Header().Set("Content-Type", "application/json")
-		io.WriteString(w, table)
-	}), guardOn(t, records, runtime.Config{}))
-	send(server, updateTable, key, "Authorization", "Bearer private")
-	record, err := records.Load(t.Context(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := fmt.Sprint(*record, *record.Outcome)
-	if t.Logf("the record has %d bytes as text", len(text)); len(text) > 1000 || runs["GET"] > 0 || strings.Contains(text, "private") {
-		t.Errorf("%d reads, record %.1000s", runs["GET"], text)
-	}
-	table = tableJSON("a", "newer")
-	retry := send(server, updateTable, key, "Authorization", "Bearer private")
-	wantResponse(t, retry, 200, table, true)
-	table = tableJSON("b", "another table")
-	if got := send(server, updateTable, key, "Authorization", "Bearer private"); got.Code != 500 || runs["POST"] != 1 || len(retry.Header()) != 3 {
-		t.Errorf("got %d after %d runs; headers of the replay: %v", got.Code, runs["POST"], retry.Header())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		records, key, runs := newRecords(t), newKey(), map[string]int{}
+		table := tableJSON("a", strings.Repeat("x", 4<<20))
+		server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			runs[r.Method]++
+			w.Header().Set("Content-Type", "application/json")
+			io.WriteString(w, table)
+		}), guardOn(t, records, runtime.Config{}))
+		send(server, updateTable, key, "Authorization", "Bearer private")
+		record, err := records.Load(t.Context(), key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := fmt.Sprint(*record, *record.Outcome)
+		if t.Logf("the record has %d bytes as text", len(text)); len(text) > 1000 || runs["GET"] > 0 || strings.Contains(text, "private") {
+			t.Errorf("%d reads, record %.1000s", runs["GET"], text)
+		}
+		table = tableJSON("a", "newer")
+		retry := send(server, updateTable, key, "Authorization", "Bearer private")
+		wantResponse(t, retry, 200, table, true)
+		table = tableJSON("b", "another table")
+		wantError(t, send(server, updateTable, key, "Authorization", "Bearer private"), 500, runtime.TypeStateUnknown)
+		if runs["POST"] != 1 || len(retry.Header()) != 3 {
+			t.Errorf("%d runs; headers of the replay: %v", runs["POST"], retry.Header())
+		}
+	})
 }
 
 func TestUndeclaredSecretsAreNotStored(t *testing.T) {
-	const secret = `{"s3.secret-access-key":"private"},`
-	table := tableJSON("a", "")
-	withProperty := strings.Replace(table, `"text"`, `"properties":`+secret+`"text"`, 1)
-	for _, c := range []struct{ request, response, replay string }{
-		{updateTable, `{"config":` + secret + table[1:], `{"config":{},` + table[1:]},
-		{updateTable, withProperty, withProperty},
-		{"POST /v1/namespaces", `{"properties":` + secret + `"namespace":[]}`, `{"namespace":[],"properties":{}}`},
-	} {
-		records, key := newRecords(t), newKey()
-		server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			io.WriteString(w, c.response)
-		}), guardOn(t, records, runtime.Config{}))
-		send(server, c.request, key)
-		wantResponse(t, send(server, c.request, key), 200, c.replay, true)
-		if record, err := records.Load(t.Context(), key); err != nil || strings.Contains(string(record.Outcome.Payload), "private") {
-			t.Errorf("%s: the secret is stored, or %v", c.response, err)
+	synctest.Test(t, func(t *testing.T) {
+		const secret = `{"s3.secret-access-key":"private"},`
+		table := tableJSON("a", "")
+		withProperty := strings.Replace(table, `"text"`, `"properties":`+secret+`"text"`, 1)
+		for _, c := range []struct{ request, response, replay string }{
+			{updateTable, `{"config":` + secret + table[1:], `{"config":{},` + table[1:]},
+			{updateTable, withProperty, withProperty},
+			{"POST /v1/namespaces", `{"properties":` + secret + `"namespace":[]}`, `{"namespace":[],"properties":{}}`},
+		} {
+			records, key := newRecords(t), newKey()
+			server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				io.WriteString(w, c.response)
+			}), guardOn(t, records, runtime.Config{}))
+			send(server, c.request, key)
+			wantResponse(t, send(server, c.request, key), 200, c.replay, true)
+			if record, err := records.Load(t.Context(), key); err != nil || strings.Contains(string(record.Outcome.Payload), "private") {
+				t.Errorf("%s: the secret is stored, or %v", c.response, err)
+			}
 		}
-	}
+	})
 }
 
 // During a slow attempt, somebody may have registered the dropped table again.
@@ -144,99 +149,111 @@ func TestPurgeNeedsProof(t *testing.T) {
 }
 
 func TestOtherAPIDoesNotRunTwice(t *testing.T) {
-	op := &runtime.Operation{ID: "order", Method: "POST", Path: "/orders", Idempotent: true, KeyHeader: "Idempotency-Key"}
-	op.CheckKey = func(string) error { return nil }
-	orders := 0
-	server := guardOn(t, newRecords(t), runtime.Config{}).Handler(op, op.Path, func(http.ResponseWriter, *http.Request) error {
-		orders++
-		return io.ErrUnexpectedEOF
-	})
-	for range 2 {
-		if got := send(server, "POST /orders", "order-1"); got.Code != 500 || orders != 1 {
-			t.Errorf("got %d after %d orders", got.Code, orders)
+	synctest.Test(t, func(t *testing.T) {
+		op := &runtime.Operation{ID: "order", Method: "POST", Path: "/orders", Idempotent: true, KeyHeader: "Idempotency-Key"}
+		op.CheckKey = func(string) error { return nil }
+		orders := 0
+		server := guardOn(t, newRecords(t), runtime.Config{}).Handler(op, op.Path, func(http.ResponseWriter, *http.Request) error {
+			orders++
+			return io.ErrUnexpectedEOF
+		})
+		const failure = `{"error":{"message":"Internal server error","type":"InternalServerException","code":500}}`
+		wantResponse(t, send(server, "POST /orders", "order-1"), 500, failure, false)
+		wantError(t, send(server, "POST /orders", "order-1"), 500, runtime.TypeStateUnknown)
+		if orders != 1 {
+			t.Errorf("%d orders, want 1", orders)
 		}
-	}
+	})
 }
 
 func TestPrincipalInsideProtect(t *testing.T) {
-	mux, key := http.NewServeMux(), newKey()
-	mux.HandleFunc(updateTable, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") })
-	server := runtime.Protect(authenticate(mux), guardOn(t, newRecords(t), runtime.Config{}))
-	send(server, updateTable, key, "Authorization", "alice-1")
-	wantResponse(t, send(server, updateTable, key, "Authorization", "alice-2"), 200, "{}", true)
-	for token, want := range map[string]int{"bob-1": 422, "expired": 500} {
-		if got := send(server, updateTable, key, "Authorization", token); got.Code != want {
-			t.Errorf("%s got %d, want %d", token, got.Code, want)
+	synctest.Test(t, func(t *testing.T) {
+		mux, key := http.NewServeMux(), newKey()
+		mux.HandleFunc(updateTable, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") })
+		server := runtime.Protect(authenticate(mux), guardOn(t, newRecords(t), runtime.Config{}))
+		send(server, updateTable, key, "Authorization", "alice-1")
+		wantResponse(t, send(server, updateTable, key, "Authorization", "alice-2"), 200, "{}", true)
+		wantError(t, send(server, updateTable, key, "Authorization", "bob-1"), 422, runtime.TypeKeyReused)
+		wantError(t, send(server, updateTable, key, "Authorization", "expired"), 500, runtime.TypeStateUnknown)
+		if got := send(server, updateTable, newKey()); got.Code != 401 {
+			t.Errorf("a first request without a token got %d", got.Code)
 		}
-	}
-	if got := send(server, updateTable, newKey()); got.Code != 401 {
-		t.Errorf("a first request without a token got %d", got.Code)
-	}
-	large, w := httptest.NewRequest("POST", tableURL, iotest.ErrReader(errors.New("the body was read"))), httptest.NewRecorder()
-	if server.ServeHTTP(w, large); w.Code != 401 {
-		t.Errorf("a large request without a token got %d", w.Code)
-	}
+		large, w := httptest.NewRequest("POST", tableURL, iotest.ErrReader(errors.New("the body was read"))), httptest.NewRecorder()
+		if server.ServeHTTP(w, large); w.Code != 401 {
+			t.Errorf("a large request without a token got %d", w.Code)
+		}
+	})
 }
 
 // The wrapped handler would take a read for the drop.
 func TestGuardOnSingleRoute(t *testing.T) {
-	guard := guardOn(t, newRecords(t), runtime.Config{})
-	for _, wrap := range []func(http.Handler) http.Handler{
-		runtime.Middleware(guard, generated.Operations),
-		func(h http.Handler) http.Handler { return runtime.Protect(h, guard) },
-	} {
-		mux, key, drops := http.NewServeMux(), newKey(), 0
-		mux.Handle("DELETE "+tableURL, wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			drops++
-			w.WriteHeader(http.StatusNoContent)
-		})))
-		send(mux, "DELETE "+tableURL, key, "X-Api-Key", "1")
-		wantResponse(t, send(mux, "DELETE "+tableURL, key, "X-Api-Key", "1"), 204, "", true)
-		if got := send(mux, "DELETE "+tableURL, key); got.Code != 401 || drops != 1 {
-			t.Errorf("without credentials: %d, after %d drops", got.Code, drops)
+	synctest.Test(t, func(t *testing.T) {
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		for _, wrap := range []func(http.Handler) http.Handler{
+			runtime.Middleware(guard, generated.Operations),
+			func(h http.Handler) http.Handler { return runtime.Protect(h, guard) },
+		} {
+			mux, key, drops := http.NewServeMux(), newKey(), 0
+			mux.Handle("DELETE "+tableURL, wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				drops++
+				w.WriteHeader(http.StatusNoContent)
+			})))
+			send(mux, "DELETE "+tableURL, key, "X-Api-Key", "1")
+			wantResponse(t, send(mux, "DELETE "+tableURL, key, "X-Api-Key", "1"), 204, "", true)
+			if got := send(mux, "DELETE "+tableURL, key); got.Code != 401 || drops != 1 {
+				t.Errorf("without credentials: %d, after %d drops", got.Code, drops)
+			}
 		}
-	}
+	})
 }
 
 func TestEchoMiddlewaresKeepTheirErrors(t *testing.T) {
-	e, key := echo4.New(), newKey()
-	e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
-		return func(c echo4.Context) error {
-			err := next(c)
-			if errors.Is(err, io.EOF) {
-				return c.String(http.StatusConflict, "exists")
+	synctest.Test(t, func(t *testing.T) {
+		e, key := echo4.New(), newKey()
+		e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
+			return func(c echo4.Context) error {
+				err := next(c)
+				if errors.Is(err, io.EOF) {
+					return c.String(http.StatusConflict, "exists")
+				}
+				return err
 			}
-			return err
+		})
+		echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
+		e.POST("/v1/namespaces", func(echo4.Context) error { return io.EOF })
+		for _, isReplay := range []bool{false, true} {
+			wantResponse(t, send(e, "POST /v1/namespaces", key), 409, "exists", isReplay)
 		}
 	})
-	echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
-	e.POST("/v1/namespaces", func(echo4.Context) error { return io.EOF })
-	for _, isReplay := range []bool{false, true} {
-		wantResponse(t, send(e, "POST /v1/namespaces", key), 409, "exists", isReplay)
-	}
 }
 
 func TestAuthorizeWithProtect(t *testing.T) {
-	guard := guardOn(t, newRecords(t), runtime.Config{Authorize: func(_ context.Context, r *runtime.Request) error {
-		if r.Principal == "guest" {
-			return errors.New("no right")
+	synctest.Test(t, func(t *testing.T) {
+		guard := guardOn(t, newRecords(t), runtime.Config{Authorize: func(_ context.Context, r *runtime.Request) error {
+			if r.Principal == "guest" {
+				return errors.New("no right")
+			}
+			return nil
+		}})
+		if text := panicOf(func() { runtime.Protect(http.NewServeMux(), guard) }); !strings.Contains(text, "Config.Authorize") {
+			t.Errorf("without an inner layer: %q", text)
 		}
-		return nil
-	}})
-	if text := panicOf(func() { runtime.Protect(http.NewServeMux(), guard) }); !strings.Contains(text, "Config.Authorize") {
-		t.Errorf("without an inner layer: %q", text)
-	}
-	e, key := echo4.New(), newKey()
-	e.Use(echo4.WrapMiddleware(authenticate))
-	echov4.Protect(e, guard)
-	e.POST(tableURL, func(c echo4.Context) error { return c.String(200, "{}") })
-	var got []int
-	for _, token := range []string{"guest-1", "expired", "alice-1", "expired", "alice-2"} {
-		got = append(got, send(e, updateTable, key, "Authorization", token).Code)
-	}
-	if diff := cmp.Diff([]int{403, 401, 200, 500, 200}, got); diff != "" {
-		t.Error(diff)
-	}
+		e, key := echo4.New(), newKey()
+		e.Use(echo4.WrapMiddleware(authenticate))
+		echov4.Protect(e, guard)
+		e.POST(tableURL, func(c echo4.Context) error { return c.String(200, "{}") })
+		var got []int
+		for _, token := range []string{"guest-1", "expired", "alice-1", "expired", "alice-2"} {
+			response := send(e, updateTable, key, "Authorization", token)
+			if response.Code == 500 {
+				wantError(t, response, 500, runtime.TypeStateUnknown)
+			}
+			got = append(got, response.Code)
+		}
+		if diff := cmp.Diff([]int{403, 401, 200, 500, 200}, got); diff != "" {
+			t.Error(diff)
+		}
+	})
 }
 
 func panicOf(f func()) (text string) {
@@ -275,6 +292,9 @@ func TestRefusalBeforeReservation(t *testing.T) {
 			go func() { first <- send(nodes[0], updateTable, key, "Authorization", "Bearer a").Code }()
 			<-time.After(2 * time.Second)
 			retry := send(nodes[retryNode], updateTable, key, "Authorization", "Bearer a")
+			if want == 500 {
+				wantError(t, retry, 500, runtime.TypeStateUnknown)
+			}
 			if status := <-first; status != 503 || retry.Code != want || runs != 0 {
 				t.Errorf("node %d: first %d, retry %d, %d runs", retryNode, status, retry.Code, runs)
 			}
@@ -283,7 +303,7 @@ func TestRefusalBeforeReservation(t *testing.T) {
 }
 
 func TestSilenceAtDeadline(t *testing.T) {
-	forEachServer(t, runtime.Config{ExecutionTimeout: 20 * time.Millisecond}, func(t *testing.T, wrap wrapper) {
+	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
 		server, key := wrap(func(_ http.ResponseWriter, r *http.Request) error {
 			if r.Method == http.MethodPost {
 				<-r.Context().Done()
@@ -291,9 +311,7 @@ func TestSilenceAtDeadline(t *testing.T) {
 			return nil
 		}), newKey()
 		for _, key := range []string{key, key, ""} {
-			if got := send(server, "POST /v1/tables/rename", key); got.Code < 500 {
-				t.Errorf("key %q: got %d", key, got.Code)
-			}
+			wantError(t, send(server, "POST /v1/tables/rename", key), 500, runtime.TypeStateUnknown)
 		}
 	})
 }
@@ -307,21 +325,23 @@ func TestPlanWithVersion4Key(t *testing.T) {
 }
 
 func TestMiddlewareStartsNewContext(t *testing.T) {
-	detach := func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { next.ServeHTTP(w, r.WithContext(context.Background())) })
-	}
-	e4, e5, guard := echo4.New(), echo5.New(), guardOn(t, newRecords(t), runtime.Config{})
-	e4.Use(echo4.WrapMiddleware(detach))
-	echov4.Protect(e4, guard)
-	e4.POST(tableURL, func(c echo4.Context) error { return c.String(200, "{}") })
-	e5.Use(echo5.WrapMiddleware(detach))
-	echov5.Protect(e5, guard)
-	e5.POST(tableURL, func(c *echo5.Context) error { return c.String(200, "{}") })
-	for _, server := range []http.Handler{e4, e5} {
-		key := newKey()
-		wantResponse(t, send(server, updateTable, key), 200, "{}", false)
-		wantResponse(t, send(server, updateTable, key), 200, "{}", true)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		detach := func(next http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { next.ServeHTTP(w, r.WithContext(context.Background())) })
+		}
+		e4, e5, guard := echo4.New(), echo5.New(), guardOn(t, newRecords(t), runtime.Config{})
+		e4.Use(echo4.WrapMiddleware(detach))
+		echov4.Protect(e4, guard)
+		e4.POST(tableURL, func(c echo4.Context) error { return c.String(200, "{}") })
+		e5.Use(echo5.WrapMiddleware(detach))
+		echov5.Protect(e5, guard)
+		e5.POST(tableURL, func(c *echo5.Context) error { return c.String(200, "{}") })
+		for _, server := range []http.Handler{e4, e5} {
+			key := newKey()
+			wantResponse(t, send(server, updateTable, key), 200, "{}", false)
+			wantResponse(t, send(server, updateTable, key), 200, "{}", true)
+		}
+	})
 }
 
 const firstAppend = `{"requirements":[{"type":"assert-table-uuid","uuid":"a"},{"type":"assert-ref-snapshot-id","ref":"main"}],
@@ -343,12 +363,11 @@ func TestConflictWithOwnAttempt(t *testing.T) {
 				}
 			})
 			server := runtime.Protect(http.TimeoutHandler(catalog, time.Second, ""), guardOn(t, newRecords(t), runtime.Config{}))
-			for _, want := range []int{503, 500} {
-				if got := send(withBody(server, firstAppend), updateTable, key); got.Code != want {
-					t.Errorf("key %q: got %d, want %d", key, got.Code, want)
-				}
-				<-time.After(10 * time.Second)
+			if got := send(withBody(server, firstAppend), updateTable, key); got.Code != 503 {
+				t.Errorf("key %q: got %d, want 503", key, got.Code)
 			}
+			<-time.After(10 * time.Second)
+			wantError(t, send(withBody(server, firstAppend), updateTable, key), 500, runtime.TypeStateUnknown)
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/labstack/echo/v4"
@@ -142,11 +143,13 @@ func TestAuthorizeBeforeReplay(t *testing.T) {
 // The guard must get the error itself. From the status alone, the outcome of the first attempt would be unknown.
 func TestGuardGetsErrorOfEchoHandler(t *testing.T) {
 	t.Parallel()
-	var err error = &runtime.Error{Status: 500, NotApplied: true}
-	e, key := echo.New(), newKey()
-	e.Use(echov4.Middleware(newGuard(t, runtime.Config{}), generated.Operations))
-	e.Any("/*", func(echo.Context) error { return err })
-	wantResponse(t, send(e, createTable, key), 500, `{"message":"Internal Server Error"}`, false)
-	err = echo.ErrConflict
-	wantResponse(t, send(e, createTable, key), 409, `{"message":"Conflict"}`, false)
+	synctest.Test(t, func(t *testing.T) {
+		var err error = &runtime.Error{Status: 500, NotApplied: true}
+		e, key := echo.New(), newKey()
+		e.Use(echov4.Middleware(newGuard(t, runtime.Config{}), generated.Operations))
+		e.Any("/*", func(echo.Context) error { return err })
+		wantResponse(t, send(e, createTable, key), 500, `{"message":"Internal Server Error"}`, false)
+		err = echo.ErrConflict
+		wantResponse(t, send(e, createTable, key), 409, `{"message":"Conflict"}`, false)
+	})
 }

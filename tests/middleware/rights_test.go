@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
@@ -24,126 +25,141 @@ func withBody(server http.Handler, body string) http.Handler {
 
 // The guard does not know the header of the token, as for each record of an earlier release.
 func TestUnusualRefusalsGetNoReplay(t *testing.T) {
-	table := tableJSON("a", "private")
-	cfg := runtime.Config{Reconcile: func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
-		return runtime.ReconcileApplied, map[string]string{"text": "private"}, nil
-	}}
-	for refusal, authorization := range map[int]string{401: "Digest x", 403: "AWS4-HMAC-SHA256 x", 400: "", 302: ""} {
-		for _, first := range []int{200, 500} {
-			server, key := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.Header.Get("X-Badge") == "" {
-					w.WriteHeader(refusal)
-					return
+	synctest.Test(t, func(t *testing.T) {
+		table := tableJSON("a", "private")
+		cfg := runtime.Config{Reconcile: func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+			return runtime.ReconcileApplied, map[string]string{"text": "private"}, nil
+		}}
+		for refusal, authorization := range map[int]string{401: "Digest x", 403: "AWS4-HMAC-SHA256 x", 400: "", 302: ""} {
+			for _, first := range []int{200, 500} {
+				server, key := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if r.Header.Get("X-Badge") == "" {
+						w.WriteHeader(refusal)
+						return
+					}
+					if r.Method == http.MethodPost {
+						w.WriteHeader(first)
+					}
+					io.WriteString(w, table)
+				}), guardOn(t, newRecords(t), cfg)), newKey()
+				send(server, updateTable, key, "X-Badge", "1")
+				got := send(server, updateTable, key, "Authorization", authorization)
+				wantError(t, got, 500, runtime.TypeStateUnknown)
+				if strings.Contains(got.Body.String(), "private") {
+					t.Errorf("refusal %d after %d: got %d %s", refusal, first, got.Code, got.Body)
 				}
-				if r.Method == http.MethodPost {
-					w.WriteHeader(first)
+				if got := send(server, updateTable, key, "X-Badge", "1"); got.Code != 200 {
+					t.Errorf("refusal %d after %d: the first caller got %d", refusal, first, got.Code)
 				}
-				io.WriteString(w, table)
-			}), guardOn(t, newRecords(t), cfg)), newKey()
-			send(server, updateTable, key, "X-Badge", "1")
-			if got := send(server, updateTable, key, "Authorization", authorization); got.Code != 500 || strings.Contains(got.Body.String(), "private") {
-				t.Errorf("refusal %d after %d: got %d %s", refusal, first, got.Code, got.Body)
-			}
-			if got := send(server, updateTable, key, "X-Badge", "1"); got.Code != 200 {
-				t.Errorf("refusal %d after %d: the first caller got %d", refusal, first, got.Code)
 			}
 		}
-	}
+	})
 }
 
 // Bob may create tables, but not read Alice's table.
 func TestReplayNeedsTheRightToRead(t *testing.T) {
-	isForbidden := func(method, token string) bool { return method == http.MethodGet && token == "bob" }
-	mux := http.NewServeMux()
-	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		io.WriteString(w, `{"config":{"s3.secret-access-key":"private"},`+tableJSON("a", "")[1:])
-	})
-	inner := runtime.Middleware(guardOn(t, newRecords(t), runtime.Config{}), generated.Operations)(mux)
-	cfg := runtime.Config{Authorize: func(ctx context.Context, r *runtime.Request) error {
-		if isForbidden(r.Operation.Method, runtime.RequestHeader(ctx, "Authorization")) {
-			return errors.New("no right")
-		}
-		return nil
-	}}
-	withHook := runtime.Middleware(guardOn(t, newRecords(t), cfg), generated.Operations)(mux)
-	for name, server := range map[string]http.Handler{
-		"hook": withHook,
-		"earlier middleware": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if isForbidden(r.Method, r.Header.Get("Authorization")) {
-				w.WriteHeader(http.StatusForbidden)
-				return
+	synctest.Test(t, func(t *testing.T) {
+		isForbidden := func(method, token string) bool { return method == http.MethodGet && token == "bob" }
+		mux := http.NewServeMux()
+		mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+			io.WriteString(w, `{"config":{"s3.secret-access-key":"private"},`+tableJSON("a", "")[1:])
+		})
+		inner := runtime.Middleware(guardOn(t, newRecords(t), runtime.Config{}), generated.Operations)(mux)
+		cfg := runtime.Config{Authorize: func(ctx context.Context, r *runtime.Request) error {
+			if isForbidden(r.Operation.Method, runtime.RequestHeader(ctx, "Authorization")) {
+				return errors.New("no right")
 			}
-			inner.ServeHTTP(w, r)
-		}),
-	} {
+			return nil
+		}}
+		withHook := runtime.Middleware(guardOn(t, newRecords(t), cfg), generated.Operations)(mux)
+		for name, server := range map[string]http.Handler{
+			"hook": withHook,
+			"earlier middleware": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if isForbidden(r.Method, r.Header.Get("Authorization")) {
+					w.WriteHeader(http.StatusForbidden)
+					return
+				}
+				inner.ServeHTTP(w, r)
+			}),
+		} {
+			key := newKey()
+			for _, token := range []string{"alice", "alice-renewed", "bob"} {
+				got := send(withBody(server, `{"name":"t"}`), "POST /v1/namespaces/n/tables", key, "Authorization", token)
+				if strings.Contains(got.Body.String(), "private") == (token == "bob") {
+					t.Errorf("%s: %s got %d %s", name, token, got.Code, got.Body)
+				}
+			}
+		}
 		key := newKey()
-		for _, token := range []string{"alice", "alice-renewed", "bob"} {
-			got := send(withBody(server, `{"name":"t"}`), "POST /v1/namespaces/n/tables", key, "Authorization", token)
-			if strings.Contains(got.Body.String(), "private") == (token == "bob") {
-				t.Errorf("%s: %s got %d %s", name, token, got.Code, got.Body)
-			}
-		}
-	}
-	key := newKey()
-	send(withHook, updateTable, key, "Authorization", "alice")
-	if got := send(withHook, updateTable, key, "Authorization", "bob"); got.Code != 500 {
-		t.Errorf("the replay of a commit: bob got %d", got.Code)
-	}
+		send(withHook, updateTable, key, "Authorization", "alice")
+		wantError(t, send(withHook, updateTable, key, "Authorization", "bob"), 500, runtime.TypeStateUnknown)
+	})
 }
 
 func TestDropDeletesItsGrants(t *testing.T) {
-	isDropped, isLockedOut := false, false
-	server, key := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case isLockedOut, isDropped && r.URL.Path == tableURL:
-			w.WriteHeader(http.StatusForbidden)
-		case r.Method == http.MethodDelete:
-			isDropped = true
-			w.WriteHeader(http.StatusNoContent)
-		default:
-			io.WriteString(w, "{}")
+	synctest.Test(t, func(t *testing.T) {
+		isDropped, isLockedOut := false, false
+		server, key := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case isLockedOut, isDropped && r.URL.Path == tableURL:
+				w.WriteHeader(http.StatusForbidden)
+			case r.Method == http.MethodDelete:
+				isDropped = true
+				w.WriteHeader(http.StatusNoContent)
+			default:
+				io.WriteString(w, "{}")
+			}
+		}), guardOn(t, newRecords(t), runtime.Config{})), newKey()
+		drop := func(token string) *httptest.ResponseRecorder {
+			return send(server, "DELETE "+tableURL, key, "Authorization", token)
 		}
-	}), guardOn(t, newRecords(t), runtime.Config{})), newKey()
-	drop := func(token string) *httptest.ResponseRecorder {
-		return send(server, "DELETE "+tableURL, key, "Authorization", token)
-	}
-	wantResponse(t, drop("alice"), 204, "", false)
-	wantResponse(t, drop("alice"), 204, "", true)
-	other := drop("bob")
-	isLockedOut = true
-	if got := drop("alice"); got.Code != 403 || other.Code != 403 {
-		t.Errorf("without any right: %d; another caller: %d", got.Code, other.Code)
-	}
+		wantResponse(t, drop("alice"), 204, "", false)
+		wantResponse(t, drop("alice"), 204, "", true)
+		other := drop("bob")
+		isLockedOut = true
+		if got := drop("alice"); got.Code != 403 || other.Code != 403 {
+			t.Errorf("without any right: %d; another caller: %d", got.Code, other.Code)
+		}
+	})
 }
 
 func TestMoveFromMiddlewareToProtect(t *testing.T) {
-	records, mux := newRecords(t), http.NewServeMux()
-	mux.HandleFunc(updateTable, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") })
-	nodes := []http.Handler{
-		authenticate(runtime.Middleware(guardOn(t, records, runtime.Config{}), generated.Operations)(mux)),
-		runtime.Protect(authenticate(mux), guardOn(t, records, runtime.Config{})),
-	}
-	for i, first := range nodes {
-		key := newKey()
-		wantResponse(t, send(first, updateTable, key, "Authorization", "alice-1"), 200, "{}", false)
-		if got := send(nodes[1-i], updateTable, key, "Authorization", "alice-1"); got.Code != 500 {
-			t.Errorf("after node %d, the retry of an applied commit got %d", i, got.Code)
+	synctest.Test(t, func(t *testing.T) {
+		records, mux := newRecords(t), http.NewServeMux()
+		runs := 0
+		mux.HandleFunc(updateTable, func(w http.ResponseWriter, _ *http.Request) {
+			runs++
+			io.WriteString(w, "{}")
+		})
+		nodes := []http.Handler{
+			authenticate(runtime.Middleware(guardOn(t, records, runtime.Config{}), generated.Operations)(mux)),
+			runtime.Protect(authenticate(mux), guardOn(t, records, runtime.Config{})),
 		}
-	}
+		for i, first := range nodes {
+			key := newKey()
+			wantResponse(t, send(first, updateTable, key, "Authorization", "alice-1"), 200, "{}", false)
+			wantError(t, send(nodes[1-i], updateTable, key, "Authorization", "alice-1"), 500, runtime.TypeStateUnknown)
+			if runs != i+1 {
+				t.Errorf("after node %d, the retry of an applied commit ran again", i)
+			}
+		}
+	})
 }
 
 func TestTransactionWithoutTokenCausesOneRead(t *testing.T) {
-	requests := 0
-	server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		requests++
-		w.WriteHeader(http.StatusUnauthorized)
-	}), guardOn(t, newRecords(t), runtime.Config{}))
-	changes := make([]string, 20)
-	for i := range changes {
-		changes[i] = fmt.Sprintf(`{"identifier":{"namespace":["n"],"name":"t%d"},%s`, i, firstAppend[1:])
-	}
-	got := send(withBody(server, `{"table-changes":[`+strings.Join(changes, ",")+`]}`), "POST /v1/transactions/commit", newKey())
-	if got.Code != 401 || requests != 2 {
-		t.Errorf("got %d after %d requests", got.Code, requests)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		requests := 0
+		server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			requests++
+			w.WriteHeader(http.StatusUnauthorized)
+		}), guardOn(t, newRecords(t), runtime.Config{}))
+		changes := make([]string, 20)
+		for i := range changes {
+			changes[i] = fmt.Sprintf(`{"identifier":{"namespace":["n"],"name":"t%d"},%s`, i, firstAppend[1:])
+		}
+		got := send(withBody(server, `{"table-changes":[`+strings.Join(changes, ",")+`]}`), "POST /v1/transactions/commit", newKey())
+		if got.Code != 401 || requests != 2 {
+			t.Errorf("got %d after %d requests", got.Code, requests)
+		}
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
@@ -16,44 +17,46 @@ func succeed(http.ResponseWriter, *http.Request) error { return nil }
 
 func TestFindsOperation(t *testing.T) {
 	t.Parallel()
-	var found string
-	server := routers["http"](newGuard(t, runtime.Config{Authorize: func(_ context.Context, r *runtime.Request) error {
-		found = r.Operation.ID + " " + r.RawPathValue("prefix")
-		return nil
-	}}), succeed)
-	requests := map[string]string{
-		"POST /v1/namespaces/":                         "createNamespace ",
-		"POST /v1//namespaces":                         "createNamespace ",
-		"POST /v1/%6eamespaces":                        "createNamespace ",
-		"POST /v1/namespaces/namespaces":               "createNamespace namespaces",
-		"DELETE /v1/namespaces%2Fsales":                "dropNamespace ",
-		"HEAD /v1/namespaces":                          "listNamespaces ",
-		"POST /v1/namespaces/n/tables/t/own-extension": "",
-		"POST /v2/namespaces":                          "",
-		"PUT /v1/namespaces":                           "",
-		"GET /health":                                  "",
-		"OPTIONS *":                                    "",
-	}
-	names := []string{"a%2Fb", "v1", "namespaces", "tables", "views", "rename", "config", "properties", "plan", "register"}
-	for _, op := range generated.Operations {
-		for base, prefix := range map[string]string{"": "/p", "/iceberg": "/projects/1/catalogs/c", "/api/v1/iceberg": ""} {
-			for _, namespace := range names {
-				for _, name := range names {
-					path := strings.NewReplacer("/{prefix}", prefix, "{namespace}", namespace,
-						"{table}", name, "{view}", name, "{function}", name, "{plan-id}", "7").Replace(op.Path)
-					if prefix == "" || path != op.Path {
-						requests[op.Method+" "+base+path] = op.ID + " " + strings.TrimPrefix(prefix, "/")
+	synctest.Test(t, func(t *testing.T) {
+		var found string
+		server := routers["http"](newGuard(t, runtime.Config{Authorize: func(_ context.Context, r *runtime.Request) error {
+			found = r.Operation.ID + " " + r.RawPathValue("prefix")
+			return nil
+		}}), succeed)
+		requests := map[string]string{
+			"POST /v1/namespaces/":                         "createNamespace ",
+			"POST /v1//namespaces":                         "createNamespace ",
+			"POST /v1/%6eamespaces":                        "createNamespace ",
+			"POST /v1/namespaces/namespaces":               "createNamespace namespaces",
+			"DELETE /v1/namespaces%2Fsales":                "dropNamespace ",
+			"HEAD /v1/namespaces":                          "listNamespaces ",
+			"POST /v1/namespaces/n/tables/t/own-extension": "",
+			"POST /v2/namespaces":                          "",
+			"PUT /v1/namespaces":                           "",
+			"GET /health":                                  "",
+			"OPTIONS *":                                    "",
+		}
+		names := []string{"a%2Fb", "v1", "namespaces", "tables", "views", "rename", "config", "properties", "plan", "register"}
+		for _, op := range generated.Operations {
+			for base, prefix := range map[string]string{"": "/p", "/iceberg": "/projects/1/catalogs/c", "/api/v1/iceberg": ""} {
+				for _, namespace := range names {
+					for _, name := range names {
+						path := strings.NewReplacer("/{prefix}", prefix, "{namespace}", namespace,
+							"{table}", name, "{view}", name, "{function}", name, "{plan-id}", "7").Replace(op.Path)
+						if prefix == "" || path != op.Path {
+							requests[op.Method+" "+base+path] = op.ID + " " + strings.TrimPrefix(prefix, "/")
+						}
 					}
 				}
 			}
 		}
-	}
-	for request, want := range requests {
-		found = ""
-		if got := send(server, request, ""); got.Code != http.StatusOK || found != want {
-			t.Errorf("%s: status %d, operation and prefix %q, want %q", request, got.Code, found, want)
+		for request, want := range requests {
+			found = ""
+			if got := send(server, request, ""); got.Code != http.StatusOK || found != want {
+				t.Errorf("%s: status %d, operation and prefix %q, want %q", request, got.Code, found, want)
+			}
 		}
-	}
+	})
 }
 
 func TestKeyBelongsToPath(t *testing.T) {
@@ -99,17 +102,19 @@ func TestWrongSetup(t *testing.T) {
 // A team can move to generated handlers one operation at a time.
 func TestGeneratedHandlerBehindMiddleware(t *testing.T) {
 	t.Parallel()
-	guard, key := newGuard(t, runtime.Config{}), newKey()
-	routes := generated.Routes(generated.API{
-		CreateNamespace: func(_ context.Context, in generated.CreateNamespaceInput) (*generated.CreateNamespaceResponse, error) {
-			return &generated.CreateNamespaceResponse{Namespace: in.Body.Namespace}, nil
-		},
-	}, guard)
-	wrap := runtime.Middleware(guard, generated.Operations)
-	server := wrap(wrap(codec.NewRouter(routes)))
-	wantResponse(t, send(server, "POST /v1/namespaces", key), 200, `{"namespace":["sales"]}`, false)
-	wantResponse(t, send(server, "POST /v1/namespaces", key), 200, `{"namespace":["sales"]}`, true)
-	if got := send(server, "DELETE /v1/namespaces/sales", newKey()); got.Code != http.StatusNotImplemented {
-		t.Errorf("an error of the handler became %d", got.Code)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		guard, key := newGuard(t, runtime.Config{}), newKey()
+		routes := generated.Routes(generated.API{
+			CreateNamespace: func(_ context.Context, in generated.CreateNamespaceInput) (*generated.CreateNamespaceResponse, error) {
+				return &generated.CreateNamespaceResponse{Namespace: in.Body.Namespace}, nil
+			},
+		}, guard)
+		wrap := runtime.Middleware(guard, generated.Operations)
+		server := wrap(wrap(codec.NewRouter(routes)))
+		wantResponse(t, send(server, "POST /v1/namespaces", key), 200, `{"namespace":["sales"]}`, false)
+		wantResponse(t, send(server, "POST /v1/namespaces", key), 200, `{"namespace":["sales"]}`, true)
+		if got := send(server, "DELETE /v1/namespaces/sales", newKey()); got.Code != http.StatusNotImplemented {
+			t.Errorf("an error of the handler became %d", got.Code)
+		}
+	})
 }

@@ -1,22 +1,33 @@
 package middleware
 
 import (
+	"encoding/binary"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/google/uuid"
 	echo4 "github.com/labstack/echo/v4"
 	echo5 "github.com/labstack/echo/v5"
 
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit/warmup"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/runtime/echov5"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 )
+
+// Tests with a guard run in synctest.Test, so that its time limits do not depend on the machine's speed.
+func TestMain(m *testing.M) {
+	warmup.Compression()
+	m.Run()
+}
 
 // A router returns a server with the middleware and a handler for all paths. The server's own error
 // handler responds with 409 and the text of the error.
@@ -48,7 +59,7 @@ var routers = map[string]router{
 
 func newGuard(t *testing.T, cfg runtime.Config) *runtime.Guard {
 	t.Helper()
-	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "keys.db"), cfg)
+	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "keys.db")+"?_pragma=synchronous(OFF)", cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,20 +73,28 @@ func newGuard(t *testing.T, cfg runtime.Config) *runtime.Guard {
 
 type wrapper func(runtime.Handler) http.Handler
 
-// forEachServer runs a test with each router and mode.
+// forEachServer runs a test with each router and mode, on the fake clock of synctest.Test.
 func forEachServer(t *testing.T, cfg runtime.Config, test func(*testing.T, wrapper)) {
 	t.Parallel()
 	for _, cfg.Mode = range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
-		guard := newGuard(t, cfg)
 		for name, router := range routers {
 			t.Run(name+" "+string(cfg.Mode), func(t *testing.T) {
-				test(t, func(h runtime.Handler) http.Handler { return router(guard, h) })
+				synctest.Test(t, func(t *testing.T) {
+					guard := newGuard(t, cfg)
+					test(t, func(h runtime.Handler) http.Handler { return router(guard, h) })
+				})
 			})
 		}
 	}
 }
 
-func newKey() string { return uuid.Must(uuid.NewV7()).String() }
+// newKey returns a key with the current time. That of uuid.NewV7 never goes back, so it would not follow the
+// clock of synctest.Test.
+func newKey() string {
+	key := uuid.Must(uuid.NewV7())
+	copy(key[:], binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli()))[2:])
+	return key.String()
+}
 
 const requestBody = `{"namespace": ["sales"]}`
 
@@ -99,5 +118,18 @@ func wantResponse(t *testing.T, got *httptest.ResponseRecorder, status int, body
 	t.Helper()
 	if got.Code != status || strings.TrimSpace(got.Body.String()) != body || (got.Header().Get("Idempotency-Replayed") == "true") != replayed {
 		t.Errorf("got %d %q %v; want %d %q, replayed: %t", got.Code, got.Body, got.Header(), status, body, replayed)
+	}
+}
+
+// wantError checks the status and the type of an error that the guard has chosen. The guard's response to a panic or
+// to an unexpected error can have the same status and type, so its message is refused.
+func wantError(t *testing.T, got *httptest.ResponseRecorder, status int, typ string) {
+	t.Helper()
+	var body struct {
+		Error struct{ Message, Type string }
+	}
+	err := json.Unmarshal(got.Body.Bytes(), &body)
+	if err != nil || got.Code != status || body.Error.Type != typ || body.Error.Message == "Internal server error" {
+		t.Errorf("got %d %s, want %d %s", got.Code, got.Body, status, typ)
 	}
 }
