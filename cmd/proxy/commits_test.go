@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 )
 
 func TestCommits(t *testing.T) {
@@ -62,18 +63,20 @@ func TestCommits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			catalog := &scriptedCatalog{config: cmp.Or(c.config, withoutKeys), mutations: c.mutations, loads: c.loads}
-			got, _ := send(t, "POST", startProxy(t, catalog.start(t))+tablePath, cmp.Or(c.commit, secondAppend))
-			keys, read := catalog.requests()
-			if got.status != c.status || len(keys) != c.sent || c.loads == nil && read != nil {
-				t.Fatalf("%v after %d commits and %d loads", got, len(keys), len(read))
-			}
-			if got.status == 200 && got != applied && got != c.loads[len(c.loads)-1] || got.status == 500 && !isStateUnknown(got) {
-				t.Errorf("got %v", got)
-			}
-			if len(slices.Compact(keys)) != 1 || (keys[0] != "") != (c.config == withKeys) {
-				t.Errorf("keys %q", keys)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				catalog := &scriptedCatalog{config: cmp.Or(c.config, withoutKeys), mutations: c.mutations, loads: c.loads}
+				got, _ := send(t, "POST", startProxy(t, catalog.start(t))+tablePath, cmp.Or(c.commit, secondAppend))
+				keys, read := catalog.requests()
+				if got.status != c.status || len(keys) != c.sent || c.loads == nil && read != nil {
+					t.Fatalf("%v after %d commits and %d loads", got, len(keys), len(read))
+				}
+				if got.status == 200 && got != applied && got != c.loads[len(c.loads)-1] || got.status == 500 && !isStateUnknown(got) {
+					t.Errorf("got %v", got)
+				}
+				if len(slices.Compact(keys)) != 1 || (keys[0] != "") != (c.config == withKeys) {
+					t.Errorf("keys %q", keys)
+				}
+			})
 		})
 	}
 }
@@ -82,59 +85,67 @@ func isStateUnknown(r reply) bool { return strings.Contains(r.body, `"CommitStat
 
 func TestLateResponse(t *testing.T) {
 	t.Parallel()
-	for _, config := range []reply{withoutKeys, withKeys} {
-		catalog := &scriptedCatalog{config: config, mutations: []reply{late}, loads: []reply{before, before, applied}}
-		got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--check-interval=10ms", "--attempt-timeout=1h")+tablePath, secondAppend)
-		if keys, _ := catalog.requests(); got != applied || len(keys) > 1 {
-			t.Errorf("%v after %d commits", got, len(keys))
+	synctest.Test(t, func(t *testing.T) {
+		for _, config := range []reply{withoutKeys, withKeys} {
+			catalog := &scriptedCatalog{config: config, mutations: []reply{late}, loads: []reply{before, before, applied}}
+			got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--check-interval=10ms", "--attempt-timeout=1h")+tablePath, secondAppend)
+			if keys, _ := catalog.requests(); got != applied || len(keys) > 1 {
+				t.Errorf("%v after %d commits", got, len(keys))
+			}
 		}
-	}
+	})
 }
 
 // DuckDB repeats a commit after a 500. The catalog's 409 for the repetition would delete the commit's files.
 func TestEngineRepeatsCommit(t *testing.T) {
 	t.Parallel()
-	for _, config := range []reply{withoutKeys, withKeys} {
-		catalog := &scriptedCatalog{config: config, mutations: []reply{failure(502), failure(409)}, loads: []reply{failure(404), table(), before}}
-		url := startProxy(t, catalog.start(t), "--attempts=1")
-		for _, want := range []int{500, 500, 200} {
-			got, _ := send(t, "POST", url+tablePath, firstAppend)
-			if keys, _ := catalog.requests(); got.status != want || len(keys) != 1 {
-				t.Errorf("%v after %d commits, want %d", got, len(keys), want)
+	synctest.Test(t, func(t *testing.T) {
+		for _, config := range []reply{withoutKeys, withKeys} {
+			catalog := &scriptedCatalog{config: config, mutations: []reply{failure(502), failure(409)}, loads: []reply{failure(404), table(), before}}
+			url := startProxy(t, catalog.start(t), "--attempts=1")
+			for _, want := range []int{500, 500, 200} {
+				got, _ := send(t, "POST", url+tablePath, firstAppend)
+				if keys, _ := catalog.requests(); got.status != want || isStateUnknown(got) != (want == 500) || len(keys) != 1 {
+					t.Errorf("%v after %d commits, want %d", got, len(keys), want)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestRefusedCommitCanBeSentAgain(t *testing.T) {
 	t.Parallel()
-	catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{failure(401), failure(429), before}, loads: []reply{table()}}
-	url := startProxy(t, catalog.start(t))
-	for _, want := range catalog.mutations {
-		if got, _ := send(t, "POST", url+tablePath, firstAppend); got != want {
-			t.Errorf("got %v, want %v", got, want)
+	synctest.Test(t, func(t *testing.T) {
+		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{failure(401), failure(429), before}, loads: []reply{table()}}
+		url := startProxy(t, catalog.start(t))
+		for _, want := range catalog.mutations {
+			if got, _ := send(t, "POST", url+tablePath, firstAppend); got != want {
+				t.Errorf("got %v, want %v", got, want)
+			}
 		}
-	}
+	})
 }
 
 // A second run could drop a new table of the same name, or overwrite a newer value.
 func TestOtherMutationsAreNeverRepeated(t *testing.T) {
 	t.Parallel()
-	for _, request := range [][3]string{
-		{"DELETE", tablePath, ""},
-		{"POST", "/v1/tables/rename", "{}"},
-		{"POST", tablePath, `{"updates":[{"action":"set-properties","updates":{"a":"1"}}]}`},
-	} {
-		for flag, config := range map[string]reply{"--no-keys=false": withoutKeys, "--no-keys": withKeys} {
-			for _, fault := range []reply{lost, failure(503)} {
-				catalog := &scriptedCatalog{config: config, mutations: []reply{fault}}
-				got, header := send(t, request[0], startProxy(t, catalog.start(t), flag)+request[1], request[2], "Idempotency-Key", "own")
-				if keys, _ := catalog.requests(); got.status != 502 || !isStateUnknown(got) || header.Get("Retry-After") != "" || len(keys) != 1 {
-					t.Errorf("%v with %s: %v after %d requests", request, flag, got, len(keys))
+	synctest.Test(t, func(t *testing.T) {
+		for _, request := range [][3]string{
+			{"DELETE", tablePath, ""},
+			{"POST", "/v1/tables/rename", "{}"},
+			{"POST", tablePath, `{"updates":[{"action":"set-properties","updates":{"a":"1"}}]}`},
+		} {
+			for flag, config := range map[string]reply{"--no-keys=false": withoutKeys, "--no-keys": withKeys} {
+				for _, fault := range []reply{lost, failure(503)} {
+					catalog := &scriptedCatalog{config: config, mutations: []reply{fault}}
+					got, header := send(t, request[0], startProxy(t, catalog.start(t), flag)+request[1], request[2], "Idempotency-Key", "own")
+					if keys, _ := catalog.requests(); got.status != 502 || !isStateUnknown(got) || header.Get("Retry-After") != "" || len(keys) != 1 {
+						t.Errorf("%v with %s: %v after %d requests", request, flag, got, len(keys))
+					}
 				}
 			}
 		}
-	}
+	})
 }
 
 func TestFailedDialIsNotApplied(t *testing.T) {
@@ -142,76 +153,84 @@ func TestFailedDialIsNotApplied(t *testing.T) {
 	server := httptest.NewUnstartedServer(&scriptedCatalog{config: withoutKeys})
 	server.Config.SetKeepAlivesEnabled(false)
 	server.Start()
-	url := startProxy(t, server.URL+"/api")
-	send(t, "GET", url+"/v1/config", "")
+	url := startProxyOn(t, sockets, server.URL+"/api")
+	sendOn(t, engineSockets, "GET", url+"/v1/config", "")
 	server.Close()
-	if got, header := send(t, "POST", url+tablePath, secondAppend); got.status != 503 || header.Get("Retry-After") == "" {
+	if got, header := sendOn(t, engineSockets, "POST", url+tablePath, secondAppend); got.status != 503 || header.Get("Retry-After") == "" {
 		t.Errorf("got %v", got)
 	}
 }
 
 func TestTransactionWithPrefixAndSeparator(t *testing.T) {
 	t.Parallel()
-	const prefix = "/v1/projects/p/catalogs/c"
-	for second, status := range map[reply]int{applied: 204, overtaken: 500} {
-		catalog := &scriptedCatalog{
-			config:    reply{200, `{"overrides":{"prefix":"projects/p/catalogs/c","namespace-separator":"%2E"}}`},
-			mutations: []reply{lost}, loads: []reply{applied, second},
+	synctest.Test(t, func(t *testing.T) {
+		const prefix = "/v1/projects/p/catalogs/c"
+		for second, status := range map[reply]int{applied: 204, overtaken: 500} {
+			catalog := &scriptedCatalog{
+				config:    reply{200, `{"overrides":{"prefix":"projects/p/catalogs/c","namespace-separator":"%2E"}}`},
+				mutations: []reply{lost}, loads: []reply{applied, second},
+			}
+			url := startProxy(t, catalog.start(t), "--attempts=1")
+			got, _ := send(t, "POST", url+prefix+"/transactions/commit", twoTables)
+			if _, read := catalog.requests(); got.status != status || isStateUnknown(got) != (status == 500) ||
+				read[0] != "/api"+prefix+"/namespaces/a.b%20c/tables/t%2F%2B" {
+				t.Errorf("%v after loading %v", got, read)
+			}
 		}
-		url := startProxy(t, catalog.start(t), "--attempts=1")
-		got, _ := send(t, "POST", url+prefix+"/transactions/commit", twoTables)
-		if _, read := catalog.requests(); got.status != status || read[0] != "/api"+prefix+"/namespaces/a.b%20c/tables/t%2F%2B" {
-			t.Errorf("%v after loading %v", got, read)
-		}
-	}
+	})
 }
 
 // A 200 would lose the rest of the commit, and a 4xx would delete the files of its applied part.
 func TestRefusalOfPartlyAppliedCommit(t *testing.T) {
 	t.Parallel()
-	twoAppends := strings.Replace(secondAppend, `"updates":[`, `"updates":[{"action":"add-snapshot","snapshot":`+snapshot(10, "null")+`},`, 1)
-	for _, c := range []struct {
-		path, commit string
-		loads        []reply
-	}{
-		{tablePath, twoAppends, []reply{before}},
-		{"/v1/transactions/commit", twoTables, []reply{applied, overtaken, applied, overtaken}},
-		{"/v1/transactions/commit", twoTables, []reply{applied, failure(404)}},
-	} {
-		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{failure(409)}, loads: c.loads}
-		if got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--attempts=1")+c.path, c.commit); !isStateUnknown(got) {
-			t.Errorf("%s with the tables %v: got %v", c.path, c.loads, got)
+	synctest.Test(t, func(t *testing.T) {
+		twoAppends := strings.Replace(secondAppend, `"updates":[`, `"updates":[{"action":"add-snapshot","snapshot":`+snapshot(10, "null")+`},`, 1)
+		for _, c := range []struct {
+			path, commit string
+			loads        []reply
+		}{
+			{tablePath, twoAppends, []reply{before}},
+			{"/v1/transactions/commit", twoTables, []reply{applied, overtaken, applied, overtaken}},
+			{"/v1/transactions/commit", twoTables, []reply{applied, failure(404)}},
+		} {
+			catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{failure(409)}, loads: c.loads}
+			if got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--attempts=1")+c.path, c.commit); !isStateUnknown(got) {
+				t.Errorf("%s with the tables %v: got %v", c.path, c.loads, got)
+			}
 		}
-	}
+	})
 }
 
 // The engine's repetition overtakes the first request, which the catalog then refuses.
 func TestRepetitionOvertakesCommit(t *testing.T) {
 	t.Parallel()
-	for _, refusal := range []reply{failure(409), failure(401)} {
-		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied, refusal}, loads: []reply{before, failure(503), applied}}
-		var proxyURL atomic.Pointer[string]
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodPost {
-				if url := proxyURL.Swap(nil); url != nil {
-					send(t, "POST", *url+tablePath, secondAppend)
+	synctest.Test(t, func(t *testing.T) {
+		for _, refusal := range []reply{failure(409), failure(401)} {
+			catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied, refusal}, loads: []reply{before, failure(503), applied}}
+			var proxyURL atomic.Pointer[string]
+			catalogURL := serveInMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodPost {
+					if url := proxyURL.Swap(nil); url != nil {
+						send(t, "POST", *url+tablePath, secondAppend)
+					}
 				}
+				catalog.ServeHTTP(w, r)
+			}))
+			url := startProxy(t, catalogURL)
+			proxyURL.Store(&url)
+			if got, _ := send(t, "POST", url+tablePath, secondAppend); got != applied {
+				t.Errorf("got %v", got)
 			}
-			catalog.ServeHTTP(w, r)
-		}))
-		t.Cleanup(server.Close)
-		url := startProxy(t, server.URL+"/api")
-		proxyURL.Store(&url)
-		if got, _ := send(t, "POST", url+tablePath, secondAppend); got != applied {
-			t.Errorf("got %v", got)
 		}
-	}
+	})
 }
 
 func TestNoKeysIgnoresInvalidLifetime(t *testing.T) {
 	t.Parallel()
-	catalog := &scriptedCatalog{config: reply{200, `{"idempotency-key-lifetime":1800}`}, mutations: []reply{applied}}
-	if got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--no-keys")+tablePath, secondAppend); got != applied {
-		t.Errorf("got %v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		catalog := &scriptedCatalog{config: reply{200, `{"idempotency-key-lifetime":1800}`}, mutations: []reply{applied}}
+		if got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--no-keys")+tablePath, secondAppend); got != applied {
+			t.Errorf("got %v", got)
+		}
+	})
 }

@@ -6,20 +6,25 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 )
 
-// startProxy runs the command until the test ends, and returns its URL.
+// startProxy runs the command on pipes until the test ends, and returns its URL.
 func startProxy(tb testing.TB, catalog string, flags ...string) string {
+	tb.Helper()
+	return startProxyOn(tb, pipes, catalog, flags...)
+}
+
+func startProxyOn(tb testing.TB, network network, catalog string, flags ...string) string {
 	tb.Helper()
 	output, stdout := io.Pipe()
 	exitCode := make(chan int)
 	go func() {
-		code := run(tb.Context(), append([]string{"--catalog", catalog, "--listen=127.0.0.1:0", "--attempts=3", "--check-interval=1h"}, flags...), stdout, tb.Output())
+		args := append([]string{"--catalog", catalog, "--listen=127.0.0.1:0", "--attempts=3", "--check-interval=1h"}, flags...)
+		code := run(tb.Context(), network, args, stdout, tb.Output())
 		stdout.Close()
 		exitCode <- code
 	}()
@@ -59,11 +64,7 @@ type scriptedCatalog struct {
 	keys, read []string // of each mutation; the URL of each load
 }
 
-func (c *scriptedCatalog) start(tb testing.TB) string {
-	server := httptest.NewServer(c)
-	tb.Cleanup(server.Close)
-	return server.URL + "/api"
-}
+func (c *scriptedCatalog) start(tb testing.TB) string { return serveInMemory(tb, c) }
 
 func (c *scriptedCatalog) next(r *http.Request) reply {
 	c.mu.Lock()
@@ -106,12 +107,19 @@ func (c *scriptedCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// engineNetwork replaces http.DefaultTransport. httptest.Server.Close closes the idle connections of
+// engineSockets replaces http.DefaultTransport. httptest.Server.Close closes the idle connections of
 // that pool, which can fail a parallel request whose response has no body.
-var engineNetwork = &http.Transport{}
+var engineSockets = &http.Transport{}
 
-// send sends a request as an engine. header has names and values in turn.
+// send sends a request as an engine, on pipes. header has names and values in turn.
 func send(tb testing.TB, method, url, body string, header ...string) (reply, http.Header) {
+	tb.Helper()
+	transport := &http.Transport{DialContext: dialInMemory}
+	defer transport.CloseIdleConnections()
+	return sendOn(tb, transport, method, url, body, header...)
+}
+
+func sendOn(tb testing.TB, transport *http.Transport, method, url, body string, header ...string) (reply, http.Header) {
 	tb.Helper()
 	r, err := http.NewRequestWithContext(tb.Context(), method, url, strings.NewReader(body))
 	if err != nil {
@@ -122,7 +130,7 @@ func send(tb testing.TB, method, url, body string, header ...string) (reply, htt
 		r.Header.Set(pair[0], pair[1])
 	}
 	r.Host = r.Header.Get("Host")
-	response, err := engineNetwork.RoundTrip(r)
+	response, err := transport.RoundTrip(r)
 	if err != nil {
 		tb.Fatal(err)
 	}

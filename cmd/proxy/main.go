@@ -36,7 +36,7 @@ const (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process
-	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
+	os.Exit(run(ctx, sockets, os.Args[1:], os.Stdout, os.Stderr))
 }
 
 // settings are the flags.
@@ -46,7 +46,7 @@ type settings struct {
 }
 
 // run runs the command line until ctx ends, and returns the exit code.
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+func run(ctx context.Context, network network, args []string, stdout, stderr io.Writer) int {
 	var s settings
 	exitCode := exitBadInput
 	command := &cobra.Command{
@@ -66,14 +66,14 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 				fmt.Fprintln(stderr, "proxy: warning: --catalog ends in /v1, and engines add another /v1")
 			}
 			exitCode = exitFailure
-			base := proxy.NewBase()
+			base := network.newBase()
 			defer base.CloseIdleConnections()
 			s.options.Base = base
 			p, err := proxy.New(catalog, s.options, slog.New(slog.NewTextHandler(stderr, nil)))
 			if err != nil {
 				return err
 			}
-			return serve(ctx, s.listen, p, stdout)
+			return serve(ctx, network, s.listen, p, stdout)
 		},
 	}
 	flags := command.Flags()
@@ -116,11 +116,19 @@ func (s *settings) validate() (*url.URL, error) {
 	return catalog, nil
 }
 
+// network opens the proxy's connections. Tests use a network in memory, which works with a fake clock.
+type network struct {
+	listen  func(network, address string) (net.Listener, error)
+	newBase func() *http.Transport
+}
+
+var sockets = network{listen: net.Listen, newBase: proxy.NewBase}
+
 // shutdownTimeout is the time for running commits after a signal. Ending them would lose their responses.
 const shutdownTimeout = 2 * time.Minute
 
-func serve(ctx context.Context, address string, handler http.Handler, stdout io.Writer) error {
-	listener, err := net.Listen("tcp", address)
+func serve(ctx context.Context, network network, address string, handler http.Handler, stdout io.Writer) error {
+	listener, err := network.listen("tcp", address)
 	if err != nil {
 		return fmt.Errorf("--listen: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/version"
@@ -14,76 +15,82 @@ import (
 
 func TestEngineStaysOnTheProxy(t *testing.T) {
 	t.Parallel()
-	catalog := &scriptedCatalog{
-		config: reply{200, `{"defaults":{"uri":"http://a.test"},"idempotency-key-lifetime":"PT1M","overrides":{"prefix":"p","uri":"http://a.test"}}`},
-		loads:  []reply{{307, "/api/v1/other"}, {307, "http://a.test/v1/other?token=s3cret"}},
-	}
-	url := startProxy(t, catalog.start(t), "--no-keys")
-	got, header := send(t, "GET", url+"/v1/config", "", "Accept-Encoding", "zstd, gzip")
-	if got.body != `{"defaults":{},"overrides":{"prefix":"p"}}` || header.Get("Access-Control-Allow-Origin") != "" {
-		t.Errorf("got %v with %v", got, header)
-	}
-	const path = "/v1/main%7Cw/namespaces/a%1Fb%2Fc/tables?pageToken=a;b"
-	if _, header := send(t, "GET", url+path, ""); header.Get("Location") != "/v1/other" {
-		t.Errorf("got %v", header)
-	}
-	if got, _ := send(t, "GET", url+path, ""); got.status != 502 || !strings.Contains(got.body, "--catalog") || strings.Contains(got.body, "s3cret") {
-		t.Errorf("got %v", got)
-	}
-	if _, read := catalog.requests(); read[0] != "/api"+path {
-		t.Errorf("the catalog got %s", read[0])
-	}
+	synctest.Test(t, func(t *testing.T) {
+		catalog := &scriptedCatalog{
+			config: reply{200, `{"defaults":{"uri":"http://a.test"},"idempotency-key-lifetime":"PT1M","overrides":{"prefix":"p","uri":"http://a.test"}}`},
+			loads:  []reply{{307, "/api/v1/other"}, {307, "http://a.test/v1/other?token=s3cret"}},
+		}
+		url := startProxy(t, catalog.start(t), "--no-keys")
+		got, header := send(t, "GET", url+"/v1/config", "", "Accept-Encoding", "zstd, gzip")
+		if got.body != `{"defaults":{},"overrides":{"prefix":"p"}}` || header.Get("Access-Control-Allow-Origin") != "" {
+			t.Errorf("got %v with %v", got, header)
+		}
+		const path = "/v1/main%7Cw/namespaces/a%1Fb%2Fc/tables?pageToken=a;b"
+		if _, header := send(t, "GET", url+path, ""); header.Get("Location") != "/v1/other" {
+			t.Errorf("got %v", header)
+		}
+		if got, _ := send(t, "GET", url+path, ""); got.status != 502 || !strings.Contains(got.body, "--catalog") || strings.Contains(got.body, "s3cret") {
+			t.Errorf("got %v", got)
+		}
+		if _, read := catalog.requests(); read[0] != "/api"+path {
+			t.Errorf("the catalog got %s", read[0])
+		}
+	})
 }
 
 // Executors on other machines renew credentials and sign requests, but cannot reach the proxy.
 func TestStorageClientsGetTheCatalogsURL(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ request, config, body, want string }{
-		{"GET " + tablePath, `{}`, `{"metadata": {}, "config": {"a": "b"}}`, `{"metadata": {}, "config": {"a": "b"}}`},
-		{
-			"GET " + tablePath, `{}`, `{"metadata":{"id":9007199254740993},"config":{"client.refresh-credentials-endpoint":"v1/a%2Fb"}}`,
-			`{"config":{"client.refresh-credentials-endpoint":"URL/v1/a%2Fb","uri":"URL"},"metadata":{"id":9007199254740993}}`,
-		},
-		{
-			"POST " + tablePath + "/plan", `{}`, `{"storage-credentials":[null,{"config":{"adls.refresh-credentials-endpoint":"/v1/c"}}]}`,
-			`{"storage-credentials":[null,{"config":{"adls.refresh-credentials-endpoint":"URL/v1/c","uri":"URL"}}]}`,
-		},
-		{
-			"POST /v1/namespaces/n/register", `{}`, `{"config":{"gcs.oauth2.refresh-credentials-endpoint":"https://a.test/c","uri":"https://b.test"},"metadata":{}}`,
-			`{"config":{"gcs.oauth2.refresh-credentials-endpoint":"https://a.test/c","uri":"https://b.test"},"metadata":{}}`,
-		},
-		{"POST /v1/namespaces/n/tables", `{"defaults":{"s3.remote-signing-enabled":"true"}}`, `{"metadata":{}}`, `{"config":{"uri":"URL"},"metadata":{}}`},
-		{"GET /v1/config", `{"overrides":{"client.refresh-credentials-endpoint":"c"}}`, "", `{"overrides":{"client.refresh-credentials-endpoint":"URL/c"}}`},
-	} {
-		replies := []reply{{200, c.body}}
-		catalog := (&scriptedCatalog{config: reply{200, c.config}, loads: replies, mutations: replies}).start(t)
-		url := startProxy(t, catalog)
-		send(t, "GET", url+"/v1/config", "")
-		method, path, _ := strings.Cut(c.request, " ")
-		if got, _ := send(t, method, url+path, ""); got.body != strings.ReplaceAll(c.want, "URL", catalog) {
-			t.Errorf("%s: got %v, want %s", c.request, got, c.want)
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct{ request, config, body, want string }{
+			{"GET " + tablePath, `{}`, `{"metadata": {}, "config": {"a": "b"}}`, `{"metadata": {}, "config": {"a": "b"}}`},
+			{
+				"GET " + tablePath, `{}`, `{"metadata":{"id":9007199254740993},"config":{"client.refresh-credentials-endpoint":"v1/a%2Fb"}}`,
+				`{"config":{"client.refresh-credentials-endpoint":"URL/v1/a%2Fb","uri":"URL"},"metadata":{"id":9007199254740993}}`,
+			},
+			{
+				"POST " + tablePath + "/plan", `{}`, `{"storage-credentials":[null,{"config":{"adls.refresh-credentials-endpoint":"/v1/c"}}]}`,
+				`{"storage-credentials":[null,{"config":{"adls.refresh-credentials-endpoint":"URL/v1/c","uri":"URL"}}]}`,
+			},
+			{
+				"POST /v1/namespaces/n/register", `{}`, `{"config":{"gcs.oauth2.refresh-credentials-endpoint":"https://a.test/c","uri":"https://b.test"},"metadata":{}}`,
+				`{"config":{"gcs.oauth2.refresh-credentials-endpoint":"https://a.test/c","uri":"https://b.test"},"metadata":{}}`,
+			},
+			{"POST /v1/namespaces/n/tables", `{"defaults":{"s3.remote-signing-enabled":"true"}}`, `{"metadata":{}}`, `{"config":{"uri":"URL"},"metadata":{}}`},
+			{"GET /v1/config", `{"overrides":{"client.refresh-credentials-endpoint":"c"}}`, "", `{"overrides":{"client.refresh-credentials-endpoint":"URL/c"}}`},
+		} {
+			replies := []reply{{200, c.body}}
+			catalog := (&scriptedCatalog{config: reply{200, c.config}, loads: replies, mutations: replies}).start(t)
+			url := startProxy(t, catalog)
+			send(t, "GET", url+"/v1/config", "")
+			method, path, _ := strings.Cut(c.request, " ")
+			if got, _ := send(t, method, url+path, ""); got.body != strings.ReplaceAll(c.want, "URL", catalog) {
+				t.Errorf("%s: got %v, want %s", c.request, got, c.want)
+			}
 		}
-	}
+	})
 }
 
 func TestRefusedRequests(t *testing.T) {
 	t.Parallel()
-	catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied}}
-	url := startProxy(t, catalog.start(t))
-	for _, c := range []struct {
-		name, value string
-		want        reply
-	}{
-		{"Authorization", "AWS4-HMAC-SHA256 Credential=x", reply{400, "SigV4"}},
-		{"Origin", "https://page.test", reply{403, "Web pages"}},
-		{"Sec-Fetch-Site", "cross-site", reply{403, "Web pages"}},
-		{"Host", "page.test:8182", reply{403, "page.test"}},
-	} {
-		got, _ := send(t, "POST", url+tablePath, secondAppend, c.name, c.value)
-		if keys, _ := catalog.requests(); got.status != c.want.status || !strings.Contains(got.body, c.want.body) || keys != nil {
-			t.Errorf("%s: %v", c.name, got)
+	synctest.Test(t, func(t *testing.T) {
+		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied}}
+		url := startProxy(t, catalog.start(t))
+		for _, c := range []struct {
+			name, value string
+			want        reply
+		}{
+			{"Authorization", "AWS4-HMAC-SHA256 Credential=x", reply{400, "SigV4"}},
+			{"Origin", "https://page.test", reply{403, "Web pages"}},
+			{"Sec-Fetch-Site", "cross-site", reply{403, "Web pages"}},
+			{"Host", "page.test:8182", reply{403, "page.test"}},
+		} {
+			got, _ := send(t, "POST", url+tablePath, secondAppend, c.name, c.value)
+			if keys, _ := catalog.requests(); got.status != c.want.status || !strings.Contains(got.body, c.want.body) || keys != nil {
+				t.Errorf("%s: %v", c.name, got)
+			}
 		}
-	}
+	})
 }
 
 func TestCommandLine(t *testing.T) {
@@ -100,7 +107,7 @@ func TestCommandLine(t *testing.T) {
 		"--catalog http://a.test --listen [::1]:-1": {1, "--listen"},
 	} {
 		var output strings.Builder
-		code := run(t.Context(), strings.Fields(args), &output, &output)
+		code := run(t.Context(), sockets, strings.Fields(args), &output, &output)
 		if code != want.status || !strings.Contains(output.String(), want.body) || strings.Contains(output.String(), "s3cret") {
 			t.Errorf("%s: exit code %d, %s", args, code, &output)
 		}
@@ -117,11 +124,11 @@ func BenchmarkLatency(b *testing.B) {
 				io.WriteString(w, map[string]string{"GET": "{}", "POST": metadata}[r.Method])
 			}))
 			defer server.Close()
-			urls, times := []string{server.URL, startProxy(b, server.URL)}, [2][]time.Duration{}
+			urls, times := []string{server.URL, startProxyOn(b, sockets, server.URL)}, [2][]time.Duration{}
 			for id := 20; b.Loop(); id++ {
 				for i, url := range urls {
 					start := time.Now()
-					if got, _ := send(b, "POST", url+tablePath, appendCommit(id, "10")); got.status != 200 {
+					if got, _ := sendOn(b, engineSockets, "POST", url+tablePath, appendCommit(id, "10")); got.status != 200 {
 						b.Fatal(got)
 					}
 					times[i] = append(times[i], time.Since(start))
