@@ -1,7 +1,10 @@
 package conformance_test
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -19,41 +23,89 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/conformance/internal/enginerun"
 	"github.com/onceberg/onceberg/generated"
 )
 
 // fakeEngine writes and reads one table. Its behaviour selects the reaction to a lost response.
 type fakeEngine struct {
 	behaviour, folder, catalog, tablePath string
-	timeout                               time.Duration // of the next commit; 0 for none
+	// patience ends when the engine stops waiting for the response to its next commit.
+	patience context.Context
 }
 
-// startFakeEngine returns a shell command that runs the engine if "write" or "count" is appended. The engine runs in the
-// process of the test, because hundreds of new processes are slow with the race detector.
-func startFakeEngine(t *testing.T, behaviour string) string {
+// engineScript passes a command to the fake engine through a named pipe, and waits for its exit code. It uses only
+// built-in commands of the shell, because the tests run it hundreds of times.
+const engineScript = `engine() {
+	echo "$1 $CONFORM_URL $CONFORM_NAMESPACE $CONFORM_TABLE" >"$folder/commands"
+	read -r code <"$folder/codes"
+	while IFS= read -r line; do printf '%s\n' "$line"; done <"$folder/output"
+	return "$code"
+}
+`
+
+// startFakeEngine runs the engine in the process of the test. It returns the start of a shell script, which defines
+// the commands "engine write" and "engine count".
+//
+// A call of timeOut acts as the engine's time limit for the delayed commit to a table. A real time limit could also
+// end a commit that has not reached the catalog yet.
+func startFakeEngine(t *testing.T, behaviour string) (script string, timeOut func(table string)) {
 	t.Helper()
-	folder := t.TempDir()
-	var usedTables sync.Map
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		e := fakeEngine{behaviour, folder, r.FormValue("catalog"), r.FormValue("table"), 0}
-		// On a busy machine, a time limit would also end requests without a delay.
-		_, exists := usedTables.LoadOrStore(e.tablePath, true)
-		if strings.HasSuffix(e.tablePath, "delay") && exists == strings.Contains(e.tablePath, "second") && behaviour != "no timeout" {
-			e.timeout = 2 * time.Second
+	folder, usedTables := t.TempDir(), map[string]bool{}
+	var waiting sync.Map // for each table, the function that ends the wait for the response
+	run := func(command, catalog, namespace, table string, output io.Writer) error {
+		e := fakeEngine{behaviour, folder, catalog, "/v1/namespaces/" + namespace + "/tables/" + table, context.Background()}
+		if command == "count" {
+			return e.countRows(output)
 		}
-		var err error
-		if r.URL.Path == "/write" {
-			err = e.writeRows()
-		} else {
-			err = e.countRows(w)
+		if strings.HasSuffix(table, "delay") && usedTables[table] == strings.Contains(table, "second") && behaviour != "no timeout" {
+			ctx, cancel := context.WithCancel(e.patience)
+			defer cancel()
+			e.patience = ctx
+			waiting.Store(table, cancel)
 		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusInternalServerError)
+		usedTables[table] = true
+		return e.writeRows()
+	}
+	commands, codes := openPipe(t, filepath.Join(folder, "commands")), openPipe(t, filepath.Join(folder, "codes"))
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		for lines := bufio.NewScanner(commands); lines.Scan() && lines.Text() != "stop"; {
+			var output bytes.Buffer
+			words, code := strings.Fields(lines.Text()), 0
+			if err := run(words[0], words[1], words[2], words[3], &output); err != nil {
+				fmt.Fprintln(&output, err)
+				code = 1
+			}
+			if err := os.WriteFile(filepath.Join(folder, "output"), output.Bytes(), 0o600); err != nil {
+				t.Error(err)
+			}
+			fmt.Fprintln(codes, code)
 		}
-	}))
-	t.Cleanup(server.Close)
-	return `curl --silent --fail-with-body --noproxy '*' ` +
-		`--data "catalog=$CONFORM_URL&table=/v1/namespaces/$CONFORM_NAMESPACE/tables/$CONFORM_TABLE" ` + server.URL + "/"
+	})
+	t.Cleanup(func() {
+		fmt.Fprintln(commands, "stop")
+		serving.Wait()
+	})
+	return "folder='" + folder + "'\n" + engineScript, func(table string) {
+		if cancel, ok := waiting.Load(table); ok {
+			cancel.(context.CancelFunc)()
+		}
+	}
+}
+
+// openPipe creates a named pipe, and keeps both of its ends open until the test ends.
+func openPipe(t *testing.T, name string) *os.File {
+	t.Helper()
+	if output, err := exec.CommandContext(t.Context(), "mkfifo", name).CombinedOutput(); err != nil {
+		t.Fatalf("mkfifo: %v: %s", err, output)
+	}
+	pipe, err := os.OpenFile(name, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { pipe.Close() })
+	return pipe
 }
 
 // fakeTable is a table of the fake catalog. A snapshot is the path of a data file.
@@ -118,14 +170,14 @@ func startFakeCatalog(t *testing.T) string {
 
 // client returns a client without a pool. httptest.Server.Close closes the idle connections of the default
 // pool, which can fail a parallel request whose response has no body.
-func (fakeEngine) client(timeout time.Duration) *http.Client {
-	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout}
+func (fakeEngine) client() *http.Client {
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 }
 
 // tableURL returns the URL of the table. Like Iceberg's clients, it follows an override of uri.
 func (e fakeEngine) tableURL() string {
 	var config struct{ Overrides struct{ URI string } }
-	if response, err := e.client(0).Get(e.catalog + "/v1/config"); err == nil {
+	if response, err := e.client().Get(e.catalog + "/v1/config"); err == nil {
 		defer response.Body.Close()
 		_ = json.NewDecoder(response.Body).Decode(&config)
 	}
@@ -146,7 +198,7 @@ func (e fakeEngine) writeRows() error {
 	if err == nil && status == http.StatusOK {
 		return nil
 	}
-	e.timeout = 0
+	e.patience = context.Background()
 	switch e.behaviour {
 	case "same key", "no timeout":
 		_, err = e.commit(file, key)
@@ -185,7 +237,7 @@ func (e fakeEngine) commit(file, key string) (status int, err error) {
 }
 
 func (e fakeEngine) send(request *http.Request) (status int, err error) {
-	response, err := e.client(e.timeout).Do(request)
+	response, err := e.client().Do(request.WithContext(e.patience))
 	if err != nil {
 		return 0, err
 	}
@@ -196,7 +248,7 @@ func (e fakeEngine) send(request *http.Request) (status int, err error) {
 
 // countRows prints the number of rows in all files of the table.
 func (e fakeEngine) countRows(w io.Writer) error {
-	response, err := e.client(0).Get(e.tableURL())
+	response, err := e.client().Get(e.tableURL())
 	if err != nil {
 		return err
 	}
@@ -223,12 +275,15 @@ func (e fakeEngine) countRows(w io.Writer) error {
 // The script is the write command, in which APPEND runs the engine.
 func runFakeEngine(t *testing.T, behaviour, script string) (*conformance.EngineReport, error) {
 	t.Helper()
-	command, delay := startFakeEngine(t, behaviour), time.Minute // it ends when the engine disconnects
+	definitions, timeOut := startFakeEngine(t, behaviour)
+	delay := 2 * time.Minute // it ends when the engine disconnects
 	if behaviour == "no timeout" {
-		delay = time.Second
+		delay = time.Millisecond
 	}
-	return conformance.RunEngine(t.Context(), conformance.Target{URL: startFakeCatalog(t)}, conformance.Engine{
-		Write: []string{"sh", "-c", strings.ReplaceAll(script, "APPEND", command+"write")}, Check: command + "count", Delay: delay,
+	ctx := enginerun.WithCommitObserver(t.Context(), timeOut)
+	return conformance.RunEngine(ctx, conformance.Target{URL: startFakeCatalog(t)}, conformance.Engine{
+		Write: []string{"sh", "-c", definitions + strings.ReplaceAll(script, "APPEND", "engine write")},
+		Check: definitions + "engine count", Delay: delay,
 	})
 }
 

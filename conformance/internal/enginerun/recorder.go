@@ -26,6 +26,7 @@ func addsSnapshot(r *http.Request, body []byte) bool {
 type recorder struct {
 	*faultproxy.Proxy
 	configURL string // the server of /v1/config
+	recorded  func() // is called after each commit that is added to commits
 
 	mu      sync.Mutex
 	skip    int    // the number of successful commits before the recording begins
@@ -33,8 +34,8 @@ type recorder struct {
 	commits []rest.Exchange
 }
 
-func startRecorder(s *rest.Client, skip int) (r *recorder, err error) {
-	r = &recorder{configURL: s.URL, skip: skip}
+func startRecorder(s *rest.Client, skip int, recorded func()) (r *recorder, err error) {
+	r = &recorder{configURL: s.URL, skip: skip, recorded: recorded}
 	r.Proxy, err = faultproxy.Start(faultproxy.Upstream{URL: s.CatalogURL, Transport: s.Transport}, r.forward)
 	return r, err
 }
@@ -80,6 +81,7 @@ func (r *recorder) recordCommit(q *http.Request, body []byte, e rest.Exchange) {
 		e.Note = SentAgain
 	}
 	r.commits = append(r.commits, e)
+	r.recorded()
 }
 
 func (r *recorder) recordedCommits() []rest.Exchange {

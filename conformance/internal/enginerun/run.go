@@ -54,9 +54,21 @@ type Observation struct {
 	WriteError, CheckError error
 }
 
+type observerKey struct{}
+
+// WithCommitObserver returns a context in which Engine.Run calls observe after it has recorded a commit to a table.
+// A fake engine can then give up on a delayed response without a time limit. observe must not block.
+func WithCommitObserver(ctx context.Context, observe func(table string)) context.Context {
+	return context.WithValue(ctx, observerKey{}, observe)
+}
+
 // Run runs the write command on a new table with a fault, and then the check command.
 func (e *Engine) Run(table string, scenario Scenario, fault clienttest.Fault) (o Observation, err error) {
-	recorder, err := startRecorder(e.Catalog.Client, scenario.Append-1)
+	recorder, err := startRecorder(e.Catalog.Client, scenario.Append-1, func() {
+		if observe, ok := e.Catalog.Ctx.Value(observerKey{}).(func(string)); ok {
+			observe(table)
+		}
+	})
 	if err != nil {
 		return o, err
 	}
