@@ -4,10 +4,9 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"net/url"
 	"os"
-	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/onceberg/onceberg/internal/database/pgconnect"
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
-	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
@@ -43,21 +41,26 @@ func fillPool(db *sql.DB, n int) {
 func TestStatementCacheAndPgBouncer(t *testing.T) {
 	t.Parallel()
 	direct := testdb.Postgres(t).Database(t) + "&search_path=public&statement_timeout=20000"
-	pooled := testdb.PgBouncer(t, direct)
-	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
-		for dsn, cached := range map[string]bool{direct: options.Pgx, pooled: false} {
-			db := open(t, dsn, options)
-			fillPool(db, 3)
-			for range 6 {
-				if got := evaluate(db, "$1::text", "a"); got != "a" {
-					t.Fatal(got)
+	for name, isPooled := range map[string]bool{"direct": false, "pgbouncer": true} {
+		t.Run(name, func(t *testing.T) {
+			dsn := direct
+			if isPooled {
+				dsn = testdb.PgBouncer(t, direct)
+			}
+			onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
+				db, cached := open(t, dsn, options), options.Pgx && !isPooled
+				fillPool(db, 3)
+				for range 6 {
+					if got := evaluate(db, "$1::text", "a"); got != "a" {
+						t.Fatal(got)
+					}
 				}
-			}
-			if got := evaluate(db, "count(*) FROM pg_prepared_statements"); got != map[bool]string{true: "1", false: "0"}[cached] {
-				t.Errorf("%s prepared statements, want the cache: %v", got, cached)
-			}
-		}
-	})
+				if got := evaluate(db, "count(*) FROM pg_prepared_statements"); got != map[bool]string{true: "1", false: "0"}[cached] {
+					t.Errorf("%s prepared statements, want the cache: %v", got, cached)
+				}
+			})
+		})
+	}
 }
 
 func TestLostResponseDoesNotRunAgain(t *testing.T) {
@@ -80,47 +83,47 @@ func TestLostResponseDoesNotRunAgain(t *testing.T) {
 func TestReadTimeout(t *testing.T) {
 	t.Parallel()
 	dsn := testdb.Postgres(t).Database(t) + "&read_timeout=2"
-	address := must(url.Parse(dsn)).Host
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
-		t.Parallel()
-		proxy := testkit.StartTCPProxy(t, address)
-		db := open(t, strings.Replace(dsn, address, proxy.Addr, 1), options)
-		must(0, db.Ping())
-		<-time.After(2100 * time.Millisecond)
-		tx := must(db.Begin())
-		proxy.Silence()
-		if err := tx.Commit(); !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("the commit got %v", err)
-		}
-		proxy.Restore()
-		if got := evaluate(db, "1"); got != "1" || proxy.Connections() != 2 {
-			t.Errorf("got %s after %d connections, want one before and one after the timeout", got, proxy.Connections())
-		}
+		synctest.Test(t, func(t *testing.T) {
+			var n network
+			db := n.open(t, dsn, firstHost, options)
+			must(0, db.Ping())
+			<-time.After(3 * time.Second)
+			tx := must(db.Begin())
+			n.isSilent.Store(true)
+			start := time.Now()
+			if err := tx.Commit(); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != 2*time.Second {
+				t.Errorf("the commit got %v after %v", err, time.Since(start))
+			}
+			n.isSilent.Store(false)
+			synctest.Wait() // pgx would send the cancel request in the background
+			if got := evaluate(db, "1"); got != "1" || n.dials.Load() != 2 {
+				t.Errorf("got %s after %d connections, want one before and one after the timeout", got, n.dials.Load())
+			}
+		})
 	})
 }
 
 // Callers with short deadlines get past a host that has stopped responding, with a full pool and an empty one.
+// Only the first call fails, however many idle connections the silent host has.
 func TestSilentHost(t *testing.T) {
 	t.Parallel()
 	dsn := testdb.Postgres(t).Database(t)
-	address := must(url.Parse(dsn)).Host
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
-		t.Parallel()
 		for _, idle := range []int{8, 0} {
-			proxy := testkit.StartTCPProxy(t, address)
-			db := open(t, strings.Replace(dsn, address, proxy.Addr+","+address, 1), options)
-			fillPool(db, idle)
-			proxy.Silence()
-			for probes := 1; ; probes++ {
-				ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
-				_, err := db.ExecContext(ctx, "SELECT 1")
-				if cancel(); err == nil {
-					break
+			synctest.Test(t, func(t *testing.T) {
+				var n network
+				db := n.open(t, dsn, firstHost+","+secondHost, options)
+				fillPool(db, idle)
+				n.isSilent.Store(true)
+				for i, want := range []error{context.DeadlineExceeded, nil} {
+					ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+					_, err := db.ExecContext(ctx, "SELECT 1")
+					if cancel(); !errors.Is(err, want) {
+						t.Errorf("with %d idle connections, call %d: got %v, want %v", idle, i+1, err, want)
+					}
 				}
-				if probes == 8 { // if each probe closed only one idle connection, 9 probes would be needed
-					t.Fatalf("with %d idle connections: %v", idle, err)
-				}
-			}
+			})
 		}
 	})
 }

@@ -50,7 +50,8 @@ type host struct {
 // connector connects to the first host that accepts changes. A single host may be read-only.
 type connector struct {
 	*config
-	first atomic.Int32 // the index of the host that Connect tries first
+	dial  func(ctx context.Context, network, address string) (net.Conn, error) // only tests replace it
+	first atomic.Int32                                                         // the index of the host that Connect tries first
 }
 
 // NewConnector returns a connector for a DSN. It does not connect. Its errors contain no value of
@@ -60,7 +61,7 @@ func NewConnector(dsn string, options Options) (driver.Connector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &connector{config: config}, nil
+	return &connector{config: config, dial: config.dialer.DialContext}, nil
 }
 
 // Driver implements driver.Connector.
@@ -145,7 +146,7 @@ func (c *connector) loginConfig(conn *conn) pgx.ConnConfig {
 		if conn.loggedIn.Load() {
 			return nil, errors.New("cancel requests are disabled")
 		}
-		conn.socket, err = c.dialer.DialContext(ctx, network, address)
+		conn.socket, err = c.dial(ctx, network, address)
 		return conn.socket, err
 	}
 	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {

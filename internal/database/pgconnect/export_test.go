@@ -1,0 +1,12 @@
+package pgconnect
+
+import (
+	"context"
+	"database/sql/driver"
+	"net"
+)
+
+// SetDial replaces the function with which a connector of NewConnector opens its sockets.
+func SetDial(c driver.Connector, dial func(address string) (net.Conn, error)) {
+	c.(*connector).dial = func(_ context.Context, _, address string) (net.Conn, error) { return dial(address) }
+}
