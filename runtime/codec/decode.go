@@ -81,20 +81,14 @@ func (d *decoder) readValue(s *linkedShape, t *gotype.Type, v reflect.Value, may
 		return nil
 	}
 	s = s.orAny()
-	allowsNull := s.nullOr != nil
-	if allowsNull {
-		s, mayBeNull = s.nullOr, true
-	}
 	found := nextType(&d.Reader)
-	switch {
-	case found == JSONNull && (mayBeNull || s.types.allows(found)):
-		if !allowsNull && !s.types.allows(found) {
-			d.misfit += nullMisfit
-		}
-		return d.readNull(t, v)
-	case found == JSONNull:
-		return &shapeError{problem: "must not be null"}
-	case !s.types.allows(found):
+	if found == JSONNull {
+		return d.checkAndReadNull(s, t, v, mayBeNull)
+	}
+	if s.nullOr != nil {
+		s = s.nullOr
+	}
+	if !s.types.allows(found) {
 		return wrongType(s.types, found)
 	}
 	for t != nil && t.Kind == gotype.Pointer {
@@ -116,12 +110,30 @@ func (d *decoder) readValue(s *linkedShape, t *gotype.Type, v reflect.Value, may
 		return wrongType(jsonTypes[t.Kind], found)
 	}
 	if s.tag != "" || s.anyOf != nil {
-		start := d.Reader
-		if err := d.checkUnionOnce(s, found); err != nil || t == nil && s.members == nil && s.limits == nil && !s.open {
-			return err
-		}
-		d.returnTo(start)
+		return d.readUnion(s, t, v, found)
 	}
+	return d.readContent(s, t, v, found)
+}
+
+// checkAndReadNull reads a null. With mayBeNull it accepts a null that the shape does not allow.
+func (d *decoder) checkAndReadNull(s *linkedShape, t *gotype.Type, v reflect.Value, mayBeNull bool) *shapeError {
+	if s.nullOr == nil && !s.types.allows(JSONNull) {
+		if !mayBeNull {
+			return &shapeError{problem: "must not be null"}
+		}
+		d.misfit += nullMisfit
+	}
+	return d.readNull(t, v)
+}
+
+// readUnion checks a value against the variants of a union. It reads the value a second time if it must
+// be stored, or if the shape has more than variants.
+func (d *decoder) readUnion(s *linkedShape, t *gotype.Type, v reflect.Value, found JSONType) *shapeError {
+	start := d.Reader
+	if err := d.checkUnionOnce(s, found); err != nil || t == nil && s.members == nil && s.limits == nil && !s.open {
+		return err
+	}
+	d.returnTo(start)
 	return d.readContent(s, t, v, found)
 }
 

@@ -13,13 +13,7 @@ import (
 func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (size int, err *shapeError) {
 	present := make([]bool, s.required)
 	var decoded uint64 // a bit for each field
-	if t != nil && t.Kind == gotype.Map && v.IsNil() {
-		v.Set(reflect.MakeMap(t.Go))
-	}
-	var entries map[string]string
-	if t != nil && t.IsStringMap {
-		entries = gotype.AsStringMap(v)
-	}
+	entries := prepareMap(t, v)
 	for more := d.Open('}'); more; more = d.More('}') {
 		start, name := d.Offset(), d.Name()
 		shape, mayBeNull := s.values, false
@@ -34,17 +28,15 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		case !s.open:
 			d.misfit++
 		}
-		switch j, isPlain := t.FieldIndex(name), d.isPlainString(shape); {
+		switch j := t.FieldIndex(name); {
 		case j >= 0:
 			decoded |= 1 << j
-			if field, value := &t.Fields[j], v.Field(t.Fields[j].Index); !isPlain || !d.readPlainString(field.Type, value) {
+			if field, value := &t.Fields[j], v.Field(t.Fields[j].Index); !d.isPlainString(shape) || !d.readPlainString(field.Type, value) {
 				err = d.readValue(shape, field.Type, value, mayBeNull)
 			}
-		case t == nil && isPlain:
-			d.Skip()
 		case t == nil:
-			err = d.readValue(shape, nil, v, mayBeNull)
-		case entries != nil && isPlain:
+			err = d.checkMember(s, shape, name, start, i >= 0, mayBeNull)
+		case entries != nil && d.isPlainString(shape):
 			entries[d.newString(name)] = d.newString(d.Text())
 		default:
 			err = d.readOtherMember(shape, t, v, name, mayBeNull)
@@ -52,20 +44,51 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		if err != nil {
 			return size, err.within(string(name))
 		}
-		if i < 0 && t == nil && !s.open && s.hasMemberInOtherCase(name) {
-			d.otherCase = append(d.otherCase, span{start, d.Offset()})
-		}
 		size++
 	}
+	return size, d.checkRequired(s, present, t, v, decoded)
+}
+
+// prepareMap allocates v if it is a nil map. It returns v if it is a map of strings, and otherwise nil.
+func prepareMap(t *gotype.Type, v reflect.Value) map[string]string {
+	if t == nil || t.Kind != gotype.Map {
+		return nil
+	}
+	if v.IsNil() {
+		v.Set(reflect.MakeMap(t.Go))
+	}
+	if t.IsStringMap {
+		return gotype.AsStringMap(v)
+	}
+	return nil
+}
+
+// checkMember checks the value of a member against s, without storing it. The member begins at the offset start.
+// isDeclared is true if the shape of the object has the member.
+func (d *decoder) checkMember(object, s *linkedShape, name []byte, start int, isDeclared, mayBeNull bool) *shapeError {
+	if d.isPlainString(s) {
+		d.Skip()
+	} else if err := d.readValue(s, nil, reflect.Value{}, mayBeNull); err != nil {
+		return err
+	}
+	if !isDeclared && !object.open && object.hasMemberInOtherCase(name) {
+		d.otherCase = append(d.otherCase, span{start, d.Offset()})
+	}
+	return nil
+}
+
+// checkRequired returns an error if an object lacks a member that its shape requires. present has an element
+// for each of these members. If only the Go type requires an absent member, checkRequired records that in v.
+func (d *decoder) checkRequired(s *linkedShape, present []bool, t *gotype.Type, v reflect.Value, decoded uint64) *shapeError {
 	for i, isPresent := range present {
 		if !isPresent && (!d.isResponse || !s.members[i].writeOnly) {
-			return size, &shapeError{[]string{s.members[i].name}, "is required"}
+			return &shapeError{[]string{s.members[i].name}, "is required"}
 		}
 	}
 	if t != nil && t.Required != 0 && (t.Required&^decoded != 0 || !v.Field(t.Additional.Index).IsNil()) {
 		recordAbsent(t, v, decoded)
 	}
-	return size, nil
+	return nil
 }
 
 // recordAbsent records the required members that an object lacks, so that the encoder does not invent them. For example, a

@@ -66,6 +66,7 @@ type encoder struct {
 	compactRaw bool
 }
 
+//nolint:gocyclo // a flat switch with one case for each kind
 func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	if e.err != nil {
 		return out
@@ -84,13 +85,9 @@ func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth
 	case gotype.Uint:
 		return strconv.AppendUint(out, v.Uint(), 10)
 	case gotype.Float:
-		if size := math.Abs(v.Float()); size == 0 || size >= 1e-6 && size < 1e21 { // others need an exponent
-			return strconv.AppendFloat(out, v.Float(), 'f', -1, 64)
-		}
+		return e.appendFloat(out, v)
 	case gotype.Number:
-		if with := append(out, v.String()...); jsonread.IsNumber(with[len(out):]) {
-			return with
-		}
+		return e.appendNumber(out, v)
 	case gotype.Raw:
 		return e.appendRaw(out, v.Bytes())
 	case gotype.Union:
@@ -101,27 +98,51 @@ func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth
 		}
 		return e.appendValue(out, t.Elem, v.Elem(), depth)
 	case gotype.Nullable:
-		if v.MapIndex(reflect.ValueOf(false)).IsValid() {
-			return append(out, "null"...)
-		}
-		if value := v.MapIndex(reflect.ValueOf(true)); value.IsValid() {
-			return e.appendValue(out, t.Elem, value, depth)
-		}
+		return e.appendNullable(out, t, v, depth)
 	case gotype.Slice:
-		out = append(out, '[')
-		for i := range v.Len() {
-			if free := cap(out) - len(out); free < len(out)/16 { // append grows a large buffer in small steps
-				out = slices.Grow(out, len(out))
-			}
-			out = append(e.appendValue(out, t.Elem, v.Index(i), depth), ',')
-		}
-		return appendClosing(out, ']')
+		return appendClosing(e.appendElements(append(out, '['), t, v, depth), ']')
 	case gotype.Map:
 		return appendClosing(e.appendEntries(append(out, '{'), t, v, depth), '}')
 	case gotype.Struct:
 		return appendClosing(e.appendFields(append(out, '{'), t, v, depth), '}')
 	}
 	return e.appendOther(out, v)
+}
+
+func (e *encoder) appendFloat(out []byte, v reflect.Value) []byte {
+	if size := math.Abs(v.Float()); size == 0 || size >= 1e-6 && size < 1e21 { // others need an exponent
+		return strconv.AppendFloat(out, v.Float(), 'f', -1, 64)
+	}
+	return e.appendOther(out, v)
+}
+
+func (e *encoder) appendNumber(out []byte, v reflect.Value) []byte {
+	if with := append(out, v.String()...); jsonread.IsNumber(with[len(out):]) {
+		return with
+	}
+	return e.appendOther(out, v)
+}
+
+// appendNullable appends a nullable.Nullable, which is a map. The key false means null, and the key true has the value.
+func (e *encoder) appendNullable(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
+	if v.MapIndex(reflect.ValueOf(false)).IsValid() {
+		return append(out, "null"...)
+	}
+	if value := v.MapIndex(reflect.ValueOf(true)); value.IsValid() {
+		return e.appendValue(out, t.Elem, value, depth)
+	}
+	return e.appendOther(out, v)
+}
+
+// appendElements appends the elements of a slice, each with a comma.
+func (e *encoder) appendElements(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
+	for i := range v.Len() {
+		if free := cap(out) - len(out); free < len(out)/16 { // append grows a large buffer in small steps
+			out = slices.Grow(out, len(out))
+		}
+		out = append(e.appendValue(out, t.Elem, v.Index(i), depth), ',')
+	}
+	return out
 }
 
 // appendClosing ends an array or an object. The bracket replaces the comma after the last value.
@@ -186,9 +207,14 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 		}
 		out = append(out, ',')
 	}
-	if !hasAdditional {
-		return out
+	if hasAdditional {
+		return e.appendAdditional(out, t, v, depth)
 	}
+	return out
+}
+
+// appendAdditional appends the additional properties of a struct, each with a comma.
+func (e *encoder) appendAdditional(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	additional := v.Field(t.Additional.Index)
 	if t.Required == 0 {
 		return e.appendEntries(out, t.Additional.Type, additional, depth)

@@ -54,15 +54,7 @@ func replaceNil(v reflect.Value, omitEmpty bool) reflect.Value {
 	}
 	switch t.Kind() {
 	case reflect.Struct:
-		out := reflect.New(t).Elem()
-		out.Set(v)
-		for i := range t.NumField() {
-			if field := t.Field(i); field.IsExported() && field.Tag.Get("json") != "-" {
-				_, options, _ := strings.Cut(field.Tag.Get("json"), ",")
-				out.Field(i).Set(replaceNil(v.Field(i), strings.Contains(options, "omit")))
-			}
-		}
-		return out
+		return replaceNilInStruct(v)
 	case reflect.Pointer:
 		if v.IsNil() {
 			return v
@@ -71,25 +63,47 @@ func replaceNil(v reflect.Value, omitEmpty bool) reflect.Value {
 		out.Elem().Set(replaceNil(v.Elem(), false))
 		return out
 	case reflect.Slice:
-		if v.IsNil() && omitEmpty || t.Elem().Kind() == reflect.Uint8 {
-			return v
-		}
-		out := reflect.MakeSlice(t, v.Len(), v.Len())
-		for i := range v.Len() {
-			out.Index(i).Set(replaceNil(v.Index(i), false))
-		}
-		return out
+		return replaceNilInSlice(v, omitEmpty)
 	case reflect.Map:
-		if v.IsNil() && omitEmpty {
-			return v
-		}
-		out := reflect.MakeMapWithSize(t, v.Len())
-		for key, value := range v.Seq2() {
-			out.SetMapIndex(key, replaceNil(value, false))
-		}
-		return out
+		return replaceNilInMap(v, omitEmpty)
 	}
 	return v
+}
+
+func replaceNilInSlice(v reflect.Value, omitEmpty bool) reflect.Value {
+	if v.IsNil() && omitEmpty || v.Type().Elem().Kind() == reflect.Uint8 {
+		return v
+	}
+	out := reflect.MakeSlice(v.Type(), v.Len(), v.Len())
+	for i := range v.Len() {
+		out.Index(i).Set(replaceNil(v.Index(i), false))
+	}
+	return out
+}
+
+func replaceNilInMap(v reflect.Value, omitEmpty bool) reflect.Value {
+	if v.IsNil() && omitEmpty {
+		return v
+	}
+	out := reflect.MakeMapWithSize(v.Type(), v.Len())
+	for key, value := range v.Seq2() {
+		out.SetMapIndex(key, replaceNil(value, false))
+	}
+	return out
+}
+
+// replaceNilInStruct is replaceNil for the fields that encoding/json writes.
+func replaceNilInStruct(v reflect.Value) reflect.Value {
+	t := v.Type()
+	out := reflect.New(t).Elem()
+	out.Set(v)
+	for i := range t.NumField() {
+		if field := t.Field(i); field.IsExported() && field.Tag.Get("json") != "-" {
+			_, options, _ := strings.Cut(field.Tag.Get("json"), ",")
+			out.Field(i).Set(replaceNil(v.Field(i), strings.Contains(options, "omit")))
+		}
+	}
+	return out
 }
 
 // replaceNilInNullable is replaceNil for a nullable.Nullable, which is a map with the value

@@ -202,9 +202,7 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 		case field.Name == "AdditionalProperties" && tag == "-" && hasOwnEncoding(t.Go):
 			t.Additional = &Field{Index: i, Type: describe(field.Type, seen)}
 		case tag == "-" || !field.IsExported():
-		case option != "" && option != "omitempty" && (option != "omitzero" || !isPlainContainer(field.Type)):
-			return false
-		case !memberName.MatchString(name), t.FieldIndex([]byte(name)) >= 0:
+		case !isSupportedOption(option, field.Type), !memberName.MatchString(name), t.FieldIndex([]byte(name)) >= 0:
 			return false
 		default:
 			f := Field{Name: name, Index: i, Type: describe(field.Type, seen), OmitEmpty: option == "omitempty", OmitNil: option == "omitzero"}
@@ -221,6 +219,11 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 		t.Required = 0
 	}
 	return true
+}
+
+// isSupportedOption reports whether the codecs implement the option of a json tag for a field's type.
+func isSupportedOption(option string, t reflect.Type) bool {
+	return option == "" || option == "omitempty" || option == "omitzero" && isPlainContainer(t)
 }
 
 // isPlainContainer reports whether a type is a slice or a map without the method IsZero.
