@@ -18,7 +18,6 @@ import (
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
@@ -29,18 +28,19 @@ import (
 type backend struct {
 	before func(ctx context.Context, mutation string) error // optional; called before a mutation
 
-	mu      sync.Mutex
-	exists  map[string]bool
-	applied map[string]int // by "create NAME" and "drop NAME"
+	mu       sync.Mutex
+	exists   map[string]bool
+	applied  map[string]int // by "create NAME" and "drop NAME"
+	requests map[string]*requests
 }
 
 func newBackend() *backend {
-	return &backend{exists: map[string]bool{}, applied: map[string]int{}}
+	return &backend{exists: map[string]bool{}, applied: map[string]int{}, requests: map[string]*requests{}}
 }
 
 // handler serves the backend.
 func (b *backend) handler(guard *runtime.Guard) http.Handler {
-	return codec.NewRouter(generated.Routes(generated.API{
+	router := codec.NewRouter(generated.Routes(generated.API{
 		CreateNamespace: func(ctx context.Context, in generated.CreateNamespaceInput) (*generated.CreateNamespaceResponse, error) {
 			err := b.apply(ctx, "create", strings.Join(in.Body.Namespace, "."))
 			return &generated.CreateNamespaceResponse{Namespace: in.Body.Namespace, Properties: in.Body.Properties}, err
@@ -49,6 +49,15 @@ func (b *backend) handler(guard *runtime.Guard) http.Handler {
 			return b.apply(ctx, "drop", in.Namespace)
 		},
 	}, guard))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			own := b.requestsOf(r.Header.Get(mutationHeader))
+			own.running.RLock()
+			defer own.running.RUnlock()
+			defer own.setResponded()
+		}
+		router.ServeHTTP(w, r)
+	})
 }
 
 func (b *backend) apply(ctx context.Context, verb, name string) error {
@@ -85,6 +94,30 @@ type catalog struct {
 	close  func()
 }
 
+// requests follows the requests of one mutation in the server, so that a test can wait for them.
+type requests struct {
+	running      sync.RWMutex  // each request holds the read lock
+	responded    chan struct{} // closed when the first of them has ended
+	setResponded func()
+}
+
+// requestsOf returns the requests of the mutation with a text such as "create db".
+func (b *backend) requestsOf(mutation string) *requests {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.requests[mutation] == nil {
+		responded := make(chan struct{})
+		b.requests[mutation] = &requests{responded: responded, setResponded: sync.OnceFunc(func() { close(responded) })}
+	}
+	return b.requests[mutation]
+}
+
+// awaitEnd waits for the requests that are running.
+func (r *requests) awaitEnd() {
+	r.running.Lock()
+	defer r.running.Unlock()
+}
+
 // newCatalog starts a catalog. The server waits up to waitTimeout for a running attempt before
 // it refuses a retry.
 func newCatalog(
@@ -106,7 +139,7 @@ func newCatalog(
 		t.Fatal(err)
 	}
 	network := &http.Transport{}
-	o := client.Options{Operations: generated.Operations, Base: network, Clock: fastClock{&fakeClock{now: time.Now()}}}
+	o := client.Options{Operations: generated.Operations, Base: network, Clock: &fakeClock{now: time.Now()}}
 	change(&o)
 	transport, err := client.NewTransport(o)
 	if err != nil {
@@ -123,17 +156,12 @@ func newCatalog(
 	}}
 }
 
-// fastClock waits for a millisecond, and then advances by the requested time.
-type fastClock struct{ *fakeClock }
-
-func (c fastClock) Wait(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(time.Millisecond)
-	defer timer.Stop()
+// await waits until a channel is closed or ctx ends.
+func await(ctx context.Context, signal <-chan struct{}) {
 	select {
-	case <-timer.C:
+	case <-signal:
 	case <-ctx.Done():
 	}
-	return c.fakeClock.Wait(ctx, d)
 }
 
 func allFaults() []clienttest.Fault {
@@ -167,20 +195,20 @@ func TestEachFault(t *testing.T) {
 			t.Parallel()
 			var mutations atomic.Int32
 			var last client.Attempt
-			var isApplied atomic.Pointer[func() bool]
+			var current atomic.Pointer[requests]
 			c := newCatalog(t, time.Minute, func(r *http.Request) clienttest.Fault {
 				if r.Method != http.MethodGet && mutations.Add(1)%3 != 0 {
 					return fault
 				}
 				if r.Method != http.MethodGet && fault.Kind == clienttest.CloseEarly { // the earlier attempts may still be in the proxy
-					_ = testkit.Poll(t.Context(), *isApplied.Load())
+					await(r.Context(), current.Load().responded)
 				}
 				return clienttest.Fault{}
 			}, func(o *client.Options) { o.OnAttempt = func(a client.Attempt) { last = a } })
 			defer c.close()
 			for _, m := range []mutation{{name: "db"}, {name: "db", drop: true}} {
 				mutations.Store(0)
-				isApplied.Store(new(func() bool { return c.count(m.String()) > 0 }))
+				current.Store(c.requestsOf(m.String()))
 				if status, err := m.send(t.Context(), c); err != nil || status > 299 || c.count(m.String()) != 1 {
 					t.Errorf("%v: %d %v, applied %v", m, status, err, c.applied)
 				}
@@ -199,7 +227,8 @@ func TestFirstAttemptIsRunning(t *testing.T) {
 	var attempts atomic.Int32
 	running, finish := make(chan struct{}), make(chan struct{})
 	var reports []client.Attempt
-	c := newCatalog(t, time.Millisecond, func(r *http.Request) clienttest.Fault {
+	var c *catalog
+	c = newCatalog(t, time.Millisecond, func(r *http.Request) clienttest.Fault {
 		switch {
 		case r.Method == http.MethodGet:
 		case attempts.Add(1) == 1:
@@ -209,10 +238,10 @@ func TestFirstAttemptIsRunning(t *testing.T) {
 		}
 		return clienttest.Fault{}
 	}, func(o *client.Options) {
-		o.MaxAttempts = 100
 		o.OnAttempt = func(a client.Attempt) {
 			if reports = append(reports, a); a.Number == 4 {
 				close(finish)
+				c.requestsOf("create db").awaitEnd()
 			}
 		}
 	})
@@ -227,7 +256,7 @@ func TestFirstAttemptIsRunning(t *testing.T) {
 		}
 	}
 	status, err := (&mutation{name: "db"}).send(t.Context(), c)
-	if err != nil || status != 200 || c.count("create db") != 1 || len(reports) < 5 {
+	if err != nil || status != 200 || c.count("create db") != 1 || len(reports) != 5 {
 		t.Fatalf("%d %v after %d attempts, applied %v", status, err, len(reports), c.applied)
 	}
 	for _, a := range reports[1:4] {
@@ -286,7 +315,7 @@ type mutation struct {
 	name        string
 	drop        bool
 	exists      bool // the namespace exists before
-	slow        bool // the handler runs longer than the server waits for it
+	slow        bool // beside a concurrent duplicate, the handler runs until the server has refused that duplicate
 	faults      []clienttest.Fault
 	nextAttempt int
 }
@@ -298,7 +327,13 @@ func (m *mutation) String() string {
 	return "create " + m.name
 }
 
-const mutationHeader = "X-Mutation" // has the name of the namespace
+const (
+	mutationHeader = "X-Mutation" // has the result of mutation.String
+	slowHeader     = "X-Slow"     // marks a request whose handler waits for the response to another request
+)
+
+// maxFaults is the number of attempts of a mutation that can have a fault.
+const maxFaults = 6
 
 func (m *mutation) send(ctx context.Context, c *catalog) (int, error) {
 	method, url, body := http.MethodPost, c.url, fmt.Sprintf(`{"namespace":[%q]}`, m.name)
@@ -310,7 +345,7 @@ func (m *mutation) send(ctx context.Context, c *catalog) (int, error) {
 		return 0, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set(mutationHeader, m.name)
+	request.Header.Set(mutationHeader, m.String())
 	response, err := c.client.Do(request)
 	if err != nil {
 		return 0, err
@@ -331,28 +366,38 @@ func checkMutations(
 			exists: rapid.Bool().Draw(rt, "exists"),
 			drop:   rapid.Bool().Draw(rt, "drop"),
 			slow:   rapid.Bool().Draw(rt, "slow"),
-			faults: rapid.SliceOfN(rapid.SampledFrom(faults), 0, 6).Draw(rt, "faults"),
+			faults: rapid.SliceOfN(rapid.SampledFrom(faults), 0, maxFaults).Draw(rt, "faults"),
 		}
-		mutations[m.name] = m
+		mutations[m.String()] = m
 	}
 	var mu sync.Mutex
-	c := newCatalog(t, time.Millisecond, func(r *http.Request) clienttest.Fault {
-		mu.Lock()
-		defer mu.Unlock()
+	var c *catalog
+	c = newCatalog(t, time.Millisecond, func(r *http.Request) clienttest.Fault {
 		m := mutations[r.Header.Get(mutationHeader)]
-		if m == nil || r.Method == http.MethodGet || m.nextAttempt == len(m.faults) {
+		if m == nil || r.Method == http.MethodGet {
 			return clienttest.Fault{}
 		}
+		// The client's pauses take no time. A request that has caused one refusal ends before the next attempt.
+		select {
+		case <-c.requestsOf(m.String()).responded:
+			c.requestsOf(m.String()).awaitEnd()
+		default:
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if m.nextAttempt == len(m.faults) {
+			return clienttest.Fault{}
+		}
+		fault := m.faults[m.nextAttempt]
 		m.nextAttempt++
-		return m.faults[m.nextAttempt-1]
+		if m.slow && (fault.Kind == clienttest.CloseEarly || fault.Kind == clienttest.DuplicateRequest) {
+			r.Header.Set(slowHeader, "true")
+		}
+		return fault
 	}, func(o *client.Options) { o.MaxAttempts = maxAttempts })
-	c.before = func(ctx context.Context, text string) error {
-		_, name, _ := strings.Cut(text, " ")
-		if mutations[name].slow {
-			select {
-			case <-time.After(3 * time.Millisecond):
-			case <-ctx.Done():
-			}
+	c.before = func(ctx context.Context, mutation string) error {
+		if runtime.RequestHeader(ctx, slowHeader) != "" {
+			await(ctx, c.requestsOf(mutation).responded)
 		}
 		return nil
 	}
@@ -361,13 +406,14 @@ func checkMutations(
 		err    error
 	}
 	results := map[string]result{}
-	for name, m := range mutations {
-		c.exists[name] = m.exists
+	for _, m := range mutations {
+		c.exists[m.name] = m.exists
 	}
 	var wait sync.WaitGroup
 	for name, m := range mutations {
 		wait.Go(func() {
 			status, err := m.send(t.Context(), c)
+			c.requestsOf(name).setResponded() // the client may have given up before its next request
 			mu.Lock()
 			defer mu.Unlock()
 			results[name] = result{status, err}
@@ -387,8 +433,10 @@ func checkMutations(
 // operation and not applied.
 func TestAppliedOnce(t *testing.T) {
 	t.Parallel()
+	// Each fault costs an attempt, and can leave a request behind that causes the refusal of one more.
+	const enoughAttempts = 2*maxFaults + 1
 	rapid.Check(t, func(rt *rapid.T) {
-		checkMutations(rt, t, allFaults(), 1000, func(m *mutation, status int, err error, applied int) string {
+		checkMutations(rt, t, allFaults(), enoughAttempts, func(m *mutation, status int, err error, applied int) string {
 			refused := m.drop != m.exists
 			switch {
 			case err != nil:

@@ -170,13 +170,20 @@ type pipeNetwork struct {
 	close  func()
 }
 
+func newPipeNetwork() *pipeNetwork {
+	p := &pipeNetwork{conns: make(chan net.Conn), closed: make(chan struct{})}
+	p.close = sync.OnceFunc(func() { close(p.closed) })
+	return p
+}
+
+// Dial waits until the server accepts the connection. After Close it fails, as a refused connection does.
 func (p *pipeNetwork) Dial(context.Context, string, string) (net.Conn, error) {
 	client, server := net.Pipe()
 	select {
 	case p.conns <- server:
 		return client, nil
 	case <-p.closed:
-		return nil, net.ErrClosed
+		return nil, failedDial.err
 	}
 }
 
@@ -196,11 +203,16 @@ func (p *pipeNetwork) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: 
 // newPipeTransport returns a Transport that is connected to the handler for mutations.
 func newPipeTransport(t *testing.T, mutation http.HandlerFunc, change func(*client.Options)) *client.Transport {
 	t.Helper()
-	p := &pipeNetwork{conns: make(chan net.Conn), closed: make(chan struct{})}
-	p.close = sync.OnceFunc(func() { close(p.closed) })
+	return newNetworkTransport(t, servePipes(t, configWithKeys, mutation), change)
+}
+
+// servePipes starts a server with a configuration and a handler for mutations, and returns the network to it.
+func servePipes(t *testing.T, config string, mutation http.HandlerFunc) *http.Transport {
+	t.Helper()
+	p := newPipeNetwork()
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { //nolint:gosec // only for this test
 		if r.Method == http.MethodGet {
-			_, _ = io.WriteString(w, configWithKeys)
+			_, _ = io.WriteString(w, config)
 			return
 		}
 		mutation(w, r)
@@ -213,7 +225,7 @@ func newPipeTransport(t *testing.T, mutation http.HandlerFunc, change func(*clie
 		_ = server.Close()
 		serving.Wait()
 	})
-	return newNetworkTransport(t, network, change)
+	return network
 }
 
 // newNetworkTransport returns a Transport on a real http.Transport, with short pauses.

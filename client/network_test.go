@@ -10,15 +10,16 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httptrace"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/internal/testkit"
 )
+
+var configResponse = fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(configWithKeys), configWithKeys)
 
 // serveConnection sends one response for each request on the next connection. It closes the
 // connection when it has read a request for which there is no response.
@@ -50,62 +51,37 @@ func TestRepeatedByNetHTTP(t *testing.T) {
 		"HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n":      401,
 		"HTTP/1.1 429 Too Many Requests\r\nContent-Length: 0\r\n\r\n": 429,
 	} {
-		// On a busy machine, net/http may close the first connection instead of reusing it.
-		var err error
-		testkit.Wait(t, "a reused connection", func() (isReused bool) {
-			isReused, err = postOnBrokenConnection(t, second)
-			return isReused
+		// In real time, net/http does not reuse a connection if its writer stalls for 50 milliseconds.
+		synctest.Test(t, func(t *testing.T) {
+			network := newPipeNetwork()
+			go func() {
+				defer network.Close()
+				serveConnection(network, configResponse)
+				if second != "" {
+					serveConnection(network, second)
+				}
+			}()
+			transport := newNetworkTransport(t, &http.Transport{DialContext: network.Dial}, func(o *client.Options) { o.MaxAttempts = 1 })
+			_, err := transport.RoundTrip(newPost(t, namespaces))
+			var e *client.Error
+			if !errors.As(err, &e) || !e.StateUnknown || e.Attempts != 1 {
+				t.Errorf("%q: %v", second, err)
+			}
+			var s *client.StatusError
+			var dial *net.OpError
+			if status > 0 && (!errors.As(err, &s) || s.Status != status) || status == 0 && (!errors.As(err, &dial) || dial.Op != "dial") {
+				t.Errorf("%q: %v", second, err)
+			}
 		})
-		var e *client.Error
-		if !errors.As(err, &e) || !e.StateUnknown || e.Attempts != 1 {
-			t.Errorf("%q: %v", second, err)
-		}
-		var s *client.StatusError
-		var dial *net.OpError
-		if status > 0 && (!errors.As(err, &s) || s.Status != status) || status == 0 && (!errors.As(err, &dial) || dial.Op != "dial") {
-			t.Errorf("%q: %v", second, err)
-		}
 	}
 }
-
-// postOnBrokenConnection sends a mutation to a server that closes the connection after the configuration.
-// The next connection gets the response second. If that is empty, the connection is refused.
-func postOnBrokenConnection(t *testing.T, second string) (isReused bool, err error) {
-	config := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(configWithKeys), configWithKeys)
-	listener := testkit.Listen(t)
-	transport := newNetworkTransport(t, &http.Transport{}, func(o *client.Options) { o.MaxAttempts = 1 })
-	var server sync.WaitGroup
-	defer server.Wait()
-	defer transport.CloseIdleConnections()
-	server.Go(func() {
-		if second != "" {
-			serveConnection(listener, config)
-			serveConnection(listener, second)
-			return
-		}
-		conn, err := listener.Accept()
-		_ = listener.Close()
-		if err == nil {
-			serveConnection(&singleConnListener{conn}, config)
-		}
-	})
-	request := newPost(t, "http://"+listener.Addr().String()+"/v1/namespaces")
-	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { isReused = isReused || c.Reused }}
-	_, err = transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(t.Context(), trace)))
-	return isReused, err
-}
-
-type singleConnListener struct{ net.Conn }
-
-func (s *singleConnListener) Accept() (net.Conn, error) { return s.Conn, nil }
-func (s *singleConnListener) Addr() net.Addr            { return s.LocalAddr() }
 
 // If no connection could be opened, the mutation was not applied.
 func TestConnectionRefused(t *testing.T) {
 	t.Parallel()
 	listener := testkit.Listen(t)
 	url := "http://" + listener.Addr().String()
-	go serveConnection(listener, fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(configWithKeys), configWithKeys))
+	go serveConnection(listener, configResponse)
 	transport := newNetworkTransport(t, &http.Transport{}, func(o *client.Options) { o.MaxAttempts = 3 })
 	response, err := transport.RoundTrip(newRequest(t, http.MethodGet, url+"/v1/config", ""))
 	if err != nil {

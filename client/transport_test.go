@@ -113,14 +113,15 @@ func TestOtherRequests(t *testing.T) {
 		for _, key := range []string{"", "caller's"} {
 			t.Run(request.method+" "+request.url+" "+key, func(t *testing.T) {
 				t.Parallel()
-				transport := newTransport(t, icebergError(500, ""))
+				failure := icebergError(500, "CatalogException")
+				transport := newTransport(t, failure)
 				r := newPost(t, request.url)
 				r.Method = request.method
 				if key != "" {
 					r.Header.Set(generated.KeyHeader, key)
 				}
-				if status, _, err := transport.send(t, r); err != nil || status != 500 {
-					t.Errorf("%d %v", status, err)
+				if status, body, err := transport.send(t, r); err != nil || status != 500 || body != failure.body {
+					t.Errorf("%d %s %v", status, body, err)
 				}
 				if sent := transport.network.mutations; len(sent) != 1 || sent[0].key != key {
 					t.Errorf("%+v", sent)
@@ -136,11 +137,13 @@ func TestOtherRequests(t *testing.T) {
 // URL.Opaque replaces the path, so that the operation is unknown.
 func TestOpaqueURL(t *testing.T) {
 	t.Parallel()
-	transport := newTransport(t, icebergError(500, ""))
+	failure := icebergError(500, "CatalogException")
+	transport := newTransport(t, failure)
 	r := newPost(t, namespaces)
 	r.URL.Opaque = "//catalog.test/v1/oauth/tokens"
-	if status, _, err := transport.send(t, r); err != nil || status != 500 || len(transport.network.mutations) != 1 || transport.network.mutations[0].key != "" {
-		t.Errorf("%d %v %+v", status, err, transport.network.mutations)
+	status, body, err := transport.send(t, r)
+	if sent := transport.network.mutations; err != nil || status != 500 || body != failure.body || len(sent) != 1 || sent[0].key != "" {
+		t.Errorf("%d %s %v %+v", status, body, err, sent)
 	}
 }
 

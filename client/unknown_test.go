@@ -5,7 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
 )
 
 var failedDial = reply{err: &net.OpError{Op: "dial", Err: errors.New("connection refused")}}
@@ -48,26 +49,24 @@ func TestStateUnknownWithoutKeys(t *testing.T) {
 // net/http would send a request with the header again, although this server ignores the header.
 func TestNoResendByNetHTTP(t *testing.T) {
 	t.Parallel()
-	var mutations atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodGet {
+	synctest.Test(t, func(t *testing.T) {
+		var mutations atomic.Int32
+		network := servePipes(t, "{}", func(http.ResponseWriter, *http.Request) {
 			mutations.Add(1)
 			panic(http.ErrAbortHandler)
-		}
-		io.WriteString(w, "{}")
-	}))
-	defer server.Close()
-	for _, header := range []string{"Idempotency-Key", "X-Idempotency-Key"} {
-		for _, r := range []*http.Request{newPost(t, server.URL+"/v1/namespaces"), newRequest(t, "DELETE", server.URL+"/v1/namespaces/n", "")} {
-			// The request for the configuration leaves a connection to reuse.
-			transport := newTransportWith(t, func(o *client.Options) { o.Base = server.Client().Transport })
-			r.Header.Set(header, "k")
-			_, _, err := transport.send(t, r)
-			if n := mutations.Swap(0); n != 1 || !client.IsStateUnknown(err) {
-				t.Errorf("%s with %s: %d requests, %v", r.Method, header, n, err)
+		})
+		for _, header := range []string{"Idempotency-Key", "X-Idempotency-Key"} {
+			for _, r := range []*http.Request{newPost(t, namespaces), newRequest(t, "DELETE", namespaces+"/n", "")} {
+				// The request for the configuration leaves a connection to reuse.
+				transport := newTransportWith(t, func(o *client.Options) { o.Base = network })
+				r.Header.Set(header, "k")
+				_, _, err := transport.send(t, r)
+				if n := mutations.Swap(0); n != 1 || !client.IsStateUnknown(err) {
+					t.Errorf("%s with %s: %d requests, %v", r.Method, header, n, err)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestResentKeyStaysUnknown(t *testing.T) {
@@ -108,8 +107,9 @@ func TestResentKeyAfterCatalogFailure(t *testing.T) {
 	for _, want := range []int{500, 0} {
 		r := newPost(t, namespaces)
 		r.Header.Set(generated.KeyHeader, "k")
-		if status, _, err := transport.send(t, r); status != want || client.IsStateUnknown(err) != (want == 0) {
-			t.Errorf("got %d, %v, want %d", status, err, want)
+		status, body, err := transport.send(t, r)
+		if status != want || client.IsStateUnknown(err) != (want == 0) || want == 500 && !strings.Contains(body, runtime.TypeStateUnknown) {
+			t.Errorf("got %d %s, %v, want %d", status, body, err, want)
 		}
 	}
 }

@@ -138,8 +138,8 @@ func TestResetConnection(t *testing.T) {
 func TestDelayResponse(t *testing.T) {
 	t.Parallel()
 	server := newEchoServer(t)
-	delay := clienttest.Fault{Kind: clienttest.DelayResponse, Delay: 300 * time.Millisecond}
-	if got := delay.String(); got != "delay response by 300ms" {
+	delay := clienttest.Fault{Kind: clienttest.DelayResponse, Delay: 20 * time.Millisecond}
+	if got := delay.String(); got != "delay response by 20ms" {
 		t.Errorf("the name is %q", got)
 	}
 	began := time.Now()

@@ -53,24 +53,26 @@ func TestResults(t *testing.T) {
 		}
 		return result, failure
 	}}
-	router := NewRouter(Routes(api, []*runtime.Operation{{ID: "get", Method: "GET", Path: "/a", Status: 201}}, nil, nil))
+	operation := &runtime.Operation{ID: "get", Method: "GET", Path: "/a", Status: 201}
 	for _, test := range []struct {
 		result  *item
 		failure error
 		status  int
 		want    int
+		cause   string // of a 500
 	}{
-		{&item{}, nil, 0, 201},
-		{&item{}, nil, 202, 202},
-		{nil, nil, 304, 304},
-		{nil, nil, 0, 500},
-		{&item{}, errors.New("failed"), 0, 500},
-		{nil, runtime.Errorf(409, "", "conflict"), 0, 409},
+		{&item{}, nil, 0, 201, ""},
+		{&item{}, nil, 202, 202, ""},
+		{nil, nil, 304, 304, ""},
+		{nil, nil, 0, 500, "returned neither a response nor an error"},
+		{&item{}, errors.New("the disk is full"), 0, 500, "the disk is full"},
+		{nil, runtime.Errorf(409, "", "conflict"), 0, 409, ""},
 	} {
 		result, failure, status = test.result, test.failure, test.status
-		response := httptest.NewRecorder()
-		router.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/a", nil))
-		if response.Code != test.want {
+		response, log := getWithLog(t, api, operation)
+		if test.want == http.StatusInternalServerError {
+			expectFailure(t, response, log, test.cause)
+		} else if response.Code != test.want {
 			t.Errorf("%+v: %d %s", test, response.Code, response.Body)
 		}
 	}
