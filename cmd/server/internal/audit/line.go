@@ -16,6 +16,8 @@ type Request struct {
 	// Status is 0 if the request has ended without a response.
 	Status   int
 	Replayed bool
+	// Key is the field with the idempotency key. It is empty if the request has no key.
+	Key slog.Attr
 	// Remote is the address of the client, or of its proxy.
 	Remote string
 	// Reason is the message of a refusal. A reason of [Refusal] has precedence.
@@ -80,6 +82,6 @@ func (e *Entry) Write(ctx context.Context, to slog.Handler, r Request) {
 		line.AddAttrs(slog.String("reason", reason))
 	}
 	addList("groups", e.groups)
-	line.AddAttrs(slog.String("remote", r.Remote))
+	line.AddAttrs(r.Key, slog.String("remote", r.Remote))
 	_ = to.Handle(ctx, line) // there is no other log for this error
 }

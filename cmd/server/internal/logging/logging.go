@@ -5,9 +5,12 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"net/http"
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/logkey"
 )
 
 // New returns a logger with the level and the format in the settings.
@@ -38,6 +41,16 @@ func truncateValue(_ []string, attr slog.Attr) slog.Attr {
 		attr.Value = slog.StringValue(strings.ToValidUTF8(text[:maxLogValue], "") + "...")
 	}
 	return attr
+}
+
+// Key returns the field with the idempotency key of a request, in the form that the guard's lines have.
+// If the request has no key, the result is empty, and handlers omit it.
+func Key(r *http.Request) slog.Attr {
+	keys := strings.Join(r.Header.Values(generated.KeyHeader), ",") // the guard refuses several keys
+	if keys == "" {
+		return slog.Attr{}
+	}
+	return logkey.Attr(keys)
 }
 
 // requestIDHandler adds the request ID to all log records, including those of the guard and the

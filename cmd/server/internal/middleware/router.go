@@ -48,9 +48,9 @@ func setRequestID(next echo.HandlerFunc) echo.HandlerFunc {
 }
 
 // logRequests returns middleware that logs each request: catalog operations at info level, probes
-// and metrics at debug level. It logs the route instead of the path, and no header, query or body,
-// because they may contain secrets. It also writes error responses, so that the log has the status
-// that the client gets.
+// and metrics at debug level. It logs the route instead of the path, and no query, body or header
+// except the idempotency key, because they may contain secrets. It also writes error responses, so
+// that the log has the status that the client gets.
 func logRequests(log *slog.Logger) echo.MiddlewareFunc {
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
@@ -86,6 +86,7 @@ func logRequest(log *slog.Logger, c echo.Context, duration time.Duration, finish
 		slog.String("remote", r.RemoteAddr),
 		slog.String("principal", runtime.Principal(r.Context())),
 		slog.Bool("replayed", c.Response().Header().Get("Idempotency-Replayed") == "true"),
+		logging.Key(r),
 	}
 	if !finished {
 		attrs = append(attrs, slog.Bool("cut", true))

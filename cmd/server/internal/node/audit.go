@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/internal/audit"
+	"github.com/onceberg/onceberg/cmd/server/internal/logging"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -37,7 +38,7 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 			response.Writer = refusal
 			defer func() { // also after the panic with which the guard closes a connection
 				ended := audit.Request{
-					Operation: op.ID, Changes: changes, Remote: r.RemoteAddr, Reason: refusal.message(),
+					Operation: op.ID, Changes: changes, Key: logging.Key(r), Remote: r.RemoteAddr, Reason: refusal.message(),
 					Replayed:    response.Header().Get("Idempotency-Replayed") == "true",
 					FindObjects: func() []string { return n.findObjects(response, r, op, path) },
 				}
