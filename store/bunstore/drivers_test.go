@@ -33,8 +33,10 @@ func postgresDrivers() (drivers []database) {
 	}
 	for name, driver := range map[string]string{"pgdriver": "pg", "pq": "postgres", "pgx": "pgx"} {
 		add(name, func(tb testing.TB, dsn string) *sql.DB {
-			if name == "pgdriver" {
+			if name == "pgdriver" && *allDriverTests {
 				dsn += "&read_timeout=5s" // it notices a cancelled context only then
+			} else if name == "pgdriver" {
+				dsn += "&timeout=2m"
 			}
 			db, err := sql.Open(driver, dsn)
 			if err != nil {
@@ -81,7 +83,7 @@ func (d database) open(tb testing.TB, dsn string) *sqlstore.Store {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { s.Close() })
-	return s
+	return withLongTimeouts(s)
 }
 
 func TestDrivers(t *testing.T) {

@@ -35,7 +35,7 @@ func (s *Store) AwaitDurable(ctx context.Context) error {
 }
 
 func (s *Store) changeDurably(ctx context.Context, text string, a *arguments) (changed bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, durableTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.durableTimeout)
 	defer cancel()
 	err = sqldialect.Retry(ctx, s.isTransient, func() (err error) {
 		changed, err = s.change(ctx, s.writer, text, a)

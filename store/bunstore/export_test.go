@@ -29,6 +29,15 @@ func (s *Store) Now(ctx context.Context) (time.Time, error) {
 // SetResolveTimeout sets how long the store looks for the record of a lost commit.
 func (s *Store) SetResolveTimeout(d time.Duration) { s.resolveTimeout = d }
 
+// SetHeartbeatTimeout sets how long a new reservation or a heartbeat shows that an attempt is alive.
+func (s *Store) SetHeartbeatTimeout(d time.Duration) { s.heartbeatTimeout = d }
+
+// SetDurableTimeout sets how long the store waits for the confirmation that a change is durable.
+func (s *Store) SetDurableTimeout(d time.Duration) { s.durableTimeout = d }
+
+// DefaultHeartbeatTimeout is the value before SetHeartbeatTimeout.
+const DefaultHeartbeatTimeout = heartbeatTimeout
+
 // SetSizeTestTimeout sets how long the store waits for the connections of a pool that hides its size.
 func (s *Store) SetSizeTestTimeout(d time.Duration) { s.heartbeats.conn.sizeTestTimeout = d }
 

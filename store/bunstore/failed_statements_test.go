@@ -99,14 +99,14 @@ func TestIgnoredRollbackOnMySQL(t *testing.T) {
 }
 
 func TestTemporaryFailuresAreBusy(t *testing.T) {
-	t.Parallel()
-	for i, statements := range [][]string{
-		{"SET LOCAL statement_timeout = 20; SELECT pg_sleep(9)", "SELECT pg_terminate_backend(pg_backend_pid())", "SET TRANSACTION READ ONLY; DELETE FROM account"},
-		{"SET STATEMENT max_statement_time = 0.02 FOR UPDATE account SET balance = SLEEP(9)", "KILL CONNECTION_ID()"},
-	} {
-		s, _ := databases[i].openMigrated(t)
+	statements := map[string][]string{
+		"postgres": {"SET LOCAL statement_timeout = 20; SELECT pg_sleep(9)", "SELECT pg_terminate_backend(pg_backend_pid())", "SET TRANSACTION READ ONLY; DELETE FROM account"},
+		"mysql":    {"SET STATEMENT max_statement_time = 0.02 FOR UPDATE account SET balance = SLEEP(9)", "KILL CONNECTION_ID()"},
+	}
+	onServers(t, func(t *testing.T, d database) {
+		s, _ := d.openMigrated(t)
 		createAccounts(t, s)
-		for _, statement := range statements {
+		for _, statement := range statements[d.name] {
 			for _, keyed := range []bool{true, false} {
 				err := transact(t.Context(), s, keyed, func(ctx context.Context) error {
 					tx, err := sqlstore.Tx(ctx)
@@ -120,7 +120,7 @@ func TestTemporaryFailuresAreBusy(t *testing.T) {
 				}
 			}
 		}
-	}
+	})
 }
 
 // With ShortTransactions, a wait for a lock ends, and so do the locks of a paused process.
@@ -133,18 +133,25 @@ func TestShortTransactions(t *testing.T) {
 			s, dsn := d.openMigrated(t)
 			createAccounts(t, s)
 			db := openDB(t, dsn, sqlstore.Options{Pgx: true, ShortTransactions: true})
-			try := func() error {
-				return db.RunInTx(t.Context(), nil, func(ctx context.Context, tx bun.Tx) error { return deposit(ctx, tx, "a") })
+			try := func(account string) error {
+				return db.RunInTx(t.Context(), nil, func(ctx context.Context, tx bun.Tx) error { return deposit(ctx, tx, account) })
 			}
 			paused, err := db.BeginTx(t.Context(), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			mustExec(t, paused, "UPDATE account SET balance = 100")
-			if err := try(); err == nil || !strings.Contains(strings.ToLower(err.Error()), "lock") {
+			mustExec(t, paused, "UPDATE account SET balance = 100 WHERE name = 'a'")
+			// This lock has no time limit, so only the limit of the waiting transaction can end the wait.
+			holder, err := s.Base().BeginTx(t.Context(), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer holder.Rollback()
+			mustExec(t, holder, "UPDATE account SET balance = 100 WHERE name = 'b'")
+			if err := try("b"); err == nil || !strings.Contains(strings.ToLower(err.Error()), "lock") {
 				t.Errorf("the wait for the lock: %v", err)
 			}
-			testkit.Wait(t, "the end of the lock", func() bool { return try() == nil })
+			testkit.Wait(t, "the end of the lock", func() bool { return try("a") == nil })
 			if err := paused.Commit(); err == nil || balance(t, s, "a") != 1 {
 				t.Errorf("the paused transaction: %v, balance %d", err, balance(t, s, "a"))
 			}

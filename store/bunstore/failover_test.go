@@ -13,11 +13,21 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
+// startWithStandby starts a PostgreSQL server and its synchronous standby.
+func startWithStandby(t *testing.T) (primary, standby *testdb.Server) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: the test needs two servers of its own")
+	}
+	primary, standby = testdb.NewPostgres(t), testdb.NewPostgres(t)
+	standby.Follow(t, primary)
+	return primary, standby
+}
+
 // Connections go to the host that accepts changes, also after a failover.
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	primary, standby := testdb.NewPostgres(t), testdb.NewPostgres(t)
-	standby.Follow(t, primary)
+	primary, standby := startWithStandby(t)
 	dsn := primary.Database(t)
 	before, parameters, _ := strings.Cut(dsn, "/t_")
 	start := strings.Index(before, "@") + 1
@@ -44,16 +54,14 @@ func TestLaggingStandby(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		standbys  string
-		timeout   time.Duration
 		confirmed bool
 	}{
-		"synchronous":  {"*", 2 * time.Second, false},
-		"asynchronous": {"", time.Minute, true},
+		"synchronous":  {"*", false},
+		"asynchronous": {"", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			primary, standby := testdb.NewPostgres(t), testdb.NewPostgres(t)
-			standby.Follow(t, primary)
+			primary, standby := startWithStandby(t)
 			db := openDB(t, primary.Database(t), sqlstore.Options{})
 			for _, statement := range []string{
 				"CREATE TABLE t (i int)",
@@ -65,9 +73,21 @@ func TestLaggingStandby(t *testing.T) {
 				}
 			}
 			standby.Stop(t)
-			ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
+			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			_, err := db.ExecContext(ctx, "INSERT INTO t VALUES (1)")
+			result := make(chan error, 1)
+			go func() {
+				_, err := db.ExecContext(ctx, "INSERT INTO t VALUES (1)")
+				result <- err
+			}()
+			if !test.confirmed {
+				testkit.Wait(t, "the wait for the standby", func() bool {
+					waits, _ := db.NewSelect().Table("pg_stat_activity").Where("wait_event = 'SyncRep'").Exists(t.Context())
+					return waits || len(result) > 0
+				})
+				cancel()
+			}
+			err := <-result
 			if confirmed := err == nil; confirmed != test.confirmed {
 				t.Errorf("the commit got %v", err)
 			}
@@ -84,14 +104,16 @@ func TestLaggingStandby(t *testing.T) {
 // After a restart, the primary shows a commit that its synchronous standby does not have.
 func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
 	t.Parallel()
-	primary, standby := testdb.NewPostgres(t), testdb.NewPostgres(t)
-	standby.Follow(t, primary)
+	primary, standby := startWithStandby(t)
 	dsn := primary.Database(t)
 	s, claim, result := open(t, dsn), newClaim(), make(chan error, 1)
 	withPgx, _ := sqlstore.New(openDB(t, dsn, sqlstore.Options{Pgx: true}), sqlstore.Options{})
-	s.SetResolveTimeout(4 * time.Second)
 	mustMigrate(t, s)
 	createAccounts(t, s)
+	// While the standby is stopped, only these limits can end a wait for it.
+	s.SetResolveTimeout(4 * time.Second)
+	s.SetDurableTimeout(time.Second)
+	withPgx.SetDurableTimeout(time.Second)
 	standby.Stop(t)
 	awaitCommit := func(expression string) {
 		testkit.Wait(t, "the wait for the standby", func() bool {
@@ -139,7 +161,11 @@ func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
 		t.Errorf("the first attempt: %v", err)
 	}
 	standby.Start(t)
-	testkit.Wait(t, "the standby", func() bool { return s.AwaitDurable(t.Context()) == nil })
+	withLongTimeouts(s)
+	withLongTimeouts(withPgx)
+	if err := s.AwaitDurable(t.Context()); err != nil {
+		t.Fatalf("AwaitDurable with the standby: %v", err)
+	}
 	check(true)
 }
 

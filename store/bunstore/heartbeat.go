@@ -133,7 +133,7 @@ func (h *heartbeats) hasSlowAttempt() bool {
 func (h *heartbeats) send(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	a := reservationRow(store.Claim{Key: h.key, Token: "none", Lease: heartbeatTimeout, Retain: time.Minute})
+	a := reservationRow(store.Claim{Key: h.key, Token: "none", Lease: h.s.heartbeatTimeout, Retain: time.Minute})
 	return sqldialect.Retry(ctx, h.s.isRetryable, func() error {
 		return h.conn.use(ctx, func(conn sqlpool.Conn) error {
 			a.Marker = strings.Join(h.tokens(), " ")

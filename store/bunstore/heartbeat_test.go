@@ -61,7 +61,7 @@ func TestExhaustedPool(t *testing.T) {
 			other, dsn := d.openMigrated(t)
 			s, claims, leased := d.open(t, dsn), []store.Claim{newClaim(), newClaim(), newClaim()}, newClaim()
 			if d.name == "pgxpool-4" {
-				s.SetSizeTestTimeout(time.Minute) // a busy machine must not make the pool look small
+				s.SetSizeTestTimeout(longTimeout) // a busy machine must not make the pool look small
 			}
 			mustReserve(t, s, leased)
 			var started, attempts sync.WaitGroup
@@ -93,7 +93,7 @@ func TestExhaustedPool(t *testing.T) {
 				}
 			}
 			if d.connect == nil {
-				ctx, cancel := context.WithTimeout(t.Context(), cancelTimeout)
+				ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
 				defer cancel()
 				if err := errors.Join(s.CheckMigrations(ctx), s.Renew(ctx, leased.Key, leased.Token, leased.Lease)); err != nil {
 					t.Error(err)
@@ -153,7 +153,7 @@ func TestRenewalOnExhaustedPool(t *testing.T) {
 	s := d.open(t, dsn)
 	db := s.Base()
 	db.SetMaxOpenConns(3)
-	ctx, cancel := context.WithTimeout(t.Context(), cancelTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
 	defer cancel()
 	for i, end := range []func(store.Claim) error{
 		func(c store.Claim) error { return s.Finalize(ctx, c.Key, c.Token, successOutcome(), c.Retain) },

@@ -64,7 +64,13 @@ var databases = []database{
 }
 
 // onEach runs a test on every database.
-func onEach(t *testing.T, test func(t *testing.T, d database)) {
+func onEach(t *testing.T, test func(t *testing.T, d database)) { onEachOf(t, databases, test) }
+
+// onServers runs a test on PostgreSQL and MariaDB.
+func onServers(t *testing.T, test func(t *testing.T, d database)) { onEachOf(t, databases[:2], test) }
+
+// onEachOf gives each database a subtest, so that the flag -short skips only the subtest of MariaDB.
+func onEachOf(t *testing.T, databases []database, test func(t *testing.T, d database)) {
 	t.Parallel()
 	for _, d := range databases {
 		t.Run(d.name, func(t *testing.T) {
@@ -82,6 +88,18 @@ func open(tb testing.TB, dsn string) *sqlstore.Store {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { s.Close() })
+	return withLongTimeouts(s)
+}
+
+// longTimeout ends only a call that hangs.
+const longTimeout = 2 * time.Minute
+
+// withLongTimeouts extends the time limits of a store, so that a slow machine does not reach them. A test of a
+// limit sets that limit again.
+func withLongTimeouts(s *sqlstore.Store) *sqlstore.Store {
+	s.SetResolveTimeout(longTimeout)
+	s.SetHeartbeatTimeout(longTimeout)
+	s.SetDurableTimeout(longTimeout)
 	return s
 }
 

@@ -26,7 +26,7 @@ func (s *Store) isAlive(ctx context.Context, reserved *row) bool {
 		return !reserved.leaseExpired()
 	}
 	switch {
-	case reserved.ReadAt < reserved.CreatedAt+heartbeatTimeout.Milliseconds():
+	case reserved.ReadAt < reserved.CreatedAt+s.heartbeatTimeout.Milliseconds():
 		return true
 	case node == s.heartbeats.key:
 		return slices.Contains(s.heartbeats.tokens(), reserved.Owner)

@@ -117,8 +117,7 @@ func TestMigrateWithOneConnection(t *testing.T) {
 
 // Migrate waits for another node until its context is done.
 func TestMigrateWaits(t *testing.T) {
-	t.Parallel()
-	for _, d := range databases[:2] {
+	onServers(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)
 		mustExec(t, s.Base(), "DELETE FROM iceberg_idempotency_migrations")
 		tx, err := s.Base().BeginTx(t.Context(), nil)
@@ -139,7 +138,7 @@ func TestMigrateWaits(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustMigrate(t, s)
-	}
+	})
 }
 
 // The user may neither create tables nor open a second connection.
@@ -156,6 +155,7 @@ func TestRestrictedUser(t *testing.T) {
 	}
 	defer closeGuard()
 	s, _ := sqlstore.New(db, sqlstore.Options{})
+	withLongTimeouts(s)
 	_, err = s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
 		testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, admin) == 2 })
 		return successOutcome(), store.Commit, s.CheckMigrations(ctx)

@@ -59,8 +59,7 @@ func TestOpenErrorsHideThePassword(t *testing.T) {
 }
 
 func TestCredentialsInOptions(t *testing.T) {
-	t.Parallel()
-	for _, d := range databases[:2] {
+	onServers(t, func(t *testing.T, d database) {
 		dsn := d.newDSN(t)
 		bare := strings.Replace(dsn, "onceberg-secret", "wrong", 1)
 		if bare == dsn {
@@ -74,7 +73,7 @@ func TestCredentialsInOptions(t *testing.T) {
 			t.Fatalf("%s: %v", d.name, err)
 		}
 		s.Close()
-	}
+	})
 	if _, err := sqlstore.Open(t.Context(), ":memory:", sqlstore.Options{Password: "x"}); err == nil {
 		t.Error("Open of SQLite accepts a password")
 	}
@@ -133,8 +132,7 @@ func TestCloseLeavesForeignDatabaseOpen(t *testing.T) {
 }
 
 func TestPoolSize(t *testing.T) {
-	t.Parallel()
-	for _, d := range databases[:2] {
+	onServers(t, func(t *testing.T, d database) {
 		for set, want := range map[int]int{0: 10, 3: 3} {
 			s, err := sqlstore.Open(t.Context(), d.newDSN(t), sqlstore.Options{MaxPoolSize: set})
 			if err != nil {
@@ -145,7 +143,7 @@ func TestPoolSize(t *testing.T) {
 			}
 			s.Close()
 		}
-	}
+	})
 }
 
 func TestPostgresWithoutTLS(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/bunstore"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -38,7 +39,9 @@ func TestSlowAttemptKeepsKey(t *testing.T) {
 				rec, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 					if begins {
 						sqlstore.DB(ctx, nil)
-						<-time.After(3100 * time.Millisecond) // until the heartbeat is overdue
+					}
+					if begins && d.name == "sqlite" { // the transaction blocks all heartbeats
+						other.SetSkew(2 * longTimeout) // the heartbeat is overdue
 					} else {
 						testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, other) == 2 })
 						mustExec(t, other.Base(), "UPDATE iceberg_idempotency_key_meta SET created_at = 0")
@@ -64,7 +67,8 @@ func TestSilentNodeLosesKey(t *testing.T) {
 			s, dsn := d.openMigrated(t)
 			createAccounts(t, s)
 			other, claim, undone := open(t, dsn), newClaim(), 0
-			claim.Lease = time.Minute
+			s.SetHeartbeatTimeout(bunstore.DefaultHeartbeatTimeout)
+			other.SetHeartbeatTimeout(bunstore.DefaultHeartbeatTimeout)
 			_, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 				sqlstore.OnRollback(ctx, func() { undone++ })
 				s.StopHeartbeats()
@@ -74,14 +78,11 @@ func TestSilentNodeLosesKey(t *testing.T) {
 				}
 				retry := newAttempt(claim)
 				retry.NoTakeover = true
-				start := time.Now()
+				// The lease lasts an hour, so a retry that waits for its end fails the test.
 				testkit.Wait(t, "the retry", func() bool {
 					rec, err := other.Transact(t.Context(), retry, depositMutation)
 					return rec == nil && err == nil
 				})
-				if time.Since(start) > claim.Lease/2 {
-					t.Error("the retry has waited for the end of the lease")
-				}
 				return depositMutation(ctx)
 			})
 			if err == nil || !killed && !errors.Is(err, store.ErrLeaseLost) || undone != 1 || balance(t, other, "a") != 1 {
@@ -93,8 +94,7 @@ func TestSilentNodeLosesKey(t *testing.T) {
 
 // If the context ends during COMMIT, nothing is undone.
 func TestCancelDuringCommit(t *testing.T) {
-	t.Parallel()
-	for _, d := range postgresDrivers()[:3] {
+	onEachOf(t, postgresDrivers()[:3], func(t *testing.T, d database) {
 		dsn := d.newDSN(t)
 		s, watcher := d.open(t, dsn), open(t, dsn)
 		mustExec(t, s.Base(), `CREATE TABLE slow (n INT);
@@ -115,7 +115,8 @@ func TestCancelDuringCommit(t *testing.T) {
 			})
 		}()
 		testkit.Wait(t, "the commit", func() bool {
-			waits, _ := watcher.Base().NewSelect().Table("pg_locks").Where("objid = 21 AND NOT granted").Exists(t.Context())
+			waits, _ := watcher.Base().NewSelect().Table("pg_stat_activity").
+				Where("datname = current_database() AND wait_event = 'advisory'").Exists(t.Context())
 			return waits
 		})
 		cancel()
@@ -123,5 +124,5 @@ func TestCancelDuringCommit(t *testing.T) {
 		if err := <-result; err != nil && !errors.Is(err, store.ErrUnknownOutcome) {
 			t.Errorf("%s: error %v, want a commit or an unknown outcome", d.name, err)
 		}
-	}
+	})
 }

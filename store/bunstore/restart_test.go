@@ -69,39 +69,35 @@ func keepConnectionsOpen(t *testing.T, s *sqlstore.Store) {
 
 // If the response to a statement is lost, the store runs it again, and the caller does not notice.
 func TestLostResponses(t *testing.T) {
-	t.Parallel()
-	for _, d := range databases[:2] {
-		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
-			s, dsn := d.openMigrated(t)
-			proxy, proxyDSN := d.server(t).Proxy(t, dsn)
-			remote := open(t, proxyDSN)
-			claim := newClaim()
+	onServers(t, func(t *testing.T, d database) {
+		s, dsn := d.openMigrated(t)
+		proxy, proxyDSN := d.server(t).Proxy(t, dsn)
+		remote := open(t, proxyDSN)
+		claim := newClaim()
 
-			lost := proxy.LoseResponse("INSERT INTO")
-			got, err := remote.Reserve(t.Context(), claim)
-			<-lost
-			if err != nil || !got.Acquired || got.TakenOver {
-				t.Fatalf("Reserve: %+v, %v", got, err)
-			}
-			lost = proxy.LoseResponse("UPDATE")
-			if err := remote.Renew(t.Context(), claim.Key, claim.Token, claim.Lease); err != nil {
-				t.Errorf("Renew: %v", err)
-			}
-			<-lost
-			lost = proxy.LoseResponse("UPDATE")
-			if err := remote.Finalize(t.Context(), claim.Key, claim.Token, successOutcome(), claim.Retain); err != nil {
-				t.Errorf("Finalize: %v", err)
-			}
-			<-lost
-			lost = proxy.LoseResponse("SELECT")
-			if rec, err := remote.Load(t.Context(), claim.Key); err != nil || !rec.Final() {
-				t.Errorf("Load: %+v, %v", rec, err)
-			}
-			<-lost
-			if rec, err := s.Load(t.Context(), claim.Key); err != nil || rec.Token != claim.Token {
-				t.Errorf("Load: %+v, %v", rec, err)
-			}
-		})
-	}
+		lost := proxy.LoseResponse("INSERT INTO")
+		got, err := remote.Reserve(t.Context(), claim)
+		<-lost
+		if err != nil || !got.Acquired || got.TakenOver {
+			t.Fatalf("Reserve: %+v, %v", got, err)
+		}
+		lost = proxy.LoseResponse("UPDATE")
+		if err := remote.Renew(t.Context(), claim.Key, claim.Token, claim.Lease); err != nil {
+			t.Errorf("Renew: %v", err)
+		}
+		<-lost
+		lost = proxy.LoseResponse("UPDATE")
+		if err := remote.Finalize(t.Context(), claim.Key, claim.Token, successOutcome(), claim.Retain); err != nil {
+			t.Errorf("Finalize: %v", err)
+		}
+		<-lost
+		lost = proxy.LoseResponse("SELECT")
+		if rec, err := remote.Load(t.Context(), claim.Key); err != nil || !rec.Final() {
+			t.Errorf("Load: %+v, %v", rec, err)
+		}
+		<-lost
+		if rec, err := s.Load(t.Context(), claim.Key); err != nil || rec.Token != claim.Token {
+			t.Errorf("Load: %+v, %v", rec, err)
+		}
+	})
 }

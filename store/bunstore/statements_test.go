@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/mysqldialect"
@@ -75,7 +76,7 @@ func TestDatabaseOfBackend(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustMigrate(t, s)
-		runStatements(t, s)
+		runStatements(t, withLongTimeouts(s))
 	})
 }
 
@@ -85,35 +86,35 @@ func TestRoundTrips(t *testing.T) {
 	direct, dsn := databases[0].openMigrated(t)
 	createAccounts(t, direct)
 	proxy, dsn := testdb.Postgres(t).Proxy(t, dsn)
-	fewest := func(call func() error) (n int64) { // the first call prepares, and a slow one sends heartbeats
-		n = 100
-		for range 5 {
-			before := proxy.RoundTrips()
-			if err := call(); err != nil {
-				t.Fatal(err)
-			}
-			n = min(n, proxy.RoundTrips()-before)
+	count := func(t *testing.T, call func() error) int64 {
+		err := call() // prepares the statements
+		before := proxy.RoundTrips()
+		if err := errors.Join(err, call()); err != nil {
+			t.Fatal(err)
 		}
-		return n
+		return proxy.RoundTrips() - before
 	}
 	for _, isPgx := range []bool{true, false} {
-		s, _ := sqlstore.New(openDB(t, dsn, sqlstore.Options{Pgx: isPgx, MaxPoolSize: 1}), sqlstore.Options{})
-		without := fewest(func() error {
-			return s.RunInTransaction(t.Context(), func(ctx context.Context) error { return deposit(ctx, sqlstore.DB(ctx, nil), "a") })
+		// The fake clock stands still during a call, so a slow call adds no heartbeat and no ping.
+		synctest.Test(t, func(t *testing.T) {
+			s, _ := sqlstore.New(openDB(t, dsn, sqlstore.Options{Pgx: isPgx, MaxPoolSize: 1}), sqlstore.Options{})
+			without := count(t, func() error {
+				return s.RunInTransaction(t.Context(), func(ctx context.Context) error { return deposit(ctx, sqlstore.DB(ctx, nil), "a") })
+			})
+			with := count(t, func() error {
+				_, err := s.Transact(t.Context(), newClaim(), depositMutation)
+				return err
+			})
+			if with != without+1 {
+				t.Errorf("pgx: %t: %d round trips with a key, %d without", isPgx, with, without)
+			}
+			runStatements(t, s)
+			mustExec(t, s.Base(), "DEALLOCATE ALL")
+			runStatements(t, s)
 		})
-		with := fewest(func() error {
-			_, err := s.Transact(t.Context(), newClaim(), depositMutation)
-			return err
-		})
-		if with != without+1 {
-			t.Errorf("pgx: %t: %d round trips with a key, %d without", isPgx, with, without)
-		}
-		runStatements(t, s)
-		mustExec(t, s.Base(), "DEALLOCATE ALL")
-		runStatements(t, s)
 	}
-	if n := balance(t, direct, "a"); n != 20 {
-		t.Errorf("%d deposits, want 20", n)
+	if n := balance(t, direct, "a"); n != 8 {
+		t.Errorf("%d deposits, want 8", n)
 	}
 }
 

@@ -45,6 +45,8 @@ type Store struct {
 	// resolveTimeout limits the time for finding out whether a commit was applied after its
 	// response was lost.
 	resolveTimeout time.Duration
+	// These fields have the values of the constants with the same names. Only tests change them.
+	heartbeatTimeout, durableTimeout time.Duration
 }
 
 var (
@@ -68,6 +70,9 @@ func New(db *bun.DB, options Options) (*Store, error) {
 		dialect:        pool.Dialect,
 		logger:         cmp.Or(options.Logger, slog.Default()),
 		resolveTimeout: 10 * time.Second, // enough for a restart of the database
+
+		heartbeatTimeout: heartbeatTimeout,
+		durableTimeout:   durableTimeout,
 	}
 	s.heartbeats = newHeartbeats(s)
 	s.leases = &leases{conn: s.heartbeats.conn, ends: map[store.Token]*time.Timer{}}

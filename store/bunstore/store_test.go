@@ -18,11 +18,19 @@ import (
 )
 
 func TestStore(t *testing.T) {
-	onEach(t, func(t *testing.T, d database) { storetest.Run(t, d.instance) })
+	onEach(t, func(t *testing.T, d database) { storetest.Run(t, d.withSchemas(t).instance) })
 }
 
 func TestTransactional(t *testing.T) {
-	onEach(t, func(t *testing.T, d database) { storetest.RunTransactional(t, d.instance) })
+	onEach(t, func(t *testing.T, d database) { storetest.RunTransactional(t, d.withSchemas(t).instance) })
+}
+
+// withSchemas returns d with a newDSN that creates a schema on PostgreSQL, where a new database is slow.
+func (d database) withSchemas(t *testing.T) database {
+	if d.name == "postgres" {
+		d.newDSN = newSchemas(t, d.newDSN(t))
+	}
+	return d
 }
 
 // instance is the storetest.Factory of a database.
@@ -204,42 +212,38 @@ func TestSQLiteLockedByAnotherProcess(t *testing.T) {
 // A call of Finalize is cancelled while it waits for a lock. The caller
 // can load the record or call Finalize again.
 func TestFinalizeOfLockedRow(t *testing.T) {
-	t.Parallel()
-	for _, d := range databases[:2] {
-		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
-			s, _ := d.openMigrated(t)
-			claim := newClaim()
-			mustReserve(t, s, claim)
-			tx, err := s.Base().BeginTx(t.Context(), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			mustExec(t, tx, "UPDATE iceberg_idempotency_key_meta SET audit_info = 'held' WHERE idempotency_key = ?", claim.Key)
+	onServers(t, func(t *testing.T, d database) {
+		s, _ := d.openMigrated(t)
+		claim := newClaim()
+		mustReserve(t, s, claim)
+		tx, err := s.Base().BeginTx(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mustExec(t, tx, "UPDATE iceberg_idempotency_key_meta SET audit_info = 'held' WHERE idempotency_key = ?", claim.Key)
 
-			ctx, cancel := context.WithCancel(t.Context())
-			time.AfterFunc(300*time.Millisecond, cancel)
-			start := time.Now()
-			err = s.Finalize(ctx, claim.Key, claim.Token, successOutcome(), claim.Retain)
-			if !errors.Is(err, context.Canceled) || time.Since(start) > cancelTimeout {
-				t.Errorf("Finalize: %v after %v", err, time.Since(start))
-			}
-			rec, err := s.Load(t.Context(), claim.Key)
-			if err != nil || rec.Token != claim.Token || rec.Final() {
-				t.Errorf("Load while it is unknown: %+v, %v", rec, err)
-			}
-			if err := tx.Rollback(); err != nil {
-				t.Fatal(err)
-			}
-			// The statement that was given up may still be carried out.
-			if err := s.Finalize(t.Context(), claim.Key, claim.Token, successOutcome(), claim.Retain); err != nil {
-				t.Errorf("Finalize again: %v", err)
-			}
-			if rec, err := s.Load(t.Context(), claim.Key); err != nil || !rec.Final() {
-				t.Errorf("Load: %+v, %v", rec, err)
-			}
-		})
-	}
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(300*time.Millisecond, cancel)
+		start := time.Now()
+		err = s.Finalize(ctx, claim.Key, claim.Token, successOutcome(), claim.Retain)
+		if !errors.Is(err, context.Canceled) || time.Since(start) > cancelTimeout {
+			t.Errorf("Finalize: %v after %v", err, time.Since(start))
+		}
+		rec, err := s.Load(t.Context(), claim.Key)
+		if err != nil || rec.Token != claim.Token || rec.Final() {
+			t.Errorf("Load while it is unknown: %+v, %v", rec, err)
+		}
+		if err := tx.Rollback(); err != nil {
+			t.Fatal(err)
+		}
+		// The statement that was given up may still be carried out.
+		if err := s.Finalize(t.Context(), claim.Key, claim.Token, successOutcome(), claim.Retain); err != nil {
+			t.Errorf("Finalize again: %v", err)
+		}
+		if rec, err := s.Load(t.Context(), claim.Key); err != nil || !rec.Final() {
+			t.Errorf("Load: %+v, %v", rec, err)
+		}
+	})
 }
 
 // A key works in the same way whether the time in it is past, future or missing.

@@ -188,41 +188,37 @@ func TestPermanentConflict(t *testing.T) {
 // At this isolation level, a transaction cannot change a row that was changed after it began.
 // Heartbeats must not prevent its commit.
 func TestRepeatableRead(t *testing.T) {
-	t.Parallel()
-	for _, d := range databases[:2] {
-		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
-			dsn := d.newDSN(t)
-			if d.name == "mysql" {
-				dsn += "?tx_isolation='REPEATABLE-READ'"
-			} else {
-				dsn += "&default_transaction_isolation=repeatable%20read"
+	onServers(t, func(t *testing.T, d database) {
+		dsn := d.newDSN(t)
+		if d.name == "mysql" {
+			dsn += "?tx_isolation='REPEATABLE-READ'"
+		} else {
+			dsn += "&default_transaction_isolation=repeatable%20read"
+		}
+		s := open(t, dsn)
+		mustMigrate(t, s)
+		createAccounts(t, s)
+		first := newClaim()
+		rec, err := s.Transact(t.Context(), first, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+			sqlstore.OnRollback(ctx, func() { t.Error("the transaction was rolled back") })
+			if err := deposit(ctx, sqlstore.DB(ctx, s.Base()), "a"); err != nil {
+				return store.Outcome{}, store.Abort, err
 			}
-			s := open(t, dsn)
-			mustMigrate(t, s)
-			createAccounts(t, s)
-			first := newClaim()
-			rec, err := s.Transact(t.Context(), first, func(ctx context.Context) (store.Outcome, store.Decision, error) {
-				sqlstore.OnRollback(ctx, func() { t.Error("the transaction was rolled back") })
-				if err := deposit(ctx, sqlstore.DB(ctx, s.Base()), "a"); err != nil {
-					return store.Outcome{}, store.Abort, err
-				}
-				testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, s) == 2 })
-				return successOutcome(), store.Commit, nil
-			})
-			if err != nil || rec != nil || balance(t, s, "a") != 1 {
-				t.Errorf("Transact: record %+v, error %v, want one deposit", rec, err)
-			}
-
-			concurrently(16, func(i int) {
-				claim := newAttempt(first)
-				got, err := s.Reserve(t.Context(), claim)
-				if err != nil || got.Existing == nil || got.Existing.Token != first.Token {
-					t.Errorf("Reserve: %+v, %v", got, err)
-				}
-			})
+			testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, s) == 2 })
+			return successOutcome(), store.Commit, nil
 		})
-	}
+		if err != nil || rec != nil || balance(t, s, "a") != 1 {
+			t.Errorf("Transact: record %+v, error %v, want one deposit", rec, err)
+		}
+
+		concurrently(16, func(i int) {
+			claim := newAttempt(first)
+			got, err := s.Reserve(t.Context(), claim)
+			if err != nil || got.Existing == nil || got.Existing.Token != first.Token {
+				t.Errorf("Reserve: %+v, %v", got, err)
+			}
+		})
+	})
 }
 
 // The connection is lost before the server gets the commit, or before the response arrives. In both
@@ -242,7 +238,6 @@ func TestLostCommit(t *testing.T) {
 				createAccounts(t, s)
 				proxy, proxyDSN := d.server(t).Proxy(t, dsn)
 				remote := d.open(t, proxyDSN)
-				remote.SetResolveTimeout(time.Minute)
 				lost := lose(proxy)
 				claim := newClaim()
 				runs, undone := 0, 0
@@ -272,23 +267,19 @@ func TestLostCommit(t *testing.T) {
 // If the database stays unavailable after a commit, nothing is undone, and the caller gets
 // ErrUnknownOutcome.
 func TestUnknownCommit(t *testing.T) {
-	t.Parallel()
-	for _, d := range databases[:2] {
-		t.Run(d.name, func(t *testing.T) {
-			t.Parallel()
-			s, dsn := d.openMigrated(t)
-			createAccounts(t, s)
-			proxy, proxyDSN := d.server(t).Proxy(t, dsn)
-			remote := open(t, proxyDSN)
-			remote.SetResolveTimeout(500 * time.Millisecond)
-			proxy.CutAtResponse("COMMIT")
-			rec, err := remote.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
-				sqlstore.OnRollback(ctx, func() { t.Error("undone although it may have been committed") })
-				return successOutcome(), store.Commit, deposit(ctx, sqlstore.DB(ctx, remote.Base()), "a")
-			})
-			if rec != nil || !errors.Is(err, store.ErrUnknownOutcome) {
-				t.Errorf("Transact: record %v, error %v, want %v", rec, err, store.ErrUnknownOutcome)
-			}
+	onServers(t, func(t *testing.T, d database) {
+		s, dsn := d.openMigrated(t)
+		createAccounts(t, s)
+		proxy, proxyDSN := d.server(t).Proxy(t, dsn)
+		remote := open(t, proxyDSN)
+		remote.SetResolveTimeout(500 * time.Millisecond)
+		proxy.CutAtResponse("COMMIT")
+		rec, err := remote.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
+			sqlstore.OnRollback(ctx, func() { t.Error("undone although it may have been committed") })
+			return successOutcome(), store.Commit, deposit(ctx, sqlstore.DB(ctx, remote.Base()), "a")
 		})
-	}
+		if rec != nil || !errors.Is(err, store.ErrUnknownOutcome) {
+			t.Errorf("Transact: record %v, error %v, want %v", rec, err, store.ErrUnknownOutcome)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"net/http"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -27,9 +28,12 @@ func testPayloads() map[string][]byte {
 		everyByte[i] = byte(i)
 	}
 	large := make([]byte, 16<<20)
+	if testing.Short() {
+		large = large[:1<<20]
+	}
 	rand.Read(large) // random bytes do not compress
 	return map[string][]byte{
-		"nil": nil, "empty": {}, "every byte": everyByte, "invalid UTF-8": []byte("caf\xe9 \xff\xfe \xed\xa0\x80"), "16 MiB": large,
+		"nil": nil, "empty": {}, "every byte": everyByte, "invalid UTF-8": []byte("caf\xe9 \xff\xfe \xed\xa0\x80"), "large": large,
 	}
 }
 

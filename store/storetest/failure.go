@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/onceberg/onceberg/store"
@@ -203,6 +204,22 @@ func (t *tester) outage() (restore func()) {
 	return restore
 }
 
+// watchedContext records whether Err has returned an error. A check of the context after a call could not tell
+// whether it ended before the call returned.
+type watchedContext struct {
+	context.Context
+	endSeen atomic.Bool
+}
+
+// Err implements context.Context.
+func (c *watchedContext) Err() error {
+	err := c.Context.Err()
+	if err != nil {
+		c.endSeen.Store(true)
+	}
+	return err
+}
+
 var outageTests = []test{
 	// With an error of package store, a caller could run the request again or give up its key.
 	{"calls fail with an unknown error, and records survive", func(t *tester) {
@@ -211,12 +228,14 @@ var outageTests = []test{
 		t.finalize(final, successOutcome())
 		t.acquire(running)
 		restore := t.outage()
-		for _, c := range allCalls(running) {
+		calls := allCalls(running)
+		runConcurrently(len(calls), func(i int) { // a store may try again for seconds
+			c := calls[i]
 			ctx, cancel := context.WithTimeout(t.ctx, 10*time.Second)
 			err := c.run(ctx, t.Store)
 			cancel()
 			if err == nil {
-				t.Fatalf("%s succeeded during an outage", c.name)
+				t.Errorf("%s succeeded during an outage", c.name)
 			}
 			for _, known := range []error{
 				store.ErrNotFound, store.ErrLeaseLost, store.ErrFull, store.ErrCorrupt, store.ErrUnknownOutcome, store.ErrClosed,
@@ -225,7 +244,7 @@ var outageTests = []test{
 					t.Errorf("%s: error %v matches %v", c.name, err, known)
 				}
 			}
-		}
+		})
 		restore()
 		t.waitUntilWorking()
 		t.wantFinal(final, successOutcome())
@@ -238,20 +257,15 @@ var outageTests = []test{
 		t.acquire(claim)
 		t.outage()
 		for _, c := range allCalls(claim) {
-			// The connection may be refused before the context is done. If that happens just before
-			// the deadline, the store is right although the errors differ. So the call runs again.
-			for attempt := 1; ; attempt++ {
-				ctx, cancel := context.WithTimeout(t.ctx, time.Second)
-				err := c.run(ctx, t.Store)
-				ended := ctx.Err()
-				if cancel(); err != nil && (ended == nil || errors.Is(err, ended)) {
-					break
-				}
-				if err == nil || attempt == 2 {
-					t.Errorf("%s: error %v, context %v", c.name, err, ended)
-					break
-				}
+			// The connection may be refused before the context is done, so the store may return another error.
+			// But once it has seen the error of the context, it must return that.
+			ctx, cancel := context.WithTimeout(t.ctx, 200*time.Millisecond)
+			watched := &watchedContext{Context: ctx}
+			err := c.run(watched, t.Store)
+			if err == nil || watched.endSeen.Load() && !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("%s: error %v, context %v", c.name, err, ctx.Err())
 			}
+			cancel()
 		}
 	}},
 	{"Close returns", func(t *tester) {

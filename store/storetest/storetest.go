@@ -14,6 +14,8 @@
 // milliseconds. To let the short leases and retentions expire, the tests call Instance.Advance. If it is
 // nil, they wait for the real clock.
 //
+// The largest payload has 16 MiB, or 1 MiB with the flag -short.
+//
 // Where package store leaves a choice, the tests require the following:
 //
 //   - A reservation does not expire before its lease, even if its retention is shorter.
