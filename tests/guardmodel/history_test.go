@@ -1,12 +1,14 @@
 package guardmodel
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,7 +18,14 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-var histories = flag.Int("histories", 8, "the number of histories for each store and mode")
+var histories = flag.Int("histories", 0, "the number of histories for each store and mode (default 8, or 2 with -short)")
+
+func historyCount() int {
+	if testing.Short() {
+		return cmp.Or(*histories, 2)
+	}
+	return cmp.Or(*histories, 8)
+}
 
 func TestMain(m *testing.M) { os.Exit(testdb.Main(m).Run()) }
 
@@ -28,13 +37,18 @@ func TestHistories(t *testing.T) {
 			}
 			t.Run(kind+"/"+string(mode), func(t *testing.T) {
 				t.Parallel()
-				c := newCluster(t, kind)
-				for seed := range *histories {
-					t.Run(fmt.Sprint(seed), func(t *testing.T) {
+				dsn, now := newDSN(t, kind), time.Now()
+				// The fake clock stands still during each call of the database, so that a slow call reaches no time limit.
+				synctest.Test(t, func(t *testing.T) {
+					<-time.After(time.Until(now)) // the database compares the times in keys with the real clock
+					c := newCluster(t, kind, dsn)
+					for seed := range historyCount() {
 						h := &history{t: t, cluster: c, mode: mode, random: rand.New(rand.NewPCG(uint64(seed), uint64(i)))}
-						h.run()
-					})
-				}
+						if h.run(); t.Failed() {
+							t.Fatalf("history %d:\n%s", seed, strings.Join(h.steps, "\n"))
+						}
+					}
+				})
 			})
 		}
 	}
@@ -92,9 +106,6 @@ func (h *history) run() {
 		}
 	}
 	h.reserveDuringPurge()
-	if h.t.Failed() {
-		h.t.Log("history:\n" + strings.Join(h.steps, "\n"))
-	}
 }
 
 func (h *history) addKey() *keyModel {

@@ -151,6 +151,8 @@ func (h *history) checkEffects(r request, runs []*run, out *httptest.ResponseRec
 			h.t.Error("rule 2: the effects of an applied change were undone")
 		case run.applied && out.Code != 200 && out.Code != 500:
 			h.t.Errorf("rule 2: an applied change gets %d", out.Code)
+		case run.applied && out.Code == 500 && !isStateUnknown(r, out):
+			h.t.Errorf("rule 2: an applied change gets %s", out.Body)
 		case !run.applied && out.Code == 200 && out.Body.String() == run.id:
 			h.t.Error("rule 2: a lost change gets 200")
 		case transactional && r.action != succeed && (run.applied || !run.undone):
@@ -160,6 +162,14 @@ func (h *history) checkEffects(r request, runs []*run, out *httptest.ResponseRec
 	if transactional && r.key.applied > 1 {
 		h.t.Error("rule 1: a change was applied twice")
 	}
+}
+
+// isStateUnknown reports whether a 500 is the handler's own, or has the error type after which a client keeps its
+// files. Only a handler that fails may cause the general message, because a panic in the guard has that message too.
+func isStateUnknown(r request, out *httptest.ResponseRecorder) bool {
+	body := out.Body.String()
+	return r.action == write500 ||
+		strings.Contains(body, runtime.TypeStateUnknown) && (r.action != succeed || !strings.Contains(body, "Internal server error"))
 }
 
 func (h *history) checkResponse(r request, out *httptest.ResponseRecorder) {

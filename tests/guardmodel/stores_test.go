@@ -39,7 +39,20 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func newCluster(t *testing.T, kind string) *cluster {
+// newDSN returns the DSN of an empty database, or "" for the memory store.
+func newDSN(t *testing.T, kind string) string {
+	switch kind {
+	case "sqlite":
+		return "file:" + filepath.Join(t.TempDir(), "db") + "?_pragma=synchronous(OFF)&_pragma=busy_timeout(5000)&_txlock=immediate"
+	case "postgres":
+		return testdb.Postgres(t).Database(t)
+	case "mariadb":
+		return testdb.MariaDB(t).Database(t)
+	}
+	return ""
+}
+
+func newCluster(t *testing.T, kind, dsn string) *cluster {
 	c := &cluster{errs: []error{io.ErrUnexpectedEOF, context.Canceled, context.DeadlineExceeded, errors.New("failure")}}
 	switch kind {
 	case "memory":
@@ -49,12 +62,10 @@ func newCluster(t *testing.T, kind string) *cluster {
 		for i := range c.nodes {
 			c.nodes[i] = faultyStore{c.direct, &c.faults[i]}
 		}
-	case "sqlite":
-		c.connect(t, "file:"+filepath.Join(t.TempDir(), "db")+"?_pragma=synchronous(OFF)&_pragma=busy_timeout(5000)&_txlock=immediate")
-	case "postgres":
-		c.connect(t, testdb.Postgres(t).Database(t))
+	case "sqlite", "postgres":
+		c.connect(t, dsn)
 	case "mariadb":
-		c.connect(t, testdb.MariaDB(t).Database(t))
+		c.connect(t, dsn)
 		// Proxies and clusters send these codes also for a COMMIT that was applied.
 		c.errs = append(c.errs, &mysql.MySQLError{Number: 2013}, &mysql.MySQLError{Number: 1213})
 	}
