@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,8 +45,13 @@ func TestAction(t *testing.T) {
 		output, err := cmd.CombinedOutput()
 		return string(output), err
 	}
-	release := filepath.Join(releases, "download", "v1.2.3")
-	if output, err := run("../../scripts/dist v1.2.3 " + release); err != nil {
+	release, program := filepath.Join(releases, "download", "v1.2.3"), "conform_"+runtime.GOOS+"_"+runtime.GOARCH
+	build := "../../scripts/dist v1.2.3 " + release
+	if testing.Short() { // the settings of scripts/dist need a second compilation of all packages
+		build = fmt.Sprintf(`mkdir -p %[1]s && go build -ldflags='-s -X main.release=v1.2.3' -o %[1]s/%[2]s . &&
+			cd %[1]s && { sha256sum %[2]s || shasum -a 256 %[2]s; } >SHA256SUMS`, release, program)
+	}
+	if output, err := run(build); err != nil {
 		t.Fatalf("%v: %s", err, output)
 	}
 	steps := action.Runs.Steps
@@ -71,8 +77,7 @@ func TestAction(t *testing.T) {
 		t.Errorf("the catalog suite: %v: %s", err, output)
 	}
 
-	program := filepath.Join(release, "conform_"+runtime.GOOS+"_"+runtime.GOARCH)
-	if err := os.WriteFile(program, []byte("changed"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(release, program), []byte("changed"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if output, err := run(steps[0].Run); err == nil {
