@@ -17,6 +17,15 @@ type catalog struct {
 	stopsHalfway bool
 }
 
+func (c *catalog) clone() catalog {
+	copied := *c
+	copied.objects, copied.history = map[string]*object{}, slices.Clone(c.history)
+	for name, o := range c.objects {
+		copied.objects[name] = o.clone()
+	}
+	return copied
+}
+
 type application struct {
 	uuid      string
 	hasEffect bool // false if the object had the requested state already
@@ -38,17 +47,21 @@ type reply struct {
 	retryAfter bool
 }
 
+// refusalMessage is the message of all errors of the catalog.
+const refusalMessage = "refused"
+
 func refuse(status int, errorType string) reply {
-	return reply{status: status, errorType: errorType, body: fmt.Sprintf(`{"error":{"code":%d,"type":"%s","message":"refused"}}`, status, errorType)}
+	return reply{status: status, errorType: errorType, body: fmt.Sprintf(`{"error":{"code":%d,"type":"%s","message":"%s"}}`, status, errorType, refusalMessage)}
 }
 
 func success(members string) reply { return reply{status: 200, body: "{" + members + "}"} }
 
 var (
-	noContent     = reply{status: 204}
-	conflict      = refuse(409, "CommitFailedException")
-	alreadyExists = refuse(409, "AlreadyExistsException")
-	notFound      = map[kind]reply{
+	serviceFailure = refuse(500, "ServiceFailureException")
+	noContent      = reply{status: 204}
+	conflict       = refuse(409, "CommitFailedException")
+	alreadyExists  = refuse(409, "AlreadyExistsException")
+	notFound       = map[kind]reply{
 		tables: refuse(404, "NoSuchTableException"), views: refuse(404, "NoSuchViewException"), namespaces: refuse(404, "NoSuchNamespaceException"),
 	}
 )

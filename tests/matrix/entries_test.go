@@ -57,6 +57,9 @@ type entry struct {
 	backends        []backend
 	// isInside is true if the router's middlewares run before all code of onceberg.
 	isInside bool
+	// isAddedFirst is true if the team calls Protect before it adds its middlewares.
+	isAddedFirst bool
+	hasNoGuard   bool
 	// The client or the proxy stands between the engine and the network. The control connects directly.
 	client  *client.Options
 	isProxy bool
@@ -64,9 +67,9 @@ type entry struct {
 
 var entries = []*entry{
 	{name: "echo4", server: onEcho4(protect), control: onEcho4(plain), backends: echoBackends},
-	{name: "echo4-first", server: onEcho4(protectFirst), control: onEcho4(plain), backends: echoBackends},
+	{name: "echo4-first", server: onEcho4(protectFirst), control: onEcho4(plain), backends: echoBackends, isAddedFirst: true},
 	{name: "echo5", server: onEcho5(protect), control: onEcho5(plain), backends: echoBackends},
-	{name: "echo5-first", server: onEcho5(protectFirst), control: onEcho5(plain), backends: echoBackends},
+	{name: "echo5-first", server: onEcho5(protectFirst), control: onEcho5(plain), backends: echoBackends, isAddedFirst: true},
 	{name: "http", server: onHTTP(protect), control: onHTTP(plain), backends: httpBackends},
 	{name: "register", server: onEcho4(generatedHandlers), control: onEcho4(plain), backends: serverBackends(onRouter, beforeRouter, inHandler)},
 	{name: "handler", server: onHTTP(protectedHandlers), control: onHTTP(plain), backends: serverBackends(onRouter, inHandler)},
@@ -74,10 +77,10 @@ var entries = []*entry{
 	{name: "echo4-middleware", server: onEcho4(middleware), control: onEcho4(plain), backends: httpBackends, isInside: true},
 	{name: "echo5-middleware", server: onEcho5(middleware), control: onEcho5(plain), backends: httpBackends, isInside: true},
 	{name: "http-middleware", server: onHTTP(middleware), control: onHTTP(plain), backends: httpBackends, isInside: true},
-	{name: "client", server: onEcho4(plain), control: onEcho4(plain), backends: networks, client: &client.Options{ResolveCommits: true}},
+	{name: "client", server: onEcho4(plain), control: onEcho4(plain), backends: networks, hasNoGuard: true, client: &client.Options{ResolveCommits: true}},
 	{name: "client-keys", server: onEcho4(protect), control: onEcho4(protect), backends: networks, client: &client.Options{ResolveCommits: true}},
 	{name: "client-defaults", server: onEcho4(protect), control: onEcho4(protect), backends: networks, client: &client.Options{}},
-	{name: "proxy", server: onEcho4(plain), control: onEcho4(plain), backends: networks, isProxy: true},
+	{name: "proxy", server: onEcho4(plain), control: onEcho4(plain), backends: networks, hasNoGuard: true, isProxy: true},
 	{name: "proxy-keys", server: onEcho4(protect), control: onEcho4(protect), backends: networks, isProxy: true},
 }
 
@@ -92,9 +95,9 @@ type deployment struct {
 	hasKeys   bool
 }
 
-func (e *entry) deploy(t *testing.T, b backend) *deployment {
-	d := &deployment{server: newServer(t, b, e.server), url: "https://" + catalogHost}
-	d.transport = inProcess{d.server}
+func (e *entry) deploy(t *testing.T, s *setup, b backend) *deployment {
+	d := &deployment{server: newServer(t, s, b, e.server), url: "https://" + catalogHost}
+	d.transport = inProcess{d.server, d.server}
 	if b.hasTLS {
 		base := http.DefaultTransport.(*http.Transport).Clone()
 		if e.isProxy {
@@ -105,10 +108,10 @@ func (e *entry) deploy(t *testing.T, b backend) *deployment {
 	}
 	switch {
 	case e.isProxy:
-		d.transport = inProcess{must(proxy.New(must(url.Parse(d.url)), client.Options{Base: d.transport}, noLog))}
+		d.transport = inProcess{must(proxy.New(must(url.Parse(d.url)), d.withSteadyPauses(client.Options{Base: d.transport}), noLog)), d.server}
 		d.url = "http://localhost"
 	case e.client != nil:
-		options := *e.client
+		options := d.withSteadyPauses(*e.client)
 		options.Operations, options.Base = generated.Operations, d.transport
 		d.transport = must(client.NewTransport(options))
 	}
@@ -116,7 +119,7 @@ func (e *entry) deploy(t *testing.T, b backend) *deployment {
 }
 
 // deployControl has no TLS, because an engine opens a new connection after each fault.
-func (e *entry) deployControl(t *testing.T, b backend) *deployment {
+func (e *entry) deployControl(t *testing.T, s *setup, b backend) *deployment {
 	b.hasTLS = false
-	return (&entry{server: e.control}).deploy(t, b)
+	return (&entry{server: e.control}).deploy(t, s, b)
 }

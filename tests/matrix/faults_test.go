@@ -34,6 +34,9 @@ const (
 	longDelay = 40 * time.Second
 )
 
+// faultPanic is the value of the only panic that a cell expects.
+const faultPanic = "fault"
+
 // noFault has the event between the client's load of the table and its request.
 var noFault = &fault{name: "none"}
 
@@ -76,7 +79,7 @@ func serverFaults() []*fault {
 		{name: "503-retry-before", inHandler: func(_ context.Context, a attempt) reply { a.runEvent(); return retryLater(503) }},
 		{
 			name:      "500-sent-after", // the event follows the response
-			inHandler: func(_ context.Context, a attempt) reply { a.apply(); return refuse(500, "ServiceFailureException") },
+			inHandler: func(_ context.Context, a attempt) reply { a.apply(); return serviceFailure },
 			inGateway: func(x exchange) { response := x.forward(); x.runEvent(); x.respond(response) },
 		},
 		{name: "slow-login-before", isImpatient: true, inAuthentication: func(w *world) { w.runEvent(); sleep(shortDelay) }},
@@ -104,7 +107,7 @@ func serverFaults() []*fault {
 	add("running", true, func(_ context.Context, a attempt) reply { sleep(shortDelay); return a.apply() })
 	add("slow", false, func(_ context.Context, a attempt) reply { sleep(longDelay); return a.apply() })
 	add("deadline", false, func(ctx context.Context, _ attempt) reply { <-ctx.Done(); return reply{} })
-	add("panic", false, func(context.Context, attempt) reply { panic("fault") })
+	add("panic", false, func(context.Context, attempt) reply { panic(faultPanic) })
 	add("crash", false, func(_ context.Context, a attempt) reply { a.node.crash(); return refuse(500, "InternalServerError") })
 	return all
 }

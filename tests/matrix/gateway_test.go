@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	goruntime "runtime"
 	"strconv"
 	"time"
 )
@@ -27,6 +29,9 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := exchange{s.world.Load(), s, w, r, body}
 	if err != nil {
 		x.disconnect()
+	}
+	if r.Method != "GET" {
+		defer x.locked(func() { x.retryAfter = w.Header().Get("Retry-After") })
 	}
 	var isFirst, isSilent bool
 	x.locked(func() {
@@ -71,7 +76,8 @@ func (x exchange) forward() *httptest.ResponseRecorder {
 	x.logf("  server gets %s %s, %q, key %q", r.Method, r.URL, token, key)
 	n, response, isComplete := x.server.liveNode(), httptest.NewRecorder(), make(chan bool, 1)
 	r = r.WithContext(context.WithValue(r.Context(), http.ServerContextKey, &http.Server{Handler: n.handler}))
-	go func() { isComplete <- serveAndRecover(n.handler, response, r) }()
+	number := x.traceRequest(r)
+	go func() { isComplete <- x.serveAndRecover(n.handler, response, r) }()
 	select {
 	case <-n.crashed:
 		return nil
@@ -80,6 +86,7 @@ func (x exchange) forward() *httptest.ResponseRecorder {
 			return nil
 		}
 	}
+	x.traceResponse(number, response)
 	if !hasRight || *showSteps {
 		text, _ := readBody(response.Header(), bytes.NewReader(response.Body.Bytes()))
 		x.logf("  server sends %d, Retry-After %q: %.200s", response.Code, response.Header().Get("Retry-After"), bytes.TrimSpace(text))
@@ -91,10 +98,24 @@ func (x exchange) forward() *httptest.ResponseRecorder {
 }
 
 // serveAndRecover returns false after a panic, for which net/http closes the connection.
-func serveAndRecover(h http.Handler, w http.ResponseWriter, r *http.Request) (isComplete bool) {
-	defer func() { isComplete = recover() == nil }()
-	h.ServeHTTP(w, r)
+func (w *world) serveAndRecover(h http.Handler, writer http.ResponseWriter, r *http.Request) (isComplete bool) {
+	defer func() {
+		if value := recover(); value != nil && value != faultPanic && value != any(http.ErrAbortHandler) {
+			w.addDefect(fmt.Sprint("panic: ", value))
+		}
+	}()
+	growStack()
+	h.ServeHTTP(writer, r)
 	return true
+}
+
+// growStack grows the stack of a new goroutine while it is still short. Go would otherwise copy it several
+// times in the middle of a request, which takes a tenth of the matrix's time.
+//
+//go:noinline
+func growStack() {
+	var frame [20 << 10]byte
+	goruntime.KeepAlive(&frame)
 }
 
 func readBody(header http.Header, body io.Reader) (_ []byte, err error) {

@@ -77,7 +77,7 @@ func (n *node) invoke(ctx context.Context, operation, name string, body []byte) 
 	case result.status < 300:
 		return result.body, nil
 	}
-	err := runtime.Errorf(result.status, result.errorType, "refused")
+	err := runtime.Errorf(result.status, result.errorType, refusalMessage)
 	if result.retryAfter {
 		err.RetryAfter = time.Second
 	}

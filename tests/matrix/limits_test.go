@@ -106,6 +106,48 @@ var limits = []*limit{
 			return c.entry.name == "proxy-keys" && c.scenario.String() == "set-properties/pyiceberg/gateway-repeats-after/token-expires"
 		},
 	},
+	{
+		reason: "Config.Authorize refuses the repetition of a commit without a key, and the guard does not look for an earlier attempt",
+		harm:   filesLost | falseRefusal,
+		covers: func(c cell) bool { return c.setup.authorizes && !c.ours.hasKey && c.event.name == "right-revoked" },
+	},
+	{
+		reason: "in transactional mode, the key is free when http.TimeoutHandler responds; the retry overlaps the first handler, whose writes fail",
+		harm:   overlap, mayExceedControl: true,
+		covers: func(c cell) bool { return c.setup.isTransactional && c.hidesHandler() },
+	},
+	{
+		reason: "in transactional mode, Retry-After does not grow, so Java's five retries end before a slow handler",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.setup.isTransactional && c.ours.hasKey && strings.HasPrefix(c.engine.name, "java") && oneOf(c.fault.name, "slow-before slow-after")
+		},
+	},
+	{
+		reason: "the guard replaces the deadline of an outer timeout middleware by ExecutionTimeout; a stuck transaction keeps its lock, " +
+			"and the requests that wait for it are applied after their client has given up",
+		harm: filesLost | appliedTwice | falseRefusal | blocked, mayExceedControl: true,
+		covers: func(c cell) bool { return c.setup.isTransactional && c.fault.name == "deadline-after" },
+	},
+	{
+		reason: "a stuck handler holds its key until ExecutionTimeout, and the proxy stops DuckDB's retries before that",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.setup.authorizes && c.fault.name == "deadline-before"
+		},
+	},
+	{
+		reason: "a store that ignores NoTakeover overwrites the evidence of a lost attempt, so a request that must not run twice does not run again",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
+	},
+	{
+		reason: "FAULT OF THE GUARD: if the store ignores NoTakeover, a creation runs again although its object may have another name now",
+		harm:   appliedTwice, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.ours.counts[unaskedTakeovers] > 0 && c.op.creates && c.event.name == "renamed"
+		},
+	},
 }
 
 // hidesHandler reports whether http.TimeoutHandler responds while the handler continues.

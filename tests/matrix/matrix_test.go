@@ -15,11 +15,12 @@ import (
 )
 
 var (
-	runAll    = flag.Bool("all", false, "run every cell")
-	scale     = flag.Float64("scale", 1, "run this many times the cells of the default selection")
-	onlyCells = flag.String("cells", "", "run the cells whose names match this regular `expression`")
-	showSteps = flag.Bool("steps", false, "print the requests of each cell and of its control")
-	listCells = flag.Bool("each", false, "print each cell that fails or has a limit")
+	runAll         = flag.Bool("all", false, "run every cell")
+	scale          = flag.Float64("scale", 1, "run this many times the cells of the default selection")
+	onlyCells      = flag.String("cells", "", "run the cells whose names match this regular `expression`")
+	showSteps      = flag.Bool("steps", false, "print the requests of each cell and of its control")
+	listCells      = flag.Bool("each", false, "print each cell that fails or has a limit")
+	transcriptFile = flag.String("transcript", "", "write the responses and the counts of each cell to this `file`")
 )
 
 // scenario is the part of a cell that is the same for all entry points.
@@ -36,12 +37,15 @@ func (s scenario) String() string {
 
 type cell struct {
 	entry   *entry
+	setup   *setup
 	backend backend
 	scenario
 	ours, control result
 }
 
-func (c cell) String() string { return c.entry.name + "/" + c.backend.name + "/" + c.scenario.String() }
+func (c cell) String() string {
+	return row{entry: c.entry, setup: c.setup, backend: c.backend}.String() + "/" + c.scenario.String()
+}
 
 // isWorse reports whether the cell has a harm that its control lacks. Lost files are worse than a
 // second application, and both are worse than a wrong message.
@@ -58,27 +62,24 @@ func TestMatrix(t *testing.T) {
 	slog.SetDefault(noLog)
 	startCompression(t)
 	debug.SetGCPercent(800)
-	counts := &tally{worse: map[*limit]int{}, limited: map[*limit]int{}, failures: map[string][]string{}}
+	debug.SetMemoryLimit(1 << 30) // the transcript of -scale 10 has 200 MB
+	counts := &tally{worse: map[*limit]int{}, limited: map[*limit]int{}, failures: map[string][]string{}, bySetup: map[*setup]setupTally{}}
 	t.Cleanup(func() { counts.report(t) })
-	for _, f := range families {
-		rows, total := f.selectRows(pattern)
-		counts.total += total
-		for _, r := range rows {
-			if len(r.scenarios) > 0 {
-				t.Run(r.entry.name+"/"+r.backend.name, func(t *testing.T) {
-					t.Parallel()
-					synctest.Test(t, func(t *testing.T) { r.run(t, counts) })
-				})
-			}
-		}
+	var rows []row
+	rows, counts.total = selectRows(pattern, selectedShare())
+	for _, r := range rows {
+		t.Run(r.String(), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { r.run(t, counts) })
+		})
 	}
 }
 
 func (r row) run(t *testing.T, counts *tally) {
 	e, b := r.entry, r.backend
-	ours, control := e.deploy(t, b), e.deployControl(t, b)
+	ours, control := e.deploy(t, r.setup, b), e.deployControl(t, r.setup, b)
 	for _, s := range r.scenarios {
-		c := cell{entry: e, backend: b, scenario: s, ours: ours.run(s)}
+		c := cell{entry: e, setup: r.setup, backend: b, scenario: s, ours: ours.run(s)}
 		if !c.ours.isCleanSuccess() || *showSteps { // no control is better than a clean success
 			c.control = control.run(s)
 			c.ours.harm |= blocked.when(!c.ours.isSuccess && c.control.isCleanSuccess() && s.isHarmless())
@@ -98,11 +99,23 @@ type tally struct {
 	worse              map[*limit]int // than the control; nil has the cells that fail
 	limited            map[*limit]int
 	failures           map[string][]string // the names of cells by their kind
+	bySetup            map[*setup]setupTally
+	transcript         []string
 }
+
+type setupTally struct{ run, worse int }
 
 func (n *tally) add(t *testing.T, c cell) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if *transcriptFile != "" {
+		n.transcript = append(n.transcript, c.transcriptLine())
+	}
+	ofSetup := n.bySetup[c.setup]
+	if ofSetup.run++; c.isWorse() {
+		ofSetup.worse++
+	}
+	n.bySetup[c.setup] = ofSetup
 	if n.run++; c.ours.harm == 0 {
 		return
 	}
@@ -118,7 +131,10 @@ func (n *tally) add(t *testing.T, c cell) {
 		return
 	}
 	n.failed++
-	kind := fmt.Sprintf("%v (control %v) for %s after %s", c.ours.harm, c.control.harm, c.engine.name, c.event.name)
+	kind := fmt.Sprintf("%v (control %v) with %s for %s after %s", c.ours.harm, c.control.harm, c.setup.name, c.engine.name, c.event.name)
+	if len(c.ours.defects) > 0 {
+		kind = c.ours.defects[0]
+	}
 	n.failures[kind] = append(n.failures[kind], c.String())
 }
 
@@ -130,6 +146,14 @@ func (n *tally) report(t *testing.T) {
 		t.Logf("limit %d, %d cells, %d worse than the control: %s", i+1, n.limited[l], n.worse[l], l.reason)
 		if n.limited[l] == 0 && n.run == n.total {
 			t.Errorf("no cell needs limit %d", i+1)
+		}
+	}
+	for _, s := range setups {
+		t.Logf("set-up %s: %d cells, %d worse than the control", s.name, n.bySetup[s].run, n.bySetup[s].worse)
+	}
+	if *transcriptFile != "" {
+		if err := writeTranscript(*transcriptFile, n.transcript); err != nil {
+			t.Error(err)
 		}
 	}
 	t.Logf("%d of %d cells have run; %d fail, and %d of these are worse than the control", n.run, n.total, n.failed, n.worse[nil])

@@ -23,7 +23,10 @@ import (
 const catalogHost = "catalog.test"
 
 // inProcess is a transport that calls a handler.
-type inProcess struct{ http.Handler }
+type inProcess struct {
+	http.Handler
+	server *server
+}
 
 func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	ctx := r.Context()
@@ -37,7 +40,7 @@ func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	if received.Body == nil {
 		received.Body = http.NoBody
 	}
-	go func() { isComplete <- serveAndRecover(p, recorder, received) }()
+	go func() { isComplete <- p.server.world.Load().serveAndRecover(p, recorder, received) }()
 	select {
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)

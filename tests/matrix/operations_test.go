@@ -36,7 +36,7 @@ var operations = []*operation{
 	{name: "first-append", route: routes["updateTable"], body: braces(appendMembers), addsFile: true, rebases: true, isEmpty: true},
 	{name: "overwrite", route: routes["updateTable"], body: braces(appendMembers), addsFile: true, rebases: true, validates: true, notIn: "duckdb go"},
 	{name: "create-as-select", route: routes["updateTable"], body: createAsSelect, addsFile: true, creates: true},
-	{name: "transaction", route: routes["commitTransaction"], body: transaction, addsFile: true, notIn: "pyiceberg"},
+	{name: "transaction", route: routes["commitTransaction"], body: twoTableCommit, addsFile: true, notIn: "pyiceberg"},
 	{name: "set-properties", route: routes["updateTable"], body: setProperties},
 	{name: "add-column", route: routes["updateTable"], body: addColumn},
 	{name: "create-table", route: routes["createTable"], body: fixed(`{` + newSubject + `}`), creates: true, needsVends: true},
@@ -107,7 +107,7 @@ func createAsSelect(*object) string {
 		snapshotUpdates(&object{}) + `]}`
 }
 
-func transaction(base *object) string {
+func twoTableCommit(base *object) string {
 	return fmt.Sprintf(`{"table-changes":[{"identifier":%s,%s},{"identifier":%s,"requirements":[],"updates":[%s]}]}`,
 		identifier(subject), appendMembers(base), identifier(secondTable), setOwner)
 }

@@ -12,38 +12,44 @@ import (
 func TestRecovery(t *testing.T) {
 	startCompression(t)
 	for _, name := range []string{
-		"echo4/router-stock/overwrite/java1.12/deadline-after/nothing",
-		"echo5/group-gzip/create-table/java1.12/lost-after/nothing",
-		"http/router-bare/append/duckdb/running-after/renamed",
-		"http-middleware/router-stock/drop-table/java1.12/slow-before/nothing",
-		"register/router-bare/append/duckdb/lost-after/right-revoked",
-		"client/tls-http2/append/go/silent-after/read-is-silent",
-		"client/tls-http2/append/go/silent-before/nothing",
-		"client-defaults/tls-http2/drop-table/go/silent-after/nothing",
-		"proxy/tls-http2/append/duckdb/silent-after/read-is-silent",
-		"proxy/tls-http1/first-append/pyiceberg/503-retry-before/nothing",
-		"proxy/memory/create-as-select/java1.11/503-retry-before/nothing",
-		"proxy/memory/append/duckdb/gateway-repeats-after/read-fails",
-		"proxy/memory/append/duckdb/lost-after/token-expires",
-		"proxy/memory/drop-table/duckdb/lost-before/nothing",
-		"proxy-keys/memory/create-as-select/pyiceberg/gateway-repeats-after/token-expires",
-		"proxy-keys/memory/rename-table/duckdb/silent-after/nothing",
-		"proxy-keys/memory/append/duckdb/slow-after/renamed",
+		"echo4/defaults/router-stock/overwrite/java1.12/deadline-after/nothing",
+		"echo5/defaults/group-gzip/create-table/java1.12/lost-after/nothing",
+		"http/defaults/router-bare/append/duckdb/running-after/renamed",
+		"http-middleware/defaults/router-stock/drop-table/java1.12/slow-before/nothing",
+		"register/defaults/router-bare/append/duckdb/lost-after/right-revoked",
+		"client/defaults/tls-http2/append/go/silent-after/read-is-silent",
+		"client/defaults/tls-http2/append/go/silent-before/nothing",
+		"client-defaults/defaults/tls-http2/drop-table/go/silent-after/nothing",
+		"proxy/defaults/tls-http2/append/duckdb/silent-after/read-is-silent",
+		"proxy/defaults/tls-http1/first-append/pyiceberg/503-retry-before/nothing",
+		"proxy/defaults/memory/create-as-select/java1.11/503-retry-before/nothing",
+		"proxy/defaults/memory/append/duckdb/gateway-repeats-after/read-fails",
+		"proxy/defaults/memory/append/duckdb/lost-after/token-expires",
+		"proxy/defaults/memory/drop-table/duckdb/lost-before/nothing",
+		"proxy-keys/defaults/memory/create-as-select/pyiceberg/gateway-repeats-after/token-expires",
+		"proxy-keys/defaults/memory/rename-table/duckdb/silent-after/nothing",
+		"proxy-keys/defaults/memory/append/duckdb/slow-after/renamed",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			parts := strings.Split(name, "/")
-			e := find(entries, func(e *entry) bool { return e.name == parts[0] })
-			got := e.deploy(t, find(e.backends, func(b backend) bool { return b.name == parts[1] })).run(scenario{
-				find(operations, func(op *operation) bool { return op.name == parts[2] }),
-				find(append([]*engine{goProgram}, engines...), func(e *engine) bool { return e.name == parts[3] }),
-				find(faults, func(f *fault) bool { return f.name == parts[4] }),
-				find(events, func(e *event) bool { return e.name == parts[5] }),
-			})
+			got := runCell(t, name)
 			if !got.isCleanSuccess() {
 				t.Errorf("%s: success %t, harm %v", name, got.isSuccess, got.harm)
 			}
 		})
 	}
+}
+
+// runCell runs the cell with a name, without its control.
+func runCell(t *testing.T, name string) result {
+	parts := strings.Split(name, "/")
+	e := find(entries, func(e *entry) bool { return e.name == parts[0] })
+	s := find(setups, func(s *setup) bool { return s.name == parts[1] })
+	return e.deploy(t, s, find(e.backends, func(b backend) bool { return b.name == parts[2] })).run(scenario{
+		find(operations, func(op *operation) bool { return op.name == parts[3] }),
+		find(append([]*engine{goProgram}, engines...), func(e *engine) bool { return e.name == parts[4] }),
+		find(faults, func(f *fault) bool { return f.name == parts[5] }),
+		find(events, func(e *event) bool { return e.name == parts[6] }),
+	})
 }
 
 func find[T any](items []T, matches func(T) bool) T { return items[slices.IndexFunc(items, matches)] }

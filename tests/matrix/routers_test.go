@@ -63,19 +63,24 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request, rt *route, paramete
 	return nil
 }
 
-// admit checks the token if the backend does so at this place. It writes the refusal.
-func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) bool {
+// admit checks the token if the backend does so at this place. It returns the request for the next
+// handler, or writes the refusal.
+func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) (_ *http.Request, ok bool) {
 	if n.backend.auth != at {
-		return true
+		return r, true
 	}
-	refusal := n.world.Load().authenticate(r.Method, r.Header.Get("Authorization"))
+	token := r.Header.Get("Authorization")
+	refusal := n.world.Load().authenticate(n, r.Method, token)
 	refusal.write(w)
-	return refusal.status == 0
+	if refusal.status == 0 && n.setup.authorizes {
+		r = r.WithContext(runtime.WithPrincipal(r.Context(), principalOf(token)))
+	}
+	return r, refusal.status == 0
 }
 
 func (n *node) withLogin(at place, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n.admit(at, w, r) {
+		if r, ok := n.admit(at, w, r); ok {
 			next.ServeHTTP(w, r)
 		}
 	})
@@ -83,6 +88,7 @@ func (n *node) withLogin(at place, next http.Handler) http.Handler {
 
 func onHTTP(a adoption) builder {
 	return func(n *node) (h http.Handler) {
+		n.adoption = a
 		if a == generatedHandlers || a == protectedHandlers {
 			h = generated.Handler(n.api(), n.guard)
 		} else {
@@ -93,12 +99,12 @@ func onHTTP(a adoption) builder {
 			}
 			h = mux
 		}
-		if a == middleware {
+		if a == middleware || a == protect && n.setup.authorizes {
 			h = runtime.Middleware(n.guard, generated.Operations)(h)
 		}
 		h = n.withLogin(onRouter, h)
 		if n.backend.isStock {
-			h = withRecovery(http.TimeoutHandler(h, serverTimeout, "timeout"))
+			h = n.withRecovery(http.TimeoutHandler(h, serverTimeout, "timeout"))
 		}
 		if n.backend.compresses {
 			h = must(gzhttp.NewWrapper(gzhttp.MinSize(1), gzhttp.CompressionLevel(gzip.HuffmanOnly)))(h)
@@ -110,9 +116,9 @@ func onHTTP(a adoption) builder {
 	}
 }
 
-func withRecovery(next http.Handler) http.Handler {
+func (n *node) withRecovery(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !serveAndRecover(next, w, r) {
+		if !n.world.Load().serveAndRecover(next, w, r) {
 			w.WriteHeader(500)
 		}
 	})
@@ -122,12 +128,15 @@ var colonPath = strings.NewReplacer("/v1", "", "{", ":", "}", "").Replace
 
 func onEcho4(a adoption) builder {
 	return func(n *node) http.Handler {
+		n.adoption = a
 		login := func(at place) echo4.MiddlewareFunc {
 			return func(next echo4.HandlerFunc) echo4.HandlerFunc {
 				return func(c echo4.Context) error {
-					if !n.admit(at, c.Response(), c.Request()) {
+					r, ok := n.admit(at, c.Response(), c.Request())
+					if !ok {
 						return nil
 					}
+					c.SetRequest(r)
 					return next(c)
 				}
 			}
@@ -165,12 +174,15 @@ func onEcho4(a adoption) builder {
 
 func onEcho5(a adoption) builder {
 	return func(n *node) http.Handler {
+		n.adoption = a
 		login := func(at place) echo5.MiddlewareFunc {
 			return func(next echo5.HandlerFunc) echo5.HandlerFunc {
 				return func(c *echo5.Context) error {
-					if !n.admit(at, c.Response(), c.Request()) {
+					r, ok := n.admit(at, c.Response(), c.Request())
+					if !ok {
 						return nil
 					}
+					c.SetRequest(r)
 					return next(c)
 				}
 			}

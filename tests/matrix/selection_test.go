@@ -6,14 +6,18 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"testing"
 )
 
-// row is an entry point on a backend, with its selected scenarios.
+// row is an entry point with a set-up on a backend, with its selected scenarios.
 type row struct {
 	entry     *entry
+	setup     *setup
 	backend   backend
 	scenarios []scenario
 }
+
+func (r row) String() string { return r.entry.name + "/" + r.setup.name + "/" + r.backend.name }
 
 // family is a group of entry points that have most of their code in common. By default, its scenarios
 // are dealt out evenly to its rows, in a fixed random order.
@@ -38,38 +42,89 @@ func hasRaceDetector() bool {
 	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
-// selectRows applies the flags. total is the number of all cells of the family.
-func (f family) selectRows(pattern *regexp.Regexp) (rows []row, total int) {
+// shortShare reduces the selection for the flag -short.
+const shortShare = 0.2
+
+// selectedShare returns the size of the selection, as a multiple of the default.
+func selectedShare() float64 {
+	switch {
+	case hasRaceDetector():
+		return *scale * raceShare
+	case testing.Short():
+		return *scale * shortShare
+	}
+	return *scale
+}
+
+// selectRows returns the rows that have a selected scenario, and the number of all cells.
+func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total int) {
+	for _, f := range families {
+		all := shuffled(find(entries, f.has).scenarios())
+		for _, s := range setups {
+			rows := f.rows(s)
+			total += len(rows) * len(all)
+			if *runAll || *onlyCells != "" {
+				for i := range rows {
+					rows[i].scenarios = rows[i].match(all, pattern)
+				}
+			} else {
+				deal(rows, all, s, f.share*share)
+			}
+			selected = append(selected, slices.DeleteFunc(rows, func(r row) bool { return len(r.scenarios) == 0 })...)
+		}
+	}
+	return selected, total
+}
+
+// shuffled returns the scenarios in a fixed random order.
+func shuffled(all []scenario) (result []scenario) {
+	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(len(all)) {
+		result = append(result, all[i])
+	}
+	return result
+}
+
+// deal gives a share of all scenarios to the rows of a set-up, one row after the other.
+func deal(rows []row, all []scenario, s *setup, share float64) {
+	count := int(share * float64(len(all)))
+	if i := slices.Index(otherSetups, s); i >= 0 { // these set-ups divide the scenarios among them
+		first := i * len(all) / len(otherSetups)
+		all, count = slices.Concat(all[first:], all[:first]), count/len(otherSetups)
+	}
+	isDealt := map[*fault]bool{}
+	give := func(n int) {
+		round, i := n/len(all), n%len(all)
+		r := &rows[(i+round)%len(rows)]
+		r.scenarios, isDealt[all[i].fault] = append(r.scenarios, all[i]), true
+	}
+	for n := range min(count, len(rows)*len(all)) {
+		give(n)
+	}
+	for n := range all { // a small share can miss a fault that fits only one operation
+		if !isDealt[all[n].fault] {
+			give(n)
+		}
+	}
+}
+
+func (f family) rows(s *setup) (rows []row) {
 	for _, e := range entries {
 		for _, b := range e.backends {
-			if f.has(e) {
-				rows = append(rows, row{entry: e, backend: b})
+			if f.has(e) && s.fits(e, b) {
+				rows = append(rows, row{entry: e, setup: s, backend: b})
 			}
 		}
 	}
-	all := rows[0].entry.scenarios()
-	total = len(rows) * len(all)
-	if *runAll || *onlyCells != "" {
-		for i := range rows {
-			rows[i].scenarios = rows[i].match(all, pattern)
-		}
-		return rows, total
-	}
-	share := f.share * *scale
-	if hasRaceDetector() {
-		share *= raceShare
-	}
-	order := rand.New(rand.NewPCG(1, 1)).Perm(len(all))
-	for n := range min(int(share*float64(len(all))), total) {
-		round, i := n/len(all), n%len(all)
-		r := &rows[(i+round)%len(rows)]
-		r.scenarios = append(r.scenarios, all[order[i]])
-	}
-	return rows, total
+	return rows
 }
 
 func (r row) match(all []scenario, pattern *regexp.Regexp) []scenario {
-	prefix := r.entry.name + "/" + r.backend.name + "/"
+	prefix := r.String() + "/"
+	if start, _ := pattern.LiteralPrefix(); strings.HasPrefix(pattern.String(), "^") {
+		if n := min(len(start), len(prefix)); start[:n] != prefix[:n] { // this saves millions of matches
+			return nil
+		}
+	}
 	return slices.DeleteFunc(slices.Clone(all), func(s scenario) bool { return !pattern.MatchString(prefix + s.String()) })
 }
 
@@ -93,4 +148,40 @@ func (e *entry) scenarios() (all []scenario) {
 		}
 	}
 	return all
+}
+
+// TestShortSelection checks that -short runs each row, and each operation, client, fault and event with each set-up.
+func TestShortSelection(t *testing.T) {
+	if *runAll || *onlyCells != "" {
+		t.Skip("the flags replace the selection")
+	}
+	type value struct {
+		setup      *setup
+		axis, name string
+	}
+	valuesOf := func(rows []row) map[value]bool {
+		values := map[value]bool{}
+		for _, r := range rows {
+			values[value{r.setup, "row", r.String()}] = true
+			for _, s := range r.scenarios {
+				values[value{r.setup, "operation", s.op.name}], values[value{r.setup, "client", s.engine.name}] = true, true
+				values[value{r.setup, "fault", s.fault.name}], values[value{r.setup, "event", s.event.name}] = true, true
+			}
+		}
+		return values
+	}
+	short, _ := selectRows(nil, shortShare)
+	has := valuesOf(short)
+	for _, f := range families {
+		all := find(entries, f.has).scenarios()
+		for _, s := range setups {
+			rows := f.rows(s)
+			rows[0].scenarios = all
+			for v := range valuesOf(rows) {
+				if !has[v] {
+					t.Errorf("no cell of the set-up %s has the %s %s", s.name, v.axis, v.name)
+				}
+			}
+		}
+	}
 }

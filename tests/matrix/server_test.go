@@ -22,10 +22,11 @@ var noLog = slog.New(slog.DiscardHandler)
 
 // server serves one cell after the other. Its records and its catalog survive the crash of a node.
 type server struct {
+	setup   *setup
 	backend backend
 	build   builder
-	records *memory.Store
-	world   atomic.Pointer[world]
+	*database
+	world atomic.Pointer[world]
 
 	mu   sync.Mutex
 	node *node
@@ -34,14 +35,16 @@ type server struct {
 // node is a process of the server.
 type node struct {
 	*server
+	adoption   adoption
 	guard      *runtime.Guard
 	handler    http.Handler
 	hasCrashed atomic.Bool
 	crashed    chan struct{}
 }
 
-func newServer(t *testing.T, b backend, build builder) *server {
-	s := &server{backend: b, build: build, records: must(memory.New(memory.Options{}))}
+func newServer(t *testing.T, setup *setup, b backend, build builder) *server {
+	records := &steadyStore{Store: must(memory.New(memory.Options{}))}
+	s := &server{setup: setup, backend: b, build: build, database: &database{records: records}}
 	t.Cleanup(func() { s.liveNode().crash() })
 	return s
 }
@@ -52,7 +55,7 @@ func (s *server) liveNode() *node {
 	defer s.mu.Unlock()
 	if s.node == nil || s.node.hasCrashed.Load() {
 		n := &node{server: s, crashed: make(chan struct{})}
-		n.guard = must(runtime.NewGuard(nodeStore{s.records, n}, runtime.Config{Logger: noLog}))
+		n.guard = n.newGuard()
 		n.handler, s.node = s.build(n), n
 	}
 	return s.node
@@ -69,7 +72,7 @@ func (n *node) crash() {
 
 // nodeStore refuses the writes of a node that has crashed.
 type nodeStore struct {
-	*memory.Store
+	store.Store
 	node *node
 }
 

@@ -21,11 +21,12 @@ const (
 	overlap                         // two handlers have run at once for one key
 	blocked                         // a harmless request fails, but succeeds in the control
 	slowConflict                    // an ordinary conflict between two writers takes more than a second
+	defect                          // onceberg has panicked, or has sent a 500 for an internal error
 )
 
 func (h harm) String() string {
 	var names []string
-	for i, name := range strings.Fields("files-lost applied-twice false-success useless-success false-refusal leak overlap blocked slow-conflict") {
+	for i, name := range strings.Fields("files-lost applied-twice false-success useless-success false-refusal leak overlap blocked slow-conflict defect") {
 		if h&(1<<i) != 0 {
 			names = append(names, name)
 		}
@@ -46,6 +47,7 @@ type result struct {
 	harm   harm
 	hasKey bool // the server gets all attempts with the same key
 	steps  []string
+	trace
 }
 
 func (r result) isCleanSuccess() bool { return r.isSuccess && r.harm == 0 }
@@ -75,6 +77,7 @@ func (d *deployment) run(s scenario) result {
 		panic("the request has not reached the fault: " + s.String())
 	}
 	r.harm |= w.judge(r.report)
+	r.trace = w.trace
 	r.hasKey, r.steps = w.firstRequest.Header.Get("Idempotency-Key") != "" && s.engine != duckDB, w.steps
 	return r
 }
@@ -90,7 +93,7 @@ func (w *world) judge(r report) harm {
 		appliedTwice.when(w.changes() > 1) |
 		uselessSuccess.when(r.isSuccess && len(w.history) > 0 && !w.isUsable(r.last)) |
 		falseRefusal.when(isRefused && w.changes() > 0 && !(r.deletedFiles && usesFile)) |
-		leak.when(w.hasLeaked) | overlap.when(w.hasOverlapped)
+		leak.when(w.hasLeaked) | overlap.when(w.hasOverlapped) | defect.when(len(w.defects) > 0)
 }
 
 func (w *world) isUsable(got response) bool {

@@ -30,15 +30,23 @@ type world struct {
 	hasLeaked            bool
 	running              map[string]int // handlers by key
 	hasOverlapped        bool
+	hasFailedOnPurpose   bool // see check500
 	firstRequest         *http.Request
 	steps                []string
+	trace
+	// retryAfter is the header of the gateway's last response to the mutation; see steadyClock.
+	retryAfter string
+
+	// writeLock has a value while a transaction has written and not ended.
+	writeLock      chan struct{}
+	isRivalWaiting bool
 }
 
 // objectAge is the time between the last change of the subject and the operation.
 const objectAge = 10 * time.Minute
 
 func newWorld(s scenario) *world {
-	w := &world{scenario: s, catalog: catalog{objects: map[string]*object{}}, running: map[string]int{}}
+	w := &world{scenario: s, catalog: catalog{objects: map[string]*object{}}, running: map[string]int{}, writeLock: make(chan struct{}, 1)}
 	if k := s.op.route.kind; !s.op.creates {
 		w.objects[subject], w.objects[secondTable] = w.newObject(k), w.newObject(k)
 		if k == tables && !s.op.isEmpty {
@@ -79,7 +87,9 @@ func (w *world) runEvent() {
 	w.logf("fault %s, event %s", w.fault.name, w.event.name)
 	w.locked(func() {
 		w.hasEvent = true
-		w.event.happen(w)
+		if w.isRivalWaiting = w.event.isRival && len(w.writeLock) > 0; !w.isRivalWaiting {
+			w.event.happen(w)
+		}
 	})
 	sleep(10 * time.Millisecond)
 }
@@ -107,9 +117,17 @@ func (w *world) checkToken(token string) reply {
 	return reply{}
 }
 
+func (w *world) hasRights(principal string) (ok bool) {
+	w.locked(func() { ok = principal == clientPrincipal && !w.isRevoked })
+	return ok
+}
+
 // authenticate is the server's check of a token.
-func (w *world) authenticate(method, token string) reply {
+func (w *world) authenticate(n *node, method, token string) reply {
 	refusal := w.checkToken(token)
+	if refusal.status == 403 && n.setup.authorizes { // the rights are checked later
+		refusal = reply{}
+	}
 	if w.fault.inAuthentication != nil && method != "GET" && w.takeFault() {
 		w.fault.inAuthentication(w)
 	}
@@ -122,16 +140,38 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 	if n.hasCrashed.Load() {
 		return refuse(500, "InternalServerError")
 	}
+	if n.setup.authorizes && n.adoption == plain && !w.hasRights(principalOf(in.token)) {
+		return refuse(403, "ForbiddenException")
+	}
 	if n.backend.auth == inHandler {
-		if refusal := w.authenticate(in.route.method, in.token); refusal.status != 0 {
+		if refusal := w.authenticate(n, in.route.method, in.token); refusal.status != 0 {
 			return refusal
 		}
 	}
-	apply := func() reply { return w.serve(in) }
 	if in.route.method == "GET" {
-		return apply()
+		w.count(reads)
+		return w.serve(in)
+	}
+	if n.setup.isTransactional && n.adoption == plain {
+		var tx *transaction
+		ctx, tx = begin(ctx)
+		defer func() { tx.end(result.status/100 == 2) }()
+	}
+	result = w.mutate(ctx, n, in, key)
+	if n.setup.hasHooks {
+		summarize(ctx, result)
+	}
+	return result
+}
+
+// mutate applies a mutation, or lets the fault hit it.
+func (w *world) mutate(ctx context.Context, n *node, in call, key string) reply {
+	apply := func() reply { return w.serve(in) }
+	if n.setup.isTransactional {
+		apply = func() reply { return w.serveInTransaction(ctx, in) }
 	}
 	w.locked(func() {
+		w.counts[handlerRuns]++
 		w.running[key]++
 		w.hasOverlapped = w.hasOverlapped || key != "" && w.running[key] > 1
 	})
@@ -145,9 +185,14 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 func (w *world) serve(in call) reply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if in.route.method == "GET" && (w.failingReads > 0 || time.Now().Before(w.readsFailUntil)) {
-		w.failingReads--
+	if in.route.method == "GET" && w.takeReadFailure() {
 		return refuse(503, "ServiceUnavailableException")
 	}
 	return in.route.serve(&w.catalog, in)
+}
+
+// takeReadFailure reports whether the next read fails. The caller holds mu.
+func (w *world) takeReadFailure() bool {
+	w.failingReads--
+	return w.failingReads >= 0 || time.Now().Before(w.readsFailUntil)
 }

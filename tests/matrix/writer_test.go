@@ -113,6 +113,7 @@ func (w writer) sendWithRetries(method, path, body string) response {
 		r := must(http.NewRequest(method, w.deployment.url+path, strings.NewReader(body)))
 		r.Header = header.Clone()
 		got := w.send(r)
+		w.traceClient(got)
 		w.logf("client: %s gets %d, error %v", method, got.status, got.err)
 		pause, again := w.engine.retry(r, got, n)
 		if !again {

@@ -1,0 +1,56 @@
+package matrix
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// Clients keep their files after every 500, so the final state does not show a panic or an internal error of
+// onceberg. This file tells them from a deliberate "state unknown".
+
+func (w *world) addDefect(text string) { w.locked(func() { w.defects = append(w.defects, text) }) }
+
+// check500 reports a defect unless a 500 of the server is the catalog's own, a deliberate response of the
+// guard, or the single response to the fault's panic or deadline. For a commit, an internal error has the
+// type of "state unknown" too, so only its message distinguishes it.
+func (w *world) check500(e icebergError) {
+	isInternal := e.Message == "Internal server error" || strings.Contains(e.Message, "cannot be replayed")
+	if e.Message == refusalMessage || e.Type == runtime.TypeStateUnknown && !isInternal {
+		return
+	}
+	// A replay needs new credentials for the table, and the guard cannot get them if the table has another name.
+	if e.Type == "InternalServerException" && strings.Contains(e.Message, "no new credentials") && oneOf(w.event.name, "renamed name-reused") {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.hasFailedOnPurpose && oneOf(w.fault.name, "panic-before panic-after deadline-before deadline-after") {
+		w.hasFailedOnPurpose = true
+		return
+	}
+	w.defects = append(w.defects, fmt.Sprintf("500 with the type %q and the message %q", e.Type, e.Message))
+}
+
+// panicDetector is the guard's log handler. It finds the panics that the guard recovers from, also if the
+// guard then sends another response.
+type panicDetector struct{ server *server }
+
+func (d panicDetector) Enabled(context.Context, slog.Level) bool { return true }
+func (d panicDetector) WithAttrs([]slog.Attr) slog.Handler       { return d }
+func (d panicDetector) WithGroup(string) slog.Handler            { return d }
+
+func (d panicDetector) Handle(_ context.Context, record slog.Record) error {
+	for attr := range record.Attrs {
+		if attr.Key != "cause" {
+			continue
+		}
+		if _, value, isPanic := strings.Cut(attr.Value.String(), "panic: "); isPanic && value != faultPanic {
+			d.server.world.Load().addDefect("panic: " + value)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,112 @@
+package matrix
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// The principals of the tokens.
+const (
+	clientPrincipal   = "client"
+	strangerPrincipal = "stranger"
+)
+
+func principalOf(token string) string {
+	if token == strangerToken {
+		return strangerPrincipal
+	}
+	return clientPrincipal
+}
+
+// hooks has the hooks of runtime.Config. They follow the hooks of cmd/server.
+type hooks struct{ *server }
+
+func (h hooks) authorize(_ context.Context, req *runtime.Request) error {
+	w := h.world.Load()
+	w.count(authorizations)
+	if req.Principal == "" {
+		panic("Authorize runs before the authentication")
+	}
+	if !w.hasRights(req.Principal) {
+		w.count(forbidden)
+		return runtime.Errorf(403, "ForbiddenException", refusalMessage)
+	}
+	return nil
+}
+
+var errDatabaseDown = errors.New("the catalog's database does not respond")
+
+// reconcile looks for a commit in its tables. cmd/server also reads earlier versions of the table, which
+// the plain catalog does not keep.
+func (h hooks) reconcile(ctx context.Context, req *runtime.Request) (runtime.ReconcileResult, any, error) {
+	w := h.world.Load()
+	w.count(reconciliations)
+	parse := commitcheck.ParseUpdateTable
+	switch req.Operation.ID {
+	case "updateTable":
+	case "commitTransaction":
+		parse = commitcheck.ParseTransaction
+	default:
+		return runtime.ReconcileUnknown, nil, nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.takeReadFailure() {
+		return runtime.ReconcileUnknown, nil, errDatabaseDown
+	}
+	found := must(must(parse(must(req.Body()))).Resolve(func(c commitcheck.Change) ([]byte, error) {
+		if table := w.objects[cmp.Or(c.Name, subject)]; table != nil {
+			return []byte(table.metadata()), nil
+		}
+		return nil, nil
+	}))
+	switch {
+	case found.State == commitcheck.NotApplied:
+		return runtime.ReconcileNotApplied, nil, nil
+	case !found.InEffect:
+		return runtime.ReconcileUnknown, nil, nil
+	case req.Operation.ID == "commitTransaction":
+		return runtime.ReconcileApplied, nil, nil
+	}
+	result := success(w.objects[subject].members())
+	summarize(ctx, result)
+	return runtime.ReconcileApplied, json.RawMessage(result.body), nil
+}
+
+// credentialsMark stands for the credentials in a summary.
+const credentialsMark = "<credentials>"
+
+// summarize replaces a response with a table or a view by a summary. The summary of cmd/server is the location
+// of the metadata file. The plain catalog has no files, so its summary is the response without credentials.
+func summarize(ctx context.Context, r reply) {
+	if r.status == 200 && strings.Contains(r.body, `"metadata":`) {
+		runtime.Summarize(ctx, []byte(strings.Replace(r.body, credentials, credentialsMark, 1)))
+	}
+}
+
+func (h hooks) replay(_ context.Context, _ *runtime.Request, summary []byte) (any, error) {
+	h.world.Load().count(replays)
+	return json.RawMessage(strings.Replace(string(summary), credentialsMark, credentials, 1)), nil
+}
+
+func (h hooks) maxRequestBody(*runtime.Operation) int64 { return 1 << 20 }
+
+func (h hooks) AwaitDurable(context.Context) error {
+	h.world.Load().count(durabilityWaits)
+	return nil
+}
+
+func (h hooks) Observe(_ context.Context, _ *runtime.Operation, event runtime.Event, _ time.Duration) {
+	if event == runtime.EventReplayed {
+		h.world.Load().count(observedReplays)
+	}
+}
+
+func (h hooks) ObserveStore(context.Context, runtime.StoreCall, time.Duration, error) {}

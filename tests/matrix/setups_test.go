@@ -1,0 +1,114 @@
+package matrix
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
+)
+
+// setup is the configuration of the guard, and its store.
+type setup struct {
+	name string
+	// isTransactional selects transactional mode. The handlers of the control then begin their own transactions.
+	isTransactional bool
+	// authorizes splits the check of a token. The authentication calls WithPrincipal, and Config.Authorize
+	// checks the rights. In the control, the handler checks the rights.
+	authorizes bool
+	// hasHooks adds the other hooks that cmd/server sets.
+	hasHooks         bool
+	hasSmallestStore bool
+}
+
+var (
+	defaults    = &setup{name: "defaults"}
+	otherSetups = []*setup{
+		{name: "transactional", isTransactional: true},
+		{name: "authorize", authorizes: true},
+		{name: "hooks", authorizes: true, hasHooks: true},
+		{name: "hooks-transactional", authorizes: true, hasHooks: true, isTransactional: true},
+		{name: "smallest-store", hasSmallestStore: true},
+	}
+	setups = append([]*setup{defaults}, otherSetups...)
+)
+
+// fits reports whether a team can use the set-up with an entry point on a backend.
+func (s *setup) fits(e *entry, b backend) bool {
+	if e.hasNoGuard {
+		return s == defaults
+	}
+	// Config.Authorize needs the principal, so the authentication must run before the guard.
+	return !s.authorizes || !e.isAddedFirst && (b.auth == onRouter || b.auth == beforeRouter)
+}
+
+func (n *node) newGuard() *runtime.Guard {
+	cfg := runtime.Config{Logger: slog.New(panicDetector{n.server})}
+	var records store.Store = nodeStore{n.records, n}
+	switch {
+	case n.setup.isTransactional:
+		cfg.Mode = runtime.ModeTransactional
+		records = &transactionalStore{Store: records, database: n.database, hasCrashed: n.hasCrashed.Load}
+	case n.setup.hasSmallestStore:
+		records = smallestStore{records, func() { n.world.Load().count(unaskedTakeovers) }}
+	}
+	h := hooks{n.server}
+	if n.setup.authorizes {
+		cfg.Authorize = h.authorize
+	}
+	if n.setup.hasHooks {
+		cfg.Reconcile, cfg.Replay, cfg.Durable, cfg.Observer, cfg.MaxRequestBodyOf = h.reconcile, h.replay, h, h, h.maxRequestBody
+		cfg.ReadOnly = []*runtime.Operation{find(generated.Operations, func(op *runtime.Operation) bool { return op.ID == "planTableScan" })}
+	}
+	return must(runtime.NewGuard(records, cfg))
+}
+
+// smallestStore does only what the contract of store.Store requires. It has no optional interface, and it
+// ignores both hints of a claim.
+type smallestStore struct {
+	store.Store
+	onUnaskedTakeover func()
+}
+
+func (s smallestStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
+	isUnasked := claim.NoTakeover
+	claim.Retry, claim.NoTakeover = false, false
+	reservation, err := s.Store.Reserve(ctx, claim)
+	if isUnasked && reservation.TakenOver {
+		s.onUnaskedTakeover()
+	}
+	return reservation, err
+}
+
+// TestSetupsTakeEffect fails if a set-up silently runs like the defaults.
+func TestSetupsTakeEffect(t *testing.T) {
+	startCompression(t)
+	for name, want := range map[string]map[counter]int{
+		"echo4/defaults/router-stock/append/java1.12/500-after/nothing":                   {handlerRuns: 1, commits: 0, rollbacks: 0, authorizations: 0},
+		"echo4/transactional/router-stock/append/java1.12/500-after/nothing":              {handlerRuns: 2, commits: 1, rollbacks: 1},
+		"http/transactional/router-bare/append/duckdb/panic-after/nothing":                {handlerRuns: 2, commits: 1, rollbacks: 1},
+		"register/hooks-transactional/pre-bare/drop-table/java1.12/crash-after/nothing":   {handlerRuns: 2, commits: 1, rollbacks: 1},
+		"register/hooks-transactional/pre-bare/create-table/java1.12/lost-after/nothing":  {handlerRuns: 1, commits: 1, replays: 1},
+		"http/authorize/router-stock/create-namespace/java1.12/lost-after/nothing":        {handlerRuns: 1, reads: 1, authorizations: 3},
+		"echo5/authorize/pre-stock/create-namespace/java1.12/lost-after/stranger-retries": {handlerRuns: 1, forbidden: 1},
+		"handler/hooks/router-stock/append/java1.12/crash-after/nothing":                  {handlerRuns: 1, reconciliations: 1, durabilityWaits: 1},
+		"echo4/hooks/router-stock/create-view/java1.12/lost-after/nothing":                {handlerRuns: 1, replays: 1, observedReplays: 1},
+		"echo4/defaults/router-stock/append/java1.12/crash-before/nothing":                {handlerRuns: 2, unaskedTakeovers: 0},
+		"echo4/smallest-store/router-stock/append/java1.12/crash-before/nothing":          {handlerRuns: 2, unaskedTakeovers: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			got := runCell(t, name)
+			if !got.isCleanSuccess() {
+				t.Errorf("%s: success %t, harm %v", name, got.isSuccess, got.harm)
+			}
+			for c, n := range want {
+				if got.counts[c] != n {
+					t.Errorf("%s: %s is %d, want %d", name, c, got.counts[c], n)
+				}
+			}
+		})
+	}
+}
