@@ -85,7 +85,8 @@ func (m *module) runGo(t testing.TB, args ...string) {
 	cmd := exec.Command("go", args...)
 	cmd.Dir = m.dir
 	// Inlining and debug information take much of the time to compile generated code.
-	cmd.Env = append(os.Environ(), "GOFLAGS=-mod=mod -ldflags=-s '-gcflags="+moduleName+"/...=-l -dwarf=false'", "GOPROXY=off", "GOWORK=off")
+	flags := os.Getenv("GOFLAGS") + " -mod=mod -ldflags=-s '-gcflags=" + moduleName + "/...=-l -dwarf=false'"
+	cmd.Env = append(os.Environ(), "GOFLAGS="+flags, "GOPROXY=off", "GOWORK=off")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(); err != nil {

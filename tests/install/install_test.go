@@ -41,7 +41,7 @@ func publish(t *testing.T) (clone string) {
 		"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "url.file://" + clone + ".insteadOf", "GIT_CONFIG_VALUE_0": "https://" + module,
 		"GIT_ALLOW_PROTOCOL": "file", "GOPRIVATE": module, "GOSUMDB": "off", "CGO_ENABLED": "0", "GOMODCACHE": t.TempDir(),
 		"GOPROXY": run(t, ".", `echo "file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"`),
-		"GOFLAGS": "-modcacherw -trimpath", // without paths in the objects, all runs share the build cache
+		"GOFLAGS": os.Getenv("GOFLAGS") + " -modcacherw -trimpath", // without paths in the objects, all runs share the build cache
 	} {
 		t.Setenv(name, value)
 	}

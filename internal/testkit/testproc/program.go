@@ -14,7 +14,7 @@ import (
 )
 
 // Program returns a function that builds a command of this project at the first call and returns
-// the path of the program. It passes the flags to go build:
+// the path of the program. It passes the build flags to the go command:
 //
 //	var buildServer = testproc.Program("server", "-tags", "chaos")
 //
@@ -44,7 +44,7 @@ func Program(command string, flags ...string) func(testing.TB) (path string) {
 	}
 }
 
-// Build builds a main package for one test, and returns the path of the program. It runs go build in a
+// Build builds a main package for one test, and returns the path of the program. It runs the go command in a
 // folder, which may belong to another module.
 func Build(tb testing.TB, folder, pkg string) (path string) {
 	tb.Helper()
@@ -55,11 +55,11 @@ func Build(tb testing.TB, folder, pkg string) (path string) {
 	return path
 }
 
-// buildCommand has the settings of make build, so that the packages are in the build cache and linking is quick.
+// buildCommand returns a command that writes a program to path. It uses "go run", which keeps the linked program in
+// the build cache, so that the tests of all packages share one build. With -exec, cp copies the program and nothing runs it.
+// The build has the settings of the environment, as the demo and the tests themselves do.
 func buildCommand(path, pkg string, flags ...string) *exec.Cmd {
-	cmd := exec.Command("go", slices.Concat([]string{"build", "-ldflags=-s", "-o", path}, flags, []string{pkg})...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	return cmd
+	return exec.Command("go", slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{pkg, path})...)
 }
 
 // programs is the folder of the programs. It exists while the tests run.
