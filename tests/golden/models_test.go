@@ -43,7 +43,7 @@ func TestModelsLoseNothing(t *testing.T) {
 				rapid.Bool().Draw(t, "unused") // rapid needs a draw, and a constant has none
 				return encodeJSON(withUnknown(instances{doc: a.Read, otherCase: true}.draw(t, s.schema, 0)))
 			})
-			count := *seeds
+			count := inputs(*seeds)
 			if s.funcs != "nil" {
 				count *= 5
 			}
@@ -54,7 +54,7 @@ func TestModelsLoseNothing(t *testing.T) {
 				}
 			}
 		}
-		if t.Logf("%s: %d values; the validator has judged %d calls of Visit", pkg, values, judged); judged < *seeds {
+		if t.Logf("%s: %d values; the validator has judged %d calls of Visit", pkg, values, judged); judged < inputs(*seeds) {
 			t.Error("too few values are valid")
 		}
 	}

@@ -30,7 +30,7 @@ func TestMutations(t *testing.T) {
 	m.write(t, "doc.go", []byte("package golden\n"))
 	random := mutator{rand.New(rand.NewPCG(*mutationSeed, 0))}
 	refused := 0
-	for compiled := 0; compiled < *mutations; {
+	for compiled := 0; compiled < inputs(*mutations); {
 		d := documents[random.IntN(len(documents))].Clone()
 		random.mutate(d)
 		text := d.Root.JSON()

@@ -31,7 +31,7 @@ func TestRandomSpecs(t *testing.T) {
 		version := []string{"3.0.3", "3.1.0"}[first/batch%2]
 		models := []int{1, 2, 2, 1}[first/batch%4]
 		paths, schemas := members{}, members{}
-		for id := first; id < min(first+batch, *firstSpec+*randomSpecs); id++ {
+		for id := first; id < first+inputs(min(batch, *firstSpec+*randomSpecs-first)); id++ {
 			w := specWriter{rand.New(rand.NewPCG(uint64(id), 0)), id, version == "3.1.0"}
 			path, item, own := w.spec()
 			if isRefused(t, specText(version, members{path: item}, own)) {
@@ -46,8 +46,8 @@ func TestRandomSpecs(t *testing.T) {
 			lossy += checkRequests(t, specText(version, paths, schemas), models)
 		}
 	}
-	t.Logf("%d specs: %d generated, %d refused, %d lossy", *randomSpecs, generated, refused, lossy)
-	if generated < *randomSpecs*9/10 {
+	t.Logf("%d specs: %d generated, %d refused, %d lossy", generated+refused, generated, refused, lossy)
+	if generated < inputs(*randomSpecs)*9/10 {
 		t.Error("the generator refuses more than a tenth of the specs")
 	}
 }

@@ -21,7 +21,7 @@ func TestValidate(t *testing.T) {
 	for _, version := range []string{"3.0.3", "3.1.0"} {
 		w := limitWriter{specWriter{rand.New(rand.NewPCG(uint64(*firstSpec), 1)), 0, version == "3.1.0"}, members{}}
 		paths, bodies, parameters := members{}, map[string]limitedSchema{}, map[string]limitedSchema{}
-		for id := range *randomSpecs / 4 {
+		for id := range inputs(*randomSpecs / 4) {
 			path := "/" + operationID(id)
 			bodies[path], parameters[path] = w.object(2, "v"), w.scalar(w.IntN(3))
 			paths[path] = members{"post": members{
