@@ -99,13 +99,14 @@ type Record struct {
 	// LeaseExpired is true if the lease had expired when the record was read. The attempt was then lost,
 	// and may have been applied.
 	LeaseExpired bool
-	// CreatedAt is the time of the first reservation.
+	// CreatedAt is the time of the first reservation. The guard compares it with LeaseExpiresAt, to tell
+	// an attempt that has ended its own lease from an attempt whose node has crashed.
 	CreatedAt time.Time
 	// FinalizedAt is the time of Finalize. It is zero in a reservation.
 	FinalizedAt time.Time
 	// ExpiresAt is the time from which the record counts as absent.
 	ExpiresAt time.Time
-	// Audit is the text in Claim.Audit.
+	// Audit is the unchanged Claim.Audit of the attempt that holds the key or finalized the record.
 	Audit string
 }
 

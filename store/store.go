@@ -21,6 +21,12 @@
 //
 // If the store shares its database with the backend, Transactional runs the writes of the backend
 // and of the record in the same transaction.
+//
+// # The smallest store
+//
+// A store needs only the methods of Store, and must fill in every field of Record. It may ignore
+// Claim.Retry in Reserve, and Claim.NoTakeover. The interfaces Transactional, Exclusive and Durable
+// are optional. The comment of each field and interface says what follows if a store omits it.
 package store
 
 import (
@@ -70,7 +76,8 @@ type Store interface {
 	//
 	// The caller acquires the key if no record has it, or if that record has expired. The caller
 	// also acquires the key of a reservation of the same request if the lease has expired. Then
-	// TakenOver is true, and the record keeps its CreatedAt. In all other cases Reserve only returns
+	// TakenOver is true, and the record keeps its CreatedAt and gets the Audit of the new claim.
+	// Claim.NoTakeover asks the store to omit this takeover. In all other cases Reserve only returns
 	// the record in Existing. A record does not expire before its lease.
 	//
 	// If the token of the claim already holds the key, Reserve returns the same result again. So a
@@ -108,7 +115,8 @@ type Store interface {
 }
 
 // Transactional is a Store that can write the changes of the backend and the record in the same
-// database transaction. After a crash, either both exist or neither does.
+// database transaction. After a crash, either both exist or neither does. Without this interface,
+// the guard runs only in two-phase mode.
 type Transactional interface {
 	Store
 
@@ -131,8 +139,8 @@ type Transactional interface {
 	// panics again. If the effect of a commit is unknown, it returns ErrUnknownOutcome.
 	//
 	// A node in two-phase mode can leave a reservation with an expired lease. A Commit of the same
-	// request replaces it. A Reject does not, because the lost attempt may have succeeded and
-	// caused the rejection.
+	// request replaces it, unless the store honours Claim.NoTakeover. A Reject does not, because the
+	// lost attempt may have succeeded and caused the rejection.
 	//
 	// After a deadlock or serialization failure, the store runs the mutation again in a new
 	// transaction, a limited number of times.
@@ -156,6 +164,7 @@ type Exclusive interface {
 
 // Durable is a store whose database can show a change that a crash or a failover would still lose.
 // Such a store returns a final record only when it is durable, and a held reservation until then.
+// Without this interface, the guard treats every change that a read shows as durable.
 type Durable interface {
 	// AwaitDurable waits until all changes that are visible in the store's database are durable. Call
 	// it before you report a success that only a read has shown. Call it outside of transactions.
@@ -190,14 +199,29 @@ type Claim struct {
 	// Retain is how long the record exists after its last change: the advertised lifetime of keys
 	// and the grace period.
 	Retain time.Duration
-	// Audit is text for people who read the table. It must not contain secrets.
+	// Audit is a text that the store must keep with the record, and return unchanged in Record.Audit.
+	// It is valid UTF-8 without NUL, and must not contain secrets.
+	//
+	// In two-phase mode, it has the guard's evidence about the attempt: the time of its start, and
+	// digests of the object before it. From this evidence, a retry decides whether it may run after
+	// a lost attempt. If a store drops or changes the text, a request can be applied twice. The guard
+	// writes about 100 bytes. If only the end after 64 bytes is lost, more retries get "state unknown".
 	Audit string
 	// Retry is true if the request is probably a retry. The store then looks for a record before it
 	// writes or runs anything. Retry affects only the speed, never the result; a store may ignore it
 	// in Reserve.
 	Retry bool
 	// NoTakeover makes Reserve and Transact return the reservation of a lost attempt instead of
-	// taking it over, so that the caller can inspect it first. A store may ignore it.
+	// taking it over. That record is unchanged, and its LeaseExpired is true. The caller reads its
+	// Audit and its times, and then takes the key over with a claim without NoTakeover.
+	//
+	// Reserve may ignore NoTakeover, but must then report the takeover in Reservation.TakenOver. The
+	// takeover overwrites the evidence in Audit. So the retry of a drop, a rename or a creation can get
+	// "state unknown", although the lost attempt has changed nothing.
+	//
+	// Transact may ignore NoTakeover too, but it cannot report a takeover. The guard then runs the
+	// request again, although a node in two-phase mode may have applied it. So do not change the mode
+	// of such a store until the records of two-phase mode have expired.
 	NoTakeover bool
 }
 

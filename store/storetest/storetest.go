@@ -91,6 +91,7 @@ func Run(t *testing.T, factory Factory) {
 	}
 	runAll(t, factory, "Reserve", reserveTests)
 	runAll(t, factory, "Lease", leaseTests)
+	runAll(t, factory, "LostAttempt", lostAttemptTests)
 	runAll(t, factory, "Token", tokenTests)
 	runAll(t, factory, "Expiry", expiryTests)
 	runAll(t, factory, "Purge", purgeTests)
@@ -120,6 +121,7 @@ func RunTransactional(t *testing.T, factory Factory) {
 	}
 	runAll(t, factory, "Transact", transactTests)
 	runAll(t, factory, "Existing", existingTests)
+	runAll(t, factory, "LostAttemptTransact", lostAttemptTransactTests)
 	runAll(t, factory, "Failure", failureTests)
 	if _, ok := instance.Store.(store.Exclusive); ok {
 		runAll(t, factory, "Exclusive", exclusiveTests)

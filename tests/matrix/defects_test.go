@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"testing"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -53,4 +55,22 @@ func (d panicDetector) Handle(_ context.Context, record slog.Record) error {
 		}
 	}
 	return nil
+}
+
+// TestDefectsAreFound checks that a cell fails for a panic that the client takes for an unknown state.
+func TestDefectsAreFound(t *testing.T) {
+	startCompression(t)
+	bug := &fault{name: "bug", inHandler: func(_ context.Context, a attempt) reply { a.runEvent(); panic("a bug") }}
+	for _, e := range entries {
+		synctest.Test(t, func(t *testing.T) {
+			client := engines[0]
+			if e.client != nil {
+				client = goProgram
+			}
+			got := e.deploy(t, defaults, e.backends[0]).run(scenario{operations[0], client, bug, noEvent})
+			if got.harm&defect == 0 {
+				t.Errorf("%s: harm %v, want a defect", e.name, got.harm)
+			}
+		})
+	}
 }

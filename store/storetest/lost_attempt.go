@@ -1,0 +1,108 @@
+package storetest
+
+import (
+	"strings"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// This file tests the parts of the contract from which the guard learns about a lost attempt:
+// Claim.NoTakeover and Claim.Audit.
+
+// The texts have the form and the length of the guard's evidence.
+const (
+	shortEvidence = `unobserved start=1772366400000 before="" file=""`
+	longEvidence  = `unobserved start=1772366400000 before="0123456789abcdef01234567" file="89abcdef0123456789abcdef"`
+)
+
+var lostAttemptTests = []test{
+	{"NoTakeover changes nothing without a lost attempt", func(t *tester) {
+		for _, claim := range []store.Claim{newClaim(), claimOfOtherRequest(t.claimWithExpiredRecord())} {
+			claim.NoTakeover = true
+			t.acquire(claim)
+			t.acquire(claim) // a repeated call returns the same result
+			t.wantHeld(claim)
+			t.finalize(claim, successOutcome())
+			t.wantFinal(claim, successOutcome())
+		}
+	}},
+	{"NoTakeover returns the lost attempt or reports the takeover", func(t *tester) {
+		lost := t.claimWithExpiredLease()
+		before := t.load(lost.Key)
+		retry := newAttempt(lost)
+		retry.Audit, retry.NoTakeover = "node b", true
+		switch got := t.reserve(retry); {
+		case !got.Acquired:
+			t.checkLostAttempt(lost, before, got.Existing)
+			t.checkLostAttempt(lost, before, t.load(lost.Key))
+			retry.NoTakeover = false
+			t.takeOver(retry)
+		case !got.TakenOver:
+			t.Fatal("Reserve: acquired the key of a lost attempt, but TakenOver is false")
+		}
+		t.wantHeld(retry)
+		t.wantLeaseLost(lost)
+	}},
+	{"evidence is returned unchanged", func(t *tester) {
+		if got := t.auditOfLostAttempt(shortEvidence); got != shortEvidence {
+			t.Errorf("Audit is %q, want %q", got, shortEvidence)
+		}
+		// The guard concludes nothing from a missing end, so a store with a short column is still safe.
+		switch got := t.auditOfLostAttempt(longEvidence); {
+		case !strings.HasPrefix(longEvidence, got):
+			t.Errorf("Audit is %q, want %q", got, longEvidence)
+		case got != longEvidence:
+			t.Logf("the store keeps only %d of the %d bytes of Audit, so more retries get \"state unknown\"", len(got), len(longEvidence))
+		}
+	}},
+}
+
+var lostAttemptTransactTests = []test{
+	{"with NoTakeover Transact returns the lost attempt or replaces it", func(t *tester) {
+		lost := t.claimWithExpiredLease()
+		before := t.load(lost.Key)
+		retry := newAttempt(lost)
+		retry.NoTakeover = true
+		commit := t.mutationWithRow(retry, successOutcome(), store.Commit)
+		if record := t.transact(retry, commit); record != nil {
+			t.checkLostAttempt(lost, before, record)
+			t.wantRows(retry, 0)
+			t.checkLostAttempt(lost, before, t.load(lost.Key))
+			retry.NoTakeover = false
+			t.apply(retry, commit)
+		}
+		t.wantRows(retry, 1)
+		t.wantFinal(retry, successOutcome())
+	}},
+}
+
+// checkLostAttempt checks that a record is the expired reservation of a claim, with the same times as before.
+// The guard compares these times to find out whether the attempt's node has crashed.
+func (t *tester) checkLostAttempt(lost store.Claim, before, record *store.Record) {
+	t.Helper()
+	t.checkReservation(lost, record)
+	if !record.LeaseExpired {
+		t.Fatal("the reservation of a lost attempt has no LeaseExpired")
+	}
+	if !record.CreatedAt.Equal(before.CreatedAt) || !record.LeaseExpiresAt.Equal(before.LeaseExpiresAt) {
+		t.Fatalf("got record %+v, want the times of %+v", record, before)
+	}
+}
+
+// auditOfLostAttempt stores a text as the guard does after an unknown outcome: it takes the key over, and ends
+// the lease. It returns the text that the next retry can read.
+func (t *tester) auditOfLostAttempt(audit string) string {
+	t.Helper()
+	claim := newAttempt(t.claimWithExpiredLease())
+	claim.Audit = audit
+	t.takeOver(claim)
+	t.renew(claim, 0)
+	t.wait(0)
+	loaded := t.load(claim.Key).Audit
+	retry := newAttempt(claim)
+	retry.NoTakeover = true
+	if record := t.reserve(retry).Existing; record != nil && record.Audit != loaded {
+		t.Fatalf("Reserve returns the Audit %q, but Load returns %q", record.Audit, loaded)
+	}
+	return loaded
+}
