@@ -71,6 +71,9 @@ func TestDependencies(t *testing.T) {
 		{"cmd/server", engine + "internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	} {
 		t.Run(test.packages, func(t *testing.T) {
+			if strings.HasPrefix(test.packages, "cmd/server") {
+				needServerModules(t)
+			}
 			t.Parallel()
 			allowed := strings.Fields(test.own + " " + test.packages)
 			forbidden := slices.Concat(test.forbidden...)
@@ -90,6 +93,7 @@ func TestDependencies(t *testing.T) {
 
 // TestForbiddenNamesExist finds misspelled names in the groups above: a command must depend on each name.
 func TestForbiddenNamesExist(t *testing.T) {
+	needServerModules(t)
 	t.Parallel()
 	all := dependencies(t, ".", "-tags=gcs,azure", module+"/cmd/server", module+"/cmd/gen")
 	for _, name := range slices.Concat(iceberg, clouds, generators, databases, drivers, routers) {
@@ -146,4 +150,12 @@ func goList(t *testing.T, dir string, args ...string) []string {
 		t.Fatalf("go list: %v\n%s", err, &problems)
 	}
 	return strings.Fields(string(out))
+}
+
+// needServerModules skips a test in a short run, which would otherwise download the large modules of the catalog server.
+func needServerModules(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("make test-full runs the tests that need the modules of the catalog server")
+	}
 }

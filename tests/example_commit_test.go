@@ -40,7 +40,7 @@ func checkRepeatedCommit(t *testing.T, url string) {
 		{"expiry of the second", fmt.Sprintf(expire, 2), 200},
 		{"repeat without a trace", first, 500},
 	} {
-		if got := send(t, http.MethodPost, url+"/repeated", "", step.body); got.status != step.want {
+		if got := send(t, http.MethodPost, url+"/repeated", "", step.body); !got.has(step.want) {
 			t.Errorf("%s: %+v, want %d", step.name, got, step.want)
 		}
 	}

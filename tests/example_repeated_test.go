@@ -13,7 +13,7 @@ func checkPartialRepeats(t *testing.T, url, folder string) {
 	t.Helper()
 	post := func(want int, path, body string) {
 		t.Helper()
-		if got := send(t, http.MethodPost, url+path, "", body); got.status != want {
+		if got := send(t, http.MethodPost, url+path, "", body); !got.has(want) {
 			t.Fatalf("got %+v, want %d", got, want)
 		}
 	}

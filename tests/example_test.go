@@ -206,6 +206,19 @@ type response struct {
 	replayed, body string
 }
 
+// has reports whether the response has a status. The only 500 that counts is "commit state unknown", so that a panic
+// or another failure of the server does not pass.
+func (r response) has(status int) bool {
+	return r.status == status && (status != http.StatusInternalServerError || r.errorType() == "CommitStateUnknownException")
+}
+
+// errorType returns the type of the error in the response, or an empty string.
+func (r response) errorType() string {
+	var body struct{ Error struct{ Type string } }
+	_ = json.Unmarshal([]byte(r.body), &body) // not every response is an error
+	return body.Error.Type
+}
+
 func create(t *testing.T, url, key string) response {
 	t.Helper()
 	return send(t, http.MethodPost, url, key, `{"namespace":["team"]}`)

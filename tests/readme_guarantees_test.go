@@ -122,7 +122,7 @@ func retryAfterConflict(d *deployment) {
 
 func retryAfterFailure(d *deployment) {
 	d.faults <- func() bool { return false }
-	if got := send(d.t, http.MethodPost, d.tables[0], d.key, firstAppend); got.status/100 == 4 {
+	if got := send(d.t, http.MethodPost, d.tables[0], d.key, firstAppend); !got.has(http.StatusOK) && !got.has(http.StatusInternalServerError) {
 		d.t.Errorf("the failed attempt got %+v", got)
 	}
 	d.commit(1, d.key, firstAppend, http.StatusOK)
@@ -240,7 +240,11 @@ func (d *deployment) observeRun() bool {
 func (d *deployment) failWithoutEffect(body string) {
 	d.t.Helper()
 	d.failsEarly.Store(true)
-	if got := send(d.t, http.MethodPost, d.tables[0], d.key, body); got.status/100 != 5 {
+	want := backendFailure
+	if d.isGenerated {
+		want = "CommitStateUnknownException"
+	}
+	if got := send(d.t, http.MethodPost, d.tables[0], d.key, body); got.status != http.StatusInternalServerError || got.errorType() != want {
 		d.t.Fatalf("the failed attempt got %+v", got)
 	}
 }
@@ -277,7 +281,7 @@ func (d *deployment) commit(node int, key, body string, status int) response {
 func (d *deployment) commitAs(token string, node int, key, body string, status int) response {
 	d.t.Helper()
 	got, err := sendAs(d.t.Context(), token, http.MethodPost, d.tables[node], key, body)
-	if err != nil || got.status != status {
+	if err != nil || !got.has(status) {
 		d.t.Fatalf("got %+v, %v; want %d", got, err, status)
 	}
 	return got
@@ -286,8 +290,7 @@ func (d *deployment) commitAs(token string, node int, key, body string, status i
 func (d *deployment) wantUnknownWithExpiredToken(statuses ...int) {
 	d.t.Helper()
 	got, err := sendAs(d.t.Context(), "expired", http.MethodPost, d.tables[1], d.key, firstAppend)
-	isUnknown := got.status == http.StatusServiceUnavailable || strings.Contains(got.body, "CommitStateUnknownException")
-	if !slices.Contains(statuses, got.status) || !isUnknown || strings.Contains(got.body, ".avro") {
+	if !slices.ContainsFunc(statuses, got.has) || strings.Contains(got.body, ".avro") {
 		d.t.Errorf("got %+v, %v; want an unknown state", got, err)
 	}
 }

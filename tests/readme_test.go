@@ -99,6 +99,9 @@ func TestReadmeExistingServer(t *testing.T) {
 	conformance.Test(t, conformance.Target{URL: url + "/iceberg", Token: validToken, SecondToken: "token-of-second"}, conformance.Options{Strict: true})
 }
 
+// backendFailure is the type of the errors that the backend of the existing server returns for a fault.
+const backendFailure = "ServiceFailureException"
+
 // deployExisting prepares a backend without keys for the server in testdata/existing.
 func deployExisting(d *deployment, binary string) {
 	tables := &plaincatalog.Catalog{
@@ -109,16 +112,15 @@ func deployExisting(d *deployment, binary string) {
 	for _, route := range tables.Routes() {
 		mux.HandleFunc(route.Method+" /iceberg/v1"+route.Path, func(w http.ResponseWriter, r *http.Request) {
 			isCommit := route.Method == http.MethodPost && route.Path == plaincatalog.TablePath
-			if isCommit && d.failsEarly.Swap(false) {
-				w.WriteHeader(http.StatusInternalServerError)
-				return
-			}
-			body, _ := io.ReadAll(r.Body) // the handler refuses an incomplete body
-			status, result := route.Handle(r.Context(), plaincatalog.Request{
-				Name: plaincatalog.Name{Namespace: r.PathValue("namespace"), Table: r.PathValue("table")}, Body: body,
-			})
-			if isCommit && !d.observeRun() {
-				status, result = plaincatalog.Failure(http.StatusInternalServerError, "ServiceFailureException", "The backend has failed")
+			status, result := plaincatalog.Failure(http.StatusInternalServerError, backendFailure, "The backend has failed")
+			if !isCommit || !d.failsEarly.Swap(false) {
+				body, _ := io.ReadAll(r.Body) // the handler refuses an incomplete body
+				handledStatus, handled := route.Handle(r.Context(), plaincatalog.Request{
+					Name: plaincatalog.Name{Namespace: r.PathValue("namespace"), Table: r.PathValue("table")}, Body: body,
+				})
+				if !isCommit || d.observeRun() {
+					status, result = handledStatus, handled
+				}
 			}
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(status)
