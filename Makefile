@@ -1,11 +1,12 @@
 # Every target is one command; `make help` lists them.
 
 SHELL := /bin/bash
-# The linter's module is not in the workspace.
-LINT   = $(shell GOWORK=off go tool -modfile=tools/go.mod -n golangci-lint)
-# All builds disable cgo, as the container image does, so that they share the build cache. Only the
-# race detector needs cgo.
-export CGO_ENABLED = 0
+# Apart from the race detector and the release archives, no target and no test has build settings of its own. So each
+# package is compiled once, and your own go commands find it in the build cache too.
+
+# tool returns the path of a program of tools/go.mod. That module is not in the workspace.
+tool = GOWORK=off go tool -modfile=tools/go.mod -n $1
+LINT = $(shell $(call tool,golangci-lint))
 # Property tests get the same inputs in each run. For new ones, add RAPID_SEED=0 GOFLAGS=-count=1.
 export RAPID_SEED ?= 1
 FUZZTIME ?= 10s
@@ -16,7 +17,7 @@ MODULE := github.com/onceberg/onceberg
 # The groups of make help. A target without a group is listed under Other.
 HELP := Everyday: demo build test lint generate; \
 	Code: fmt vet check report tidy deps vuln; \
-	Tests of the library: corpus drivers routers fuzz compat test-install; \
+	Tests of the library: test-full corpus drivers routers fuzz compat test-install; \
 	Catalog server: demo-server test-server conform attacks chaos alerts test-minio test-clouds; \
 	Tests with engines and Java: interop differential conform-java; \
 	Measurements: bench bench-handlers weight; \
@@ -28,11 +29,13 @@ help:
 
 .PHONY: demo
 demo: ## generate handlers, start a small server, lose a response, and replay it
+	@scripts/download -deps ./cmd/demo ./cmd/gen ./examples/catalog
 	@echo "Compile the demo (with most of the standard library, if the build cache is empty)"
-	@env -u CGO_ENABLED go run ./cmd/demo # as the commands of the README, to compile once
+	@go run ./cmd/demo
 
 .PHONY: demo-server
 demo-server: ## the demo with the catalog server and iceberg-go; the first run compiles for minutes
+	@scripts/download -deps ./cmd/server ./cmd/server/demo
 	@go run ./cmd/server/demo
 
 # The race detector does not instrument these packages. SQLite is transpiled C and nine times slower
@@ -40,25 +43,38 @@ demo-server: ## the demo with the catalog server and iceberg-go; the first run c
 # atomics: the linker may use their copies of generic functions in the whole program, and the detector
 # then reports false races.
 NORACE := $(foreach p,modernc.org/libc/... modernc.org/sqlite/lib go.yaml.in/... $(MODULE)/generator/document,-gcflags=$p=-race=false)
-# Test binaries run with cgo disabled: the go commands that they start share the build cache.
-# By default, each of them would sleep for a second at its end. make vet vets the code.
-RACE   := CGO_ENABLED=1 go test -race -vet=off $(NORACE) -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep_ms=0' -timeout 30m
+# The race detector needs cgo. The tests get the environment's own setting back, so that the go commands that they start
+# share the build cache. By default, each test binary would sleep for a second at its end.
+RACE    = CGO_ENABLED=1 $(TEST) -race $(NORACE) -exec 'env CGO_ENABLED=$(shell go env CGO_ENABLED) GORACE=atexit_sleep_ms=0'
+# TEST is go test with a line for each package as soon as it ends, and with a summary. make vet vets the code.
+TEST    = "$$($(call tool,gotestsum))" --format pkgname --format-hide-empty-pkg --format-icons text --hide-summary skipped \
+	--post-run-command $(CURDIR)/scripts/test-summary -- -vet=off -timeout 30m
 # Many tests wait for databases and timeouts. So the slowest packages start first, and one more package runs than there are cores.
-SLOW   := ./store/bunstore ./tests ./conformance
+SLOW   := ./tests/golden ./tests ./store/bunstore ./conformance
 JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))
 # These packages have no concurrency. The parallel tests of package generator run their code with the race detector.
 SERIAL := tests/golden generator/document generator/emit generator/plan generator/repair generator/report
 
 .PHONY: test
 test: export TMPDIR ?= $(shell scripts/tmpdir)
-test: deps ## test the libraries and the generator, with the race detector
-	$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$' $(SLOW) $$(go list ./... | grep -v $(addprefix -e ,$(SERIAL)))
-	@# Of the first two packages, only a part is quick with the race detector.
-	go test -vet=off -p $(JOBS) -timeout 30m ./tests/matrix ./examples/catalog $(addprefix ./,$(SERIAL))
+test: ## the quick check: generator, guard, fault matrix, README, and stores on SQLite and PostgreSQL
+	@echo "These tests need PostgreSQL, curl and jq, and install them if they are missing."
+	@echo "On two cores they take about 5 minutes at first, and then about 2. Each package prints a line when it ends."
+	@scripts/deps quick
+	@scripts/download -deps -test ./...
+	@GOWORK=off scripts/download -C tools -deps gotest.tools/gotestsum
+	@$(TEST) -short -p $(JOBS) $(SLOW) ./...
+
+.PHONY: test-full
+test-full: export TMPDIR ?= $(shell scripts/tmpdir)
+test-full: deps ## the same tests with the race detector, MariaDB, PgBouncer and long random runs
+	@$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$' $$(go list $(SLOW) ./... | grep -v $(addprefix -e ,$(SERIAL)))
+	@# Of the last two packages, only a part is quick with the race detector.
+	@$(TEST) -p $(JOBS) $(addprefix ./,$(SERIAL)) ./tests/matrix ./examples/catalog
 
 .PHONY: test-server
 test-server: deps ## test the catalog server, with the race detector
-	cd cmd/server && $(RACE) $$(go list ./... | grep -v -e tests/faulty -e tests/deployments -e tests/chaos -e tests/attacks)
+	@$(RACE) $$(go list ./cmd/server/... | grep -v -e tests/faulty -e tests/deployments -e tests/chaos -e tests/attacks)
 
 .PHONY: corpus
 corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
