@@ -1,3 +1,48 @@
+// Package chaos runs clients against real servers while nodes, network and database fail,
+// and then checks that each mutation was applied once.
+//
+// Three processes of cmd/server serve one catalog in PostgreSQL. 32 clients with a
+// client.Transport create, change, rename and drop namespaces, tables and views, and commit to
+// shared tables. The network loses a fifth of the responses, and drops, delays and duplicates
+// requests. Nodes and the database are killed and restarted. The clocks of the nodes differ by
+// minutes, which needs the build tag chaos of cmd/server. In transactional mode, nodes are also
+// frozen until their leases have expired, and then continue.
+//
+// A trigger in the database records every change of the catalog. Each mutation writes its own
+// mark, so that every change belongs to one mutation. A checker compares the changes with the
+// responses to the clients:
+//
+//   - An acknowledged mutation was applied once, completely, in one transaction, and with the
+//     version in the response.
+//   - A refused mutation was not applied.
+//   - All final responses to one key are equal, including lost responses.
+//   - There is no change without a request, and no refusal without a reason.
+//   - The metadata files of each table form one chain from its creation to the current version.
+//   - At the end no reservation is left, after clients have retried their open mutations.
+//   - All requests and responses conform to Iceberg's spec (internal/testkit/specwatch).
+//
+// The test runs transactional and two-phase mode. In two-phase mode a node may die between a
+// mutation and its record. The retry then runs again, which is harmless only if the mutation
+// has a requirement. So clients commit to shared tables with a requirement, as engines do, and
+// no longer use their own objects after an unknown outcome. Unknown outcomes are counted, and
+// are no violation.
+//
+// TestFailover has a PostgreSQL server with a synchronous standby. After each kill of the primary,
+// the standby replaces it.
+//
+// TestPressure adds a hot table on slow storage, saturated connection pools and an absent standby.
+// It also checks that healthy nodes stay ready. It needs MinIO, and runs only with CHAOS.
+//
+// A third mode keeps the records in memory, and the checker must find violations there.
+//
+// The seed determines the mutations and the faults of the network. It does not determine at which
+// point of a request a node is killed.
+//
+//	make chaos                  20 seconds for each mode
+//	make chaos CHAOS=10m        a long run
+//	CHAOS_SEED=7 make chaos     a run with the seed 7
+//
+// docs/server/chaos.md has the results.
 package chaos
 
 import (

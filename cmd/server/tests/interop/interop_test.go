@@ -1,5 +1,31 @@
 //go:build interop
 
+// Package interop_test runs test suites of several Iceberg clients against servers, and prints a table of
+// the results:
+//
+//   - Apache's REST Compatibility Kit, for tables and views;
+//   - tests with Apache's Java client that lose responses, retry running requests, and compare scans
+//     that the server plans with those of the client (java);
+//   - tests with PyIceberg (python) and iceberg-go (gocatalog);
+//   - logins of all three clients, by the server's token endpoint and by an identity provider;
+//   - Java 1.12 and DuckDB with faults, on an ordinary Echo server with the lines of the README (TestProtect);
+//   - SQL statements with DuckDB, Spark and Trino, and conform engine with these and PyIceberg (engines).
+//
+// The folders java, python and engines are in tests/clients.
+//
+// The servers are cmd/server on SQLite and on PostgreSQL, and Apache's RESTCatalogServer as the
+// reference. Known failures of Apache's server are listed with their reasons. An unexpected skip is
+// an error, and so is a known failure that now passes.
+//
+// Package specwatch checks the requests to our server, and its responses, against Iceberg's spec.
+//
+//	go test -tags interop -v -count=1 -timeout 60m ./cmd/server/tests/interop
+//	go test -tags interop -v -count=1 ./cmd/server/tests/interop -run 'TestInterop/postgres/java-lost'
+//	go test -tags interop -v -count=1 ./cmd/server/tests/interop -url http://127.0.0.1:8181 -run TestInterop/given
+//
+// The tests need Java 17 with Maven, and Python 3. Trino needs JDK 25 too: scripts/deps finds or
+// installs it, unless JAVA25_HOME is set. The first run downloads packages. Logs and reports
+// are in the folder of -out, by default bin/interop.
 package interop_test
 
 import (
