@@ -61,9 +61,15 @@ func TestAuditLines(t *testing.T) {
 	for _, store := range []string{sqlStore, memoryStore} {
 		p, key := startWithRules(t, store, "--log.format=json", "--log.level=error"), []string{"Idempotency-Key", newKey(t)}
 		var want []string
-		send := func(line, principal, method, path, body string, headers ...string) {
-			if p.doAs(principal, method, path, body, headers...); line != "" {
+		send := func(line, principal, method, path, body string, headers ...string) httpResponse {
+			if line != "" {
 				want = append(want, line)
+			}
+			return p.doAs(principal, method, path, body, headers...)
+		}
+		expectUnknown := func(message string, a httpResponse) {
+			if !a.isServerError("CommitStateUnknownException", message) {
+				t.Errorf("got %d %s; want an unknown outcome with %q", a.status, a.text, message)
 			}
 		}
 		send("", "bob", "GET", tables+"/t1", "")
@@ -71,7 +77,7 @@ func TestAuditLines(t *testing.T) {
 		send("", "bob", "POST", tables+"/t1/plan", "{}")
 		send("bob updateTable [ns.t1] success 200 false", "bob", "POST", tables+"/t1", commit, key...)
 		send("bob updateTable [ns.t1] success 200 true", "bob", "POST", tables+"/t1", commit, key...)
-		send("updateTable [ns.t1] refused 500 false", "nobody", "POST", tables+"/t1", commit, key...)
+		expectUnknown("an earlier attempt may have been applied", send("updateTable [ns.t1] refused 500 false", "nobody", "POST", tables+"/t1", commit, key...))
 		send("bob updateTable [ns.t1] failed 409 false", "bob", "POST", tables+"/t1", `{"requirements":[{"type":"assert-current-schema-id","current-schema-id":7}],"updates":[]}`)
 		send("loadTable [a.b.`c+d`] refused 401 false", "nobody", "GET", "/v1/namespaces/a%1Fb/tables/c+d", "")
 		send("getConfig [] refused 401 false", "nobody", "GET", "/v1/config", "")
@@ -90,7 +96,7 @@ func TestAuditLines(t *testing.T) {
 		send("bob dropView [ns.v] failed 404 false", "bob", "DELETE", "/v1/namespaces/ns/views/v", "")
 		file, _ := p.doAs("bob", "GET", tables+"/t1", "").body["metadata-location"].(string)
 		overwrite(t, strings.TrimPrefix(file, "file://"), "damaged")
-		send("bob updateTable [ns.t1] unknown 500 false", "bob", "POST", tables+"/t1", commit)
+		expectUnknown("Internal server error", send("bob updateTable [ns.t1] unknown 500 false", "bob", "POST", tables+"/t1", commit))
 		p.expectAudit(3, want...)
 	}
 }
@@ -129,7 +135,7 @@ func (l slowRefusalLog) Write(line []byte) (int, error) {
 
 func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
 	t.Parallel()
-	p := startWithLog(t, slowRefusalLog{t}, "--auth.type=tokens", "--auth.tokens-file", writeFile(t, "tokens", tokenLine("token", "ann")))
+	p := startWith(t, patientTiming(), slowRefusalLog{t}, "--auth.type=tokens", "--auth.tokens-file", writeFile(t, "tokens", tokenLine("token", "ann")))
 	p.client = &http.Client{Transport: new(http.Transport)} // the usual transport would send an empty body in chunks
 	defer p.client.CloseIdleConnections()
 	for i, body := range []string{"", `{"namespace":["a"]}`} {

@@ -36,7 +36,7 @@ func TestBearerTokens(t *testing.T) {
 			t.Errorf("%s without a token: %d", path, a.status)
 		}
 	}
-	p.waitUntilReady()
+	p.expectReady()
 	body, key := `{"namespace":["a"]}`, newKey(t)
 	create := func(token string) httpResponse {
 		return p.do(http.MethodPost, "/v1/namespaces", body, "Idempotency-Key", key, "Authorization", "Bearer "+token)

@@ -25,7 +25,8 @@ func init() {
 	if err = errors.Join(err, os.Unsetenv(clockVariable)); err != nil {
 		panic(fmt.Sprintf("%s: %v", clockVariable, err))
 	}
-	now = clock
+	timing.Now = clock
+	timing.ReadyTimeout = time.Minute // the clients of the test keep the machine busy
 }
 
 // parseClock returns the clock for a value of clockVariable.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,8 @@ import (
 	"github.com/google/uuid"
 	"go.uber.org/goleak"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/cli"
+	"github.com/onceberg/onceberg/cmd/server/internal/node"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
@@ -24,6 +27,10 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
 
 const testTimeout = 2 * time.Minute
+
+// panicLine matches the stack of a panic in a log with text or JSON. The response to a panic equals that for any
+// unexpected error.
+var panicLine = regexp.MustCompile(` stack=|"stack":`)
 
 // process is a server that runs in the test's process.
 type process struct {
@@ -39,11 +46,19 @@ type process struct {
 // start runs the server on a free port until the test ends or stop is called.
 func start(t testing.TB, args ...string) *process {
 	t.Helper()
-	return startWithLog(t, io.Discard, args...)
+	return startWith(t, patientTiming(), io.Discard, args...)
 }
 
-// startWithLog is start with a second writer for the log.
-func startWithLog(t testing.TB, log io.Writer, args ...string) *process {
+// patientTiming returns time limits that only end a test that hangs.
+func patientTiming() node.Timing {
+	patient := node.DefaultTiming()
+	patient.ReadyTimeout = testTimeout
+	patient.WriteTimeout = func(time.Duration) time.Duration { return testTimeout }
+	return patient
+}
+
+// startWith is start with another timing, and with a second writer for the log.
+func startWith(t testing.TB, timing node.Timing, log io.Writer, args ...string) *process {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
@@ -53,12 +68,15 @@ func startWithLog(t testing.TB, log io.Writer, args ...string) *process {
 	}
 	args = append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", t.TempDir()}, args...)
 	go func() {
-		p.exited <- runCommandLine(ctx, args, strings.NewReader(""), p.stdout, io.MultiWriter(p.stderr, log))
+		p.exited <- cli.Run(ctx, cli.Build{Timing: timing}, args, strings.NewReader(""), p.stdout, io.MultiWriter(p.stderr, log))
 	}()
 	t.Cleanup(func() {
 		transport.CloseIdleConnections()
 		cancel()
 		p.wait()
+		if panicLine.MatchString(p.stderr.String()) {
+			t.Error("the server has recovered a panic")
+		}
 		if t.Failed() {
 			t.Logf("log of the server:\n%s", p.stderr.Tail())
 		}
@@ -108,6 +126,11 @@ func (a httpResponse) errorType() string {
 	return text
 }
 
+// isServerError reports whether the response is a 500 with an error type and a part of a message.
+func (a httpResponse) isServerError(errorType, message string) bool {
+	return a.status == http.StatusInternalServerError && a.errorType() == errorType && strings.Contains(a.text, message)
+}
+
 // do sends a request. headers has names and values in turn.
 func (p *process) do(method, path, body string, headers ...string) httpResponse {
 	p.t.Helper()
@@ -144,13 +167,12 @@ func (p *process) do(method, path, body string, headers ...string) httpResponse 
 	return a
 }
 
-// waitUntilReady polls the readiness probe, which may time out on a busy machine.
-func (p *process) waitUntilReady() {
+// expectReady checks that the readiness probe succeeds.
+func (p *process) expectReady() {
 	p.t.Helper()
-	testkit.Wait(p.t, "the readiness probe", func() bool {
-		a := p.do(http.MethodGet, "/readyz", "")
-		return a.status == http.StatusOK && a.text == `{"status":"ready"}`
-	})
+	if a := p.do(http.MethodGet, "/readyz", ""); a.status != http.StatusOK || a.text != `{"status":"ready"}` {
+		p.t.Errorf("readyz: %d %s", a.status, a.text)
+	}
 }
 
 // createNamespace creates a namespace with an idempotency key.

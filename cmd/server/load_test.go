@@ -43,19 +43,16 @@ func TestSlowSenders(t *testing.T) {
 	if r := refused.response; r == nil || r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
 		t.Fatalf("the response to a slow sender is %+v", r)
 	}
-	// The retry must arrive quickly, which a busy machine does not guarantee.
-	retry := httpResponse{status: 503}
-	for i := 0; i < 10 && retry.status == 503; i++ {
-		retry = p.do(http.MethodPost, "/v1/namespaces", refused.body, "Idempotency-Key", refused.key)
-	}
-	if retry.status != 200 || retry.header.Get("Idempotency-Replayed") != "" {
-		t.Errorf("the retry gets %d %s", retry.status, retry.text)
-	}
 	for _, s := range senders {
 		io.WriteString(s, s.body[100_000:])
 	}
 	if r := (<-responded).response; r == nil || r.StatusCode != 200 {
 		t.Errorf("the response to the other slow sender is %+v", r)
+	}
+	// Now the place for a slow sender is free, so the speed of the retry does not matter.
+	retry := p.do(http.MethodPost, "/v1/namespaces", refused.body, "Idempotency-Key", refused.key)
+	if retry.status != 200 || retry.header.Get("Idempotency-Replayed") != "" {
+		t.Errorf("the retry gets %d %s", retry.status, retry.text)
 	}
 }
 

@@ -22,22 +22,22 @@ import (
 	"context"
 	"io"
 	"os"
-	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/cli"
+	"github.com/onceberg/onceberg/cmd/server/internal/node"
 )
 
 // release is the version of a release build, such as v1.2.3. The build sets it with -ldflags
 // "-X main.release=v1.2.3".
 var release string
 
-// now is the clock of the server. Only the chaos test replaces it; see clock_chaos.go.
-var now = time.Now
+// timing has the clock of the server. Only the chaos test changes it; see clock_chaos.go.
+var timing = node.DefaultTiming()
 
 func main() {
 	os.Exit(runCommandLine(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
 func runCommandLine(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	return cli.Run(ctx, cli.Build{Release: release, Now: now}, args, stdin, stdout, stderr)
+	return cli.Run(ctx, cli.Build{Release: release, Timing: timing}, args, stdin, stdout, stderr)
 }

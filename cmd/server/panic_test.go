@@ -59,7 +59,7 @@ func TestPanics(t *testing.T) {
 		w := httptest.NewRecorder()
 		e.ServeHTTP(w, r)
 		if w.Code != 500 || w.Header().Get("Content-Type") != "application/json" ||
-			!strings.Contains(w.Body.String(), `"code":500`) || strings.Contains(w.Body.String(), "s3cr3t") {
+			!strings.Contains(w.Body.String(), `"type":"InternalServerException","code":500`) || strings.Contains(w.Body.String(), "s3cr3t") {
 			t.Errorf("%s: %d %v %s", c.method, w.Code, w.Header(), w.Body)
 		}
 	}

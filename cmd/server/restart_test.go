@@ -30,7 +30,7 @@ func TestRestartWithMemoryStore(t *testing.T) {
 		t.Error(err)
 	}
 	second := start(t, "--data-folder", folder, "--idempotency.enabled", memoryStore)
-	if a := create(second, key); a.status != 500 || a.errorType() != "CommitStateUnknownException" {
+	if a := create(second, key); !a.isServerError("CommitStateUnknownException", "attempt of this request was lost") {
 		t.Errorf("the retry got %d %s", a.status, a.text)
 	}
 	if a := create(second, uuid.Must(uuid.NewV7()).String()); a.status != 409 || a.errorType() != "AlreadyExistsException" {

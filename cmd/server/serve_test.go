@@ -2,13 +2,18 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/node"
 )
 
 // beginCreate sends a request without its body. finish sends the body and returns the response.
@@ -77,7 +82,8 @@ func TestShutdownTimeout(t *testing.T) {
 // the shutdown.
 func TestClientThatDoesNotRead(t *testing.T) {
 	t.Parallel()
-	p := start(t, "--shutdown-timeout", "PT10S")
+	folder := t.TempDir()
+	p := start(t, "--data-folder", folder)
 	p.createNamespace("a", "")
 	// The response must be larger than the buffers of the connection.
 	value := strings.Repeat("x", 15<<20)
@@ -88,13 +94,24 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	if a := p.do(http.MethodGet, "/v1/namespaces/a/tables/t", ""); !strings.Contains(a.text, value) {
 		t.Errorf("a long response is cut: %d, %d bytes", a.status, len(a.text))
 	}
+	p.stop()
+
+	hasty := patientTiming()
+	hasty.WriteTimeout = func(shutdownTimeout time.Duration) time.Duration {
+		if usual := node.DefaultTiming().WriteTimeout(shutdownTimeout); usual >= shutdownTimeout {
+			t.Errorf("the write timeout %v is not below the shutdown timeout %v", usual, shutdownTimeout)
+		}
+		return time.Second
+	}
+	p = startWith(t, hasty, io.Discard, "--data-folder", folder)
 	conn, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
 	fmt.Fprint(conn, "GET /v1/namespaces/a/tables/t HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	if _, err := conn.Read(make([]byte, 1)); err != nil { // the server writes now
+	// The server writes now, or its write has timed out already.
+	if _, err := conn.Read(make([]byte, 1)); err != nil && !errors.Is(err, io.EOF) {
 		t.Fatal(err)
 	}
 	if code := p.stop(); code != exitOK {

@@ -1,11 +1,12 @@
 package main
 
 import (
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
@@ -37,7 +38,7 @@ func TestSQLStore(t *testing.T) {
 			key := newKey(t)
 			p := start(t, args...)
 			first := p.createNamespace("a", key)
-			p.waitUntilReady()
+			p.expectReady()
 			if code := p.stop(); code != exitOK {
 				t.Fatalf("exit code %d\n%s", code, p.stderr)
 			}
@@ -84,7 +85,7 @@ func TestSharedDatabase(t *testing.T) {
 					`{"name":"t","schema":{"type":"struct","fields":[]}}`, "Idempotency-Key", key)
 			}
 			first := create()
-			p.waitUntilReady()
+			p.expectReady()
 			if code := p.stop(); code != exitOK {
 				t.Fatalf("exit code %d\n%s", code, p.stderr)
 			}
@@ -122,7 +123,7 @@ func TestDamagedRecord(t *testing.T) {
 			if _, err := db.ExecContext(t.Context(), "UPDATE iceberg_idempotency_key_meta SET response_summary = "+response); err != nil {
 				t.Fatal(err)
 			}
-			if a := p.createNamespace("a", key); a.status != 500 || a.header.Get("Idempotency-Replayed") != "" {
+			if a := p.createNamespace("a", key); !a.isServerError("InternalServerException", "its record cannot be replayed") || a.header.Get("Idempotency-Replayed") != "" {
 				t.Errorf("%d %v %s", a.status, a.header, a.text)
 			}
 			if log := p.stderr.String(); strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "key "+key[:8]) {
@@ -156,7 +157,7 @@ func TestNewerTables(t *testing.T) {
 			}
 			addMigration("0099")
 			p := start(t, "--catalog.dsn="+dsn)
-			p.waitUntilReady()
+			p.expectReady()
 			addMigration("0100")
 			if a := p.do(http.MethodGet, "/readyz", ""); a.status != 503 {
 				t.Errorf("readyz: %d %s", a.status, a.text)
@@ -199,13 +200,9 @@ func TestDatabaseOutage(t *testing.T) {
 	}
 	p := start(t, args...)
 	database.Stop(t)
-	testkit.Wait(t, "the store as the reason", func() bool { // on a busy machine, the catalog's check may time out first
-		a := p.do(http.MethodGet, "/readyz", "")
-		if a.status != 503 {
-			t.Fatalf("readyz: %d %s", a.status, a.text)
-		}
-		return strings.Contains(a.text, "store")
-	})
+	if a := p.do(http.MethodGet, "/readyz", ""); a.status != 503 || !strings.Contains(a.text, "store") {
+		t.Errorf("readyz: %d %s", a.status, a.text)
+	}
 	if a := p.do(http.MethodGet, "/healthz", ""); a.status != 200 || a.text != `{"status":"ok"}` {
 		t.Errorf("healthz: %d %s", a.status, a.text)
 	}
@@ -216,7 +213,7 @@ func TestDatabaseOutage(t *testing.T) {
 		t.Errorf("a read: %d %s", a.status, a.text)
 	}
 	database.Start(t)
-	p.waitUntilReady()
+	p.expectReady()
 	if a := p.createNamespace("a", newKey(t)); a.status != 200 {
 		t.Errorf("after the outage: %d %s", a.status, a.text)
 	}
@@ -265,15 +262,48 @@ func TestReadOnlyDatabase(t *testing.T) {
 		t.Errorf("a read: %d %s", a.status, a.text)
 	}
 	setReadOnly("off")
-	testkit.Wait(t, "a probe within its time limit", func() bool {
-		began := time.Now()
-		a := p.do(http.MethodGet, "/readyz", "")
-		if a.status != 200 && time.Since(began) < 2*time.Second {
-			t.Fatalf("readyz uses an old connection: %d %s", a.status, a.text)
-		}
-		return a.status == 200
-	})
+	p.expectReady() // it must not use an old connection
 	if a := p.createNamespace("a", newKey(t)); a.status != 200 {
 		t.Errorf("after the failover: %d %s", a.status, a.text)
 	}
+}
+
+// A node stays ready while requests wait for a lock and use all connections of its pool.
+func TestReadyWithSaturatedPool(t *testing.T) {
+	t.Parallel()
+	const poolSize = 4
+	dsn := testdb.Postgres(t).Database(t) + "&lock_timeout=0" // the requests must wait until the test ends its lock
+	args := []string{"--idempotency.enabled", "--catalog.dsn", dsn, "--catalog.max-pool-size", fmt.Sprint(poolSize)}
+	if code, _, stderr := run(t, append([]string{"migrate"}, args...)...); code != exitOK {
+		t.Fatal(stderr)
+	}
+	p := start(t, args...)
+	db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	lock, err := db.BeginTx(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Rollback()
+	if _, err := lock.Exec("LOCK iceberg_namespaces IN SHARE MODE"); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 2 * poolSize {
+		writers.Go(func() {
+			// If the probe waited for the pool, the first requests would end with a statement timeout.
+			if a := p.do(http.MethodPost, "/v1/namespaces", fmt.Sprintf(`{"namespace":["n%d"]}`, i)); a.status != 200 {
+				t.Errorf("a waiting request: %d %s", a.status, a.text)
+			}
+		})
+	}
+	testkit.Wait(t, "the saturation of the pool", func() bool {
+		waiting, _ := db.NewSelect().Table("pg_stat_activity").Where("datname = current_database() AND wait_event_type = 'Lock'").Count(t.Context())
+		return waiting >= poolSize
+	})
+	p.expectReady()
 }

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"io"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
+	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
@@ -35,14 +39,25 @@ func TestStopIsReportedDuringRequests(t *testing.T) {
 	}
 }
 
+// TestIdleServerWaitsForLoadBalancer sends a signal. It reaches all servers in this process, so the test must not run in
+// parallel.
 func TestIdleServerWaitsForLoadBalancer(t *testing.T) {
-	p := start(t)
-	p.waitUntilReady()
+	manual, delayEnd := patientTiming(), make(chan time.Time)
+	manual.StartShutdownDelay = func(delay time.Duration) <-chan time.Time {
+		if delay != settings.DefaultShutdownDelay {
+			t.Errorf("the delay is %v", delay)
+		}
+		return delayEnd
+	}
+	p := startWith(t, manual, io.Discard)
+	endDelay := sync.OnceFunc(func() { close(delayEnd) })
+	defer endDelay()
+	p.expectReady()
 	if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	p.expectStopping()
-	t.Parallel() // only now, because the signal reaches all servers in this process
+	endDelay()
 	if code := p.wait(); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/internal/testkit"
 )
@@ -59,9 +62,12 @@ func ownMetrics(metrics string) string {
 
 func TestPurging(t *testing.T) {
 	t.Parallel()
-	p := start(t, "--idempotency.enabled", memoryStore, "--idempotency.key-lifetime=PT1S", "--idempotency.grace=PT1S",
+	// The store has a clock of its own. The server's clock stands still, so the key is still new when it arrives.
+	key, frozen := uuid.Must(uuid.NewV7()), patientTiming()
+	frozen.Now = func() time.Time { return time.Unix(key.Time().UnixTime()) }
+	p := startWith(t, frozen, io.Discard, "--idempotency.enabled", memoryStore, "--idempotency.key-lifetime=PT1S", "--idempotency.grace=PT1S",
 		"--idempotency.lease=PT1S", "--idempotency.cleanup-interval=PT1S")
-	p.createNamespace("a", newKey(t))
+	p.createNamespace("a", key.String())
 	p.waitForMetrics(func(metrics string) bool {
 		return strings.Contains(metrics, "\nonceberg_store_purged_total 1\n") && strings.Contains(metrics, "\nonceberg_store_records 0\n")
 	})

@@ -24,7 +24,8 @@ func TestTokenExpiresBeforeRetry(t *testing.T) {
 	for i, want := range []int{401, 200, 500, 200} {
 		token := []string{"expired", "valid"}[i%2]
 		a := p.do(http.MethodPost, "/v1/namespaces/n/tables/t", unconditionalCommit, "Idempotency-Key", key, "Authorization", "Bearer "+token)
-		if a.status != want || strings.Contains(a.text, "metadata") != (want == 200) {
+		if a.status != want || strings.Contains(a.text, "metadata") != (want == 200) ||
+			want == 500 && !a.isServerError("CommitStateUnknownException", "an earlier attempt may have been applied") {
 			t.Errorf("request %d: %d %s, want %d", i, a.status, a.text, want)
 		}
 	}
@@ -65,7 +66,7 @@ func TestLostAttemptSparesNewTable(t *testing.T) {
 		}
 		before := recreate()
 		retry := p.do(r[0], r[1], r[2], "Idempotency-Key", key)
-		if retry.errorType() != "CommitStateUnknownException" || p.do(http.MethodGet, table, "").text != before {
+		if !retry.isServerError("CommitStateUnknownException", "was lost") || p.do(http.MethodGet, table, "").text != before {
 			t.Errorf("%s %s: the retry got %d %s, or has changed the new table", r[0], r[1], retry.status, retry.text)
 		}
 	}

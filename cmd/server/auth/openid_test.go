@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -24,7 +25,6 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/auth"
 	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
 	"github.com/onceberg/onceberg/cmd/server/settings"
-	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 const skew = time.Minute
@@ -181,8 +181,17 @@ func TestOpenIDForgeries(t *testing.T) {
 // that tokens with unknown keys cause few requests to the issuer.
 func TestOpenIDRotation(t *testing.T) {
 	t.Parallel()
-	i, c := authtest.NewIssuer(t), newClock()
+	i := authtest.NewIssuer(t)
+	synctest.Test(t, func(t *testing.T) { testRotation(t, i) })
+}
+
+func testRotation(t *testing.T, i *authtest.Issuer) {
+	c := newClock()
 	sv := open(t, openIDSettings(i.URL), c.now)
+	letSecondPass := func() {
+		synctest.Wait() // go-oidc ends a fetch shortly after it has returned the keys
+		c.advance(time.Second)
+	}
 	old := i.Token(claims(i, c, nil))
 	for range 3 {
 		if status, text, _ := sv.request(old); status != 200 {
@@ -194,21 +203,17 @@ func TestOpenIDRotation(t *testing.T) {
 	}
 	i.RotateKey(false)
 	fresh := i.Token(claims(i, c, nil))
-	// go-oidc ends a fetch shortly after it has returned the keys. A request in between gets the old keys.
-	waitUntilAccepted := func(token string) {
-		testkit.Wait(t, "the new key", func() bool {
-			status, _, _ := sv.request(token)
-			return status == 200
-		})
-	}
-	c.advance(time.Second)
-	waitUntilAccepted(fresh)
-	if status, text, _ := sv.request(old); status != 200 {
-		t.Errorf("%d %s", status, text)
+	letSecondPass()
+	for _, token := range []string{fresh, old} {
+		if status, text, _ := sv.request(token); status != 200 {
+			t.Errorf("%d %s", status, text)
+		}
 	}
 	i.RotateKey(true)
-	c.advance(time.Second)
-	waitUntilAccepted(i.Token(claims(i, c, nil)))
+	letSecondPass()
+	if status, text, _ := sv.request(i.Token(claims(i, c, nil))); status != 200 {
+		t.Errorf("%d %s", status, text)
+	}
 	before := i.Requests("/keys")
 	for range 5 {
 		if status, text, _ := sv.request(old); status != 401 {

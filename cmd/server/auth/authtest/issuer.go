@@ -42,7 +42,9 @@ func NewIssuer(t testing.TB) *Issuer {
 		}
 	}))
 	mux.HandleFunc("/keys", i.serve(func() any { return jose.JSONWebKeySet{Keys: i.published} }))
-	server := httptest.NewServer(mux)
+	server := httptest.NewUnstartedServer(mux)
+	server.Config.SetKeepAlivesEnabled(false) // synctest.Wait would wait for the reader of an idle connection
+	server.Start()
 	t.Cleanup(server.Close)
 	i.URL, i.JWKSURL = server.URL, server.URL+"/keys"
 	i.RotateKey(true)

@@ -9,10 +9,10 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/node"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -21,8 +21,8 @@ import (
 type Build struct {
 	// Release is the version of a release build, such as v1.2.3. Optional.
 	Release string
-	// Now is the clock of the server.
-	Now func() time.Time
+	// Timing has the clock of the server and its fixed time limits.
+	Timing node.Timing
 }
 
 // Exit statuses.

@@ -38,7 +38,7 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 				configureGC(s)
 				slog.SetDefault(log) // for libraries
 			}
-			n, err := node.New(ctx, s, build.version(), build.Now, log)
+			n, err := node.New(ctx, s, build.version(), build.Timing, log)
 			if err != nil {
 				return markFailure(err)
 			}

@@ -10,13 +10,11 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// readyTimeout limits the duration of all readiness checks of a request.
-const readyTimeout = 2 * time.Second
-
 // health serves the liveness and readiness probes.
 type health struct {
 	log      *slog.Logger
 	checks   []readinessCheck
+	timeout  time.Duration // for all checks of a request
 	stopping atomic.Bool
 	// probed is true after the first request for /readyz.
 	probed atomic.Bool
@@ -47,7 +45,7 @@ func (h *health) serveReadiness(c echo.Context) error {
 		return c.JSON(http.StatusServiceUnavailable, healthStatus{"not ready", "the server is stopping"})
 	}
 	h.probed.Store(true)
-	ctx, cancel := context.WithTimeout(c.Request().Context(), readyTimeout)
+	ctx, cancel := context.WithTimeout(c.Request().Context(), h.timeout)
 	defer cancel()
 	for _, check := range h.checks {
 		if err := check.run(ctx); err != nil {

@@ -32,7 +32,7 @@ const (
 // Node has the HTTP server and everything that it uses.
 type Node struct {
 	version         string
-	now             func() time.Time
+	timing          Timing
 	log             *slog.Logger
 	http            *http.Server
 	health          *health
@@ -48,8 +48,8 @@ type Node struct {
 
 // New opens the databases and files that the settings name, and returns a server that can
 // serve. If it fails, it closes them again.
-func New(ctx context.Context, s *settings.Settings, version string, now func() time.Time, log *slog.Logger) (n *Node, err error) {
-	n = &Node{version: version, now: now, log: log, shutdownTimeout: s.ShutdownTimeout, shutdownDelay: s.ShutdownDelay}
+func New(ctx context.Context, s *settings.Settings, version string, timing Timing, log *slog.Logger) (n *Node, err error) {
+	n = &Node{version: version, timing: timing, log: log, shutdownTimeout: s.ShutdownTimeout, shutdownDelay: s.ShutdownDelay}
 	for _, warning := range s.Warnings() {
 		log.Warn(warning)
 	}
@@ -61,7 +61,7 @@ func New(ctx context.Context, s *settings.Settings, version string, now func() t
 			err = errors.Join(err, n.Stop(ctx))
 		}
 	}()
-	if n.auth, err = auth.Open(s.Auth, now, log); err != nil {
+	if n.auth, err = auth.Open(s.Auth, timing.Now, log); err != nil {
 		return n, err
 	}
 	if n.certificate, err = openCertificate(s); err != nil {
@@ -70,7 +70,7 @@ func New(ctx context.Context, s *settings.Settings, version string, now func() t
 	if n.telemetry, err = telemetry.New(ctx, s, version, log); err != nil {
 		return n, err
 	}
-	if n.backend, err = backend.Open(ctx, s, n.telemetry, now, log); err != nil {
+	if n.backend, err = backend.Open(ctx, s, n.telemetry, timing.Now, log); err != nil {
 		return n, err
 	}
 	if n.records, err = backend.OpenRecords(ctx, s, n.backend, n.telemetry, log); err != nil {
@@ -79,7 +79,7 @@ func New(ctx context.Context, s *settings.Settings, version string, now func() t
 	if n.guard, err = newGuard(s, n); err != nil {
 		return n, err
 	}
-	n.health = &health{log: log, checks: []readinessCheck{
+	n.health = &health{log: log, timeout: timing.ReadyTimeout, checks: []readinessCheck{
 		{"the catalog's database is unavailable", n.backend.CheckDatabase},
 		{"the idempotency store is unavailable", n.records.Ready},
 	}}
@@ -87,13 +87,14 @@ func New(ctx context.Context, s *settings.Settings, version string, now func() t
 	if err != nil {
 		return n, err
 	}
+	writeTimeout := timing.WriteTimeout(s.ShutdownTimeout)
 	n.http = &http.Server{
-		Handler:           middleware.LimitWriteTime(handler, middleware.WriteTimeout(s.ShutdownTimeout)),
+		Handler:           middleware.LimitWriteTime(handler, writeTimeout),
 		BaseContext:       func(net.Listener) context.Context { return runtime.WithLogger(context.Background(), log) },
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		IdleTimeout:       idleTimeout,
-		HTTP2:             &http.HTTP2Config{WriteByteTimeout: middleware.WriteTimeout(s.ShutdownTimeout)},
+		HTTP2:             &http.HTTP2Config{WriteByteTimeout: writeTimeout},
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		TLSConfig:         n.certificate.config(),
 	}
@@ -133,7 +134,7 @@ func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
 		AnyUUIDVersion:   i.AnyUUIDVersion,
 		Observer:         observer,
 		Logger:           n.log,
-		Now:              n.now,
+		Now:              n.timing.Now,
 	})
 	if err != nil {
 		return nil, err

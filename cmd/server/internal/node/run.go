@@ -50,7 +50,7 @@ func (n *Node) announceStop(wholeDelay bool) {
 	if n.shutdownDelay != nil {
 		delay = *n.shutdownDelay
 	}
-	end, poll := time.After(delay), time.Tick(10*time.Millisecond)
+	end, poll := n.timing.StartShutdownDelay(delay), time.Tick(10*time.Millisecond)
 	for wholeDelay || n.health.running.Load() > 0 {
 		select {
 		case <-end:

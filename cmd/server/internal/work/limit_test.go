@@ -128,3 +128,24 @@ func TestRefusedSenderOnSlowLink(t *testing.T) {
 		}
 	})
 }
+
+// Two senders stall and fill the limit. One of them loses its place, and a quick sender gets it.
+func TestQuickSenderPassesStalledSenders(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		limit := work.NewLimit(megabyte)
+		handler := limit.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) }), megabyte)
+		for range 2 {
+			client, server := net.Pipe()
+			defer client.Close()
+			go handler.ServeHTTP(pipeWriter{httptest.NewRecorder(), server}, httptest.NewRequest(http.MethodPost, "/", server))
+			client.Write(make([]byte, megabyte/2))
+		}
+		synctest.Wait()
+		atOnce := make(chan struct{})
+		close(atOnce)
+		if err := (request{body: megabyte}).serve(t, limit, atOnce); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -176,12 +176,9 @@ func (r *run) loseStandby(ctx context.Context) {
 }
 
 // watchReadiness fails the test if a node is not ready although it runs and its database accepts changes.
-// Two probes in a row must fail, because the clients keep the machine busy enough for a single timeout.
+// The probes of these nodes have a long time limit; see clock_chaos.go in cmd/server.
 func (r *run) watchReadiness(active context.Context, n *node) {
-	hasFailed := false
 	for ; active.Err() == nil; wait.For(active, 250*time.Millisecond) {
-		followsFailure := hasFailed
-		hasFailed = false
 		outages, freezes, url := r.pressure.outages.Load(), n.freezes.Load(), n.address()
 		if outages%2 == 1 || n.frozen.Load() || url == "" {
 			continue
@@ -196,9 +193,8 @@ func (r *run) watchReadiness(active context.Context, n *node) {
 		if outages != r.pressure.outages.Load() || freezes != n.freezes.Load() {
 			continue
 		}
-		if r.pressure.probes.Add(1); followsFailure && got.StatusCode != http.StatusOK {
+		if r.pressure.probes.Add(1); got.StatusCode != http.StatusOK {
 			r.t.Errorf("node %s is healthy, but /readyz returns %s", n.name, text)
 		}
-		hasFailed = got.StatusCode != http.StatusOK
 	}
 }
