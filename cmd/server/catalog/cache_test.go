@@ -7,7 +7,10 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 )
@@ -22,18 +25,55 @@ func TestChangedLocalFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		text   []byte
-		status int
-	}{{text[:len(text)/2], 500}, {[]byte{0x1f, 0x8b}, 500}, {bytes.Replace(text, []byte("before"), []byte("repaired"), 1), 200}} {
+		text []byte
+		want outcome
+	}{
+		{text[:len(text)/2], serverError("InternalServerException: Internal server error")},
+		{[]byte{0x1f, 0x8b}, serverError("InternalServerException: Cannot ")},
+		{bytes.Replace(text, []byte("before"), []byte("repaired"), 1), outcome{status: 200}},
+	} {
 		if err := os.WriteFile(file, c.text, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		for _, r := range concurrently(8, func(int) response { return s.get(tablePath("t")) }) {
-			if s.must(c.status, r); c.status == 200 && r.properties()["a"] != "repaired" {
+			if s.mustBe(c.want, r); c.want.status == 200 && r.properties()["a"] != "repaired" {
 				t.Error(r.text)
 			}
 		}
 	}
+}
+
+// Concurrent loads share one read. If it stalls, they share a second one.
+func TestLoadsShareRead(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		bucket, warehouse := newBucket(t)
+		config := newConfig(t, catalog.Config{Warehouse: warehouse}, "sqlite")
+		newNode(t, config, "").createTables("t")
+		n := newNode(t, config, "") // with an empty cache
+		var reads atomic.Int64
+		resume := make(chan struct{})
+		bucket.onCall.Store(new(func(string) {
+			if reads.Add(1) == 1 {
+				<-resume
+			}
+			<-time.After(time.Second) // all loads find this read in progress
+		}))
+		load := func(int) response { return send(n, "", "GET", tablePath("t"), "") }
+		first := make(chan response)
+		go func() { first <- load(0) }()
+		synctest.Wait()
+		others := concurrently(20, load)
+		close(resume)
+		for _, r := range append(others, <-first) {
+			if r.status != 200 {
+				t.Error(r.text)
+			}
+		}
+		if reads.Load() != 2 {
+			t.Errorf("%d reads, want 2", reads.Load())
+		}
+	})
 }
 
 // countingWriter counts the bytes of response bodies.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
@@ -163,19 +163,22 @@ func postgresConfig(t *testing.T, dsn string) catalog.Config {
 func TestRoundTripsOfCommit(t *testing.T) {
 	t.Parallel()
 	proxy, dsn := testdb.Postgres(t).Proxy(t, testdb.Postgres(t).Database(t))
-	n := newNode(t, postgresConfig(t, dsn), runtime.ModeTransactional)
-	n.createTables("t")
-	for want, headers := range map[int64]func() []string{2: func() []string { return nil }, 3: newKey} {
-		var trips []int64
-		for range 5 { // the first commit prepares its statements, and a slow one sends heartbeats
-			before := proxy.RoundTrips()
-			n.post(tablePath("t"), setProperty("p", fmt.Sprint(before)), headers()...)
-			trips = append(trips, proxy.RoundTrips()-before)
+	// The fake clock stands still, so the node sends neither heartbeats nor pings.
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, postgresConfig(t, dsn), runtime.ModeTransactional)
+		n.createTables("t")
+		for want, headers := range map[int64]func() []string{2: func() []string { return nil }, 3: newKey} {
+			commit := func() (roundTrips int64) {
+				before := proxy.RoundTrips()
+				n.post(tablePath("t"), setProperty("p", fmt.Sprint(before)), headers()...)
+				return proxy.RoundTrips() - before
+			}
+			commit() // prepares the statements
+			if got := commit(); got != want {
+				t.Errorf("%d round trips, want %d", got, want)
+			}
 		}
-		if slices.Min(trips) != want {
-			t.Errorf("round trips: %v, want %d", trips, want)
-		}
-	}
+	})
 }
 
 func TestDatabaseTimeoutsGet503(t *testing.T) {
@@ -184,27 +187,36 @@ func TestDatabaseTimeoutsGet503(t *testing.T) {
 		dsn := testdb.Postgres(t).Database(t)
 		config := postgresConfig(t, dsn)
 		newNode(t, config, runtime.ModeTransactional).createTables("t")
-		limited := postgresConfig(t, dsn)
-		nodes := []node{newNode(t, limited, runtime.ModeTransactional), newNode(t, limited, runtime.ModeTwoPhase)}
-		limited.DB.SetMaxOpenConns(1)
+		// A timeout can replace a connection. So each request gets a node whose only connection has the setting.
+		var requests []func()
+		for _, mode := range modes[1:] {
+			for path, body := range map[string]string{tablePath("t"): setProperty("p", "1"), tablesPath: newTable("u")} {
+				for _, key := range [][]string{nil, newKey()} {
+					limited := postgresConfig(t, dsn)
+					n := newNode(t, limited, mode)
+					limited.DB.SetMaxOpenConns(1)
+					requests = append(requests, func() {
+						defer limited.DB.Close()
+						if _, err := limited.DB.Exec("SET " + setting + " = 50"); err != nil {
+							t.Fatal(err)
+						}
+						if r := send(n, "", "POST", path, body, key...); r.status != 503 || r.header.Get("Retry-After") == "" {
+							t.Errorf("%s: %s with %v: %d %s", setting, path, key, r.status, r.message())
+						}
+					})
+				}
+			}
+		}
 		lock, err := config.DB.BeginTx(t.Context(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer lock.Rollback()
-		lock.Exec("LOCK iceberg_tables IN SHARE MODE")
-		for _, n := range nodes {
-			for path, body := range map[string]string{tablePath("t"): setProperty("p", "1"), tablesPath: newTable("u")} {
-				for _, key := range [][]string{nil, newKey()} {
-					testkit.Wait(t, "the setting", func() bool { // a timeout can replace the connection
-						_, err := limited.DB.Exec("SET " + setting + " = 50")
-						return err == nil
-					})
-					if r := send(n, "", "POST", path, body, key...); r.status != 503 || r.header.Get("Retry-After") == "" {
-						t.Errorf("%s: %s with %v: %d %s", setting, path, key, r.status, r.message())
-					}
-				}
-			}
+		if _, err := lock.Exec("LOCK iceberg_tables IN SHARE MODE"); err != nil {
+			t.Fatal(err)
+		}
+		for _, request := range requests {
+			request()
 		}
 	}
 }

@@ -5,12 +5,11 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
-
-	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // importFile creates the table ns.t with the file hive/1.parquet of the warehouse, as add_files does. Its first snapshot has only
@@ -61,12 +60,13 @@ func TestFilesOutsideOnSlowStorage(t *testing.T) {
 	list := importFile(t, c).CurrentSnapshot().ManifestList
 	c.bucket.onCall.Store(new(func(name string) {
 		if strings.HasSuffix(name, ".avro") && name != list {
-			_ = wait.For(t.Context(), 3*time.Second) // fails only after the test
+			<-time.After(3 * time.Second) // on the fake clock
 		}
 	}))
-	send(c.handler, "admin", "GET", tablePath("t"), "", wantCredentials...) // on a busy machine, this search may time out
-	c.bucket.onCall.Store(nil)
-	c.expect(200, "", "admin", "/ns/tables/t", "")
+	synctest.Test(t, func(t *testing.T) {
+		c.t = t
+		c.expect(200, "", "admin", "/ns/tables/t", "")
+	})
 }
 
 func TestFilesOutsideAfterDeniedRead(t *testing.T) {

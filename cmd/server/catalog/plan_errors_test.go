@@ -305,7 +305,7 @@ func TestPlanWithStorageFailure(t *testing.T) {
 	s.must(200, s.post(tablePath("t"), update(addSnapshot(1, location+"/list.avro"))))
 	for _, c := range storageFailures {
 		bucket.fail(c.err)
-		r := s.must(c.status, s.post(tablePath("t")+"/plan", `{"snapshot-id":1}`))
+		r := s.mustBe(c.outcome, s.post(tablePath("t")+"/plan", `{"snapshot-id":1}`))
 		if !strings.Contains(r.message(), location+"/list.avro") || strings.Contains(r.text, "secret") {
 			t.Error(r.text)
 		}

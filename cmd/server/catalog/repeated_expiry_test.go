@@ -12,6 +12,7 @@ func TestRepeatedCommitAfterExpiry(t *testing.T) {
 	s := start(t, catalog.Config{}).withNamespace()
 	s.must(200, s.createTable("t"))
 	post := func(status int, commit string) { t.Helper(); s.must(status, s.post(tablePath("t"), commit)) }
+	postUnknown := func(commit string) { t.Helper(); s.mustFail(mayHaveExpired, s.post(tablePath("t"), commit)) }
 	expire := func(id string) { post(200, update(`{"action":"remove-snapshots","snapshot-ids":[`+id+`]}`)) }
 	neverApplied := updateFrom("null", `{"action":"add-snapshot","snapshot":{"snapshot-id":9,"sequence-number":1,`+
 		`"timestamp-ms":1,"manifest-list":"file:/none/9.avro","summary":{"operation":"append"}}}`, setMain(9))
@@ -22,10 +23,10 @@ func TestRepeatedCommitAfterExpiry(t *testing.T) {
 	expire("1")
 	post(200, firstCommit()) // it is the parent of a snapshot
 	expire("2")
-	post(500, firstCommit()) // only an earlier metadata file has it
-	s.must(500, s.commitTransaction([]string{tableChange("t", firstCommit())}))
+	postUnknown(firstCommit()) // only an earlier metadata file has it
+	s.mustFail(mayHaveExpired, s.commitTransaction([]string{tableChange("t", firstCommit())}))
 	post(409, neverApplied)
 	post(200, setProperty("write.metadata.previous-versions-max", "1"))
-	post(500, firstCommit())
-	post(500, neverApplied) // the log no longer proves the conflict
+	postUnknown(firstCommit())
+	postUnknown(neverApplied) // the log no longer proves the conflict
 }

@@ -12,6 +12,15 @@ import (
 
 const testUUID = "11111111-1111-4111-8111-111111111111"
 
+// The errors for a commit that must be neither applied again nor refused.
+const (
+	notInEffect            = "CommitStateUnknownException: The table contains a snapshot of this commit, or was created by it, but not all"
+	transactionNotInEffect = "CommitStateUnknownException: This transaction was applied before, but not all"
+	commitNotInEffect      = "CommitStateUnknownException: This commit was applied before, but not all"
+	mayHaveExpired         = "CommitStateUnknownException: This commit may have been applied before: the snapshots of its time have expired"
+	attemptWasLost         = "CommitStateUnknownException: An earlier attempt of this request was lost"
+)
+
 // firstCommit adds the first snapshot and sets the property a.
 func firstCommit() string {
 	return updateFrom("null", addSnapshot(1, "file:/none/1.avro"), setMain(1), setProperties(map[string]string{"a": "1"}))
@@ -28,16 +37,16 @@ func TestRepeatedCommit(t *testing.T) {
 	for name, c := range map[string]struct {
 		between  string // a commit between the two requests
 		repeated string // the second request, if it is not the same as the first
-		status   int
+		want     outcome
 	}{
-		"immediately":                 {"", "", 200},
-		"after an append":             {appendSecond, "", 200},
-		"after an unrelated property": {setProperty("b", "2"), "", 200},
-		"replace table":               {replace, replace, 200},
-		"after its property changed":  {setProperty("a", "2"), "", 500},
-		"after a rollback":            {update(`{"action":"remove-snapshot-ref","ref-name":"main"}`), "", 500},
-		"other manifests":             {"", strings.Replace(firstCommit(), "1.avro", "other.avro", 1), 500},
-		"another snapshot":            {"", updateFrom("null", addSnapshot(3, "file:/none/1.avro"), setMain(3)), 409},
+		"immediately":                 {"", "", outcome{status: 200}},
+		"after an append":             {appendSecond, "", outcome{status: 200}},
+		"after an unrelated property": {setProperty("b", "2"), "", outcome{status: 200}},
+		"replace table":               {replace, replace, outcome{status: 200}},
+		"after its property changed":  {setProperty("a", "2"), "", serverError(notInEffect)},
+		"after a rollback":            {update(`{"action":"remove-snapshot-ref","ref-name":"main"}`), "", serverError(notInEffect)},
+		"other manifests":             {"", strings.Replace(firstCommit(), "1.avro", "other.avro", 1), serverError(notInEffect)},
+		"another snapshot":            {"", updateFrom("null", addSnapshot(3, "file:/none/1.avro"), setMain(3)), outcome{status: 409}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := s
@@ -51,11 +60,8 @@ func TestRepeatedCommit(t *testing.T) {
 				c.repeated = firstCommit()
 			}
 			before := s.must(200, s.get(tablePath(name)))
-			repeated := s.must(c.status, s.post(tablePath(name), c.repeated))
-			if c.status == 500 && !strings.HasPrefix(repeated.message(), "CommitStateUnknownException") {
-				t.Errorf("the error is %s", repeated.text)
-			}
-			if c.status == 200 && repeated.metadataLocation() != before.metadataLocation() {
+			repeated := s.mustBe(c.want, s.post(tablePath(name), c.repeated))
+			if c.want.status == 200 && repeated.metadataLocation() != before.metadataLocation() {
 				t.Errorf("returned %s, current is %s", repeated.metadataLocation(), before.metadataLocation())
 			}
 			if after := s.get(tablePath(name)); after.text != before.text {
@@ -86,7 +92,7 @@ func TestRepeatedCreate(t *testing.T) {
 	other := strings.NewReplacer(testUUID, "22222222-2222-4222-8222-222222222222", `-id":1,`, `-id":9,`).Replace(body)
 	s.must(409, s.post(tablePath("t"), other))
 	s.must(200, s.post(tablePath("t"), setProperty("a", "2")))
-	s.must(500, s.post(tablePath("t"), body))
+	s.mustFail(notInEffect, s.post(tablePath("t"), body))
 }
 
 // The catalog recognises a repeated transaction by the snapshot that it added to one of its
@@ -112,11 +118,11 @@ func TestRepeatedTransaction(t *testing.T) {
 			s.must(204, s.commitTransaction(changes))
 			// Another client changes the property. The transaction must not change it back.
 			changed := s.must(200, s.post(tablePath(name+" flag"), setProperty("a", "2"))).metadataLocation()
-			s.must(500, s.commitTransaction(changes))
+			s.mustFail(transactionNotInEffect, s.commitTransaction(changes))
 			// The requirement of the table without a snapshot fails.
 			s.must(200, s.post(tablePath(name+" flag"), update(`{"action":"add-schema","schema":`+
 				`{"type":"struct","fields":[{"id":2,"name":"b","required":false,"type":"long"}]}}`, `{"action":"set-current-schema","schema-id":-1}`)))
-			s.must(500, s.commitTransaction(changes))
+			s.mustFail(commitNotInEffect, s.commitTransaction(changes))
 			if now := s.get(tablePath(name + " data")).metadataLocation(); now != data {
 				t.Errorf("the table with the snapshot changed from %s to %s", data, now)
 			}
@@ -169,26 +175,26 @@ func TestReconcile(t *testing.T) {
 	withoutSnapshot := assertUUID(uuid, updateFrom("null", setProperties(map[string]string{"a": "1"})))
 	for _, c := range []struct {
 		name, path, body string
-		status           int
+		want             outcome
 	}{
-		{"create the table again", tablesPath, newTable("t"), 500},
-		{"first commit", tablePath("t"), appended, 200},
-		{"commit that was applied", tablePath("t"), appended, 200},
-		{"transaction that was applied", "/v1/transactions/commit", transaction(appended), 204},
-		{"commit that was not applied", tablePath("t"), assertUUID(uuid, late), 409},
-		{"transaction that was not applied", "/v1/transactions/commit", transaction(assertUUID(uuid, late)), 409},
-		{"commit that asserts no UUID", tablePath("t"), late, 500},
-		{"commit to a table that had this name", tablePath("t"), assertUUID(testUUID, late), 500},
-		{"commit without a snapshot", tablePath("t"), withoutSnapshot, 500},
-		{"commit to a table that is missing", tablePath("u"), appended, 500},
-		{"second commit", tablePath("t"), second, 200},
-		{"commit that expires the first snapshots", tablePath("t"), third, 200},
-		{"commit whose snapshot is expired", tablePath("t"), appended, 200},
-		{"commit before which others were expired", tablePath("t"), strings.ReplaceAll(appended, `"snapshot-id":1,`, `"snapshot-id":8,`), 409},
-		{"create with the UUID of another table", tablePath("t"), createCommit(testUUID, "file:/none"), 500},
+		{"create the table again", tablesPath, newTable("t"), serverError(attemptWasLost)},
+		{"first commit", tablePath("t"), appended, outcome{status: 200}},
+		{"commit that was applied", tablePath("t"), appended, outcome{status: 200}},
+		{"transaction that was applied", "/v1/transactions/commit", transaction(appended), outcome{status: 204}},
+		{"commit that was not applied", tablePath("t"), assertUUID(uuid, late), outcome{status: 409}},
+		{"transaction that was not applied", "/v1/transactions/commit", transaction(assertUUID(uuid, late)), outcome{status: 409}},
+		{"commit that asserts no UUID", tablePath("t"), late, serverError(attemptWasLost)},
+		{"commit to a table that had this name", tablePath("t"), assertUUID(testUUID, late), serverError(attemptWasLost)},
+		{"commit without a snapshot", tablePath("t"), withoutSnapshot, serverError(attemptWasLost)},
+		{"commit to a table that is missing", tablePath("u"), appended, serverError(attemptWasLost)},
+		{"second commit", tablePath("t"), second, outcome{status: 200}},
+		{"commit that expires the first snapshots", tablePath("t"), third, outcome{status: 200}},
+		{"commit whose snapshot is expired", tablePath("t"), appended, outcome{status: 200}},
+		{"commit before which others were expired", tablePath("t"), strings.ReplaceAll(appended, `"snapshot-id":1,`, `"snapshot-id":8,`), outcome{status: 409}},
+		{"create with the UUID of another table", tablePath("t"), createCommit(testUUID, "file:/none"), serverError(attemptWasLost)},
 	} {
-		if r := post(c.path, c.body); r.status != c.status {
-			t.Errorf("%s: %d %s, want %d", c.name, r.status, r.text, c.status)
+		if r := post(c.path, c.body); !c.want.matches(r) {
+			t.Errorf("%s: %d %s, want %v", c.name, r.status, r.text, c.want)
 		}
 	}
 }

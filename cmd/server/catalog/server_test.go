@@ -88,6 +88,17 @@ func newRecords(t testing.TB, db *bun.DB, mode runtime.Mode) (records store.Stor
 	return records
 }
 
+// panicDetector is a log that fails the test if the guard has recovered a panic. The response does not show a panic,
+// because it equals that for any unexpected error.
+type panicDetector struct{ t testing.TB }
+
+func (d panicDetector) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(" stack=")) {
+		d.t.Errorf("a panic: %s", line)
+	}
+	return len(line), nil
+}
+
 // newHandler returns a catalog behind a guard. The header X-Principal names the principal.
 func newHandler(t testing.TB, config catalog.Config, mode runtime.Mode, records store.Store, a catalog.Authorizer) (http.Handler, *catalog.Catalog) {
 	t.Helper()
@@ -100,7 +111,7 @@ func newHandler(t testing.TB, config catalog.Config, mode runtime.Mode, records 
 	}
 	guard, err := runtime.NewGuard(records, runtime.Config{
 		Mode: mode, ReadOnly: catalog.ReadOnlyOperations(), Replay: c.Replay, Reconcile: c.Reconcile, Authorize: c.Authorize(a),
-		Logger: slog.New(slog.DiscardHandler), WaitTimeout: testTimeout, ExecutionTimeout: testTimeout,
+		Logger: slog.New(slog.NewTextHandler(panicDetector{t}, nil)), WaitTimeout: testTimeout, ExecutionTimeout: testTimeout,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -265,13 +276,41 @@ func (s server) do(method, path, body string, headers ...string) response {
 func (s server) get(path string) response        { s.t.Helper(); return s.do("GET", path, "") }
 func (s server) post(path, body string) response { s.t.Helper(); return s.do("POST", path, body) }
 
-// must fails the test unless a response has a status.
+// must fails the test unless a response has a status. For a 500, use mustFail.
 func (s server) must(status int, r response) response {
 	s.t.Helper()
-	if r.status != status {
-		s.t.Fatalf("got %d %s; want %d", r.status, r.text, status)
+	return s.mustBe(outcome{status: status}, r)
+}
+
+// mustFail fails the test unless a response is a 500 whose type and message begin with a text.
+func (s server) mustFail(message string, r response) response {
+	s.t.Helper()
+	return s.mustBe(serverError(message), r)
+}
+
+// mustBe fails the test unless a response has an outcome.
+func (s server) mustBe(want outcome, r response) response {
+	s.t.Helper()
+	if !want.matches(r) {
+		s.t.Fatalf("got %d %s; want %v", r.status, r.text, want)
 	}
 	return r
+}
+
+// outcome is an expected response.
+type outcome struct {
+	status int
+	// message is the beginning of response.message. A 500 needs it, because the status does not tell one failure from another.
+	message string
+}
+
+func serverError(message string) outcome { return outcome{http.StatusInternalServerError, message} }
+
+func (o outcome) matches(r response) bool {
+	if o.status == http.StatusInternalServerError && o.message == "" {
+		panic("a test that expects a 500 must name the error")
+	}
+	return r.status == o.status && strings.HasPrefix(r.message(), o.message)
 }
 
 // send sends a request to a handler as a principal. The target can be invalid.

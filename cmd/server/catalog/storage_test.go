@@ -91,13 +91,12 @@ func (accessDenied) ErrorCode() string { return "AccessDenied" }
 
 // storageFailures has the responses to errors of the storage.
 var storageFailures = []struct {
-	err     error
-	status  int
-	message string
+	err error
+	outcome
 }{
-	{errUnreachable, 503, "ServiceUnavailableException: Cannot "},
+	{errUnreachable, outcome{503, "ServiceUnavailableException: Cannot "}},
 	// The client has all rights, and trying again does not help.
-	{accessDenied{}, 500, "InternalServerException: "},
+	{accessDenied{}, serverError("InternalServerException: Cannot ")},
 }
 
 // A request that fails because of the storage changes nothing. Later, it succeeds with the same
@@ -114,8 +113,8 @@ func TestStorageFailures(t *testing.T) {
 			} {
 				key := newKey()
 				bucket.fail(c.err)
-				r := s.must(c.status, s.do("POST", request.path, request.body, key...))
-				if !strings.HasPrefix(r.message(), c.message) || !strings.Contains(r.text, location) || strings.Contains(r.text, "secret") ||
+				r := s.mustBe(c.outcome, s.do("POST", request.path, request.body, key...))
+				if !strings.Contains(r.text, location) || strings.Contains(r.text, "secret") ||
 					(r.header.Get("Retry-After") != "") != (c.status == 503) {
 					t.Errorf("%s: %v %s", request.body, r.header, r.text)
 				}
