@@ -148,7 +148,8 @@ func TestLifetime(t *testing.T) {
 	for _, m := range []mode{inMemory, transactional} {
 		t.Run(string(m), func(t *testing.T) {
 			t.Parallel()
-			url := deployment{sqlite, m, 1}.start(t, "--idempotency.key-lifetime", "PT8S", "--idempotency.grace", "PT4S",
+			// With the long grace, a retry that the machine delays still finds its record.
+			url := deployment{sqlite, m, 1}.start(t, "--idempotency.key-lifetime", "PT8S", "--idempotency.grace", "PT5M",
 				"--idempotency.cleanup-interval", "PT1S", "--idempotency.lease", "PT2S")
 			report := run(t, url, conformance.Options{Only: []string{"server/lifetime*"}, LifetimeWait: 8 * time.Second})
 			if report.Summary().Pass != 3 || report.Lifetime != "PT8S" {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
@@ -87,13 +88,17 @@ func TestClusterWithoutRestart(t *testing.T) {
 		if restart == nil {
 			options.Baseline = conformance.Baseline{name: conformance.Pass}
 		}
-		report, err := conformance.RunCluster(t.Context(), conformance.Target{Token: Token}, cluster, options)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if r := report.Results[0]; r.Status != conformance.Skipped || r.LostFeature || report.Restarts != 0 {
-			t.Errorf("%d restarts: %s: %s", report.Restarts, r.Status, r.Finding)
-		}
+		// net/http drops a connection if its writer is 50 ms late, and the suite would take this for a restart. The fake
+		// clock prevents that, because it stands still while a connection is open.
+		synctest.Test(t, func(t *testing.T) {
+			report, err := conformance.RunCluster(t.Context(), conformance.Target{Token: Token}, cluster, options)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if r := report.Results[0]; r.Status != conformance.Skipped || r.LostFeature || report.Restarts != 0 {
+				t.Errorf("%d restarts: %s: %s", report.Restarts, r.Status, r.Finding)
+			}
+		})
 	}
 }
 

@@ -95,7 +95,7 @@ var Faults = append(otherFaults, []Fault{
 		Fails:   []string{"concurrent"},
 		MayFail: []string{"disconnect"},
 		install: changeGuard(func(g *guard) {
-			g.catalog = delayTested(g.catalog)
+			g.delayTested()
 			g.noReservation = true
 		}),
 	},
@@ -118,7 +118,7 @@ var Faults = append(otherFaults, []Fault{
 		Name:  "loses the key when the client disconnects",
 		Fails: []string{"disconnect"},
 		install: changeGuard(func(g *guard) {
-			g.catalog = delayTested(g.catalog)
+			g.delayTested()
 			g.isFinal = func(r *http.Request, a *response) bool { return isFinalStatus(a.status) && r.Context().Err() == nil }
 		}),
 	},
@@ -126,7 +126,7 @@ var Faults = append(otherFaults, []Fault{
 		Name:  "stores a success before the commit",
 		Fails: []string{"disconnect"},
 		install: changeGuard(func(g *guard) {
-			g.catalog = delayTested(g.catalog)
+			g.delayTested()
 			g.execute = func(catalog http.Handler, r *http.Request) *response {
 				a := serve(catalog, r)
 				if r.Context().Err() != nil {

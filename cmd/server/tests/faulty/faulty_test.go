@@ -5,12 +5,10 @@ import (
 	"flag"
 	"log/slog"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -31,8 +29,16 @@ var someOperations = []string{conformance.ServerWide, "createTable", "updateTabl
 
 func runSuite(t *testing.T, fault *Fault, only ...string) *conformance.Report {
 	t.Helper()
-	target := conformance.Target{URL: Start(t, fault).URL, Token: Token, SecondToken: OtherToken, ParentNamespace: fault.Parent}
-	options := conformance.Options{Parallel: 8, Only: only, RetryTimeout: 5 * time.Second, LifetimeWait: 5 * time.Second}
+	return runSuiteAt(t, Start(t, fault), fault, conformance.Options{Parallel: 8, Only: only})
+}
+
+func runSuiteAt(t *testing.T, server Server, fault *Fault, options conformance.Options) *conformance.Report {
+	t.Helper()
+	options.LifetimeWait = 5 * time.Second
+	if fault.Name == "stores a 503" { // no retry succeeds, so each case waits for the whole limit
+		options.RetryTimeout = 2 * time.Second
+	}
+	target := conformance.Target{URL: server.URL, Token: Token, SecondToken: OtherToken, ParentNamespace: fault.Parent}
 	report, err := conformance.Run(t.Context(), target, options)
 	if err != nil {
 		t.Fatal(err)
@@ -45,17 +51,17 @@ func runSuite(t *testing.T, fault *Fault, only ...string) *conformance.Report {
 func TestCorrectServers(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		middleware func(http.Handler) http.Handler
-		only       []string
-		passes     int
+		change func(*guard)
+		only   []string
+		passes int
 	}{
-		"fast":             {func(h http.Handler) http.Handler { return h }, nil, 180},
-		"slow":             {delayTested, someOperations, 40},
-		"unavailable once": {unavailableOnce, someOperations, 40},
+		"fast":             {func(*guard) {}, nil, 180},
+		"slow":             {(*guard).delayTested, someOperations, 40},
+		"unavailable once": {func(g *guard) { g.catalog = unavailableOnce(g.catalog) }, someOperations, 40},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report := runSuite(t, &Fault{install: changeGuard(func(g *guard) { g.catalog = test.middleware(g.catalog) })}, test.only...)
+			report := runSuite(t, &Fault{install: changeGuard(test.change)}, test.only...)
 			for _, r := range report.Results {
 				if r.Status == conformance.Fail || r.Status == conformance.Inconclusive {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
@@ -125,29 +131,13 @@ func compareReport(t *testing.T, name string, report *conformance.Report) {
 	}
 }
 
-// missedLifetime reports whether a case has no verdict because the machine was too slow for a lifetime of a few seconds.
-func missedLifetime(r conformance.Result) bool {
-	return r.Status == conformance.Inconclusive && strings.Contains(r.Finding, "took longer than the lifetime")
-}
-
-// missedDisconnect reports whether the case "disconnect" has not found its fault. On a busy machine, the retry can
-// arrive before the first request.
-func missedDisconnect(fault Fault, report *conformance.Report) bool {
-	return slices.Contains(fault.Fails, "disconnect") && !slices.ContainsFunc(report.Results, func(r conformance.Result) bool {
-		return r.Case == "disconnect" && r.Status == conformance.Fail
-	})
-}
-
 // Each fault fails its cases and no others.
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	for _, fault := range Faults {
 		t.Run(fault.Name, func(t *testing.T) {
 			t.Parallel()
-			report := runSuite(t, &fault, fault.selectedCases()...)
-			for repeats := 0; repeats < 5 && (slices.ContainsFunc(report.Results, missedLifetime) || missedDisconnect(fault, report)); repeats++ {
-				report = runSuite(t, &fault, fault.selectedCases()...)
-			}
+			report := runWithoutChance(t, fault)
 			failed := map[string]string{}
 			for _, r := range report.Results {
 				switch {

@@ -36,7 +36,7 @@ func executeAndReplay(g *guard) http.Handler {
 // arrives while the first attempt is running.
 func respondWhileRunning(a *response) func(*guard) http.Handler {
 	return changeGuard(func(g *guard) {
-		g.catalog = delayTested(g.catalog)
+		g.delayTested()
 		g.onDuplicate = func(_ context.Context, existing *record) *response {
 			select {
 			case <-existing.done:
@@ -114,16 +114,13 @@ func changeConfig(f func(config map[string]any)) func(*guard) http.Handler {
 // slowPause is long enough for a retry to arrive while the first attempt is running.
 const slowPause = time.Second
 
-// delayTested delays the request under test. It has no effect if the client disconnects.
-func delayTested(catalog http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isUnderTest(r) {
-			select {
-			case <-time.After(slowPause):
-			case <-r.Context().Done():
-				errorResponse(http.StatusServiceUnavailable, "ServiceUnavailableException", "The client has disconnected").send(w)
-				return
-			}
+// delayTested makes the catalog delay the request under test. The request has no effect if the client disconnects.
+func (g *guard) delayTested() {
+	catalog := g.catalog
+	g.catalog = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isUnderTest(r) && g.pause(r.Context()) != nil {
+			errorResponse(http.StatusServiceUnavailable, "ServiceUnavailableException", "The client has disconnected").send(w)
+			return
 		}
 		catalog.ServeHTTP(w, r)
 	})

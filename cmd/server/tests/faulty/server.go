@@ -29,6 +29,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -213,6 +214,11 @@ type guard struct {
 	// onInvalidToken returns the response to a request without a principal.
 	onInvalidToken func(*http.Request) *response
 
+	// pause delays the request under test on a slow server. It returns an error if the client has disconnected.
+	pause func(context.Context) error
+	// now is the clock for the age of records.
+	now func() time.Time
+
 	noReservation bool          // store the record after the first attempt
 	lifetime      time.Duration // of records; 0: unlimited
 	maxRecords    int           // 0: unlimited
@@ -246,6 +252,8 @@ func newGuard(catalog http.Handler) *guard {
 		},
 		isFinal: func(_ *http.Request, a *response) bool { return isFinalStatus(a.status) },
 		replay:  func(a *response) *response { return a },
+		pause:   func(ctx context.Context) error { return wait.For(ctx, slowPause) },
+		now:     time.Now,
 		records: map[string]*record{},
 		onInvalidToken: func(r *http.Request) *response {
 			if strings.Contains(readRequest(r).body, "add-snapshot") { // it may be the retry of an applied commit
@@ -296,10 +304,10 @@ func (g *guard) reserve(name, fingerprint string) (rec *record, created bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	rec = g.records[name]
-	if rec != nil && (g.lifetime == 0 || time.Since(rec.created) < g.lifetime) && !g.replaces(rec, fingerprint) {
+	if rec != nil && (g.lifetime == 0 || g.now().Sub(rec.created) < g.lifetime) && !g.replaces(rec, fingerprint) {
 		return rec, false
 	}
-	rec = &record{fingerprint: fingerprint, created: time.Now(), done: make(chan struct{})}
+	rec = &record{fingerprint: fingerprint, created: g.now(), done: make(chan struct{})}
 	if !g.noReservation {
 		g.records[name] = rec
 	}
