@@ -31,6 +31,12 @@ func status[T any](_ T, err error) int {
 	return 200
 }
 
+// isStateUnknown reports whether a commit has failed with the error after which a client keeps its files.
+func isStateUnknown(_ *metadata.Table, err error) bool {
+	response, ok := errors.AsType[*runtime.Error](err)
+	return ok && response.Status == 500 && response.Type == runtime.TypeStateUnknown
+}
+
 func commitOf(format string, args ...any) *metadata.Commit {
 	return must(metadata.ParseCommit(fmt.Appendf(nil, `{"updates": [`+format+`]}`, args...)))
 }
@@ -93,14 +99,15 @@ func TestRepeatedCommits(t *testing.T) {
 	} {
 		var tx metadata.Transaction
 		must(tx.Apply(ctx, appendSnapshot(1), table))
-		if got := status(tx.Apply(ctx, commitOf("%s", update), empty)); got != want {
-			t.Errorf("%s in a repeated transaction: got %d, want %d", update, got, want)
+		result, err := tx.Apply(ctx, commitOf("%s", update), empty)
+		if status(result, err) != want || isStateUnknown(result, err) != (want == 500) {
+			t.Errorf("%s in a repeated transaction: got %v, want %d", update, err, want)
 		}
 	}
 	for _, commit := range []*metadata.Commit{appendSnapshot(2), appendSnapshot(3), commitOf(`{"action": "remove-snapshots", "snapshot-ids": [1, 2]}`)} {
 		table = must(commit.Apply(ctx, table))
 	}
-	if got := status(appendSnapshot(1).Apply(ctx, table)); got != 500 {
-		t.Errorf("the repeat of an expired commit got %d", got)
+	if result, err := appendSnapshot(1).Apply(ctx, table); !isStateUnknown(result, err) {
+		t.Errorf("the repeat of an expired commit got %v", err)
 	}
 }

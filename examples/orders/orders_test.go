@@ -184,7 +184,8 @@ func TestReplayNeedsTheCredentials(t *testing.T) {
 			t.Parallel()
 			guard, _ := start(t)
 			play(t, api.Handler(new(shop).functions(), guard),
-				with("a", lost), step{headers: headers{"Authorization": ""}, want: `401 {"reason":`}, with("b", `500 {"reason":`), with("a", first),
+				with("a", lost), step{headers: headers{"Authorization": ""}, want: `401 {"reason":`},
+				with("b", `500 {"reason":"This request was executed before with other credentials`), with("a", first),
 				step{target: "/orders/1", want: `405 {"reason":`})
 		})
 	}

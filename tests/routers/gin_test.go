@@ -3,8 +3,9 @@ package routers
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/gin-gonic/gin"
 
@@ -44,24 +45,28 @@ func newGin(b *backend, middlewares ...gin.HandlerFunc) *gin.Engine {
 // Gin sends 200 for a handler that returns at the guard's deadline.
 func TestGinAtDeadline(t *testing.T) {
 	t.Parallel()
-	records, err := memory.New(memory.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	guard, err := runtime.NewGuard(records, runtime.Config{ExecutionTimeout: time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer guard.Close(t.Context())
-	engine := gin.New()
-	engine.DELETE("/v1/namespaces/:namespace", func(c *gin.Context) { <-c.Request.Context().Done() })
-	for _, header := range []http.Header{{}, {"Idempotency-Key": {newKey()}}} {
-		w, r := httptest.NewRecorder(), httptest.NewRequest("DELETE", "/v1/namespaces/sales", nil)
-		r.Header = header
-		if runtime.Protect(engine, guard).ServeHTTP(w, r); w.Code != 500 {
-			t.Errorf("with the headers %v: got %d, want 500", header, w.Code)
+	synctest.Test(t, func(t *testing.T) {
+		records, err := memory.New(memory.Options{})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		guard, err := runtime.NewGuard(records, runtime.Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer guard.Close(t.Context())
+		engine := gin.New()
+		engine.DELETE("/v1/namespaces/:namespace", func(c *gin.Context) { <-c.Request.Context().Done() })
+		for _, header := range []http.Header{{}, {"Idempotency-Key": {newKey()}}} {
+			w, r := httptest.NewRecorder(), httptest.NewRequest("DELETE", "/v1/namespaces/sales", nil)
+			r.Header = header
+			runtime.Protect(engine, guard).ServeHTTP(w, r)
+			body := w.Body.String()
+			if w.Code != 500 || !strings.Contains(body, runtime.TypeStateUnknown) || !strings.Contains(body, "timed out") {
+				t.Errorf("with the headers %v: got %d %s, want 500 for the timeout", header, w.Code, body)
+			}
+		}
+	})
 }
 
 // Behind the usual adapter for middlewares of net/http, Gin's handlers write past the guard.

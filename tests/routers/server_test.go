@@ -149,7 +149,9 @@ func (s *server) send(r request) response {
 
 func (r response) want(status int, part string) response {
 	r.t.Helper()
-	if r.status != status || !strings.Contains(r.body, part) {
+	// A panic in the handling of a commit has the same status and error type as an unknown outcome.
+	isUnexpected := strings.Contains(r.body, "Internal server error")
+	if r.status != status || isUnexpected || !strings.Contains(r.body, part) {
 		r.t.Fatalf("got %d %.300q, want %d with %q", r.status, r.body, status, part)
 	}
 	return r

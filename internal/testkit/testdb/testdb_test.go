@@ -67,7 +67,10 @@ func TestDataSurvivesStopAndKill(t *testing.T) {
 			dsn := server.Database(t)
 			exec(t, open(t, dsn), "CREATE TABLE x (i INT)")
 
+			rows := 0
 			for call, end := range map[string]func(testing.TB){"Stop": server.Stop, "Kill": server.Kill} {
+				exec(t, open(t, dsn), "INSERT INTO x VALUES (7)")
+				rows++
 				end(t)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				if err := open(t, dsn).PingContext(ctx); err == nil {
@@ -75,8 +78,13 @@ func TestDataSurvivesStopAndKill(t *testing.T) {
 				}
 				cancel()
 				server.Start(t)
-				exec(t, open(t, dsn), "INSERT INTO x VALUES (1)")
+				var n int
+				err := open(t, dsn).QueryRowContext(t.Context(), "SELECT count(*) FROM x WHERE i = 7").Scan(&n)
+				if n != rows || err != nil {
+					t.Errorf("after %s, the table has %d rows, error %v, want %d", call, n, err, rows)
+				}
 			}
+			exec(t, open(t, dsn), "INSERT INTO x VALUES (1)") // the server still accepts changes
 		})
 	}
 }
@@ -139,9 +147,11 @@ func TestRemoveOldFolders(t *testing.T) {
 
 func TestMissingProgram(t *testing.T) {
 	for name, get := range servers {
-		err := testdb.ErrMissingProgram(get.shared(t))
-		if err == nil || !strings.Contains(err.Error(), "apt-get install") || !strings.Contains(err.Error(), "make deps") {
-			t.Errorf("%s: the error does not explain the installation: %v", name, err)
-		}
+		t.Run(name, func(t *testing.T) {
+			err := testdb.ErrMissingProgram(get.shared(t))
+			if err == nil || !strings.Contains(err.Error(), "apt-get install") || !strings.Contains(err.Error(), "make deps") {
+				t.Errorf("the error does not explain the installation: %v", err)
+			}
+		})
 	}
 }
