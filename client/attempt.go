@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // send sends a mutation, and retries it if it has a key.
@@ -76,7 +78,7 @@ func (l *retryLoop) record(a *attempt) {
 	if l.attempts == 1 {
 		l.first = *a
 	}
-	if l.forDuckDB && l.op.ID == updateTable && a.cutSuccess != nil {
+	if l.forDuckDB && l.standard.Effect == iceberg.Commit && l.standard.ReturnsObject() && a.cutSuccess != nil {
 		l.cutSuccess = a.cutSuccess
 	} else if l.cutSuccess != nil { // further retries could outlast DuckDB's timeout
 		a.retry = false

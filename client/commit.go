@@ -12,12 +12,6 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// The operations that Options.ResolveCommits protects.
-const (
-	updateTable       = "updateTable"
-	commitTransaction = "commitTransaction"
-)
-
 // looksBeforeBlindSend is the number of failed loads after which a commit is sent again without one.
 const looksBeforeBlindSend = 3
 
@@ -243,7 +237,7 @@ func (c *commitLoop) respond(found finding) *http.Response {
 	case found.Superseded:
 		return newResponse(c.request, http.StatusConflict, []byte(`{"error":{"code":409,"type":"CommitFailedException",`+
 			`"message":"Commit failed: another snapshot has the sequence number of this commit"}}`))
-	case c.op.ID == commitTransaction:
+	case c.standard.IsTransaction():
 		return newResponse(c.request, http.StatusNoContent, nil)
 	}
 	return newResponse(c.request, http.StatusOK, found.tables[c.lookup.commit.Changes[0].Commit].commitResponse())

@@ -2,9 +2,9 @@ package client
 
 import (
 	"context"
-	"strings"
 
 	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // commitLookup looks for a commit in its tables. It is safe for concurrent use.
@@ -14,12 +14,12 @@ type commitLookup struct {
 }
 
 // parseCommit returns nil for other operations, and for an invalid body.
-func parseCommit(operation string, body []byte) (commit *commitcheck.Request) {
-	switch operation { // the catalog reports an invalid body
-	case updateTable:
-		commit, _ = commitcheck.ParseUpdateTable(body)
-	case commitTransaction:
+func parseCommit(rule iceberg.Rule, body []byte) (commit *commitcheck.Request) {
+	switch { // the catalog reports an invalid body
+	case rule.IsTransaction():
 		commit, _ = commitcheck.ParseTransaction(body)
+	case rule.Effect == iceberg.Commit:
+		commit, _ = commitcheck.ParseUpdateTable(body)
 	}
 	return commit
 }
@@ -54,13 +54,4 @@ func (l *commitLookup) confirmsRefusal(found finding, attempts commitcheck.Attem
 		return found.tables[change.Commit].Metadata, nil
 	})
 	return isConfirmed && err == nil
-}
-
-// pathOf returns the path of the table of a change.
-func (r *reader) pathOf(change commitcheck.Change) string {
-	path := r.mutation.URL.EscapedPath()
-	if r.op.ID == updateTable {
-		return path
-	}
-	return strings.TrimSuffix(path, "/transactions/commit") + r.objectPath(change.Namespace, "tables", change.Name)
 }

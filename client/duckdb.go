@@ -2,15 +2,13 @@ package client
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"net/http"
-	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // DuckDB repeats every mutation without a key, unless it gets a 502. It also renews its token after
@@ -19,10 +17,6 @@ import (
 
 // duckDBPatience ends retries before DuckDB's timeout of 30 seconds, after which it repeats a request.
 const duckDBPatience = 15 * time.Second
-
-func isFromDuckDB(r *http.Request) bool {
-	return strings.Contains(strings.ToLower(r.UserAgent()), "duckdb")
-}
 
 // duckDBRepeats reports whether DuckDB would repeat a request after its first attempt, or has repeated it.
 func (l *retryLoop) duckDBRepeats() bool {
@@ -126,9 +120,10 @@ func (o loadedObject) footprint(operation string, body []byte) string {
 	return commitcheck.Object{Location: o.Location, Metadata: o.Metadata, Properties: o.Properties}.Footprint(operation, body)
 }
 
-// subjectsOf returns nil for an unknown operation.
+// subjectsOf returns the objects of a commit, a drop, a rename or a change of properties. For other
+// operations it returns nil, so the caller is not invited to repeat them.
 func (r *reader) subjectsOf(body []byte) (subjects []subject) {
-	if commit := parseCommit(r.op.ID, body); commit != nil {
+	if commit := parseCommit(r.standard.Rule, body); commit != nil {
 		for _, change := range commit.Changes {
 			subjects = append(subjects, subject{path: r.pathOf(change), isInEffect: func(table loadedObject) bool {
 				inEffect, err := change.Commit.IsInEffect(table.Metadata)
@@ -137,21 +132,11 @@ func (r *reader) subjectsOf(body []byte) (subjects []subject) {
 		}
 		return subjects
 	}
-	var request struct {
-		Source struct {
-			Namespace []string
-			Name      string
-		}
-	}
-	_ = json.Unmarshal(body, &request) // a drop has no body, and the catalog reports an invalid one
-	switch target := r.mutation.URL.EscapedPath(); r.op.ID {
-	case "dropTable", "dropView", "dropNamespace":
-		return []subject{{path: target}}
-	case "renameTable", "renameView":
-		prefix, collection := path.Split(strings.TrimSuffix(target, "/rename"))
-		return []subject{{path: strings.TrimSuffix(prefix, "/") + r.objectPath(request.Source.Namespace, collection, request.Source.Name)}}
-	case "updateProperties":
-		return []subject{{path: strings.TrimSuffix(target, "/properties"), isInEffect: func(namespace loadedObject) bool {
+	switch op := r.standard; {
+	case op.Effect == iceberg.Drop && op.Method == http.MethodDelete, op.Effect == iceberg.Rename:
+		return []subject{{path: r.objectPath(body)}}
+	case op.Effect == iceberg.SetProperties:
+		return []subject{{path: r.objectPath(body), isInEffect: func(namespace loadedObject) bool {
 			return namespace.Namespace != nil && commitcheck.Object{Properties: namespace.Properties}.HasProperties(body)
 		}}}
 	}

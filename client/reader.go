@@ -1,18 +1,18 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -24,16 +24,33 @@ const firstLoadTimeout = 4 * time.Second
 type reader struct {
 	options   *Options
 	op        *runtime.Operation
+	standard  iceberg.Operation
 	mutation  *http.Request
-	separator string
+	separator iceberg.Separator // as the server advertises it
 	timeouts  atomic.Int32
 }
 
-// objectPath returns the path of a table or view, after the prefix.
-func (r *reader) objectPath(namespace []string, collection, name string) string {
-	// Some servers read "+" as a space and others do not, so both are encoded.
-	escape := func(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
-	return "/namespaces/" + escape(strings.Join(namespace, cmp.Or(r.separator, "\x1f"))) + "/" + collection + "/" + escape(name)
+// splitPath splits the escaped path of the mutation after its prefix.
+func (r *reader) splitPath() (base string, segments []string) {
+	segments = strings.Split(r.mutation.URL.EscapedPath(), "/")
+	start := max(len(segments)-strings.Count(r.standard.Path, "/"), 1)
+	return strings.Join(segments[:start], "/"), segments[start:]
+}
+
+// objectPath returns the path that the object of the mutation has before the mutation.
+func (r *reader) objectPath(body []byte) string {
+	base, segments := r.splitPath()
+	before, _ := r.standard.ObjectPaths(segments, func() []byte { return body }, r.separator)
+	return base + before
+}
+
+// pathOf returns the path of the table of a change.
+func (r *reader) pathOf(change commitcheck.Change) string {
+	if !r.standard.IsTransaction() {
+		return r.mutation.URL.EscapedPath()
+	}
+	base, _ := r.splitPath()
+	return base + r.standard.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, r.separator)
 }
 
 // loadedObject is a table, a view or a namespace. The zero value is an object that does not exist.

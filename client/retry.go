@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/retryafter"
 	"github.com/onceberg/onceberg/runtime"
@@ -20,6 +21,8 @@ type retryLoop struct {
 	options *Options
 	op      *runtime.Operation // a mutation, or getConfig
 	request *http.Request      // each attempt sends a copy
+	// standard is the operation of Iceberg's spec with the ID of op. It is zero for other operations.
+	standard iceberg.Operation
 	// buffered is true if each attempt gets its body from request.GetBody.
 	buffered bool
 	timeout  time.Duration // of an attempt; 0 is no limit
@@ -46,7 +49,10 @@ type retryLoop struct {
 // newRetryLoop prepares a mutation. lifetime is 0 if the server does not support keys.
 func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetime time.Duration) *retryLoop {
 	now := t.options.Clock.Now()
-	l := &retryLoop{options: &t.options, op: op, request: r.Clone(r.Context()), keyed: lifetime > 0, expires: now.Add(lifetime)}
+	l := &retryLoop{
+		options: &t.options, op: op, standard: iceberg.ByID(op.ID), request: r.Clone(r.Context()),
+		keyed: lifetime > 0, expires: now.Add(lifetime),
+	}
 	if l.request.Header == nil {
 		l.request.Header = http.Header{}
 	}

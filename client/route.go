@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -106,11 +107,8 @@ func (t *Transport) findMutation(r *http.Request) (best match, ok bool) {
 			}
 		}
 	}
-	return best, best.op != nil && (best.op.Idempotent || !slices.Contains(changeNothing, best.op.ID))
+	return best, best.op != nil && (best.op.Idempotent || iceberg.ByID(best.op.ID).Effect != iceberg.NoChange)
 }
-
-// changeNothing has the operations that use POST, accept no key, and do not change the catalog.
-var changeNothing = []string{"getToken", "reportMetrics", "signRequest"}
 
 // origin returns the scheme and host of a request's URL.
 func origin(r *http.Request) string { return r.URL.Scheme + "://" + r.URL.Host }

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // Transport is an http.RoundTripper that adds idempotency keys to the mutations of an
@@ -72,8 +73,8 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 		config.lifetime = 0
 	}
 	l := t.newRetryLoop(r, m.op, config.lifetime)
-	isCommit := t.options.ResolveCommits && (m.op.ID == updateTable || m.op.ID == commitTransaction)
-	l.forDuckDB = t.options.ResolveCommits && isFromDuckDB(r)
+	isCommit := t.options.ResolveCommits && l.standard.Effect == iceberg.Commit
+	l.forDuckDB = t.options.ResolveCommits && iceberg.EngineOf(r.Header).RepeatsWithoutKey()
 	if isCommit || l.forDuckDB || l.keyed {
 		if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
 			return nil, l.newError(0, nil, err)
@@ -108,8 +109,8 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 			end(l.request.Context().Err() != nil || l.mayHaveApplied && err == nil && response.StatusCode == http.StatusUnauthorized)
 		}()
 	}
-	r := &reader{options: l.options, op: l.op, mutation: l.request, separator: config.separator}
-	commit := parseCommit(l.op.ID, body)
+	r := &reader{options: l.options, op: l.op, standard: l.standard, mutation: l.request, separator: iceberg.Separator(config.separator)}
+	commit := parseCommit(l.standard.Rule, body)
 	isRecognizable := commit != nil && commit.IsRecognizable()
 	switch {
 	case isRecognizable:
@@ -122,7 +123,7 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	if err != nil && l.forDuckDB {
 		return l.respondToDuckDB(err, isRecognizable)
 	}
-	if err != nil && strings.HasPrefix(l.request.UserAgent(), "PyIceberg/") {
+	if err != nil && iceberg.EngineOf(l.request.Header).RenewsToken() {
 		return l.askForNewToken(err)
 	}
 	return response, err

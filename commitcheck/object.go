@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // Object is a table, a view or a namespace, as a load returns it. Requests such as drops and renames
@@ -22,11 +24,12 @@ type Object struct {
 // a failed attempt, a second run replaces no other state than the first would have. It is empty for
 // invalid metadata. It may contain secrets. operation and body are as for [MayRunAgain].
 func (o Object) Footprint(operation string, body []byte) string {
-	switch operation {
-	case "dropNamespace":
+	rule := iceberg.ByID(operation).Rule
+	switch {
+	case rule.Effect == iceberg.Drop && rule.Kind == iceberg.Namespace:
 		return fmt.Sprintf("%q", o.Properties)
-	case "updateProperties":
-		request, touched := parseProperties(body), maps.Clone(o.Properties)
+	case rule.Effect == iceberg.SetProperties:
+		request, touched := iceberg.ParsePropertyChanges(body), maps.Clone(o.Properties)
 		maps.DeleteFunc(touched, func(name, _ string) bool {
 			_, isUpdated := request.Updates[name]
 			return !isUpdated && !slices.Contains(request.Removals, name)
@@ -42,7 +45,7 @@ func (o Object) Footprint(operation string, body []byte) string {
 		return ""
 	}
 	uuid := strings.ToLower(cmp.Or(m.TableUUID, m.ViewUUID))
-	if slices.Contains([]string{"dropTable", "dropView", "renameTable", "renameView", "unregisterTable"}, operation) {
+	if rule.Effect == iceberg.Drop || rule.Effect == iceberg.Rename {
 		return uuid
 	}
 	return uuid + " " + string(o.Location)
@@ -50,20 +53,10 @@ func (o Object) Footprint(operation string, body []byte) string {
 
 // HasProperties reports whether a namespace has the result of the body of an updateProperties request.
 func (o Object) HasProperties(body []byte) bool {
-	request, updated := parseProperties(body), maps.Collect(maps.All(o.Properties))
+	request, updated := iceberg.ParsePropertyChanges(body), maps.Collect(maps.All(o.Properties))
 	maps.Copy(updated, request.Updates)
 	for _, name := range request.Removals {
 		delete(updated, name)
 	}
 	return maps.Equal(updated, o.Properties)
-}
-
-type propertiesRequest struct {
-	Updates  map[string]string
-	Removals []string
-}
-
-func parseProperties(body []byte) (request propertiesRequest) {
-	_ = json.Unmarshal(body, &request) // the catalog refuses an invalid body
-	return request
 }

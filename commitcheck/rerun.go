@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"slices"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // MayRunAgain reports whether a server may run a request although an earlier attempt may have been
@@ -12,18 +14,24 @@ import (
 // The result is false if a second run could destroy newer work: it could drop, rename or replace a
 // new object of the same name, or overwrite a newer value. It is also false for unknown operations.
 func MayRunAgain(operation string, body []byte) bool {
-	parse := ParseUpdateTable
-	switch operation {
-	case "createNamespace", "createTable", "createView", "planTableScan", "fetchScanTasks", "cancelPlanning":
+	switch rule := iceberg.ByID(operation).Rule; rule.Effect {
+	case iceberg.Create, iceberg.Plan:
 		return true
-	case "registerTable", "registerView":
+	case iceberg.Register:
 		var request struct{ Overwrite bool }
 		return json.Unmarshal(body, &request) == nil && !request.Overwrite
-	case "commitTransaction":
+	case iceberg.Commit:
+		return mayCommitAgain(rule, body)
+	}
+	return false
+}
+
+// mayCommitAgain reports whether a commit changes nothing, or whether one of its tables would refuse a
+// second application.
+func mayCommitAgain(rule iceberg.Rule, body []byte) bool {
+	parse := ParseUpdateTable
+	if rule.IsTransaction() {
 		parse = ParseTransaction
-	case "updateTable":
-	default:
-		return false
 	}
 	request, err := parse(body)
 	if err != nil {
