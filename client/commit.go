@@ -38,11 +38,7 @@ var errSentBefore = errors.New("the same commit was sent before")
 
 // resolve returns the response of the catalog, or a response that the tables prove.
 func (c *commitLoop) resolve() (*http.Response, error) {
-	c.isRepeated = c.transport.sentCommits.add(c.digest)
-	c.mayHaveApplied = c.mayHaveApplied || c.isRepeated
-	wasDeclined := c.transport.declinedCommits.remove(c.digest)
-	hasSameKey := c.keyed && !c.unprotected && (c.hasCallersKey || !c.isRepeated)
-	c.history = commitcheck.Attempts{MayHaveApplied: c.mayHaveApplied && !wasDeclined, AreKnown: hasSameKey || wasDeclined}
+	hasSameKey := c.recallEarlierRequests()
 	if c.isRepeated && c.forDuckDB && c.keyed {
 		return c.repeatForDuckDB(hasSameKey)
 	}
@@ -52,13 +48,30 @@ func (c *commitLoop) resolve() (*http.Response, error) {
 	if response := c.sendCommit(); response != nil {
 		return response, nil
 	}
-	if !c.mayHaveApplied && (c.pending == nil || isDenied(c.cause) || isForwarded(c.pending)) && c.forget() { // no load can tell more
+	if c.needsNoLoad() && c.forget() {
 		if c.pending == nil {
 			return nil, c.cause
 		}
 		return c.pending, nil
 	}
 	return c.lookUntilProven()
+}
+
+// recallEarlierRequests registers the commit, and sets the history from the caller's earlier requests with
+// it. hasSameKey is true if the server can recognise all requests with this commit by their key.
+func (c *commitLoop) recallEarlierRequests() (hasSameKey bool) {
+	c.isRepeated = c.transport.sentCommits.add(c.digest)
+	c.mayHaveApplied = c.mayHaveApplied || c.isRepeated
+	wasDeclined := c.transport.declinedCommits.remove(c.digest)
+	hasSameKey = c.keyed && !c.unprotected && (c.hasCallersKey || !c.isRepeated)
+	c.history = commitcheck.Attempts{MayHaveApplied: c.mayHaveApplied && !wasDeclined, AreKnown: hasSameKey || wasDeclined}
+	return hasSameKey
+}
+
+// needsNoLoad reports whether a failed commit was not applied, and no load can tell more. The commit has
+// not reached the catalog, or the loads would be denied or redirected too.
+func (c *commitLoop) needsNoLoad() bool {
+	return !c.mayHaveApplied && (c.pending == nil || isDenied(c.cause) || isForwarded(c.pending))
 }
 
 // forget removes a commit that was not applied from the sent commits. It returns false if the caller
@@ -102,26 +115,45 @@ func (c *commitLoop) lookUntilProven() (*http.Response, error) {
 			return response, nil
 		}
 		maySend := c.maySend(found, n)
-		if found.KeepFiles && found.err == nil && !maySend && !c.mayBeHalfway(found) || isDenied(found.err) || c.cutSuccess != nil {
+		if c.isLastLook(found, maySend) {
 			return nil, c.unresolved(found.err, c.cause)
 		}
 		pause, stop := c.nextPause(n, attempt{retry: true, response: c.lastResponse})
 		if c.lastResponse = nil; stop == nil {
 			stop = c.options.Clock.Wait(ctx, pause)
 		}
-		switch {
-		case stop != nil && c.isDeclined() && !found.KeepFiles:
-			return c.pending, nil
-		case stop != nil && found.err != nil:
-			return nil, c.unresolved(fmt.Errorf("after check %d, %w; %w", n, stop, found.err), c.cause)
-		case stop != nil:
-			return nil, c.unresolved(fmt.Errorf("after check %d, %w", n, stop), c.cause)
-		case maySend:
+		if stop != nil {
+			return c.giveUp(found, n, stop)
+		}
+		if maySend {
 			if response := c.sendCommit(); response != nil {
 				return response, nil
 			}
 		}
 	}
+}
+
+// isLastLook reports whether further looks are useless, after a look without proof.
+func (c *commitLoop) isLastLook(found finding, maySend bool) bool {
+	switch {
+	case isDenied(found.err): // the next loads have the same credentials
+		return true
+	case c.cutSuccess != nil: // DuckDB accepts this part of a success, and must get it before its timeout
+		return true
+	}
+	// The tables may use the files, and no attempt is going to complete the proof.
+	return found.KeepFiles && found.err == nil && !maySend && !c.mayBeHalfway(found)
+}
+
+// giveUp returns the result for the caller if a limit ends the loop after look number n.
+func (c *commitLoop) giveUp(found finding, n int, limit error) (*http.Response, error) {
+	switch {
+	case c.isDeclined() && !found.KeepFiles:
+		return c.pending, nil
+	case found.err != nil:
+		return nil, c.unresolved(fmt.Errorf("after check %d, %w; %w", n, limit, found.err), c.cause)
+	}
+	return nil, c.unresolved(fmt.Errorf("after check %d, %w", n, limit), c.cause)
 }
 
 // mayBeHalfway reports whether a running attempt may be between two tables of a transaction.
@@ -138,15 +170,23 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 		return c.respond(found)
 	case c.pending == nil || found.hasPart():
 		return nil
-	case !c.isDeclined():
-		c.history.IsConflict = c.pending.StatusCode == http.StatusConflict
-		if c.lookup.confirmsRefusal(found, c.history) && c.forget() {
-			return c.pending
-		}
+	case c.isDeclined():
+		return c.concludeDeclined(found, n)
+	}
+	c.history.IsConflict = c.pending.StatusCode == http.StatusConflict
+	if c.lookup.confirmsRefusal(found, c.history) && c.forget() {
+		return c.pending
+	}
+	return nil
+}
+
+// concludeDeclined is conclude for a pending response that asks for a later retry.
+func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
+	switch {
+	case found.err != nil && !isDenied(found.err) && n < looksBeforeBlindSend: // the next look may succeed
 		return nil
-	case found.err != nil && !isDenied(found.err) && n < looksBeforeBlindSend,
-		found.State == commitcheck.NotApplied && c.pending.StatusCode == http.StatusServiceUnavailable && c.attempts == 1:
-		return nil
+	case found.State == commitcheck.NotApplied && c.pending.StatusCode == http.StatusServiceUnavailable && c.attempts == 1:
+		return nil // after the first 503, the loop itself may send the commit again
 	}
 	// The caller decides about a retry, as on a direct connection.
 	if isSameTable := found.State == commitcheck.NotApplied || found.KeepFiles; isSameTable && !c.history.MayHaveApplied {

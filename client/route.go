@@ -85,7 +85,6 @@ func (t *Transport) findMutation(r *http.Request) (best match, ok bool) {
 			continue
 		}
 		server := origin(r) + path[:i]
-		_, known := t.servers.Load(server)
 		for _, route := range t.routes {
 			if route.op.Method != r.Method {
 				continue
@@ -94,20 +93,31 @@ func (t *Transport) findMutation(r *http.Request) (best match, ok bool) {
 			if groups == nil {
 				continue
 			}
-			prefix := strings.Join(groups[1:], "")
-			rank := -strings.Count(prefix, "/")
-			if _, ok := t.catalogs.Load(newCatalogID(server, prefix)); ok {
-				rank += len(path)
-			}
-			if known {
-				rank += len(path)
-			}
-			if best.op == nil || rank > bestRank {
-				best, bestRank = match{route.op, server, prefix}, rank
+			found := match{route.op, server, strings.Join(groups[1:], "")}
+			if rank := t.rank(found, len(path)); best.op == nil || rank > bestRank {
+				best, bestRank = found, rank
 			}
 		}
 	}
-	return best, best.op != nil && (best.op.Idempotent || iceberg.ByID(best.op.ID).Effect != iceberg.NoChange)
+	return best, best.op != nil && changesCatalog(best.op)
+}
+
+// rank returns a higher number for a match that findMutation prefers. Each known configuration adds
+// weight, which must be more than the number of segments in any prefix.
+func (t *Transport) rank(m match, weight int) int {
+	rank := -strings.Count(m.prefix, "/")
+	if _, ok := t.catalogs.Load(newCatalogID(m.server, m.prefix)); ok {
+		rank += weight
+	}
+	if _, ok := t.servers.Load(m.server); ok {
+		rank += weight
+	}
+	return rank
+}
+
+// changesCatalog reports whether an operation that is no read may change the catalog.
+func changesCatalog(op *runtime.Operation) bool {
+	return op.Idempotent || iceberg.ByID(op.ID).Effect != iceberg.NoChange
 }
 
 // origin returns the scheme and host of a request's URL.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -58,19 +59,10 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, error) {
-	var config catalogConfig
-	if m.op.Idempotent {
-		var err error
-		if config, err = t.loadConfig(r, m); err == nil && !t.options.DisableKeys {
-			err = config.err
-		}
-		if err != nil {
-			closeBody(r)
-			return nil, t.newRetryLoop(r, m.op, 0).newError(0, nil, err)
-		}
-	}
-	if t.options.DisableKeys {
-		config.lifetime = 0
+	config, err := t.configFor(r, m)
+	if err != nil {
+		closeBody(r)
+		return nil, t.newRetryLoop(r, m.op, 0).newError(0, nil, err)
 	}
 	l := t.newRetryLoop(r, m.op, config.lifetime)
 	isCommit := t.options.ResolveCommits && l.standard.Effect == iceberg.Commit
@@ -94,6 +86,19 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 		t.unknownKeys.add(l.key)
 	}
 	return response, err
+}
+
+// configFor returns the server's configuration as it applies to a mutation. Its lifetime is 0 if the
+// mutation must not rely on a key.
+func (t *Transport) configFor(r *http.Request, m match) (catalogConfig, error) {
+	if !m.op.Idempotent {
+		return catalogConfig{}, nil
+	}
+	config, err := t.loadConfig(r, m)
+	if t.options.DisableKeys { // an invalid lifetime does not matter then
+		config.lifetime, config.err = 0, nil
+	}
+	return config, cmp.Or(err, config.err)
 }
 
 // sendAndResolve sends a mutation with the protection of Options.ResolveCommits.

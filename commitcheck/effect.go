@@ -93,14 +93,11 @@ func (e *effects) compareUpdate(u value) bool {
 	case "upgrade-format-version":
 		version, err := strconv.Atoi(u.get("format-version").text())
 		e.set("format-version", "", err == nil && e.table.FormatVersion >= version)
-	case "set-location": // a catalog may choose the location of a new table
-		e.set("location", "", e.commit.creates ||
-			strings.TrimRight(u.get("location").text(), "/") == strings.TrimRight(e.member("location").text(), "/"))
+	case "set-location":
+		e.set("location", "", e.hasLocation(u.get("location").text()))
 	case "set-properties":
 		for name, want := range u.get("updates", "updated").object() {
-			have := e.member("properties").get(name)
-			isReserved := have.isNull() && slices.Contains(reservedProperties, name)
-			e.set("properties", name, isReserved || !have.isNull() && have.text() == value{want}.text())
+			e.set("properties", name, e.hasProperty(name, value{want}.text()))
 		}
 	case "remove-properties":
 		for _, name := range u.get("removals", "removed").elements() {
@@ -116,9 +113,24 @@ func (e *effects) compareUpdate(u value) bool {
 			e.set("snapshots", id.text(), err == nil && e.table.byID[number].ID == nil)
 		}
 	default:
-		return action != "" && e.compareListUpdate(action, u)
+		return e.compareListUpdate(action, u)
 	}
 	return true
+}
+
+// hasLocation reports whether the update set-location is in effect. A catalog may choose the location of a
+// new table.
+func (e *effects) hasLocation(want string) bool {
+	return e.commit.creates || strings.TrimRight(want, "/") == strings.TrimRight(e.member("location").text(), "/")
+}
+
+// hasProperty reports whether the update set-properties is in effect for one property.
+func (e *effects) hasProperty(name, want string) bool {
+	have := e.member("properties").get(name)
+	if have.isNull() {
+		return slices.Contains(reservedProperties, name)
+	}
+	return have.text() == want
 }
 
 // head returns the ID of a ref's snapshot, or an empty string. Metadata need not list the main branch.

@@ -40,32 +40,39 @@ func (e *effects) stateOf(l list) *listState {
 
 // compareListUpdate is compareUpdate for the actions in lists.
 func (e *effects) compareListUpdate(action string, u value) bool {
+	if action == "" { // it would match the actions that a list lacks
+		return false
+	}
 	for _, l := range lists {
-		if action != l.add && action != l.choose && action != l.remove {
-			continue
+		if action == l.add || action == l.choose || action == l.remove {
+			e.compareList(l, action, u)
+			return true
 		}
-		s := e.stateOf(l)
-		if action == l.add {
-			s.lastAdded = u.get(l.added).definition()
-			s.additions++
-		}
-		switch {
-		case action == l.remove:
-			for _, id := range append(u.get(l.removed).elements(), u.get(l.removed)) { // a list, or a single ID
-				e.set(l.member, id.text(), s.byID[id.text()] == "")
-			}
-		case l.current == "": // the client chooses the ID
-			id := u.get(l.added).get(l.id).text()
-			e.set(l.member, id, s.byID[id] == s.lastAdded)
-		case e.commit.creates && e.commit.assignedUUID != "" && s.additions == 1:
-			// The UUID proves the first schema, spec and order. A catalog may give them new field IDs.
-		case action == l.add:
-			e.set(l.member, s.lastAdded, s.has[s.lastAdded])
-		default:
-			want, current := u.get(l.chosen).text(), e.member(l.current).text()
-			e.set(l.current, "", current != "" && (want == current || want == "-1" && s.byID[current] == s.lastAdded))
-		}
-		return true
 	}
 	return false
+}
+
+// compareList records whether an update of a list is in effect.
+func (e *effects) compareList(l list, action string, u value) {
+	s := e.stateOf(l)
+	if action == l.add {
+		s.lastAdded = u.get(l.added).definition()
+		s.additions++
+	}
+	switch {
+	case action == l.remove:
+		for _, id := range append(u.get(l.removed).elements(), u.get(l.removed)) { // a list, or a single ID
+			e.set(l.member, id.text(), s.byID[id.text()] == "")
+		}
+	case l.current == "": // the client chooses the ID
+		id := u.get(l.added).get(l.id).text()
+		e.set(l.member, id, s.byID[id] == s.lastAdded)
+	case e.commit.creates && e.commit.assignedUUID != "" && s.additions == 1:
+		// The UUID proves the first schema, spec and order. A catalog may give them new field IDs.
+	case action == l.add:
+		e.set(l.member, s.lastAdded, s.has[s.lastAdded])
+	default:
+		want, current := u.get(l.chosen).text(), e.member(l.current).text()
+		e.set(l.current, "", current != "" && (want == current || want == "-1" && s.byID[current] == s.lastAdded))
+	}
 }

@@ -91,14 +91,9 @@ type Resolution struct {
 // table does not exist. After an error, the state is [Unknown], and KeepFiles and Partial describe
 // the tables that were loaded.
 func (r *Request) Resolve(load func(Change) (metadata []byte, err error)) (Resolution, error) {
-	var found Result
-	var others []Change // they cannot decide the state
-	states, inEffect, isSuperseded, isRecognizable := map[State]bool{}, true, false, r.IsRecognizable()
-	for _, change := range r.Changes {
-		if !change.Commit.IsRecognizable() && (isRecognizable || r.Start.IsZero()) {
-			others = append(others, change)
-			continue
-		}
+	deciding, others := r.splitChanges()
+	tables, inEffect := tally{states: map[State]bool{}}, true
+	for _, change := range deciding {
 		var result Result
 		metadata, err := load(change)
 		if err == nil && metadata != nil {
@@ -107,27 +102,67 @@ func (r *Request) Resolve(load func(Change) (metadata []byte, err error)) (Resol
 		if result.State == Applied && inEffect {
 			inEffect, err = change.Commit.IsInEffect(metadata)
 		}
-		states[result.State], isSuperseded = true, isSuperseded || result.Superseded
-		found.KeepFiles = found.KeepFiles || result.KeepFiles
-		found.Partial = found.Partial || result.Partial || result.State == Applied
+		tables.add(result)
 		if err != nil {
-			return Resolution{Result: found}, err
+			return tables.undecided(), err
 		}
 	}
 	switch {
-	case len(states) != 1 || states[Unknown]:
-		return Resolution{Result: found}, nil
-	case states[NotApplied]:
-		return Resolution{Result: Result{State: NotApplied, Superseded: isSuperseded}}, nil
-	}
-	for i := 0; inEffect && i < len(others); i++ {
-		metadata, err := load(others[i])
-		if inEffect = err == nil && metadata != nil; inEffect {
-			inEffect, err = others[i].Commit.IsInEffect(metadata)
-		}
-		if err != nil {
-			return Resolution{Result: found}, err
+	case len(tables.states) != 1 || tables.states[Unknown]:
+		return tables.undecided(), nil
+	case tables.states[NotApplied]:
+		return Resolution{Result: Result{State: NotApplied, Superseded: tables.isSuperseded}}, nil
+	case inEffect:
+		var err error
+		if inEffect, err = areInEffect(others, load); err != nil {
+			return tables.undecided(), err
 		}
 	}
 	return Resolution{Result{State: Applied, KeepFiles: true}, inEffect}, nil
+}
+
+// splitChanges separates the changes whose tables can show whether the request was applied. These are the
+// recognisable changes. If there is none, [Request.Start] lets all changes decide.
+func (r *Request) splitChanges() (deciding, others []Change) {
+	decidesByTime := !r.IsRecognizable() && !r.Start.IsZero()
+	for _, change := range r.Changes {
+		if change.Commit.IsRecognizable() || decidesByTime {
+			deciding = append(deciding, change)
+		} else {
+			others = append(others, change)
+		}
+	}
+	return deciding, others
+}
+
+// areInEffect reports whether the table of each change exists and has the results of its updates.
+func areInEffect(changes []Change, load func(Change) (metadata []byte, err error)) (bool, error) {
+	for _, change := range changes {
+		metadata, err := load(change)
+		if err != nil || metadata == nil {
+			return false, err
+		}
+		if inEffect, err := change.Commit.IsInEffect(metadata); err != nil || !inEffect {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// tally combines the results of the tables of a request.
+type tally struct {
+	states                           map[State]bool
+	keepFiles, hasPart, isSuperseded bool // true if it holds for any table
+}
+
+func (t *tally) add(table Result) {
+	t.states[table.State] = true
+	t.keepFiles = t.keepFiles || table.KeepFiles
+	t.hasPart = t.hasPart || table.Partial || table.State == Applied
+	t.isSuperseded = t.isSuperseded || table.Superseded
+}
+
+// undecided returns the resolution for tables that do not prove a common state.
+func (t *tally) undecided() Resolution {
+	return Resolution{Result: Result{KeepFiles: t.keepFiles, Partial: t.hasPart}}
 }
