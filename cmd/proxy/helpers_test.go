@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/pipenet"
 )
 
 // startProxy runs the command on pipes until the test ends, and returns its URL.
@@ -114,7 +116,7 @@ var engineSockets = &http.Transport{}
 // send sends a request as an engine, on pipes. header has names and values in turn.
 func send(tb testing.TB, method, url, body string, header ...string) (reply, http.Header) {
 	tb.Helper()
-	transport := &http.Transport{DialContext: dialInMemory}
+	transport := &http.Transport{DialContext: pipenet.Dial}
 	defer transport.CloseIdleConnections()
 	return sendOn(tb, transport, method, url, body, header...)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/http"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gofiber/fiber/v3"
 	"github.com/gofiber/fiber/v3/middleware/adaptor"
@@ -39,10 +40,12 @@ func addFiber3Routes(app *fiber.App, b *backend) {
 
 func TestFiber3MiddlewareIsRefused(t *testing.T) {
 	t.Parallel()
-	wantFiberRefusal(t, func(b *backend, middleware func(http.Handler) http.Handler) http.Handler {
-		app := fiber.New()
-		app.Use(adaptor.HTTPMiddleware(middleware))
-		addFiber3Routes(app, b)
-		return adaptor.FiberApp(app)
+	synctest.Test(t, func(t *testing.T) {
+		wantFiberRefusal(t, func(b *backend, middleware func(http.Handler) http.Handler) http.Handler {
+			app := fiber.New()
+			app.Use(adaptor.HTTPMiddleware(middleware))
+			addFiber3Routes(app, b)
+			return adaptor.FiberApp(app)
+		})
 	})
 }

@@ -72,21 +72,23 @@ func TestGinAtDeadline(t *testing.T) {
 // Behind the usual adapter for middlewares of net/http, Gin's handlers write past the guard.
 func TestResponsePastTheGuard(t *testing.T) {
 	t.Parallel()
-	for _, guarded := range []guardMiddleware{useMiddleware, useProtect} {
-		s := start(t, "", plainName, func(b *backend, guard *runtime.Guard) *http.Server {
-			return &http.Server{Handler: newGin(b, func(c *gin.Context) {
-				guarded(guard)(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-					c.Request = r
-					c.Next()
-				})).ServeHTTP(c.Writer, c.Request)
-				c.Abort()
-			})}
-		})
-		create, commit := s.createRequest(), s.commitRequest(1)
-		s.send(create).wantTable()
-		s.send(create).want(500, "CommitStateUnknownException")
-		s.send(commit).wantTable()
-		s.send(commit).wantTable()
-		s.wantLog("runtime.Protect(router, guard)")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		for _, guarded := range []guardMiddleware{useMiddleware, useProtect} {
+			s := start(t, "", plainName, func(b *backend, guard *runtime.Guard) *http.Server {
+				return &http.Server{Handler: newGin(b, func(c *gin.Context) {
+					guarded(guard)(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+						c.Request = r
+						c.Next()
+					})).ServeHTTP(c.Writer, c.Request)
+					c.Abort()
+				})}
+			})
+			create, commit := s.createRequest(), s.commitRequest(1)
+			s.send(create).wantTable()
+			s.send(create).want(500, "CommitStateUnknownException")
+			s.send(commit).wantTable()
+			s.send(commit).wantTable()
+			s.wantLog("runtime.Protect(router, guard)")
+		}
+	})
 }

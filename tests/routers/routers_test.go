@@ -3,10 +3,18 @@ package routers
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/warmup"
 	"github.com/onceberg/onceberg/runtime"
 )
+
+// The tests run in synctest.Test, so that the guard's time limits do not depend on the machine's speed.
+func TestMain(m *testing.M) {
+	warmup.Compression()
+	m.Run()
+}
 
 // recipe returns a server with authentication on a group of routes.
 type recipe func(*backend, *runtime.Guard) *http.Server
@@ -53,7 +61,7 @@ func TestRecipes(t *testing.T) {
 			for kind, name := range names {
 				t.Run(r.name+"/"+situation+"/"+kind, func(t *testing.T) {
 					t.Parallel()
-					check(start(t, r.basePath, name, r.build))
+					synctest.Test(t, func(t *testing.T) { check(start(t, r.basePath, name, r.build)) })
 				})
 			}
 		}

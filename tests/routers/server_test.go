@@ -2,12 +2,12 @@ package routers
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"reflect"
 	"strings"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/testkit/pipenet"
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/runtime"
@@ -58,14 +59,10 @@ func start(t *testing.T, basePath string, name plaincatalog.Name, build recipe) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	listening := httptest.NewUnstartedServer(nil)
-	listening.Config = build(s.backend, guard)
-	listening.Start()
-	t.Cleanup(func() {
-		listening.Close()
-		guard.Close(context.Background())
-	})
-	s.client, s.url, s.token = listening.Client(), listening.URL+basePath+"/v1", s.NewToken()
+	t.Cleanup(func() { guard.Close(context.Background()) })
+	s.url, s.token = pipenet.Serve(t, build(s.backend, guard))+basePath+"/v1", s.NewToken()
+	s.client = &http.Client{Transport: &http.Transport{DialContext: pipenet.Dial}}
+	t.Cleanup(s.client.CloseIdleConnections)
 	return s
 }
 
@@ -94,7 +91,13 @@ func (s *server) storedBody(r request) string {
 
 type request struct{ method, path, key, body string }
 
-func newKey() string { return uuid.Must(uuid.NewV7()).String() }
+// newKey returns a key with the current time. That of uuid.NewV7 never goes back, so it would not follow the
+// clock of synctest.Test.
+func newKey() string {
+	key := uuid.Must(uuid.NewV7())
+	copy(key[:], binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli()))[2:])
+	return key.String()
+}
 
 func escape(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
 
