@@ -11,6 +11,7 @@ linters:
     - errorlint
     - forbidigo
     - funlen
+    - gocyclo
     - govet
     - ineffassign
     - misspell
@@ -45,6 +46,7 @@ linters:
       # read as they are.
       checks: [all, -SA1008, -QF1001, -QF1002, -QF1008, -ST1000]
     funlen: {lines: 80, statements: -1}
+    gocyclo: {min-complexity: 15}
     govet:
       enable: [nilness, shadow, unusedwrite]
       settings: {shadow: {strict: false}}
@@ -65,6 +67,9 @@ linters:
       - {linters: [govet], text: 'shadow: declaration of "(err|ok)"'}
       # A test table may be long, and a test may print.
       - {path: '_test\.go', linters: [funlen, errcheck, bodyclose, unparam, usestdlibvars]}
+      # The rules that protect data must be checkable by reading. So the limit of complexity holds for the guard and the client.
+      - {linters: [gocyclo], path-except: '^(runtime|commitcheck|client|internal/iceberg)/'}
+      - {linters: [gocyclo], path: '_test\.go'}
       # Iceberg's spec deprecates the token endpoint, but clients use it.
       - {linters: [staticcheck], text: 'SA1019: .*(GetToken|OAuthToken)'}
       # Commands print.

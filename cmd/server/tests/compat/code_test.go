@@ -91,8 +91,12 @@ func testServerOfInit(t *testing.T, baseline release) {
 		server := filepath.Join(t.TempDir(), "server")
 		run(t, folder, "go", "build", "-ldflags=-s", "-o", server, ".")
 		url, _ := testproc.Serve(t, command(t.TempDir(), server, "--listen=127.0.0.1:0"))
-		// In the baselines, a case that disconnects can end the request of a parallel case.
-		run(t, folder, baseline.program("conform"), "--parallel=1", url)
+		arguments := []string{url}
+		if baseline.commit == "a6b550e" || baseline.commit == "865bd0a" {
+			// In the suites of these releases, a case that disconnects can end the request of a parallel case.
+			arguments = append(arguments, "--parallel=1")
+		}
+		run(t, folder, baseline.program("conform"), arguments...)
 	}
 	t.Run("unchanged", conform)
 	config := filepath.Join(folder, "onceberg.yaml")
