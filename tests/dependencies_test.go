@@ -31,7 +31,7 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/jsonread internal/keytime internal/secretname internal/wait store"
+		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/secretname internal/wait store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect"
 		engine    = "commitcheck internal/isotime internal/metadata/... "
@@ -60,7 +60,7 @@ func TestDependencies(t *testing.T) {
 		{"generated", generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"metadata", engine + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
-		{"commitcheck", "", [][]string{iceberg, clouds, databases, generators, routers}},
+		{"commitcheck", "internal/iceberg", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
 		{"client", "commitcheck internal/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "internal/faultproxy", [][]string{iceberg, clouds, databases, generators, routers}},
