@@ -126,7 +126,7 @@ var limits = []*limit{
 	{
 		reason: "the guard replaces the deadline of an outer timeout middleware by ExecutionTimeout; a stuck transaction keeps its lock, " +
 			"and the requests that wait for it are applied after their client has given up",
-		harm: filesLost | appliedTwice | falseRefusal | blocked, mayExceedControl: true,
+		harm: filesLost | falseRefusal | blocked, mayExceedControl: true,
 		covers: func(c cell) bool { return c.setup.isTransactional && c.fault.name == "deadline-after" },
 	},
 	{
@@ -134,6 +134,14 @@ var limits = []*limit{
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
 			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.setup.authorizes && c.fault.name == "deadline-before"
+		},
+	},
+	{
+		reason: "the proxy's retries have an expired token, and DuckDB's repetition gets a new key; the slow first attempt makes it a conflict",
+		harm:   falseRefusal | blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			isSlow := oneOf(c.fault.name, "running-before slow-before") && c.event.name == "token-expires"
+			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.setup.authorizes && c.op.name == "add-column" && isSlow
 		},
 	},
 	{
