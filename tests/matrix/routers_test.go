@@ -80,8 +80,8 @@ func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) (_ *http.
 
 func (n *node) withLogin(at place, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r, ok := n.admit(at, w, r); ok {
-			next.ServeHTTP(w, r)
+		if admitted, ok := n.admit(at, w, r); ok {
+			next.ServeHTTP(w, admitted)
 		}
 	})
 }
