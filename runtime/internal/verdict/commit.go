@@ -1,0 +1,176 @@
+package verdict
+
+import "net/http"
+
+// CommitFacts describes one run of the handler of a commit to tables: updateTable or commitTransaction.
+type CommitFacts struct {
+	// Status is the status of the handler's response. It is zero if the handler has returned without a
+	// response, which the client would see as an empty 200.
+	Status int
+	// MarkedNotApplied is true if the handler's error has Error.NotApplied, or the status 501.
+	MarkedNotApplied bool
+	// HasKey is true if the request has an idempotency key.
+	HasKey bool
+	// IsFirst is true if the key is young enough that an earlier attempt would still have its record. It
+	// is false without a key. If that record shows a lost attempt, AfterRerun checks the response too.
+	IsFirst bool
+
+	// DeletesAfterAnyError is true for DuckDB 1.4 and 1.5, which keep their files only after a success.
+	DeletesAfterAnyError bool
+	// DeletesAfterExpiredToken is true for Iceberg's Java client, which deletes its files after a 401.
+	DeletesAfterExpiredToken bool
+
+	// Search loads the tables of the commit, and looks for the commit in them.
+	Search func() Search
+}
+
+// Search is the result of looking for a commit.
+type Search struct {
+	Presence Presence
+	// Read is the result of the last load of a table.
+	Read Read
+	// TableByTable is true for a transaction with several tables in two-phase mode. Some catalogs apply
+	// such a transaction one table at a time, and can fail in the middle.
+	TableByTable bool
+
+	// OtherMayApply is true if the commit has no key, and this node knows of another run of the same
+	// commit that still runs, has succeeded, or has an unknown outcome.
+	OtherMayApply bool
+	// OtherSucceeded is true if such a run has succeeded.
+	OtherSucceeded bool
+	// FailsRequirement reports whether a table now fails a requirement of the commit. A run that has not
+	// ended must then fail too.
+	FailsRequirement func() bool
+}
+
+// Presence says whether the tables have a commit.
+type Presence int
+
+const (
+	// Unproven means that the tables neither show the commit nor prove its absence. For example, a table
+	// cannot be read, is missing, or has another UUID.
+	Unproven Presence = iota
+	// Unrecognizable means that the commit adds no snapshot and creates no table, or is invalid. It has
+	// no random ID to look for, and no files that a client could delete. No table was loaded.
+	Unrecognizable
+	// InEffect means that the tables have the commit, and all of its updates are in effect.
+	InEffect
+	// Undone means that the tables have the commit, but not all of its updates are in effect. For example,
+	// somebody has rolled the branch back.
+	Undone
+	// InPart means that only some tables or some snapshots of the commit are there.
+	InPart
+	// Hidden means that a table does not show the commit, but may use its files. For example, the snapshots
+	// that would show the commit have expired.
+	Hidden
+	// Absent means that the history of the tables proves that they have never had the commit.
+	Absent
+	// Superseded is like Absent, and another snapshot has taken the commit's sequence number. So the tables
+	// can never accept the commit.
+	Superseded
+)
+
+// AfterCommit decides the response to a commit after its handler has returned. Clients delete the files
+// of a commit after a 4xx, so a wrong refusal destroys a table. The first rule that matches wins.
+//
+//	Keep                the handler's response, unchanged
+//	Succeed             200 with the current table, or 204 for a transaction
+//	SucceedWithoutData  200 with the body {}, or 204 for a transaction
+//	TryLater            503 with Retry-After
+//	StateUnknown        500 CommitStateUnknownException
+//
+//nolint:gocyclo // a flat list of named rules
+func AfterCommit(f CommitFacts) Verdict {
+	switch {
+	// The handler knows best that it has applied the commit.
+	case is2xx(f.Status):
+		return Verdict{Action: Keep, Rule: "handler-succeeded"}
+
+	// DuckDB and PyIceberg need the 401 to renew their token. They then send the commit again, and keep its files.
+	case (f.Status == http.StatusUnauthorized || f.Status == 419) && !f.HasKey && !f.DeletesAfterExpiredToken:
+		return Verdict{Action: Keep, Rule: "token-renewal"}
+	}
+
+	s := f.Search()
+	isConflict := f.Status == http.StatusConflict
+	switch {
+	// The commit has no files that a wrong refusal could destroy, and no table can show it.
+	case s.Presence == Unrecognizable:
+		return Verdict{Action: Keep, Rule: "commit-without-files"}
+
+	// The commit was applied, by this run or by an earlier one. After an error the client would delete live files.
+	case s.Presence == InEffect:
+		return Verdict{Action: Succeed, Rule: "commit-in-effect"}
+
+	// This node has seen the commit succeed, and the client would delete live files after any error. The
+	// table's name may belong to another table now, so the response shows no table.
+	case f.DeletesAfterAnyError && s.OtherSucceeded && s.Presence != Absent && s.Presence != Superseded:
+		return Verdict{Action: SucceedWithoutData, Rule: "success-remembered"}
+
+	// The client would take an empty 200 for a success, but the tables do not confirm it.
+	case f.Status == 0 && s.Presence != Undone && s.Read != ReadUnsupported:
+		return Verdict{Action: StateUnknown, Rule: "no-response", Message: MessageNoResponse}
+
+	// After a 502 this client deletes its files at once. After a 500 it first repeats the commit.
+	case f.Status == http.StatusBadGateway && f.DeletesAfterAnyError:
+		return Verdict{Action: StateUnknown, Rule: "bad-gateway", Message: "The commit has failed; it is unknown whether it was applied"}
+
+	// The response is a 5xx or an empty 200. It does not claim that the commit has failed.
+	case !is3xx4xxOr501(f.Status):
+		return Verdict{Action: Keep, Rule: "no-refusal"}
+
+	// From here on, the response is a refusal: the client deletes the commit's files if it gets it.
+
+	// The tables lack the commit, and can never accept it. So the client may delete its files.
+	case s.Presence == Superseded:
+		return Verdict{Action: Keep, Rule: "commit-superseded"}
+
+	// The tables lack the commit, and no run that has not ended can add it. The 409 alone does not prove
+	// the second part, because its reason may be a lock that the other run holds.
+	case isConflict && s.Presence == Absent && (!s.OtherMayApply || s.FailsRequirement()):
+		return Verdict{Action: Keep, Rule: "true-conflict"}
+
+	// A table uses the commit's files, so they must stay. But a success would promise updates that are not in effect.
+	case s.Presence == Undone, s.Presence == InPart:
+		return Verdict{
+			Action: StateUnknown, Rule: "commit-not-in-effect",
+			Message: "This commit was applied before, but not all of its updates are in effect",
+		}
+
+	// This run may have changed some tables before its conflict, and the reads do not rule that out.
+	case isConflict && s.TableByTable && (s.Presence == Hidden || s.Read == ReadFailed || s.Read == ReadDenied):
+		return Verdict{
+			Action: StateUnknown, Rule: "transaction-unchecked",
+			Message: "The transaction is refused, but some of its tables may have been changed",
+		}
+
+	// The key proves that no earlier attempt has applied the commit, so the refusal needs no other proof.
+	case f.IsFirst && !s.OtherMayApply:
+		return Verdict{Action: Keep, Rule: "only-attempt"}
+
+	// The request may be the repetition of an applied commit. A later read can tell.
+	case s.Read == ReadFailed:
+		return Verdict{Action: TryLater, Rule: "table-unreadable", Message: messageUnchecked}
+
+	// A client that gives up after a 429 deletes the files. After a 503 it waits too, but keeps them.
+	case f.Status == http.StatusTooManyRequests && s.OtherMayApply:
+		return Verdict{Action: TryLater, Rule: "throttled-retry", Message: messageUnchecked}
+
+	// Another run may have applied the commit to a table that has a new name now, or may still apply it.
+	case s.OtherMayApply:
+		return Verdict{Action: StateUnknown, Rule: "other-run-may-apply", Message: messageMayBeApplied}
+
+	// An earlier run may have applied the commit, and newer snapshots may have inherited its files.
+	case s.Presence == Hidden && !f.MarkedNotApplied:
+		return Verdict{Action: StateUnknown, Rule: "history-expired", Message: messageMayBeApplied}
+	}
+
+	// Neither the tables nor this node show an earlier run. Without this rule, a client without keys would
+	// never learn that its table is missing or that it lacks a right.
+	return Verdict{Action: Keep, Rule: "no-sign-of-commit"}
+}
+
+const (
+	messageUnchecked    = "The commit is refused, but the table cannot be read to find out whether it was applied before"
+	messageMayBeApplied = "The commit is refused, but it may have been applied before"
+)

@@ -1,0 +1,198 @@
+package verdict
+
+import (
+	"fmt"
+	"net/http"
+)
+
+// ReplayFacts describes a retry whose key has a stored response. Config.Authorize has accepted the retry
+// if the team has set that hook, and the retry has the same path, query and body as the first request.
+type ReplayFacts struct {
+	// Status is the status of the stored response.
+	Status int
+	// HasData is true if the stored response is a success with a body.
+	HasData bool
+	// IsOmitted is true if the record lacks the body, because it was large.
+	IsOmitted bool
+	// HadSecrets is true if the first response had storage credentials. They are never stored.
+	HadSecrets bool
+	// IsIncomplete is true if the response is the success of an Iceberg operation, and the record lacks its
+	// body, or lacks credentials that the client needs.
+	IsIncomplete bool
+
+	// IsOpaque is true for an operation that Iceberg's spec does not have.
+	IsOpaque bool
+	// IsCommit is true for a commit to tables or to a view. Clients delete its files after a 4xx.
+	IsCommit bool
+	// IsDelete is true if the method is DELETE, as for a drop.
+	IsDelete bool
+	// IsPlan is true for the planning of a scan, and IsStaged for createTable with "stage-create". Such
+	// requests leave the catalog unchanged.
+	IsPlan, IsStaged bool
+	// DeletesAfterAnyError is true for a commit to tables from DuckDB 1.4 or 1.5, to which a proxy has added
+	// the key. These versions keep their files only after a success.
+	DeletesAfterAnyError bool
+
+	// IsAuthorized is true if the team has set Config.Authorize, and the request has a principal or the guard
+	// cannot read. The guard then reads only for an incomplete record.
+	IsAuthorized bool
+	Caller       Caller
+	// LacksRequiredAuth is true if the spec requires authentication, and the retry has none, although the
+	// first request had.
+	LacksRequiredAuth bool
+
+	// Read is the result of a read with the retry's credentials, and ReadStatus is its HTTP status.
+	Read       Read
+	ReadStatus int
+	// ReadsObject is true if that read loads the table, view or namespace of the request. If the request
+	// has no such object, the read lists the namespaces.
+	ReadsObject bool
+	// IsSameObject is true if the read has returned an object with the UUID of the stored response. For a
+	// namespace, it is enough that the read has returned it.
+	IsSameObject bool
+	// ListsNamespaces reports whether the caller can list the namespaces, and so has access to the catalog.
+	ListsNamespaces func() bool
+	// CanRebuild reports whether the read has returned the table or view of the stored response. If the
+	// first response had credentials, the catalog must also return new ones.
+	CanRebuild func() bool
+}
+
+// Caller compares the sender of a retry with the sender of the first request.
+type Caller int
+
+const (
+	// OtherCredentials means that the credentials differ, and no principal is known. The sender may be a
+	// stranger, or the first caller with a renewed token.
+	OtherCredentials Caller = iota
+	// NoCredentials means that the retry has no credentials, and its sender is not known to be the first caller.
+	NoCredentials
+	// OtherPrincipal means that the server's authentication names another principal.
+	OtherPrincipal
+	// FirstCaller means that the retry has the principal or the credentials of the first request.
+	FirstCaller
+)
+
+// OnReplay decides whether a retry gets the stored response. A replay does not reach the handler, which may
+// be the only place that checks rights. The first rule that matches wins.
+//
+//	Replay              the stored status and body, with Idempotency-Replayed: true
+//	Rebuild             the same, with the current table or view and new credentials
+//	SucceedWithoutData  200 with the body {}, or 204 for a transaction
+//	Run                 the handler runs again, and the client gets its response
+//	Refuse              the status in the verdict
+//	KeyReused           422 IdempotencyKeyReusedException
+//	TryLater            503 with Retry-After
+//	StateUnknown        500 CommitStateUnknownException
+//	NotReplayable       500, with the message that the request was executed before
+//
+//nolint:gocyclo // a flat list of named rules
+func OnReplay(f ReplayFacts) Verdict {
+	isSuccess, isForbidden := is2xx(f.Status), f.ReadStatus == http.StatusForbidden
+	switch {
+	// This client would delete live files after any error. It has sent the commit, and it gets no data.
+	case f.DeletesAfterAnyError && isSuccess && f.Caller == FirstCaller && (f.Read == ReadFailed || f.Read == ReadDenied):
+		return Verdict{Action: SucceedWithoutData, Rule: "success-without-read"}
+
+	// The caller may have lost its right, and only a later read can tell.
+	case f.Read == ReadFailed:
+		return Verdict{
+			Action: TryLater, Rule: "replay-unchecked",
+			Message: "This request was executed before, but the catalog cannot be read for its replay",
+		}
+
+	// A key belongs to its principal. A copy of the key must give no access.
+	case f.Caller == OtherPrincipal:
+		return Verdict{Action: KeyReused, Rule: "other-principal"}
+
+	// The server would refuse this request if it had no key.
+	case f.LacksRequiredAuth:
+		f.Caller = NoCredentials
+		return f.withhold()
+
+	// The team's hook has checked the right of this retry.
+	case f.IsAuthorized:
+		return f.replay("authorized")
+
+	// Catalogs delete the grants of an object with the object, and then forbid its read. Without this rule,
+	// the retry of a successful drop would fail.
+	case f.IsDelete && f.Status == http.StatusNoContent && isForbidden && f.Caller == FirstCaller && f.ListsNamespaces():
+		return f.replay("rights-dropped-with-object")
+
+	// Nobody has rights on a table that does not exist yet. Only the handler can check the right to create it.
+	case f.IsStaged && isSuccess && f.Read == ReadDenied && isForbidden && f.ReadsObject:
+		return Verdict{Action: Run, Rule: "harmless-rerun"}
+
+	// The token has expired, or the right was revoked. A 403 for the list of namespaces shows neither.
+	case f.Read == ReadDenied && (f.ReadsObject || !isForbidden):
+		return f.refuse(f.ReadStatus, "read-denied", fmt.Sprintf("%d %s", f.ReadStatus, http.StatusText(f.ReadStatus)))
+
+	// The caller has sent the first request, and the server has not refused it since.
+	case f.Caller == FirstCaller:
+		return f.replay("first-caller")
+
+	// From here on, the caller has other credentials, and must prove that it may see the response.
+
+	// No read shows the right to this response. A scan plan may depend on its caller's row filters.
+	case f.IsOpaque, f.IsPlan && f.Status == http.StatusOK:
+		return f.withhold()
+
+	// The caller can load the same object, so the response shows it nothing new.
+	case f.HasData && f.IsSameObject:
+		return f.replay("reads-same-object")
+
+	// The response is an error or has no body. So it is enough that the server accepts the caller.
+	case !f.HasData && (f.Read != ReadUnsupported || f.ListsNamespaces()):
+		return f.replay("response-without-data")
+	}
+	return f.withhold()
+}
+
+// replay decides the form of the response for a caller who may see it. rule is the reason why it may.
+func (f ReplayFacts) replay(rule string) Verdict {
+	switch {
+	// The client cannot use a table without its metadata or credentials. The spec allows a newer state.
+	case f.IsIncomplete && f.CanRebuild():
+		return Verdict{Action: Rebuild, Rule: rule}
+
+	// Only the handler can give credentials for a plan or a staged table. A second run changes nothing.
+	case f.IsIncomplete && (f.IsPlan || f.IsStaged):
+		return Verdict{Action: Run, Rule: "harmless-rerun"}
+
+	// The name may belong to another table now. Its credentials would let the client write to the wrong place.
+	case f.IsIncomplete && f.HadSecrets:
+		return Verdict{Action: NotReplayable, Rule: "no-new-credentials", Message: "the catalog returns no new credentials for the same object"}
+
+	// The request must not run again, although its response is lost.
+	case f.IsOmitted:
+		return Verdict{Action: NotReplayable, Rule: "body-not-stored", Message: "the response was too large to be stored"}
+	}
+	return Verdict{Action: Replay, Rule: rule}
+}
+
+// withhold decides the response for a caller who has not proven its right to the stored response.
+func (f ReplayFacts) withhold() Verdict {
+	switch {
+	// A second run changes nothing, and its handler checks the caller's right.
+	case is2xx(f.Status) && (f.IsPlan || f.IsStaged):
+		return Verdict{Action: Run, Rule: "harmless-rerun"}
+
+	// The key alone must give no access.
+	case f.Caller == NoCredentials:
+		return f.refuse(http.StatusUnauthorized, "no-credentials", "A retry needs the credentials of the first request")
+	}
+
+	// The first caller may have renewed its token. It must not conclude that the request has failed.
+	return Verdict{
+		Action: StateUnknown, Rule: "other-credentials",
+		Message: "This request was executed before with other credentials; its response is not replayed",
+	}
+}
+
+// refuse returns a refusal with a 4xx, unless the request is a commit that was applied.
+func (f ReplayFacts) refuse(status int, rule, message string) Verdict {
+	// After a 4xx the client would delete the files of an applied commit.
+	if f.IsCommit && !is4xx(f.Status) {
+		return Verdict{Action: StateUnknown, Rule: "refused-retry", Message: MessageRefusedRetry + message}
+	}
+	return Verdict{Action: Refuse, Rule: rule, Message: message, Status: status}
+}

@@ -1,0 +1,97 @@
+// Package verdict has the decisions of the guard as pure functions. The guard gathers facts, calls a
+// function of this package, and acts on the result. The functions have no context, request, store or clock.
+//
+//   - [AfterCommit] decides the response to a commit whose handler has not reported a success.
+//   - [AfterLoss] decides the response to a retry if an earlier attempt has no stored outcome.
+//     [AfterFailure] comes before it, and [AfterRerun] after it.
+//   - [OnReplay] decides who gets a stored response.
+//
+// Each function is a list of rules, and the first rule that matches wins. A rule has the same name here,
+// in the log and in docs/library/semantics.md. A fact that costs a read is a function, which is called
+// at most once, and only if the decision depends on it.
+package verdict
+
+import "net/http"
+
+// Verdict is the result of a decision.
+type Verdict struct {
+	Action Action
+	// Rule is the name of the rule that has matched.
+	Rule string
+	// Message is the text for the client if the response is an error of the guard.
+	Message string
+	// Status is the HTTP status for Refuse.
+	Status int
+}
+
+// Action is the next step of the guard.
+type Action int
+
+const (
+	// StateUnknown responds with 500 CommitStateUnknownException, after which clients keep their files.
+	// It is the zero value, because it is safe in every situation.
+	StateUnknown Action = iota
+	// TryLater responds with 503 and Retry-After.
+	TryLater
+	// Refuse responds with Verdict.Status.
+	Refuse
+	// KeyReused responds with 422 IdempotencyKeyReusedException.
+	KeyReused
+	// NotReplayable responds with 500, and says that the request was executed before.
+	NotReplayable
+
+	// Keep sends the response of the handler.
+	Keep
+	// KeepUnknown sends the handler's 5xx. The outcome stays unknown, whatever the response says.
+	KeepUnknown
+	// KeepAndStoreSuccess sends the handler's error, but stores a success for the retry.
+	KeepAndStoreSuccess
+	// Succeed responds with a success that the guard has built from a read, or with Config.Reconcile.
+	Succeed
+	// SucceedWithoutData responds with a success that shows no table.
+	SucceedWithoutData
+
+	// Run runs the handler again.
+	Run
+	// RunAsFirst runs the handler as for a first request.
+	RunAsFirst
+
+	// Replay sends the stored response.
+	Replay
+	// Rebuild sends the stored response with the current state and new credentials of its object.
+	Rebuild
+)
+
+// Read is the result of a read that the guard has sent to its own server, with the caller's credentials.
+type Read int
+
+const (
+	// ReadUnsupported means that the guard has sent no read, or that the response shows neither the object
+	// nor the caller's rights. For example, the server has no such route.
+	ReadUnsupported Read = iota
+	// ReadFound means that the server has returned the object.
+	ReadFound
+	// ReadMissing means that the catalog reports that the object does not exist.
+	ReadMissing
+	// ReadDenied means that the server has refused the caller with 401, 403 or 419.
+	ReadDenied
+	// ReadFailed means a timeout, a 429 or a 5xx. A later read may succeed.
+	ReadFailed
+)
+
+// These messages also belong to responses for which the guard needs no decision of this package.
+const (
+	MessageNoResponse = "The handler has sent no response; it is unknown whether the request was applied"
+	MessageThrottled  = "Too many requests; an earlier attempt of this request may have been applied"
+	// MessageRefusedRetry is followed by the message of the refusal.
+	MessageRefusedRetry = "This request is refused, but an earlier attempt may have been applied: "
+)
+
+func is2xx(status int) bool { return status >= 200 && status <= 299 }
+func is4xx(status int) bool { return status >= 400 && status <= 499 }
+
+// is3xx4xxOr501 reports whether clients conclude from the status of an error that the request was not
+// applied. They may then delete files.
+func is3xx4xxOr501(status int) bool {
+	return status >= 300 && status <= 499 || status == http.StatusNotImplemented
+}
