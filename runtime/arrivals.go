@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
 // This file covers the time before a commit has reserved its key. If a retry is refused in that time,
@@ -83,7 +83,7 @@ func (k *keyedRequest) unlessAbandoned() Handler {
 }
 
 func (k *keyedRequest) hasLostRight() bool {
-	if k.state.outermost { // the server's authentication has not run yet
+	if k.state.position.isBeforeAuthentication() {
 		return false
 	}
 	ctx, cancel := k.detachedContext(recheckTimeout)
@@ -94,11 +94,6 @@ func (k *keyedRequest) hasLostRight() bool {
 	if len(k.credentials()) == 0 {
 		return false
 	}
-	x := k.exchange
-	if x.state.entry == nil { // the hooks of Config replace all other reads
-		x.state = &requestState{endpoint: k.state.endpoint, body: k.state.body, entry: &entry.Point{Request: k.r}}
-	}
-	_, path := x.objectPaths()
-	found := x.readFor(forAuthentication, path)
-	return found.result == readDenied && (found.status != http.StatusForbidden || k.g.cfg.Authorize == nil)
+	found := k.recovery.recheck()
+	return found.result == verdict.ReadDenied && (found.status != http.StatusForbidden || k.g.cfg.Authorize == nil)
 }

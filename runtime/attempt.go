@@ -10,16 +10,18 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // exchange is a request with its handler and the writer of its response.
 type exchange struct {
-	g       *Guard
-	w       http.ResponseWriter
-	r       *http.Request
-	state   *requestState
-	handler Handler
+	g        *Guard
+	w        http.ResponseWriter
+	r        *http.Request
+	state    *requestState
+	handler  Handler
+	recovery recovery
 }
 
 // detachedContext returns a context with the values of the request. It continues when the client
@@ -71,10 +73,29 @@ func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 	writeError(a, x.r, x.state.op, a.err)
 }
 
+// replaceBySuccess returns success, which the guard has built, as the response instead of that of a.
+func (x *exchange) replaceBySuccess(a, success *attempt) *attempt {
+	x.logUnsentError(a)
+	success.principal = a.principal
+	return success
+}
+
+// whenDurable returns a success that a read has shown. A change is visible before it is replicated.
+func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
+	if x.g.durable != nil {
+		limited, cancel := x.detachedContext(storeTimeout)
+		defer cancel()
+		if err := x.g.durable.AwaitDurable(limited); err != nil {
+			return x.failedAttempt(ctx, stateUnknownError("The request was applied, but the database has not confirmed it", err))
+		}
+	}
+	return success
+}
+
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	a := &attempt{header: x.w.Header().Clone()}
-	if x.state.wrapped {
+	if x.state.position.wrapsServer() {
 		ctx, a.principal = watchPrincipal(context.WithValue(ctx, attemptKey{}, a))
 	}
 	x.state.response = responseState{}
@@ -87,10 +108,10 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if err != nil {
 		x.fail(ctx, a, err)
 	}
-	if elapsed := time.Since(start); x.state.wrapped && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
+	if elapsed := time.Since(start); x.state.position.wrapsServer() && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
 		a.mayRunFor = max(min(5*elapsed, x.g.cfg.ExecutionTimeout-elapsed), time.Millisecond)
 	}
-	if x.state.mayBeSilence(a.status) && a.body.Len() == 0 && a.encode == nil {
+	if x.mayBeSilence(a.status) && a.body.Len() == 0 && a.encode == nil {
 		a.status = 0
 	}
 	if err := x.misleadingResponse(ctx, a.status); err != nil {
@@ -98,7 +119,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	}
 	a.isSilent = a.status == 0
 	a.WriteHeader(http.StatusOK)
-	a.succeeded = x.state.isSuccessStatus(a.status)
+	a.succeeded = x.isSuccessStatus(a.status)
 	if etag, ok := a.header["Etag"]; ok {
 		delete(a.header, "Etag")
 		a.header["ETag"] = etag // the only spelling that Iceberg's Java client finds
@@ -205,14 +226,12 @@ func (x *exchange) sendResponse(a *attempt) error {
 func (k *keyedRequest) sendUnknownOutcome(a *attempt) error {
 	k.observe(EventUnknown)
 	k.shareOutcome(nil)
-	if !a.looksLikeFailure() {
+	v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status})
+	if v.Action == verdict.Keep || v.Action == verdict.KeepUnknown {
 		return k.sendResponse(a)
 	}
 	k.logUnsentError(a)
-	if a.status == http.StatusTooManyRequests {
-		return throttledRetryError(a.state.cause)
-	}
-	return stateUnknownError("An earlier attempt of this request was lost; it is unknown whether it was applied", a.state.cause)
+	return verdictError(v, a.state.cause)
 }
 
 func stateUnknownError(message string, cause error) *Error {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
 // IsFinal reports whether a response with this status is stored and replayed. This is true of 2xx
@@ -34,11 +36,12 @@ func isTimeout(status int) bool {
 
 // isSuccessStatus reports whether a status means that the handler has applied the request. A wrapped
 // server also redirects requests before their handler, for example to remove a slash.
-func (s *requestState) isSuccessStatus(status int) bool {
-	if !isRedirect(status) || s.iceberg != "" {
+func (x *exchange) isSuccessStatus(status int) bool {
+	if !isRedirect(status) || x.recovery.traits().hasPlainSuccess {
 		return isSuccess(status)
 	}
-	return !s.wrapped || !s.op.Idempotent || isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther)
+	s := x.state
+	return !s.position.wrapsServer() || !s.op.Idempotent || isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther)
 }
 
 // misleadingResponse returns an error to send instead of a response that would mislead the client, or nil.
@@ -48,16 +51,16 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	switch {
 	case status == 0 && ctx.Err() != nil, x.state.op.StateUnknown && (isTimeout(status) || isLate && isClientError(status)):
 		return timeoutError()
-	case status == 0 && x.state.outermost && x.state.iceberg.returnsObject():
+	case status == 0 && x.state.position.isBeforeAuthentication() && x.recovery.traits().needsBody:
 		return silenceError()
 	}
 	return nil
 }
 
 // mayBeSilence reports whether a status without a body counts as no response. Gin and Fiber send 200 for a
-// handler that has not responded, and no operation of Iceberg has an empty 200.
-func (s *requestState) mayBeSilence(status int) bool {
-	return status == http.StatusOK && s.wrapped && s.iceberg != ""
+// handler that has not responded.
+func (x *exchange) mayBeSilence(status int) bool {
+	return status == http.StatusOK && x.state.position.wrapsServer() && x.recovery.traits().hasPlainSuccess
 }
 
 func timeoutError() *Error {
@@ -65,8 +68,11 @@ func timeoutError() *Error {
 }
 
 func silenceError() *Error {
-	return stateUnknownError("The handler has sent no response; it is unknown whether the request was applied", nil)
+	return stateUnknownError(verdict.MessageNoResponse, nil)
 }
+
+// reportsSuccess reports whether the handler itself has sent a success.
+func (a *attempt) reportsSuccess() bool { return a.succeeded && !a.isSilent }
 
 // isFinal reports whether the response of the only attempt is stored.
 func (a *attempt) isFinal() bool { return a.succeeded || IsFinal(a.status) && !a.timedOut }

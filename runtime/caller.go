@@ -115,8 +115,8 @@ func (x *exchange) lacksRequiredAuth() bool {
 }
 
 func (x *exchange) entryRequest() *http.Request {
-	if x.state.entry != nil {
-		return x.state.entry.Request
+	if x.state.position.entry != nil {
+		return x.state.position.entry.Request
 	}
 	return x.r
 }

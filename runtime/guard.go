@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -203,12 +204,13 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestStat
 	}()
 	op := state.op
 	markReachedGuard(r.Context())
-	state.entry = g.claimEntry(r, state)
+	state.position = g.locate(r, state.position.layer, state.hasRule())
 	r = r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state))
 	g.warnOfPosition(r, state)
 	r, leave := g.arrive(r, op)
 	defer leave()
 	x := &exchange{g: g, w: w, r: r, state: state, handler: h}
+	x.recovery = newRecovery(x)
 	if err := x.authenticateLargeRequest(); err != nil {
 		return err
 	}
@@ -218,7 +220,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestStat
 			return unavailableError("The server is shutting down", nil)
 		}
 		defer g.endWork()
-		return g.serveKeyed(w, r, state, h, keys)
+		return x.serveKeyed(keys)
 	}
 	if x.r, err = g.authorize(r, state); err != nil {
 		return err
@@ -257,6 +259,17 @@ func unavailableError(message string, cause error) *Error {
 	e := Errorf(http.StatusServiceUnavailable, "", "%s", message)
 	e.RetryAfter, e.Cause = time.Second, cause
 	return e
+}
+
+// verdictError returns the error response for a verdict that neither runs the handler nor sends a success.
+func verdictError(v verdict.Verdict, cause error) *Error {
+	switch v.Action {
+	case verdict.TryLater:
+		return unavailableError(v.Message, cause)
+	case verdict.Refuse:
+		return Errorf(v.Status, "", "%s", v.Message)
+	}
+	return stateUnknownError(v.Message, cause)
 }
 
 // responseWriter records whether the response has started. http.ResponseController finds the

@@ -53,6 +53,25 @@ func RawBody(ctx context.Context) []byte {
 	return nil
 }
 
+// WithRawBody returns a context in which RawBody returns body. It is for tests that call the
+// function of an operation without an HTTP request.
+func WithRawBody(ctx context.Context, body []byte) context.Context {
+	return context.WithValue(ctx, requestStateKey{}, &requestState{endpoint: endpoint{op: &Operation{}}, bodyRead: true, body: body})
+}
+
+type requestHeaderKey struct{}
+
+func withRequestHeader(r *http.Request) context.Context {
+	return context.WithValue(r.Context(), requestHeaderKey{}, r.Header)
+}
+
+// RequestHeader returns the first value of a header of the request, or an empty string. It is for headers that the spec
+// does not declare, such as User-Agent. Headers do not belong to the key, so a retry may have other values.
+func RequestHeader(ctx context.Context, name string) string {
+	header, _ := ctx.Value(requestHeaderKey{}).(http.Header)
+	return header.Get(name)
+}
+
 // PathValue returns a path parameter, decoded once. "+" is a plus, except in requests of
 // Iceberg's Java client, which encodes a space as "+". ok is false if the path has no such
 // parameter, for example because the optional prefix was left out. The error is a 400.

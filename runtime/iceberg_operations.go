@@ -1,19 +1,20 @@
 package runtime
 
 import (
+	"cmp"
 	"net/http"
+	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // IcebergOperations returns the operations of Iceberg's REST spec, for a server without a generated
 // package. The operations must not be changed.
 func IcebergOperations() []*Operation { return slices.Clone(icebergOperations()) }
-
-const icebergBase = "/v1/{prefix}"
 
 // tableSecrets are the secrets in the response to loadTable.
 var tableSecrets = []Secret{
@@ -29,11 +30,12 @@ var icebergOperations = sync.OnceValue(func() []*Operation {
 	)
 	credentials, config := Secret{Pointer: "/storage-credentials"}, Secret{"/config", true}
 	plain := func(id, method, path string, status int, secrets ...Secret) *Operation {
-		return &Operation{ID: id, Method: method, Path: icebergBase + path, Status: status, Secrets: secrets}
+		return &Operation{ID: id, Method: method, Path: iceberg.BasePath + path, Status: status, Secrets: secrets}
 	}
 	keyed := func(id, method, path string, status int, secrets ...Secret) *Operation {
 		op := plain(id, method, path, status, secrets...)
-		op.Idempotent, op.KeyHeader, op.StateUnknown = true, "Idempotency-Key", icebergID(id).isTableCommit() || id == "replaceView"
+		op.Idempotent, op.KeyHeader = true, "Idempotency-Key"
+		op.StateUnknown = isOneOf(iceberg.ByID(id).Effect, iceberg.Commit, iceberg.Replace)
 		return op
 	}
 	return []*Operation{
@@ -78,48 +80,45 @@ var icebergOperations = sync.OnceValue(func() []*Operation {
 	}
 })
 
-// icebergID is the operationId that Iceberg's spec has for a mutation. It is empty for other operations.
-type icebergID string
-
-// identify returns the icebergID of an operation, and its path after the prefix. A team's spec may
-// have another operationId or another base path.
-func identify(op *Operation) (id icebergID, tail string) {
-	path := mixedpath.WithoutNames(op.Path)
-	for _, standard := range icebergOperations() {
-		if !standard.Idempotent || standard.Method != op.Method {
-			continue
-		}
-		tail = strings.TrimPrefix(standard.Path, icebergBase)
-		base, ok := strings.CutSuffix(path, mixedpath.WithoutNames(tail))
-		if ok && (strings.EqualFold(op.ID, standard.ID) || strings.HasSuffix(base, "/v1/{}") && strings.Contains(op.Path, icebergBase)) {
-			return icebergID(standard.ID), tail
-		}
-	}
-	if _, tail, ok := strings.Cut(op.Path, "/{prefix}"); ok {
-		return "", tail
-	}
-	return "", op.Path
-}
-
-func (id icebergID) isTableCommit() bool { return id == "updateTable" || id == "commitTransaction" }
-
-func (id icebergID) isPlanning() bool {
-	return isOneOf(id, "planTableScan", "fetchScanTasks", "cancelPlanning")
-}
-
-// returnsObject reports whether the response has a table or view that the client can also load.
-func (id icebergID) returnsObject() bool {
-	return isOneOf(id, "createTable", "registerTable", "updateTable", "createView", "registerView", "replaceView")
-}
-
-// endpoint is an operation with the results of identify.
+// endpoint is an operation of a server.
 type endpoint struct {
-	op      *Operation
-	iceberg icebergID
-	suffix  string // the path after the prefix
+	op *Operation
+	// standard is the operation of Iceberg's spec that op stands for. If there is none, it has only the path
+	// after the prefix. It is nil without a guard.
+	standard *iceberg.Operation
 }
 
 func newEndpoint(op *Operation) endpoint {
-	id, tail := identify(op)
-	return endpoint{op, id, tail}
+	standard := iceberg.Identify(op.ID, op.Method, op.Path)
+	return endpoint{op, &standard}
+}
+
+// hasRule reports whether the guard knows the effect of the operation.
+func (e endpoint) hasRule() bool { return e.standard != nil && e.standard.IsKnown() }
+
+// splitPath splits the escaped path of a request after its prefix.
+func (e endpoint) splitPath(u *url.URL) (base string, segments []string, ok bool) {
+	template, escaped := strings.Split(e.standard.Path, "/")[1:], cmp.Or(u.RawPath, u.EscapedPath())
+	for _, variant := range []string{escaped, path.Clean("/" + escaped), slashDecoder.Replace(escaped)} {
+		segments = strings.Split(variant, "/")
+		if _, ok := matchEnd(template, segments); ok {
+			start := len(segments) - len(template)
+			return strings.Join(segments[:start], "/"), segments[start:], true
+		}
+	}
+	return "", nil, false
+}
+
+// escapedPath returns the encoded path of a request. In the result, "+" means a space and "%2B" a
+// plus. Iceberg's Java client sends paths in this form. In the paths
+// of other clients, "+" means a plus, so escapedPath replaces it with "%2B".
+func escapedPath(r *http.Request) string {
+	path := r.URL.RawPath // as sent, even if net/url considers it invalid
+	if path == "" {
+		path = r.URL.EscapedPath()
+	}
+	if !iceberg.EngineOf(r.Header).EncodesSpaceAsPlus() {
+		path = strings.ReplaceAll(path, "+", "%2B")
+	}
+	return path
 }

@@ -18,7 +18,7 @@ import (
 //	runOrAwaitOtherNode   wait if another node holds the key
 //	tryTwoPhase           two-phase mode: reserve the key, run the handler, store the outcome
 //	tryTransactional      transactional mode: the same, with the changes and the outcome in one transaction
-//	verify, correctCommit after a failure, read the catalog to find the true outcome
+//	recovery              after a failure, find the true outcome
 //	sendResponse          send the response, or replay the response of an earlier attempt
 //
 // The record of a key has these states. In transactional mode a lost attempt was rolled back.
@@ -32,7 +32,7 @@ import (
 
 // keyedRequest is a request with an idempotency key.
 type keyedRequest struct {
-	exchange
+	*exchange
 	startedAt time.Time
 	claim     store.Claim
 	call      *inFlightCall // set while other requests wait for this request
@@ -46,17 +46,17 @@ type keyedRequest struct {
 	// isUnobserved is the same for this attempt.
 	isUnobserved bool
 	mayRunFor    time.Duration // see attempt.mayRunFor
-	before       reading       // the object before this attempt; see collectEvidence
 }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
-func (g *Guard) serveKeyed(w http.ResponseWriter, r *http.Request, state *requestState, h Handler, keys []string) error {
-	k := &keyedRequest{exchange: exchange{g: g, w: w, r: r, state: state, handler: h}, startedAt: time.Now()}
+func (x *exchange) serveKeyed(keys []string) error {
+	k := &keyedRequest{exchange: x, startedAt: time.Now()}
+	g, r, state := x.g, x.r, x.state
 	var err error
 	if k.r, err = g.authorize(r, state); err != nil {
 		return g.Refuse(r, state.op, err)
 	}
-	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || state.iceberg.isPlanning() // DuckDB plans with version 4
+	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.recovery.traits().acceptsAnyUUID
 	if k.claim.Key, err = recordKey(k.r, state.op, keys, anyVersion); err != nil {
 		k.observe(EventInvalidKey)
 		return err
@@ -95,7 +95,9 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	if done, err := k.checkStaleKey(); done {
 		return err
 	}
-	k.collectEvidence()
+	if k.g.transactional == nil && !k.keyPredatesGuard() {
+		k.claim.Audit = k.recovery.collectEvidence(k)
+	}
 	return k.runOrAwaitOtherNode()
 }
 
@@ -162,7 +164,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	if err != nil {
 		return true, k.notReplayableError("a newer release has written it", err)
 	}
-	mayHaveOtherPosition := !same && (k.state.outermost || !record.Final() || noteOf(record.Outcome).principal != "")
+	mayHaveOtherPosition := !same && (k.state.position.isBeforeAuthentication() || !record.Final() || noteOf(record.Outcome).principal != "")
 	if mayHaveOtherPosition && record.Binding.Request == k.claim.Binding.Request {
 		// While a server moves from Middleware to Protect, only some of its nodes know the principal.
 		return true, k.g.Refuse(k.r, k.state.op, k.keyReusedError())
@@ -187,8 +189,8 @@ func (k *keyedRequest) keyReusedError() error {
 // the files of the commit.
 func (k *keyedRequest) inProgressError() error {
 	k.observe(EventInProgress)
-	status := http.StatusConflict
-	if k.g.cfg.InProgressStatus == InProgress503 || k.g.cfg.InProgressStatus == InProgressAuto && (k.state.op.StateUnknown || isJavaClient(k.r)) {
+	status, client := http.StatusConflict, k.recovery.traits()
+	if k.g.cfg.InProgressStatus == InProgress503 || k.g.cfg.InProgressStatus == InProgressAuto && (k.state.op.StateUnknown || client.takesConflictAsFinal) {
 		status = http.StatusServiceUnavailable
 	}
 	e := Errorf(status, TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
@@ -196,8 +198,8 @@ func (k *keyedRequest) inProgressError() error {
 	// depends on the client's clock, so it may be wrong.
 	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
-	if k.g.transactional == nil && isJavaClient(k.r) {
-		// Java's five retries must outlast a slow handler, or the lease of a node that has crashed.
+	if k.g.transactional == nil && client.hasFewRetries {
+		// The retries must outlast a slow handler, or the lease of a node that has crashed.
 		pause = max(pause, min(k.keyAge(), k.claim.Lease/2))
 	}
 	e.RetryAfter = max(min(pause, remaining).Truncate(time.Second), time.Second)
@@ -234,7 +236,7 @@ func (k *keyedRequest) handleStoreError(err error) error {
 // StaleKeyReject. done means that the request has ended, also if the handler ran without a record
 // because the store failed.
 func (k *keyedRequest) checkStaleKey() (done bool, err error) {
-	if k.g.cfg.StaleKey != StaleKeyReject || k.keyAge() <= k.claim.Retain {
+	if k.g.cfg.StaleKey != StaleKeyReject || k.isKeyFresh() {
 		return false, nil
 	}
 	record, err := k.loadRecord()
@@ -257,11 +259,14 @@ func (k *keyedRequest) keyAge() time.Duration {
 	return 0
 }
 
+// isKeyFresh reports whether an earlier attempt with the key would still have its record.
+func (k *keyedRequest) isKeyFresh() bool { return k.keyAge() <= k.claim.Retain }
+
 // keyPredatesGuard reports whether an earlier process may have run the request and lost its
 // record; see Config.Volatile.
 func (k *keyedRequest) keyPredatesGuard() bool {
 	createdAt, ok := keytime.Of(k.claim.Key)
-	return ok && k.g.cfg.Volatile && k.keyAge() <= k.claim.Retain && createdAt.Before(k.g.createdAt)
+	return ok && k.g.cfg.Volatile && k.isKeyFresh() && createdAt.Before(k.g.createdAt)
 }
 
 // waitDeadline returns when the request stops waiting for a concurrent duplicate.

@@ -1,7 +1,9 @@
 package runtime
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"net/http"
 	"time"
 )
@@ -9,47 +11,54 @@ import (
 // runWithoutKey runs the handler of a request without a record. A mutation gets the same body,
 // context and transaction as with a key.
 func (x *exchange) runWithoutKey() error {
-	g, op, ctx := x.g, x.state.op, x.r.Context()
-	isRead := isOneOf(x.r.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
-	isCommit := x.state.iceberg.isTableCommit() && x.state.entry != nil
-	isMutation := op.Idempotent || g.exclusive != nil && !isRead
-	if !isCommit && (g.store == nil || !isMutation || g.cfg.isReadOnly(op)) {
+	ctx, isCorrected := x.r.Context(), x.recovery.traits().isCorrectedWithoutKey
+	if !isCorrected && !x.isGuardedMutation() {
 		if x.state.body != nil { // Config.Authorize has read it
 			x.r = x.requestWithContext(ctx)
 		}
 		return x.handler(x.w, x.r)
 	}
-	if !isCommit && !op.Idempotent && !x.state.wrapped && !x.state.bodyRead && x.r.Body != nil {
+	isStreamed := !x.state.op.Idempotent && !x.state.position.wrapsServer() && !x.state.bodyRead && x.r.Body != nil
+	if isStreamed && !isCorrected {
 		x.handler = withRepeatableBody(x.handler, x.r.Body, x.state.maxBody)
 	} else if _, err := x.state.readBody(x.r); err != nil {
 		return err
 	}
-	if op.Idempotent && g.store != nil {
+	if x.state.op.Idempotent && x.g.store != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = x.detachedContext(g.cfg.ExecutionTimeout)
+		ctx, cancel = x.detachedContext(x.g.cfg.ExecutionTimeout)
 		defer cancel()
 	}
-	run := x.runInTransaction
-	if g.exclusive == nil || ctx.Value(transactionKey{}) != nil {
-		if !isCommit {
-			return x.runUnbuffered(ctx)
-		}
-		run = func(ctx context.Context) *attempt { return x.runHandler(ctx, x.handler) }
+	if !isCorrected && !x.needsTransaction(ctx) {
+		return x.runUnbuffered(ctx)
 	}
-	if !isCommit {
-		return x.sendResponse(run(ctx))
+	return x.sendResponse(x.recovery.runWithoutKey(ctx))
+}
+
+// isGuardedMutation reports whether the request changes data, and would get a transaction or a deadline
+// from the guard if it had a key.
+func (x *exchange) isGuardedMutation() bool {
+	isRead := isOneOf(x.r.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
+	return x.g.store != nil && (x.state.op.Idempotent || x.g.exclusive != nil && !isRead) && !x.g.cfg.isReadOnly(x.state.op)
+}
+
+// needsTransaction reports whether the guard must begin a transaction for a mutation without a key.
+func (x *exchange) needsTransaction(ctx context.Context) bool {
+	return x.g.exclusive != nil && !isInTransaction(ctx)
+}
+
+// runBuffered runs the handler of a request without a key, and keeps its response in memory.
+func (x *exchange) runBuffered(ctx context.Context) *attempt {
+	if x.needsTransaction(ctx) {
+		return x.runInTransaction(ctx)
 	}
-	x.state.commit = newCommitID(x.r, x.state.body)
-	finish := g.commits.start(x.state.commit)
-	a := run(ctx)
-	finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown, succeeded: a.succeeded && !a.isSilent})
-	return x.sendResponse(x.correctCommit(a, false))
+	return x.runHandler(ctx, x.handler)
 }
 
 // runUnbuffered lets the handler write to the client, so that it can stream.
 func (x *exchange) runUnbuffered(ctx context.Context) error {
 	w := &responseWriter{ResponseWriter: x.w}
-	if err := x.handler(lateWriter{w, ctx, x.state}, x.requestWithContext(ctx)); err != nil || w.started {
+	if err := x.handler(lateWriter{w, ctx, x}, x.requestWithContext(ctx)); err != nil || w.started {
 		return err
 	}
 	return x.misleadingResponse(ctx, 0)
@@ -58,12 +67,12 @@ func (x *exchange) runUnbuffered(ctx context.Context) error {
 // lateWriter sends a 200 after the end of ctx only if a body follows; see mayBeSilence.
 type lateWriter struct {
 	*responseWriter
-	ctx   context.Context
-	state *requestState
+	ctx context.Context
+	x   *exchange
 }
 
 func (w lateWriter) WriteHeader(status int) {
-	if w.ctx.Err() == nil || !w.state.mayBeSilence(status) {
+	if w.ctx.Err() == nil || !w.x.mayBeSilence(status) {
 		w.responseWriter.WriteHeader(status)
 	}
 }
@@ -96,4 +105,35 @@ type transactionKey struct{}
 // and without a key, that route joins the transaction.
 func markTransaction(ctx context.Context) context.Context {
 	return context.WithValue(ctx, transactionKey{}, true)
+}
+
+func isInTransaction(ctx context.Context) bool { return ctx.Value(transactionKey{}) != nil }
+
+// withRepeatableBody lets a handler read a body of any size as a stream. It can still run again
+// after a rollback, unless it has read more than limit bytes.
+func withRepeatableBody(h Handler, body io.Reader, limit int64) Handler {
+	read := &limitedCopy{free: limit}
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if read.free < 0 {
+			return unavailableError("The transaction was rolled back, and the request body is too large to be read again", nil)
+		}
+		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(read.data), io.TeeReader(body, read)))
+		return h(w, r)
+	}
+}
+
+// limitedCopy keeps the bytes that are written to it. If they do not fit, free is negative.
+type limitedCopy struct {
+	data []byte
+	free int64
+}
+
+// Write implements io.Writer.
+func (c *limitedCopy) Write(p []byte) (int, error) {
+	if c.free -= int64(len(p)); c.free < 0 {
+		c.data = nil
+	} else {
+		c.data = append(c.data, p...)
+	}
+	return len(p), nil
 }

@@ -1,12 +1,13 @@
 package runtime
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
+	"strings"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+	"github.com/onceberg/onceberg/store"
 )
 
 // ReconcileResult tells whether a lost attempt was applied.
@@ -26,91 +27,93 @@ const (
 	ReconcileApplied
 )
 
+// unobservedMark starts store.Claim.Audit if the attempt is unobserved; see verdict.Evidence.
+const unobservedMark = "unobserved "
+
+// adoptEvidence takes over the evidence of a lost attempt. If its lease has run out, its node has crashed.
+func (k *keyedRequest) adoptEvidence(lost *store.Record) {
+	k.claim.Audit = lost.Audit
+	k.wasUnobserved = strings.HasPrefix(lost.Audit, unobservedMark) || lost.LeaseExpiresAt.Sub(lost.CreatedAt) >= k.claim.Lease
+}
+
 // runAfterLostAttempt runs a request after its earlier attempt was lost. onlyAttempt is true if the
 // earlier attempt was not applied and never will be.
 func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) (a *attempt, onlyAttempt bool) {
-	found := k.findLostAttempt(ctx)
-	switch {
-	case found.success != nil:
+	found := k.recovery.findLostAttempt(ctx, k)
+	switch v := k.decideRerun(ctx, found.Evidence); v.Action {
+	case verdict.Succeed:
 		return found.success, false
-	case found.state == commitcheck.NotApplied:
-	case found.read == readFailed:
-		return k.failedAttempt(ctx, unavailableError("An earlier attempt of this request was lost, and the catalog cannot be read", nil)), false
-	case found.mustNotRun && k.g.cfg.RefuseRerun == nil || k.refusesRerun(ctx):
-		return k.failedAttempt(ctx, rerunRefusedError()), false
+	case verdict.Run, verdict.RunAsFirst:
+		return k.rerun(ctx, v.Action == verdict.RunAsFirst)
+	default:
+		return k.failedAttempt(ctx, verdictError(v, nil)), false
 	}
-	k.state.takenOver = !found.isSuperseded
-	if a = k.runHandler(ctx, k.handler); a.succeeded && !a.isSilent {
-		return a, found.isSuperseded
+}
+
+// decideRerun decides whether a request runs again after a lost attempt.
+func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidence) verdict.Verdict {
+	facts := k.recovery.lossFacts(k)
+	facts.Evidence = evidence
+	if hook := k.g.cfg.RefuseRerun; hook != nil {
+		facts.RefuseRerun = func() bool { return hook(ctx, newRequest(k.r.WithContext(ctx), k.state)) }
 	}
-	if !isClientError(a.status) || !a.isFinal() {
-		_, a = k.verify(ctx, a)
-		return a, found.isSuperseded
+	return verdict.AfterLoss(facts)
+}
+
+// rerun runs the handler after a lost attempt. Its results are those of runAfterLostAttempt.
+func (k *keyedRequest) rerun(ctx context.Context, isRuledOut bool) (a *attempt, onlyAttempt bool) {
+	k.state.takenOver = !isRuledOut
+	a = k.runHandler(ctx, k.handler)
+	var found finding
+	if isClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
+		found = k.recovery.findLostAttempt(ctx, k)
+	} else if _, a = k.verify(ctx, a); isRuledOut {
+		found.Trace = verdict.RuledOut
 	}
-	// The lost attempt may have been applied in the meantime.
-	if found = k.findLostAttempt(ctx); found.success != nil {
+
+	switch v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status, Evidence: found.Evidence}); v.Action {
+	case verdict.Keep, verdict.KeepUnknown:
+		return a, v.Action == verdict.Keep
+	case verdict.Succeed:
 		k.logUnsentError(a)
 		return found.success, false
+	default:
+		k.logUnsentError(a)
+		return k.failedAttempt(ctx, verdictError(v, a.state.cause)), false
 	}
-	return a, found.isSuperseded || found.state == commitcheck.NotApplied && a.status == http.StatusConflict && !found.mayStillApply
 }
 
-// findLostAttempt asks Config.Reconcile, and then the catalog, whether an earlier attempt was applied.
-func (k *keyedRequest) findLostAttempt(ctx context.Context) finding {
-	if k.g.cfg.Reconcile != nil && k.g.cfg.Authorize == nil { // the hook's response needs the same right as a replay
-		_, path := k.objectPaths()
-		if found := k.read(cmp.Or(path, namespacesPath)); found.result == readFailed || k.mayBeRefused(found) {
-			return finding{read: found.result}
-		}
-	}
-	result, body, response := k.reconcile(ctx)
-	switch result {
-	case ReconcileNotApplied:
-		return finding{state: commitcheck.NotApplied, isSuperseded: true}
-	case ReconcileApplied:
-		return finding{state: commitcheck.Applied, success: k.whenDurable(ctx, k.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
-			k.state.response = response
-			if body == nil && (k.state.op.Status == 0 || bodyAllowed(k.state.op.Status)) {
-				return stateUnknownError("An earlier attempt of this request was applied, but its response is lost", nil)
-			}
-			return writeBody(w, r, body)
-		}))}
-	}
-	return k.inspect(ctx)
-}
-
-// reconcile calls Config.Reconcile. If that fails, the result is ReconcileUnknown. response has the
-// headers and the summary that Config.Reconcile has set.
-func (x *exchange) reconcile(ctx context.Context) (result ReconcileResult, body any, response responseState) {
+// reconcile calls Config.Reconcile. If that hook is not set or fails, the finding has no proof.
+func (x *exchange) reconcile(ctx context.Context) (found finding) {
 	if x.g.cfg.Reconcile == nil {
-		return ReconcileUnknown, nil, response
+		return found
 	}
-	x.state.response = response
+	x.state.response = responseState{}
+	var result ReconcileResult
+	var body any
 	err := callHandler(func(http.ResponseWriter, *http.Request) (err error) {
 		result, body, err = x.g.cfg.Reconcile(ctx, newRequest(x.r.WithContext(ctx), x.state))
 		return err
 	}, nil, nil)
-	if err != nil {
-		x.g.cfg.Logger.Error("could not find out whether a lost attempt was applied", slog.String("operation", x.state.op.ID), slog.Any("cause", err))
-		return ReconcileUnknown, nil, responseState{}
-	}
-	return result, body, x.state.response
-}
-
-// refusesRerun reports whether a request that may have been applied must not run again.
-func (k *keyedRequest) refusesRerun(ctx context.Context) bool {
 	switch {
-	case k.g.cfg.RefuseRerun != nil:
-		return k.g.cfg.RefuseRerun(ctx, newRequest(k.r.WithContext(ctx), k.state))
-	case k.state.iceberg != "":
-		return !k.mayRunAgain()
-	case !k.wasLost && k.keyPredatesGuard(): // with Config.Volatile, this may also be a first request
-		return false
+	case err != nil:
+		x.g.cfg.Logger.Error("could not find out whether a lost attempt was applied", slog.String("operation", x.state.op.ID), slog.Any("cause", err))
+	case result == ReconcileNotApplied:
+		found.Trace = verdict.RuledOut
+	case result == ReconcileApplied:
+		found.Trace, found.success = verdict.ResultShown, x.whenDurable(ctx, x.reconciledResponse(ctx, body))
 	}
-	// Code that earlier releases have generated has no CheckKey, and relies on the second run.
-	return (k.state.outermost || k.state.op.CheckKey != nil) && k.g.cfg.Reconcile == nil && !k.g.cfg.isReadOnly(k.state.op)
+	return found
 }
 
-func rerunRefusedError() error {
-	return stateUnknownError("An earlier attempt of this request was lost and may have been applied; the request is not executed again", nil)
+// reconciledResponse returns the response with the body, the headers and the summary of Config.Reconcile.
+func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
+	response := x.state.response
+	return x.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
+		x.state.response = response
+		if body == nil && (x.state.op.Status == 0 || bodyAllowed(x.state.op.Status)) {
+			return stateUnknownError("An earlier attempt of this request was applied, but its response is lost", nil)
+		}
+		return writeBody(w, r, body)
+	})
 }

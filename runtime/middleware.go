@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
 // Middleware returns the guard as a middleware, for a position after your authentication. Prefer
@@ -24,11 +25,11 @@ import (
 //
 // Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {
-	return g.middleware(operations, false)
+	return g.middleware(operations, inMiddleware)
 }
 
-// middleware implements Middleware, and Protect if outermost is true.
-func (g *Guard) middleware(operations []*Operation, outermost bool) func(next http.Handler) http.Handler {
+// middleware implements Middleware, and Protect if l is inProtect.
+func (g *Guard) middleware(operations []*Operation, l layer) func(next http.Handler) http.Handler {
 	if err := g.CheckOperations(operations); err != nil {
 		panic(err)
 	}
@@ -44,7 +45,7 @@ func (g *Guard) middleware(operations []*Operation, outermost bool) func(next ht
 	}
 	return func(next http.Handler) http.Handler {
 		_, isMux := next.(*http.ServeMux)
-		isFiber := isFiberMiddleware()
+		isFiber := routers.IsFiberMiddleware()
 		var guarded http.HandlerFunc
 		guarded = func(w http.ResponseWriter, r *http.Request) {
 			route, pathValues := routes.find(r.Method, escapedPath(r))
@@ -56,17 +57,17 @@ func (g *Guard) middleware(operations []*Operation, outermost bool) func(next ht
 				g.sendError(&responseWriter{ResponseWriter: w}, r, route.op, fiberMiddlewareError())
 				return
 			}
-			if endsAtGuard(r) && !outermost {
+			if endsAtGuard(r) && l != inProtect {
 				return
 			}
 			r = g.withErrorForm(r, route.op)
-			if outermost {
+			if l == inProtect {
 				r = entry.Mark(r, routerOf(next, r))
 			} else if isMux { // the reads need Config.Authorize
 				r = entry.Mark(r, routerOf(guarded, r))
 			}
 			e := g.served.prefer(*route)
-			state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), wrapped: true, outermost: outermost}
+			state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), position: position{layer: l}}
 			g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, next)
 		}
 		return guarded
@@ -112,7 +113,7 @@ func withSupportedCodings(r *http.Request) *http.Request {
 // empty response for a success.
 func RecordError(ctx context.Context, err error) bool {
 	state := requestStateOf(ctx)
-	if state == nil || !state.wrapped || !state.op.isMutation() {
+	if state == nil || !state.position.wrapsServer() || !state.op.isMutation() {
 		return false
 	}
 	if a, ok := ctx.Value(attemptKey{}).(*attempt); ok {

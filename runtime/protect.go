@@ -1,12 +1,9 @@
 package runtime
 
 import (
-	"maps"
+	"fmt"
 	"net/http"
 	"slices"
-	"strings"
-
-	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would
@@ -41,86 +38,32 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	return withSafeReads(g.warnOfIgnoredKeys(g.wrapServer(server)), server)
 }
 
-// routerOf returns a server for the guard's reads. It returns nil if the server is mounted for a single
-// method: it may then take a read for the mutation.
-func routerOf(server http.Handler, r *http.Request) http.Handler {
-	if strings.Contains(r.Pattern, " ") {
-		return nil
-	}
-	return server
-}
+// needsPrincipal reports whether the guard must run after the authentication. That is so for other specs than
+// Iceberg's: a key such as order-1234 is separate for each principal, and no read shows that a token is revoked.
+func (op *Operation) needsPrincipal() bool { return op != nil && op.Idempotent && op.CheckKey != nil }
 
-// wrapServer returns the outer layer for a server in which the guard runs after the authentication.
-// The layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
-func (g *Guard) wrapServer(server http.Handler) http.Handler {
-	routes := newRoutes(slices.DeleteFunc(g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
+// wrapOutermost puts the guard around a server. It leaves the operations that need the principal to the
+// guard within the server, and panics if there is none.
+func (g *Guard) wrapOutermost(server http.Handler, operations []*Operation) http.Handler {
+	served := g.served.list() // before middleware adds the operations
+	for _, op := range operations {
+		if op.needsPrincipal() && !slices.Contains(served, op) {
+			panic(fmt.Sprintf("runtime: Protect runs before your authentication, so all clients would share the keys of %s; "+
+				"use the generated handlers, or runtime.Middleware(guard, Operations) after the authentication", op.ID))
+		}
+	}
+	outermost := g.middleware(operations, inProtect)(server)
+	if !slices.ContainsFunc(operations, (*Operation).needsPrincipal) {
+		return outermost
+	}
+	routes, inner := newRoutes(operations), g.wrapServer(server)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		route, _ := routes.find(r.Method, escapedPath(r))
-		if route == nil || g.isWrapping(r, route.op) {
-			server.ServeHTTP(w, r)
+		if route, _ := routes.find(r.Method, escapedPath(r)); route != nil && route.op.needsPrincipal() {
+			inner.ServeHTTP(w, g.withErrorForm(r, route.op))
 			return
 		}
-		r = entry.Mark(r, routerOf(server, r))
-		if point := entry.Of(r.Context()); point != nil && route.op.StateUnknown {
-			var leave func()
-			r, leave = g.arrive(r, route.op)
-			defer leave()
-			w = &refusalWriter{ResponseWriter: w, g: g, r: point.Request.WithContext(r.Context()), op: route.op, point: point, outer: w.Header().Clone()}
-		}
-		server.ServeHTTP(w, r)
+		outermost.ServeHTTP(w, r)
 	})
-}
-
-// refusalWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
-type refusalWriter struct {
-	http.ResponseWriter
-	g        *Guard
-	r        *http.Request
-	op       *Operation
-	point    *entry.Point
-	outer    http.Header // the headers before the server ran
-	replaced bool
-}
-
-func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-
-// Flush implements http.Flusher.
-func (w *refusalWriter) Flush() { _ = http.NewResponseController(w.ResponseWriter).Flush() }
-
-func (w *refusalWriter) WriteHeader(status int) {
-	if w.replaced {
-		return
-	}
-	e := statusError(status)
-	switch {
-	case isTimeout(status):
-		e = timeoutError()
-	case status == http.StatusForbidden && !w.point.IsClaimed() && w.g.repeatsSuccess(w.r):
-		w.replaced = true
-		clear(w.Header())
-		maps.Copy(w.Header(), w.outer)
-		w.ResponseWriter.WriteHeader(http.StatusNoContent)
-		return
-	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) &&
-		!w.point.IsClaimed() && w.g.repeatsJavaCommit(w.r, w.op):
-		e = refusedRetryError(e)
-	case isClientError(status) && !w.point.IsClaimed():
-		e = toError(w.g.Refuse(w.r, w.op, e))
-	}
-	if w.replaced = e.Status != status; !w.replaced {
-		w.ResponseWriter.WriteHeader(status)
-		return
-	}
-	clear(w.Header())
-	maps.Copy(w.Header(), w.outer)
-	w.g.sendError(&responseWriter{ResponseWriter: w.ResponseWriter}, w.r, w.op, e)
-}
-
-func (w *refusalWriter) Write(p []byte) (int, error) {
-	if w.replaced {
-		return len(p), nil
-	}
-	return w.ResponseWriter.Write(p)
 }
 
 // guardedHandler is the result of Guard.Handler. Router adapters find the guard through it.
@@ -139,19 +82,4 @@ func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 // WithErrorForm implements entry.Guarded.
 func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
 	return h.g.withErrorForm(r, h.op)
-}
-
-// maxAnonymousBody is the size of the largest body that is read before the sender is authenticated.
-const maxAnonymousBody = 1 << 20
-
-// authenticateLargeRequest returns the 401 for a large request. Protect runs before the server's
-// authentication, so anybody could otherwise fill the memory with request bodies.
-func (x *exchange) authenticateLargeRequest() error {
-	if size := x.r.ContentLength; !x.state.outermost || !x.state.op.Idempotent || size >= 0 && size <= maxAnonymousBody {
-		return nil
-	}
-	if found := x.read(namespacesPath); found.result == readDenied && found.status != http.StatusForbidden {
-		return x.g.Refuse(x.r, x.state.op, x.refusalOf(found))
-	}
-	return nil
 }

@@ -1,9 +1,13 @@
 package runtime
 
 import (
+	"context"
 	"hash/maphash"
 	"net/http"
 	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // recentCommits remembers the commits without a key that this node has run. The table usually shows
@@ -63,4 +67,15 @@ func (c *recentCommits) isRunning(id commitID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.running[id] > 0
+}
+
+// awaitOtherAttempts waits while this node runs the same commit, and reports whether it has waited.
+// DuckDB would use up its retries within a second.
+func (g *Guard) awaitOtherAttempts(ctx context.Context, id commitID) (hasWaited bool) {
+	ctx, cancel := context.WithTimeout(ctx, g.cfg.ExecutionTimeout)
+	defer cancel()
+	for g.commits.isRunning(id) && wait.For(ctx, 100*time.Millisecond) == nil {
+		hasWaited = true
+	}
+	return hasWaited
 }

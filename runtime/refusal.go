@@ -4,10 +4,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"io"
 	"net/http"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -37,43 +36,12 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 
 // refusedRetryError replaces the refusal of a commit that an earlier attempt may have applied.
 func refusedRetryError(refusal error) *Error {
-	return stateUnknownError("This request is refused, but an earlier attempt may have been applied: "+toError(refusal).Message, refusal)
-}
-
-// repeatsSuccess reports whether a refused request is DuckDB's repetition of a commit that has succeeded
-// on this node. Only its writer knows the commit's random IDs. See deletesAfterAnyError.
-func (g *Guard) repeatsSuccess(r *http.Request) bool {
-	if !deletesAfterAnyError(r) || r.Body == nil {
-		return false
-	}
-	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
-	id := newCommitID(r, body)
-	g.awaitOtherAttempts(r.Context(), id)
-	return g.commits.others(id).succeeded && isRecognizableCommit(body)
-}
-
-// repeatsJavaCommit reports whether a refused request of Iceberg's Java client has no key, and repeats a
-// commit that this node may have applied. Unlike DuckDB and PyIceberg, Java does not renew its token after a 401.
-func (g *Guard) repeatsJavaCommit(r *http.Request, op *Operation) bool {
-	if !isJavaClient(r) || r.Header.Get(op.KeyHeader) != "" || r.Body == nil {
-		return false
-	}
-	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
-	return g.commits.others(newCommitID(r, body)).mayBeApplied && isRecognizableCommit(body)
-}
-
-// isRecognizableCommit reports whether a body is a commit with random IDs, so that an equal body is its repetition.
-func isRecognizableCommit(body []byte) bool {
-	request, err := commitcheck.ParseTransaction(body)
-	if err == nil && len(request.Changes) == 0 {
-		request, err = commitcheck.ParseUpdateTable(body)
-	}
-	return err == nil && request.IsRecognizable()
+	return stateUnknownError(verdict.MessageRefusedRetry+toError(refusal).Message, refusal)
 }
 
 // throttledRetryError replaces a 429 for a retry. The client tries again after both.
 func throttledRetryError(cause error) *Error {
-	return unavailableError("Too many requests; an earlier attempt of this request may have been applied", cause)
+	return unavailableError(verdict.MessageThrottled, cause)
 }
 
 // mayBeApplied reports whether an attempt with the key may have applied the request, or may still
@@ -92,12 +60,29 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) bool {
 	return hasSamePath(record.Binding, r, op) && (!record.Final() || !isClientError(record.Outcome.Status))
 }
 
-// warnOfPosition logs once that a commit has passed an authentication whose refusals the guard cannot see.
-func (g *Guard) warnOfPosition(r *http.Request, state *requestState) {
-	if g.store == nil || state.outermost || state.entry == nil || !state.op.StateUnknown || r.Header.Get("Authorization") == "" {
-		return
+// maxAnonymousBody is the size of the largest body that is read before the sender is authenticated.
+const maxAnonymousBody = 1 << 20
+
+// authenticateLargeRequest returns the 401 for a large request. Protect runs before the server's
+// authentication, so anybody could otherwise fill the memory with request bodies.
+func (x *exchange) authenticateLargeRequest() error {
+	if size := x.r.ContentLength; !x.state.position.isBeforeAuthentication() || !x.state.op.Idempotent || size >= 0 && size <= maxAnonymousBody {
+		return nil
 	}
-	if id, _, hasOuterLayer := g.arrivalOf(r, state.op); id.key != "" && !hasOuterLayer && !g.hasWarned.Swap(true) {
-		g.cfg.Logger.Warn("wrap the server in Protect: if your authentication refuses the retry of a commit, clients delete files of the table")
+	if found := x.recovery.probe(); found.result == verdict.ReadDenied && found.status != http.StatusForbidden {
+		x.copyChallenge(found)
+		return x.g.Refuse(x.r, x.state.op, statusError(found.status))
 	}
+	return nil
+}
+
+// copyChallenge tells a caller whose read was denied how to authenticate.
+func (x *exchange) copyChallenge(found reading) {
+	if challenge := found.header["Www-Authenticate"]; challenge != nil && found.result == verdict.ReadDenied {
+		x.w.Header()["Www-Authenticate"] = challenge
+	}
+}
+
+func statusError(status int) *Error {
+	return Errorf(status, "", "%d %s", status, http.StatusText(status))
 }

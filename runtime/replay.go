@@ -1,128 +1,50 @@
 package runtime
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
-	"slices"
-	"strings"
-	"sync"
 
-	"github.com/klauspost/compress/zstd"
-
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
 
-// replayedHeaders are the response headers that are stored for every operation. Iceberg's Java
-// client finds ETag only in this spelling.
-var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
-
-// outcomeOf returns the outcome to store for an attempt. It contains the handler's summary, or else
-// the response body without secrets. If the body is too large, or has large metadata that a replay
-// can load, the outcome has the kind store.KindOmitted and no body.
-func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
-	o := &store.Outcome{Status: a.status, Header: http.Header{}, Kind: store.KindBody}
-	for name, values := range a.header {
-		if slices.Contains(replayedHeaders, name) || slices.Contains(k.state.op.Headers, http.CanonicalHeaderKey(name)) {
-			o.Header[name] = slices.Clone(values)
+// replay sends a recorded response, if the caller may see it.
+func (k *keyedRequest) replay(o *store.Outcome) error {
+	check := k.recovery.checkReplay(k, o)
+	switch check.Action {
+	case verdict.Replay:
+		if name := check.read.principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
+			k.r = k.r.WithContext(WithPrincipal(k.r.Context(), name))
 		}
+		return k.replayStored(o)
+	case verdict.Rebuild:
+		header := o.Header.Clone()
+		delete(header, "ETag") // it describes the first response
+		return k.sendReplay(check.success, header)
+	case verdict.SucceedWithoutData:
+		return k.sendReplay(check.success, nil)
+	case verdict.Run:
+		k.observe(EventExecuted)
+		k.state.key = k.claim.Key
+		return k.runWithoutKey()
+	case verdict.KeyReused:
+		return k.keyReusedError()
+	case verdict.NotReplayable:
+		return k.notReplayableError(check.Message, nil)
+	case verdict.TryLater:
+		k.observe(EventInProgress)
+	default:
+		k.observe(EventRefused)
+		k.copyChallenge(check.read)
 	}
-	o.Header.Del("Content-Encoding")
-	o.Header.Del("Content-Length")
-	note := k.newNote(a)
-	defer func() { note.addTo(o) }()
-	if a.state.summarized && a.succeeded {
-		o.Kind, o.Payload = store.KindSummary, a.state.summary
-		return o
-	}
-	body, err := decodeResponse(a.header, k.w.Header(), a.body.Bytes(), maxStoredBody)
-	ok := err == nil
-	if ok && k.state.wrapped && isJSON(a.header) { // generated handlers have filtered their response
-		body = k.state.op.filter(a.status, body)
-	}
-	secrets := k.state.op.Secrets
-	if id := k.state.iceberg; a.succeeded && (id.returnsObject() || isOneOf(id, "unregisterTable", "planTableScan", "createNamespace")) {
-		response := splitObject(body)
-		note.uuid, note.hadSecrets = response.uuid(), len(k.state.op.Secrets) > 0 && k.hasSecrets(response)
-		if k.isLoadedForReplay(response, len(body)) {
-			o.Kind = store.KindOmitted
-			return o
-		}
-		secrets = slices.Concat(secrets, undeclaredSecrets(response))
-	}
-	if ok && a.succeeded && len(body) > 0 && len(secrets) > 0 {
-		body, ok = removeSecrets(body, secrets)
-	}
-	if !ok || int64(len(body)) > k.g.cfg.MaxStoredBody {
-		k.observe(EventOmitted)
-		k.log().Warn("response stored without its body, so it cannot be replayed", slog.Int("bytes", len(body)))
-		o.Kind = store.KindOmitted
-		return o
-	}
-	o.Payload = slices.Clone(body)
-	if len(body) >= minCompressedBody {
-		if compressed := encoder().EncodeAll(body, nil); len(compressed) < len(body) {
-			o.Kind, o.Payload = store.KindZstd, compressed
-		}
-	}
-	// A replay would take the handler's invalid JSON for a damaged record.
-	if o.Kind == store.KindBody && hasInvalidJSON(o) {
-		if len(body) == 0 {
-			o.Header.Del("Content-Type")
-		} else {
-			o.Kind, o.Payload = store.KindZstd, encoder().EncodeAll(body, nil)
-		}
-	}
-	return o
-}
-
-// hasInvalidJSON reports whether an uncompressed body is not the JSON that its media type promises.
-func hasInvalidJSON(o *store.Outcome) bool {
-	return len(o.Header["Content-Type"]) > 0 && isJSON(o.Header) && bodyAllowed(o.Status) && !json.Valid(o.Payload)
-}
-
-// minCompressedBody is the size in bytes from which bodies are compressed.
-const minCompressedBody = 1 << 10
-
-// The encoder and the decoder are safe for concurrent use. Their options are valid, so there
-// is no error.
-var (
-	encoder = sync.OnceValue(func() *zstd.Encoder {
-		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(true))
-		return e
-	})
-	decoder = sync.OnceValue(func() *zstd.Decoder {
-		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(maxStoredBody))
-		return d
-	})
-)
-
-// storedBody returns the body in an outcome, or the reason why it has no usable body.
-func storedBody(o *store.Outcome) ([]byte, error) {
-	switch o.Kind {
-	case store.KindBody:
-		if hasInvalidJSON(o) { // a compressed body has a checksum
-			return nil, errors.New("its body is not valid JSON")
-		}
-		return o.Payload, nil
-	case store.KindZstd:
-		body, err := decoder().DecodeAll(o.Payload, nil)
-		if err != nil || len(o.Payload) == 0 {
-			return nil, errors.New("its body cannot be decompressed")
-		}
-		return body, nil
-	case store.KindOmitted:
-		return nil, errors.New("the response was too large to be stored")
-	}
-	return nil, errors.New("its kind is unknown")
+	return verdictError(check.Verdict, nil)
 }
 
 // replayStored sends a recorded response. If the record is damaged, the client gets an error: the
 // request must not run again.
 func (k *keyedRequest) replayStored(o *store.Outcome) error {
-	if !IsFinal(o.Status) && (!isRedirect(o.Status) || k.state.iceberg != "") {
+	if !IsFinal(o.Status) && (!isRedirect(o.Status) || k.recovery.traits().hasPlainSuccess) {
 		return k.notReplayableError("its status is invalid", fmt.Errorf("status %d", o.Status))
 	}
 	if o.Kind == store.KindSummary {
@@ -138,7 +60,7 @@ func (k *keyedRequest) replayStored(o *store.Outcome) error {
 	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
 	a.body.Write(body)
 	if isClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
-		a = k.correctCommit(a, k.isKeyFresh())
+		a = k.recovery.correct(a, k.isKeyFresh())
 	}
 	return k.sendReplay(a, o.Header)
 }
@@ -196,11 +118,4 @@ func (k *keyedRequest) notReplayableError(reason string, cause error) error {
 		e.Cause = fmt.Errorf("%w: %w", e.Cause, cause)
 	}
 	return e
-}
-
-// isJSON reports whether a body is JSON by its media type. A missing media type counts as JSON.
-func isJSON(header http.Header) bool {
-	mediaType, _, _ := strings.Cut(header.Get("Content-Type"), ";")
-	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
-	return mediaType == "" || mediaType == "application/json" || strings.HasSuffix(mediaType, "+json")
 }

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
@@ -58,10 +57,7 @@ type requestState struct {
 	endpoint
 	pathValues []pathValue
 	maxBody    int64
-	wrapped    bool         // the handler is an existing server, which decodes content codings itself
-	outermost  bool         // the guard runs in Protect, before the server's authentication
-	entry      *entry.Point // where the guard sends its reads; nil if it sends none
-	commit     commitID     // set for a commit without a key
+	position   position
 
 	bodyRead bool
 	body     []byte
@@ -118,22 +114,13 @@ func matchPath(template []string, path string) ([]pathValue, bool) {
 	return values, true
 }
 
-// escapedPath returns the encoded path of a request. In the result, "+" means a space and "%2B" a
-// plus. Iceberg's Java client, recognised by X-Client-Version, sends paths in this form. In the paths
-// of other clients, "+" means a plus, so escapedPath replaces it with "%2B".
-func escapedPath(r *http.Request) string {
-	path := r.URL.RawPath // as sent, even if net/url considers it invalid
-	if path == "" {
-		path = r.URL.EscapedPath()
+// appendMixedValues appends the path parameters of a segment such as {name}.json. It reports whether the segment matches.
+func appendMixedValues(values []pathValue, template, segment string) ([]pathValue, bool) {
+	names, found := mixedpath.Names(template), mixedpath.Match(template, segment)
+	for i, raw := range found {
+		values = append(values, pathValue{names[i], raw})
 	}
-	if !isJavaClient(r) {
-		path = strings.ReplaceAll(path, "+", "%2B")
-	}
-	return path
-}
-
-func isJavaClient(r *http.Request) bool {
-	return strings.HasPrefix(r.Header.Get("X-Client-Version"), "Apache Iceberg ")
+	return values, found != nil
 }
 
 func (s *requestState) rawPathValue(name string) (string, bool) {
@@ -161,7 +148,7 @@ func (s *requestState) pathValue(name string) (value string, ok bool, err error)
 func (s *requestState) readBody(r *http.Request) ([]byte, error) {
 	if !s.bodyRead {
 		s.bodyRead = true
-		s.body, s.bodyErr = readLimited(r, s.maxBody, s.wrapped)
+		s.body, s.bodyErr = readLimited(r, s.maxBody, s.position.wrapsServer())
 	}
 	return s.body, s.bodyErr
 }

@@ -41,64 +41,41 @@ func removeSecret(value any, path []string, entries bool) (removed bool) {
 		removed = removeSecret(value, path[1:], entries)
 		path = append([]string{"*"}, path...)
 	}
-	visit := func(child any, remove func()) {
-		settings, isObject := child.(map[string]any)
-		switch {
-		case len(path) > 1:
-			removed = removeSecret(child, path[1:], entries) || removed
-		case child == nil:
-		case entries && isObject:
-			for name, setting := range settings {
-				if text, _ := setting.(string); secretname.Matches(name) || secretname.InURL(text) {
-					delete(settings, name)
-					removed = true
-				}
-			}
-		default:
-			remove()
-			removed = true
-		}
-	}
 	switch value := value.(type) {
 	case map[string]any:
 		for name, child := range value {
 			if path[0] == "*" || path[0] == name {
-				visit(child, func() { delete(value, name) })
+				removed = removeFromChild(child, path[1:], entries, func() { delete(value, name) }) || removed
 			}
 		}
 	case []any:
 		for i, child := range value {
 			if path[0] == "*" {
-				visit(child, func() { value[i] = nil })
+				removed = removeFromChild(child, path[1:], entries, func() { value[i] = nil }) || removed
 			}
 		}
 	}
 	return removed
 }
 
-// undeclaredSecrets returns the secrets of an Iceberg response that its spec may not declare. Servers
-// answer a commit with the body of loadTable, and users put credentials into properties.
-func undeclaredSecrets(response jsonObject) (secrets []Secret) {
-	for _, secret := range tableSecrets {
-		if member, _, _ := strings.Cut(secret.Pointer[1:], "/"); response[member] != nil {
-			secrets = append(secrets, secret)
+// removeFromChild is removeSecret for a member or an element that matches a segment of the path. rest has
+// the following segments, and remove removes the child itself.
+func removeFromChild(child any, rest []string, entries bool, remove func()) (removed bool) {
+	settings, isObject := child.(map[string]any)
+	switch {
+	case len(rest) > 0:
+		return removeSecret(child, rest, entries)
+	case child == nil:
+		return false
+	case !entries || !isObject:
+		remove()
+		return true
+	}
+	for name, setting := range settings {
+		if text, _ := setting.(string); secretname.Matches(name) || secretname.InURL(text) {
+			delete(settings, name)
+			removed = true
 		}
 	}
-	if hasSecretProperty(response) {
-		secrets = append(secrets, Secret{"/properties", true})
-	}
-	if hasSecretProperty(splitObject(response["metadata"])) {
-		secrets = append(secrets, Secret{"/metadata/properties", true})
-	}
-	return secrets
-}
-
-// hasSecretProperty reports whether a namespace or metadata has a property with the name of a secret.
-func hasSecretProperty(object jsonObject) bool {
-	for name := range splitObject(object["properties"]) {
-		if secretname.Matches(name) {
-			return true
-		}
-	}
-	return false
+	return removed
 }

@@ -9,7 +9,7 @@ import (
 type servedOperations struct {
 	mu         sync.RWMutex
 	operations []*Operation
-	generated  map[icebergID]*Operation
+	generated  map[string]*Operation // by the ID in Iceberg's spec
 }
 
 func (s *servedOperations) add(e endpoint) {
@@ -19,11 +19,11 @@ func (s *servedOperations) add(e endpoint) {
 		return
 	}
 	s.operations = append(s.operations, e.op)
-	if e.iceberg != "" && !isStandard(e.op) {
+	if e.hasRule() && !isStandard(e.op) {
 		if s.generated == nil {
-			s.generated = map[icebergID]*Operation{}
+			s.generated = map[string]*Operation{}
 		}
-		s.generated[e.iceberg] = e.op
+		s.generated[e.standard.ID] = e.op
 	}
 }
 
@@ -38,7 +38,7 @@ func (s *servedOperations) list() []*Operation {
 func (s *servedOperations) prefer(e endpoint) endpoint {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if op := s.generated[e.iceberg]; op != nil && op.Idempotent && isStandard(e.op) {
+	if op := s.generated[e.standard.ID]; op != nil && op.Idempotent && isStandard(e.op) {
 		e.op = op
 	}
 	return e

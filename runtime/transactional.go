@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -14,9 +15,11 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	ctx, cancel := k.detachedContext(k.g.cfg.ExecutionTimeout)
 	defer cancel()
 	k.state.key, k.state.takenOver = k.claim.Key, k.wasLost
-	if k.state.takenOver && k.refusesRerun(ctx) { // the lost attempt ran in two-phase mode
-		k.observe(EventUnknown)
-		return nil, rerunRefusedError()
+	if k.wasLost { // the lost attempt ran in two-phase mode
+		if v := k.decideRerun(ctx, verdict.Evidence{}); v.Action != verdict.Run {
+			k.observe(EventUnknown)
+			return nil, verdictError(v, nil)
+		}
 	}
 	k.claim.Token = store.NewToken()
 	if k.g.exclusive == nil { // such a store reads the record first only for a retry
@@ -77,11 +80,11 @@ func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcom
 	case !a.isFinal():
 		k.observe(EventReleased)
 		k.shareOutcome(nil)
-		return k.sendResponse(k.correctCommit(a, k.isKeyFresh()))
+		return k.sendResponse(k.recovery.correct(a, k.isKeyFresh()))
 	}
 	k.observe(EventExecuted)
 	k.shareOutcome(outcome)
-	return k.sendResponse(k.correctCommit(a, k.isKeyFresh()))
+	return k.sendResponse(k.recovery.correct(a, k.isKeyFresh()))
 }
 
 // handleTransactionError reports the events of a failed transaction and returns its error response.

@@ -63,6 +63,14 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	return k.storeAndSend(a, stored, onlyAttempt)
 }
 
+// verify checks an attempt right after its end. It returns the response to send, and the attempt to store
+// for the retry.
+func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *attempt) {
+	k.mayRunFor = a.mayRunFor
+	sent, stored, k.isUnobserved = k.recovery.verify(ctx, k, a)
+	return sent, stored
+}
+
 // storeAndSend sends the response of a, after it has stored the result for retries. stored is
 // usually the same attempt.
 func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool) error {

@@ -1,0 +1,89 @@
+// Package routers has the code that depends on details of other people's routers. It imports none of
+// them. `make routers` tests it with these versions:
+//
+//   - chi v5.5.0: the name of its context key
+//   - Fiber v2.52.16 and v3.7.0: the name of the function in adaptor.HTTPMiddleware
+//   - Gin v1.12.0: the method Written of its writer
+package routers
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"runtime"
+	"slices"
+	"strings"
+)
+
+// WithoutChiRoute returns a context that hides the result of an outer chi router. An inner chi router would
+// take the method and the path from it, and run the mutation's handler for a read.
+func WithoutChiRoute(ctx context.Context) context.Context { return unroutedContext{ctx} }
+
+type unroutedContext struct{ context.Context }
+
+func (c unroutedContext) Value(key any) any {
+	if named, ok := key.(fmt.Stringer); ok && named.String() == "chi context value RouteContext" {
+		return nil
+	}
+	return c.Context.Value(key)
+}
+
+// IsFiberMiddleware reports whether Fiber's adaptor.HTTPMiddleware applies the calling middleware to a
+// handler. That adapter runs the handler after the middleware has returned, so the guard would store an empty
+// 200. Only the stack distinguishes it from adaptor.HTTPHandler, which works.
+func IsFiberMiddleware() bool {
+	var callers [6]uintptr // few, because Echo applies its middlewares for each request
+	return slices.ContainsFunc(callers[:runtime.Callers(3, callers[:])], func(pc uintptr) bool {
+		caller := runtime.FuncForPC(pc - 1)
+		if !strings.Contains(caller.Name(), ".HTTPMiddleware.") {
+			return false
+		}
+		file, _ := caller.FileLine(pc - 1)
+		return strings.Contains(file, "gofiber/")
+	})
+}
+
+// sharedWriter is the writer of a router such as Gin, which gives it to the handlers in its own context.
+type sharedWriter interface {
+	http.ResponseWriter
+	Written() bool
+}
+
+// BypassWriter wraps a writer that handlers can reach past a middleware. It discards the middleware's
+// response if a handler has already responded to the client.
+type BypassWriter struct {
+	sharedWriter
+	isBypassed bool
+}
+
+// NewBypassWriter returns nil if w is not the writer of a router such as Gin.
+func NewBypassWriter(w http.ResponseWriter) *BypassWriter {
+	if shared, ok := w.(sharedWriter); ok {
+		return &BypassWriter{sharedWriter: shared}
+	}
+	return nil
+}
+
+// DetectBypass reports whether a handler has responded to the client. If so, w discards later writes.
+func (w *BypassWriter) DetectBypass() bool {
+	w.isBypassed = w.Written()
+	return w.isBypassed
+}
+
+// Unwrap lets http.ResponseController find the router's writer.
+func (w *BypassWriter) Unwrap() http.ResponseWriter { return w.sharedWriter }
+
+// WriteHeader implements http.ResponseWriter.
+func (w *BypassWriter) WriteHeader(status int) {
+	if !w.isBypassed {
+		w.sharedWriter.WriteHeader(status)
+	}
+}
+
+// Write implements http.ResponseWriter.
+func (w *BypassWriter) Write(p []byte) (int, error) {
+	if w.isBypassed {
+		return len(p), nil
+	}
+	return w.sharedWriter.Write(p)
+}

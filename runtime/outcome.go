@@ -1,0 +1,184 @@
+package runtime
+
+import (
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// This file converts the response of an attempt to the outcome in its record, and back.
+
+// replayedHeaders are the response headers that are stored for every operation. Iceberg's Java
+// client finds ETag only in this spelling.
+var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
+
+// outcomeOf returns the outcome to store for an attempt. It contains the handler's summary, or else
+// the response body without secrets. If the body is too large, or has large metadata that a replay
+// can load, the outcome has the kind store.KindOmitted and no body.
+func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
+	o := &store.Outcome{Status: a.status, Header: http.Header{}, Kind: store.KindOmitted}
+	for name, values := range a.header {
+		if slices.Contains(replayedHeaders, name) || slices.Contains(k.state.op.Headers, http.CanonicalHeaderKey(name)) {
+			o.Header[name] = slices.Clone(values)
+		}
+	}
+	o.Header.Del("Content-Encoding")
+	o.Header.Del("Content-Length")
+	note := k.newNote(a)
+	if a.state.summarized && a.succeeded {
+		o.Kind, o.Payload = store.KindSummary, a.state.summary
+	} else if body, ok := k.bodyToStore(a, &note); ok {
+		setBody(o, body)
+	}
+	note.addTo(o)
+	return o
+}
+
+// bodyToStore returns the body of a response without its secrets, or false if the record must have no body.
+func (k *keyedRequest) bodyToStore(a *attempt, note *replayNote) (body []byte, ok bool) {
+	body, err := decodeResponse(a.header, k.w.Header(), a.body.Bytes(), maxStoredBody)
+	ok = err == nil
+	if ok && k.state.position.wrapsServer() && isJSON(a.header) { // generated handlers have filtered their response
+		body = k.state.op.filter(a.status, body)
+	}
+	if ok && a.succeeded {
+		secrets, omit := k.recovery.findSecrets(body, note)
+		if omit {
+			return nil, false
+		}
+		if len(body) > 0 && len(secrets) > 0 {
+			body, ok = removeSecrets(body, secrets)
+		}
+	}
+	if !ok || int64(len(body)) > k.g.cfg.MaxStoredBody {
+		k.observe(EventOmitted)
+		k.log().Warn("response stored without its body, so it cannot be replayed", slog.Int("bytes", len(body)))
+		return nil, false
+	}
+	return body, true
+}
+
+// setBody puts a copy of a body into an outcome. It compresses a large body.
+func setBody(o *store.Outcome, body []byte) {
+	o.Kind, o.Payload = store.KindBody, slices.Clone(body)
+	if len(body) >= minCompressedBody {
+		if compressed := encoder().EncodeAll(body, nil); len(compressed) < len(body) {
+			o.Kind, o.Payload = store.KindZstd, compressed
+		}
+	}
+	// A replay would take the handler's invalid JSON for a damaged record.
+	if o.Kind == store.KindBody && hasInvalidJSON(o) {
+		if len(body) == 0 {
+			o.Header.Del("Content-Type")
+		} else {
+			o.Kind, o.Payload = store.KindZstd, encoder().EncodeAll(body, nil)
+		}
+	}
+}
+
+// hasInvalidJSON reports whether an uncompressed body is not the JSON that its media type promises.
+func hasInvalidJSON(o *store.Outcome) bool {
+	return len(o.Header["Content-Type"]) > 0 && isJSON(o.Header) && bodyAllowed(o.Status) && !json.Valid(o.Payload)
+}
+
+// minCompressedBody is the size in bytes from which bodies are compressed.
+const minCompressedBody = 1 << 10
+
+// The encoder and the decoder are safe for concurrent use. Their options are valid, so there
+// is no error.
+var (
+	encoder = sync.OnceValue(func() *zstd.Encoder {
+		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(true))
+		return e
+	})
+	decoder = sync.OnceValue(func() *zstd.Decoder {
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(maxStoredBody))
+		return d
+	})
+)
+
+// storedBody returns the body in an outcome, or the reason why it has no usable body.
+func storedBody(o *store.Outcome) ([]byte, error) {
+	switch o.Kind {
+	case store.KindBody:
+		if hasInvalidJSON(o) { // a compressed body has a checksum
+			return nil, errors.New("its body is not valid JSON")
+		}
+		return o.Payload, nil
+	case store.KindZstd:
+		body, err := decoder().DecodeAll(o.Payload, nil)
+		if err != nil || len(o.Payload) == 0 {
+			return nil, errors.New("its body cannot be decompressed")
+		}
+		return body, nil
+	case store.KindOmitted:
+		return nil, errors.New("the response was too large to be stored")
+	}
+	return nil, errors.New("its kind is unknown")
+}
+
+// isJSON reports whether a body is JSON by its media type. A missing media type counts as JSON.
+func isJSON(header http.Header) bool {
+	mediaType, _, _ := strings.Cut(header.Get("Content-Type"), ";")
+	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
+	return mediaType == "" || mediaType == "application/json" || strings.HasSuffix(mediaType, "+json")
+}
+
+// noteHeader is a stored header that is never sent. Its value is a replayNote, as a URL query.
+const noteHeader = "Onceberg-Replay"
+
+// replayNote has the facts about the first attempt that a replay needs.
+type replayNote struct {
+	credentials, principal string // digests; empty if the sender had none, or if the binding has the principal
+	uuid                   string // of the table or view in the response
+	hadSecrets             bool
+	wasAnonymous           bool // the server has served it without the authentication that the spec requires
+}
+
+func noteOf(o *store.Outcome) replayNote {
+	values, _ := url.ParseQuery(o.Header.Get(noteHeader))
+	return replayNote{values.Get("credentials"), values.Get("principal"), values.Get("uuid"), values.Has("renew"), values.Has("anonymous")}
+}
+
+func (n replayNote) addTo(o *store.Outcome) {
+	if n == (replayNote{}) {
+		return
+	}
+	values := url.Values{}
+	for name, value := range map[string]string{"credentials": n.credentials, "principal": n.principal, "uuid": n.uuid} {
+		if value != "" {
+			values.Set(name, value)
+		}
+	}
+	if n.hadSecrets {
+		values.Set("renew", "1")
+	}
+	if n.wasAnonymous {
+		values.Set("anonymous", "1")
+	}
+	o.Header.Set(noteHeader, values.Encode())
+}
+
+// newNote returns a note that identifies the sender of an attempt.
+func (k *keyedRequest) newNote(a *attempt) (note replayNote) {
+	if Principal(k.r.Context()) != "" {
+		return note
+	}
+	note.wasAnonymous = k.lacksRequiredAuth()
+	if credentials := k.credentials(); len(credentials) > 0 {
+		note.credentials = k.digest(credentials...)
+	}
+	if name := a.principal.name(); name != "" {
+		note.principal = k.digest(name)
+	}
+	return note
+}

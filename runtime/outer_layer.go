@@ -1,0 +1,118 @@
+package runtime
+
+import (
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+)
+
+// This file replaces the refusals of commits that do not reach the guard, such as the 401 of an authentication.
+
+// wrapServer returns the outer layer for a server in which the guard runs after the authentication.
+// The layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
+func (g *Guard) wrapServer(server http.Handler) http.Handler {
+	routes := newRoutes(slices.DeleteFunc(g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		route, _ := routes.find(r.Method, escapedPath(r))
+		if route == nil || g.isWrapping(r, route.op) {
+			server.ServeHTTP(w, r)
+			return
+		}
+		r = entry.Mark(r, routerOf(server, r))
+		if point := entry.Of(r.Context()); point != nil && route.op.StateUnknown {
+			var leave func()
+			r, leave = g.arrive(r, route.op)
+			defer leave()
+			w = &refusalWriter{ResponseWriter: w, g: g, r: point.Request.WithContext(r.Context()), op: route.op, point: point, outer: w.Header().Clone()}
+		}
+		server.ServeHTTP(w, r)
+	})
+}
+
+// refusalWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
+type refusalWriter struct {
+	http.ResponseWriter
+	g        *Guard
+	r        *http.Request
+	op       *Operation
+	point    *entry.Point
+	outer    http.Header // the headers before the server ran
+	replaced bool
+}
+
+func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// Flush implements http.Flusher.
+func (w *refusalWriter) Flush() { _ = http.NewResponseController(w.ResponseWriter).Flush() }
+
+func (w *refusalWriter) WriteHeader(status int) {
+	if w.replaced {
+		return
+	}
+	e := statusError(status)
+	switch {
+	case isTimeout(status):
+		e = timeoutError()
+	case status == http.StatusForbidden && !w.point.IsClaimed() && w.g.repeatsSuccess(w.r):
+		w.replaced = true
+		clear(w.Header())
+		maps.Copy(w.Header(), w.outer)
+		w.ResponseWriter.WriteHeader(http.StatusNoContent)
+		return
+	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) &&
+		!w.point.IsClaimed() && w.g.repeatsJavaCommit(w.r, w.op):
+		e = refusedRetryError(e)
+	case isClientError(status) && !w.point.IsClaimed():
+		e = toError(w.g.Refuse(w.r, w.op, e))
+	}
+	if w.replaced = e.Status != status; !w.replaced {
+		w.ResponseWriter.WriteHeader(status)
+		return
+	}
+	clear(w.Header())
+	maps.Copy(w.Header(), w.outer)
+	w.g.sendError(&responseWriter{ResponseWriter: w.ResponseWriter}, w.r, w.op, e)
+}
+
+func (w *refusalWriter) Write(p []byte) (int, error) {
+	if w.replaced {
+		return len(p), nil
+	}
+	return w.ResponseWriter.Write(p)
+}
+
+// repeatsSuccess reports whether a refused request is DuckDB's repetition of a commit that has succeeded
+// on this node. Only its writer knows the commit's random IDs.
+func (g *Guard) repeatsSuccess(r *http.Request) bool {
+	if !iceberg.EngineOf(r.Header).DeletesAfterAnyError() || r.Body == nil {
+		return false
+	}
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
+	id := newCommitID(r, body)
+	g.awaitOtherAttempts(r.Context(), id)
+	return g.commits.others(id).succeeded && isRecognizableCommit(body)
+}
+
+// repeatsJavaCommit reports whether a refused request of Iceberg's Java client has no key, and repeats a
+// commit that this node may have applied. Unlike DuckDB and PyIceberg, Java does not renew its token after a 401.
+func (g *Guard) repeatsJavaCommit(r *http.Request, op *Operation) bool {
+	if !iceberg.EngineOf(r.Header).DeletesAfterExpiredToken() || r.Header.Get(op.KeyHeader) != "" || r.Body == nil {
+		return false
+	}
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
+	return g.commits.others(newCommitID(r, body)).mayBeApplied && isRecognizableCommit(body)
+}
+
+// isRecognizableCommit reports whether a body is a commit with random IDs, so that an equal body is its repetition.
+func isRecognizableCommit(body []byte) bool {
+	request, err := commitcheck.ParseTransaction(body)
+	if err == nil && len(request.Changes) == 0 {
+		request, err = commitcheck.ParseUpdateTable(body)
+	}
+	return err == nil && request.IsRecognizable()
+}

@@ -1,0 +1,166 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file finds the true outcome of a commit whose handler has not reported a success. Clients
+// delete the files of a commit after a 4xx, and DuckDB after any error.
+
+// isCheckedCommit reports whether the request is a commit to tables that the guard may look for with reads.
+func (r *ruleRecovery) isCheckedCommit() bool {
+	return r.rule.Effect == iceberg.Commit && r.state.position.entry != nil
+}
+
+// runWithoutKey remembers each commit, because no record shows that a later request repeats it.
+func (r *ruleRecovery) runWithoutKey(ctx context.Context) *attempt {
+	if !r.isCheckedCommit() {
+		return r.runBuffered(ctx)
+	}
+	r.commit = newCommitID(r.r, r.state.body)
+	finish := r.g.commits.start(r.commit)
+	a := r.runBuffered(ctx)
+	finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown, succeeded: a.reportsSuccess()})
+	return r.correct(a, false)
+}
+
+func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
+	if !r.isCheckedCommit() {
+		return a
+	}
+	var table jsonObject
+	facts := verdict.CommitFacts{
+		MarkedNotApplied:         a.isMarkedNotApplied(),
+		HasKey:                   r.state.key != "",
+		IsFirst:                  isFirst,
+		DeletesAfterAnyError:     r.engine().DeletesAfterAnyError(),
+		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
+		Search: func() (found verdict.Search) {
+			found, table = r.searchCommit()
+			return found
+		},
+	}
+	if !a.isSilent {
+		facts.Status = a.status
+	}
+
+	switch v := verdict.AfterCommit(facts); v.Action {
+	case verdict.Keep:
+		return a
+	case verdict.SucceedWithoutData:
+		return r.replaceBySuccess(a, r.commitSuccess(r.r.Context(), nil))
+	case verdict.Succeed:
+		return r.replaceBySuccess(a, r.commitSuccess(r.r.Context(), table))
+	default:
+		return r.failedAttempt(r.r.Context(), verdictError(v, a.state.cause))
+	}
+}
+
+// searchCommit returns the facts about the commit in the catalog and on this node, and the last table
+// that it has loaded.
+func (r *ruleRecovery) searchCommit() (verdict.Search, jsonObject) {
+	request := r.parseCommit()
+	if request == nil || !request.IsRecognizable() {
+		return verdict.Search{Presence: verdict.Unrecognizable}, nil
+	}
+	state := r.findCommit(request)
+	if !state.InEffect && r.engine().DeletesAfterAnyError() && r.g.awaitOtherAttempts(r.r.Context(), r.commit) {
+		state = r.findCommit(request)
+	}
+	others := r.g.commits.others(r.commit)
+	return verdict.Search{
+		Presence:         state.presence(),
+		Read:             state.last.result,
+		TableByTable:     len(request.Changes) > 1 && r.g.transactional == nil,
+		OtherMayApply:    others.mayBeApplied,
+		OtherSucceeded:   others.succeeded,
+		FailsRequirement: state.failsRequirement,
+	}, state.last.object
+}
+
+// commitSuccess returns the response for a commit that is in its tables. table may be nil.
+func (r *ruleRecovery) commitSuccess(ctx context.Context, table jsonObject) *attempt {
+	if r.rule.IsTransaction() {
+		return r.whenDurable(ctx, r.newSuccess(http.StatusNoContent, nil))
+	}
+	return r.whenDurable(ctx, r.loadedSuccess(table))
+}
+
+// parseCommit returns nil if the request is no commit to tables, or if its body is invalid.
+func (r *ruleRecovery) parseCommit() *commitcheck.Request {
+	if r.rule.Effect != iceberg.Commit {
+		return nil
+	}
+	parse := commitcheck.ParseUpdateTable
+	if r.rule.IsTransaction() {
+		parse = commitcheck.ParseTransaction
+	}
+	request, _ := parse(r.decodedBody())
+	return request
+}
+
+var errNotRead = errors.New("the table cannot be read")
+
+// findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
+func (r *ruleRecovery) findCommit(request *commitcheck.Request) commitState {
+	state := commitState{request: request, tables: map[*commitcheck.Commit][]byte{}}
+	state.Resolution, _ = request.Resolve(func(change commitcheck.Change) ([]byte, error) {
+		path := r.rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
+		if change.Name == "" {
+			_, path = r.objectPaths()
+		}
+		switch state.last = r.readPatiently(path); {
+		case state.last.result == verdict.ReadFailed, state.last.status == http.StatusUnauthorized:
+			return nil, errNotRead
+		case !state.last.object.isCommitted(): // the other tables of a transaction may still have a proof
+			return nil, nil
+		}
+		state.tables[change.Commit] = state.last.object["metadata"]
+		return state.tables[change.Commit], nil
+	})
+	return state
+}
+
+// commitState is the state of a commit in the server's tables.
+type commitState struct {
+	commitcheck.Resolution
+	request *commitcheck.Request
+	last    reading // of the last table
+	tables  map[*commitcheck.Commit][]byte
+}
+
+func (s commitState) presence() verdict.Presence {
+	switch {
+	case s.InEffect:
+		return verdict.InEffect
+	case s.State == commitcheck.Applied:
+		return verdict.Undone
+	case s.Partial:
+		return verdict.InPart
+	case s.Superseded:
+		return verdict.Superseded
+	case s.State == commitcheck.NotApplied:
+		return verdict.Absent
+	case s.KeepFiles && !s.confirmsRefusal(commitcheck.Attempts{}):
+		return verdict.Hidden
+	}
+	return verdict.Unproven
+}
+
+// failsRequirement reports whether an attempt that still runs must fail.
+func (s commitState) failsRequirement() bool {
+	return s.confirmsRefusal(commitcheck.Attempts{MayHaveApplied: true})
+}
+
+func (s commitState) confirmsRefusal(attempts commitcheck.Attempts) bool {
+	isAbsent, _ := s.request.ConfirmsRefusal(attempts, func(change commitcheck.Change) ([]byte, error) {
+		return s.tables[change.Commit], nil
+	})
+	return isAbsent
+}

@@ -1,0 +1,244 @@
+package runtime
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file uses reads to find out whether a failed attempt has changed an Iceberg catalog. It is
+// needed only in two-phase mode. A commit can be found in its table. For a drop, a rename and other
+// requests that must not run twice, the guard compares the object before and after the attempt.
+
+// firstState describes the start of the first attempt. The reservation keeps it as store.Claim.Audit.
+type firstState struct {
+	start  int64  // in Unix milliseconds, by the clock of the node
+	before string // see fingerprint
+	file   string // see fileDigest
+}
+
+const (
+	evidenceFormat = "start=%d before=%q file=%q"
+	// slowAttempt is the duration from which other requests may have undone a change during its attempt.
+	slowAttempt = 5 * time.Second
+)
+
+func firstStateOf(k *keyedRequest) (s firstState) {
+	_, _ = fmt.Sscanf(strings.TrimPrefix(k.claim.Audit, unobservedMark), evidenceFormat, &s.start, &s.before, &s.file) // missing values prove nothing
+	return s
+}
+
+func (r *ruleRecovery) collectEvidence(k *keyedRequest) string {
+	if !r.state.position.canRead {
+		return ""
+	}
+	if r.rule.Effect != iceberg.Commit && !r.isSafeToRepeat() {
+		path, _ := r.objectPaths()
+		r.before = r.read(path)
+	}
+	return fmt.Sprintf(evidenceFormat, r.g.cfg.Now().UnixMilli(), r.fingerprint(k, r.before), fileDigest(k, r.before))
+}
+
+func (r *ruleRecovery) isSafeToRepeat() bool {
+	return commitcheck.MayRunAgain(r.rule.StandardID(), r.decodedBody())
+}
+
+// fingerprint returns a digest of the part of an object that the request changes. It is empty if the
+// read has not returned a valid object.
+func (r *ruleRecovery) fingerprint(k *keyedRequest, found reading) string {
+	if found.result != verdict.ReadFound {
+		return ""
+	}
+	object := commitcheck.Object{Location: found.object["metadata-location"], Metadata: found.object["metadata"], Properties: propertiesOf(found.object)}
+	if footprint := object.Footprint(r.rule.StandardID(), r.decodedBody()); footprint != "" {
+		return k.digest(footprint)
+	}
+	return ""
+}
+
+// fileDigest returns a digest of the metadata location of a table or view, or an empty string.
+func fileDigest(k *keyedRequest, found reading) string {
+	if !found.object.isCommitted() {
+		return ""
+	}
+	return k.digest(string(found.object["metadata-location"]))
+}
+
+func propertiesOf(namespace jsonObject) (properties map[string]string) {
+	_ = json.Unmarshal(namespace["properties"], &properties) // the member is optional
+	return properties
+}
+
+// verify reads at once, because other requests may hide the change before the retry arrives.
+func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) (sent, stored *attempt, isUnobserved bool) {
+	if a.reportsSuccess() || !r.state.position.canRead || r.isHarmless() {
+		return a, a, false
+	}
+	isSlow, request := time.Since(k.startedAt) > slowAttempt, r.parseCommit()
+	if request == nil || !request.IsRecognizable() {
+		return r.verifyChange(ctx, k, a, verdict.FailureFacts{IsSlow: isSlow, IsCommit: request != nil})
+	}
+	a = r.correct(a, k.isKeyFresh())
+	// The history of a table shows a commit later too, but a new table may get another name.
+	return a, a, !a.succeeded && createsTable(request) && (isSlow || r.inspect(ctx, k).Read != verdict.ReadMissing)
+}
+
+// verifyChange is verify for a request that has no random ID to look for.
+func (r *ruleRecovery) verifyChange(
+	ctx context.Context, k *keyedRequest, a *attempt, facts verdict.FailureFacts,
+) (sent, stored *attempt, isUnobserved bool) {
+	if isClientError(a.status) && a.classify(true) != resultUnknown || a.isMarkedNotApplied() {
+		return a, a, false
+	}
+	found := r.inspect(ctx, k)
+	facts.IsSilent, facts.MayStillRun, facts.SafeToRepeat, facts.Evidence = a.succeeded, a.mayRunFor > 0, r.isSafeToRepeat(), found.Evidence
+
+	switch v := verdict.AfterFailure(facts); v.Action {
+	case verdict.Succeed:
+		return found.success, found.success, false
+	case verdict.KeepAndStoreSuccess:
+		found.success.principal = a.principal
+		return a, found.success, false
+	case verdict.StateUnknown:
+		a = r.failedAttempt(ctx, verdictError(v, nil))
+	}
+	return a, a, facts.LeavesUnobserved()
+}
+
+func (r *ruleRecovery) lossFacts(*keyedRequest) verdict.LossFacts {
+	return verdict.LossFacts{SafeToRepeat: r.isSafeToRepeat()}
+}
+
+func (r *ruleRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) finding {
+	_, path := r.objectPaths()
+	if found, isFinal := r.askReconcile(ctx, k, path); isFinal {
+		return found
+	}
+	return r.inspect(ctx, k)
+}
+
+// askReconcile calls Config.Reconcile if the caller may see its result. If isFinal is false, the hook has
+// no result, and reads may find one. path loads the object of the request, and may be empty.
+func (r reader) askReconcile(ctx context.Context, k *keyedRequest, path string) (_ finding, isFinal bool) {
+	if r.g.cfg.Reconcile != nil && r.g.cfg.Authorize == nil { // the hook's response needs the same right as a replay
+		if found := r.read(cmp.Or(path, iceberg.NamespacesPath)); found.result == verdict.ReadFailed || r.mayBeRefused(found) {
+			return finding{Evidence: verdict.Evidence{Read: found.result}}, true
+		}
+	}
+	found := k.reconcile(ctx)
+	return found, found.Trace != verdict.NoProof
+}
+
+// inspect reads the object of the request, and compares it with the state before the first attempt.
+func (r *ruleRecovery) inspect(ctx context.Context, k *keyedRequest) (found finding) {
+	if request := r.parseCommit(); request != nil {
+		found = r.inspectCommit(ctx, k, request)
+	} else if r.isSafeToRepeat() && !r.isHarmless() {
+		_, path := r.objectPaths()
+		found.Creates, found.Read = true, r.readPatiently(path).result
+	} else if first := firstStateOf(k); first.before != "" {
+		found = r.inspectObject(ctx, k, first)
+	}
+	found.Unobserved = k.wasUnobserved
+	return found
+}
+
+func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, request *commitcheck.Request) (found finding) {
+	if start := firstStateOf(k).start; start != 0 {
+		request.Start = time.UnixMilli(start)
+	}
+	state := r.findCommit(request)
+	found.Read, found.Creates = state.last.result, createsTable(request)
+	// The handler of a change without a snapshot has outlived its attempt, and may still apply the change.
+	mayStillRun := strings.HasPrefix(k.claim.Audit, unobservedMark) && !request.IsRecognizable() && !found.Creates
+	switch {
+	case state.InEffect:
+		found.Trace, found.success = verdict.ResultShown, r.commitSuccess(ctx, state.last.object)
+	case state.KeepFiles:
+		found.Trace = verdict.FilesInUse
+	case state.Superseded:
+		found.Trace = verdict.RuledOut
+	case state.State == commitcheck.NotApplied && !mayStillRun:
+		found.Trace, found.MayStillApply = verdict.NotInHistory, request.IsRecognizable() && !state.failsRequirement()
+	}
+	return found
+}
+
+func createsTable(request *commitcheck.Request) bool {
+	return slices.ContainsFunc(request.Changes, func(c commitcheck.Change) bool { return c.Commit.Creates() })
+}
+
+func (r *ruleRecovery) inspectObject(ctx context.Context, k *keyedRequest, first firstState) (found finding) {
+	source, _ := r.objectPaths()
+	now := r.readPatiently(source)
+	found.Read = now.result
+	isPlainDrop := r.r.Method == http.MethodDelete && !strings.EqualFold(r.r.URL.Query().Get("purgeRequested"), "true")
+	switch {
+	case now.result != verdict.ReadFound && now.result != verdict.ReadMissing:
+	case r.fingerprint(k, now) != first.before:
+		if success := r.successOfChange(k, first.before, now); success != nil {
+			found.Trace, found.success = verdict.ResultShown, r.whenDurable(ctx, success)
+		}
+	case isPlainDrop && now.object.isCommitted() && fileDigest(k, now) == first.file:
+		found.Trace = verdict.SameFile
+	default:
+		found.Trace = verdict.Unchanged
+	}
+	return found
+}
+
+// successOfChange returns the response to a request if the changed object shows its result, or nil.
+// No read shows the result of a drop: a missing table may have been renamed.
+func (r *ruleRecovery) successOfChange(k *keyedRequest, before string, now reading) *attempt {
+	switch r.rule.Effect {
+	case iceberg.Rename:
+		_, destination := r.objectPaths()
+		if r.fingerprint(k, r.readPatiently(destination)) == before {
+			return r.newSuccess(http.StatusNoContent, nil)
+		}
+	case iceberg.Replace:
+		if commit, err := commitcheck.Parse(r.decodedBody()); err == nil {
+			if inEffect, _ := commit.IsInEffect(now.object["metadata"]); inEffect {
+				return r.loadedSuccess(now.object)
+			}
+		}
+	case iceberg.Register:
+		if r.r.Header.Get(delegationHeader) == "" && slices.Equal(now.object["metadata-location"], splitObject(r.decodedBody())["metadata-location"]) {
+			return r.loadedSuccess(now.object)
+		}
+	case iceberg.SetProperties:
+		if now.result == verdict.ReadFound {
+			return r.successOfProperties(k, propertiesOf(now.object))
+		}
+	}
+	return nil
+}
+
+// successOfProperties returns the response to a change of properties if it is in effect, or nil.
+func (r *ruleRecovery) successOfProperties(k *keyedRequest, now map[string]string) *attempt {
+	if !(commitcheck.Object{Properties: now}).HasProperties(r.decodedBody()) {
+		return nil
+	}
+	request, before := iceberg.ParsePropertyChanges(r.decodedBody()), propertiesOf(r.before.object)
+	response := map[string][]string{"updated": {}, "removed": {}}
+	response["updated"] = append(response["updated"], slices.Sorted(maps.Keys(request.Updates))...)
+	for _, name := range request.Removals {
+		list := "missing"
+		if _, existed := before[name]; existed || k.wasLost { // a retry has not seen the earlier properties
+			list = "removed"
+		}
+		response[list] = append(response[list], name)
+	}
+	text, _ := json.Marshal(response) // cannot fail on strings
+	return r.newSuccess(http.StatusOK, splitObject(text))
+}

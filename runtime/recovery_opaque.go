@@ -1,0 +1,55 @@
+package runtime
+
+import (
+	"context"
+
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+	"github.com/onceberg/onceberg/store"
+)
+
+// opaqueRecovery is the recovery of an operation whose effect the guard does not know. No read can show
+// the outcome of such a request. In Protect, a read can still show that the server accepts the caller.
+type opaqueRecovery struct{ reader }
+
+func (o opaqueRecovery) traits() traits { return o.engineTraits() }
+
+func (opaqueRecovery) recheck() reading { return reading{} }
+
+func (opaqueRecovery) collectEvidence(*keyedRequest) string { return "" }
+
+func (opaqueRecovery) verify(_ context.Context, _ *keyedRequest, a *attempt) (sent, stored *attempt, isUnobserved bool) {
+	return a, a, false
+}
+
+func (o opaqueRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) finding {
+	found, _ := o.askReconcile(ctx, k, "")
+	return found
+}
+
+func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
+	return verdict.LossFacts{
+		ReadOnly:     o.g.cfg.isReadOnly(o.state.op),
+		HasReconcile: o.g.cfg.Reconcile != nil,
+		MayBeFirst:   !k.wasLost && k.keyPredatesGuard(),
+		// Code that earlier releases have generated has no CheckKey.
+		ExpectsRerun: !o.state.position.isBeforeAuthentication() && o.state.op.CheckKey == nil,
+	}
+}
+
+func (o opaqueRecovery) runWithoutKey(ctx context.Context) *attempt { return o.runBuffered(ctx) }
+
+func (opaqueRecovery) correct(a *attempt, _ bool) *attempt { return a }
+
+func (o opaqueRecovery) findSecrets([]byte, *replayNote) (secrets []Secret, omit bool) {
+	return o.state.op.Secrets, false
+}
+
+func (o opaqueRecovery) checkReplay(k *keyedRequest, outcome *store.Outcome) replayCheck {
+	var found reading
+	if !o.isAuthorized() {
+		found = o.probe()
+	}
+	facts := o.replayFacts(k, outcome, noteOf(outcome), found)
+	facts.IsOpaque, facts.ListsNamespaces = true, o.listsNamespaces
+	return replayCheck{Verdict: verdict.OnReplay(facts), read: found}
+}

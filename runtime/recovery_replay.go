@@ -1,0 +1,108 @@
+package runtime
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+	"github.com/onceberg/onceberg/store"
+)
+
+// This file gathers the facts about the right to a replay. A replay does not reach the handler, which may
+// check the rights. So the guard reads the object of the request as the caller.
+
+func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check replayCheck) {
+	note := noteOf(o)
+	isIncomplete := isSuccess(o.Status) && o.Kind != store.KindSummary && (o.Kind == store.KindOmitted || r.needsSecrets(note))
+	_, path := r.objectPaths()
+	check.read = r.readForReplay(path, isIncomplete)
+
+	facts := r.replayFacts(k, o, note, check.read)
+	facts.IsIncomplete = isIncomplete
+	facts.IsPlan, facts.IsStaged = r.rule.Effect == iceberg.Plan, r.rule.IsStaged(r.decodedBody)
+	facts.DeletesAfterAnyError = r.rule.Effect == iceberg.Commit && r.engine().DeletesAfterAnyError()
+	facts.ReadsObject = path != ""
+	facts.IsSameObject = check.read.result == verdict.ReadFound && check.read.object.uuid() == note.uuid
+	facts.ListsNamespaces = r.listsNamespaces
+	facts.CanRebuild = func() bool {
+		check.success = r.rebuild(o, note, path, check.read)
+		return check.success != nil
+	}
+
+	if check.Verdict = verdict.OnReplay(facts); check.Action == verdict.SucceedWithoutData {
+		check.success = r.commitSuccess(r.r.Context(), nil)
+	}
+	return check
+}
+
+// readForReplay reads the object at path, if the caller's right or an incomplete record needs it.
+func (r *ruleRecovery) readForReplay(path string, isIncomplete bool) (found reading) {
+	isAuthorized := r.isAuthorized()
+	if isIncomplete {
+		found = r.readFor(forCredentials, cmp.Or(path, iceberg.NamespacesPath))
+	} else if !isAuthorized {
+		found = r.read(cmp.Or(path, iceberg.NamespacesPath))
+	}
+	if !isAuthorized && found.result == verdict.ReadFound && r.mayHaveRightsOutside() {
+		outer := r.readVia(pointAt(r.entryRequest()), forState, path)
+		if outer.result == verdict.ReadDenied && outer.status == http.StatusForbidden {
+			return outer
+		}
+	}
+	return found
+}
+
+// mayHaveRightsOutside reports whether a middleware before the entry point may allow this creation, but
+// forbid the read of its object. The replay would have new storage credentials.
+func (r *ruleRecovery) mayHaveRightsOutside() bool {
+	return r.rule.ReturnsObject() && !r.state.op.StateUnknown && r.state.position.entry.Server != nil && len(r.credentials()) > 0
+}
+
+// isAuthorized reports whether Config.Authorize replaces the read before a replay.
+func (r reader) isAuthorized() bool {
+	return r.g.cfg.Authorize != nil && (Principal(r.r.Context()) != "" || !r.state.position.canRead)
+}
+
+func (r reader) listsNamespaces() bool { return r.probe().result == verdict.ReadFound }
+
+// replayFacts returns the facts that do not depend on the rule of the operation. found is the caller's read.
+func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, found reading) verdict.ReplayFacts {
+	return verdict.ReplayFacts{
+		Status:            o.Status,
+		HasData:           isSuccess(o.Status) && (len(o.Payload) > 0 || o.Kind == store.KindOmitted),
+		IsOmitted:         o.Kind == store.KindOmitted,
+		HadSecrets:        note.hadSecrets,
+		IsCommit:          r.state.op.StateUnknown,
+		IsDelete:          r.r.Method == http.MethodDelete,
+		IsAuthorized:      r.isAuthorized(),
+		Caller:            r.callerOf(k, note, found),
+		LacksRequiredAuth: r.lacksRequiredAuth() && !note.wasAnonymous,
+		Read:              found.result,
+		ReadStatus:        found.status,
+	}
+}
+
+// callerOf compares the sender of a retry with that of the first attempt.
+func (r reader) callerOf(k *keyedRequest, note replayNote, found reading) verdict.Caller {
+	switch {
+	case r.isFirstCaller(k, note, found):
+		return verdict.FirstCaller
+	case note.principal != "" && found.principal != "":
+		return verdict.OtherPrincipal
+	case len(r.credentials()) == 0, r.lacksRequiredAuth():
+		return verdict.NoCredentials
+	}
+	return verdict.OtherCredentials
+}
+
+// isFirstCaller reports whether the retry has the principal or the credentials of the first attempt.
+func (r reader) isFirstCaller(k *keyedRequest, note replayNote, found reading) bool {
+	if note.principal != "" && (found.principal != "" || note.credentials == "") {
+		return note.principal == k.digest(found.principal)
+	}
+	if note.credentials == "" { // also if an earlier release has written the record
+		return Principal(r.r.Context()) != "" || !r.mayBeRefused(found)
+	}
+	return note.credentials == k.digest(r.credentials()...)
+}

@@ -1,0 +1,119 @@
+package runtime
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/internal/jsonread"
+)
+
+// newRecovery returns the recovery for the operation of a request.
+func newRecovery(x *exchange) recovery {
+	if x.state.hasRule() {
+		return &ruleRecovery{reader: reader{x}, rule: &x.state.standard.Rule}
+	}
+	return opaqueRecovery{reader{x}}
+}
+
+// ruleRecovery is the recovery of an operation with an iceberg.Rule. It reads the object of the request to
+// find out what an attempt has done, and whether a caller may see a replay. Its methods are in these files:
+//
+//	recovery_commit.go   the true outcome of a commit
+//	recovery_loss.go     the outcome of a failed or lost attempt in two-phase mode
+//	recovery_replay.go   the right to a replay
+//	recovery_secrets.go  the parts of a response that are not stored, and their return in a replay
+type ruleRecovery struct {
+	reader
+	rule   *iceberg.Rule
+	commit commitID // set for a commit without a key
+	before reading  // the object before this attempt; see collectEvidence
+}
+
+func (r *ruleRecovery) traits() traits {
+	t := r.engineTraits()
+	t.acceptsAnyUUID = r.rule.Effect == iceberg.Plan // DuckDB plans with version 4
+	t.hasPlainSuccess = true
+	t.needsBody = r.rule.ReturnsObject()
+	t.isCorrectedWithoutKey = r.isCheckedCommit()
+	return t
+}
+
+func (r *ruleRecovery) recheck() reading {
+	point := r.state.position.entry
+	if point == nil { // the hooks of Config replace all other reads
+		point = pointAt(r.r)
+	}
+	_, path := r.objectPathsAt(point.Request)
+	return r.readVia(point, forAuthentication, path)
+}
+
+// objectPaths returns the path of the request's object before and after the request. Both are empty if
+// there is no object, or if the guard sends no reads.
+func (r *ruleRecovery) objectPaths() (before, after string) {
+	if r.state.position.entry == nil {
+		return "", ""
+	}
+	return r.objectPathsAt(r.state.position.entry.Request)
+}
+
+// objectPathsAt is like objectPaths, for the request as a layer of the server has received it.
+func (r *ruleRecovery) objectPathsAt(received *http.Request) (before, after string) {
+	_, segments, ok := r.state.splitPath(received.URL)
+	if !ok {
+		return "", ""
+	}
+	return r.rule.ObjectPaths(segments, r.decodedBody, iceberg.DefaultSeparator)
+}
+
+// decodedBody returns the request body without its content codings.
+func (r *ruleRecovery) decodedBody() []byte {
+	body, _ := decodeResponse(r.r.Header, nil, r.state.body, r.state.maxBody)
+	return body
+}
+
+func (r *ruleRecovery) isHarmless() bool { return r.rule.IsHarmless(r.decodedBody) }
+
+// newSuccess returns a response that the guard has built. body may be nil.
+func (r *ruleRecovery) newSuccess(status int, body jsonObject) *attempt {
+	a := &attempt{status: status, succeeded: true, header: r.w.Header().Clone()}
+	if body != nil {
+		a.header.Set("Content-Type", "application/json")
+		a.body.Write(body.text())
+	}
+	return a
+}
+
+// loadedSuccess returns the response to the request with a table or view that a read has returned.
+func (r *ruleRecovery) loadedSuccess(loaded jsonObject) *attempt {
+	response := jsonObject{}
+	r.copyLoadedMembers(response, loaded)
+	return r.newSuccess(http.StatusOK, response)
+}
+
+// loadedMembers are the members of a response that loadTable and loadView return too.
+var loadedMembers = []string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config", "read-restrictions"}
+
+// copyLoadedMembers replaces the members of a response by those of a loaded table or view.
+func (r *ruleRecovery) copyLoadedMembers(response, loaded jsonObject) {
+	for _, name := range loadedMembers {
+		if text := loaded[name]; text != nil && r.rule.ReturnsMember(name) {
+			response[name] = text
+		}
+	}
+}
+
+// uuid returns the UUID of the table or view in a response, in lower case, or an empty string.
+func (o jsonObject) uuid() string {
+	for _, name := range []string{"table-uuid", "view-uuid"} {
+		if r := jsonread.New(o["metadata"]); r.Peek() == '{' && r.Find(name) && r.Peek() == '"' {
+			return strings.ToLower(string(r.Text()))
+		}
+	}
+	return ""
+}
+
+// isCommitted reports whether a response has a table or view with a metadata file. A staged table has no file.
+func (o jsonObject) isCommitted() bool {
+	return o["metadata"] != nil && !isOneOf(string(o["metadata-location"]), "", "null", `""`)
+}
