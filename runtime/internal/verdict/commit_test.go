@@ -1,0 +1,147 @@
+package verdict
+
+import (
+	"slices"
+	"testing"
+)
+
+// commitSituation has the value of each fact, also of those that AfterCommit does not ask for.
+type commitSituation struct {
+	CommitFacts
+	found            Search
+	failsRequirement bool
+}
+
+var commitStatuses = slices.Concat([]int{0, 200, 204}, refusals, serverFails)
+
+func anyCommit(c *chooser) (s commitSituation) {
+	s.Status = pick(c, commitStatuses...)
+	s.MarkedNotApplied = s.Status >= 400 && c.either()
+	s.HasKey = c.either()
+	s.IsFirst = s.HasKey && c.either()
+	s.DeletesAfterAnyError = c.either()
+	s.DeletesAfterExpiredToken = !s.DeletesAfterAnyError && c.either()
+
+	s.found.Presence = pick(c, Unproven, Unrecognizable, InEffect, Undone, InPart, Hidden, Absent, Superseded)
+	switch s.found.Presence {
+	case Unrecognizable:
+		return s
+	case InEffect, Absent, Superseded: // these need all tables
+		s.found.Read = ReadFound
+	default:
+		s.found.Read = pick(c, allReads...)
+	}
+	s.found.TableByTable = c.either()
+	s.found.OtherMayApply = !s.HasKey && c.either()
+	s.found.OtherSucceeded = s.found.OtherMayApply && c.either()
+	s.failsRequirement = s.found.Presence == Absent && c.either()
+	return s
+}
+
+// isApplied reports whether a table has the commit, or a part of it.
+func (s commitSituation) isApplied() bool { return isOneOf(s.found.Presence, InEffect, Undone, InPart) }
+
+// isNeverApplied reports whether the facts prove that no table has the commit, and that no run will add it.
+func (s commitSituation) isNeverApplied() bool {
+	switch {
+	case s.found.Presence == Superseded:
+		return true
+	case s.found.Presence == Absent:
+		return !s.found.OtherMayApply || s.failsRequirement
+	}
+	// The refusal of the only attempt is the truth, if the catalog applies a request as a whole.
+	return s.IsFirst && !s.isApplied() && !s.found.TableByTable
+}
+
+func TestAfterCommit(t *testing.T) {
+	t.Parallel()
+	type situation = commitSituation
+	decide := func(s situation) Verdict {
+		s.found.FailsRequirement = once(t, s.failsRequirement)
+		s.Search = once(t, s.found)
+		return AfterCommit(s.CommitFacts)
+	}
+	isRefused := func(s situation, v Verdict) bool { return v.Action == Keep && slices.Contains(refusals, s.Status) }
+	needsNewToken := func(s situation) bool { return isOneOf(s.Status, 401, 419) && !s.HasKey && !s.DeletesAfterExpiredToken }
+
+	checkAll(t, anyCommit, decide, rulesIn(t, "commit.go", "AfterCommit"), []invariant[situation]{
+		{
+			promise:  "rule 4: a commit that a table has gets no refusal",
+			isBroken: func(s situation, v Verdict) bool { return s.isApplied() && isRefused(s, v) },
+			exceptions: map[string]func(situation) bool{
+				"DuckDB and PyIceberg keep their files after a 401, and need it to renew their token": needsNewToken,
+			},
+		},
+		{
+			promise: "rule 4: a commit in effect gets a success, because some clients delete files after any error",
+			isBroken: func(s situation, v Verdict) bool {
+				return s.found.Presence == InEffect && v.Action != Succeed && !(v.Action == Keep && is2xx(s.Status))
+			},
+			exceptions: map[string]func(situation) bool{"the client sends the commit again with a new token": needsNewToken},
+		},
+		{
+			promise:  "rule 2: a commit is refused only with proof that it is never applied",
+			isBroken: func(s situation, v Verdict) bool { return isRefused(s, v) && !s.isNeverApplied() },
+			exceptions: map[string]func(situation) bool{
+				"a 401 makes this client renew its token, and not delete files": needsNewToken,
+				"a commit without a snapshot has no files, and no ID to look for": func(s situation) bool {
+					return s.found.Presence == Unrecognizable
+				},
+				"without a key, a commit to a missing or forbidden table looks like its repetition after a rename on another node": func(s situation) bool {
+					return !s.IsFirst && s.found.Presence == Unproven && s.found.Read != ReadFailed && !s.found.OtherMayApply
+				},
+				"the handler has checked that no expired snapshot hides the commit": func(s situation) bool {
+					return s.MarkedNotApplied && s.found.Presence == Hidden && s.found.Read != ReadFailed && !s.found.OtherMayApply
+				},
+				"catalogs check rights and names before they change any table, so only a conflict can interrupt a transaction": func(s situation) bool {
+					return s.IsFirst && !s.isApplied() && s.Status != 409
+				},
+				"half of a transaction cannot be found if the changed table has a new name, or if the server has no reads": func(s situation) bool {
+					return s.IsFirst && s.found.Presence == Unproven && !isOneOf(s.found.Read, ReadFailed, ReadDenied)
+				},
+			},
+		},
+		{
+			promise: "rule 2: a success needs a proof",
+			isBroken: func(s situation, v Verdict) bool {
+				isProven := s.found.Presence == InEffect || s.found.OtherSucceeded && !isOneOf(s.found.Presence, Absent, Superseded)
+				return !isProven && (isOneOf(v.Action, Succeed, SucceedWithoutData) || v.Action == Keep && s.Status == 0)
+			},
+			exceptions: map[string]func(situation) bool{
+				"in net/http a handler without a response means 200, and no read can contradict it": func(s situation) bool {
+					return s.Status == 0 && s.found.Read == ReadUnsupported
+				},
+				"a handler without a response has applied the commit, and a rival has undone it at once": func(s situation) bool {
+					return s.Status == 0 && s.found.Presence == Undone
+				},
+			},
+		},
+		{
+			promise:  "rule 5: a response shows a table only if the caller has loaded it",
+			isBroken: func(s situation, v Verdict) bool { return v.Action == Succeed && s.found.Read != ReadFound },
+		},
+		{
+			promise: "a proven conflict stays a 409, so that the client can make a new commit",
+			isBroken: func(s situation, v Verdict) bool {
+				return s.Status == 409 && isOneOf(s.found.Presence, Absent, Superseded) && s.isNeverApplied() && v.Action != Keep
+			},
+		},
+		{
+			promise: "the guard knows what to do with the action",
+			isBroken: func(_ situation, v Verdict) bool {
+				return !isOneOf(v.Action, Keep, Succeed, SucceedWithoutData, TryLater, StateUnknown)
+			},
+		},
+	})
+}
+
+func TestSuccessOfCommitNeedsNoSearch(t *testing.T) {
+	t.Parallel()
+	facts := CommitFacts{Status: 200, Search: func() Search {
+		t.Error("the tables are loaded after a success")
+		return Search{}
+	}}
+	if v := AfterCommit(facts); v.Action != Keep {
+		t.Errorf("got %+v, want Keep", v)
+	}
+}

@@ -1,0 +1,121 @@
+package verdict
+
+import "testing"
+
+// replaySituation has the value of each fact, also of those that OnReplay does not ask for.
+type replaySituation struct {
+	ReplayFacts
+	listsNamespaces, canRebuild bool
+}
+
+func anyReplay(c *chooser) (s replaySituation) {
+	kind := pick(c, "opaque", "commit", "plan", "staged", "other")
+	s.IsOpaque, s.IsPlan, s.IsStaged = kind == "opaque", kind == "plan", kind == "staged"
+	s.IsCommit = kind == "commit" || s.IsOpaque && c.either()
+	s.IsDelete = !s.IsCommit && !s.IsStaged && c.either()
+	s.DeletesAfterAnyError = kind == "commit" && c.either()
+
+	s.Status = pick(c, 200, 204, 409)
+	s.HasData = s.Status == 200 && c.either()
+	s.IsOmitted = (s.HasData || s.Status == 409) && c.either()
+	s.HadSecrets = s.HasData && !s.IsOpaque && c.either()
+	s.IsIncomplete = s.HasData && !s.IsOpaque && (s.IsOmitted || c.either())
+
+	s.IsAuthorized = c.either()
+	s.Caller = pick(c, OtherCredentials, NoCredentials, OtherPrincipal, FirstCaller)
+	s.LacksRequiredAuth = s.Caller != OtherCredentials && c.either()
+
+	s.ReadsObject = !s.IsOpaque && c.either()
+	switch s.Read = pick(c, allReads...); s.Read {
+	case ReadUnsupported:
+		s.ReadStatus = pick(c, 0, 302, 401, 403, 404) // the read of a signed request is always denied
+	case ReadFound:
+		s.ReadStatus, s.IsSameObject = 200, s.ReadsObject && c.either()
+	case ReadMissing:
+		s.ReadStatus = 404
+	case ReadDenied:
+		s.ReadStatus = pick(c, 401, 403, 419)
+	case ReadFailed:
+		s.ReadStatus = 500
+	}
+	s.listsNamespaces = c.either()
+	s.canRebuild = s.IsSameObject && !s.IsPlan && c.either()
+	return s
+}
+
+// isAccepted reports whether a read has shown that the server accepts the credentials of the retry.
+func (s replaySituation) isAccepted() bool {
+	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces
+}
+
+// hasRight reports whether the facts prove that the sender of the retry may see the stored response.
+func (s replaySituation) hasRight() bool {
+	couldLoadIt := s.IsSameObject && !s.IsPlan
+	return s.IsAuthorized || s.isAccepted() && (s.Caller == FirstCaller || !s.HasData && !s.IsOpaque || couldLoadIt)
+}
+
+func TestOnReplay(t *testing.T) {
+	t.Parallel()
+	type situation = replaySituation
+	decide := func(s situation) Verdict {
+		s.ListsNamespaces, s.CanRebuild = once(t, s.listsNamespaces), once(t, s.canRebuild)
+		return OnReplay(s.ReplayFacts)
+	}
+	replays := func(v Verdict) bool { return isOneOf(v.Action, Replay, Rebuild) }
+
+	checkAll(t, anyReplay, decide, rulesIn(t, "replay.go", "OnReplay", "replay", "withhold", "refuse"), []invariant[situation]{
+		{
+			promise:  "rule 5: a stored response goes only to a caller with the right to it",
+			isBroken: func(s situation, v Verdict) bool { return replays(v) && !s.hasRight() },
+			exceptions: map[string]func(situation) bool{
+				"without reads, the guard can check only that the credentials are those of the first request": func(s situation) bool {
+					return s.Caller == FirstCaller && s.Read == ReadUnsupported
+				},
+				"a 403 for the list of namespaces shows that the caller is authenticated, and many principals may not list them": func(s situation) bool {
+					return s.Read == ReadDenied && s.ReadStatus == 403 && !s.ReadsObject && (s.Caller == FirstCaller || !s.HasData && !s.IsOpaque)
+				},
+				"a drop deletes the rights on its object, and its 204 has no data": func(s situation) bool {
+					return s.IsDelete && s.Status == 204 && s.ReadStatus == 403 && s.Caller == FirstCaller && s.listsNamespaces
+				},
+			},
+		},
+		{
+			promise: "rule 5: another principal, a caller without the required authentication, and an unchecked caller get no stored response",
+			isBroken: func(s situation, v Verdict) bool {
+				return replays(v) && (s.Caller == OtherPrincipal || s.LacksRequiredAuth || s.Read == ReadFailed)
+			},
+		},
+		{
+			promise: "rule 5: a success without a right goes only to the first caller of an applied commit, whose files it saves",
+			isBroken: func(s situation, v Verdict) bool {
+				return v.Action == SucceedWithoutData && !(s.Caller == FirstCaller && is2xx(s.Status) && s.DeletesAfterAnyError)
+			},
+		},
+		{
+			promise: "rule 5: new credentials are for the same object, and a response that needs them never lacks them",
+			isBroken: func(s situation, v Verdict) bool {
+				return v.Action == Rebuild && !s.canRebuild || v.Action == Replay && (s.IsOmitted || s.IsIncomplete && s.HadSecrets)
+			},
+		},
+		{
+			promise: "rule 4: the retry of an applied commit gets no 4xx",
+			isBroken: func(s situation, v Verdict) bool {
+				return s.IsCommit && is2xx(s.Status) && isOneOf(v.Action, Refuse, KeyReused, Run)
+			},
+			exceptions: map[string]func(situation) bool{
+				"another principal has not written the commit's files": func(s situation) bool { return s.Caller == OtherPrincipal },
+			},
+		},
+		{
+			promise:  "rule 2: a request with a stored response runs again only if it changes nothing",
+			isBroken: func(s situation, v Verdict) bool { return v.Action == Run && !s.IsPlan && !s.IsStaged },
+		},
+		{
+			promise: "the first caller gets its complete response while it has the right",
+			isBroken: func(s situation, v Verdict) bool {
+				isComplete := !s.IsIncomplete && !s.IsOmitted
+				return s.Caller == FirstCaller && !s.LacksRequiredAuth && s.isAccepted() && isComplete && v.Action != Replay
+			},
+		},
+	})
+}

@@ -1,0 +1,149 @@
+package verdict
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// The tests of this package try all consistent combinations of the facts. They assert rules 2, 4 and 5 of
+// docs/architecture.md in terms of facts and actions only, so they hold for any order and any names of rules.
+
+// chooser enumerates combinations. A test's function builds one combination with calls of pick, and a
+// choice may depend on the earlier ones. So the function states which combinations are consistent.
+type chooser struct {
+	chosen, sizes []int
+	depth         int
+}
+
+func pick[T any](c *chooser, values ...T) T {
+	if c.depth == len(c.chosen) {
+		c.chosen, c.sizes = append(c.chosen, 0), append(c.sizes, len(values))
+	}
+	c.depth++
+	return values[c.chosen[c.depth-1]]
+}
+
+func (c *chooser) either() bool { return pick(c, false, true) }
+
+// next moves to the next combination, and returns false after the last.
+func (c *chooser) next() bool {
+	for last := c.depth - 1; last >= 0; last-- {
+		if c.chosen[last]++; c.chosen[last] < c.sizes[last] {
+			c.chosen, c.sizes, c.depth = c.chosen[:last+1], c.sizes[:last+1], 0
+			return true
+		}
+	}
+	return false
+}
+
+func isOneOf[T comparable](value T, values ...T) bool { return slices.Contains(values, value) }
+
+// once returns a fact that fails the test if a decision asks for it twice, because that would cost a second read.
+func once[T any](t *testing.T, value T) func() T {
+	isUsed := false
+	return func() T {
+		if isUsed {
+			t.Fatal("an expensive fact is used twice")
+		}
+		isUsed = true
+		return value
+	}
+}
+
+// invariant is a promise for each situation S.
+type invariant[S any] struct {
+	promise string
+	// isBroken reports whether a verdict breaks the promise.
+	isBroken func(S, Verdict) bool
+	// exceptions maps the reason of each accepted break to its situations. Each of them must be needed.
+	exceptions map[string]func(S) bool
+}
+
+// checkAll decides each situation that build can return. rules are the names that must occur.
+func checkAll[S any](t *testing.T, build func(*chooser) S, decide func(S) Verdict, rules []string, invariants []invariant[S]) {
+	t.Helper()
+	reached, needed, broken, count := map[string]bool{}, map[string]bool{}, map[string]bool{}, 0
+	for c, more := new(chooser), true; more; more = c.next() {
+		s := build(c)
+		v := decide(s)
+		reached[v.Rule] = true
+		count++
+		if isOneOf(v.Action, StateUnknown, TryLater, Refuse, NotReplayable) && v.Message == "" {
+			t.Fatalf("the error of rule %s has no message", v.Rule)
+		}
+		for _, i := range invariants {
+			if !i.isBroken(s, v) {
+				continue
+			}
+			reasons := i.excuses(s)
+			if len(reasons) == 1 {
+				needed[reasons[0]] = true
+			}
+			if len(reasons) == 0 && !broken[i.promise+v.Rule] {
+				broken[i.promise+v.Rule] = true
+				t.Errorf("rule %s breaks the promise %q, for example with %+v", v.Rule, i.promise, s)
+			}
+		}
+	}
+	for _, rule := range rules {
+		if !reached[rule] {
+			t.Errorf("no combination reaches rule %s", rule)
+		}
+	}
+	for _, i := range invariants {
+		for reason := range i.exceptions {
+			if !needed[reason] {
+				t.Errorf("no combination needs the exception %q", reason)
+			}
+		}
+	}
+	t.Logf("%d combinations reach %d rules", count, len(reached))
+}
+
+func (i invariant[S]) excuses(s S) (reasons []string) {
+	for reason, covers := range i.exceptions {
+		if covers(s) {
+			reasons = append(reasons, reason)
+		}
+	}
+	return reasons
+}
+
+var ruleName = regexp.MustCompile(`^"([a-z]+(?:-[a-z]+)*)"$`)
+
+// rulesIn returns the names of the rules in some functions of a source file.
+func rulesIn(t *testing.T, file string, functions ...string) (names []string) {
+	t.Helper()
+	source, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ast.Inspect(source, func(node ast.Node) bool {
+		switch node := node.(type) {
+		case *ast.GenDecl:
+			return false
+		case *ast.FuncDecl:
+			return slices.Contains(functions, node.Name.Name)
+		case *ast.BasicLit:
+			if match := ruleName.FindStringSubmatch(node.Value); match != nil {
+				names = append(names, match[1])
+			}
+		}
+		return true
+	})
+	if len(names) == 0 {
+		t.Fatalf("%s has no rules in %v", file, functions)
+	}
+	return names
+}
+
+var (
+	// After a refusal, clients conclude that the request was not applied, and delete its files.
+	refusals    = []int{307, 400, 401, 403, 404, 409, 419, 429, 501}
+	serverFails = []int{500, 502, 503}
+	allReads    = []Read{ReadUnsupported, ReadFound, ReadMissing, ReadDenied, ReadFailed}
+)
