@@ -94,7 +94,7 @@ func testCacheSize(_ *testing.T, l *lake) {
 	}
 }
 
-// Concurrent loads share one read. If it stalls, they share a second one.
+// A load does not wait for the stalled read of another load. TestLoadsShareRead of package catalog counts the reads of many loads.
 func testSharedRead(t *testing.T, l *lake) {
 	l.start().create("t")
 	s := l.start()
@@ -112,13 +112,10 @@ func testSharedRead(t *testing.T, l *lake) {
 			t.Error(r.text)
 		}
 	}
-	var first, others sync.WaitGroup
+	var first sync.WaitGroup
 	first.Go(load)
 	testkit.Wait(t, "the read of the first load", stalled.Load)
-	for range 20 {
-		others.Go(load)
-	}
-	others.Wait()
+	load()
 	close(resume)
 	first.Wait()
 	l.expectRequests("GET", "GET")

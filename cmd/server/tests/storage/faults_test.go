@@ -91,16 +91,19 @@ func testOutages(t *testing.T, l *lake) {
 
 // An object store that does not respond holds neither a key nor the shutdown.
 func testStall(t *testing.T, l *lake) {
-	s := l.start("--idempotency.execution-timeout=PT4S")
+	s := l.start("--idempotency.wait-timeout=PT1M")
 	s.create("t")
-	key := newKey()
-	l.proxy.SetFault(faultproxy.StaySilent)
-	s.must(503, "POST", tables+"/t", setProperty("1"), key)
-	l.proxy.Restore()
-	testkit.Wait(t, "a retry within the time limit", func() bool { return s.do("POST", tables+"/t", setProperty("1"), key).status != 503 })
+	// Only the request that must time out goes to the node with the short time limit.
+	hasty, key := l.start("--idempotency.execution-timeout=PT2S"), newKey()
+	var isSilent atomic.Bool
+	l.proxy.SetFaultFor(func(*http.Request) bool { return isSilent.Load() }, faultproxy.StaySilent)
+	isSilent.Store(true)
+	hasty.must(503, "POST", tables+"/t", setProperty("1"), key)
+	isSilent.Store(false)
 	s.must(200, "POST", tables+"/t", setProperty("1"), key)
+	check(t, hasty.process.Kill()) // it must not take the purge
 
-	l.proxy.SetFault(faultproxy.StaySilent)
+	isSilent.Store(true)
 	l.proxy.TakeMethods()
 	s.must(204, "DELETE", tables+"/t?purgeRequested=true", "")
 	testkit.Wait(t, "the start of the purge", func() bool { return len(l.proxy.TakeMethods()) > 0 })

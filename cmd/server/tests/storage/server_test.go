@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -146,6 +147,7 @@ type response struct {
 		Location   string
 		Properties map[string]string
 	}
+	Error       struct{ Type, Message string }
 	Credentials []generated.StorageCredential `json:"storage-credentials"`
 	PlanID      string                        `json:"plan-id"`
 }
@@ -173,12 +175,19 @@ func (s server) do(method, path, body string, headers ...string) response {
 	return r
 }
 
-// must is do, but fails the test unless the response has a status.
+// storageRefusal matches the messages for a request that the object store has refused.
+var storageRefusal = regexp.MustCompile(`^Cannot \w+ file: s3://.*: (this server has no access|.*bucket does not exist)`)
+
+// must is do, but fails the test unless the response has a status. A 500 must report a refusal of the object store, so that
+// a panic cannot pass.
 func (s server) must(status int, method, path, body string, headers ...string) response {
 	s.t.Helper()
 	r := s.do(method, path, body, headers...)
 	if r.status != status {
 		s.t.Fatalf("%s %s: got %d %.500s; want %d", method, path, r.status, r.text, status)
+	}
+	if status == http.StatusInternalServerError && (r.Error.Type != "InternalServerException" || !storageRefusal.MatchString(r.Error.Message)) {
+		s.t.Fatalf("%s %s: the 500 is not about the object store: %s", method, path, r.text)
 	}
 	return r
 }
