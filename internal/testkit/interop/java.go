@@ -10,23 +10,16 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/onceberg/onceberg/internal/testkit/apache"
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
-// prepareTimeout limits the downloads of the first run.
-const prepareTimeout = 15 * time.Minute
-
 // PrepareJava compiles the Java project once and returns its class path.
 var PrepareJava = sync.OnceValues(func() (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), prepareTimeout)
-	defer cancel()
-	if err := os.MkdirAll(*out, 0o755); err != nil {
-		return "", err
-	}
-	return apache.ClassPath(ctx, ClientPath("java"), filepath.Join(*out, "maven.log"))
+	return prepare("java", func(ctx context.Context) (string, error) {
+		return apache.ClassPath(ctx, ClientPath("java"), filepath.Join(*out, "maven.log"))
+	})
 })
 
 // kit returns a function that runs a class of Apache's compatibility kit, or only the given methods.
@@ -109,7 +102,9 @@ func JUnitOn(ctx context.Context, t *testing.T, r Run, classPath string, propert
 	args = append(args, "-cp", classPath, "org.junit.platform.console.ConsoleLauncher", "execute", "--disable-banner",
 		"--disable-ansi-colors", "--details=tree", "--details-theme=ascii", "--fail-if-no-tests", "--reports-dir="+r.Dir)
 	args = append(args, Selectors...)
-	exitErr := RunToFile(Command(ctx, r.Dir, "java", args...), filepath.Join(r.Dir, "output.log"))
+	cmd := Command(ctx, r.Dir, "java", args...)
+	cmd.Env = append(os.Environ(), r.Env...)
+	exitErr := RunToFile(cmd, filepath.Join(r.Dir, "output.log"))
 	return readJUnit(filepath.Join(r.Dir, "TEST-junit-jupiter.xml"), exitErr)
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 // lockTimeout limits the wait for the lock.
-const lockTimeout = 15 * time.Second
+const lockTimeout = time.Minute
 
 // Locker locks a server's database, so that changes of the catalog wait until release is called.
 type Locker func(context.Context) (release func() error, err error)
@@ -27,7 +27,7 @@ type Locker func(context.Context) (release func() error, err error)
 // SQLiteLocker returns a locker that takes the write lock of the database.
 func SQLiteLocker(file string) Locker {
 	return func(ctx context.Context) (func() error, error) {
-		db, err := sql.Open("sqlite", "file:"+file+"?_pragma=busy_timeout(10000)")
+		db, err := sql.Open("sqlite", "file:"+file+"?_pragma=busy_timeout(60000)")
 		if err != nil {
 			return nil, err
 		}

@@ -3,16 +3,17 @@
 // Package interop runs the real Iceberg clients in tests/clients against a server, and prints a table of
 // the results. Logs and reports are in the folder of -out, by default bin/interop.
 //
-// It needs Java 17 with Maven, and Python 3. The first run downloads packages. Run its users with go test -p 1,
-// because they compile the same Maven project.
+// It needs Java 17 with Maven, and Python 3. The first run downloads packages.
 package interop
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 
@@ -64,6 +65,9 @@ func (b *resultList) print(file string) error {
 	if len(b.suites) == 0 {
 		return nil
 	}
+	slices.SortFunc(b.suites, func(x, y report.Suite) int { // parallel suites end in any order
+		return cmp.Or(cmp.Compare(x.Server, y.Server), cmp.Compare(x.Name, y.Name))
+	})
 	if err := report.Text(os.Stdout, b.suites); err != nil {
 		return err
 	}

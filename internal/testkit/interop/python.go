@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
@@ -14,9 +15,9 @@ import (
 
 // PreparePython returns the interpreter of a Python environment with the packages of a requirements file.
 func PreparePython(requirements string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), prepareTimeout)
-	defer cancel()
-	return pyenv.Prepare(ctx, ClientPath(requirements))
+	return prepare(strings.ReplaceAll(requirements, "/", "-"), func(ctx context.Context) (string, error) {
+		return pyenv.Prepare(ctx, ClientPath(requirements))
+	})
 }
 
 // PyIcebergTests returns a function that runs the tests with PyIceberg. The argument of pytest selects tests.

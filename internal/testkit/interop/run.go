@@ -45,7 +45,7 @@ func RunSuite(t *testing.T, subject Subject, suite Suite) {
 	defer cancel()
 	result := report.Suite{Server: subject.Name, Name: suite.Name, Err: "the server did not start"}
 	defer func() { results.add(result) }()
-	r := Run{Subject: subject, Dir: dir}
+	r := Run{Subject: subject, Dir: dir, Env: suite.Env}
 	r.Server = subject.Start(t, r)
 	began := time.Now()
 	result.Tests, err = suite.Run(ctx, t, r)

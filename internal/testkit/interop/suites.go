@@ -15,6 +15,7 @@ type Suite struct {
 	Run     func(context.Context, *testing.T, Run) ([]report.Test, error)
 	AtLeast int      // the minimum number of tests
 	Skips   []string // tests that it always skips
+	Env     []string // further environment variables of the client
 }
 
 // kitSkips contains the tests that Apache's compatibility kit always skips.

@@ -153,7 +153,7 @@ def test_purge(catalog: RestCatalog, namespace: str, rows: pa.Table) -> None:
     catalog.purge_table((namespace, "t"))
     assert not catalog.table_exists((namespace, "t"))
     # The server deletes the files later.
-    deadline = time.monotonic() + 30
+    deadline = time.monotonic() + 120
     while any(table.io.new_input(path).exists() for path in data):
         assert time.monotonic() < deadline, f"still there: {data}"
         time.sleep(0.05)

@@ -33,6 +33,7 @@ const (
 )
 
 func TestMetadata(t *testing.T) {
+	t.Parallel()
 	java, counts := startJava(t), tally{}
 	for seed := *firstSeed; seed < *firstSeed+*sequences; seed++ {
 		s := &sequence{

@@ -25,7 +25,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/testkit/apache"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
 var (
@@ -45,6 +45,7 @@ func startOracle(t *testing.T, program string, arguments ...string) *oracle {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), program, arguments...)
 	cmd.Stderr = os.Stderr
+	cmd.Env = append(os.Environ(), "PYICEBERG_MAX_WORKERS=1", "OMP_NUM_THREADS=1") // threads only cost time with such small files
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
@@ -59,14 +60,15 @@ func startOracle(t *testing.T, program string, arguments ...string) *oracle {
 
 func startJava(t *testing.T) *oracle {
 	t.Helper()
-	if *classPath == "" {
+	path := *classPath
+	if path == "" {
 		var err error
-		if *classPath, err = apache.ClassPath(t.Context(), "../../../../tests/clients/java", filepath.Join(t.TempDir(), "maven.log")); err != nil {
+		if path, err = interop.PrepareJava(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return startOracle(t, "java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
-		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", *classPath, "onceberg.differential.Oracle")
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", path, "onceberg.differential.Oracle")
 }
 
 // call runs a function in the process. The error is the exception of the function.

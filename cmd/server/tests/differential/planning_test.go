@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/testkit/pyenv"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -89,12 +89,11 @@ func without(rows, others []string) []string {
 }
 
 func TestPlanning(t *testing.T) {
-	python, err := pyenv.Prepare(t.Context(), "../../../../tests/clients/python/requirements.txt")
+	t.Parallel()
+	python, err := interop.PreparePython(interop.PyIceberg.Requirements)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("PYICEBERG_MAX_WORKERS", "1") // threads only cost time with such small files
-	t.Setenv("OMP_NUM_THREADS", "1")
 	url, counts := startServer(t), tally{}
 	clients := map[string]*oracle{"Java": startJava(t), "PyIceberg": startOracle(t, python, "-X", "faulthandler", "scans.py")}
 	for seed := *firstSeed; seed < *firstSeed+*tableCount; seed++ {

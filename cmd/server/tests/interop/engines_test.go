@@ -16,9 +16,11 @@ import (
 
 // TestEngines runs SQL statements with each engine, and then conform engine.
 func TestEngines(t *testing.T) {
+	t.Parallel()
 	sqlite := interop.Subject{Name: "sqlite", Start: startOnSQLite}
 	for _, e := range []interop.Engine{interop.PyIceberg, interop.DuckDB, interop.Spark} {
 		t.Run(e.Name, func(t *testing.T) {
+			t.Parallel()
 			if e.Tests > 0 {
 				interop.RunSuite(t, sqlite, interop.Suite{Name: e.Name, AtLeast: e.Tests, Run: interop.Pytest("engines", e.Requirements, "test_"+e.Name+".py")})
 			}
@@ -29,6 +31,7 @@ func TestEngines(t *testing.T) {
 
 // TestProxy runs conform engine with cmd/proxy in front of our server.
 func TestProxy(t *testing.T) {
+	t.Parallel()
 	for _, e := range []interop.Engine{interop.DuckDB, interop.PyIceberg, interop.Spark} {
 		e.RunThroughProxy(t, interop.Subject{Name: "sqlite", Start: startOnSQLite})
 	}
@@ -37,6 +40,7 @@ func TestProxy(t *testing.T) {
 // TestConflict runs conform engine with a catalog that responds 409 to a repeated commit, as many
 // catalogs do. DuckDB then deletes the data files of the commit, and conform engine must report it.
 func TestConflict(t *testing.T) {
+	t.Parallel()
 	e := interop.DuckDB
 	e.SecondAppend = false
 	e.Outcomes = interop.Outcomes{

@@ -42,14 +42,29 @@ func TestMain(m *testing.M) { os.Exit(interop.Main(m, "server")) }
 
 // TestInterop runs every suite on every subject. Each suite gets a new server.
 func TestInterop(t *testing.T) {
+	t.Parallel()
 	for _, subject := range subjects() {
 		t.Run(subject.Name, func(t *testing.T) {
+			t.Parallel()
 			for _, suite := range suites(subject) {
-				t.Run(suite.Name, func(t *testing.T) { interop.RunSuite(t, subject, suite) })
+				t.Run(suite.Name, func(t *testing.T) {
+					if *given == "" { // the suites would share the given server
+						t.Parallel()
+					}
+					patient := subject
+					if subject.InProgress != "" && suite.Name != runningSuite {
+						patient.InProgress = "wait"
+					}
+					interop.RunSuite(t, patient, suite)
+				})
 			}
 		})
 	}
 }
+
+// runningSuite is the only suite in which our server stops waiting for a first attempt. In the other suites, the response
+// to a concurrent duplicate would then depend on the speed of the machine.
+const runningSuite = "java-running"
 
 func suites(s interop.Subject) []interop.Suite {
 	all := append(interop.JavaSuites(), []interop.Suite{
@@ -58,7 +73,7 @@ func suites(s interop.Subject) []interop.Suite {
 		{Name: "iceberg-go", AtLeast: 33, Run: icebergGo("-skip=TestLogin")},
 	}...)
 	if s.InProgress != "" {
-		all = append(all, interop.Suite{Name: "java-running", AtLeast: 2, Run: interop.JavaTests("InProgressTest")})
+		all = append(all, interop.Suite{Name: runningSuite, AtLeast: 2, Run: interop.JavaTests("InProgressTest")})
 	}
 	if s.Logins {
 		all = append(all,

@@ -21,8 +21,8 @@ import (
 // Each of their tests gets a new server with one fault: POST /FAULT returns its URL. With the query
 // "unprotected", the server lacks these lines.
 func TestProtect(t *testing.T) {
+	t.Parallel()
 	checkReadmeLines(t)
-	removeStorageKeys(t)
 	minio := testminio.Start(t)
 	bucket := minio.Bucket(t)
 	servers := interop.Subject{Name: "protect", Start: func(t *testing.T, _ interop.Run) interop.Server {
@@ -41,7 +41,11 @@ func TestProtect(t *testing.T) {
 		{Name: "java", AtLeast: 17, Run: runProtectTest},
 		{Name: "duckdb", AtLeast: 11, Run: interop.Pytest("engines", interop.DuckDB.Requirements, "test_duckdb_protect.py")},
 	} {
-		t.Run(s.Name, func(t *testing.T) { interop.RunSuite(t, servers, s) })
+		t.Run(s.Name, func(t *testing.T) {
+			t.Parallel()
+			s.Env = withoutStorageKeys(t)
+			interop.RunSuite(t, servers, s)
+		})
 	}
 }
 

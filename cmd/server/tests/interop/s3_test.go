@@ -24,16 +24,20 @@ import (
 
 // TestS3 runs clients with a warehouse in MinIO. They have no storage keys, and get credentials from the catalog.
 func TestS3(t *testing.T) {
+	t.Parallel()
 	minio := testminio.Start(t)
-	removeStorageKeys(t)
 	keys, err := json.Marshal(minio.Properties())
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("ONCEBERG_TEST_STORAGE_KEYS", string(keys)) // for the test of a client with its own keys
-	t.Run("pyiceberg", func(t *testing.T) {
-		interop.RunSuite(t, onMinIO(minio), interop.Suite{Name: "pyiceberg", AtLeast: 29, Run: interop.PyIcebergTests("--ignore=test_login.py")})
-	})
+	run := func(subject interop.Subject, s interop.Suite) {
+		t.Run(s.Name, func(t *testing.T) {
+			t.Parallel()
+			s.Env = append(withoutStorageKeys(t), "ONCEBERG_TEST_STORAGE_KEYS="+string(keys)) // for the test of a client with its own keys
+			interop.RunSuite(t, subject, s)
+		})
+	}
+	run(onMinIO(minio), interop.Suite{Name: "pyiceberg", AtLeast: 29, Run: interop.PyIcebergTests("--ignore=test_login.py")})
 	for _, s := range []interop.Suite{
 		{Name: "pyiceberg-vending", AtLeast: 6, Run: interop.Pytest("s3", interop.PyIceberg.Requirements, "test_pyiceberg.py")},
 		{Name: "duckdb-vending", AtLeast: 4, Run: interop.Pytest("s3", interop.DuckDB.Requirements, "test_duckdb.py")},
@@ -42,7 +46,7 @@ func TestS3(t *testing.T) {
 			return interop.JUnit(ctx, t, r, properties, interop.Selectors(interop.JavaPackage+"VendingTest", nil)...)
 		}},
 	} {
-		t.Run(s.Name, func(t *testing.T) { interop.RunSuite(t, onMinIO(minio, writerAndReader(t)...), s) })
+		run(onMinIO(minio, writerAndReader(t)...), s)
 	}
 }
 
@@ -54,16 +58,14 @@ func onMinIO(minio *testminio.Server, settings ...string) interop.Subject {
 	}}
 }
 
-// removeStorageKeys leaves the clients only the credentials that a catalog vends.
-func removeStorageKeys(t *testing.T) {
+// withoutStorageKeys returns environment variables that leave a client only the credentials that a catalog vends.
+func withoutStorageKeys(t *testing.T) []string {
 	wrong := wrongEndpoint(t)
-	for name, value := range map[string]string{
-		"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "", "AWS_EC2_METADATA_DISABLED": "true",
-		"AWS_SHARED_CREDENTIALS_FILE": os.DevNull, "AWS_CONFIG_FILE": os.DevNull,
+	return []string{
+		"AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AWS_PROFILE=", "AWS_EC2_METADATA_DISABLED=true",
+		"AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_CONFIG_FILE=" + os.DevNull,
 		// A client that ignores the vended endpoint must fail, and must not contact AWS.
-		"AWS_ENDPOINT_URL": wrong, "PYICEBERG_CATALOG__INTEROP__S3__ENDPOINT": wrong, "PYICEBERG_CATALOG__INTEROP__S3__REGION": "wrong",
-	} {
-		t.Setenv(name, value)
+		"AWS_ENDPOINT_URL=" + wrong, "PYICEBERG_CATALOG__INTEROP__S3__ENDPOINT=" + wrong, "PYICEBERG_CATALOG__INTEROP__S3__REGION=wrong",
 	}
 }
 

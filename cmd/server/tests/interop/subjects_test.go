@@ -3,6 +3,7 @@
 package interop_test
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -29,7 +30,8 @@ func startOnSQLite(t *testing.T, r interop.Run) interop.Server {
 
 func startOnPostgres(t *testing.T, r interop.Run) interop.Server {
 	dsn := testdb.Postgres(t).Database(t)
-	return interop.Server{URL: startOnceberg(t, r, dsn), Hold: interop.PostgresLocker(dsn)}
+	// A request must wait for the lock of a test until the test releases it.
+	return interop.Server{URL: startOnceberg(t, r, dsn+"&lock_timeout=0"), Hold: interop.PostgresLocker(dsn)}
 }
 
 var buildServer = testproc.Program("server")
@@ -39,6 +41,10 @@ var buildServer = testproc.Program("server")
 func startOnceberg(t *testing.T, r interop.Run, dsn string) string {
 	t.Helper()
 	binary := buildServer(t)
+	waitTimeout := "PT1M"
+	if r.Subject.InProgress == "503" {
+		waitTimeout = "PT0.5S"
+	}
 	settings := []string{
 		"--listen", "127.0.0.1:0",
 		"--catalog.dsn", dsn,
@@ -47,11 +53,11 @@ func startOnceberg(t *testing.T, r interop.Run, dsn string) string {
 		"--catalog.locations", "*", // some tests choose the location of a table
 		"--idempotency.enabled",
 		"--idempotency.store-type", "sql",
-		// Shorter than by default, to save time.
-		"--idempotency.wait-timeout", "PT0.5S",
+		"--idempotency.wait-timeout", waitTimeout,
 	}
 	settings = append(settings, r.Settings...)
 	migrate := interop.Command(t.Context(), r.Dir, binary, append([]string{"migrate"}, settings...)...)
+	migrate.Env = append(os.Environ(), r.Env...)
 	if err := interop.RunToFile(migrate, filepath.Join(r.Dir, "migrate.log")); err != nil {
 		t.Fatal(err)
 	}

@@ -68,6 +68,13 @@ final class Http {
       return Http.header(headers, name);
     }
 
+    /** Returns whether this response tells a retry to come back after the first attempt. */
+    boolean isInProgress(int expectedStatus) {
+      return status == expectedStatus
+          && text().contains("IdempotencyKeyInProgressException")
+          && header("retry-after").map(Integer::parseInt).orElse(0) > 0;
+    }
+
     String text() {
       return new String(body, StandardCharsets.UTF_8);
     }

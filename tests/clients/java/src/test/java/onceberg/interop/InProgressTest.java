@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(120)
 class InProgressTest {
-  /** Longer than a retry waits in any tested server. */
-  private static final long LONGEST_WAIT_SECONDS = 8;
+  /** How long the test holds a server whose retries wait for the first attempt. */
+  private static final long HOLD_SECONDS = 8;
 
   @Test
   void retryWaitsForFirstAttempt() throws Exception {
@@ -42,14 +42,11 @@ class InProgressTest {
       Response applied = first.finish();
       assertThat(applied.status()).as("the first attempt: " + applied).isEqualTo(200);
       Response retried = first.retried;
-      if (Subject.inProgress().equals("wait")) {
+      if (Subject.duplicatesWait()) {
         assertThat(retried.status()).as("the retry: " + retried).isEqualTo(200);
       } else {
         int expected = Integer.parseInt(Subject.inProgress());
-        assertThat(retried.status()).as("the retry: " + retried).isEqualTo(expected);
-        assertThat(retried.header("retry-after").map(Integer::parseInt).orElse(0))
-            .as("Retry-After while the first attempt runs")
-            .isPositive();
+        assertThat(retried.isInProgress(expected)).as("the retry: " + retried).isTrue();
       }
       assertAppliedOnce(w, applied);
     }
@@ -109,20 +106,28 @@ class InProgressTest {
       return Optional.of(Response.unavailable());
     }
 
-    /** Sends the retry. After its response, or a timeout, the first attempt continues. */
+    /**
+     * Sends the retry, and then lets the first attempt end. The two requests are equal, and the
+     * server may get them in either order. So the first one with a response counts as the retry.
+     */
     Optional<Response> retryWhileItRuns(Request request) throws IOException, InterruptedException {
       assertThat(running).as("the first attempt, before the retry").isNotDone();
       CompletableFuture<Response> retry = world.proxy.upstream().start(request);
+      CompletableFuture<Response> earlier = retry.applyToEither(running, response -> response);
       try {
-        retried = retry.get(LONGEST_WAIT_SECONDS, TimeUnit.SECONDS);
-      } catch (TimeoutException waits) {
-        hold.release();
-        retried = get(retry);
-      } catch (ExecutionException e) {
-        throw new IOException(e);
+        if (Subject.duplicatesWait()) {
+          TimeUnit.SECONDS.sleep(HOLD_SECONDS);
+          assertThat(earlier).as("a response while the database is locked").isNotDone();
+        } else if (get(earlier) != retry.getNow(null)) {
+          CompletableFuture<Response> overtaken = running;
+          running = retry;
+          retry = overtaken;
+        }
       } finally {
         hold.release();
       }
+      retried = get(retry);
+      get(running); // the client has only a few retries, which a slow attempt could outlast
       return Optional.of(retried);
     }
 

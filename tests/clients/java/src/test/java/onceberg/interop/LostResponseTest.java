@@ -122,8 +122,7 @@ class LostResponseTest {
             Response response = w.proxy.upstream().send(request);
             Response other =
                 duplicate.orTimeout(Subject.TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
-            // On a busy machine, the server stops waiting for the first attempt.
-            boolean mustRetry = isInProgress(response) || isInProgress(other);
+            boolean mustRetry = hasStoppedWaiting(response) || hasStoppedWaiting(other);
             return Optional.of(mustRetry ? w.proxy.upstream().send(request) : response);
           });
 
@@ -131,13 +130,17 @@ class LostResponseTest {
 
       Request request = w.proxy.seen(w.commitsOf("tables", "t")).get(0).request();
       List<Response> responses = w.proxy.upstream().responsesTo(request.key().orElseThrow());
-      assertSameSuccess(responses.stream().filter(r -> !isInProgress(r)).toList());
+      assertSameSuccess(responses.stream().filter(r -> !hasStoppedWaiting(r)).toList());
       assertOneSnapshot(w, 1, 2, 3);
     }
   }
 
-  private static boolean isInProgress(Response response) {
-    return response.status() == 503 && response.header("retry-after").isPresent();
+  /**
+   * Returns whether a server has stopped waiting for the first attempt. Only a server with a fixed
+   * limit for this wait may do that, such as the one of gen init.
+   */
+  private static boolean hasStoppedWaiting(Response response) {
+    return !Subject.duplicatesWait() && response.isInProgress(503);
   }
 
   private static void assertSameRequest(Request first, Request second) {

@@ -44,6 +44,11 @@ final class Subject {
     return required("interop.in-progress");
   }
 
+  /** Returns whether a concurrent duplicate waits for the first attempt, however slow that is. */
+  static boolean duplicatesWait() {
+    return System.getProperty("interop.in-progress", "").equals("wait");
+  }
+
   static String holdUri() {
     return required("interop.hold");
   }
