@@ -15,6 +15,7 @@ import (
 const clockVariable = "ONCEBERG_CHAOS_CLOCK"
 
 // init replaces the server's clock by the clock that the environment variable clockVariable describes, if it is set.
+// It then also gives the readiness checks a time limit that a busy machine can meet.
 func init() {
 	text := os.Getenv(clockVariable)
 	if text == "" {
@@ -26,7 +27,7 @@ func init() {
 		panic(fmt.Sprintf("%s: %v", clockVariable, err))
 	}
 	timing.Now = clock
-	timing.ReadyTimeout = time.Minute // the clients of the test keep the machine busy
+	timing.ReadyTimeout = time.Minute
 }
 
 // parseClock returns the clock for a value of clockVariable.
