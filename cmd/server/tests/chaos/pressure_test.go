@@ -125,9 +125,9 @@ func (r *run) applyPressure(ctx, active context.Context) {
 	repeat(active, hotWriters, workload.Step{Operation: "updateTable", Object: hotTable, Blind: true})
 	for active.Err() == nil {
 		wait.For(active, 5*time.Second)
-		locked, unlock := context.WithTimeout(active, 6*time.Second)
+		locked, unlock := context.WithCancel(ctx)
 		repeat(locked, 3*poolSize*len(r.nodes), workload.Step{Operation: "updateProperties", Object: lockedNamespace})
-		r.holdLock(ctx, locked)
+		r.holdLock(ctx, active)
 		unlock()
 		if wait.For(active, 6*time.Second); active.Err() == nil {
 			r.loseStandby(ctx)
@@ -135,8 +135,9 @@ func (r *run) applyPressure(ctx, active context.Context) {
 	}
 }
 
-// holdLock locks a namespace until locked ends. Its writers then use all connections of the nodes.
-func (r *run) holdLock(ctx, locked context.Context) {
+// holdLock locks a namespace for some seconds. Its writers then use all connections of the nodes. On a slow machine,
+// the first lock lasts until the writers have filled a pool.
+func (r *run) holdLock(ctx, active context.Context) {
 	tx, err := r.catalog.BeginTx(ctx, nil)
 	if err == nil {
 		defer tx.Rollback()
@@ -146,7 +147,9 @@ func (r *run) holdLock(ctx, locked context.Context) {
 		r.t.Errorf("lock the namespace: %v", err)
 	}
 	r.pressure.saturations++
-	for ; locked.Err() == nil; wait.For(locked, 500*time.Millisecond) {
+	usual, cancel := context.WithTimeout(active, 6*time.Second)
+	defer cancel()
+	for ; ctx.Err() == nil && (usual.Err() == nil || r.pressure.lockWaiters < poolSize); wait.For(ctx, 500*time.Millisecond) {
 		r.pressure.lockWaiters = max(r.pressure.lockWaiters, r.countSessions(ctx, "wait_event_type = 'Lock'"))
 	}
 }
