@@ -76,8 +76,8 @@ func (k *keyedRequest) unlessAbandoned() Handler {
 		return k.handler
 	}
 	return func(http.ResponseWriter, *http.Request) error {
-		e := unavailableError("The request has waited too long, and was not executed", nil)
-		e.NotApplied = true
+		e := unavailableError("waited-too-long", "The request has waited too long, and was not executed", nil)
+		e.response.NotApplied = true
 		return e
 	}
 }

@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
@@ -17,11 +19,20 @@ import (
 // exchange is a request with its handler and the writer of its response.
 type exchange struct {
 	g        *Guard
-	w        http.ResponseWriter
+	w        *responseWriter
 	r        *http.Request
 	state    *requestState
 	handler  Handler
 	recovery recovery
+
+	startedAt time.Time
+	outer     *entry.Point // shared with the outer layer; nil if the request has passed none
+	isCounted bool         // an event has ended the request
+}
+
+func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
+	state.sentKeys = r.Header.Values(state.op.KeyHeader)
+	return &exchange{g: g, w: &responseWriter{ResponseWriter: w}, r: r, state: state, startedAt: time.Now(), outer: entry.Of(r.Context())}
 }
 
 // detachedContext returns a context with the values of the request. It continues when the client
@@ -38,7 +49,8 @@ type attempt struct {
 	body   bytes.Buffer
 	encode func() ([][]byte, error) // see DeferBodyParts
 
-	err      *Error // the error of the handler, or nil
+	rule     string // set if the response is not the handler's; see exchange.report
+	err      *Error // the error in the response, or nil
 	errLevel slog.Level
 	aborted  bool // the handler wants the connection to be closed
 	state    responseState
@@ -66,18 +78,25 @@ func (x *exchange) failedAttempt(ctx context.Context, err error) *attempt {
 // fail replaces the response of an attempt by an error.
 func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 	a.state.cause, a.aborted = err, isAbort(err)
-	a.err = toError(err)
+	a.err, a.rule = toError(err), ruleOf(err)
 	a.errLevel = errorLevel(ctx, a.err)
 	a.header, a.status, a.encode = x.w.Header().Clone(), 0, nil
 	a.body.Reset()
 	writeError(a, x.r, x.state.op, a.err)
 }
 
-// replaceBySuccess returns success, which the guard has built, as the response instead of that of a.
-func (x *exchange) replaceBySuccess(a, success *attempt) *attempt {
+// replaceBySuccess returns success, which a rule has chosen, as the response instead of that of a.
+func (x *exchange) replaceBySuccess(rule string, a, success *attempt) *attempt {
 	x.logUnsentError(a)
 	success.principal = a.principal
-	return success
+	return success.byRule(rule)
+}
+
+// byRule records the rule that has chosen a success. If that success has become an error, the rule of the
+// error stays.
+func (a *attempt) byRule(rule string) *attempt {
+	a.rule = cmp.Or(a.rule, rule)
+	return a
 }
 
 // whenDurable returns a success that a read has shown. A change is visible before it is replicated.
@@ -86,7 +105,7 @@ func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 		limited, cancel := x.detachedContext(storeTimeout)
 		defer cancel()
 		if err := x.g.durable.AwaitDurable(limited); err != nil {
-			return x.failedAttempt(ctx, stateUnknownError("The request was applied, but the database has not confirmed it", err))
+			return x.failedAttempt(ctx, stateUnknownError("not-durable", "The request was applied, but the database has not confirmed it", err))
 		}
 	}
 	return success
@@ -196,9 +215,7 @@ func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]b
 // sendResponse sends the client the response that the handler wrote into memory. It panics with
 // http.ErrAbortHandler if the handler aborted the connection.
 func (x *exchange) sendResponse(a *attempt) error {
-	if a.err != nil {
-		logError(x.r, x.g.cfg.Logger, a.errLevel, x.state.op, a.err)
-	}
+	x.report(a.rule, a.status, a.err, a.errLevel)
 	if a.aborted {
 		panic(http.ErrAbortHandler)
 	}
@@ -206,7 +223,7 @@ func (x *exchange) sendResponse(a *attempt) error {
 	if a.encode != nil {
 		body, err := a.encode()
 		if err != nil {
-			return stateUnknownError("The request was applied, but its response cannot be encoded", err)
+			return stateUnknownError("response-lost", "The request was applied, but its response cannot be encoded", err)
 		}
 		parts = append(parts, body...)
 	}
@@ -219,6 +236,20 @@ func (x *exchange) sendResponse(a *attempt) error {
 		}
 	}
 	return nil
+}
+
+// sendError sends an error response. It panics with http.ErrAbortHandler if the handler has aborted the
+// connection, or has started another response.
+func (x *exchange) sendError(err error) {
+	if isAbort(err) {
+		panic(http.ErrAbortHandler)
+	}
+	e := toError(err)
+	x.report(ruleOf(err), e.Status, e, errorLevel(x.r.Context(), e))
+	if x.w.started {
+		panic(http.ErrAbortHandler) // close the connection, so that the client notices
+	}
+	writeError(x.w, x.r, x.state.op, e)
 }
 
 // sendUnknownOutcome responds to a request whose outcome is unknown. It sends the response of the
@@ -234,16 +265,10 @@ func (k *keyedRequest) sendUnknownOutcome(a *attempt) error {
 	return verdictError(v, a.state.cause)
 }
 
-func stateUnknownError(message string, cause error) *Error {
-	e := Errorf(http.StatusInternalServerError, TypeStateUnknown, "%s", message)
-	e.Cause = cause
-	return e
-}
-
 // logUnsentError logs the error of an attempt whose response is not sent. a may be nil.
 func (x *exchange) logUnsentError(a *attempt) {
 	if a != nil && a.err != nil {
-		logError(x.r, x.g.cfg.Logger, slog.LevelDebug, x.state.op, a.err)
+		logError(x.r, x.g.cfg.Logger, slog.LevelDebug, x.state, a.err)
 	}
 }
 

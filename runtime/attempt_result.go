@@ -52,7 +52,7 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	case status == 0 && ctx.Err() != nil, x.state.op.StateUnknown && (isTimeout(status) || isLate && isClientError(status)):
 		return timeoutError()
 	case status == 0 && x.state.position.isBeforeAuthentication() && x.recovery.traits().needsBody:
-		return silenceError()
+		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
 	}
 	return nil
 }
@@ -63,12 +63,8 @@ func (x *exchange) mayBeSilence(status int) bool {
 	return status == http.StatusOK && x.state.position.wrapsServer() && x.recovery.traits().hasPlainSuccess
 }
 
-func timeoutError() *Error {
-	return stateUnknownError("The request has timed out; it is unknown whether it was applied", nil)
-}
-
-func silenceError() *Error {
-	return stateUnknownError(verdict.MessageNoResponse, nil)
+func timeoutError() error {
+	return stateUnknownError("timeout", "The request has timed out; it is unknown whether it was applied", nil)
 }
 
 // reportsSuccess reports whether the handler itself has sent a success.

@@ -20,10 +20,11 @@ type lease struct {
 	lost    bool
 }
 
-func (g *Guard) renewLeaseInBackground(claim *store.Claim) *lease {
+func (k *keyedRequest) renewLeaseInBackground() *lease {
+	g := k.g
 	ctx, cancel := context.WithCancel(g.backgroundContext)
 	l := &lease{cancel: cancel, stopped: make(chan struct{})}
-	key, token := claim.Key, claim.Token
+	key, token := k.claim.Key, k.claim.Token
 	go func() {
 		defer close(l.stopped)
 		period := g.cfg.Lease / 4
@@ -33,7 +34,7 @@ func (g *Guard) renewLeaseInBackground(claim *store.Claim) *lease {
 			cancel()
 			l.lost = errors.Is(err, store.ErrLeaseLost)
 			if err != nil && ctx.Err() == nil {
-				g.cfg.Logger.Warn("lease not renewed", slog.String("key", key[:8]), slog.Any("cause", err))
+				k.log().Warn("lease not renewed", slog.Any("cause", err))
 			}
 		}
 	}()

@@ -28,7 +28,7 @@ var icebergFiles = []string{
 var gates = map[string][]string{
 	"newRecovery": {"guard.go"},
 
-	"endpoint":    {"guard.go", "handler.go", "middleware_routes.go", "request.go"},
+	"endpoint":    {"guard.go", "middleware_routes.go", "request.go"},
 	"newEndpoint": {"guard.go", "middleware_routes.go"},
 	"hasRule":     {"guard.go"},
 	"escapedPath": {"guard.go", "ignored_keys.go", "middleware.go", "protect.go"},

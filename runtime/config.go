@@ -100,7 +100,8 @@ type Config struct {
 	ErrorBody func(op *Operation, e *Error) any
 	// Observer receives events and measurements. It is optional.
 	Observer Observer
-	// Logger receives errors with their causes. The default is slog.Default.
+	// Logger receives errors with their causes. It also gets a line with the key and the name of the rule
+	// for each response that the guard replaces or refuses. The default is slog.Default.
 	Logger *slog.Logger
 	// Now returns the time that is compared with the time in keys. The default is time.Now.
 	// Leases and retention depend only on the clock of the store.

@@ -41,4 +41,9 @@
 //
 // ModeTwoPhase works with any backend. The guard reserves the key, runs the handler, and then
 // stores the outcome. After a crash the key stays reserved until its lease ends.
+//
+// # Logs
+//
+// Whenever the guard replaces or refuses a response, it logs a line with the fields "key" and "rule",
+// and reports one event to Config.Observer. docs/library/semantics.md explains each rule.
 package runtime

@@ -132,17 +132,16 @@ const statusAuthenticationTimeout = 419
 // or to slog.Default. It is for middlewares and routers; handlers return their errors. Within the
 // generated Register and Handler, it applies Config.ErrorBody.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	var op *Operation
-	if state := requestStateOf(r.Context()); state != nil {
-		op = state.op
-	}
-	e := toError(err)
-	logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), op, e)
-	writeError(w, r, op, e)
+	state, e := requestStateOf(r.Context()), toError(err)
+	logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), state, e)
+	writeError(w, r, state.operation(), e)
 }
 
 // toError returns err as an Error with an error status.
 func toError(err error) *Error {
+	if e, ok := err.(*ruledError); ok { //nolint:errorlint // any other wrapper becomes the cause
+		err = e.response
+	}
 	e := &Error{Status: http.StatusInternalServerError, Message: "Internal server error", Cause: err}
 	var own *Error
 	var maxBytes *http.MaxBytesError
@@ -244,26 +243,6 @@ func errorLevel(ctx context.Context, e *Error) slog.Level {
 		return slog.LevelError
 	}
 	return slog.LevelDebug
-}
-
-func logError(r *http.Request, log *slog.Logger, level slog.Level, op *Operation, e *Error) {
-	attrs := []slog.Attr{
-		slog.String("method", r.Method),
-		slog.Int("status", e.Status),
-		slog.String("type", e.typeName(op)),
-		slog.String("message", e.Message),
-	}
-	if op != nil {
-		attrs = append(attrs, slog.String("operation", op.ID))
-	}
-	if e.Cause != nil {
-		attrs = append(attrs, slog.Any("cause", e.Cause))
-	}
-	var p *panicError
-	if errors.As(e.Cause, &p) {
-		attrs = append(attrs, slog.String("stack", string(p.stack)))
-	}
-	log.LogAttrs(r.Context(), level, "request failed", attrs...)
 }
 
 // panicError is a recovered panic of a handler or a hook.

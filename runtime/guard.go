@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -162,7 +161,7 @@ func (g *Guard) handler(e endpoint, path string, h Handler) http.HandlerFunc {
 		r = g.withErrorForm(r, op)
 		pathValues, ok := matchPath(template, escapedPath(r))
 		if !ok {
-			g.sendError(&responseWriter{ResponseWriter: w}, r, op, RouteNotFound(r))
+			g.sendError(w, r, op, RouteNotFound(r))
 			return
 		}
 		if endsAtGuard(r) {
@@ -178,55 +177,49 @@ func (g *Guard) handler(e endpoint, path string, h Handler) http.HandlerFunc {
 
 // serveOperation serves a request whose path matches the operation in state.
 func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) {
-	response := &responseWriter{ResponseWriter: w}
-	if err := g.serve(response, r, state, h); err != nil {
-		g.sendError(response, r, state.op, err)
+	x := g.newExchange(w, r, state)
+	x.handler = h
+	if err := x.serve(); err != nil {
+		x.sendError(err)
 	}
 }
 
-func (g *Guard) sendError(w *responseWriter, r *http.Request, op *Operation, err error) {
-	if isAbort(err) {
-		panic(http.ErrAbortHandler)
-	}
-	e := toError(err)
-	logError(r, g.cfg.Logger, errorLevel(r.Context(), e), op, e)
-	if w.started {
-		panic(http.ErrAbortHandler) // close the connection, so that the client notices
-	}
-	writeError(w, r, op, e)
+// sendError sends an error for a request that the guard does not serve itself.
+func (g *Guard) sendError(w http.ResponseWriter, r *http.Request, op *Operation, err error) {
+	g.newExchange(w, r, newState(op)).sendError(err)
 }
 
-func (g *Guard) serve(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) (err error) {
+func (x *exchange) serve() (err error) {
+	g, state, op := x.g, x.state, x.state.op
+	hasKey := op.Idempotent && len(state.sentKeys) > 0 && g.store != nil
 	defer func() {
 		if value := recover(); value != nil {
-			err = newPanicError(value)
+			if err = newPanicError(value); hasKey && !x.isCounted && !isAbort(err) { // the panic is not the handler's
+				err = ruled("panic", err)
+			}
 		}
 	}()
-	op := state.op
-	markReachedGuard(r.Context())
-	state.position = g.locate(r, state.position.layer, state.hasRule())
-	r = r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state))
-	g.warnOfPosition(r, state)
-	r, leave := g.arrive(r, op)
-	defer leave()
-	x := &exchange{g: g, w: w, r: r, state: state, handler: h}
+	markReachedGuard(x.r.Context())
+	state.position = g.locate(x.r, state.position.layer, state.hasRule())
 	x.recovery = newRecovery(x)
+	x.r = x.r.WithContext(context.WithValue(withRequestHeader(x.r), requestStateKey{}, state))
+	g.warnOfPosition(x.r, state)
+	var leave func()
+	x.r, leave = g.arrive(x.r, op)
+	defer leave()
 	if err := x.authenticateLargeRequest(); err != nil {
 		return err
 	}
-	keys := r.Header[http.CanonicalHeaderKey(op.KeyHeader)]
-	if op.Idempotent && len(keys) > 0 && g.store != nil {
-		if !g.startWork() {
-			return unavailableError("The server is shutting down", nil)
-		}
-		defer g.endWork()
-		return x.serveKeyed(keys)
+	if hasKey {
+		return x.serveKeyed()
 	}
-	if x.r, err = g.authorize(r, state); err != nil {
+	authorized, err := g.authorize(x.r, state)
+	if err != nil {
 		return err
 	}
-	if g.store != nil && g.cfg.requiresKey(op) {
-		return Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader)
+	if x.r = authorized; g.store != nil && g.cfg.requiresKey(op) {
+		x.observe(EventInvalidKey)
+		return ruled("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
 	}
 	return x.runWithoutKey()
 }
@@ -252,24 +245,6 @@ func (g *Guard) authorize(r *http.Request, state *requestState) (*http.Request, 
 
 func newRequest(r *http.Request, state *requestState) *Request {
 	return &Request{Operation: state.op, Principal: Principal(r.Context()), http: r, state: state}
-}
-
-// unavailableError returns a 503 for a request that was not executed.
-func unavailableError(message string, cause error) *Error {
-	e := Errorf(http.StatusServiceUnavailable, "", "%s", message)
-	e.RetryAfter, e.Cause = time.Second, cause
-	return e
-}
-
-// verdictError returns the error response for a verdict that neither runs the handler nor sends a success.
-func verdictError(v verdict.Verdict, cause error) *Error {
-	switch v.Action {
-	case verdict.TryLater:
-		return unavailableError(v.Message, cause)
-	case verdict.Refuse:
-		return Errorf(v.Status, "", "%s", v.Message)
-	}
-	return stateUnknownError(v.Message, cause)
 }
 
 // responseWriter records whether the response has started. http.ResponseController finds the

@@ -33,13 +33,12 @@ import (
 // keyedRequest is a request with an idempotency key.
 type keyedRequest struct {
 	*exchange
-	startedAt time.Time
-	claim     store.Claim
-	call      *inFlightCall // set while other requests wait for this request
-	callID    callID
-	waited    bool
-	wasHeld   bool // the request has seen the reservation of another attempt
-	wasLost   bool // the lease of that reservation had expired
+	claim   store.Claim
+	call    *inFlightCall // set while other requests wait for this request
+	callID  callID
+	waited  bool
+	wasHeld bool // the request has seen the reservation of another attempt
+	wasLost bool // the lease of that reservation had expired
 	// wasUnobserved is true if no read right after that attempt has shown that it changed nothing.
 	// Other requests may have undone its change since, so an unchanged catalog is no proof.
 	wasUnobserved bool
@@ -49,21 +48,25 @@ type keyedRequest struct {
 }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
-func (x *exchange) serveKeyed(keys []string) error {
-	k := &keyedRequest{exchange: x, startedAt: time.Now()}
+func (x *exchange) serveKeyed() error {
 	g, r, state := x.g, x.r, x.state
-	var err error
-	if k.r, err = g.authorize(r, state); err != nil {
-		return g.Refuse(r, state.op, err)
+	if !g.startWork() {
+		return unavailableError("shutting-down", "The server is shutting down", nil)
 	}
+	defer g.endWork()
+	authorized, err := g.authorize(r, state)
+	if err != nil {
+		return g.refuse(r, state.op, ruled("not-authorized", err))
+	}
+	x.r = authorized
+	k := &keyedRequest{exchange: x}
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.recovery.traits().acceptsAnyUUID
-	if k.claim.Key, err = recordKey(k.r, state.op, keys, anyVersion); err != nil {
+	if k.claim.Key, err = recordKey(k.r, state.op, state.sentKeys, anyVersion); err != nil {
 		k.observe(EventInvalidKey)
-		return err
+		return ruled("invalid-key", err)
 	}
 	if k.claim.Binding, err = newBinding(k.r, state); err != nil {
-		k.observe(EventRefused)
-		return g.Refuse(r, state.op, err)
+		return g.refuse(r, state.op, ruled("unreadable-request", err))
 	}
 	k.claim.Lease, k.claim.Retain = g.cfg.Lease, g.cfg.Lifetime+g.cfg.Grace
 	k.claim.Retry, k.claim.NoTakeover = k.keyAge() > retryAge, true
@@ -167,7 +170,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	mayHaveOtherPosition := !same && (k.state.position.isBeforeAuthentication() || !record.Final() || noteOf(record.Outcome).principal != "")
 	if mayHaveOtherPosition && record.Binding.Request == k.claim.Binding.Request {
 		// While a server moves from Middleware to Protect, only some of its nodes know the principal.
-		return true, k.g.Refuse(k.r, k.state.op, k.keyReusedError())
+		return true, k.g.refuse(k.r, k.state.op, k.keyReusedError())
 	}
 	if !same {
 		return true, k.keyReusedError()
@@ -181,7 +184,8 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 
 func (k *keyedRequest) keyReusedError() error {
 	k.observe(EventMismatch)
-	return Errorf(http.StatusUnprocessableEntity, TypeKeyReused, "%s was used before with another request, or by another principal", k.state.op.KeyHeader)
+	return ruled("key-reused", Errorf(http.StatusUnprocessableEntity, TypeKeyReused,
+		"%s was used before with another request, or by another principal", k.state.op.KeyHeader))
 }
 
 // inProgressError returns the error for a request while an earlier attempt is running. For commits
@@ -203,7 +207,7 @@ func (k *keyedRequest) inProgressError() error {
 		pause = max(pause, min(k.keyAge(), k.claim.Lease/2))
 	}
 	e.RetryAfter = max(min(pause, remaining).Truncate(time.Second), time.Second)
-	return e
+	return ruled("in-progress", e)
 }
 
 // handleStoreError handles an error of the store before the handler has run. By default it returns
@@ -213,17 +217,14 @@ func (k *keyedRequest) handleStoreError(err error) error {
 	case errors.Is(err, store.ErrCorrupt):
 		return k.notReplayableError("it cannot be read", err)
 	case k.r.Context().Err() != nil:
-		k.observe(EventRefused)
-		return unavailableError("The request was not executed", nil)
+		return unavailableError("client-disconnected", "The request was not executed", nil)
 	case errors.Is(err, store.ErrFull):
 		k.observe(EventStoreError)
-		k.observe(EventRefused)
-		return unavailableError("The store of idempotency records is full; the request was not executed", err)
+		return unavailableError("store-full", "The store of idempotency records is full; the request was not executed", err)
 	}
 	k.observe(EventStoreError)
 	if k.g.cfg.OnStoreError != StoreErrorBypass || k.wasHeld {
-		k.observe(EventRefused)
-		return unavailableError("The store of idempotency records does not respond; the request was not executed", err)
+		return unavailableError("store-unavailable", "The store of idempotency records does not respond; the request was not executed", err)
 	}
 	k.log().Warn("store does not respond; the request runs without idempotency", slog.Any("cause", err))
 	k.observe(EventBypassed)
@@ -247,8 +248,8 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 		return false, nil
 	}
 	k.observe(EventStaleKey)
-	return true, Errorf(http.StatusBadRequest, "", "%s is older than %s, and its record is deleted; use a new key",
-		k.state.op.KeyHeader, FormatDuration(k.claim.Retain))
+	return true, ruled("stale-key", Errorf(http.StatusBadRequest, "", "%s is older than %s, and its record is deleted; use a new key",
+		k.state.op.KeyHeader, FormatDuration(k.claim.Retain)))
 }
 
 // keyAge returns the time since the key was created. If the key contains no time, it returns zero.
@@ -295,16 +296,6 @@ func (k *keyedRequest) waitUntil(t time.Time, done <-chan struct{}) bool {
 	case <-k.g.closing:
 	}
 	return false
-}
-
-func (k *keyedRequest) observe(event Event) {
-	if o := k.g.cfg.Observer; o != nil {
-		o.Observe(k.r.Context(), k.state.op, event, time.Since(k.startedAt))
-	}
-}
-
-func (k *keyedRequest) log() *slog.Logger {
-	return k.g.cfg.Logger.With(slog.String("key", k.claim.Key[:8]), slog.String("operation", k.state.op.ID))
 }
 
 // jitter returns a random duration between d/2 and d, so that nodes do not retry at the same time.

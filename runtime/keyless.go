@@ -22,7 +22,7 @@ func (x *exchange) runWithoutKey() error {
 	if isStreamed && !isCorrected {
 		x.handler = withRepeatableBody(x.handler, x.r.Body, x.state.maxBody)
 	} else if _, err := x.state.readBody(x.r); err != nil {
-		return err
+		return ruled("unreadable-request", err)
 	}
 	if x.state.op.Idempotent && x.g.store != nil {
 		var cancel context.CancelFunc
@@ -115,7 +115,7 @@ func withRepeatableBody(h Handler, body io.Reader, limit int64) Handler {
 	read := &limitedCopy{free: limit}
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if read.free < 0 {
-			return unavailableError("The transaction was rolled back, and the request body is too large to be read again", nil)
+			return unavailableError("body-not-repeatable", "The transaction was rolled back, and the request body is too large to be read again", nil)
 		}
 		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(read.data), io.TeeReader(body, read)))
 		return h(w, r)

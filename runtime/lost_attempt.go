@@ -42,7 +42,7 @@ func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) (a *attempt, onl
 	found := k.recovery.findLostAttempt(ctx, k)
 	switch v := k.decideRerun(ctx, found.Evidence); v.Action {
 	case verdict.Succeed:
-		return found.success, false
+		return found.success.byRule(v.Rule), false
 	case verdict.Run, verdict.RunAsFirst:
 		return k.rerun(ctx, v.Action == verdict.RunAsFirst)
 	default:
@@ -76,7 +76,7 @@ func (k *keyedRequest) rerun(ctx context.Context, isRuledOut bool) (a *attempt, 
 		return a, v.Action == verdict.Keep
 	case verdict.Succeed:
 		k.logUnsentError(a)
-		return found.success, false
+		return found.success.byRule(v.Rule), false
 	default:
 		k.logUnsentError(a)
 		return k.failedAttempt(ctx, verdictError(v, a.state.cause)), false
@@ -97,7 +97,7 @@ func (x *exchange) reconcile(ctx context.Context) (found finding) {
 	}, nil, nil)
 	switch {
 	case err != nil:
-		x.g.cfg.Logger.Error("could not find out whether a lost attempt was applied", slog.String("operation", x.state.op.ID), slog.Any("cause", err))
+		x.log().Error("could not find out whether a lost attempt was applied", slog.Any("cause", err))
 	case result == ReconcileNotApplied:
 		found.Trace = verdict.RuledOut
 	case result == ReconcileApplied:
@@ -112,7 +112,7 @@ func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 	return x.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
 		x.state.response = response
 		if body == nil && (x.state.op.Status == 0 || bodyAllowed(x.state.op.Status)) {
-			return stateUnknownError("An earlier attempt of this request was applied, but its response is lost", nil)
+			return stateUnknownError("response-lost", "An earlier attempt of this request was applied, but its response is lost", nil)
 		}
 		return writeBody(w, r, body)
 	})

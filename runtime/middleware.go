@@ -54,7 +54,7 @@ func (g *Guard) middleware(operations []*Operation, l layer) func(next http.Hand
 				return
 			}
 			if isFiber {
-				g.sendError(&responseWriter{ResponseWriter: w}, r, route.op, fiberMiddlewareError())
+				g.sendError(w, r, route.op, fiberMiddlewareError())
 				return
 			}
 			if endsAtGuard(r) && l != inProtect {
@@ -87,7 +87,7 @@ func (g *Guard) serveWrapped(w http.ResponseWriter, r *http.Request, state *requ
 	authorized, err := g.authorize(r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state)), state)
 	switch {
 	case err != nil:
-		g.sendError(&responseWriter{ResponseWriter: w}, r, state.op, err)
+		g.sendError(w, r, state.op, err)
 	case isConfig(state.op) && g.Lifetime() > 0:
 		g.serveConfig(w, withSupportedCodings(authorized), next)
 	default:
@@ -141,6 +141,6 @@ func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
 func (g *Guard) serveBehindMiddleware(w http.ResponseWriter, r *http.Request, op *Operation, h Handler) {
 	if err := callHandler(h, w, r); err != nil {
 		RecordError(r.Context(), err)
-		g.sendError(&responseWriter{ResponseWriter: w}, r, op, err)
+		g.sendError(w, r, op, err)
 	}
 }

@@ -10,8 +10,8 @@ import (
 // Observer receives events and measurements from a guard, for metrics and traces. Its methods
 // are called concurrently while requests wait, so they must return quickly.
 type Observer interface {
-	// Observe reports an event of a request with a key. elapsed is the time since the request
-	// arrived.
+	// Observe reports an event of a request with a key, or of any request whose response the guard
+	// replaces or refuses. elapsed is the time since the request arrived.
 	Observe(ctx context.Context, op *Operation, event Event, elapsed time.Duration)
 	// ObserveStore reports a call of the store, its duration and its error. The duration of
 	// Transact includes the handler. The sentinel errors of package store are expected
@@ -19,7 +19,7 @@ type Observer interface {
 	ObserveStore(ctx context.Context, call StoreCall, elapsed time.Duration, err error)
 }
 
-// Event is an event of a request with a key. Its text can be the label of a metric.
+// Event is an event of a request; see Observer. Its text can be the label of a metric.
 type Event string
 
 // These events end a request. Each request has one of them.
@@ -30,7 +30,7 @@ const (
 	EventReplayed Event = "replayed"
 	// EventReleased means that the handler ran and made no change.
 	EventReleased Event = "released"
-	// EventUnknown means that the handler may have changed something, but that its outcome is
+	// EventUnknown means that the request may have changed something, but that its outcome is
 	// unknown.
 	EventUnknown Event = "unknown"
 	// EventInProgress means that an earlier attempt is still running.
@@ -45,9 +45,12 @@ const (
 	EventNotReplayable Event = "not_replayable"
 	// EventBypassed means that the handler ran without a record, because the store did not respond.
 	EventBypassed Event = "bypassed"
-	// EventRefused means that the handler did not run because the store failed or the request
-	// could not be read.
+	// EventRefused means that the guard has refused the request for another reason. For example, the
+	// store has failed, the body could not be read, or the caller lacks the right.
 	EventRefused Event = "refused"
+	// EventCorrected means that a commit without a key got a success instead of an error, because it
+	// was applied.
+	EventCorrected Event = "corrected"
 )
 
 // These events happen before the end of a request.

@@ -178,8 +178,8 @@ func TestDamagedRecords(t *testing.T) {
 				}
 				server.wantRuns(1)
 				log := server.log.String()
-				if strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "key "+r.key[:8]) || strings.Contains(log, r.key) {
-					t.Errorf("want one error that contains only the first 8 characters of the key:\n%s", log)
+				if strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "key="+r.key+" rule=record-unusable") {
+					t.Errorf("want one error with the whole key and the rule:\n%s", log)
 				}
 			})
 		})

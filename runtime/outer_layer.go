@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"io"
+	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -28,7 +29,8 @@ func (g *Guard) wrapServer(server http.Handler) http.Handler {
 			var leave func()
 			r, leave = g.arrive(r, route.op)
 			defer leave()
-			w = &refusalWriter{ResponseWriter: w, g: g, r: point.Request.WithContext(r.Context()), op: route.op, point: point, outer: w.Header().Clone()}
+			x := g.newExchange(w, point.Request.WithContext(r.Context()), newState(route.op))
+			w = &refusalWriter{ResponseWriter: w, x: x, header: w.Header().Clone()}
 		}
 		server.ServeHTTP(w, r)
 	})
@@ -37,11 +39,8 @@ func (g *Guard) wrapServer(server http.Handler) http.Handler {
 // refusalWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
 type refusalWriter struct {
 	http.ResponseWriter
-	g        *Guard
-	r        *http.Request
-	op       *Operation
-	point    *entry.Point
-	outer    http.Header // the headers before the server ran
+	x        *exchange
+	header   http.Header // before the server ran
 	replaced bool
 }
 
@@ -54,29 +53,35 @@ func (w *refusalWriter) WriteHeader(status int) {
 	if w.replaced {
 		return
 	}
-	e := statusError(status)
+	x := w.x
+	var err error
 	switch {
 	case isTimeout(status):
-		e = timeoutError()
-	case status == http.StatusForbidden && !w.point.IsClaimed() && w.g.repeatsSuccess(w.r):
-		w.replaced = true
-		clear(w.Header())
-		maps.Copy(w.Header(), w.outer)
+		err = timeoutError()
+	case !isClientError(status), x.outer.IsClaimed():
+	case status == http.StatusForbidden && x.g.repeatsSuccess(x.r):
+		w.discardResponse()
+		x.report("success-remembered", http.StatusNoContent, nil, slog.LevelInfo)
 		w.ResponseWriter.WriteHeader(http.StatusNoContent)
 		return
-	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) &&
-		!w.point.IsClaimed() && w.g.repeatsJavaCommit(w.r, w.op):
-		e = refusedRetryError(e)
-	case isClientError(status) && !w.point.IsClaimed():
-		e = toError(w.g.Refuse(w.r, w.op, e))
+	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) && x.g.repeatsJavaCommit(x.r, x.state.op):
+		err = refusedRetryError(statusError(status))
+	default:
+		err = x.g.refuse(x.r, x.state.op, statusError(status))
 	}
-	if w.replaced = e.Status != status; !w.replaced {
+	if ruleOf(err) == "" {
 		w.ResponseWriter.WriteHeader(status)
 		return
 	}
+	w.discardResponse()
+	x.sendError(err)
+}
+
+// discardResponse removes the headers of the server's response, and ignores its body.
+func (w *refusalWriter) discardResponse() {
+	w.replaced = true
 	clear(w.Header())
-	maps.Copy(w.Header(), w.outer)
-	w.g.sendError(&responseWriter{ResponseWriter: w.ResponseWriter}, w.r, w.op, e)
+	maps.Copy(w.Header(), w.header)
 }
 
 func (w *refusalWriter) Write(p []byte) (int, error) {

@@ -91,9 +91,9 @@ func (p *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.guarded.ServeHTTP(w, r)
 }
 
-func fiberMiddlewareError() *Error {
-	return Errorf(http.StatusInternalServerError, "",
-		"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; serve runtime.Protect(adaptor.FiberApp(app), guard)")
+func fiberMiddlewareError() error {
+	return ruled("wrong-set-up", Errorf(http.StatusInternalServerError, "",
+		"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; serve runtime.Protect(adaptor.FiberApp(app), guard)"))
 }
 
 var errBypassed = errors.New("the handler has written its response past the guard; serve runtime.Protect(router, guard)")
@@ -108,7 +108,7 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 	return outer, func(w http.ResponseWriter, r *http.Request) error {
 		err := h(w, r)
 		if a, isBuffered := w.(*attempt); isBuffered && a.status == 0 && outer.DetectBypass() {
-			return stateUnknownError("The response is lost", errBypassed)
+			return stateUnknownError("wrong-set-up", "The response is lost", errBypassed)
 		}
 		return err
 	}

@@ -54,9 +54,9 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 	case verdict.Keep:
 		return a
 	case verdict.SucceedWithoutData:
-		return r.replaceBySuccess(a, r.commitSuccess(r.r.Context(), nil))
+		return r.replaceBySuccess(v.Rule, a, r.commitSuccess(r.r.Context(), nil))
 	case verdict.Succeed:
-		return r.replaceBySuccess(a, r.commitSuccess(r.r.Context(), table))
+		return r.replaceBySuccess(v.Rule, a, r.commitSuccess(r.r.Context(), table))
 	default:
 		return r.failedAttempt(r.r.Context(), verdictError(v, a.state.cause))
 	}

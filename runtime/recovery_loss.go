@@ -105,7 +105,7 @@ func (r *ruleRecovery) verifyChange(
 
 	switch v := verdict.AfterFailure(facts); v.Action {
 	case verdict.Succeed:
-		return found.success, found.success, false
+		return found.success.byRule(v.Rule), found.success, false
 	case verdict.KeepAndStoreSuccess:
 		found.success.principal = a.principal
 		return a, found.success, false

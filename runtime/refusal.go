@@ -17,7 +17,20 @@ import (
 // Usually the result is refusal itself. But Iceberg's Java client deletes the files of a commit
 // after 401 and 403. So if an earlier attempt with the request's key may have applied the commit,
 // the result is 500 CommitStateUnknownException. It contains no part of the stored response.
+// Refuse then logs the key, and reports an event to Config.Observer.
 func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
+	err := g.refuse(r, op, refusal)
+	if ruleOf(err) == "" {
+		return refusal
+	}
+	x, e := g.newExchange(nil, r, newState(op)), toError(err)
+	x.isCounted = requestStateOf(r.Context()) != nil // the guard serves this request, and counts it at its end
+	x.report(ruleOf(err), e.Status, e, errorLevel(r.Context(), e))
+	return e
+}
+
+// refuse is like Refuse, for a caller that reports the result when it sends it.
+func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
 	if g == nil || g.store == nil || !op.Idempotent || !op.StateUnknown || !isClientError(toError(refusal).Status) {
 		return refusal
 	}
@@ -29,19 +42,14 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 		return refusal
 	}
 	if toError(refusal).Status == http.StatusTooManyRequests {
-		return throttledRetryError(refusal)
+		return unavailableError("throttled-retry", verdict.MessageThrottled, refusal) // the client tries again after both
 	}
 	return refusedRetryError(refusal)
 }
 
 // refusedRetryError replaces the refusal of a commit that an earlier attempt may have applied.
-func refusedRetryError(refusal error) *Error {
-	return stateUnknownError(verdict.MessageRefusedRetry+toError(refusal).Message, refusal)
-}
-
-// throttledRetryError replaces a 429 for a retry. The client tries again after both.
-func throttledRetryError(cause error) *Error {
-	return unavailableError(verdict.MessageThrottled, cause)
+func refusedRetryError(refusal error) error {
+	return stateUnknownError("refused-retry", verdict.MessageRefusedRetry+toError(refusal).Message, refusal)
 }
 
 // mayBeApplied reports whether an attempt with the key may have applied the request, or may still
@@ -71,7 +79,7 @@ func (x *exchange) authenticateLargeRequest() error {
 	}
 	if found := x.recovery.probe(); found.result == verdict.ReadDenied && found.status != http.StatusForbidden {
 		x.copyChallenge(found)
-		return x.g.Refuse(x.r, x.state.op, statusError(found.status))
+		return x.g.refuse(x.r, x.state.op, ruled("large-request-denied", statusError(found.status)))
 	}
 	return nil
 }

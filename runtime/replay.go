@@ -23,15 +23,15 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 		delete(header, "ETag") // it describes the first response
 		return k.sendReplay(check.success, header)
 	case verdict.SucceedWithoutData:
-		return k.sendReplay(check.success, nil)
+		return k.sendReplay(check.success.byRule(check.Rule), nil)
 	case verdict.Run:
 		k.observe(EventExecuted)
 		k.state.key = k.claim.Key
 		return k.runWithoutKey()
 	case verdict.KeyReused:
-		return k.keyReusedError()
+		return ruled(check.Rule, k.keyReusedError())
 	case verdict.NotReplayable:
-		return k.notReplayableError(check.Message, nil)
+		return ruled(check.Rule, k.notReplayableError(check.Message, nil))
 	case verdict.TryLater:
 		k.observe(EventInProgress)
 	default:
@@ -88,7 +88,7 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 		return k.inProgressError()
 	case a.status == http.StatusServiceUnavailable: // the client should try again
 		k.observe(EventInProgress)
-		return a.err
+		return ruled("summary-unavailable", a.err)
 	}
 	// Whatever the error is, the request was applied, so the client must not see a 4xx.
 	return k.notReplayableError("its response could not be rebuilt", a.err)
@@ -113,9 +113,9 @@ func (k *keyedRequest) notReplayableError(reason string, cause error) error {
 	k.observe(EventNotReplayable)
 	e := Errorf(http.StatusInternalServerError, "",
 		"This request was executed before and is not executed again, but its record cannot be replayed: %s", reason)
-	e.Cause = fmt.Errorf("record of key %s", k.claim.Key[:8])
+	e.Cause = fmt.Errorf("record of key %s", k.claim.Key) // for a text key, this is the hash in the store
 	if cause != nil {
 		e.Cause = fmt.Errorf("%w: %w", e.Cause, cause)
 	}
-	return e
+	return ruled("record-unusable", e)
 }

@@ -63,7 +63,8 @@ type requestState struct {
 	body     []byte
 	bodyErr  error
 
-	key       string // set if the handler runs under a key
+	sentKeys  []string // the values of Operation.KeyHeader, which a handler may remove from the request
+	key       string   // set if the handler runs under a key
 	takenOver bool
 
 	response responseState // set by the handler, and cleared before it runs again
@@ -76,6 +77,17 @@ type responseState struct {
 	summary    []byte
 	summarized bool
 	cause      error // the error of the handler, also if its router has written the response
+}
+
+// newState returns the state of a request of which only the operation is known.
+func newState(op *Operation) *requestState { return &requestState{endpoint: endpoint{op: op}} }
+
+// operation returns nil if s is nil.
+func (s *requestState) operation() *Operation {
+	if s == nil {
+		return nil
+	}
+	return s.op
 }
 
 type requestStateKey struct{}

@@ -77,14 +77,18 @@ func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcom
 			return k.sendUnknownOutcome(a)
 		}
 		return k.inProgressError()
-	case !a.isFinal():
-		k.observe(EventReleased)
-		k.shareOutcome(nil)
-		return k.sendResponse(k.recovery.correct(a, k.isKeyFresh()))
 	}
-	k.observe(EventExecuted)
+	event := EventExecuted
+	if !a.isFinal() {
+		event, outcome = EventReleased, nil
+	}
 	k.shareOutcome(outcome)
-	return k.sendResponse(k.recovery.correct(a, k.isKeyFresh()))
+	sent := k.recovery.correct(a, k.isKeyFresh())
+	if sent != a && !sent.succeeded { // the transaction is rolled back, but an earlier attempt may have been applied
+		event = EventUnknown
+	}
+	k.observe(event)
+	return k.sendResponse(sent)
 }
 
 // handleTransactionError reports the events of a failed transaction and returns its error response.
@@ -94,13 +98,8 @@ func (k *keyedRequest) handleTransactionError(err error) error {
 	} else {
 		k.observe(EventStoreError)
 	}
-	switch {
-	case errors.Is(err, store.ErrUnknownOutcome):
-		k.observe(EventUnknown)
-	case errors.Is(err, store.ErrCorrupt):
+	if errors.Is(err, store.ErrCorrupt) && !errors.Is(err, store.ErrUnknownOutcome) {
 		return k.notReplayableError("it cannot be read", err)
-	default:
-		k.observe(EventRefused)
 	}
 	return transactionError(err)
 }
@@ -108,9 +107,9 @@ func (k *keyedRequest) handleTransactionError(err error) error {
 // transactionError returns the error response for a failed transaction.
 func transactionError(err error) error {
 	if errors.Is(err, store.ErrUnknownOutcome) {
-		return stateUnknownError("The database did not confirm the commit; it is unknown whether it was applied", err)
+		return stateUnknownError("commit-unconfirmed", "The database did not confirm the commit; it is unknown whether it was applied", err)
 	}
-	return unavailableError("The database is busy or unavailable; this attempt has changed nothing", err)
+	return unavailableError("transaction-failed", "The database is busy or unavailable; this attempt has changed nothing", err)
 }
 
 var errHandlerFailed = errors.New("the handler failed")

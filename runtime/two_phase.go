@@ -37,7 +37,7 @@ func (k *keyedRequest) tryReserve() (store.Reservation, error) {
 
 // runWithReservation runs the handler while this request holds the key.
 func (k *keyedRequest) runWithReservation(takenOver bool) error {
-	lease := k.g.renewLeaseInBackground(&k.claim)
+	lease := k.renewLeaseInBackground()
 	defer lease.stop()
 	ctx, cancel := k.detachedContext(k.g.cfg.ExecutionTimeout)
 	defer cancel()

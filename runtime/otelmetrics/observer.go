@@ -6,7 +6,7 @@
 // These are their names in Prometheus:
 //
 //   - onceberg_idempotency_events_total{operation,outcome} counts the events of requests with a
-//     key. The outcome is a runtime.Event.
+//     key, and of other requests whose response the guard replaces. The outcome is a runtime.Event.
 //   - onceberg_idempotency_duration_seconds{outcome} is the time from the arrival of such a
 //     request to its outcome.
 //   - onceberg_idempotency_in_flight and onceberg_idempotency_waiting are the numbers of

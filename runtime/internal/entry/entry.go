@@ -15,7 +15,7 @@ type Point struct {
 	// Request is a copy, because middlewares may change the path or remove credentials.
 	Request *http.Request
 
-	claimed atomic.Bool
+	claimed, counted atomic.Bool
 }
 
 type pointKey struct{}
@@ -43,6 +43,10 @@ func (p *Point) Claim() { p.claimed.Store(true) }
 
 // IsClaimed reports whether Claim was called.
 func (p *Point) IsClaimed() bool { return p.claimed.Load() }
+
+// CountOnce returns true at its first call only. Several layers of the guard may respond to a request,
+// and only one of them may count it.
+func (p *Point) CountOnce() bool { return !p.counted.Swap(true) }
 
 // Guarded is the handler of an operation with a guard.
 type Guarded interface {

@@ -1,0 +1,164 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/internal/logkey"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file lets an operator follow a key. Each response that the guard replaces or refuses has the name
+// of a rule, and passes exchange.report on its way to the client. docs/library/semantics.md lists the names.
+
+// ruledError is an error response of the guard, with the name of its rule.
+type ruledError struct {
+	rule     string
+	response *Error
+}
+
+func (e *ruledError) Error() string { return e.response.Error() }
+func (e *ruledError) Unwrap() error { return e.response }
+
+// ruled returns err as the response of a rule.
+func ruled(rule string, err error) *ruledError { return &ruledError{rule, toError(err)} }
+
+// ruleOf returns the name of the rule that has chosen an error. It is empty for the error of a handler,
+// also if that error wraps one of the guard.
+func ruleOf(err error) string {
+	if e, ok := err.(*ruledError); ok { //nolint:errorlint // see above
+		return e.rule
+	}
+	return ""
+}
+
+// unavailableError returns a 503 for a request that was not executed.
+func unavailableError(rule, message string, cause error) *ruledError {
+	return &ruledError{rule, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
+}
+
+// stateUnknownError returns the 500 after which clients keep their files.
+func stateUnknownError(rule, message string, cause error) *ruledError {
+	return &ruledError{rule, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
+}
+
+// verdictError returns the error response for a verdict that neither runs the handler nor sends a success.
+func verdictError(v verdict.Verdict, cause error) *ruledError {
+	switch v.Action {
+	case verdict.TryLater:
+		return unavailableError(v.Rule, v.Message, cause)
+	case verdict.Refuse:
+		return &ruledError{v.Rule, &Error{Status: v.Status, Message: v.Message}}
+	}
+	return stateUnknownError(v.Rule, v.Message, cause)
+}
+
+// report logs and counts a response before it is sent. e is nil for a success, and level is the level of e.
+// If rule is empty, the response is the handler's, and report only logs its error.
+func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
+	switch {
+	case rule == "" && e == nil:
+	case rule == "":
+		logError(x.r, x.g.cfg.Logger, level, x.state, e)
+	case e == nil:
+		x.observe(EventCorrected)
+		x.log().LogAttrs(x.r.Context(), slog.LevelInfo, "response replaced by a success",
+			slog.String("method", x.r.Method), slog.Int("status", status), slog.String("rule", rule))
+	default:
+		if e.Type == TypeStateUnknown {
+			x.observe(EventUnknown)
+		} else {
+			x.observe(EventRefused)
+		}
+		safe := *e
+		safe.Message = logText(e.Message) // Operation.CheckKey may quote the key
+		logError(x.r, x.g.cfg.Logger, max(level, slog.LevelInfo), x.state, &safe, slog.String("rule", rule))
+	}
+}
+
+// observe reports an event to the observer. Of the events that end a request, it reports only the first,
+// also if the request has passed the outer layer. So the protocol can report a precise event before report
+// adds a general one.
+func (x *exchange) observe(event Event) {
+	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {
+		isFirst := !x.isCounted && (x.outer == nil || x.outer.CountOnce())
+		if x.isCounted = true; !isFirst {
+			return
+		}
+	}
+	if o := x.g.cfg.Observer; o != nil {
+		o.Observe(x.r.Context(), x.state.op, event, time.Since(x.startedAt))
+	}
+}
+
+// log returns a logger whose lines name the operation and the key of the request.
+func (x *exchange) log() *slog.Logger {
+	return slog.New(x.g.cfg.Logger.Handler().WithAttrs(x.state.logAttrs()))
+}
+
+// logAttrs returns the fields by which an operator finds all lines of a request and its retries. The
+// key is the text that the client has sent, and not the hash under which a text key is stored.
+func (s *requestState) logAttrs() []slog.Attr {
+	attrs := []slog.Attr{slog.String("operation", s.op.ID)}
+	if len(s.sentKeys) > 0 {
+		attrs = append(attrs, logkey.Attr(strings.Join(s.sentKeys, ",")))
+	}
+	return attrs
+}
+
+// logText returns a text that cannot forge a line or fill the log, even if the log's handler escapes nothing.
+func logText(text string) string {
+	const maxLength = 1024
+	if len(text) > maxLength || strings.ContainsFunc(text, func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) }) {
+		return strconv.QuoteToASCII(text[:min(len(text), maxLength)])
+	}
+	return text
+}
+
+// logError logs an error response. state is nil if the request has reached no operation.
+func logError(r *http.Request, log *slog.Logger, level slog.Level, state *requestState, e *Error, more ...slog.Attr) {
+	if !log.Enabled(r.Context(), level) {
+		return
+	}
+	attrs := []slog.Attr{
+		slog.String("method", r.Method),
+		slog.Int("status", e.Status),
+		slog.String("type", e.typeName(state.operation())),
+		slog.String("message", e.Message),
+	}
+	if state != nil {
+		attrs = append(attrs, state.logAttrs()...)
+	}
+	attrs = append(attrs, more...)
+	if e.Cause != nil {
+		attrs = append(attrs, slog.Any("cause", e.Cause))
+	}
+	var p *panicError
+	if errors.As(e.Cause, &p) {
+		attrs = append(attrs, slog.String("stack", string(p.stack)))
+	}
+	log.LogAttrs(r.Context(), level, "request failed", attrs...)
+}
+
+type loggerKey struct{}
+
+// WithLogger returns a context in which WriteError uses log. Call it in http.Server.BaseContext, so
+// that the errors of routers and middlewares are in your server's log.
+func WithLogger(ctx context.Context, log *slog.Logger) context.Context {
+	return context.WithValue(ctx, loggerKey{}, log)
+}
+
+// loggerOf returns the logger that WithLogger has set, or slog.Default.
+func loggerOf(ctx context.Context) *slog.Logger {
+	if log, _ := ctx.Value(loggerKey{}).(*slog.Logger); log != nil {
+		return log
+	}
+	return slog.Default()
+}

@@ -1,0 +1,432 @@
+package runtime_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"go/ast"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
+)
+
+// operator has the log at its default level and the counters of a guard.
+type operator struct {
+	*testServer
+	lines *logBuffer
+}
+
+func newOperator(t *testing.T, s store.Store, handler runtime.Handler, configure ...func(*runtime.Config)) operator {
+	lines := &logBuffer{}
+	withLog := func(cfg *runtime.Config) { cfg.Logger = slog.New(slog.NewJSONHandler(lines, nil)) }
+	return operator{newServerWithStore(t, s, handler, append(configure, withLog)...), lines}
+}
+
+// logLine has the fields of a line that these tests check.
+type logLine struct {
+	Key, Rule, Operation, Message string
+	Status                        int
+}
+
+func (o operator) logLines() (lines []logLine) {
+	for text := range strings.Lines(o.lines.String()) {
+		var line logLine
+		if err := json.Unmarshal([]byte(text), &line); err != nil {
+			o.t.Fatal(err)
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// endings returns the events that have ended requests, each as often as it was reported.
+func (o operator) endings() (endings []runtime.Event) {
+	o.events.mu.Lock()
+	defer o.events.mu.Unlock()
+	others := []runtime.Event{runtime.EventWaited, runtime.EventTakenOver, runtime.EventStoreError, runtime.EventLeaseLost, runtime.EventOmitted}
+	for event, count := range o.events.counts {
+		if !slices.Contains(others, event) {
+			endings = append(endings, slices.Repeat([]runtime.Event{event}, count)...)
+		}
+	}
+	return endings
+}
+
+// wantReport sends a request, and checks its status, its only line with a rule, and its only ending event.
+func (o operator) wantReport(r request, status int, rule string, event runtime.Event) {
+	o.t.Helper()
+	o.events.mu.Lock()
+	clear(o.events.counts)
+	o.events.mu.Unlock()
+	skip := len(o.logLines())
+	if got := o.send(r); got.Code != status {
+		o.t.Errorf("%s: got %d %s, want %d", rule, got.Code, got.Body, status)
+	}
+	lines := o.logLines()[skip:]
+	for _, line := range lines {
+		if line.Key != r.key || line.Operation == "" {
+			o.t.Errorf("%s: the line %+v lacks the operation or the key %q", rule, line, r.key)
+		}
+	}
+	lines = slices.DeleteFunc(lines, func(line logLine) bool { return line.Rule == "" })
+	if len(lines) != 1 || lines[0].Rule != rule || lines[0].Status != status {
+		o.t.Errorf("the log has the rules %+v, want one line with %s and %d", lines, rule, status)
+	}
+	if got := o.endings(); !slices.Equal(got, []runtime.Event{event}) {
+		o.t.Errorf("%s: the request has ended with the events %v, want only %s", rule, got, event)
+	}
+}
+
+func TestRefusalsOfTheProtocolAreReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var refusal func() error
+		records := &faultyStore{Store: newMemory(t)}
+		o := newOperator(t, records, respondWith(200, "{}"), func(cfg *runtime.Config) {
+			cfg.StaleKey, cfg.MaxRequestBody, cfg.MaxStoredBody = runtime.StaleKeyReject, 100, 10
+			cfg.Authorize = func(context.Context, *runtime.Request) error { return refusal() }
+		})
+		refusal = func() error { return nil }
+		commit := request{path: tablePath, key: newKey()}
+		o.send(commit).want(200, "{}")
+		o.send(commit).wantReplay(200, "{}")
+		if lines := o.logLines(); len(lines) > 0 {
+			t.Errorf("a success and its replay are logged: %+v", lines)
+		}
+
+		o.wantReport(request{key: commit.key}, 422, "key-reused", runtime.EventMismatch)
+		o.wantReport(request{key: "no-uuid"}, 400, "invalid-key", runtime.EventInvalidKey)
+		o.wantReport(request{method: http.MethodPut, path: tablePath}, 400, "key-required", runtime.EventInvalidKey)
+		o.wantReport(request{key: keyWithTime(time.Now().Add(-time.Hour))}, 400, "stale-key", runtime.EventStaleKey)
+		o.wantReport(request{key: newKey(), body: strings.Repeat(" ", 101)}, 413, "unreadable-request", runtime.EventRefused)
+
+		refusal = func() error { return errors.New("revoked") }
+		o.wantReport(commit, 500, "refused-retry", runtime.EventUnknown)
+		o.wantReport(request{key: newKey()}, 403, "not-authorized", runtime.EventRefused)
+		refusal = func() error { return runtime.Errorf(429, "", "slow down") }
+		o.wantReport(commit, 503, "throttled-retry", runtime.EventRefused)
+		refusal = func() error { panic(plannedPanic) }
+		o.wantReport(commit, 500, "panic", runtime.EventRefused)
+		refusal = func() error { return nil }
+
+		records.reserve = failAlways(errConnection)
+		o.wantReport(request{key: newKey()}, 503, "store-unavailable", runtime.EventRefused)
+		records.reserve = failAlways(store.ErrFull)
+		o.wantReport(request{key: newKey()}, 503, "store-full", runtime.EventRefused)
+		records.reserve = failAlways(store.ErrCorrupt)
+		o.wantReport(request{key: newKey()}, 500, "record-unusable", runtime.EventNotReplayable)
+		records.reserve = nil
+
+		large := request{key: newKey()}
+		o.setHandler(respondWith(200, `{"name":"too large"}`))
+		o.send(large)
+		o.wantReport(large, 500, "body-not-stored", runtime.EventNotReplayable)
+
+		handler, started, release := blockingHandler(respondWith(200, "{}"))
+		o.setHandler(handler)
+		slow := request{key: newKey()}
+		first := o.sendAsync(slow)
+		<-started
+		o.wantReport(slow, 409, "in-progress", runtime.EventInProgress)
+		release()
+		<-first
+
+		o.setHandler(func(_ http.ResponseWriter, r *http.Request) error {
+			<-r.Context().Done()
+			return nil
+		})
+		o.wantReport(request{key: newKey()}, 500, "timeout", runtime.EventUnknown)
+		o.wantReport(request{}, 500, "timeout", runtime.EventUnknown)
+
+		if err := o.guard.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		o.wantReport(request{key: newKey()}, 503, "shutting-down", runtime.EventRefused)
+	})
+}
+
+func TestFailedTransactionsAreReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		records := newTransactionalStore(t)
+		o := newOperator(t, records, respondWith(200, "{}"), withMode(runtime.ModeTransactional))
+		records.confirmErr = store.ErrUnknownOutcome
+		o.wantReport(request{key: newKey()}, 500, "commit-unconfirmed", runtime.EventUnknown)
+		records.commitErr = store.ErrBusy
+		o.wantReport(request{key: newKey()}, 503, "transaction-failed", runtime.EventRefused)
+	})
+}
+
+func TestLostAttemptsAreReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		result := runtime.ReconcileUnknown
+		o := newOperator(t, newMemory(t), failWith(errConnection), func(cfg *runtime.Config) {
+			cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+				return result, "found", nil
+			}
+		})
+		drop, create := request{method: http.MethodDelete, path: tablePath, key: newKey()}, request{key: newKey()}
+		o.send(drop)
+		o.send(create)
+		if lines := o.logLines(); len(lines) != 2 || lines[0].Key != drop.key || lines[1].Key != create.key {
+			t.Errorf("the handler's failures are logged without their keys: %+v", lines)
+		}
+		o.wantReport(drop, 500, "unsafe-to-repeat", runtime.EventUnknown)
+		o.setHandler(failWithStatus(409))
+		o.wantReport(create, 500, "rerun-refused", runtime.EventUnknown)
+		result = runtime.ReconcileApplied
+		o.wantReport(create, 200, "lost-attempt-applied", runtime.EventExecuted)
+	})
+}
+
+// appendRows is a commit that adds snapshot 7 to the table of tableWith.
+const appendRows = `{"requirements":[{"type":"assert-table-uuid","uuid":"u"}],"updates":[
+	{"action":"add-snapshot","snapshot":{"snapshot-id":7,"sequence-number":1,"timestamp-ms":1,"manifest-list":"7.avro"}},
+	{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":7}]}`
+
+// tableWith returns a table that has the snapshot of appendRows, and whose main branch is at head.
+func tableWith(head int) string {
+	return fmt.Sprintf(`{"metadata-location":"m.json","metadata":{"format-version":2,"table-uuid":"u","last-updated-ms":1,
+		"last-sequence-number":2,"current-snapshot-id":%d,"refs":{"main":{"type":"branch","snapshot-id":%[1]d}},"snapshots":[
+		{"snapshot-id":7,"sequence-number":1,"timestamp-ms":1,"manifest-list":"7.avro"},
+		{"snapshot-id":8,"sequence-number":2,"timestamp-ms":2,"manifest-list":"8.avro"}]}}`, head)
+}
+
+// smallCatalog responds to each mutation with a status, and to each read with a table.
+type smallCatalog struct {
+	status, readStatus int
+	table              string
+	runs               int
+}
+
+func (c *smallCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Method != http.MethodGet {
+		c.runs++
+		_ = respondWith(c.status, "{}")(w, r)
+		return
+	}
+	w.WriteHeader(c.readStatus)
+	if c.readStatus == http.StatusNotFound {
+		_, _ = io.WriteString(w, `{"error":{"type":"NoSuchTableException"}}`)
+		return
+	}
+	_, _ = io.WriteString(w, c.table)
+}
+
+func TestCorrectedCommitsAreReported(t *testing.T) {
+	t.Parallel()
+	for _, mode := range modes {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOperator(t, newTransactionalStore(t), nil, withMode(mode))
+			catalog := &smallCatalog{status: 409, readStatus: 200, table: tableWith(7)}
+			o.http = runtime.Protect(catalog, o.guard)
+			commit := func(key string) request { return request{path: tablePath, key: key, body: appendRows} }
+
+			o.wantReport(commit(""), 200, "commit-in-effect", runtime.EventCorrected)
+			applied := commit(newKey())
+			o.wantReport(applied, 200, "commit-in-effect", runtime.EventExecuted)
+
+			catalog.table = tableWith(8)
+			o.wantReport(commit(""), 500, "commit-not-in-effect", runtime.EventUnknown)
+			o.wantReport(commit(newKey()), 500, "commit-not-in-effect", runtime.EventUnknown)
+
+			catalog.readStatus = 500
+			o.wantReport(commit(""), 503, "table-unreadable", runtime.EventRefused)
+			o.wantReport(applied, 503, "replay-unchecked", runtime.EventInProgress)
+		})
+	}
+}
+
+func TestRefusedReplaysAreReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := newOperator(t, newMemory(t), nil)
+		catalog := &smallCatalog{status: 200, readStatus: 403}
+		o.http = runtime.Protect(catalog, o.guard)
+		token := http.Header{"Authorization": {"first"}}
+		create, commit := request{key: newKey(), header: token}, request{path: tablePath, key: newKey(), header: token}
+		o.send(create).want(200, "{}")
+		o.send(commit).want(200, "{}")
+
+		o.wantReport(create, 403, "read-denied", runtime.EventRefused)
+		o.wantReport(commit, 500, "refused-retry", runtime.EventRefused)
+		catalog.readStatus = 404
+		o.wantReport(request{key: create.key}, 401, "no-credentials", runtime.EventRefused)
+		o.wantReport(request{key: create.key, header: http.Header{"Authorization": {"other"}}}, 500, "other-credentials", runtime.EventRefused)
+	})
+}
+
+// The authentication refuses a request before it reaches the guard. It may call Guard.Refuse itself.
+func TestOuterLayerAndRefuseAreReported(t *testing.T) {
+	t.Parallel()
+	for _, callsRefuse := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOperator(t, newMemory(t), respondWith(200, "{}"), func(cfg *runtime.Config) {
+				cfg.Authorize = func(context.Context, *runtime.Request) error { return nil }
+			})
+			router, status := o.http, 0
+			o.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				switch {
+				case status == 0:
+					router.ServeHTTP(w, r)
+				case status == http.StatusRequestTimeout: // a timeout middleware, whose handler continues
+					w.WriteHeader(status)
+					router.ServeHTTP(w, r)
+				case callsRefuse:
+					var e *runtime.Error
+					errors.As(o.guard.Refuse(r, updateTable, runtime.Errorf(status, "", "refused")), &e)
+					w.WriteHeader(e.Status)
+				default:
+					w.WriteHeader(status)
+				}
+			}), o.guard)
+			keyed := request{path: tablePath, key: newKey()}
+			java := request{path: tablePath, body: appendRows, header: http.Header{"X-Client-Version": {"Apache Iceberg 1.10.0"}}}
+			duckDB := request{path: tablePath, body: appendRows, header: http.Header{"User-Agent": {"duckdb/v1.5.0"}}}
+			o.send(keyed).want(200, "{}")
+			o.send(java).want(200, "{}")
+
+			status = 401
+			o.wantReport(keyed, 500, "refused-retry", runtime.EventUnknown)
+			o.wantReport(java, 500, "refused-retry", runtime.EventUnknown)
+			status = 403
+			o.wantReport(duckDB, 204, "success-remembered", runtime.EventCorrected)
+			status = 408
+			o.wantReport(request{path: tablePath, key: newKey()}, 500, "timeout", runtime.EventUnknown)
+
+			status = 401
+			lines, endings := len(o.logLines()), len(o.endings())
+			if got := o.send(request{path: tablePath, key: newKey()}); got.Code != 401 || len(o.logLines()) > lines || len(o.endings()) > endings {
+				t.Errorf("an ordinary refusal gets %d, or is reported: %+v", got.Code, o.logLines()[lines:])
+			}
+		})
+	}
+}
+
+func TestBackgroundWorkLogsTheWholeKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		records := &faultyStore{Store: newMemory(t), renew: failFirst(1, errConnection, false), finalize: failFirst(1, errConnection, false)}
+		o := newOperator(t, records, func(w http.ResponseWriter, r *http.Request) error {
+			sleep(10 * time.Second)
+			return respondWith(200, "{}")(w, r)
+		})
+		key := newKey()
+		o.send(request{key: strings.ToUpper(key)}).want(200, "{}")
+		sleep(time.Second)
+		want := slices.Repeat([]logLine{{Key: key, Operation: "createTable"}}, 3) // the lease, the failed write and its success
+		if got := o.logLines(); !slices.Equal(got, want) {
+			t.Errorf("got the lines %+v, want %+v", got, want)
+		}
+	})
+}
+
+// A log's handler may escape nothing, so the values themselves must be harmless.
+func TestTextKeysAreLoggedSafely(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := newOperator(t, newMemory(t), nil)
+		op := &runtime.Operation{ID: "order", Method: http.MethodPost, Path: "/", Idempotent: true, KeyHeader: keyHeader}
+		op.CheckKey = func(key string) error {
+			if strings.HasPrefix(key, "bad") {
+				return errors.New("no order has the key " + key)
+			}
+			return nil
+		}
+		o.http = o.guard.Handler(op, op.Path, failWith(errConnection))
+		o.send(request{path: "/", key: "order-1234"})
+		o.wantReport(request{path: "/", key: "order-1234"}, 500, "unsafe-to-repeat", runtime.EventUnknown)
+
+		for _, key := range []string{"a\nlevel=ERROR", "a\x1b[2J\x00", "a\xff\u2028", strings.Repeat("a", 1<<20)} {
+			for _, sent := range []string{key, key, "bad" + key} {
+				o.send(request{path: "/", key: sent})
+			}
+		}
+		keys, isSafe := map[string]bool{}, regexp.MustCompile(`^[ -~]+$`).MatchString
+		for _, line := range o.logLines() {
+			if keys[line.Key] = true; !isSafe(line.Key) || !isSafe(line.Message) || len(line.Key)+len(line.Message) > 4096 {
+				t.Errorf("unsafe line with the key %.100q and the message %.100q", line.Key, line.Message)
+			}
+		}
+		if len(keys) != 9 {
+			t.Errorf("the log distinguishes %d keys, want 9", len(keys))
+		}
+	})
+}
+
+// ruleNames returns the names of all rules: the texts in the form of a name in package verdict, and the first
+// arguments of the functions of package runtime that have a parameter "rule".
+func ruleNames(t *testing.T) map[string]bool {
+	names, isName := map[string]bool{}, regexp.MustCompile(`^"[a-z]+(-[a-z]+)*"$`).MatchString
+	add := func(node ast.Node) bool {
+		if text, ok := node.(*ast.BasicLit); ok && isName(text.Value) {
+			names[strings.Trim(text.Value, `"`)] = true
+		}
+		_, isImport := node.(*ast.ImportSpec)
+		return !isImport
+	}
+	_, files := parseSources(t, "internal/verdict/*.go")
+	for _, file := range files {
+		ast.Inspect(file, add)
+	}
+
+	_, files = parseSources(t, "*.go")
+	takesRule := map[string]bool{}
+	var calls []*ast.CallExpr
+	for _, file := range files {
+		for node := range ast.Preorder(file) {
+			if f, ok := node.(*ast.FuncDecl); ok && f.Type.Params.NumFields() > 0 && len(f.Type.Params.List[0].Names) > 0 {
+				takesRule[f.Name.Name] = takesRule[f.Name.Name] || f.Type.Params.List[0].Names[0].Name == "rule"
+			} else if call, ok := node.(*ast.CallExpr); ok && len(call.Args) > 0 {
+				calls = append(calls, call)
+			}
+		}
+	}
+	for _, call := range calls {
+		function := call.Fun
+		if method, ok := function.(*ast.SelectorExpr); ok {
+			function = method.Sel
+		}
+		if name, ok := function.(*ast.Ident); ok && takesRule[name.Name] {
+			add(call.Args[0])
+		}
+	}
+	return names
+}
+
+func TestManualListsEachRule(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../docs/library/semantics.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## Rules in the log\n")
+	documented := map[string]bool{}
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(section, -1) {
+		documented[row[1]] = true
+	}
+	names := ruleNames(t)
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if !documented[name] {
+			t.Errorf("docs/library/semantics.md has no row for the rule %s", name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(documented)) {
+		if !names[name] {
+			t.Errorf("docs/library/semantics.md has the rule %s, which the guard does not have", name)
+		}
+	}
+}
