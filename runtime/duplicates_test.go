@@ -13,7 +13,8 @@ import (
 // Only the first of several concurrent duplicates runs and uses the store.
 func TestConcurrentDuplicates(t *testing.T) {
 	t.Parallel()
-	for mode, storeCalls := range map[runtime.Mode]int{runtime.ModeTwoPhase: 2, runtime.ModeTransactional: 2} {
+	// The store is not exclusive, so the guard loads the record before the two parts of Transact.
+	for mode, storeCalls := range map[runtime.Mode]int{runtime.ModeTwoPhase: 2, runtime.ModeTransactional: 3} {
 		synctest.Test(t, func(t *testing.T) {
 			server := newServerWithStore(t, newTransactionalStore(t), func(w http.ResponseWriter, r *http.Request) error {
 				sleep(time.Second)

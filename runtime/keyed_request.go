@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -44,7 +45,9 @@ type keyedRequest struct {
 	wasUnobserved bool
 	// isUnobserved is the same for this attempt.
 	isUnobserved bool
-	mayRunFor    time.Duration // see attempt.mayRunFor
+	// hasFalseEvidence is true if the record describes the state before this attempt as that before the first.
+	hasFalseEvidence bool
+	mayRunFor        time.Duration // see attempt.mayRunFor
 }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
@@ -151,8 +154,8 @@ const (
 )
 
 // loadRecord returns the record of the key, or nil if the store has no record.
-func (k *keyedRequest) loadRecord() (*store.Record, error) {
-	record, err := k.g.store.Load(k.r.Context(), k.claim.Key)
+func (k *keyedRequest) loadRecord(ctx context.Context) (*store.Record, error) {
+	record, err := k.g.store.Load(ctx, k.claim.Key)
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, nil //nolint:nilnil // documented
 	}
@@ -240,7 +243,7 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 	if k.g.cfg.StaleKey != StaleKeyReject || k.isKeyFresh() {
 		return false, nil
 	}
-	record, err := k.loadRecord()
+	record, err := k.loadRecord(k.r.Context())
 	if err != nil {
 		return true, k.handleStoreError(err)
 	}

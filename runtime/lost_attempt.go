@@ -33,7 +33,14 @@ const unobservedMark = "unobserved "
 // adoptEvidence takes over the evidence of a lost attempt. If its lease has run out, its node has crashed.
 func (k *keyedRequest) adoptEvidence(lost *store.Record) {
 	k.claim.Audit = lost.Audit
-	k.wasUnobserved = strings.HasPrefix(lost.Audit, unobservedMark) || lost.LeaseExpiresAt.Sub(lost.CreatedAt) >= k.claim.Lease
+	hasEndedItsLease := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < k.claim.Lease
+	k.wasUnobserved = !hasEndedItsLease || strings.HasPrefix(lost.Audit, unobservedMark)
+}
+
+// discardEvidence is for a takeover that the guard has not asked for, because the store ignores NoTakeover.
+// The store has then replaced the evidence of the lost attempt by that of this attempt, which proves nothing.
+func (k *keyedRequest) discardEvidence() {
+	k.claim.Audit, k.wasLost, k.wasUnobserved, k.hasFalseEvidence = "", true, true, true
 }
 
 // runAfterLostAttempt runs a request after its earlier attempt was lost. onlyAttempt is true if the

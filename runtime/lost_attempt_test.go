@@ -38,8 +38,8 @@ func TestRetryAfterCrash(t *testing.T) {
 				r := request{path: tablePath, key: newKey()}
 				runAndCrash(t, s, r)
 				server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
-					if got := runtime.TakenOver(r.Context()); got != (mode == runtime.ModeTwoPhase) {
-						t.Errorf("%s: TakenOver returns %t", mode, got)
+					if !runtime.TakenOver(r.Context()) {
+						t.Errorf("%s: TakenOver returns false", mode)
 					}
 					writeRow(r.Context(), "t", "1")
 					if test.status == 200 {

@@ -33,8 +33,12 @@ const (
 	slowAttempt = 5 * time.Second
 )
 
+// firstStateOf returns the zero value if the evidence is missing or damaged. If a store has cut off only the
+// digest of the file, the other values are still valid.
 func firstStateOf(k *keyedRequest) (s firstState) {
-	_, _ = fmt.Sscanf(strings.TrimPrefix(k.claim.Audit, unobservedMark), evidenceFormat, &s.start, &s.before, &s.file) // missing values prove nothing
+	if n, _ := fmt.Sscanf(strings.TrimPrefix(k.claim.Audit, unobservedMark), evidenceFormat, &s.start, &s.before, &s.file); n < 2 {
+		return firstState{}
+	}
 	return s
 }
 
@@ -149,7 +153,8 @@ func (r *ruleRecovery) inspect(ctx context.Context, k *keyedRequest) (found find
 	} else if first := firstStateOf(k); first.before != "" {
 		found = r.inspectObject(ctx, k, first)
 	}
-	found.Unobserved = k.wasUnobserved
+	// A store that has lost the evidence may also have lost its mark.
+	found.Unobserved = k.wasUnobserved || k.wasLost && firstStateOf(k) == firstState{}
 	return found
 }
 

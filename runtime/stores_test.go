@@ -115,6 +115,7 @@ type transactionalStore struct {
 	commitErr  error // the transaction is rolled back
 	confirmErr error // the transaction is committed, but the store returns this error
 	loadErr    error // the error of Load
+	goodLoads  int   // how many calls of Load succeed before loadErr
 	deadlocks  int   // how many transactions are rolled back and repeated
 
 	mu   sync.Mutex
@@ -144,7 +145,9 @@ func (s *transactionalStore) row(name string) string {
 
 func (s *transactionalStore) Load(ctx context.Context, key string) (*store.Record, error) {
 	if s.loadErr != nil {
-		return nil, s.loadErr
+		if s.goodLoads--; s.goodLoads < 0 {
+			return nil, s.loadErr
+		}
 	}
 	return s.Store.Load(ctx, key)
 }

@@ -22,10 +22,22 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 		}
 	}
 	k.claim.Token = store.NewToken()
-	if k.g.exclusive == nil { // such a store reads the record first only for a retry
-		k.claim.Retry, k.claim.NoTakeover = true, false
+	if k.g.exclusive == nil {
+		// Such a store may run the handler although the key has a record, and replaces the reservation of a lost
+		// attempt without a sign. So the guard reads the record itself, and the store need not read it again.
+		k.claim.Retry, k.claim.NoTakeover = false, false
+		if holder, err = k.loadRecord(ctx); err != nil {
+			return nil, k.handleStoreError(err)
+		}
+		if holder != nil && !(k.wasLost && holder.LeaseExpired) {
+			return holder, nil
+		}
 	}
+	return k.transact(ctx)
+}
 
+// transact runs the handler in the transaction that stores its outcome. Its results are those of tryTransactional.
+func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err error) {
 	var a *attempt
 	var outcome *store.Outcome
 	holder, err = k.g.transactional.Transact(ctx, k.claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
@@ -62,7 +74,7 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcome, holder *store.Record, err error) error {
 	if err == nil && holder == nil && a.looksLikeFailure() && !a.isFinal() {
 		// The client may clean up after this response. Check that no other attempt was applied.
-		holder, err = k.loadRecord()
+		holder, err = k.loadRecord(k.r.Context())
 	}
 	switch {
 	case err != nil:

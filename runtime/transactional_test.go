@@ -175,7 +175,11 @@ func TestTransactionFails(t *testing.T) {
 			s.confirmErr = fmt.Errorf("commit: %w: %w", store.ErrUnknownOutcome, errConnection)
 		}, tablePath, success, 1, 500, runtime.TypeStateUnknown, true},
 		// An earlier attempt may have been applied, so the client must not get the 403.
-		"403, then no record": {func(s *transactionalStore) { s.loadErr = errConnection }, tablePath, failWithStatus(403), 1, 503, unavailable, false},
+		"403, then no record": {
+			func(s *transactionalStore) { s.loadErr, s.goodLoads = errConnection, 1 }, tablePath, failWithStatus(403), 1, 503, unavailable, false,
+		},
+		// The record may be that of a lost attempt, which Transact would replace.
+		"no record before the transaction": {func(s *transactionalStore) { s.loadErr = errConnection }, tablePath, success, 0, 503, unavailable, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

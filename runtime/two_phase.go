@@ -47,8 +47,8 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	onlyAttempt := true // no earlier attempt can have been applied
 	if takenOver {
 		k.observe(EventTakenOver)
-		if !k.wasLost { // the store has ignored NoTakeover, so the evidence is that of this attempt
-			k.claim.Audit = ""
+		if !k.wasLost {
+			k.discardEvidence()
 		}
 	}
 	if takenOver || k.keyPredatesGuard() {
@@ -110,7 +110,7 @@ func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool) error 
 // endLease lets a retry take the key over, as soon as the handler has probably ended.
 func (k *keyedRequest) endLease(ctx context.Context) error {
 	claim := k.claim
-	if k.isUnobserved && !k.wasUnobserved { // only a new reservation can change the evidence
+	if k.isUnobserved && !k.wasUnobserved || k.hasFalseEvidence { // only a new reservation can change the evidence
 		if err := k.g.store.Renew(ctx, claim.Key, claim.Token, 0); err != nil {
 			return err
 		}

@@ -149,13 +149,6 @@ var limits = []*limit{
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
 	},
-	{
-		reason: "FAULT OF THE GUARD: if the store ignores NoTakeover, a creation runs again although its object may have another name now",
-		harm:   appliedTwice, mayExceedControl: true,
-		covers: func(c cell) bool {
-			return c.ours.counts[unaskedTakeovers] > 0 && c.op.creates && c.event.name == "renamed"
-		},
-	},
 }
 
 // hidesHandler reports whether http.TimeoutHandler responds while the handler continues.
