@@ -94,7 +94,7 @@ func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) 
 	}
 	a = r.correct(a, k.isKeyFresh())
 	// The history of a table shows a commit later too, but a new table may get another name.
-	return a, a, !a.succeeded && createsTable(request) && (isSlow || r.inspect(ctx, k).Read != verdict.ReadMissing)
+	return a, a, !a.succeeded && r.creates(request) && (isSlow || r.inspect(ctx, k).Read != verdict.ReadMissing)
 }
 
 // verifyChange is verify for a request that has no random ID to look for.
@@ -125,10 +125,26 @@ func (r *ruleRecovery) lossFacts(*keyedRequest) verdict.LossFacts {
 
 func (r *ruleRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) finding {
 	_, path := r.objectPaths()
-	if found, isFinal := r.askReconcile(ctx, k, path); isFinal {
-		return found
+	found, isFinal := r.askReconcile(ctx, k, path)
+	if !isFinal {
+		return r.inspect(ctx, k)
 	}
-	return r.inspect(ctx, k)
+	found.Creates, found.Unobserved = r.creates(r.parseCommit()), isLossUnobserved(k)
+	return found
+}
+
+// creates reports whether the request adds an object, and cannot replace one. commit is the result of parseCommit.
+func (r *ruleRecovery) creates(commit *commitcheck.Request) bool {
+	if commit != nil {
+		return slices.ContainsFunc(commit.Changes, func(c commitcheck.Change) bool { return c.Commit.Creates() })
+	}
+	return r.isSafeToRepeat() && !r.isHarmless()
+}
+
+// isLossUnobserved reports whether the lost attempt is unobserved. A store that has lost the evidence may also
+// have lost its mark.
+func isLossUnobserved(k *keyedRequest) bool {
+	return k.wasUnobserved || k.wasLost && firstStateOf(k) == firstState{}
 }
 
 // askReconcile calls Config.Reconcile if the caller may see its result. If isFinal is false, the hook has
@@ -147,14 +163,13 @@ func (r reader) askReconcile(ctx context.Context, k *keyedRequest, path string) 
 func (r *ruleRecovery) inspect(ctx context.Context, k *keyedRequest) (found finding) {
 	if request := r.parseCommit(); request != nil {
 		found = r.inspectCommit(ctx, k, request)
-	} else if r.isSafeToRepeat() && !r.isHarmless() {
+	} else if r.creates(nil) {
 		_, path := r.objectPaths()
 		found.Creates, found.Read = true, r.readPatiently(path).result
 	} else if first := firstStateOf(k); first.before != "" {
 		found = r.inspectObject(ctx, k, first)
 	}
-	// A store that has lost the evidence may also have lost its mark.
-	found.Unobserved = k.wasUnobserved || k.wasLost && firstStateOf(k) == firstState{}
+	found.Unobserved = isLossUnobserved(k)
 	return found
 }
 
@@ -163,7 +178,7 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 		request.Start = time.UnixMilli(start)
 	}
 	state := r.findCommit(request)
-	found.Read, found.Creates = state.last.result, createsTable(request)
+	found.Read, found.Creates = state.last.result, r.creates(request)
 	// The handler of a change without a snapshot has outlived its attempt, and may still apply the change.
 	mayStillRun := strings.HasPrefix(k.claim.Audit, unobservedMark) && !request.IsRecognizable() && !found.Creates
 	switch {
@@ -177,10 +192,6 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 		found.Trace, found.MayStillApply = verdict.NotInHistory, request.IsRecognizable() && !state.failsRequirement()
 	}
 	return found
-}
-
-func createsTable(request *commitcheck.Request) bool {
-	return slices.ContainsFunc(request.Changes, func(c commitcheck.Change) bool { return c.Commit.Creates() })
 }
 
 func (r *ruleRecovery) inspectObject(ctx context.Context, k *keyedRequest, first firstState) (found finding) {

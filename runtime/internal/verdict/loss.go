@@ -249,7 +249,7 @@ func AfterFailure(f FailureFacts) Verdict {
 		return Verdict{Action: KeepAndStoreSuccess, Rule: "failed-attempt-applied"}
 
 	// The client would take the missing response for a success, but the catalog does not confirm it.
-	case f.IsSilent && (f.provesNoChange() || isNotCreated || f.Read == ReadFailed):
+	case f.IsSilent && (f.provesNoChange() || f.Trace == Unchanged || isNotCreated || f.Read == ReadFailed):
 		return Verdict{Action: StateUnknown, Rule: "no-response", Message: MessageNoResponse}
 	}
 

@@ -186,9 +186,6 @@ func TestAfterFailure(t *testing.T) {
 				"in net/http a handler without a response means success, and the catalog does not contradict it": func(f FailureFacts) bool {
 					return f.IsSilent && isOneOf(f.Trace, NoProof, FilesInUse) && f.Read != ReadFailed && !(f.Creates && f.Read == ReadMissing)
 				},
-				"only Config.RefuseRerun lets such a request run again": func(f FailureFacts) bool {
-					return f.IsSilent && f.Trace == Unchanged && f.Unobserved
-				},
 			},
 		},
 		{

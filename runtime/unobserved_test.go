@@ -1,0 +1,58 @@
+package runtime_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// A caller may create a table that it cannot read. The guard then calls no Config.Reconcile for it, and must
+// be as careful as without that hook.
+func TestReconcileDoesNotAllowSecondCreation(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, create := newServer(t, nil, func(cfg *runtime.Config) {
+			cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+				return runtime.ReconcileApplied, "private", nil
+			}
+		}), request{key: newKey()}
+		catalog := &smallCatalog{status: 200, readStatus: 403}
+		server.http = runtime.Protect(catalog, server.guard)
+		runAndCrash(t, server.store, create)
+		sleep(30 * time.Second)
+		server.send(create).wantError(500, runtime.TypeStateUnknown)
+		if catalog.runs > 0 {
+			t.Error("the creation has run again")
+		}
+	})
+}
+
+// The table is still there after the second run, so the handler's silence is no success.
+func TestSilentRerunOfUnobservedDropIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, nil, func(cfg *runtime.Config) {
+			cfg.RefuseRerun = func(context.Context, *runtime.Request) bool { return false }
+		})
+		catalog := &smallCatalog{status: 500, readStatus: 200, table: tableWith(7)}
+		server.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.Method == http.MethodGet:
+				catalog.ServeHTTP(w, r)
+			case catalog.runs == 0:
+				sleep(6 * time.Second) // too slow for a proof
+				catalog.ServeHTTP(w, r)
+			}
+		}), server.guard)
+		drop := request{method: http.MethodDelete, path: tablePath + "?purgeRequested=true", key: newKey()}
+		server.send(drop).want(500, "{}")
+		server.send(drop).wantError(500, runtime.TypeStateUnknown)
+		if server.isRecorded(drop.key) {
+			t.Error("the silence is stored as a success")
+		}
+	})
+}
