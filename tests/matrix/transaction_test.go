@@ -57,6 +57,8 @@ func (w *world) serveInTransaction(ctx context.Context, in call) reply {
 	default: // without this step, select would choose at random between a free lock and an ended context
 		select {
 		case w.writeLock <- struct{}{}:
+			// The request that has released the lock continues first. At the same instant, their order would be random.
+			sleep(time.Microsecond)
 		case <-ctx.Done():
 			return serviceFailure
 		}
