@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -24,8 +23,14 @@ import (
 
 // Root is the folder of the repository.
 var Root = func() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "../../..")
+	// A test runs in the folder of its package. The paths in the program do not help, because -trimpath removes them.
+	folder, err := os.Getwd()
+	for ; err == nil && folder != filepath.Dir(folder); folder = filepath.Dir(folder) {
+		if _, err := os.Stat(filepath.Join(folder, "go.work")); err == nil {
+			return folder
+		}
+	}
+	panic("interop: the tests must run in a checkout, below its go.work")
 }()
 
 var out = flag.String("out", filepath.Join(Root, "bin", "interop"), "folder for logs and reports")
