@@ -74,8 +74,14 @@ func (k *keyedRequest) rerun(ctx context.Context, isRuledOut bool) (a *attempt, 
 	var found finding
 	if isClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
 		found = k.recovery.findLostAttempt(ctx, k)
-	} else if _, a = k.verify(ctx, a); isRuledOut {
-		found.Trace = verdict.RuledOut
+	} else {
+		sent, stored := k.verify(ctx, a)
+		if a = sent; stored != sent { // the handler has failed after its change, and this retry gets the success at once
+			a = k.replaceBySuccess("failed-attempt-applied", sent, stored)
+		}
+		if isRuledOut {
+			found.Trace = verdict.RuledOut
+		}
 	}
 
 	switch v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status, Evidence: found.Evidence}); v.Action {

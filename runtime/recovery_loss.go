@@ -142,9 +142,9 @@ func (r *ruleRecovery) creates(commit *commitcheck.Request) bool {
 }
 
 // isLossUnobserved reports whether the lost attempt is unobserved. A store that has lost the evidence may also
-// have lost its mark.
+// have lost its mark. A key that is older than a volatile store has no evidence in the first place.
 func isLossUnobserved(k *keyedRequest) bool {
-	return k.wasUnobserved || k.wasLost && firstStateOf(k) == firstState{}
+	return k.wasUnobserved || k.wasLost && !k.keyPredatesGuard() && firstStateOf(k) == firstState{}
 }
 
 // askReconcile calls Config.Reconcile if the caller may see its result. If isFinal is false, the hook has

@@ -35,7 +35,6 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	case verdict.TryLater:
 		k.observe(EventInProgress)
 	default:
-		k.observe(EventRefused)
 		k.copyChallenge(check.read)
 	}
 	return verdictError(check.Verdict, nil)
@@ -60,7 +59,10 @@ func (k *keyedRequest) replayStored(o *store.Outcome) error {
 	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
 	a.body.Write(body)
 	if isClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
-		a = k.recovery.correct(a, k.isKeyFresh())
+		stored := a
+		if a = k.recovery.correct(stored, k.isKeyFresh()); a != stored && !a.succeeded {
+			k.observe(EventUnknown)
+		}
 	}
 	return k.sendReplay(a, o.Header)
 }

@@ -79,13 +79,17 @@ func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 		}
 		safe := *e
 		safe.Message = logText(e.Message) // Operation.CheckKey may quote the key
+		if level < slog.LevelInfo { // the error of a hook, such as Config.Authorize, may quote a token
+			logError(x.r, x.g.cfg.Logger, level, x.state, &safe)
+			safe.Cause = nil
+		}
 		logError(x.r, x.g.cfg.Logger, max(level, slog.LevelInfo), x.state, &safe, slog.String("rule", rule))
 	}
 }
 
-// observe reports an event to the observer. Of the events that end a request, it reports only the first,
-// also if the request has passed the outer layer. So the protocol can report a precise event before report
-// adds a general one.
+// observe reports an event to the observer. Of the events that end a request, it reports only the first. So the
+// protocol can report a precise event before report adds a general one. The outer layer shares this count: if it
+// has responded to a timeout, the later outcome of the handler is no further event.
 func (x *exchange) observe(event Event) {
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {
 		isFirst := !x.isCounted && (x.outer == nil || x.outer.CountOnce())

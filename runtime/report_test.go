@@ -114,7 +114,11 @@ func TestRefusalsOfTheProtocolAreReported(t *testing.T) {
 
 		refusal = func() error { return errors.New("revoked") }
 		o.wantReport(commit, 500, "refused-retry", runtime.EventUnknown)
+		refusal = func() error { return errors.New("bad token s3cret") }
 		o.wantReport(request{key: newKey()}, 403, "not-authorized", runtime.EventRefused)
+		if log := o.lines.String(); strings.Contains(log, "s3cret") {
+			t.Errorf("the default log has the error of Config.Authorize:\n%s", log)
+		}
 		refusal = func() error { return runtime.Errorf(429, "", "slow down") }
 		o.wantReport(commit, 503, "throttled-retry", runtime.EventRefused)
 		refusal = func() error { panic(plannedPanic) }
@@ -250,6 +254,27 @@ func TestCorrectedCommitsAreReported(t *testing.T) {
 	}
 }
 
+// The second run changes the properties and then fails, and its client gets the success.
+func TestAppliedRerunIsReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o, owner, runs := newOperator(t, newMemory(t), nil), "old", 0
+		o.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodGet {
+				fmt.Fprintf(w, `{"namespace":["n"],"properties":{"owner":%q}}`, owner)
+				return
+			}
+			if runs++; runs == 2 {
+				owner = "new"
+			}
+			_ = respondWith(500, "{}")(w, r)
+		}), o.guard)
+		update := request{path: "/v1/namespaces/n/properties", key: newKey(), body: `{"updates":{"owner":"new"}}`}
+		o.send(update).want(500, "{}")
+		o.wantReport(update, 200, "failed-attempt-applied", runtime.EventExecuted)
+	})
+}
+
 func TestRefusedReplaysAreReported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -262,10 +287,10 @@ func TestRefusedReplaysAreReported(t *testing.T) {
 		o.send(commit).want(200, "{}")
 
 		o.wantReport(create, 403, "read-denied", runtime.EventRefused)
-		o.wantReport(commit, 500, "refused-retry", runtime.EventRefused)
+		o.wantReport(commit, 500, "refused-retry", runtime.EventUnknown)
 		catalog.readStatus = 404
 		o.wantReport(request{key: create.key}, 401, "no-credentials", runtime.EventRefused)
-		o.wantReport(request{key: create.key, header: http.Header{"Authorization": {"other"}}}, 500, "other-credentials", runtime.EventRefused)
+		o.wantReport(request{key: create.key, header: http.Header{"Authorization": {"other"}}}, 500, "other-credentials", runtime.EventUnknown)
 	})
 }
 

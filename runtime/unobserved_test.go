@@ -56,3 +56,18 @@ func TestSilentRerunOfUnobservedDropIsNoSuccess(t *testing.T) {
 		}
 	})
 }
+
+// The guard collects no evidence for a key that is older than its volatile store. That is no sign of a store that
+// loses evidence, so a creation that has failed without effect must still succeed.
+func TestOldKeyOnVolatileStoreMakesProgress(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, nil, func(cfg *runtime.Config) { cfg.Volatile = true })
+		catalog := &smallCatalog{status: 500, readStatus: 404}
+		server.http = runtime.Protect(catalog, server.guard)
+		create := request{key: keyWithTime(time.Now().Add(-time.Minute))}
+		server.send(create).want(500, "{}")
+		catalog.status = 200
+		server.send(create).want(200, "{}")
+	})
+}

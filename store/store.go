@@ -204,8 +204,8 @@ type Claim struct {
 	//
 	// In two-phase mode, it has the guard's evidence about the attempt: the time of its start, and
 	// digests of the object before it. From this evidence, a retry decides whether it may run after
-	// a lost attempt. If a store drops or changes the text, a request can be applied twice. The guard
-	// writes about 100 bytes. If only the end after 64 bytes is lost, more retries get "state unknown".
+	// a lost attempt. If a store changes the text, a request can be applied twice. The guard
+	// writes about 100 bytes. If the end after 64 bytes is lost, more retries get "state unknown".
 	Audit string
 	// Retry is true if the request is probably a retry. The store then looks for a record before it
 	// writes or runs anything. Retry affects only the speed, never the result; a store may ignore it
@@ -219,9 +219,10 @@ type Claim struct {
 	// takeover overwrites the evidence in Audit. So the retry of a drop, a rename or a creation can get
 	// "state unknown", although the lost attempt has changed nothing.
 	//
-	// Transact may ignore NoTakeover too, but it cannot report a takeover. The guard then runs the
-	// request again, although a node in two-phase mode may have applied it. So do not change the mode
-	// of such a store until the records of two-phase mode have expired.
+	// Transact cannot report a takeover. So an Exclusive store must honour NoTakeover in Transact if it
+	// has records of two-phase mode, as it does for a while after a change of the mode. Otherwise the guard
+	// runs a request again that a node in two-phase mode may have applied. Other stores may ignore
+	// NoTakeover in Transact, because the guard reads their record first.
 	NoTakeover bool
 }
 

@@ -5,6 +5,7 @@ package compat
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -16,6 +17,9 @@ func TestGoAPI(t *testing.T) {
 	forEachBaseline(t, testGoAPI)
 }
 
+// removedTestFolder matches the folders whose tests all have a build tag. Earlier releases had only a comment in these packages.
+var removedTestFolder = regexp.MustCompile(`(?m)^- package \S+/cmd/server/tests/(differential|storage|interop|interop/gocatalog): removed\n`)
+
 func testGoAPI(t *testing.T, baseline release) {
 	apidiff := strings.TrimSpace(run(t, filepath.Join(current.source, "tools/release"), "env", "GOWORK=off", "go", "tool", "-n", "apidiff"))
 	for _, path := range []string{module, module + "/cmd/server"} {
@@ -23,6 +27,7 @@ func testGoAPI(t *testing.T, baseline release) {
 		run(t, baseline.source, apidiff, "-m", "-w", before, path)
 		run(t, current.source, apidiff, "-m", "-w", after, path)
 		changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
+		changes = removedTestFolder.ReplaceAllString(changes, "")
 		if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
 			t.Errorf("%s has incompatible changes since %s:\n%s", path, baseline.commit, changes)
 		}
