@@ -87,7 +87,7 @@ func TestDocumentedOutcomes(t *testing.T) {
 		runtime.EventExecuted, runtime.EventReplayed, runtime.EventReleased, runtime.EventUnknown, runtime.EventInProgress,
 		runtime.EventMismatch, runtime.EventInvalidKey, runtime.EventStaleKey, runtime.EventNotReplayable, runtime.EventBypassed,
 		runtime.EventRefused, runtime.EventWaited, runtime.EventTakenOver, runtime.EventStoreError, runtime.EventLeaseLost,
-		runtime.EventOmitted,
+		runtime.EventOmitted, runtime.EventCorrected,
 	} {
 		known = append(known, string(event))
 		if !strings.Contains(documentation, "`"+string(event)+"`") {
