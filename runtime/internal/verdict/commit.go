@@ -11,8 +11,9 @@ type CommitFacts struct {
 	MarkedNotApplied bool
 	// HasKey is true if the request has an idempotency key.
 	HasKey bool
-	// IsFirst is true if the key is young enough that an earlier attempt would still have its record. It
-	// is false without a key. If that record shows a lost attempt, AfterRerun checks the response too.
+	// IsFirst is true if the key rules out an earlier attempt that the guard does not know of: the key is so
+	// young that the store would still have its record. It is false without a key. The guard may know of an
+	// earlier attempt that was lost. In that case, AfterRerun checks the result of AfterCommit again.
 	IsFirst bool
 
 	// DeletesAfterAnyError is true for DuckDB 1.4 and 1.5, which keep their files only after a success.
@@ -34,12 +35,13 @@ type Search struct {
 	TableByTable bool
 
 	// OtherMayApply is true if the commit has no key, and this node knows of another run of the same
-	// commit that still runs, has succeeded, or has an unknown outcome.
+	// commit that still runs, has succeeded, or has an unknown outcome, such as a 500. A node remembers
+	// tens of thousands of commits, until it stops.
 	OtherMayApply bool
 	// OtherSucceeded is true if such a run has succeeded.
 	OtherSucceeded bool
-	// FailsRequirement reports whether a table now fails a requirement of the commit. A run that has not
-	// ended must then fail too.
+	// FailsRequirement reports whether a table now fails a requirement of the commit. If so, the
+	// other run cannot apply the commit any more.
 	FailsRequirement func() bool
 }
 
@@ -53,7 +55,8 @@ const (
 	// Unrecognizable means that the commit adds no snapshot and creates no table, or is invalid. It has
 	// no random ID to look for, and no files that a client could delete. No table was loaded.
 	Unrecognizable
-	// InEffect means that the tables have the commit, and all of its updates are in effect.
+	// InEffect means that the tables have the commit, and all of its updates are in effect. That is also so
+	// if newer snapshots of the branch build on its snapshot.
 	InEffect
 	// Undone means that the tables have the commit, but not all of its updates are in effect. For example,
 	// somebody has rolled the branch back.
@@ -65,8 +68,8 @@ const (
 	Hidden
 	// Absent means that the history of the tables proves that they have never had the commit.
 	Absent
-	// Superseded is like Absent, and another snapshot has taken the commit's sequence number. So the tables
-	// can never accept the commit.
+	// Superseded is like Absent, and a table has another snapshot with the commit's sequence number. So the
+	// tables can never accept the commit.
 	Superseded
 )
 
@@ -125,8 +128,8 @@ func AfterCommit(f CommitFacts) Verdict {
 	case s.Presence == Superseded:
 		return Verdict{Action: Keep, Rule: "commit-superseded"}
 
-	// The tables lack the commit, and no run that has not ended can add it. The 409 alone does not prove
-	// the second part, because its reason may be a lock that the other run holds.
+	// The tables lack the commit, and no run that has not ended can add it. The 409 alone does not rule
+	// out such a run, because the reason for the 409 may be a lock that this other run holds.
 	case isConflict && s.Presence == Absent && (!s.OtherMayApply || s.FailsRequirement()):
 		return Verdict{Action: Keep, Rule: "true-conflict"}
 
@@ -144,7 +147,7 @@ func AfterCommit(f CommitFacts) Verdict {
 			Message: "The transaction is refused, but some of its tables may have been changed",
 		}
 
-	// The key proves that no earlier attempt has applied the commit, so the refusal needs no other proof.
+	// The key rules out an unknown earlier attempt, so the refusal needs no other proof.
 	case f.IsFirst && !s.OtherMayApply:
 		return Verdict{Action: Keep, Rule: "only-attempt"}
 

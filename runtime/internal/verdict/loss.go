@@ -6,7 +6,7 @@ import "net/http"
 // may have been applied. In transactional mode such an attempt is rolled back, and its retry runs like a
 // first request. In two-phase mode, this file decides in three steps:
 //
-//	AfterFailure  right after the attempt, unless its node has crashed
+//	AfterFailure  right after the attempt, unless its node has crashed; for a commit with files, AfterCommit
 //	AfterLoss     when the retry arrives
 //	AfterRerun    after the handler has run a second time
 
@@ -14,11 +14,11 @@ import "net/http"
 // the request's object.
 type Evidence struct {
 	Trace Trace
-	// Read is the result of the read.
+	// Read is the result of the read. A 401 or 403 is ReadDenied. A timeout, a 429 or a 5xx is ReadFailed.
 	Read Read
-	// Unobserved is true if no read right after the attempt has shown that it changed nothing. That is so
-	// after a crash, after an attempt of more than 5 seconds, and if that read has failed or has shown a
-	// change. Other clients may have undone the change since, so an unchanged object is no proof.
+	// Unobserved is false only if a read right after the attempt has proved that it changed nothing. So it is
+	// true after a crash, after an attempt of more than 5 seconds, and if that read has brought no proof.
+	// Other clients may have undone the attempt's change since, so an unchanged object is then no proof.
 	Unobserved bool
 	// Creates is true if the request creates a namespace, table or view, and cannot replace an object.
 	Creates bool
@@ -33,7 +33,7 @@ type Trace int
 const (
 	// NoProof means that the catalog proves neither outcome. That is always so for a creation other than
 	// a commit, because somebody else may have created the object. It is also so if the object of a drop is
-	// missing, because it may have been renamed, and if the object has changed in any other way.
+	// missing, because it may have been renamed, if the object is not Unchanged, and if the read is denied.
 	NoProof Trace = iota
 	// ResultShown means that the catalog shows the result of the request: a commit is in effect, a renamed
 	// object has its new name, or a view, a registration or properties have the requested state. It also
@@ -42,12 +42,14 @@ const (
 	// FilesInUse means that a table uses or may use the files of a commit, although not all of its updates
 	// are in effect. For example, the commit was rolled back, or the snapshots that would show it have expired.
 	FilesInUse
-	// NotInHistory means that the history of its tables proves that they have never had a commit.
+	// NotInHistory means that the request is a commit, and the history of its tables proves that they have never had it.
 	NotInHistory
 	// RuledOut means that the attempt was not applied and never will be: another snapshot has taken the
 	// sequence number of a commit, or Config.Reconcile reports "not applied".
 	RuledOut
 	// Unchanged means that the object of a drop, a rename or a similar request is as before the attempt.
+	// Only the part that the request would destroy is compared. For the drop or rename of a table, that is its
+	// UUID, so a rival's commit to the table does not count as a change.
 	Unchanged
 	// SameFile is like Unchanged, for the drop of a table or view without purge. The object also has the
 	// same metadata file as before the attempt.
@@ -160,14 +162,15 @@ func AfterLoss(f LossFacts) Verdict {
 
 const messageNoRerun = "An earlier attempt of this request was lost and may have been applied; the request is not executed again"
 
-// RerunFacts describes the response of an attempt beside which another attempt may have been applied.
+// RerunFacts describes the response of an attempt if another attempt with the same key may have been applied.
 type RerunFacts struct {
 	// Succeeded is true if the response is a success.
 	Succeeded bool
 	// Status is the status of the response.
 	Status int
 	// Evidence is about the other attempt. After a 4xx that would be stored, such as 404 or 409, it comes
-	// from a new read. After other responses, only RuledOut counts from the evidence before the run.
+	// from a new read. After other responses there is no new read: Trace is RuledOut if AfterLoss has found
+	// that, and otherwise NoProof.
 	Evidence
 }
 

@@ -44,8 +44,8 @@ type ReplayFacts struct {
 	// Read is the result of a read with the retry's credentials, and ReadStatus is its HTTP status.
 	Read       Read
 	ReadStatus int
-	// ReadsObject is true if that read loads the table, view or namespace of the request. If the request
-	// has no such object, the read lists the namespaces.
+	// ReadsObject is true if that read loads the table, view or namespace of the request, after a rename
+	// under its new name. If the request has no such object, the read lists the namespaces.
 	ReadsObject bool
 	// IsSameObject is true if the read has returned an object with the UUID of the stored response. For a
 	// namespace, it is enough that the read has returned it.
@@ -122,7 +122,8 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.IsStaged && isSuccess && f.Read == ReadDenied && isForbidden && f.ReadsObject:
 		return Verdict{Action: Run, Rule: "harmless-rerun"}
 
-	// The token has expired, or the right was revoked. A 403 for the list of namespaces shows neither.
+	// The token has expired, or the right was revoked. This rule leaves out a 403 for the list of namespaces,
+	// because a caller can lack that right and still have the right to its request.
 	case f.Read == ReadDenied && (f.ReadsObject || !isForbidden):
 		return f.refuse(f.ReadStatus, "read-denied", fmt.Sprintf("%d %s", f.ReadStatus, http.StatusText(f.ReadStatus)))
 
