@@ -41,6 +41,18 @@ func (x *exchange) detachedContext(timeout time.Duration) (context.Context, cont
 	return context.WithTimeout(context.WithoutCancel(x.r.Context()), timeout)
 }
 
+// withRequestDeadline gives the context of a handler the deadline of the request, which detachedContext has
+// removed. Otherwise a stuck handler would keep its locks after a timeout middleware has responded. The
+// store's context does not get this deadline, because the key must stay reserved while the handler runs.
+func (x *exchange) withRequestDeadline(ctx context.Context) context.Context {
+	if deadline, ok := x.r.Context().Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		_ = cancel // the context ends with its parent; a function for a rollback may use it after the handler
+	}
+	return ctx
+}
+
 // attempt is a single run of a mutation's handler. It is the http.ResponseWriter of the handler
 // and keeps the response in memory, because the record must be stored before the response is sent.
 type attempt struct {
@@ -114,6 +126,7 @@ func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	a := &attempt{header: x.w.Header().Clone()}
+	ctx = x.withRequestDeadline(ctx)
 	if x.state.position.wrapsServer() {
 		ctx, a.principal = watchPrincipal(context.WithValue(ctx, attemptKey{}, a))
 	}

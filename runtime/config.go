@@ -29,7 +29,8 @@ type Config struct {
 	// The default is 1000.
 	MaxWaiters int
 	// ExecutionTimeout is how long the handler of an operation that accepts keys may run. Its
-	// context ends then, and not when the client disconnects. The default is 60 seconds.
+	// context ends then, or at an earlier deadline of the request's context, but not when the client
+	// disconnects. The default is 60 seconds.
 	ExecutionTimeout time.Duration
 
 	// Durable confirms a change that only a read has shown, before the guard reports it as a success.

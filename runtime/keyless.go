@@ -30,7 +30,7 @@ func (x *exchange) runWithoutKey() error {
 		defer cancel()
 	}
 	if !isCorrected && !x.needsTransaction(ctx) {
-		return x.runUnbuffered(ctx)
+		return x.runUnbuffered(x.withRequestDeadline(ctx))
 	}
 	return x.sendResponse(x.recovery.runWithoutKey(ctx))
 }
@@ -78,6 +78,9 @@ func (w lateWriter) WriteHeader(status int) {
 }
 
 // runInTransaction runs the handler in a transaction, and returns the response to send.
+//
+// It rolls back if the request has ended before the commit. A client that has given up may have deleted its
+// files, and without a key no retry could get the outcome.
 func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 	var a *attempt
 	start := time.Now()
@@ -85,7 +88,10 @@ func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 		x.logUnsentError(a)
 		a = x.runHandler(markTransaction(ctx), x.handler)
 		if a.succeeded {
-			return nil
+			if x.r.Context().Err() == nil {
+				return nil
+			}
+			a = x.failedAttempt(ctx, unavailableError("abandoned", "The request has ended before its commit; this attempt has changed nothing", nil))
 		}
 		return a.rollbackError()
 	}))

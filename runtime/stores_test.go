@@ -211,3 +211,17 @@ var modes = []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional}
 func withMode(mode runtime.Mode) func(*runtime.Config) {
 	return func(cfg *runtime.Config) { cfg.Mode = mode }
 }
+
+// exclusiveStore gives requests without a key a transaction, too.
+type exclusiveStore struct{ *transactionalStore }
+
+func (s exclusiveStore) RunInTransaction(ctx context.Context, mutation func(context.Context) error) error {
+	rows := map[string]string{}
+	if err := mutation(context.WithValue(ctx, transactionKey{}, rows)); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.Copy(s.rows, rows)
+	return nil
+}

@@ -124,19 +124,6 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "the guard replaces the deadline of an outer timeout middleware by ExecutionTimeout; a stuck transaction keeps its lock, " +
-			"and the requests that wait for it are applied after their client has given up",
-		harm: filesLost | falseRefusal | blocked, mayExceedControl: true,
-		covers: func(c cell) bool { return c.setup.isTransactional && c.fault.name == "deadline-after" },
-	},
-	{
-		reason: "a stuck handler holds its key until ExecutionTimeout, and the proxy stops DuckDB's retries before that",
-		harm:   blocked, mayExceedControl: true,
-		covers: func(c cell) bool {
-			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.setup.authorizes && c.fault.name == "deadline-before"
-		},
-	},
-	{
 		reason: "the proxy's retries have an expired token, and DuckDB's repetition gets a new key; the slow first attempt makes it a conflict",
 		harm:   falseRefusal | blocked, mayExceedControl: true,
 		covers: func(c cell) bool {

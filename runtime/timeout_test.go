@@ -1,0 +1,72 @@
+package runtime_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// A handler ends at the deadline of a timeout middleware, or at ExecutionTimeout if that is earlier.
+func TestHandlerKeepsDeadlineOfRequest(t *testing.T) {
+	t.Parallel()
+	for _, mode := range modes {
+		for timeout, want := range map[time.Duration]time.Duration{10 * time.Second: 10 * time.Second, time.Hour: time.Minute} {
+			synctest.Test(t, func(t *testing.T) {
+				var got time.Duration
+				server := newServerWithStore(t, exclusiveStore{newTransactionalStore(t)}, func(_ http.ResponseWriter, r *http.Request) error {
+					start := time.Now()
+					<-r.Context().Done()
+					got = time.Since(start)
+					return nil
+				}, withMode(mode))
+				for _, r := range []request{{path: tablePath}, {path: tablePath, key: newKey()}, {path: tablesPath}} {
+					ctx, cancel := context.WithTimeout(t.Context(), timeout)
+					r.ctx, got = ctx, 0
+					server.send(r).wantError(500, runtime.TypeStateUnknown)
+					cancel()
+					if got != want {
+						t.Errorf("mode %v, %s with the key %q: the handler ran for %v, want %v", mode, r.path, r.key, got, want)
+					}
+				}
+			})
+		}
+	}
+}
+
+// A client that has given up may have deleted its files. Only with a key can its retry get the outcome.
+func TestTransactionOfEndedRequest(t *testing.T) {
+	t.Parallel()
+	for _, disconnects := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := exclusiveStore{newTransactionalStore(t)}
+			o := newOperator(t, s, func(w http.ResponseWriter, r *http.Request) error {
+				sleep(20 * time.Second)
+				writeRow(r.Context(), "t", "1")
+				return respondWith(200, "{}")(w, r)
+			}, withMode(runtime.ModeTransactional))
+			impatient := func(key string) request {
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				t.Cleanup(cancel)
+				if disconnects {
+					time.AfterFunc(time.Second, cancel)
+				}
+				return request{path: tablePath, key: key, ctx: ctx}
+			}
+
+			o.wantReport(impatient(""), 503, "abandoned", runtime.EventRefused)
+			if s.row("t") != "" {
+				t.Error("the request without a key is applied")
+			}
+			key := newKey()
+			o.send(impatient(key))
+			o.send(request{path: tablePath, key: key}).wantReplay(200, "{}")
+			if s.row("t") == "" {
+				t.Error("the request with a key is not applied")
+			}
+		})
+	}
+}
