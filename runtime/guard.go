@@ -215,7 +215,7 @@ func (x *exchange) serve() (err error) {
 	}
 	authorized, err := g.authorize(x.r, state)
 	if err != nil {
-		return err
+		return x.recovery.refuseWithoutKey(err)
 	}
 	if x.r = authorized; g.store != nil && g.cfg.requiresKey(op) {
 		x.observe(EventInvalidKey)

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// This file replaces the refusals of commits that do not reach the guard, such as the 401 of an authentication.
+// This file replaces the refusals of commits that do not reach the protocol, such as the 401 of an authentication.
 
 // wrapServer returns the outer layer for a server in which the guard runs after the authentication.
 // The layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
@@ -59,15 +59,13 @@ func (w *refusalWriter) WriteHeader(status int) {
 	case isTimeout(status):
 		err = timeoutError()
 	case !isClientError(status), x.outer.IsClaimed():
-	case status == http.StatusForbidden && x.g.repeatsSuccess(x.r):
-		w.discardResponse()
-		x.report("success-remembered", http.StatusNoContent, nil, slog.LevelInfo)
-		w.ResponseWriter.WriteHeader(http.StatusNoContent)
-		return
-	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) && x.g.repeatsJavaCommit(x.r, x.state.op):
-		err = refusedRetryError(statusError(status))
 	default:
-		err = x.g.refuse(x.r, x.state.op, statusError(status))
+		var isSuccess bool
+		if isSuccess, err = x.judgeRefusal(statusError(status)); isSuccess {
+			w.discardResponse()
+			x.sendRememberedSuccess()
+			return
+		}
 	}
 	if ruleOf(err) == "" {
 		w.ResponseWriter.WriteHeader(status)
@@ -89,6 +87,24 @@ func (w *refusalWriter) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	return w.ResponseWriter.Write(p)
+}
+
+// judgeRefusal decides the response to a commit that a middleware or Config.Authorize has refused. That is
+// either a remembered success, or err. It may read the body of the request.
+func (x *exchange) judgeRefusal(refusal error) (isSuccess bool, err error) {
+	switch status := toError(refusal).Status; {
+	case status == http.StatusForbidden && x.g.repeatsSuccess(x.r):
+		return true, nil
+	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) && x.g.repeatsJavaCommit(x.r, x.state.op):
+		return false, refusedRetryError(refusal)
+	}
+	return false, x.g.refuse(x.r, x.state.op, refusal)
+}
+
+// sendRememberedSuccess sends no data, because the caller has no rights.
+func (x *exchange) sendRememberedSuccess() {
+	x.report("success-remembered", http.StatusNoContent, nil, slog.LevelInfo)
+	x.w.WriteHeader(http.StatusNoContent)
 }
 
 // repeatsSuccess reports whether a refused request is DuckDB's repetition of a commit that has succeeded

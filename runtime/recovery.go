@@ -38,6 +38,9 @@ type recovery interface {
 
 	// runWithoutKey calls exchange.runBuffered, and returns the response to send.
 	runWithoutKey(ctx context.Context) *attempt
+	// refuseWithoutKey returns the error to send for a request without a key that Config.Authorize has
+	// refused. It returns nil if it has sent a success instead.
+	refuseWithoutKey(refusal error) error
 	// correct returns the response to send instead of one that would make the client delete live files, or
 	// else a. The attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
 	correct(a *attempt, isFirst bool) *attempt

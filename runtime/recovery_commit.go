@@ -30,6 +30,20 @@ func (r *ruleRecovery) runWithoutKey(ctx context.Context) *attempt {
 	return r.correct(a, false)
 }
 
+func (r *ruleRecovery) refuseWithoutKey(refusal error) error {
+	if !r.isCheckedCommit() {
+		return refusal
+	}
+	if r.state.bodyRead { // by Config.Authorize
+		r.r = r.requestWithContext(r.r.Context())
+	}
+	isSuccess, err := r.judgeRefusal(refusal)
+	if isSuccess {
+		r.sendRememberedSuccess()
+	}
+	return err
+}
+
 func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 	if !r.isCheckedCommit() {
 		return a

@@ -38,6 +38,8 @@ func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
 
 func (o opaqueRecovery) runWithoutKey(ctx context.Context) *attempt { return o.runBuffered(ctx) }
 
+func (opaqueRecovery) refuseWithoutKey(refusal error) error { return refusal }
+
 func (opaqueRecovery) correct(a *attempt, _ bool) *attempt { return a }
 
 func (o opaqueRecovery) findSecrets([]byte, *replayNote) (secrets []Secret, omit bool) {

@@ -3,6 +3,7 @@ package runtime_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -71,4 +72,37 @@ func TestRefuseRerun(t *testing.T) {
 		result = runtime.ReconcileNotApplied
 		server.send(drop).want(204, "")
 	})
+}
+
+// DuckDB and Java delete the files of a commit after a 403, also if it is the repetition of a success.
+func TestAuthorizeRefusesRepetitionWithoutKey(t *testing.T) {
+	t.Parallel()
+	java, duckDB := http.Header{"X-Client-Version": {"Apache Iceberg 1.10.0"}}, http.Header{"User-Agent": {"duckdb/v1.5.5"}}
+	commit := func(client http.Header, snapshot int) request {
+		return request{path: tablePath, user: "alice", header: client, body: fmt.Sprintf(`{"requirements":[],"updates":[{"action":"add-snapshot",`+
+			`"snapshot":{"snapshot-id":%d,"sequence-number":1,"timestamp-ms":1,"manifest-list":"1.avro","summary":{"operation":"append"}}}]}`, snapshot)}
+	}
+	for _, readsBody := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var refusal error
+			o := newOperator(t, newMemory(t), respondWith(200, `"private"`), func(cfg *runtime.Config) {
+				cfg.Authorize = func(_ context.Context, req *runtime.Request) error {
+					if readsBody {
+						_, _ = req.Body()
+					}
+					return refusal
+				}
+			})
+			o.send(commit(duckDB, 1)).want(200, `"private"`)
+			refusal = errors.New("revoked")
+			o.wantReport(commit(duckDB, 1), 204, "success-remembered", runtime.EventCorrected)
+			o.wantReport(commit(java, 1), 500, "refused-retry", runtime.EventUnknown)
+			for _, other := range []request{commit(duckDB, 2), commit(java, 2), commit(nil, 1)} {
+				o.send(other).wantError(403, "ForbiddenException")
+			}
+			refusal = runtime.Errorf(401, "", "expired") // DuckDB needs this status to renew its token
+			o.send(commit(duckDB, 1)).wantError(401, "NotAuthorizedException")
+			o.wantRuns(1)
+		})
+	}
 }

@@ -107,11 +107,6 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "Config.Authorize refuses the repetition of a commit without a key, and the guard does not look for an earlier attempt",
-		harm:   filesLost | falseRefusal,
-		covers: func(c cell) bool { return c.setup.authorizes && !c.ours.hasKey && c.event.name == "right-revoked" },
-	},
-	{
 		reason: "in transactional mode, the key is free when http.TimeoutHandler responds; the retry overlaps the first handler, whose writes fail",
 		harm:   overlap, mayExceedControl: true,
 		covers: func(c cell) bool { return c.setup.isTransactional && c.hidesHandler() },
