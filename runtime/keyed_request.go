@@ -205,7 +205,7 @@ func (k *keyedRequest) inProgressError() error {
 	// depends on the client's clock, so it may be wrong.
 	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
-	if k.g.transactional == nil && client.hasFewRetries {
+	if client.hasFewRetries {
 		// The retries must outlast a slow handler, or the lease of a node that has crashed.
 		pause = max(pause, min(k.keyAge(), k.claim.Lease/2))
 	}

@@ -112,13 +112,6 @@ var limits = []*limit{
 		covers: func(c cell) bool { return c.setup.isTransactional && c.hidesHandler() },
 	},
 	{
-		reason: "in transactional mode, Retry-After does not grow, so Java's five retries end before a slow handler",
-		harm:   blocked, mayExceedControl: true,
-		covers: func(c cell) bool {
-			return c.setup.isTransactional && c.ours.hasKey && strings.HasPrefix(c.engine.name, "java") && oneOf(c.fault.name, "slow-before slow-after")
-		},
-	},
-	{
 		reason: "the proxy's retries have an expired token, and DuckDB's repetition gets a new key; the slow first attempt makes it a conflict",
 		harm:   falseRefusal | blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
