@@ -62,7 +62,7 @@ func (k *keyedRequest) retryWriteInBackground(write func(context.Context) error,
 	}
 	log := k.log()
 	log.Error("outcome not stored yet; trying again", slog.Any("cause", cause))
-	k.g.retryInBackground(limit, func(ctx context.Context) bool {
+	k.g.retryInBackground(0, limit, func(ctx context.Context) bool {
 		err := write(ctx)
 		switch {
 		case err == nil:
@@ -81,13 +81,13 @@ func (k *keyedRequest) retryWriteInBackground(write func(context.Context) error,
 	}, func() { finish(nil) })
 }
 
-// releaseInBackground releases the key in the background after Reserve has failed, because the
-// store may have reserved it. The handler has not run. If the reservation was taken over from a
+// releaseInBackground releases the key after a delay, if the claim holds it. That is unknown after Reserve
+// has failed. No handler has changed data under this claim. If the reservation was taken over from a
 // lost attempt, releaseInBackground ends its lease instead: the next request then takes it over,
 // too, and knows that the lost attempt may have been applied.
-func (k *keyedRequest) releaseInBackground() {
+func (k *keyedRequest) releaseInBackground(delay time.Duration) {
 	claim := k.claim
-	k.g.retryInBackground(claim.Lease, func(ctx context.Context) bool {
+	k.g.retryInBackground(delay, claim.Lease, func(ctx context.Context) bool {
 		reservation, err := k.g.store.Reserve(ctx, claim)
 		switch {
 		case err != nil:
@@ -103,15 +103,16 @@ func (k *keyedRequest) releaseInBackground() {
 	}, func() {})
 }
 
-// retryInBackground calls try until it returns true, with growing pauses. It calls giveUp after the
-// limit, or when Close stops the background work.
-func (g *Guard) retryInBackground(limit time.Duration, try func(context.Context) bool, giveUp func()) {
+// retryInBackground waits for delay, and calls try until it returns true, with growing pauses. It calls giveUp
+// after the limit, or when Close stops the background work.
+func (g *Guard) retryInBackground(delay, limit time.Duration, try func(context.Context) bool, giveUp func()) {
 	g.running.Add(1) // within a running request, so Close has not returned
 	g.inFlight.Add(1)
 	go func() {
 		defer g.endWork()
 		ctx, cancel := context.WithTimeout(g.backgroundContext, limit)
 		defer cancel()
+		_ = wait.For(ctx, delay) // the loop notices an error, too
 		for pause := 50 * time.Millisecond; wait.For(ctx, jitter(pause)) == nil; pause = min(2*pause, 2*time.Second) {
 			call, cancel := context.WithTimeout(ctx, storeTimeout)
 			done := try(call)

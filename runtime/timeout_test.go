@@ -3,6 +3,7 @@ package runtime_test
 import (
 	"context"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -90,4 +91,38 @@ func TestRetryAfterGrowsForJava(t *testing.T) {
 			(<-first).want(200, "{}")
 		})
 	}
+}
+
+// http.TimeoutHandler responds while its handler continues. No node may run the retry in that time, and the
+// retry then runs like a first attempt, because the transaction was rolled back.
+func TestTransactionKeepsKeyAfterTimeoutHandler(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var runs atomic.Int64
+		slowOnce := http.TimeoutHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if runs.Add(1) == 1 {
+				sleep(40 * time.Second)
+			}
+			w.WriteHeader(http.StatusNoContent)
+		}), 10*time.Second, "")
+		s := newTransactionalStore(t)
+		newNode := func() *testServer {
+			node := newServerWithStore(t, s, nil, withMode(runtime.ModeTransactional))
+			node.http = runtime.Middleware(node.guard, runtime.IcebergOperations())(slowOnce)
+			return node
+		}
+		first, second := newNode(), newNode()
+		r := request{method: http.MethodDelete, path: tablePath + "?purgeRequested=true", key: newKey()}
+		if got := first.send(r); got.Code != 503 {
+			t.Errorf("got %d %s, want the 503 of the middleware", got.Code, got.Body)
+		}
+		sleep(20 * time.Second)
+		first.send(r).wantType(runtime.TypeInProgress)
+		second.send(r).wantType(runtime.TypeInProgress)
+		sleep(time.Minute)
+		second.send(r).want(204, "")
+		if got := runs.Load(); got != 2 {
+			t.Errorf("handler ran %d times, want 2", got)
+		}
+	})
 }

@@ -76,6 +76,7 @@ func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcom
 		// The client may clean up after this response. Check that no other attempt was applied.
 		holder, err = k.loadRecord(k.r.Context())
 	}
+	k.holdKeyWhileHandlerMayRun(a)
 	switch {
 	case err != nil:
 		k.logUnsentError(a)
@@ -101,6 +102,24 @@ func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcom
 	}
 	k.observe(event)
 	return k.sendResponse(sent)
+}
+
+// holdKeyWhileHandlerMayRun reserves the key again if a timeout middleware has responded for the handler, so
+// that the retry does not overlap it. Transact has released the key. It must not wait for that handler, because
+// the transaction would keep its locks. The key is later released, because an expired lease would make the
+// retry look for a change that was rolled back.
+func (k *keyedRequest) holdKeyWhileHandlerMayRun(a *attempt) {
+	if a.mayRunFor == 0 {
+		return
+	}
+	k.claim.Lease += a.mayRunFor
+	k.claim.NoTakeover = true
+	k.claim.Token = store.NewToken()
+	ctx, cancel := k.detachedContext(storeTimeout)
+	defer cancel()
+	if reservation, err := k.g.store.Reserve(ctx, k.claim); err != nil || reservation.Acquired {
+		k.releaseInBackground(a.mayRunFor)
+	}
 }
 
 // handleTransactionError reports the events of a failed transaction and returns its error response.

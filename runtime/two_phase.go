@@ -30,7 +30,7 @@ func (k *keyedRequest) tryReserve() (store.Reservation, error) {
 	defer cancel()
 	reservation, err := k.g.store.Reserve(ctx, k.claim)
 	if errors.Is(err, context.DeadlineExceeded) {
-		k.releaseInBackground()
+		k.releaseInBackground(0)
 	}
 	return reservation, err
 }

@@ -107,11 +107,6 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "in transactional mode, the key is free when http.TimeoutHandler responds; the retry overlaps the first handler, whose writes fail",
-		harm:   overlap, mayExceedControl: true,
-		covers: func(c cell) bool { return c.setup.isTransactional && c.hidesHandler() },
-	},
-	{
 		reason: "the proxy's retries have an expired token, and DuckDB's repetition gets a new key; the slow first attempt makes it a conflict",
 		harm:   falseRefusal | blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
