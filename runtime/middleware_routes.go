@@ -17,6 +17,8 @@ type route struct {
 	endpoint
 	hasPrefix  bool
 	head, tail []string
+	// variableSegments and textLength order the routes with the same number of segments.
+	variableSegments, textLength int
 }
 
 // routeTable finds operations by the end of a path.
@@ -27,6 +29,7 @@ type routeTable []route
 func newRoutes(operations []*Operation) (routes routeTable) {
 	for _, op := range operations {
 		r := route{endpoint: newEndpoint(op), tail: strings.Split(op.Path, "/")[1:]}
+		r.variableSegments, r.textLength = countVariableSegments(op.Path), mixedpath.TextLength(op.Path)
 		if i := slices.Index(r.tail, "{prefix}"); i >= 0 {
 			r.hasPrefix, r.head, r.tail = true, r.tail[:i], r.tail[i+1:]
 		}
@@ -35,16 +38,16 @@ func newRoutes(operations []*Operation) (routes routeTable) {
 	slices.SortStableFunc(routes, func(a, b route) int {
 		return cmp.Or(
 			len(b.head)+len(b.tail)-len(a.head)-len(a.tail),
-			a.variableSegments()-b.variableSegments(),
-			mixedpath.TextLength(b.op.Path)-mixedpath.TextLength(a.op.Path),
+			a.variableSegments-b.variableSegments,
+			b.textLength-a.textLength,
 		)
 	})
 	return routes
 }
 
-// variableSegments returns the number of segments with parameters.
-func (r route) variableSegments() int {
-	return len(slices.DeleteFunc(strings.Split(r.op.Path, "/"), func(segment string) bool { return !strings.Contains(segment, "{") }))
+// countVariableSegments returns the number of segments with parameters.
+func countVariableSegments(template string) int {
+	return len(slices.DeleteFunc(strings.Split(template, "/"), func(segment string) bool { return !strings.Contains(segment, "{") }))
 }
 
 // find returns the operation of a request and its path parameters, or nil. It also accepts the
