@@ -8,9 +8,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
-
-	"github.com/klauspost/compress/zstd"
 
 	"github.com/onceberg/onceberg/store"
 )
@@ -71,7 +68,7 @@ func (k *keyedRequest) bodyToStore(a *attempt, note *replayNote) (body []byte, o
 func setBody(o *store.Outcome, body []byte) {
 	o.Kind, o.Payload = store.KindBody, slices.Clone(body)
 	if len(body) >= minCompressedBody {
-		if compressed := encoder().EncodeAll(body, nil); len(compressed) < len(body) {
+		if compressed := compress(body); len(compressed) < len(body) {
 			o.Kind, o.Payload = store.KindZstd, compressed
 		}
 	}
@@ -80,7 +77,7 @@ func setBody(o *store.Outcome, body []byte) {
 		if len(body) == 0 {
 			o.Header.Del("Content-Type")
 		} else {
-			o.Kind, o.Payload = store.KindZstd, encoder().EncodeAll(body, nil)
+			o.Kind, o.Payload = store.KindZstd, compress(body)
 		}
 	}
 }
@@ -93,19 +90,6 @@ func hasInvalidJSON(o *store.Outcome) bool {
 // minCompressedBody is the size in bytes from which bodies are compressed.
 const minCompressedBody = 1 << 10
 
-// The encoder and the decoder are safe for concurrent use. Their options are valid, so there
-// is no error.
-var (
-	encoder = sync.OnceValue(func() *zstd.Encoder {
-		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(true))
-		return e
-	})
-	decoder = sync.OnceValue(func() *zstd.Decoder {
-		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(maxStoredBody))
-		return d
-	})
-)
-
 // storedBody returns the body in an outcome, or the reason why it has no usable body.
 func storedBody(o *store.Outcome) ([]byte, error) {
 	switch o.Kind {
@@ -115,7 +99,7 @@ func storedBody(o *store.Outcome) ([]byte, error) {
 		}
 		return o.Payload, nil
 	case store.KindZstd:
-		body, err := decoder().DecodeAll(o.Payload, nil)
+		body, err := decompress(o.Payload)
 		if err != nil || len(o.Payload) == 0 {
 			return nil, errors.New("its body cannot be decompressed")
 		}

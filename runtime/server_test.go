@@ -18,14 +18,12 @@ import (
 	"github.com/google/uuid"
 	"go.uber.org/goleak"
 
-	"github.com/onceberg/onceberg/internal/testkit/warmup"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store"
 )
 
 // Tests with a guard run in synctest.Test, so that its time limits do not depend on the machine's speed.
 func TestMain(m *testing.M) {
-	warmup.Compression()
 	goleak.VerifyTestMain(m)
 }
 

@@ -59,7 +59,6 @@ func (d panicDetector) Handle(_ context.Context, record slog.Record) error {
 
 // TestDefectsAreFound checks that a cell fails for a panic that the client takes for an unknown state.
 func TestDefectsAreFound(t *testing.T) {
-	startCompression(t)
 	bug := &fault{name: "bug", inHandler: func(_ context.Context, a attempt) reply { a.runEvent(); panic("a bug") }}
 	for _, e := range entries {
 		synctest.Test(t, func(t *testing.T) {

@@ -60,7 +60,6 @@ func TestMatrix(t *testing.T) {
 		t.Fatalf("-cells: %v", err)
 	}
 	slog.SetDefault(noLog)
-	startCompression(t)
 	debug.SetGCPercent(800)
 	debug.SetMemoryLimit(1 << 30) // the transcript of -scale 10 has 200 MB
 	counts := &tally{worse: map[*limit]int{}, limited: map[*limit]int{}, failures: map[string][]string{}, bySetup: map[*setup]setupTally{}}

@@ -10,7 +10,6 @@ import (
 // TestRecovery has cells that must end in a success. The matrix also accepts an unknown state, if the
 // control is no better.
 func TestRecovery(t *testing.T) {
-	startCompression(t)
 	for _, name := range []string{
 		"echo4/defaults/router-stock/overwrite/java1.12/deadline-after/nothing",
 		"echo5/defaults/group-gzip/create-table/java1.12/lost-after/nothing",

@@ -5,14 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/memory"
@@ -97,20 +94,4 @@ func (s nodeStore) Renew(ctx context.Context, key string, token store.Token, lea
 		return errCrashed
 	}
 	return s.Store.Renew(ctx, key, token, lease)
-}
-
-// startCompression stores and replays a large response. The guard's zstd encoder creates a channel at
-// its first use, and that channel must not belong to the fake clock of a single test.
-func startCompression(t *testing.T) {
-	guard := must(runtime.NewGuard(must(memory.New(memory.Options{})), runtime.Config{}))
-	defer guard.Close(t.Context())
-	h := runtime.Middleware(guard, generated.Operations)(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		success(`"namespace":["` + strings.Repeat("a", 10_000) + `"]`).write(w)
-	}))
-	key := newKey()
-	for range 2 {
-		r := httptest.NewRequest("POST", "/v1/namespaces", strings.NewReader(`{"namespace":["a"]}`))
-		r.Header.Set("Idempotency-Key", key)
-		h.ServeHTTP(httptest.NewRecorder(), r)
-	}
 }

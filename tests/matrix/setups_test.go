@@ -85,7 +85,6 @@ func (s smallestStore) Reserve(ctx context.Context, claim store.Claim) (store.Re
 
 // TestSetupsTakeEffect fails if a set-up silently runs like the defaults.
 func TestSetupsTakeEffect(t *testing.T) {
-	startCompression(t)
 	for name, want := range map[string]map[counter]int{
 		"echo4/defaults/router-stock/append/java1.12/500-after/nothing":                   {handlerRuns: 1, commits: 0, rollbacks: 0, authorizations: 0},
 		"echo4/transactional/router-stock/append/java1.12/500-after/nothing":              {handlerRuns: 2, commits: 1, rollbacks: 1},

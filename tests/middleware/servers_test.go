@@ -16,18 +16,11 @@ import (
 	echo5 "github.com/labstack/echo/v5"
 
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/testkit/warmup"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/runtime/echov5"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 )
-
-// Tests with a guard run in synctest.Test, so that its time limits do not depend on the machine's speed.
-func TestMain(m *testing.M) {
-	warmup.Compression()
-	m.Run()
-}
 
 // A router returns a server with the middleware and a handler for all paths. The server's own error
 // handler responds with 409 and the text of the error.

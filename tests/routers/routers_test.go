@@ -6,15 +6,8 @@ import (
 	"testing/synctest"
 
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
-	"github.com/onceberg/onceberg/internal/testkit/warmup"
 	"github.com/onceberg/onceberg/runtime"
 )
-
-// The tests run in synctest.Test, so that the guard's time limits do not depend on the machine's speed.
-func TestMain(m *testing.M) {
-	warmup.Compression()
-	m.Run()
-}
 
 // recipe returns a server with authentication on a group of routes.
 type recipe func(*backend, *runtime.Guard) *http.Server
