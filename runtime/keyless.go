@@ -78,20 +78,14 @@ func (w lateWriter) WriteHeader(status int) {
 }
 
 // runInTransaction runs the handler in a transaction, and returns the response to send.
-//
-// It rolls back if the request has ended before the commit. A client that has given up may have deleted its
-// files, and without a key no retry could get the outcome.
 func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 	var a *attempt
 	start := time.Now()
 	err := storeFailure(x.g.exclusive.RunInTransaction(ctx, func(ctx context.Context) error {
 		x.logUnsentError(a)
-		a = x.runHandler(markTransaction(ctx), x.handler)
+		a = x.failIfAbandoned(ctx, x.runHandler(markTransaction(ctx), x.handler))
 		if a.succeeded {
-			if x.r.Context().Err() == nil {
-				return nil
-			}
-			a = x.failedAttempt(ctx, unavailableError("abandoned", "The request has ended before its commit; this attempt has changed nothing", nil))
+			return nil
 		}
 		return a.rollbackError()
 	}))

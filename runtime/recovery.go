@@ -68,6 +68,8 @@ type traits struct {
 	takesConflictAsFinal bool
 	// hasFewRetries is true if short pauses would use up the client's retries.
 	hasFewRetries bool
+	// deletesAfterAnyError is true if the client deletes its files also after an unknown outcome.
+	deletesAfterAnyError bool
 }
 
 // reading is the response to a read that the guard has sent to its own server.

@@ -31,7 +31,11 @@ func (r reader) engine() iceberg.Engine { return iceberg.EngineOf(r.r.Header) }
 // engineTraits returns the traits that depend only on the client.
 func (r reader) engineTraits() traits {
 	engine := r.engine()
-	return traits{takesConflictAsFinal: engine.TakesConflictAsFinal(), hasFewRetries: engine.HasFewRetries()}
+	return traits{
+		takesConflictAsFinal: engine.TakesConflictAsFinal(),
+		hasFewRetries:        engine.HasFewRetries(),
+		deletesAfterAnyError: engine.DeletesAfterAnyError(),
+	}
 }
 
 func (r reader) probe() reading { return r.read(iceberg.NamespacesPath) }

@@ -38,7 +38,7 @@ func TestHandlerKeepsDeadlineOfRequest(t *testing.T) {
 	}
 }
 
-// A client that has given up may have deleted its files. Only with a key can its retry get the outcome.
+// A client that has given up may have deleted its files. With a key, only DuckDB does so.
 func TestTransactionOfEndedRequest(t *testing.T) {
 	t.Parallel()
 	for _, disconnects := range []bool{true, false} {
@@ -58,15 +58,25 @@ func TestTransactionOfEndedRequest(t *testing.T) {
 				return request{path: tablePath, key: key, ctx: ctx}
 			}
 
-			o.wantReport(impatient(""), 503, "abandoned", runtime.EventRefused)
+			if disconnects {
+				o.wantReport(impatient(""), 503, "abandoned", runtime.EventRefused)
+			}
+			for key, event := range map[string]runtime.Event{"": runtime.EventRefused, newKey(): runtime.EventReleased} {
+				duckDB := impatient(key)
+				duckDB.header = http.Header{"User-Agent": {"duckdb/v1.5.5"}}
+				o.wantReport(duckDB, 503, "abandoned", event)
+			}
 			if s.row("t") != "" {
-				t.Error("the request without a key is applied")
+				t.Error("a request is applied although its client may have deleted its files")
 			}
 			key := newKey()
 			o.send(impatient(key))
 			o.send(request{path: tablePath, key: key}).wantReplay(200, "{}")
 			if s.row("t") == "" {
 				t.Error("the request with a key is not applied")
+			}
+			if !disconnects { // the client may still wait after a deadline
+				o.send(impatient("")).want(200, "{}")
 			}
 		})
 	}

@@ -47,7 +47,7 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 				handler = k.unlessAbandoned()
 			}
 			k.logUnsentError(a)
-			a = k.runHandler(markTransaction(txCtx), handler)
+			a = k.failIfAbandoned(ctx, k.runHandler(markTransaction(txCtx), handler))
 		} else if a == nil {
 			a = k.runHandler(ctx, k.handler)
 		}
@@ -67,6 +67,25 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 		return nil, k.handleStoreError(err)
 	}
 	return holder, nil
+}
+
+// failIfAbandoned replaces a success by an error if the client has given up, so that the transaction is rolled back.
+func (x *exchange) failIfAbandoned(ctx context.Context, a *attempt) *attempt {
+	if !a.succeeded || !x.isAbandoned() {
+		return a
+	}
+	return x.failedAttempt(ctx, unavailableError("abandoned", "The request has ended before its commit; this attempt has changed nothing", nil))
+}
+
+// isAbandoned reports whether the client may have cleaned up after the request. It looks at the context at
+// the server's entry, because a client still waits after the deadline of a middleware further in.
+func (x *exchange) isAbandoned() bool {
+	err := x.entryRequest().Context().Err()
+	if x.recovery.traits().deletesAfterAnyError {
+		return err != nil
+	}
+	// Other clients keep their files after a timeout, and with a key their retry gets the outcome.
+	return x.state.key == "" && errors.Is(err, context.Canceled)
 }
 
 // respondAfterTransaction responds to a request whose handler has run. holder and err are the
