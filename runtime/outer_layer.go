@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"maps"
@@ -93,7 +94,7 @@ func (w *refusalWriter) Write(p []byte) (int, error) {
 // either a remembered success, or err. It may read the body of the request.
 func (x *exchange) judgeRefusal(refusal error) (isSuccess bool, err error) {
 	switch status := toError(refusal).Status; {
-	case status == http.StatusForbidden && x.g.repeatsSuccess(x.r):
+	case status == http.StatusForbidden && x.g.repeatsSuccess(x.entryRequest().Context(), x.r):
 		return true, nil
 	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) && x.g.repeatsJavaCommit(x.r, x.state.op):
 		return false, refusedRetryError(refusal)
@@ -108,14 +109,14 @@ func (x *exchange) sendRememberedSuccess() {
 }
 
 // repeatsSuccess reports whether a refused request is DuckDB's repetition of a commit that has succeeded
-// on this node. Only its writer knows the commit's random IDs.
-func (g *Guard) repeatsSuccess(r *http.Request) bool {
+// on this node. Only its writer knows the commit's random IDs. It waits for a running attempt until ctx ends.
+func (g *Guard) repeatsSuccess(ctx context.Context, r *http.Request) bool {
 	if !iceberg.EngineOf(r.Header).DeletesAfterAnyError() || r.Body == nil {
 		return false
 	}
 	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
 	id := newCommitID(r, body)
-	g.awaitOtherAttempts(r.Context(), id)
+	g.awaitOtherAttempts(ctx, id)
 	return g.commits.others(id).succeeded && isRecognizableCommit(body)
 }
 
