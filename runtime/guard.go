@@ -252,12 +252,13 @@ func newRequest(r *http.Request, state *requestState) *Request {
 type responseWriter struct {
 	http.ResponseWriter
 	started bool
+	status  int // of the last call of WriteHeader
 }
 
 func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func (w *responseWriter) WriteHeader(status int) {
-	w.started = w.started || status >= http.StatusOK
+	w.started, w.status = w.started || status >= http.StatusOK, status
 	w.ResponseWriter.WriteHeader(status)
 }
 

@@ -74,7 +74,7 @@ func (x *exchange) serveKeyed() error {
 	k.claim.Lease, k.claim.Retain = g.cfg.Lease, g.cfg.Lifetime+g.cfg.Grace
 	k.claim.Retry, k.claim.NoTakeover = k.keyAge() > retryAge, true
 	k.callID = callID{k.claim.Key, k.claim.Binding}
-	return k.runOrAwaitDuplicate()
+	return k.recovery.runWithKey(k.runOrAwaitDuplicate)
 }
 
 // If a key is older than retryAge, the request is probably a retry, and the store looks for a record

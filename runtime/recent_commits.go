@@ -10,8 +10,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// recentCommits remembers the commits without a key that this node has run. The table usually shows
-// that a commit is repeated, but not after a rename or an expiry of snapshots.
+// recentCommits remembers the commits of this node that may be repeated without a key. The table usually
+// shows that a commit is repeated, but not after a rename or an expiry of snapshots.
 type recentCommits struct {
 	mu           sync.Mutex
 	running      map[commitID]int

@@ -36,6 +36,8 @@ type recovery interface {
 	// lossFacts returns the facts about a second run that need no read.
 	lossFacts(k *keyedRequest) verdict.LossFacts
 
+	// runWithKey calls run, which sends the response to a request with a key or returns its error.
+	runWithKey(run func() error) error
 	// runWithoutKey calls exchange.runBuffered, and returns the response to send.
 	runWithoutKey(ctx context.Context) *attempt
 	// refuseWithoutKey returns the error to send for a request without a key that Config.Authorize has

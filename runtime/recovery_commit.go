@@ -18,6 +18,15 @@ func (r *ruleRecovery) isCheckedCommit() bool {
 	return r.rule.Effect == iceberg.Commit && r.state.position.entry != nil
 }
 
+// runWithKey remembers the commits of DuckDB. Their key is the proxy's, which can send a repetition without it.
+func (r *ruleRecovery) runWithKey(run func() error) error {
+	if r.isCheckedCommit() && r.engine().DeletesAfterAnyError() {
+		finish := r.g.commits.start(newCommitID(r.r, r.state.body))
+		defer func() { finish(commitHistory{mayBeApplied: isSuccess(r.w.status), succeeded: isSuccess(r.w.status)}) }()
+	}
+	return run()
+}
+
 // runWithoutKey remembers each commit, because no record shows that a later request repeats it.
 func (r *ruleRecovery) runWithoutKey(ctx context.Context) *attempt {
 	if !r.isCheckedCommit() {

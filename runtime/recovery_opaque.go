@@ -36,6 +36,8 @@ func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
 	}
 }
 
+func (opaqueRecovery) runWithKey(run func() error) error { return run() }
+
 func (o opaqueRecovery) runWithoutKey(ctx context.Context) *attempt { return o.runBuffered(ctx) }
 
 func (opaqueRecovery) refuseWithoutKey(refusal error) error { return refusal }

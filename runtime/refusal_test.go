@@ -94,7 +94,11 @@ func TestAuthorizeRefusesRepetitionWithoutKey(t *testing.T) {
 				}
 			})
 			o.send(commit(duckDB, 1)).want(200, `"private"`)
+			proxied := commit(duckDB, 3)
+			proxied.key = newKey()
+			o.send(proxied).want(200, `"private"`)
 			refusal = errors.New("revoked")
+			o.wantReport(commit(duckDB, 3), 204, "success-remembered", runtime.EventCorrected)
 			o.wantReport(commit(duckDB, 1), 204, "success-remembered", runtime.EventCorrected)
 			o.wantReport(commit(java, 1), 500, "refused-retry", runtime.EventUnknown)
 			for _, other := range []request{commit(duckDB, 2), commit(java, 2), commit(nil, 1)} {
@@ -102,7 +106,7 @@ func TestAuthorizeRefusesRepetitionWithoutKey(t *testing.T) {
 			}
 			refusal = runtime.Errorf(401, "", "expired") // DuckDB needs this status to renew its token
 			o.send(commit(duckDB, 1)).wantError(401, "NotAuthorizedException")
-			o.wantRuns(1)
+			o.wantRuns(2)
 		})
 	}
 }
