@@ -1,7 +1,6 @@
 package runtime
 
 import (
-	"context"
 	"io"
 	"log/slog"
 	"maps"
@@ -93,11 +92,18 @@ func (w *refusalWriter) Write(p []byte) (int, error) {
 // judgeRefusal decides the response to a commit that a middleware or Config.Authorize has refused. That is
 // either a remembered success, or err. It may read the body of the request.
 func (x *exchange) judgeRefusal(refusal error) (isSuccess bool, err error) {
-	switch status := toError(refusal).Status; {
-	case status == http.StatusForbidden && x.g.repeatsSuccess(x.entryRequest().Context(), x.r):
-		return true, nil
-	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout) && x.g.repeatsJavaCommit(x.r, x.state.op):
-		return false, refusedRetryError(refusal)
+	status, engine := toError(refusal).Status, iceberg.EngineOf(x.r.Header)
+	wantsSuccess := status == http.StatusForbidden && engine.DeletesAfterAnyError()
+	// Unlike DuckDB and PyIceberg, Java does not renew its token after a 401.
+	isFinal := status == http.StatusForbidden || isOneOf(status, http.StatusUnauthorized, statusAuthenticationTimeout) && engine.DeletesAfterExpiredToken()
+	hasKey := x.r.Header.Get(x.state.op.KeyHeader) != ""
+	if wantsSuccess || isFinal && !hasKey {
+		switch earlier := x.earlierAttempts(wantsSuccess); {
+		case wantsSuccess && earlier.succeeded:
+			return true, nil
+		case !hasKey && earlier.mayBeApplied:
+			return false, refusedRetryError(refusal)
+		}
 	}
 	return false, x.g.refuse(x.r, x.state.op, refusal)
 }
@@ -108,26 +114,21 @@ func (x *exchange) sendRememberedSuccess() {
 	x.w.WriteHeader(http.StatusNoContent)
 }
 
-// repeatsSuccess reports whether a refused request is DuckDB's repetition of a commit that has succeeded
-// on this node. Only its writer knows the commit's random IDs. It waits for a running attempt until ctx ends.
-func (g *Guard) repeatsSuccess(ctx context.Context, r *http.Request) bool {
-	if !iceberg.EngineOf(r.Header).DeletesAfterAnyError() || r.Body == nil {
-		return false
+// earlierAttempts returns what this node knows of the commit in a refused request. Only its writer knows the
+// commit's random IDs. If waits is true, it first waits for the attempts that still run.
+func (x *exchange) earlierAttempts(waits bool) commitHistory {
+	if x.r.Body == nil {
+		return commitHistory{}
 	}
-	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
-	id := newCommitID(r, body)
-	g.awaitOtherAttempts(ctx, id)
-	return g.commits.others(id).succeeded && isRecognizableCommit(body)
-}
-
-// repeatsJavaCommit reports whether a refused request of Iceberg's Java client has no key, and repeats a
-// commit that this node may have applied. Unlike DuckDB and PyIceberg, Java does not renew its token after a 401.
-func (g *Guard) repeatsJavaCommit(r *http.Request, op *Operation) bool {
-	if !iceberg.EngineOf(r.Header).DeletesAfterExpiredToken() || r.Header.Get(op.KeyHeader) != "" || r.Body == nil {
-		return false
+	body, _ := io.ReadAll(io.LimitReader(x.r.Body, maxAnonymousBody)) // a part of the body has another ID
+	id := newCommitID(x.r, body)
+	if waits {
+		x.g.awaitOtherAttempts(x.entryRequest().Context(), id)
 	}
-	body, _ := io.ReadAll(io.LimitReader(r.Body, maxAnonymousBody)) // a part of the body has another ID
-	return g.commits.others(newCommitID(r, body)).mayBeApplied && isRecognizableCommit(body)
+	if history := x.g.commits.others(id); history.mayBeApplied && isRecognizableCommit(body) {
+		return history
+	}
+	return commitHistory{}
 }
 
 // isRecognizableCommit reports whether a body is a commit with random IDs, so that an equal body is its repetition.

@@ -101,7 +101,8 @@ func TestAuthorizeRefusesRepetitionWithoutKey(t *testing.T) {
 			o.wantReport(commit(duckDB, 3), 204, "success-remembered", runtime.EventCorrected)
 			o.wantReport(commit(duckDB, 1), 204, "success-remembered", runtime.EventCorrected)
 			o.wantReport(commit(java, 1), 500, "refused-retry", runtime.EventUnknown)
-			for _, other := range []request{commit(duckDB, 2), commit(java, 2), commit(nil, 1)} {
+			o.wantReport(commit(nil, 1), 500, "refused-retry", runtime.EventUnknown)
+			for _, other := range []request{commit(duckDB, 2), commit(java, 2), commit(nil, 2)} {
 				o.send(other).wantError(403, "ForbiddenException")
 			}
 			refusal = runtime.Errorf(401, "", "expired") // DuckDB needs this status to renew its token
