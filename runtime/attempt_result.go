@@ -47,7 +47,8 @@ func (x *exchange) isSuccessStatus(status int) bool {
 // misleadingResponse returns an error to send instead of a response that would mislead the client, or nil.
 // Many handlers return without a response when their context ends, and net/http then sends 200.
 func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
-	isLate := errors.Is(ctx.Err(), context.DeadlineExceeded)
+	// The deadline may have caused a refusal after a change. In a transaction, the rollback makes it true.
+	isLate := errors.Is(ctx.Err(), context.DeadlineExceeded) && !isInTransaction(ctx)
 	switch {
 	case status == 0 && ctx.Err() != nil, x.state.op.StateUnknown && (isTimeout(status) || isLate && isClientError(status)):
 		return timeoutError()

@@ -136,3 +136,21 @@ func TestTransactionKeepsKeyAfterTimeoutHandler(t *testing.T) {
 		}
 	})
 }
+
+// A refusal after the deadline may follow a change, unless a rollback has undone it.
+func TestConflictAfterDeadline(t *testing.T) {
+	t.Parallel()
+	for mode, want := range map[runtime.Mode]int{runtime.ModeTwoPhase: 500, runtime.ModeTransactional: 409} {
+		synctest.Test(t, func(t *testing.T) {
+			server := newServerWithStore(t, exclusiveStore{newTransactionalStore(t)}, func(w http.ResponseWriter, r *http.Request) error {
+				<-r.Context().Done()
+				return failWithStatus(409)(w, r)
+			}, withMode(mode))
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if got := server.send(request{path: tablePath, ctx: ctx}); got.Code != want {
+				t.Errorf("mode %v: got %d %s, want %d", mode, got.Code, got.Body, want)
+			}
+		})
+	}
+}

@@ -65,6 +65,14 @@ var limits = []*limit{
 		},
 	},
 	{
+		reason: "in two-phase mode, a 409 after the deadline of an outer timeout middleware may follow a change, and becomes an unknown state",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			isLate := c.backend.isStock && c.fault.name == "slow-before"
+			return !c.setup.isTransactional && isLate && c.op.route.method == "POST" && oneOf(c.event.name, "rival-commits snapshots-expire")
+		},
+	},
+	{
 		reason: "the catalog applies half of a transaction and refuses it, while the changed table gets another name",
 		harm:   filesLost,
 		covers: func(c cell) bool {
