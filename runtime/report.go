@@ -79,7 +79,7 @@ func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 		}
 		safe := *e
 		safe.Message = logText(e.Message) // Operation.CheckKey may quote the key
-		if level < slog.LevelInfo { // the error of a hook, such as Config.Authorize, may quote a token
+		if level < slog.LevelInfo {       // the error of a hook, such as Config.Authorize, may quote a token
 			logError(x.r, x.g.cfg.Logger, level, x.state, &safe)
 			safe.Cause = nil
 		}
