@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -95,6 +96,14 @@ func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 	a.header, a.status, a.encode = x.w.Header().Clone(), 0, nil
 	a.body.Reset()
 	writeError(a, x.r, x.state.op, a.err)
+}
+
+// failure returns the reason why the attempt has failed, for the log of a response that replaces its own.
+func (a *attempt) failure() error {
+	if a.state.cause != nil || a.succeeded {
+		return a.state.cause
+	}
+	return fmt.Errorf("the handler has responded with %d", a.status)
 }
 
 // replaceBySuccess returns success, which a rule has chosen, as the response instead of that of a.
@@ -275,7 +284,7 @@ func (k *keyedRequest) sendUnknownOutcome(a *attempt) error {
 		return k.sendResponse(a)
 	}
 	k.logUnsentError(a)
-	return verdictError(v, a.state.cause)
+	return verdictError(v, a.failure())
 }
 
 // logUnsentError logs the error of an attempt whose response is not sent. a may be nil.

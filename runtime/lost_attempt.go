@@ -92,7 +92,7 @@ func (k *keyedRequest) rerun(ctx context.Context, isRuledOut bool) (a *attempt, 
 		return found.success.byRule(v.Rule), false
 	default:
 		k.logUnsentError(a)
-		return k.failedAttempt(ctx, verdictError(v, a.state.cause)), false
+		return k.failedAttempt(ctx, verdictError(v, a.failure())), false
 	}
 }
 

@@ -81,7 +81,7 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 	case verdict.Succeed:
 		return r.replaceBySuccess(v.Rule, a, r.commitSuccess(r.r.Context(), table))
 	default:
-		return r.failedAttempt(r.r.Context(), verdictError(v, a.state.cause))
+		return r.failedAttempt(r.r.Context(), verdictError(v, a.failure()))
 	}
 }
 

@@ -271,7 +271,30 @@ func TestAppliedRerunIsReported(t *testing.T) {
 		}), o.guard)
 		update := request{path: "/v1/namespaces/n/properties", key: newKey(), body: `{"updates":{"owner":"new"}}`}
 		o.send(update).want(500, "{}")
+		if got, want := o.logLines(), []logLine{{Key: update.key, Operation: "updateProperties", Status: 500}}; !slices.Equal(got, want) {
+			t.Errorf("the lost attempt has the lines %+v, want %+v", got, want)
+		}
 		o.wantReport(update, 200, "failed-attempt-applied", runtime.EventExecuted)
+	})
+}
+
+// The handler applies a commit and then reports a conflict, while the table cannot be read. The client would
+// delete the commit's files after this 409.
+func TestUncheckedConflictIsNotSent(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := newOperator(t, newMemory(t), nil)
+		catalog := &smallCatalog{status: 409, readStatus: 500, table: tableWith(7)}
+		o.http = runtime.Protect(catalog, o.guard)
+		commit := request{path: tablePath, key: newKey(), body: appendRows}
+		o.wantReport(commit, 500, "conflict-unchecked", runtime.EventUnknown)
+		if log := o.lines.String(); !strings.Contains(log, "the handler has responded with 409") {
+			t.Errorf("the log lacks the handler's status:\n%s", log)
+		}
+		catalog.readStatus = 200
+		if got := o.send(commit); got.Code != 200 || catalog.runs != 1 {
+			t.Errorf("the retry got %d %s, after %d runs", got.Code, got.Body, catalog.runs)
+		}
 	})
 }
 

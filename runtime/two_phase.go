@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"errors"
+	"log/slog"
 
 	"github.com/onceberg/onceberg/store"
 )
@@ -101,6 +102,9 @@ func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool) error 
 	}
 	if !onlyAttempt && result == resultUnknown {
 		return k.sendUnknownOutcome(a)
+	}
+	if result == resultUnknown && a.err == nil { // the handler has written its own failure, which sendResponse does not log
+		k.log().Warn("outcome unknown", slog.Int("status", a.status))
 	}
 	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[result])
 	k.shareOutcome(outcome)

@@ -147,6 +147,11 @@ func AfterCommit(f CommitFacts) Verdict {
 			Message: "The transaction is refused, but some of its tables may have been changed",
 		}
 
+	// A handler that repeats its own write after a lost response conflicts with itself, and only a read shows
+	// that. A 503 would release the key, so the retry would not know that the commit may have been applied.
+	case isConflict && f.IsFirst && s.Read == ReadFailed:
+		return Verdict{Action: StateUnknown, Rule: "conflict-unchecked", Message: messageUnchecked}
+
 	// The key rules out an unknown earlier attempt, so the refusal needs no other proof.
 	case f.IsFirst && !s.OtherMayApply:
 		return Verdict{Action: Keep, Rule: "only-attempt"}

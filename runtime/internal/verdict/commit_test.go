@@ -49,8 +49,10 @@ func (s commitSituation) isNeverApplied() bool {
 	case s.found.Presence == Absent:
 		return !s.found.OtherMayApply || s.failsRequirement
 	}
-	// The refusal of the only attempt is the truth, if the catalog applies a request as a whole.
-	return s.IsFirst && !s.isApplied() && !s.found.TableByTable
+	// The refusal of the only attempt is the truth, if the catalog applies a request as a whole. But a
+	// handler can conflict with its own change, which a failed read may hide.
+	mayHideChange := s.Status == 409 && s.found.Read == ReadFailed
+	return s.IsFirst && !s.isApplied() && !s.found.TableByTable && !mayHideChange
 }
 
 func TestAfterCommit(t *testing.T) {
