@@ -47,7 +47,11 @@ func TestForwards(t *testing.T) {
 		}
 		file := filepath.Join(t.TempDir(), "user.go")
 		writeFile(t, file, head+regexp.MustCompile(`#rv\d+`).ReplaceAllString(p.code.String(), "_")) // the compiler names some results
-		run(t, current.source, "go", "build", file)
+		// Since 86d6441, the released types are aliases too, so the program names the internal packages of their targets.
+		// Only a file in the module may import these, and the overlay puts it there without a change of the checkout.
+		inModule, overlay := filepath.Join(current.source, "user.go"), filepath.Join(t.TempDir(), "overlay.json")
+		writeFile(t, overlay, fmt.Sprintf(`{"Replace": {%q: %q}}`, inModule, file))
+		run(t, current.source, "go", "build", "-overlay", overlay, inModule)
 	})
 }
 
