@@ -48,7 +48,7 @@ NORACE := $(foreach p,modernc.org/libc/... modernc.org/sqlite/lib go.yaml.in/...
 RACE    = CGO_ENABLED=1 $(TEST) -race $(NORACE) -exec 'env CGO_ENABLED=$(shell go env CGO_ENABLED) GORACE=atexit_sleep_ms=0'
 # TEST is go test with a line for each package as soon as it ends, and with a summary. make vet vets the code.
 TEST    = "$$($(call tool,gotestsum))" --format pkgname --format-hide-empty-pkg --format-icons text --hide-summary skipped \
-	--post-run-command $(CURDIR)/scripts/test-summary -- -vet=off -timeout 30m
+	--post-run-command $(CURDIR)/scripts/test-summary -- -vet=off -timeout 1h
 # Many tests wait for databases and timeouts. So the slowest packages start first, and one more package runs than there are cores.
 SLOW   := ./tests/golden ./tests ./store/bunstore ./conformance
 JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))

@@ -161,8 +161,9 @@ func TestReconcile(t *testing.T) {
 	config := newConfig(t, catalog.Config{}, "sqlite")
 	handler, _ := newHandler(t, config, runtime.ModeTwoPhase, lostAttempts{newRecords(t, nil, runtime.ModeTwoPhase)}, nil)
 	post := func(path, body string) response { return send(handler, "", "POST", path, body, newKey()...) }
-	post("/v1/namespaces", `{"namespace":["ns"]}`)
-	uuid, _ := post(tablesPath, newTable("t")).metadata()["table-uuid"].(string)
+	// These requests have no key, because a creation does not run after a lost attempt that nobody has observed.
+	send(handler, "", "POST", "/v1/namespaces", `{"namespace":["ns"]}`)
+	uuid, _ := send(handler, "", "POST", tablesPath, newTable("t")).metadata()["table-uuid"].(string)
 
 	assertUUID := func(uuid, commit string) string {
 		return strings.Replace(commit, `[{`, `[{"type":"assert-table-uuid","uuid":"`+uuid+`"},{`, 1)
