@@ -75,7 +75,9 @@ test-full: deps ## the same tests with the race detector, MariaDB, PgBouncer and
 
 .PHONY: test-server
 test-server: deps ## test the catalog server, with the race detector
-	@$(RACE) $$(go list ./cmd/server/... | grep -v -e tests/faulty -e tests/deployments -e tests/chaos -e tests/attacks)
+	@$(RACE) -skip '^TestRecordsStaySmall$$' $$(go list ./cmd/server/... | grep -v -e tests/faulty -e tests/deployments -e tests/chaos -e tests/attacks)
+	@# This test sends one large commit after another, which takes minutes with the race detector.
+	@$(TEST) -run '^TestRecordsStaySmall$$' ./cmd/server/catalog
 
 .PHONY: corpus
 corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
