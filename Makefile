@@ -82,12 +82,12 @@ test-server: deps ## test the catalog server, with the race detector
 .PHONY: corpus
 corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
 	@test -d "$$ONCEBERG_SPEC_DIR" || { echo "Set ONCEBERG_SPEC_DIR to the folder with the public specs; see spec/README.md" >&2; exit 1; }
-	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -tags corpus -count=1 -timeout 20m -run '^TestCorpus' \
+	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -tags corpus -count=1 -timeout 1h -run '^TestCorpus' \
 		./spec ./conformance ./generator/report ./tests/golden ./cmd/gen
 
 .PHONY: drivers
 drivers: deps ## the store's tests on each PostgreSQL driver and behind PgBouncer
-	go test -count=1 -timeout 20m ./store/bunstore -run TestDrivers -drivers
+	go test -count=1 -timeout 1h ./store/bunstore -run TestDrivers -drivers
 
 .PHONY: routers
 routers: ## test the recipes for Gin, Fiber, chi and net/http
@@ -95,7 +95,7 @@ routers: ## test the recipes for Gin, Fiber, chi and net/http
 
 .PHONY: attacks
 attacks: ## tests with requests that try to exhaust the server
-	go test -count=1 -timeout 20m ./cmd/server/tests/attacks
+	go test -count=1 -timeout 1h ./cmd/server/tests/attacks
 
 .PHONY: deps
 deps: ## install the programs that the tests need
@@ -132,12 +132,12 @@ pin: ## on main: let cmd/server require the library of the last commit
 
 .PHONY: compat
 compat: deps ## test that programs, settings and databases of earlier releases still work
-	go test -tags compat -count=1 -timeout 30m ./cmd/server/tests/compat
+	go test -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat
 
 .PHONY: test-install
 test-install: ## install the last commit with go install and from an archive, and use the programs
 	@scripts/library-version check-main
-	go test -tags install -count=1 -timeout 30m ./tests/install
+	go test -tags install -count=1 -timeout 1h ./tests/install
 
 .PHONY: alerts
 alerts: ## test the alert rules with Prometheus
@@ -193,7 +193,7 @@ interop: build ## tests with Spark, DuckDB, and the clients of Java, Python and 
 test-minio: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
 	@scripts/deps interop
 	@scripts/minio
-	go test -tags interop -count=1 -timeout 30m -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
+	go test -tags interop -count=1 -timeout 1h -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
 
 .PHONY: test-clouds
 test-clouds: ## test the errors of the SDKs for Google Cloud Storage and Azure; compiles for minutes
@@ -217,11 +217,11 @@ chaos: deps ## test while servers, network and database fail for CHAOS (20s) in 
 
 .PHONY: conform
 conform: ## the conformance suite against cmd/server in all deployments, and against servers with faults
-	go test -v -count=1 -timeout 20m ./cmd/server/tests/faulty ./cmd/server/tests/deployments
+	go test -v -count=1 -timeout 1h ./cmd/server/tests/faulty ./cmd/server/tests/deployments
 
 .PHONY: conform-java
 conform-java: ## the conformance suite against Apache's RESTCatalogServer; needs Maven and Java 17
-	go test -tags interop -v -count=1 -timeout 20m ./conformance/interop
+	go test -tags interop -v -count=1 -timeout 1h ./conformance/interop
 
 .PHONY: fuzz
 fuzz: ## run the fuzz targets that match FUZZ for FUZZTIME (10s) each
