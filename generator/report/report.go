@@ -86,10 +86,18 @@ func Describe(a *generator.Analysis) Spec {
 	return s
 }
 
-// String returns the title, the version and the number of operations.
+// String returns the title, the version and the number of operations. If the settings also and except change the
+// number of idempotent operations, it says by how many, so that the two counts add up for the reader.
 func (s Spec) String() string {
-	return fmt.Sprintf("%s %s: %s, %s %s, %d idempotent", s.Title, s.Version,
-		count(s.Operations, "operation", "operations"), count(s.Declaring, "declares", "declare"), s.KeyHeader, s.Idempotent)
+	start := fmt.Sprintf("%s %s: %s", s.Title, s.Version, count(s.Operations, "operation", "operations"))
+	declaring := count(s.Declaring, "declares", "declare") + " " + s.KeyHeader
+	switch added := s.Idempotent - s.Declaring; {
+	case added > 0:
+		return fmt.Sprintf("%s, %d idempotent (%s, and the configuration adds %d)", start, s.Idempotent, declaring, added)
+	case added < 0:
+		return fmt.Sprintf("%s, %d idempotent (%s, but the configuration excludes %d)", start, s.Idempotent, declaring, -added)
+	}
+	return fmt.Sprintf("%s, %s, %d idempotent", start, declaring, s.Idempotent)
 }
 
 // count returns a number and the words that agree with it.

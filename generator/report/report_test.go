@@ -52,7 +52,7 @@ func TestReport(t *testing.T) {
 	if err := r.WriteText(&text); err != nil {
 		t.Fatal(err)
 	}
-	want := `Shop 1: 3 operations, 1 declares Idempotency-Key, 2 idempotent
+	want := `Shop 1: 3 operations, 2 idempotent (1 declares Idempotency-Key, and the configuration adds 1)
 shop.yaml, OpenAPI 3.1.0, sha256 ` + r.Spec.SHA256 + `
 
 METHOD  PATH     OPERATION    KEY                FINAL    RELEASED  STATE UNKNOWN  SECRETS
@@ -167,6 +167,14 @@ added    schemas.Order.note: {"type":"string"}
 `
 	if diff := cmp.Diff(want, text.String()); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
+	}
+}
+
+func TestSummaryCountsExcludedOperations(t *testing.T) {
+	t.Parallel()
+	got := report.Describe(analyze(t, shop, generator.Config{Spec: "shop.yaml", Except: []string{"createOrder"}})).String()
+	if want := "Shop 1: 3 operations, 0 idempotent (1 declares Idempotency-Key, but the configuration excludes 1)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
