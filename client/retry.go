@@ -21,7 +21,7 @@ type retryLoop struct {
 	options *Options
 	op      *runtime.Operation // a mutation, or getConfig
 	request *http.Request      // each attempt sends a copy
-	// standard is the operation of Iceberg's spec with the ID of op. It is zero for other operations.
+	// standard has the rule of op; see standardOf.
 	standard iceberg.Operation
 	// buffered is true if each attempt gets its body from request.GetBody.
 	buffered bool
@@ -50,7 +50,7 @@ type retryLoop struct {
 func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetime time.Duration) *retryLoop {
 	now := t.options.Clock.Now()
 	l := &retryLoop{
-		options: &t.options, op: op, standard: iceberg.ByID(op.ID), request: r.Clone(r.Context()),
+		options: &t.options, op: op, standard: standardOf(op), request: r.Clone(r.Context()),
 		keyed: lifetime > 0, expires: now.Add(lifetime),
 	}
 	if l.request.Header == nil {

@@ -117,7 +117,20 @@ func (t *Transport) rank(m match, weight int) int {
 
 // changesCatalog reports whether an operation that is no read may change the catalog.
 func changesCatalog(op *runtime.Operation) bool {
-	return op.Idempotent || iceberg.ByID(op.ID).Effect != iceberg.NoChange
+	return op.Idempotent || standardOf(op).Effect != iceberg.NoChange
+}
+
+// standardOf returns the rule of an operation. It returns the zero value if the rule is invalid or partial, because
+// the client can read only namespaces, tables and views.
+func standardOf(op *runtime.Operation) iceberg.Operation {
+	if op.Rule == nil { // as in code that earlier releases have generated
+		return iceberg.ByID(op.ID)
+	}
+	standard, err := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status)
+	if err != nil || standard.IsPartial() {
+		return iceberg.Operation{}
+	}
+	return standard
 }
 
 // origin returns the scheme and host of a request's URL.

@@ -36,6 +36,10 @@ type Operation struct {
 	// writeOnly. It is nil if the responses have no such properties.
 	FilterResponse func(status int, body []byte) []byte
 
+	// Rule says what the operation does to a catalog. If it is nil, as in code that earlier releases have
+	// generated, the guard recognises only the operations below /v1 or with Iceberg's IDs.
+	Rule *Rule
+
 	// CheckKey returns an error if the spec does not allow a key. If it is nil, keys are UUIDs of
 	// version 7, as in Iceberg's spec.
 	CheckKey func(key string) error
@@ -49,6 +53,28 @@ type Operation struct {
 	// ErrorMediaType is the media type of the spec's error responses. With application/problem+json,
 	// errors have the form of RFC 9457 instead of Iceberg's. For other forms, see Config.ErrorBody.
 	ErrorMediaType string
+}
+
+// Rule describes the change that an operation makes. With it, the guard can load the object of a request, to find
+// out whether a failed attempt was applied and whether a caller may see a replay.
+//
+// The generator writes the rules; the setting "rules" corrects them. A rule that is empty or invalid gets the
+// strictest treatment, as the effect "unknown" does: the request never runs again without proof, and only its
+// first caller gets a replay.
+type Rule struct {
+	// Effect is "create", "register", "commit", "replace", "update", "set-properties", "rename", "drop", "plan",
+	// "none" or "unknown".
+	Effect string
+	// Name says where a request has the name of its object: "path", "body", "source-and-destination" or "table-changes".
+	Name string
+	// Load is the path template of the GET operation that returns the object. It has the version and the base
+	// path of Operation.Path.
+	Load string
+	// UUID is the member of the load's "metadata" that identifies the object, such as "function-uuid". Namespaces,
+	// tables and views do not need it.
+	UUID string
+	// Returns lists the members of a success that the load returns too. "*" means that both have the same members.
+	Returns []string
 }
 
 // RequestField is a header, a cookie, or an entry of the query.

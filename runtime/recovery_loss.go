@@ -63,6 +63,9 @@ func (r *ruleRecovery) fingerprint(k *keyedRequest, found reading) string {
 	if found.result != verdict.ReadFound {
 		return ""
 	}
+	if r.rule.IsPartial() {
+		return r.partialFingerprint(k, found.object)
+	}
 	object := commitcheck.Object{Location: found.object["metadata-location"], Metadata: found.object["metadata"], Properties: propertiesOf(found.object)}
 	if footprint := object.Footprint(r.rule.StandardID(), r.decodedBody()); footprint != "" {
 		return k.digest(footprint)

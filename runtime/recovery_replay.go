@@ -23,7 +23,7 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 	facts.IsPlan, facts.IsStaged = r.rule.Effect == iceberg.Plan, r.rule.IsStaged(r.decodedBody)
 	facts.DeletesAfterAnyError = r.rule.Effect == iceberg.Commit && r.engine().DeletesAfterAnyError()
 	facts.ReadsObject = path != ""
-	facts.IsSameObject = check.read.result == verdict.ReadFound && check.read.object.uuid() == note.uuid
+	facts.IsSameObject = check.read.result == verdict.ReadFound && r.uuidOf(check.read.object) == note.uuid
 	facts.ListsNamespaces = r.listsNamespaces
 	facts.CanRebuild = func() bool {
 		check.success = r.rebuild(o, note, path, check.read)

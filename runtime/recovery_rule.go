@@ -10,10 +10,14 @@ import (
 
 // newRecovery returns the recovery for the operation of a request.
 func newRecovery(x *exchange) recovery {
-	if x.state.hasRule() {
-		return &ruleRecovery{reader: reader{x}, rule: &x.state.standard.Rule}
+	if !x.state.hasRule() {
+		return opaqueRecovery{reader{x}}
 	}
-	return opaqueRecovery{reader{x}}
+	r := &ruleRecovery{reader: reader{x}, rule: &x.state.standard.Rule}
+	if r.rule.IsPartial() {
+		return partialRecovery{r}
+	}
+	return r
 }
 
 // ruleRecovery is the recovery of an operation with an iceberg.Rule. It reads the object of the request to
@@ -103,11 +107,15 @@ func (r *ruleRecovery) copyLoadedMembers(response, loaded jsonObject) {
 	}
 }
 
-// uuid returns the UUID of the table or view in a response, in lower case, or an empty string.
-func (o jsonObject) uuid() string {
-	for _, name := range []string{"table-uuid", "view-uuid"} {
-		if r := jsonread.New(o["metadata"]); r.Peek() == '{' && r.Find(name) && r.Peek() == '"' {
-			return strings.ToLower(string(r.Text()))
+// uuidOf returns the UUID of the object in a response, in lower case, or an empty string.
+func (r *ruleRecovery) uuidOf(response jsonObject) string {
+	names := []string{"table-uuid", "view-uuid"}
+	if r.rule.Kind == iceberg.Other { // its metadata may also have the UUID of a table that it belongs to
+		names = []string{r.rule.UUID}
+	}
+	for _, name := range names {
+		if m := jsonread.New(response["metadata"]); name != "" && m.Peek() == '{' && m.Find(name) && m.Peek() == '"' {
+			return strings.ToLower(string(m.Text()))
 		}
 	}
 	return ""

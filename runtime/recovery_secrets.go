@@ -22,7 +22,7 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 		return secrets, false
 	}
 	response := splitObject(body)
-	note.uuid, note.hadSecrets = response.uuid(), len(secrets) > 0 && r.hasSecrets(response)
+	note.uuid, note.hadSecrets = r.uuidOf(response), len(secrets) > 0 && r.hasSecrets(response)
 	if r.isLoadedForReplay(response, len(body)) {
 		return nil, true
 	}
@@ -44,7 +44,7 @@ func (r *ruleRecovery) canLoad(response jsonObject) bool {
 			return false
 		}
 	}
-	return r.rule.ReturnsObject() && response.isCommitted() && response.uuid() != "" && r.state.position.canRead && !isSigned(r.r)
+	return r.rule.ReturnsObject() && response.isCommitted() && r.uuidOf(response) != "" && r.state.position.canRead && !isSigned(r.r)
 }
 
 // hasSecrets reports whether a response has a secret beside its metadata.
@@ -77,9 +77,9 @@ func (r *ruleRecovery) rebuild(o *store.Outcome, note replayNote, path string, f
 	if response == nil {
 		response = jsonObject{}
 	} else if note.uuid == "" {
-		note.uuid = response.uuid()
+		note.uuid = r.uuidOf(response)
 	}
-	if found.result != verdict.ReadFound || !r.rule.ReturnsObject() || note.uuid == "" || found.object.uuid() != note.uuid {
+	if found.result != verdict.ReadFound || !r.rule.ReturnsObject() || note.uuid == "" || r.uuidOf(found.object) != note.uuid {
 		return nil
 	}
 	r.copyLoadedMembers(response, found.object)

@@ -2,6 +2,7 @@ package iceberg_test
 
 import (
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -40,7 +41,7 @@ func TestEachMutationOfTheSpecHasARule(t *testing.T) {
 		if !slices.Contains(reads, iceberg.BasePath+row.Read) {
 			t.Errorf("%s: the spec has no GET %s", op.ID, row.Read)
 		}
-		if got := iceberg.Identify("renamed", op.Method, op.Path); got != row {
+		if got := iceberg.Identify("renamed", op.Method, op.Path); !reflect.DeepEqual(got, row) {
 			t.Errorf("%s is identified as %+v", op.ID, got)
 		}
 		if same := iceberg.ByID(row.StandardID()); same.Effect != row.Effect || same.Kind != row.Kind || same.Name != row.Name {
@@ -61,7 +62,7 @@ func TestIdentify(t *testing.T) {
 		{"reportMetrics", "POST", "/v1/{prefix}" + table + "/metrics", "", table + "/metrics"},
 	} {
 		got := iceberg.Identify(c.id, c.method, c.template)
-		if got.ID != c.wantID || got.Path != c.wantPath || got.Rule != iceberg.ByID(c.wantID).Rule {
+		if got.ID != c.wantID || got.Path != c.wantPath || !reflect.DeepEqual(got.Rule, iceberg.ByID(c.wantID).Rule) {
 			t.Errorf("%s %s %s: got %+v", c.id, c.method, c.template, got)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 // Operation is an operation of Iceberg's spec with its rule.
 type Operation struct {
-	// ID is the operationId in Iceberg's spec. It is empty for an unknown operation.
+	// ID is the operationId of an operation in Iceberg's spec that makes the same kind of change, or empty.
 	ID     string
 	Method string
 	// Path is the path template after the prefix.
@@ -30,29 +30,34 @@ const (
 	post, del = http.MethodPost, http.MethodDelete
 )
 
-// operations has each operation of Iceberg's spec that is no read. A test compares it with the spec.
+func newRule(effect Effect, kind Kind, name Naming, read string, response Response) Rule {
+	return Rule{Effect: effect, Kind: kind, Name: name, Read: read, Response: response}
+}
+
+// operations has the mutations whose rules come from the prose of Iceberg's spec. The generator recognises them by
+// their method and path. It derives the rules of newer operations, so this table need not follow the spec.
 var operations = []Operation{
-	{"createNamespace", post, NamespacesPath, Rule{Create, Namespace, InBody, namespace, Details}},
-	{"dropNamespace", del, namespace, Rule{Drop, Namespace, InPath, namespace, NoDetails}},
-	{"updateProperties", post, namespace + "/properties", Rule{SetProperties, Namespace, InPath, namespace, NoDetails}},
+	{"createNamespace", post, NamespacesPath, newRule(Create, Namespace, InBody, namespace, Details)},
+	{"dropNamespace", del, namespace, newRule(Drop, Namespace, InPath, namespace, NoDetails)},
+	{"updateProperties", post, namespace + "/properties", newRule(SetProperties, Namespace, InPath, namespace, NoDetails)},
 
-	{"createTable", post, namespace + "/tables", Rule{Create, Table, InBody, table, Loaded}},
-	{"registerTable", post, namespace + "/register", Rule{Register, Table, InBody, table, Loaded}},
-	{"updateTable", post, table, Rule{Commit, Table, InPath, table, Metadata}},
-	{"commitTransaction", post, "/transactions/commit", Rule{Commit, Table, InChanges, table, NoDetails}},
-	{"renameTable", post, "/tables/rename", Rule{Rename, Table, InSourceAndDestination, table, NoDetails}},
-	{"dropTable", del, table, Rule{Drop, Table, InPath, table, NoDetails}},
-	{"unregisterTable", post, table + "/unregister", Rule{Drop, Table, InPath, table, Details}},
+	{"createTable", post, namespace + "/tables", newRule(Create, Table, InBody, table, Loaded)},
+	{"registerTable", post, namespace + "/register", newRule(Register, Table, InBody, table, Loaded)},
+	{"updateTable", post, table, newRule(Commit, Table, InPath, table, Metadata)},
+	{"commitTransaction", post, "/transactions/commit", newRule(Commit, Table, InChanges, table, NoDetails)},
+	{"renameTable", post, "/tables/rename", newRule(Rename, Table, InSourceAndDestination, table, NoDetails)},
+	{"dropTable", del, table, newRule(Drop, Table, InPath, table, NoDetails)},
+	{"unregisterTable", post, table + "/unregister", newRule(Drop, Table, InPath, table, Details)},
 
-	{"planTableScan", post, table + "/plan", Rule{Plan, Table, InPath, table, Details}},
-	{"fetchScanTasks", post, table + "/tasks", Rule{Plan, Table, InPath, table, NoDetails}},
-	{"cancelPlanning", del, table + "/plan/{plan-id}", Rule{Plan, Table, InPath, table, NoDetails}},
+	{"planTableScan", post, table + "/plan", newRule(Plan, Table, InPath, table, Details)},
+	{"fetchScanTasks", post, table + "/tasks", newRule(Plan, Table, InPath, table, NoDetails)},
+	{"cancelPlanning", del, table + "/plan/{plan-id}", newRule(Plan, Table, InPath, table, NoDetails)},
 
-	{"createView", post, namespace + "/views", Rule{Create, View, InBody, view, Loaded}},
-	{"registerView", post, namespace + "/register-view", Rule{Register, View, InBody, view, Loaded}},
-	{"replaceView", post, view, Rule{Replace, View, InPath, view, Loaded}},
-	{"renameView", post, "/views/rename", Rule{Rename, View, InSourceAndDestination, view, NoDetails}},
-	{"dropView", del, view, Rule{Drop, View, InPath, view, NoDetails}},
+	{"createView", post, namespace + "/views", newRule(Create, View, InBody, view, Loaded)},
+	{"registerView", post, namespace + "/register-view", newRule(Register, View, InBody, view, Loaded)},
+	{"replaceView", post, view, newRule(Replace, View, InPath, view, Loaded)},
+	{"renameView", post, "/views/rename", newRule(Rename, View, InSourceAndDestination, view, NoDetails)},
+	{"dropView", del, view, newRule(Drop, View, InPath, view, NoDetails)},
 
 	// These operations accept no key. The path of getToken has no prefix.
 	{"getToken", post, "/v1/oauth/tokens", Rule{Effect: NoChange}},
@@ -71,7 +76,24 @@ func ByID(id string) Operation {
 	return Operation{}
 }
 
-// Identify returns the keyed operation of Iceberg's spec that an operation of a team's spec stands for.
+// Recognize returns the operation of Iceberg's spec that has a method and a path under any version or base path, and
+// that base. For any other operation it returns false.
+func Recognize(method, template string) (op Operation, base string, ok bool) {
+	segments := strings.Split(template, "/")
+	for _, op := range operations {
+		start := max(len(segments)-strings.Count(op.Path, "/"), 0)
+		base = strings.Join(segments[:start], "/")
+		// Segments after the prefix, or a namespace in the base, make it another operation.
+		splitAt, _ := SplitBase(base + NamespacesPath)
+		if op.Method == method && splitAt == base && IsSamePath(template, base+op.Path) {
+			return op, base, true
+		}
+	}
+	return Operation{}, "", false
+}
+
+// Identify is for code without declared rules, such as the code that earlier releases have generated.
+// It returns the keyed operation of Iceberg's spec that an operation of a team's spec stands for.
 // The method and the end of the path template must be Iceberg's. The team may have changed the ID or
 // the base path, but not both, because the operation may then belong to another API.
 //

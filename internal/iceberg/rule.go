@@ -3,6 +3,8 @@
 // operation or by the name of an engine. The package does no I/O.
 package iceberg
 
+import "slices"
+
 // Rule describes what an operation does to the catalog. The zero value describes an unknown operation,
 // which gets the strictest treatment.
 type Rule struct {
@@ -15,6 +17,10 @@ type Rule struct {
 	Read string
 	// Response says how much of the object a success returns.
 	Response Response
+	// Members lists more members of the load that a response of the form Metadata has.
+	Members []string
+	// UUID is the member of "metadata" that identifies an object of the kind Other. It is empty if there is none.
+	UUID string
 }
 
 // Effect is the change that an operation makes. It determines the harm of a second run.
@@ -41,6 +47,8 @@ const (
 	Plan
 	// NoChange leaves the catalog unchanged, although the operation's method is POST.
 	NoChange
+	// Update changes an object in a way that is unknown here. Each change writes a new metadata file.
+	Update
 )
 
 // Kind is a kind of object in a catalog.
@@ -52,6 +60,8 @@ const (
 	Namespace
 	Table
 	View
+	// Other is any other object with a load, such as a function.
+	Other
 )
 
 // Naming is the place where a request has the name of its object.
@@ -88,6 +98,10 @@ const (
 // IsKnown reports whether the effect of the operation is known.
 func (r Rule) IsKnown() bool { return r.Effect != Opaque }
 
+// IsPartial reports whether the rule describes only the shape of an operation. Iceberg's rules for namespaces, tables
+// and views need not hold for it: for example, a second creation may succeed.
+func (r Rule) IsPartial() bool { return r.Kind == Other || r.Effect == Update }
+
 // IsTransaction reports whether the operation commits to several tables. Its success has no body.
 func (r Rule) IsTransaction() bool { return r.Effect == Commit && r.Name == InChanges }
 
@@ -100,5 +114,5 @@ func (r Rule) ReturnsDetails() bool { return r.Response != NoDetails }
 
 // ReturnsMember reports whether a success has a member of the response to the object's load.
 func (r Rule) ReturnsMember(name string) bool {
-	return r.Response == Loaded || r.Response == Metadata && (name == "metadata" || name == "metadata-location")
+	return r.Response == Loaded || r.Response == Metadata && (name == "metadata" || name == "metadata-location" || slices.Contains(r.Members, name))
 }

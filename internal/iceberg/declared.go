@@ -1,0 +1,150 @@
+package iceberg
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// Declared is a rule as generated code states it. It has the fields of runtime.Rule, which describes them.
+type Declared struct {
+	Effect, Name, Load, UUID string
+	Returns                  []string
+}
+
+// AllMembers in Declared.Returns means that a success has the same members as the load.
+const AllMembers = "*"
+
+// The texts of effects and namings in generated code and in the generator's settings.
+var (
+	effectTexts = []string{
+		Opaque: "unknown", Create: "create", Register: "register", Commit: "commit", Replace: "replace",
+		SetProperties: "set-properties", Rename: "rename", Drop: "drop", Plan: "plan", NoChange: "none", Update: "update",
+	}
+	namingTexts = []string{
+		Unnamed: "", InPath: "path", InBody: "body", InSourceAndDestination: "source-and-destination", InChanges: "table-changes",
+	}
+)
+
+// String returns the value of Declared.Effect.
+func (e Effect) String() string { return effectTexts[e] }
+
+// String returns the value of Declared.Name.
+func (n Naming) String() string { return namingTexts[n] }
+
+// ParseEffect returns the effect with a text.
+func ParseEffect(text string) (Effect, error) {
+	if i := slices.Index(effectTexts, text); i >= 0 {
+		return Effect(i), nil
+	}
+	return Opaque, fmt.Errorf("effect: %q is not one of %s", text, strings.Join(effectTexts, ", "))
+}
+
+// Resolve returns the operation that a declared rule describes. template and status are the path and the success
+// status of the operation. If the rule is invalid, Resolve returns an error and an operation with the zero Rule.
+func (d Declared) Resolve(method, template string, status int) (Operation, error) {
+	_, path := SplitBase(template)
+	unknown := Operation{Method: method, Path: path}
+	effect, err := ParseEffect(d.Effect)
+	if err != nil || effect == Opaque || effect == NoChange {
+		unknown.Effect = effect
+		return unknown, err
+	}
+	name := slices.Index(namingTexts, d.Name)
+	if name <= int(Unnamed) {
+		return unknown, fmt.Errorf("name: %q is not one of %s", d.Name, strings.Join(namingTexts[1:], ", "))
+	}
+	base, read := SplitBase(d.Load)
+	path, hasSameBase := cutSegments(template, base)
+	if !strings.HasPrefix(read, "/") || !hasSameBase || path == "" {
+		return unknown, fmt.Errorf("load: the path %q does not have the version and base path of %s", d.Load, template)
+	}
+	op := Operation{Method: method, Path: path, Rule: Rule{Effect: effect, Kind: KindOf(read), Name: Naming(name), Read: read, UUID: d.UUID}}
+	op.setResponse(d.Returns, status)
+	if err := errors.Join(op.checkEffect(), op.checkName()); err != nil {
+		return unknown, err
+	}
+	op.ID = op.StandardID()
+	return op, nil
+}
+
+func (r *Rule) setResponse(returns []string, status int) {
+	switch {
+	case status == http.StatusNoContent:
+		r.Response = NoDetails
+	case r.Kind == Namespace, r.Effect == Drop, r.Effect == Plan:
+		r.Response = Details
+	case slices.Contains(returns, AllMembers):
+		r.Response = Loaded
+	case slices.Contains(returns, "metadata"):
+		r.Response, r.Members = Metadata, returns
+	default:
+		r.Response = Details
+	}
+}
+
+// checkEffect returns an error if the guard has no recovery for the combination of effect, object and name.
+func (r Rule) checkEffect() error {
+	isOther := r.Kind == Other && (r.Effect == Create && r.Name == InBody || r.Effect == Drop && r.Name == InPath ||
+		r.Effect == Rename && r.Name == InSourceAndDestination)
+	if isOther || r.Effect == Update && r.Name == InPath || r.StandardID() != "" {
+		return nil
+	}
+	return fmt.Errorf("effect: %s with the name in %s is not possible for the object at %s", r.Effect, r.Name, r.Read)
+}
+
+// checkName returns an error if a request lacks the values for the path of the load.
+func (op Operation) checkName() error {
+	last := strings.LastIndex(op.Read, "/")
+	collection, hasName := op.Read[:last], withoutNames(op.Read[last:]) == "/{}"
+	fits := strings.Count(op.Read, "{") == 2 && hasName // the body has the namespace and the name
+	switch op.Name {
+	case InPath:
+		_, fits = cutSegments(op.Path, op.Read)
+	case InBody:
+		end := max(strings.LastIndex(collection, "/"), 0)
+		_, fits = cutSegments(op.Path, collection[:end])
+		fits = fits && hasName && collection != "" && !strings.Contains(collection[end:], "{")
+	}
+	if !fits {
+		return fmt.Errorf("load: a request to %s with the name in %s cannot fill in the path %s", op.Path, op.Name, op.Read)
+	}
+	return nil
+}
+
+// SplitBase splits a path template after its version and prefix. Without {prefix}, the base ends before the namespaces.
+func SplitBase(template string) (base, path string) {
+	const prefix = "/{prefix}"
+	if i := strings.Index(template+"/", prefix+"/"); i >= 0 {
+		return template[:i+len(prefix)], template[i+len(prefix):]
+	}
+	i := max(strings.Index(template+"/", NamespacesPath+"/"), 0)
+	return template[:i], template[i:]
+}
+
+// cutSegments returns the rest of a template that starts with the segments of start. The names of parameters may differ.
+func cutSegments(template, start string) (rest string, ok bool) {
+	segments, n := strings.Split(template, "/"), strings.Count(start, "/")+1
+	if len(segments) < n || !IsSamePath(strings.Join(segments[:n], "/"), start) {
+		return "", false
+	}
+	return firstSegments(segments[n:], len(segments)), true
+}
+
+// IsSamePath reports whether two path templates differ at most in the names of their parameters.
+func IsSamePath(a, b string) bool { return withoutNames(a) == withoutNames(b) }
+
+// KindOf returns the kind of the object that a path template after the prefix loads.
+func KindOf(read string) Kind {
+	switch {
+	case IsSamePath(read, namespace):
+		return Namespace
+	case IsSamePath(read, table):
+		return Table
+	case IsSamePath(read, view):
+		return View
+	}
+	return Other
+}

@@ -1,0 +1,56 @@
+package runtime
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+	"github.com/onceberg/onceberg/store"
+)
+
+// partialRecovery is the recovery of an operation whose rule describes only its shape, such as the drop of a
+// function; see iceberg.Rule.IsPartial. It must never be less safe than opaqueRecovery, also if the object has no UUID
+// or the server lacks the load. So it keeps the limits of that recovery, unless a read shows the object with its UUID.
+type partialRecovery struct{ *ruleRecovery }
+
+func (p partialRecovery) opaque() opaqueRecovery { return opaqueRecovery{p.reader} }
+
+func (p partialRecovery) traits() traits {
+	t := p.opaque().traits()
+	t.needsBody = p.rule.ReturnsObject()
+	t.hasPlainSuccess = t.needsBody || p.state.op.Status == http.StatusNoContent
+	return t
+}
+
+// lossFacts never calls a creation safe to repeat. A missing object proves nothing, because a rival may have dropped it.
+func (p partialRecovery) lossFacts(k *keyedRequest) verdict.LossFacts { return p.opaque().lossFacts(k) }
+
+func (p partialRecovery) findSecrets(body []byte, note *replayNote) (secrets []Secret, omit bool) {
+	secrets, omit = p.ruleRecovery.findSecrets(body, note)
+	more, omitsToo := p.opaque().findSecrets(body, note)
+	return slices.Concat(secrets, more), omit || omitsToo
+}
+
+func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCheck {
+	check := p.ruleRecovery.checkReplay(k, o)
+	uuid := noteOf(o).uuid
+	loadsSameData := p.rule.ReturnsObject() && uuid != "" && uuid == p.uuidOf(check.read.object)
+	if loadsSameData || !isOneOf(check.Action, verdict.Replay, verdict.Rebuild) {
+		return check
+	}
+	if strict := p.opaque().checkReplay(k, o); strict.Action != verdict.Replay {
+		return strict
+	}
+	return check
+}
+
+// partialFingerprint is ruleRecovery.fingerprint for a partial rule. It covers all metadata, because the request may
+// change any part of it. It is empty if equal loads would prove nothing: without a UUID the object may be a new one,
+// and without a metadata file a rival may have undone an update.
+func (r *ruleRecovery) partialFingerprint(k *keyedRequest, object jsonObject) string {
+	if r.uuidOf(object) == "" || r.rule.Effect == iceberg.Update && !object.isCommitted() {
+		return ""
+	}
+	return k.digest(string(object["metadata-location"]), string(object["metadata"]))
+}
