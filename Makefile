@@ -15,7 +15,7 @@ INTEROP ?= .
 MODULE := github.com/onceberg/onceberg
 
 # The groups of make help. A target without a group is listed under Other.
-HELP := Everyday: demo build test lint generate; \
+HELP := Everyday: demo install build test lint generate; \
 	Code: fmt vet check report tidy deps vuln; \
 	Tests of the library: test-full corpus drivers routers fuzz compat test-install; \
 	Catalog server: demo-server test-server conform attacks chaos alerts test-minio test-clouds; \
@@ -121,6 +121,16 @@ build: ## build bin/gen, bin/server, bin/conform and bin/proxy
 	@mkdir -p bin
 	go build -ldflags=-s -o bin/ ./cmd/gen ./cmd/server ./cmd/conform ./cmd/proxy
 	go build ./... ./cmd/server/...
+
+.PHONY: install
+install: ## install gen, conform, proxy and server into Go's folder for programs
+	@scripts/download -deps ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
+	@echo "Compile gen, conform and proxy"
+	@go install -ldflags "-s -X '$(MODULE)/internal/version.checkout=$$PWD'" ./cmd/gen ./cmd/conform ./cmd/proxy
+	@echo "Compile server; the first time takes minutes"
+	@go install -ldflags=-s ./cmd/server
+	@folder=$$(dirname "$$(go list -f '{{.Target}}' ./cmd/gen)"); echo "Installed gen, conform, proxy and server in $$folder"; \
+	[[ :$$PATH: == *:"$$folder":* ]] || echo "Add this folder to your PATH: export PATH=\"$$folder:\$$PATH\""
 
 .PHONY: dist
 dist: ## build dist/: archives of all programs for Linux and macOS, with checksums

@@ -51,6 +51,7 @@ func publish(t *testing.T) (clone string) {
 func TestInstall(t *testing.T) {
 	clone := publish(t)
 	version := run(t, clone, "scripts/library-version print")
+	t.Run("make install", func(t *testing.T) { installFromClone(t, clone) })
 	t.Run("go install", func(t *testing.T) {
 		bin := t.TempDir()
 		t.Setenv("GOBIN", bin)
@@ -68,6 +69,23 @@ func TestInstall(t *testing.T) {
 		usePrograms(t, filepath.Join(clone, "dist"), version)
 	})
 	t.Run("older dependencies", keepVersions)
+}
+
+// installFromClone checks that a gen from "make install" finds its clone from any folder.
+func installFromClone(t *testing.T, clone string) {
+	bin, project := t.TempDir(), t.TempDir()
+	t.Setenv("GOBIN", bin)
+	if printed := run(t, clone, "make install"); !strings.Contains(printed, `export PATH="`+bin+":") {
+		t.Errorf("make install does not say how to find the programs:\n%s", printed)
+	}
+	run(t, bin, "for program in gen conform proxy server; do ./$program --version; done")
+	if got := run(t, project, `"$GOBIN/gen" init >&2; go list -m -f '{{.Dir}}' `+module); got != clone {
+		t.Errorf("the new server uses the library in %s, and not in %s", got, clone)
+	}
+	printed := run(t, t.TempDir(), `mv "$CLONE" "$CLONE-moved"; trap 'mv "$CLONE-moved" "$CLONE"' EXIT; ! "$GOBIN/gen" init 2>&1; ls`)
+	if !strings.Contains(printed, clone+", which is no longer there") || strings.Contains(printed, "go.mod") {
+		t.Errorf("after a move of the clone: %s", printed)
+	}
 }
 
 // usePrograms lets each program in the folder bin do its main job.

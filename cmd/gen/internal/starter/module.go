@@ -53,7 +53,7 @@ func findModule(ctx context.Context, folder string) (*module, error) {
 }
 
 // requireOnceberg requires onceberg in at least the version of this program, which the generated code
-// needs. If the working folder is in a checkout of onceberg, a new requirement points to the checkout.
+// needs. If that version is not published, a new requirement points to a checkout.
 func (m *module) requireOnceberg(ctx context.Context) error {
 	if i := slices.IndexFunc(m.Require, func(r *modfile.Require) bool { return r.Mod.Path == onceberg }); i >= 0 {
 		if semver.Compare(m.Require[i].Mod.Version, version.Module()) < 0 {
@@ -61,21 +61,39 @@ func (m *module) requireOnceberg(ctx context.Context) error {
 		}
 		return nil
 	}
+	checkout, err := findCheckout(ctx)
+	if err != nil {
+		return err
+	}
+	if checkout == "" {
+		return m.AddRequire(onceberg, version.Module())
+	}
+	relative, err := relativePath(m.folder(), checkout)
+	if !modfile.IsDirectoryPath(relative) {
+		relative = "./" + relative
+	}
+	return errors.Join(err, m.AddRequire(onceberg, "v0.0.0"), m.AddReplace(onceberg, "", relative, ""))
+}
+
+// findCheckout returns the checkout of onceberg that contains the working folder, or else the checkout from
+// which this program was built. It returns "" if the go command can download the program's version instead.
+func findCheckout(ctx context.Context) (string, error) {
 	listed, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{if .Main}}{{.Dir}}{{end}}", onceberg).Output()
-	checkout := strings.TrimSpace(string(listed))
+	around, source := strings.TrimSpace(string(listed)), version.Checkout()
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return fmt.Errorf("init needs Go: %w", err)
-	case err == nil && checkout != "":
-		relative, err := relativePath(m.folder(), checkout)
-		if !modfile.IsDirectoryPath(relative) {
-			relative = "./" + relative
-		}
-		return errors.Join(err, m.AddRequire(onceberg, "v0.0.0"), m.AddReplace(onceberg, "", relative, ""))
-	case version.Module() == "":
-		return errors.New("gen was built from a checkout of onceberg; run it in the checkout, and name the folder of the server with --dir")
+		return "", fmt.Errorf("init needs Go: %w", err)
+	case err == nil && around != "":
+		return around, nil
+	case version.Module() != "":
+		return "", nil
+	case source == "":
+		return "", errors.New(`gen was built with -trimpath, so it cannot find its clone of onceberg; run "make install" in the clone`)
 	}
-	return m.AddRequire(onceberg, version.Module())
+	if text, _ := os.ReadFile(filepath.Join(source, "go.mod")); modfile.ModulePath(text) != onceberg {
+		return "", fmt.Errorf(`gen was built from a clone of onceberg in %s, which is no longer there; run "make install" in your clone`, source)
+	}
+	return source, nil
 }
 
 func (m *module) folder() string { return filepath.Dir(m.Syntax.Name) }
