@@ -38,7 +38,8 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 	}
 	// The handlers need transactional mode: each change of the catalog runs in a transaction, which
 	// also stores the response for retries.
-	guard, closeGuard, err := sqlguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional})
+	config := runtime.Config{Mode: runtime.ModeTransactional}
+	guard, closeGuard, err := sqlguard.New(ctx, db, config)
 	if err != nil {
 		db.Close()
 		return nil, err

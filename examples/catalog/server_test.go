@@ -20,15 +20,20 @@ func newTestServer(t *testing.T, dsn string) *server {
 	return s
 }
 
+// testToken returns the token with which the tests send their requests.
+func testToken() string {
+	for token := range users { // any user
+		return token
+	}
+	return ""
+}
+
 // TestConformance tests all operations that the server advertises. It uses SQLite, or the database
 // in CATALOG_TEST_DSN.
 func TestConformance(t *testing.T) {
 	listener := httptest.NewServer(newTestServer(t, os.Getenv("CATALOG_TEST_DSN")).handler())
 	defer listener.Close()
-	target := conformance.Target{URL: listener.URL}
-	for target.Token = range users { // any user
-		break
-	}
+	target := conformance.Target{URL: listener.URL, Token: testToken()}
 	t.Run("keys", func(t *testing.T) { conformance.Test(t, target, conformance.Options{Strict: true}) })
 	t.Run("catalog", func(t *testing.T) { conformance.TestCatalog(t, target, conformance.Options{Strict: true}) })
 }
