@@ -242,16 +242,22 @@ func (s *Settings) idempotencyKeys() []Key {
 			durationValue{&i.WaitTimeout, time.Millisecond, time.Hour},
 			"how long a retry waits for the first attempt",
 		},
-		{"idempotency.lease", "PT30S", durationValue{&i.Lease, time.Second, day}, "how long a key stays reserved after its node has crashed"},
+		{
+			"idempotency.lease", "PT30S",
+			durationValue{&i.Lease, time.Second, day},
+			"how long a key stays reserved after its node has crashed, if idempotency.sql.dsn is set; " +
+				"with records in the catalog's database, the key is free after about 4 seconds",
+		},
 		{
 			"idempotency.execution-timeout", "PT60S",
 			durationValue{&i.ExecutionTimeout, time.Millisecond, day},
-			"how long a request with a key may run",
+			"how long a mutation may run if idempotency.enabled is set, with or without a key",
 		},
 		{
 			"idempotency.in-progress-status", string(runtime.InProgressAuto),
 			choiceValue{&i.InProgressStatus, toStrings(runtime.InProgressAuto, runtime.InProgress409, runtime.InProgress503)},
-			"response status of a retry while the first attempt runs; auto is 503 for commits and 409 for other operations",
+			"response status of a retry while the first attempt runs; " +
+				"auto is 503 for commits and for all requests of Iceberg's Java client, and otherwise 409",
 		},
 		{
 			"idempotency.stale-key", string(runtime.StaleKeyExecute),

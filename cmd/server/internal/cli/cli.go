@@ -73,7 +73,8 @@ func newRootCommand(build Build) *cobra.Command {
 		Short: "Run an Iceberg REST catalog that applies each mutation with an Idempotency-Key once",
 		Long: "server is an Iceberg REST catalog. Each setting can be in a YAML file, in an environment\n" +
 			"variable (such as ONCEBERG_IDEMPOTENCY_KEY_LIFETIME) or in a flag. A flag overrides a\n" +
-			"variable, and a variable overrides the file. Without a command, server runs serve.",
+			"variable, and a variable overrides the file. Without a command, server runs serve.\n" +
+			"Durations are ISO 8601, such as PT30S, PT5M or P7D.",
 		Example: "  server --idempotency.enabled\n" +
 			"  server serve --config server.yaml\n" +
 			"  ONCEBERG_LISTEN=0.0.0.0:8181 server config",
@@ -88,6 +89,7 @@ func newRootCommand(build Build) *cobra.Command {
 	flags := root.PersistentFlags()
 	flags.StringVar(&file, "config", "", "YAML file with the configuration")
 	settings.AddFlags(flags)
+	groupSettingsInHelp(root)
 	root.AddCommand(serve, newConfigCommand(&file), newMigrateCommand(&file), newReleaseClaimCommand(&file), &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",

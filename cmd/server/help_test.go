@@ -1,0 +1,58 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/cmd/server/settings"
+)
+
+var flagLine = regexp.MustCompile(`(?m)^ +(?:-\w, )?--([\w.-]+)`)
+
+// headingsByFlag returns the headings under which the help of a command lists each flag.
+func headingsByFlag(t *testing.T, command ...string) map[string][]string {
+	t.Helper()
+	code, help, stderr := run(t, append(command, "--help")...)
+	if code != exitOK || stderr != "" {
+		t.Fatalf("exit code %d\n%s", code, stderr)
+	}
+	headings := map[string][]string{}
+	for section := range strings.SplitSeq(help, "\n\n") {
+		heading, lines, _ := strings.Cut(section, ":\n")
+		for _, match := range flagLine.FindAllStringSubmatch(lines, -1) {
+			headings[match[1]] = append(headings[match[1]], heading)
+		}
+	}
+	return headings
+}
+
+func TestHelpListsEachSettingOnceUnderItsTopic(t *testing.T) {
+	t.Parallel()
+	for _, command := range [][]string{nil, {"serve"}, {"migrate"}} {
+		headings := headingsByFlag(t, command...)
+		for _, key := range settings.Keys() {
+			if found := headings[key.Name]; len(found) != 1 || strings.HasSuffix(found[0], "Flags") {
+				t.Errorf("%q: --%s is under %q, want one topic", command, key.Name, found)
+			}
+		}
+		for flag, want := range map[string]string{
+			"listen":               "Network",
+			"catalog.dsn":          "Database of the catalog",
+			"catalog.warehouse":    "Tables and their files",
+			"catalog.vending.role": "Temporary S3 credentials for clients",
+			"idempotency.enabled":  "Idempotency keys",
+			"idempotency.sql.dsn":  "Records of idempotency keys",
+			"auth.rules-file":      "Authentication and rights",
+			"auth.oidc.issuer":     "OpenID",
+		} {
+			if !slices.Equal(headings[flag], []string{want}) {
+				t.Errorf("%q: --%s is under %q, want %q", command, flag, headings[flag], want)
+			}
+		}
+		if len(headings["config"]) != 1 || headings["max-request-body"] != nil {
+			t.Errorf("%q: --config is under %q, and a deprecated flag under %q", command, headings["config"], headings["max-request-body"])
+		}
+	}
+}
