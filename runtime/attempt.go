@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
@@ -42,7 +43,29 @@ func (x *exchange) detachedContext(timeout time.Duration) (context.Context, cont
 	return context.WithTimeout(context.WithoutCancel(x.r.Context()), timeout)
 }
 
-// withRequestDeadline gives the context of a handler the deadline of the request, which detachedContext has
+// executionContext returns the context in which the handler of a mutation runs, with and without a key.
+// Like that of detachedContext, it continues when the client disconnects.
+//
+// The handlers of an existing server were written without a deadline, and a purge may need minutes. So unless the
+// team has set Config.ExecutionTimeout, their time begins to count only when the client has disconnected.
+func (x *exchange) executionContext() (context.Context, context.CancelFunc) {
+	timeout := x.g.cfg.ExecutionTimeout
+	if x.g.hasOwnTimeout || !x.state.position.wrapsServer() {
+		return x.detachedContext(timeout)
+	}
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(x.r.Context()))
+	stop := context.AfterFunc(x.r.Context(), func() {
+		if wait.For(ctx, timeout) == nil {
+			cancel(context.DeadlineExceeded)
+		}
+	})
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// withRequestDeadline gives the context of a handler the deadline of the request, which executionContext has
 // removed. Otherwise a stuck handler would keep its locks after a timeout middleware has responded. The
 // store's context does not get this deadline, because the key must stay reserved while the handler runs.
 func (x *exchange) withRequestDeadline(ctx context.Context) context.Context {
@@ -150,7 +173,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 		x.fail(ctx, a, err)
 	}
 	if elapsed := time.Since(start); x.state.position.wrapsServer() && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
-		a.mayRunFor = max(min(5*elapsed, x.g.cfg.ExecutionTimeout-elapsed), time.Millisecond)
+		a.mayRunFor = max(min(5*elapsed, x.g.cfg.ExecutionTimeout), time.Millisecond)
 	}
 	if x.mayBeSilence(a.status) && a.body.Len() == 0 && a.encode == nil {
 		a.status = 0

@@ -48,7 +48,7 @@ func (x *exchange) isSuccessStatus(status int) bool {
 // Many handlers return without a response when their context ends, and net/http then sends 200.
 func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	// The deadline may have caused a refusal after a change. In a transaction, the rollback makes it true.
-	isLate := errors.Is(ctx.Err(), context.DeadlineExceeded) && !isInTransaction(ctx)
+	isLate := isOverdue(ctx) && !isInTransaction(ctx)
 	switch {
 	case status == 0 && ctx.Err() != nil, x.state.op.StateUnknown && (isTimeout(status) || isLate && isClientError(status)):
 		return timeoutError()
@@ -56,6 +56,12 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
 	}
 	return nil
+}
+
+// isOverdue reports whether ctx has reached its deadline, or the end of the time after a disconnection;
+// see executionContext.
+func isOverdue(ctx context.Context) bool {
+	return ctx.Err() != nil && (errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), context.DeadlineExceeded))
 }
 
 // mayBeSilence reports whether a status without a body counts as no response. Gin and Fiber send 200 for a

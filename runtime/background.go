@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
@@ -15,37 +16,53 @@ const storeTimeout = 5 * time.Second
 
 // lease renews the reservation of a running handler until stop is called.
 type lease struct {
-	cancel  context.CancelFunc
-	stopped chan struct{}
-	lost    bool
+	first *time.Timer // starts the renewals; most handlers end before it
+
+	mu        sync.Mutex
+	isStopped bool
+	cancel    context.CancelFunc // nil before the first renewal
+	renewals  sync.WaitGroup
+	lost      bool
 }
 
-func (k *keyedRequest) renewLeaseInBackground() *lease {
-	g := k.g
-	ctx, cancel := context.WithCancel(g.backgroundContext)
-	l := &lease{cancel: cancel, stopped: make(chan struct{})}
-	key, token := k.claim.Key, k.claim.Token
-	go func() {
-		defer close(l.stopped)
-		period := g.cfg.Lease / 4
-		for wait.For(ctx, period) == nil && !l.lost {
-			renewal, cancel := context.WithTimeout(ctx, min(storeTimeout, period))
-			err := g.store.Renew(renewal, key, token, g.cfg.Lease)
-			cancel()
-			l.lost = errors.Is(err, store.ErrLeaseLost)
-			if err != nil && ctx.Err() == nil {
-				k.log().Warn("lease not renewed", slog.Any("cause", err))
-			}
+// renewLeaseInBackground keeps the key reserved. initial is the lease that the reservation begins with.
+func (k *keyedRequest) renewLeaseInBackground(initial time.Duration) *lease {
+	l, key, token, period := &lease{}, k.claim.Key, k.claim.Token, k.g.cfg.Lease/4
+	l.first = time.AfterFunc(initial-3*period, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if !l.isStopped {
+			var ctx context.Context
+			ctx, l.cancel = context.WithCancel(k.g.backgroundContext)
+			l.renewals.Go(func() { l.lost = k.renewUntilDone(ctx, key, token, period) })
 		}
-	}()
+	})
 	return l
+}
+
+// renewUntilDone renews a lease once in each period, until ctx ends or another attempt has taken over the key.
+func (k *keyedRequest) renewUntilDone(ctx context.Context, key string, token store.Token, period time.Duration) (lost bool) {
+	for err := ctx.Err(); err == nil && !lost; err = wait.For(ctx, period) {
+		renewal, cancel := context.WithTimeout(ctx, min(storeTimeout, period))
+		failure := k.g.store.Renew(renewal, key, token, k.g.cfg.Lease)
+		cancel()
+		if lost = errors.Is(failure, store.ErrLeaseLost); failure != nil && ctx.Err() == nil {
+			k.log().Warn("lease not renewed", slog.Any("cause", failure))
+		}
+	}
+	return lost
 }
 
 // stop ends the renewal and reports whether another attempt has taken over the key. It may be
 // called more than once.
 func (l *lease) stop() (lost bool) {
-	l.cancel()
-	<-l.stopped
+	l.first.Stop()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.isStopped = true; l.cancel != nil {
+		l.cancel()
+	}
+	l.renewals.Wait()
 	return l.lost
 }
 

@@ -30,8 +30,14 @@ type Config struct {
 	MaxWaiters int
 	// ExecutionTimeout is how long the handler of an operation that accepts keys may run. Its
 	// context ends then, or at an earlier deadline of the request's context, but not when the client
-	// disconnects. The default is 60 seconds.
+	// disconnects. The default is 60 seconds. For the handlers of an existing server, behind Protect or
+	// Middleware, the default begins to count only when the client has disconnected.
 	ExecutionTimeout time.Duration
+	// ConsistentReads declares that loads such as loadTable never come from a replica or a cache that lags.
+	// In two-phase mode, an unchanged object then proves that a failed attempt was not applied, so the retry
+	// of a change of properties or of a view can run. By default that retry gets "commit state unknown",
+	// because it could overwrite a newer value that the load does not show yet.
+	ConsistentReads bool
 
 	// Durable confirms a change that only a read has shown, before the guard reports it as a success.
 	// The default is the store. Set it if your data is in another database with synchronous replicas.

@@ -22,6 +22,7 @@ type Guard struct {
 	exclusive     store.Exclusive     // the same store if it implements this interface too, else nil
 	durable       store.Durable       // likewise, in both modes
 	createdAt     time.Time
+	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
 
 	served        servedOperations
 	hasWarned     atomic.Bool // see warnOfPosition
@@ -45,6 +46,7 @@ type Guard struct {
 // and only authorizes requests and limits their bodies. An error names the invalid field of
 // cfg. The caller closes the store, after the guard.
 func NewGuard(s store.Store, cfg Config) (*Guard, error) {
+	hasOwnTimeout := cfg.ExecutionTimeout != 0
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(s); err != nil {
 		return nil, err
@@ -56,6 +58,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		closing:   make(chan struct{}),
 	}
+	g.hasOwnTimeout = hasOwnTimeout
 	if g.durable = cfg.Durable; g.durable == nil {
 		g.durable, _ = s.(store.Durable)
 	}
@@ -83,7 +86,7 @@ func (g *Guard) Close(ctx context.Context) error {
 	g.mu.Unlock()
 	defer g.stopBackground()
 	finished := make(chan struct{})
-	go func() { // ends with the last handler, which has a timeout
+	go func() { // ends with the last handler
 		g.running.Wait()
 		close(finished)
 	}()

@@ -26,7 +26,7 @@ func (x *exchange) runWithoutKey() error {
 	}
 	if x.state.op.Idempotent && x.g.store != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = x.detachedContext(x.g.cfg.ExecutionTimeout)
+		ctx, cancel = x.executionContext()
 		defer cancel()
 	}
 	if !isCorrected && !x.needsTransaction(ctx) {

@@ -12,7 +12,7 @@ import (
 // tryTransactional reserves the key, runs the handler, and commits its changes together with the
 // outcome. If a record holds the key, it only returns that record.
 func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
-	ctx, cancel := k.detachedContext(k.g.cfg.ExecutionTimeout)
+	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.key, k.state.takenOver = k.claim.Key, k.wasLost
 	if k.wasLost { // the lost attempt ran in two-phase mode
@@ -40,7 +40,14 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err error) {
 	var a *attempt
 	var outcome *store.Outcome
-	holder, err = k.g.transactional.Transact(ctx, k.claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
+	claim := k.claim
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline && k.g.exclusive != nil {
+		// A store without heartbeats holds the key until the deadline. Without a deadline it needs a lease. That
+		// lease is long, because a renewal conflicts with the transaction at the isolation level REPEATABLE READ.
+		claim.Lease = max(claim.Lease, k.g.cfg.ExecutionTimeout)
+		defer k.renewLeaseInBackground(claim.Lease).stop()
+	}
+	holder, err = k.g.transactional.Transact(ctx, claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
 		if !k.g.cfg.isReadOnly(k.state.op) {
 			handler := k.handler
 			if a == nil {

@@ -38,9 +38,9 @@ func (k *keyedRequest) tryReserve() (store.Reservation, error) {
 
 // runWithReservation runs the handler while this request holds the key.
 func (k *keyedRequest) runWithReservation(takenOver bool) error {
-	lease := k.renewLeaseInBackground()
+	lease := k.renewLeaseInBackground(k.claim.Lease)
 	defer lease.stop()
-	ctx, cancel := k.detachedContext(k.g.cfg.ExecutionTimeout)
+	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.key = k.claim.Key
 

@@ -139,7 +139,7 @@ func TestPurgeNeedsProof(t *testing.T) {
 					return
 				}
 				io.WriteString(w, `{"metadata":{"table-uuid":"a","last-updated-ms":1},"metadata-location":"m.json"}`)
-			}), guardOn(t, newRecords(t), runtime.Config{}))
+			}), guardOn(t, newRecords(t), runtime.Config{ExecutionTimeout: time.Minute}))
 			send(server, "DELETE "+tableURL+query, key)
 			if send(server, "DELETE "+tableURL+query, key); drops != want {
 				t.Errorf("%q: %d drops, want %d", query, drops, want)
@@ -303,7 +303,7 @@ func TestRefusalBeforeReservation(t *testing.T) {
 }
 
 func TestSilenceAtDeadline(t *testing.T) {
-	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
+	forEachServer(t, runtime.Config{ExecutionTimeout: time.Minute}, func(t *testing.T, wrap wrapper) {
 		server, key := wrap(func(_ http.ResponseWriter, r *http.Request) error {
 			if r.Method == http.MethodPost {
 				<-r.Context().Done()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -50,7 +51,7 @@ func TestGinAtDeadline(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		guard, err := runtime.NewGuard(records, runtime.Config{})
+		guard, err := runtime.NewGuard(records, runtime.Config{ExecutionTimeout: time.Minute})
 		if err != nil {
 			t.Fatal(err)
 		}

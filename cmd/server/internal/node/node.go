@@ -120,6 +120,7 @@ func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
 		Replay:           n.backend.Replay,
 		Reconcile:        n.backend.Reconcile,
 		Durable:          n.backend,
+		ConsistentReads:  true,
 		Authorize:        n.authorize(),
 		Lifetime:         i.KeyLifetime,
 		Grace:            i.Grace,
