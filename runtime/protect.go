@@ -75,7 +75,7 @@ type guardedHandler struct {
 
 // WrapServer implements entry.Guarded.
 func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
-	server = h.g.wrapServer(server)
+	server = h.g.warnOfIgnoredKeys(h.g.wrapServer(server))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { server.ServeHTTP(w, h.WithErrorForm(r)) })
 }
 
