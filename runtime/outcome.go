@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/secretname"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -24,7 +25,8 @@ var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
 func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	o := &store.Outcome{Status: a.status, Header: http.Header{}, Kind: store.KindOmitted}
 	for name, values := range a.header {
-		if slices.Contains(replayedHeaders, name) || slices.Contains(k.state.op.Headers, http.CanonicalHeaderKey(name)) {
+		isReplayed := slices.Contains(replayedHeaders, name) || slices.Contains(k.state.op.Headers, http.CanonicalHeaderKey(name))
+		if isReplayed && !slices.ContainsFunc(values, func(value string) bool { return secretname.IsSignedURL([]byte(value)) }) {
 			o.Header[name] = slices.Clone(values)
 		}
 	}

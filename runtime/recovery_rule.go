@@ -100,8 +100,8 @@ var loadedMembers = []string{"metadata", "metadata-location", "config", "storage
 
 // copyLoadedMembers replaces the members of a response by those of a loaded table or view.
 func (r *ruleRecovery) copyLoadedMembers(response, loaded jsonObject) {
-	for _, name := range loadedMembers {
-		if text := loaded[name]; text != nil && r.rule.ReturnsMember(name) {
+	for name, text := range loaded {
+		if r.rule.ReturnsMember(name) || r.declaresSecretIn(name) {
 			response[name] = text
 		}
 	}

@@ -1,10 +1,11 @@
 package runtime
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -16,39 +17,53 @@ import (
 // for a replay. Smaller responses are stored, so that a replay also works after a rename or a drop.
 const maxStoredMetadata = 32 << 10
 
-func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Secret, omit bool) {
-	secrets = r.state.op.Secrets
-	if !r.rule.ReturnsDetails() {
-		return secrets, false
-	}
-	response := splitObject(body)
-	note.uuid, note.hadSecrets = r.uuidOf(response), len(secrets) > 0 && r.hasSecrets(response)
-	if r.isLoadedForReplay(response, len(body)) {
-		return nil, true
-	}
-	return slices.Concat(secrets, undeclaredSecrets(response)), false
+// allSecrets returns the secrets that the spec declares for the operation, and the other secrets in body.
+func (r reader) allSecrets(body []byte) []Secret {
+	isIceberg := r.state.op.CheckKey == nil // only other specs describe their keys
+	return slices.Concat(r.state.op.Secrets, undeclaredSecrets(body, isIceberg))
 }
 
-// isLoadedForReplay reports whether the record omits a response, because its metadata is large or has a secret.
-func (r *ruleRecovery) isLoadedForReplay(response jsonObject, size int) bool {
-	if r.canLoad(response) {
-		return size > maxStoredMetadata || hasSecretProperty(splitObject(response["metadata"]))
+func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Secret, omit bool) {
+	if !r.rule.ReturnsDetails() && r.rule.Effect != iceberg.Plan {
+		return r.allSecrets(body), false
 	}
-	return r.rule.IsStaged(r.decodedBody) && hasSecretProperty(splitObject(response["metadata"]))
+	response := splitObject(body)
+	note.uuid, note.hadSecrets = r.uuidOf(response), r.vendsCredentials() && r.hasCredentials(response)
+	canLoad := r.canLoad(response)
+	if canLoad && len(body) > maxStoredMetadata {
+		return nil, true
+	}
+	secrets = r.allSecrets(body)
+	// Metadata without some of its values is wrong. So a replay loads it, or stages the table again.
+	if hasSecretInMetadata(body, secrets) && (canLoad || r.rule.IsStaged(r.decodedBody)) {
+		return nil, true
+	}
+	return secrets, false
 }
 
 // canLoad reports whether a replay can load a response from the catalog.
 func (r *ruleRecovery) canLoad(response jsonObject) bool {
 	for name := range response {
-		if !slices.Contains(loadedMembers, name) {
+		if !slices.Contains(loadedMembers, name) && !isCredentialsName(name) && !slices.Contains(r.state.op.Secrets, Secret{Pointer: "/" + name}) {
 			return false
 		}
 	}
 	return r.rule.ReturnsObject() && response.isCommitted() && r.uuidOf(response) != "" && r.state.position.canRead && !isSigned(r.r)
 }
 
-// hasSecrets reports whether a response has a secret beside its metadata.
-func (r *ruleRecovery) hasSecrets(response jsonObject) bool {
+// vendsCredentials reports whether clients take credentials from the operation's response. Some servers
+// send credentials after a commit too, but no client reads them.
+func (r *ruleRecovery) vendsCredentials() bool {
+	return len(r.state.op.Secrets) > 0 || r.rule.Response == iceberg.Loaded || r.rule.Effect == iceberg.Plan
+}
+
+// declaresSecretIn reports whether the spec declares a secret in a member of the operation's response.
+func (r *ruleRecovery) declaresSecretIn(member string) bool {
+	return slices.ContainsFunc(r.state.op.Secrets, func(s Secret) bool { return strings.HasPrefix(s.Pointer+"/", "/"+member+"/") })
+}
+
+// hasCredentials reports whether a response has a secret beside the metadata and the properties of its object.
+func (r *ruleRecovery) hasCredentials(response jsonObject) bool {
 	rest := jsonObject{}
 	for name, text := range response {
 		if name != "metadata" && string(text) != "[]" {
@@ -56,8 +71,22 @@ func (r *ruleRecovery) hasSecrets(response jsonObject) bool {
 		}
 	}
 	text := rest.text()
-	safe, _ := removeSecrets(text, r.state.op.Secrets)
-	return !slices.Equal(safe, text)
+	isProperty := func(s Secret) bool { return strings.Contains(s.Pointer, "/properties/") }
+	return hasSecret(text, slices.DeleteFunc(r.allSecrets(text), isProperty))
+}
+
+// hasSecretInMetadata reports whether the metadata in a body has one of secrets.
+func hasSecretInMetadata(body []byte, secrets []Secret) bool {
+	return hasSecret(body, slices.DeleteFunc(slices.Clone(secrets), func(s Secret) bool { return !strings.HasPrefix(s.Pointer, "/metadata/") }))
+}
+
+// hasSecret reports whether a body has one of secrets.
+func hasSecret(body []byte, secrets []Secret) bool {
+	if len(secrets) == 0 {
+		return false
+	}
+	safe, _ := removeSecrets(body, secrets)
+	return !slices.Equal(safe, body)
 }
 
 // needsSecrets reports whether the client cannot use the stored response, which has no secrets.
@@ -83,40 +112,11 @@ func (r *ruleRecovery) rebuild(o *store.Outcome, note replayNote, path string, f
 		return nil
 	}
 	r.copyLoadedMembers(response, found.object)
-	if note.hadSecrets && !r.hasSecrets(response) {
-		if credentials := r.readFor(forCredentials, path+"/credentials").object["storage-credentials"]; credentials != nil {
-			response["storage-credentials"] = credentials
-		}
-		if !r.hasSecrets(response) {
+	if note.hadSecrets && !r.hasCredentials(response) {
+		maps.Copy(response, r.readFor(forCredentials, path+"/credentials").object)
+		if !r.hasCredentials(response) {
 			return nil
 		}
 	}
 	return r.newSuccess(o.Status, response)
-}
-
-// undeclaredSecrets returns the secrets of an Iceberg response that its spec may not declare. Servers
-// answer a commit with the body of loadTable, and users put credentials into properties.
-func undeclaredSecrets(response jsonObject) (secrets []Secret) {
-	for _, secret := range tableSecrets {
-		if member, _, _ := strings.Cut(secret.Pointer[1:], "/"); response[member] != nil {
-			secrets = append(secrets, secret)
-		}
-	}
-	if hasSecretProperty(response) {
-		secrets = append(secrets, Secret{"/properties", true})
-	}
-	if hasSecretProperty(splitObject(response["metadata"])) {
-		secrets = append(secrets, Secret{"/metadata/properties", true})
-	}
-	return secrets
-}
-
-// hasSecretProperty reports whether a namespace or metadata has a property with the name of a secret.
-func hasSecretProperty(object jsonObject) bool {
-	for name := range splitObject(object["properties"]) {
-		if secretname.Matches(name) {
-			return true
-		}
-	}
-	return false
 }

@@ -3,34 +3,52 @@ package runtime
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/secretname"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// removeSecrets returns a JSON body without the fields in secrets. It returns false if the body is
-// not a JSON object. Such a body must not be stored.
+// The segments of a JSON pointer have escapes for "~" and "/".
+var (
+	escapeSegment   = strings.NewReplacer("~", "~0", "/", "~1")
+	unescapeSegment = strings.NewReplacer("~1", "/", "~0", "~")
+)
+
+// removeSecrets returns a JSON body without the fields in secrets. It returns false if the body is no
+// JSON, or if the pointers do not describe a value of its kind. Such a body must not be stored.
 func removeSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()
-	var object map[string]any
-	if decoder.Decode(&object) != nil || object == nil || len(bytes.TrimSpace(body[decoder.InputOffset():])) > 0 {
+	var value any
+	if decoder.Decode(&value) != nil || len(bytes.TrimSpace(body[decoder.InputOffset():])) > 0 || !canLocate(secrets, value) {
 		return nil, false
 	}
 	removed := false
 	for _, secret := range secrets {
 		path := strings.Split(strings.TrimPrefix(secret.Pointer, "/"), "/")
 		for i, segment := range path {
-			path[i] = strings.NewReplacer("~1", "/", "~0", "~").Replace(segment)
+			path[i] = unescapeSegment.Replace(segment)
 		}
-		removed = removeSecret(object, path, secret.Entries) || removed
+		removed = removeSecret(value, path, secret.Entries) || removed
 	}
 	if !removed {
 		return body, true
 	}
-	safe, err := jsoncodec.Marshal(object)
+	safe, err := jsoncodec.Marshal(value)
 	return safe, err == nil
+}
+
+// canLocate reports whether the pointers of secrets can show where a decoded body has its secrets.
+func canLocate(secrets []Secret, body any) bool {
+	switch body.(type) {
+	case string:
+		return false
+	case []any:
+		return slices.ContainsFunc(secrets, func(s Secret) bool { return strings.HasPrefix(s.Pointer, "/*") })
+	}
+	return true
 }
 
 // removeSecret removes the value at path from an object or array. An array element becomes
@@ -43,10 +61,11 @@ func removeSecret(value any, path []string, entries bool) (removed bool) {
 	}
 	switch value := value.(type) {
 	case map[string]any:
+		if path[0] != "*" {
+			return removeFromChild(value[path[0]], path[1:], entries, func() { delete(value, path[0]) }) || removed
+		}
 		for name, child := range value {
-			if path[0] == "*" || path[0] == name {
-				removed = removeFromChild(child, path[1:], entries, func() { delete(value, name) }) || removed
-			}
+			removed = removeFromChild(child, path[1:], entries, func() { delete(value, name) }) || removed
 		}
 	case []any:
 		for i, child := range value {

@@ -1,8 +1,11 @@
 package runtime_test
 
 import (
+	"io"
+	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -55,6 +58,14 @@ func TestRemoveSecrets(t *testing.T) {
 		{"two fields", append(field("/a"), field("/b")...), `{"a":1,"b":2,"c":3}`, `{"c":3}`},
 		{"field of a string", field("/a/b/c"), `{"a":"x"}`, `{"a":"x"}`},
 		{"body is an array", field("/token"), `[{"token":"x"}]`, ``},
+		{"field of the body's elements", field("/*/token"), `[{"token":"x","n":1}]`, `[{"n":1}]`},
+		{"body is null", field("/token"), `null`, `null`},
+		{"undeclared setting", nil, `{"a":[{"s3.secret-access-key":"x","s3.region":"eu"}]}`, `{"a":[{"s3.region":"eu"}]}`},
+		{"undeclared property", nil, `{"f":{"properties":{"password":"x","url":"jdbc://u:p@h","o":"y"}}}`, `{"f":{"properties":{"o":"y"}}}`},
+		{"undeclared credentials", nil, `{"t":{"kms-credentials":[{"k":"x"}],"n":1}}`, `{"t":{"n":1}}`},
+		{"undeclared signed URL", nil, `{"m":{"s3://b/a":"https://b/a?e=1\u0026X-Amz-Signature=x","b":"https://b/b?e=1"}}`, `{"m":{"b":"https://b/b?e=1"}}`},
+		{"body is a signed URL", nil, `https://b/a?sv=1&sig=x`, ``},
+		{"names that are no settings", nil, `{"next-page-token":"x","s3://b/session.csv":"y","a.sessions":1}`, `{"next-page-token":"x","s3://b/session.csv":"y","a.sessions":1}`},
 		{"body is a string", field("/token"), `"token x"`, ``},
 		{"invalid JSON", field("/token"), `{"token":"x"`, ``},
 		{"text after the object", field("/token"), `{"raw":{}}},"token":"x"}`, ``},
@@ -76,6 +87,67 @@ func TestRemoveSecrets(t *testing.T) {
 				}
 				if omitted := outcome.Kind == store.KindOmitted; omitted != (test.stored == "") {
 					t.Errorf("kind %q", outcome.Kind)
+				}
+			})
+		})
+	}
+}
+
+func TestSignedLocationIsNotStored(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		for location, stored := range map[string]string{"https://w/a?v=1": "https://w/a?v=1", "https://w/a?v=1&Signature=x": ""} {
+			server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+				w.Header().Set("Location", location)
+				return respondWith(200, `{}`)(w, r)
+			})
+			r := request{key: newKey()}
+			server.send(r).want(200, `{}`)
+			if got := server.record(r.key).Outcome.Header.Get("Location"); got != stored {
+				t.Errorf("stored %q, want %q", got, stored)
+			}
+		}
+	})
+}
+
+// protectCatalog returns a server behind Protect, in which each request gets the body that respond returns.
+func protectCatalog(t *testing.T, respond func() string) *testServer {
+	server, mux := newServer(t, nil), http.NewServeMux()
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		io.WriteString(w, respond())
+	})
+	server.http = runtime.Protect(mux, server.guard)
+	return server
+}
+
+// The operations of Protect do not declare these credentials, as if the server had a newer spec.
+func TestReplayRenewsNewKindsOfCredentials(t *testing.T) {
+	t.Parallel()
+	const table = `"metadata":{"table-uuid":"u"},"metadata-location":"s3://w/1"`
+	const keys, storage = `"key-management-credentials":[{"config":{"k":"vended-N"}}]`, `"storage-credentials":[{"config":{"k":"vended-N"}}]`
+	for name, test := range map[string]struct{ path, body string }{
+		"one kind":     {tablesPath, `{` + keys + `,` + table + `}`},
+		"two kinds":    {tablesPath, `{` + keys + `,` + table + `,` + storage + `}`},
+		"signed URL":   {tablesPath, `{` + table + `,"url":"https://w/1?sig=vended-N"}`},
+		"plan":         {tablesPath + "/t/plan", `{"pre-signed-urls":{"s3://w/a":"https://w/a?X-Amz-Signature=vended-N"}}`},
+		"task of plan": {tablesPath + "/t/tasks", `{"file-scan-tasks":[{"data-file":{"file-path":"https://w/a?X-Goog-Signature=vended-N"}}]}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				var current atomic.Value
+				server := protectCatalog(t, func() string { return current.Load().(string) })
+				r := request{path: test.path, key: newKey()}
+				for _, credential := range []string{"vended-1", "vended-2"} {
+					body := strings.ReplaceAll(test.body, "vended-N", credential)
+					current.Store(body)
+					if got := server.send(r); got.Code != 200 || got.Body.String() != body {
+						t.Errorf("%d %s, want %s", got.Code, got.Body, body)
+					}
+				}
+				if stored := string(server.record(r.key).Outcome.Payload); strings.Contains(stored, "vended") {
+					t.Errorf("stored %s", stored)
 				}
 			})
 		})

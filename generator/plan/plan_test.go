@@ -160,7 +160,7 @@ func TestSecrets(t *testing.T) {
       responses:
         "200": {description: d, content: {application/json: {schema: {$ref: "#/components/schemas/Result"}}}}
         "201": {description: d, content: {text/plain: {schema: {$ref: "#/components/schemas/Token"}}}}
-        "400": {description: d, content: {application/json: {schema: {$ref: "#/components/schemas/Token"}}}}
+        "400": {description: d, content: {application/json: {schema: {properties: {password: {type: string}}}}}}
 components:
   schemas:
     Result:
@@ -191,7 +191,7 @@ components:
 	}
 	want := map[string]bool{
 		"/config": true, "/list/*/token": false, "/map/*/token": false, "/either/token": false, "/PIN": false,
-		"/storage-credentials": false, "/a~1b/password": false, "/base/secret": false,
+		"/storage-credentials": false, "/a~1b/password": false, "/base/secret": false, "/token": false,
 		"/names/accessToken": false, "/names/apiKey": false, "/names/private_key": false, "/names/cardToken": false,
 		"/names/authorization_code": false, "/names/APIKeys": false, "/names/config": false,
 	}

@@ -20,7 +20,7 @@ const (
 // findSecrets returns the secret fields in the success responses of an operation. If there are too many, it returns the objects
 // that contain them, as deep in the response as possible.
 func (b *builder) findSecrets(op document.Pointer) []Secret {
-	schemas := b.successSchemas(op)
+	schemas := slices.Concat(b.successSchemas(op), b.otherStoredSchemas(op))
 	found, ok := b.index.search(schemas, 0, maxVisits)
 	if ok {
 		return found
@@ -36,6 +36,20 @@ func (b *builder) findSecrets(op document.Pointer) []Secret {
 	}
 	b.index.coarseLevels[op] = level
 	return found
+}
+
+// otherStoredSchemas returns the schemas of an operation's redirects, and of its successes that are no JSON. The guard
+// cannot remove a secret from a form or from XML, so it stores no such body if its schema has a secret.
+func (b *builder) otherStoredSchemas(op document.Pointer) []*document.Node {
+	var schemas []*document.Node
+	for status, response := range b.read.Lookup(op.To("responses")).Members() {
+		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
+			if strings.HasPrefix(status, "3") || strings.HasPrefix(status, "2") && !IsJSON(mediaType) {
+				schemas = append(schemas, b.read.Resolve(media.Get("schema")))
+			}
+		}
+	}
+	return schemas
 }
 
 // secretSearch searches the responses of an operation for secret fields.
@@ -98,7 +112,11 @@ func (s *secretSearch) visit(at document.Pointer, schema *document.Node, outer [
 // addProperties adds the secret properties that a schema declares itself.
 func (s *secretSearch) addProperties(at document.Pointer, schema *document.Node) {
 	for name, property := range schema.Get("properties").Members() {
-		if s.isSecretName(name) {
+		switch {
+		case !s.isSecretProperty(name, property):
+		case s.credentials[schema]: // each setting of a credential is secret, whatever its name is
+			s.found = append(s.found, Secret{Pointer: string(at.To(name))})
+		default:
 			s.found = append(s.found, s.secretsOf(at.To(name), property)...)
 		}
 	}

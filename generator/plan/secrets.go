@@ -12,12 +12,14 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// A response property is secret if the letters of its name match secretName but not pageToken. Other characters
-// are ignored. In Iceberg's spec, "config" has settings with credentials, and "encryption-keys" has no secrets.
+// A response property is secret if the letters of its name match secretName or credentialName, but not harmlessName.
+// Other characters are ignored. In Iceberg's spec, "config" has settings with credentials, and "encryption-keys" has no secrets.
 var (
-	secretName = regexp.MustCompile(`(^(remotesigning)?config|token|secret|password|passwd|passphrase|passcode|credential|jwt|cvc|cvv|` +
+	secretName = regexp.MustCompile(`(^(remotesigning)?config|token|secret|password|passwd|passphrase|passcode|jwt|cvc|cvv|` +
 		`(access|account|api|private|secret|session|shared|signing)key|auth(orization)?code)s?$|encryptionkey$`)
-	pageToken = regexp.MustCompile(`(page|next|continuation|sync)token$`)
+	// credentialName also matches the names of component schemas, such as StorageCredential.
+	credentialName = regexp.MustCompile(`(credential|(signed|sas)(url|uri|link))s?$`)
+	harmlessName   = regexp.MustCompile(`(page|next|continuation|sync)token$|(un|as)signed(url|uri|link)s?$`)
 )
 
 // isSecretName reports whether a response property or header with this name must not be stored.
@@ -25,16 +27,54 @@ func (x *secretIndex) isSecretName(name string) bool {
 	if known, ok := x.secretNames[name]; ok {
 		return known
 	}
-	letters := strings.Map(func(r rune) rune {
+	letters := lettersOf(name)
+	x.secretNames[name] = containsFold(x.opts.SecretFields, name) ||
+		(secretName.MatchString(letters) && !harmlessName.MatchString(letters) || isCredentialName(name)) && !containsFold(x.opts.StoredFields, name)
+	return x.secretNames[name]
+}
+
+// isSecretProperty reports whether a response property must not be stored, because of its name or its schema.
+func (x *secretIndex) isSecretProperty(name string, schema *document.Node) bool {
+	return x.isSecretName(name) || x.describesCredentials(schema, maxDepth) && !containsFold(x.opts.StoredFields, name)
+}
+
+// describesCredentials reports whether the values of a schema are credentials, or lists or maps of them. depth
+// limits the search, because a list may contain itself.
+func (x *secretIndex) describesCredentials(schema *document.Node, depth int) bool {
+	target := x.spec.Resolve(schema)
+	if target == nil || depth == 0 {
+		return false
+	}
+	if x.credentials[target] || schema.Get("format").Str() == "password" || target.Get("format").Str() == "password" {
+		return true
+	}
+	if target.Has("properties") {
+		return false
+	}
+	parts := []*document.Node{target.Get("items"), target.Get("additionalProperties")}
+	if members := target.Get("allOf").Elements(); len(members) == 1 { // a $ref with other keywords
+		parts = append(parts, members[0])
+	}
+	return slices.ContainsFunc(parts, func(part *document.Node) bool { return x.describesCredentials(part, depth-1) })
+}
+
+func isCredentialName(name string) bool {
+	letters := lettersOf(name)
+	return credentialName.MatchString(letters) && !harmlessName.MatchString(letters)
+}
+
+// lettersOf returns the letters of a name, in lower case.
+func lettersOf(name string) string {
+	return strings.Map(func(r rune) rune {
 		if !unicode.IsLetter(r) {
 			return -1
 		}
 		return unicode.ToLower(r)
 	}, name)
-	equal := func(listed string) bool { return strings.EqualFold(listed, name) }
-	x.secretNames[name] = slices.ContainsFunc(x.opts.SecretFields, equal) ||
-		secretName.MatchString(letters) && !pageToken.MatchString(letters) && !slices.ContainsFunc(x.opts.StoredFields, equal)
-	return x.secretNames[name]
+}
+
+func containsFold(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(listed string) bool { return strings.EqualFold(listed, name) })
 }
 
 // checkSecretFields returns an error if a name in the options SecretFields and StoredFields occurs in no
@@ -64,6 +104,7 @@ type secretIndex struct {
 	spec         *document.Document
 	opts         Options
 	secretNames  map[string]bool                     // the results of isSecretName
+	credentials  map[*document.Node]bool             // the component schemas that have the name of a credential
 	properties   map[string]bool                     // the names of all properties
 	parents      map[*document.Node][]*document.Node // the schemas that contain a schema
 	hasSecret    map[*document.Node]bool
@@ -72,8 +113,15 @@ type secretIndex struct {
 }
 
 func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
+	credentials := map[*document.Node]bool{}
+	for name, schema := range spec.Root.At("components", "schemas").Members() {
+		// A schema such as PrincipalWithCredentials has other data too.
+		if isCredentialName(name) && !strings.Contains(name, "With") {
+			credentials[spec.Resolve(schema)] = true
+		}
+	}
 	return &secretIndex{
-		spec: spec, opts: opts, secretNames: map[string]bool{}, properties: map[string]bool{},
+		spec: spec, opts: opts, credentials: credentials, secretNames: map[string]bool{}, properties: map[string]bool{},
 		parents: map[*document.Node][]*document.Node{}, hasSecret: map[*document.Node]bool{}, parts: map[*document.Node][]secretPart{},
 		coarseLevels: map[document.Pointer]int{},
 	}
@@ -87,7 +135,7 @@ func (x *secretIndex) addSchema(schema *document.Node) {
 	x.parents[schema] = nil
 	for name, property := range schema.Get("properties").Members() {
 		x.properties[name] = true
-		if x.isSecretName(name) {
+		if x.isSecretProperty(name, property) {
 			x.markSecret(schema)
 			x.addSchema(x.spec.Resolve(property)) // for the names of its properties
 		}
@@ -133,7 +181,7 @@ func (x *secretIndex) containedSchemas(schema *document.Node) iter.Seq2[document
 			}
 		}
 		for name, property := range schema.Get("properties").Members() {
-			if !x.isSecretName(name) && !yield(document.Pointer("").To(name), property) {
+			if !x.isSecretProperty(name, property) && !yield(document.Pointer("").To(name), property) {
 				return
 			}
 		}

@@ -120,3 +120,32 @@ components:
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestSecretsFollowTheSpec(t *testing.T) {
+	t.Parallel()
+	const credential, asJSON = `{$ref: "#/components/schemas/KeyCredential"}`, "application/json"
+	for _, test := range []struct{ mediaType, schema, want string }{
+		{asJSON, "{properties: {pre-signed-urls: {type: object}, assigned-url: {}, unsigned-url: {}, url: {}}}", "/pre-signed-urls"},
+		{asJSON, "{properties: {file: {properties: {signedUrl: {type: string}}}}}", "/file/signedUrl"},
+		{asJSON, "{properties: {access: " + credential + ", shown: {format: password}}}", "/access"},
+		{asJSON, "{properties: {keys: {type: array, items: " + credential + "}}}", "/keys"},
+		{asJSON, "{properties: {pin: {type: string, format: password}}}", "/pin"},
+		{asJSON, "{type: array, items: " + credential + "}", "/*/config"},
+		{asJSON, credential, "/config"},
+		{plan.FormType, "{properties: {access_token: {type: string}}}", "/access_token"},
+	} {
+		var options plan.Options
+		if strings.Contains(test.schema, "shown") {
+			options.StoredFields = []string{"shown"}
+		}
+		got := mustBuild(t, head+`paths:
+  /a: {post: {operationId: a, responses: {"200": {description: d, content: {`+test.mediaType+`: {schema: `+test.schema+`}}}}}}
+components:
+  schemas:
+    KeyCredential: {properties: {prefix: {type: string}, config: {type: object, additionalProperties: {type: string}}}}
+`, options).Operations[0].Secrets
+		if !slices.Equal(got, []plan.Secret{{Pointer: test.want}}) {
+			t.Errorf("%s: %v, want %s", test.schema, got, test.want)
+		}
+	}
+}

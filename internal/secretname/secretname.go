@@ -1,7 +1,8 @@
-// Package secretname recognises the settings and headers that contain secrets.
+// Package secretname recognises the settings, headers and URLs that contain secrets.
 package secretname
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
 	"strings"
@@ -61,6 +62,14 @@ var (
 // InURL reports whether a value is a URL with a password or a secret parameter. Settings with
 // harmless names, such as s3.proxy-uri, can have such a value.
 func InURL(value string) bool {
-	return urlPassword.MatchString(value) ||
-		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) })
+	return strings.ContainsAny(value, "@=") && (urlPassword.MatchString(value) ||
+		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) }))
+}
+
+// signedURL matches the signatures of S3, Google Cloud Storage, Azure, and the stores that imitate them.
+var signedURL = regexp.MustCompile(`(?i)^[a-z][a-z0-9+.-]*://[^?\s]*\?(\S*&)?(sig|([\w-]+-)?(signature|security-token))=[^&]`)
+
+// IsSignedURL reports whether a value is a URL with a signature. Such a URL gives access to its file.
+func IsSignedURL(value []byte) bool {
+	return bytes.IndexByte(value, '?') >= 0 && signedURL.Match(value)
 }

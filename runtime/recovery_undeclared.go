@@ -1,0 +1,107 @@
+package runtime
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/secretname"
+)
+
+// This file finds the secrets of a response that no spec declares. Users put credentials into properties,
+// and a server may send members that are newer than the spec of its generated code.
+
+// undeclaredSecrets returns the signed URLs in a body, and the settings with names such as s3.secret-access-key.
+// If isIceberg is true, it also returns the secrets in the members that Iceberg uses for settings and
+// credentials. In other APIs, members with these names have other meanings.
+func undeclaredSecrets(body []byte, isIceberg bool) []Secret {
+	if secretname.IsSignedURL(body) {
+		return []Secret{{Pointer: ""}}
+	}
+	s := secretScan{json: jsonread.NewLenient(body), isIceberg: isIceberg}
+	for s.json.Peek() != 0 { // a body may have one value on each line
+		s.value()
+	}
+	return s.found
+}
+
+// secretScan reads a body once, and collects its undeclared secrets.
+type secretScan struct {
+	json      jsonread.Reader
+	isIceberg bool
+	path      [][]byte // the names that lead to the current value
+	found     []Secret
+	isFound   map[string]bool // by pointer, because all elements of an array share their pointers
+}
+
+// anyElement stands for the index of an element in secretScan.path.
+var anyElement = []byte("*")
+
+// value reads the next value.
+func (s *secretScan) value() {
+	switch s.json.Peek() {
+	case '{':
+		isSettings := s.isIceberg && len(s.path) > 0 && isOneOf(string(s.path[len(s.path)-1]), "config", "properties", "headers")
+		for more := s.json.Open('}'); more; more = s.json.More('}') {
+			s.child(s.json.Name(), isSettings)
+		}
+	case '[':
+		for more := s.json.Open(']'); more; more = s.json.More(']') {
+			s.child(anyElement, false)
+		}
+	case '"':
+		if secretname.IsSignedURL(s.json.Text()) {
+			s.add()
+		}
+	default:
+		s.json.Skip()
+	}
+}
+
+// child reads the value of a member or an element. isSetting is true in a map of settings.
+func (s *secretScan) child(name []byte, isSetting bool) {
+	s.path = append(s.path, name)
+	if s.isSecret(name, isSetting) {
+		s.add()
+		s.json.Skip()
+	} else {
+		s.value()
+	}
+	s.path = s.path[:len(s.path)-1]
+}
+
+// isSecret reports whether the next value is a secret as a whole. It does not read the value.
+func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
+	next := s.json // a copy has its own position
+	isText := next.Peek() == '"'
+	if isSetting || isText && isSettingName(name) {
+		return secretname.Matches(string(name)) || isText && secretname.InURL(string(next.Text()))
+	}
+	if s.isIceberg && isText && len(s.path) == 1 && string(name) == "config" { // its settings cannot be told apart
+		return true
+	}
+	return s.isIceberg && isCredentialsName(string(name)) && !isOneOf(string(next.Value()), "null", "true", "false", "[]", "{}")
+}
+
+// add records the current value as a secret.
+func (s *secretScan) add() {
+	var pointer strings.Builder
+	for _, name := range s.path {
+		pointer.WriteString("/" + escapeSegment.Replace(string(name)))
+	}
+	if s.isFound == nil {
+		s.isFound = map[string]bool{}
+	}
+	if !s.isFound[pointer.String()] {
+		s.isFound[pointer.String()] = true
+		s.found = append(s.found, Secret{Pointer: pointer.String()})
+	}
+}
+
+// isSettingName reports whether a name has the form of s3.endpoint. Paths and addresses have dots too.
+func isSettingName(name []byte) bool {
+	return bytes.IndexByte(name, '.') > 0 && !bytes.ContainsAny(name, "/:@ ")
+}
+
+// isCredentialsName reports whether a member has a name such as storage-credentials.
+func isCredentialsName(name string) bool { return strings.HasSuffix(name, "-credentials") }
