@@ -127,12 +127,16 @@ type replayNote struct {
 	credentials, principal string // digests; empty if the sender had none, or if the binding has the principal
 	uuid                   string // of the table or view in the response
 	hadSecrets             bool
+	hasReducedMetadata     bool // the record lacks a secret of the metadata
 	wasAnonymous           bool // the server has served it without the authentication that the spec requires
 }
 
 func noteOf(o *store.Outcome) replayNote {
 	values, _ := url.ParseQuery(o.Header.Get(noteHeader))
-	return replayNote{values.Get("credentials"), values.Get("principal"), values.Get("uuid"), values.Has("renew"), values.Has("anonymous")}
+	return replayNote{
+		credentials: values.Get("credentials"), principal: values.Get("principal"), uuid: values.Get("uuid"),
+		hadSecrets: values.Has("renew"), hasReducedMetadata: values.Has("reload"), wasAnonymous: values.Has("anonymous"),
+	}
 }
 
 func (n replayNote) addTo(o *store.Outcome) {
@@ -147,6 +151,9 @@ func (n replayNote) addTo(o *store.Outcome) {
 	}
 	if n.hadSecrets {
 		values.Set("renew", "1")
+	}
+	if n.hasReducedMetadata {
+		values.Set("reload", "1")
 	}
 	if n.wasAnonymous {
 		values.Set("anonymous", "1")

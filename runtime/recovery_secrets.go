@@ -35,8 +35,11 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 	}
 	secrets = r.allSecrets(body)
 	// Metadata without some of its values is wrong. So a replay loads it, or stages the table again.
-	if hasSecretInMetadata(body, secrets) && (canLoad || r.rule.IsStaged(r.decodedBody)) {
-		return nil, true
+	if hasSecretInMetadata(body, secrets) {
+		if canLoad || r.rule.IsStaged(r.decodedBody) {
+			return nil, true
+		}
+		note.hasReducedMetadata = r.rule.ReturnsObject() // the record keeps the members that a load may lack
 	}
 	return secrets, false
 }
@@ -95,7 +98,7 @@ func (r *ruleRecovery) needsSecrets(note replayNote) bool {
 	if note.uuid == "" && !note.hadSecrets { // earlier releases did not record it
 		return isDelegated && canRead && r.rule.ReturnsObject() && len(r.state.op.Secrets) > 0
 	}
-	return note.hadSecrets && (isDelegated || canRead && (note.uuid != "" || r.isHarmless()))
+	return note.hasReducedMetadata && canRead || note.hadSecrets && (isDelegated || canRead && (note.uuid != "" || r.isHarmless()))
 }
 
 // rebuild returns a stored success with the current state and new credentials of its object. found is the

@@ -127,11 +127,12 @@ func TestReplayRenewsNewKindsOfCredentials(t *testing.T) {
 	const table = `"metadata":{"table-uuid":"u"},"metadata-location":"s3://w/1"`
 	const keys, storage = `"key-management-credentials":[{"config":{"k":"vended-N"}}]`, `"storage-credentials":[{"config":{"k":"vended-N"}}]`
 	for name, test := range map[string]struct{ path, body string }{
-		"one kind":     {tablesPath, `{` + keys + `,` + table + `}`},
-		"two kinds":    {tablesPath, `{` + keys + `,` + table + `,` + storage + `}`},
-		"signed URL":   {tablesPath, `{` + table + `,"url":"https://w/1?sig=vended-N"}`},
-		"plan":         {tablesPath + "/t/plan", `{"pre-signed-urls":{"s3://w/a":"https://w/a?X-Amz-Signature=vended-N"}}`},
-		"task of plan": {tablesPath + "/t/tasks", `{"file-scan-tasks":[{"data-file":{"file-path":"https://w/a?X-Goog-Signature=vended-N"}}]}`},
+		"one kind":                        {tablesPath, `{` + keys + `,` + table + `}`},
+		"two kinds":                       {tablesPath, `{` + keys + `,` + table + `,` + storage + `}`},
+		"signed URL":                      {tablesPath, `{` + table + `,"url":"https://w/1?sig=vended-N"}`},
+		"property, and an unknown member": {tablesPath, `{"metadata":{"properties":{"password":"vended-N"},"table-uuid":"u"},"metadata-location":"s3://w/1","new":1}`},
+		"plan":                            {tablesPath + "/t/plan", `{"pre-signed-urls":{"s3://w/a":"https://w/a?X-Amz-Signature=vended-N"}}`},
+		"task of plan":                    {tablesPath + "/t/tasks", `{"file-scan-tasks":[{"data-file":{"file-path":"https://w/a?X-Goog-Signature=vended-N"}}]}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
