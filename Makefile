@@ -110,7 +110,6 @@ check: ## compare the generated code with spec/
 	go run ./cmd/gen check
 	go run ./cmd/gen check --config examples/orders/onceberg.yaml
 	go run ./cmd/gen check --config examples/catalog/onceberg.yaml
-	go run ./cmd/gen check --config examples/catalog/catalog/onceberg.yaml
 
 .PHONY: report
 report: ## list the operations, their idempotency keys, and the repairs
