@@ -253,9 +253,12 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 	}
 	var err error
 	text, dest := withoutMembers(d.Since(start), start, d.otherCase), v.Addr().Interface()
-	if unmarshaler, ok := dest.(json.Unmarshaler); ok {
-		err = unmarshaler.UnmarshalJSON(text)
-	} else {
+	switch dest := dest.(type) {
+	case json.Unmarshaler:
+		err = dest.UnmarshalJSON(text)
+	case *any:
+		err = unmarshalAny(text, dest)
+	default:
 		err = json.Unmarshal(text, dest)
 	}
 	if wrong, ok := errors.AsType[*shapeError](err); ok || err == nil {

@@ -1,0 +1,43 @@
+package codec
+
+import (
+	"bytes"
+	"encoding/json"
+	"strconv"
+	"strings"
+)
+
+// unmarshalAny is like json.Unmarshal, but a number that a float64 would round becomes a json.Number. Other numbers
+// remain float64, because existing functions expect that type. With models of version 1, a body without a schema is an any.
+func unmarshalAny(text []byte, dest *any) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	err := decoder.Decode(dest)
+	*dest = withExactFloats(*dest)
+	return err
+}
+
+// withExactFloats replaces each json.Number in a value by a float64, if that has the same digits.
+func withExactFloats(value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		for name, member := range value {
+			value[name] = withExactFloats(member)
+		}
+	case []any:
+		for i, element := range value {
+			value[i] = withExactFloats(element)
+		}
+	case json.Number:
+		if f, err := value.Float64(); err == nil && significantDigits(string(value)) == significantDigits(strconv.FormatFloat(f, 'e', -1, 64)) {
+			return f
+		}
+	}
+	return value
+}
+
+// significantDigits returns the digits of a number without its exponent, and without leading and trailing zeros.
+func significantDigits(number string) string {
+	mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
+	return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
+}
