@@ -19,19 +19,21 @@ func newInitCommand() *cobra.Command {
 		Use:   "init",
 		Short: "Create an Iceberg catalog server, or add onceberg to an existing server",
 		Long: "In a folder without Go code, init writes a catalog server with namespaces, tables and views.\n" +
-			"In a folder with Go code, it prints the lines to add to the server. With --generate, --spec\n" +
-			"or an existing configuration, it also writes the spec and the generated package.\n" +
+			"In a folder with Go code, it prints the lines to add to the server.\n" +
+			"With --generate, it writes no server, but the spec, the settings, the generated package and\n" +
+			"its go:generate line. Beside Go code, --spec or an existing configuration has the same effect.\n" +
 			"It adds onceberg to go.mod, and keeps your other files. Only --spec replaces a file:\n" +
 			"the copy of the spec. To choose the name of the module, run \"go mod init\" first.",
-		Example: "  gen init --dir catalog-server && cd catalog-server && go run .",
-		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runInit(cmd, options) },
+		Example: "  gen init --dir catalog-server && cd catalog-server && go run .\n" +
+			"  gen init --generate                     only the generated package, for your own server",
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return runInit(cmd, options) },
 	}
 	cmd.Flags().StringVar(&options.Folder, "dir", ".", "folder of the server")
 	cmd.Flags().StringVar(&options.Router, "router", "",
 		"echo, echo5, or http for net/http (default: the router of "+generator.ConfigFile+" or of the existing code, or else echo)")
 	cmd.Flags().StringVar(&options.Spec, "spec", "", "spec of Iceberg 1.11.0 or later (default: the spec that gen contains)")
-	cmd.Flags().BoolVar(&options.Generate, "generate", false, "write the generated package also for an existing server")
+	cmd.Flags().BoolVar(&options.Generate, "generate", false, "write the generated package without a server, in an empty folder or beside existing code")
 	return cmd
 }
 

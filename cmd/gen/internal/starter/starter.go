@@ -20,7 +20,7 @@ type Options struct {
 	Folder string
 	Router string // optional
 	Spec   string // path of a spec; empty for the embedded spec
-	// Generate requests the generated package for an existing server.
+	// Generate requests the generated package for an existing server. In a folder without code, it requests no server.
 	Generate bool
 }
 
@@ -37,6 +37,8 @@ type Project struct {
 	// adoption is nil unless the project is an existing server that does not use onceberg yet.
 	adoption *adoption
 	hasCode  bool
+	// imports are the packages that the printed lines need in a folder without code.
+	imports []string
 }
 
 // Plan reads a folder and decides which files it needs. It writes nothing.
@@ -64,7 +66,9 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if v.GeneratedPath, err = p.module.importPath(config.Out); err != nil {
 		return nil, fmt.Errorf("folder for the generated code: %w", err)
 	}
-	if p.hasCode = code.found; !code.found {
+	if p.hasCode = code.found; !code.found && o.Generate {
+		return p, p.addStubs(o, config, v, code)
+	} else if !code.found {
 		return p, p.addServer(o.Spec, config, v)
 	}
 	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
@@ -79,7 +83,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if p.adoption != nil {
 		p.adoption.Generated = &v
 	}
-	return p, p.addGenerator(o.Spec, config, v)
+	return p, p.addStubs(o, config, v, code)
 }
 
 // addGenerator adds the generator to go.mod, and the files that it needs. source is the flag --spec.
@@ -160,10 +164,7 @@ func (p *Project) Write(ctx context.Context, generate func() error) error {
 		if err := writeFiles(p.files, generate); err != nil {
 			return err
 		}
-		if err := p.module.tidy(ctx); err != nil {
-			return fmt.Errorf("all files are written, but %w", err)
-		}
-		return p.module.updateVendorAndWorkspace(ctx)
+		return p.addModules(ctx, p.imports)
 	}
 	// The team's code must still build with the versions that onceberg needs.
 	builtBefore := p.module.build(ctx, "./...") == nil
@@ -178,7 +179,12 @@ func (p *Project) Write(ctx context.Context, generate func() error) error {
 	if err != nil {
 		return err
 	}
-	return p.module.withImports(p.adoption.libraryImports(), func() error {
+	return p.addModules(ctx, p.adoption.libraryImports())
+}
+
+// addModules adds the modules of the code to go.mod, and those of imports, which the team will add.
+func (p *Project) addModules(ctx context.Context, imports []string) error {
+	return p.module.withImports(imports, func() error {
 		if err := p.module.tidy(ctx); err != nil {
 			return fmt.Errorf("all files are written, but %w", err)
 		}
@@ -196,7 +202,7 @@ func (p *Project) require(ctx context.Context, mustBuild bool) (err error) {
 		if err != nil {
 			return err
 		}
-		p.NextSteps = string(text)
+		p.NextSteps = string(text) + p.NextSteps
 	}
 	if !mustBuild {
 		return nil

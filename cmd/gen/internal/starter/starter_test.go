@@ -43,6 +43,22 @@ func TestPlan(t *testing.T) {
 			"router.go": "labstack/echo/v4", "README.md": "go run .",
 			"onceberg.yaml": "models: 2", summariesFile: "createTable", specFile: "openapi", next: "go run .",
 		}},
+		"only the generated package": {generate: true, want: files{
+			"main.go": "", "onceberg.yaml": "also: [createView]", specFile: "openapi", next: "catalog.Register(e, api, guard)",
+			"catalog/generate.go": "package catalog\n\n//go:generate go tool gen --config ../onceberg.yaml\n",
+		}},
+		"only the generated package, again": {
+			files:    files{"catalog/generate.go": generateFileStart + "package catalog\n//go:generate go tool gen"},
+			generate: true, want: files{"onceberg.yaml": "out: catalog\n", "catalog/generate.go": "", "catalog/onceberg_generate.go": ""},
+		},
+		"generated package beside the team's generate.go": {
+			files:    files{"go.mod": goMod, "onceberg.yaml": "spec: s.yaml\nout: .\npackage: lake", "generate.go": "package lake\n//go:generate stringer"},
+			generate: true, want: files{"generate.go": "", "onceberg_generate.go": "package lake\n\n//go:generate go tool gen --config onceberg.yaml\n"},
+		},
+		"existing go:generate line": {
+			files:    files{"go.mod": goMod, "app.go": program + "//go:generate go tool gen\n"},
+			generate: true, want: files{"catalog/generate.go": "", next: "catalog.Handler(api, guard)"},
+		},
 		"new folder in a module": {
 			files: files{"go.mod": goMod, "team.go": "package team"}, dir: "cmd/lake",
 			want: files{"cmd/lake/tables.go": `"acme/lake/cmd/lake/catalog"`},
@@ -104,7 +120,8 @@ func TestPlan(t *testing.T) {
 			}
 			p.files[filepath.Join(folder, next)] = []byte(p.NextSteps)
 			if p.adoption != nil {
-				p.files[filepath.Join(folder, next)], _ = render("instructions.txt", p.adoption)
+				instructions, _ := render("instructions.txt", p.adoption)
+				p.files[filepath.Join(folder, next)] = append(instructions, p.NextSteps...)
 			}
 			for file, want := range test.want {
 				if got, written := p.files[filepath.Join(folder, file)]; written != (want != "") || !strings.Contains(string(got), want) {

@@ -1,0 +1,73 @@
+package starter
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator"
+)
+
+// This file has the parts of a project whose team writes the server itself, and wants only the generated package.
+
+// generateFile is the name of the file with the go:generate line, in the generated package. There it needs no
+// package of the team, which an empty folder does not have.
+const generateFile = "generate.go"
+
+// generateFileStart begins that file, so that a later run does not take it for the team's code.
+const generateFileStart = "// The command \"gen init\" has added this file.\n"
+
+// generateLine matches a go:generate line that runs gen.
+var generateLine = regexp.MustCompile(`(?m)^//go:generate (gen|go tool gen|.*/cmd/gen)([@\s]|$)`)
+
+// stubs describes the lines with which a team serves the generated package.
+type stubs struct {
+	values
+	// NeedsGuard is true if the folder has no server yet, so that no other instructions create the guard.
+	NeedsGuard bool
+}
+
+// addStubs adds the generator and its go:generate line, and the instructions for the generated package.
+func (p *Project) addStubs(o Options, config generator.Config, v values, code existingCode) error {
+	if err := p.addGenerator(o.Spec, config, v); err != nil {
+		return err
+	}
+	if !code.runsGenerator {
+		if err := p.addGenerateLine(config); err != nil {
+			return err
+		}
+	}
+	if code.imports[v.GeneratedPath] {
+		return nil
+	}
+	if !code.found {
+		p.imports = []string{onceberg + "/runtime/sqlguard"}
+	}
+	text, err := render("stubs.txt", stubs{v, !code.found})
+	p.NextSteps += string(text)
+	return err
+}
+
+// addGenerateLine adds a file with the go:generate line to the generated package, unless an earlier run has added it.
+func (p *Project) addGenerateLine(config generator.Config) error {
+	settings, err := relativePath(config.Out, p.ConfigFile)
+	if err != nil {
+		return err
+	}
+	if strings.ContainsAny(settings, " \t") {
+		settings = strconv.Quote(settings)
+	}
+	for name := generateFile; ; name = "onceberg_" + name {
+		file := filepath.Join(config.Out, name)
+		if !exists(file) {
+			p.files[file] = fmt.Appendf(nil, "%s\npackage %s\n\n//go:generate go tool gen --config %s\n", generateFileStart, config.Package, settings)
+			return nil
+		}
+		if text, err := os.ReadFile(file); err != nil || generateLine.Match(text) {
+			return err
+		}
+	}
+}
