@@ -1,0 +1,76 @@
+package tests
+
+import (
+	"database/sql"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/sqlguard"
+)
+
+const troubleshootingPage = "docs/troubleshooting.md"
+
+// TestTroubleshootingRules checks that each rule with a next step is in the table of rules, which package runtime
+// compares with the guard.
+func TestTroubleshootingRules(t *testing.T) {
+	t.Parallel()
+	files, count := repositoryFiles(t), 0
+	for _, row := range regexp.MustCompile(`(?m)^\| \*\*.* \| (.*) \|$`).FindAllStringSubmatch(files[troubleshootingPage], -1) {
+		for rule := range strings.SplitSeq(row[1], ", ") {
+			if count++; !strings.Contains(files["docs/library/semantics.md"], "\n| "+rule+" | ") {
+				t.Errorf("%s names the rule %s, which the guard does not have", troubleshootingPage, rule)
+			}
+		}
+	}
+	if count == 0 {
+		t.Error("the page names no rules")
+	}
+}
+
+// TestTroubleshootingQueries checks that each query of the page finds the record of the page's commit.
+func TestTroubleshootingQueries(t *testing.T) {
+	t.Parallel()
+	page, file := repositoryFiles(t)[troubleshootingPage], filepath.Join(t.TempDir(), "records.db")
+	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+file, runtime.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeGuard()
+	server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Write([]byte("{}"))
+	}), guard)
+	request := httptest.NewRequest(http.MethodPost, "/v1/namespaces/sales/tables/orders", strings.NewReader(`{"requirements":[],"updates":[]}`))
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Idempotency-Key", regexp.MustCompile(`key=([\w-]{36})`).FindStringSubmatch(page)[1])
+	response := httptest.NewRecorder()
+	if server.ServeHTTP(response, request); response.Code != http.StatusOK {
+		t.Fatalf("status %d: %s", response.Code, response.Body)
+	}
+
+	db, err := sql.Open("sqlite", file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	count := 0
+	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
+		if block[1] != "sql" {
+			continue
+		}
+		count++
+		var status int
+		query := "SELECT http_status FROM (" + strings.TrimSuffix(block[2], ";\n") + ")"
+		if err := db.QueryRowContext(t.Context(), query).Scan(&status); err != nil || status != http.StatusOK {
+			t.Errorf("status %d, error %v from\n%s", status, err, block[2])
+		}
+	}
+	if count == 0 {
+		t.Error("the page has no queries")
+	}
+}
