@@ -93,7 +93,7 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 		if loadErr != nil {
 			return nil, l.newError(l.attempts, loadErr, causeOf(err))
 		}
-		if !now.isUnchanged(s.before, l.op.ID, body) && (s.isInEffect == nil || !s.isInEffect(now)) {
+		if !now.isUnchanged(s.before, l.standard.ID, body) && (s.isInEffect == nil || !s.isInEffect(now)) {
 			return nil, err
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"golang.org/x/mod/module"
+
+	"github.com/onceberg/onceberg/generator/plan"
 )
 
 // ConfigFile is the name of the configuration file. gen reads it from the working folder.
@@ -35,6 +37,9 @@ type Config struct {
 	// ComparedHeaders and IgnoredHeaders correct the list of declared headers and cookies that a retry must repeat.
 	ComparedHeaders []string `yaml:"compared-headers"`
 	IgnoredHeaders  []string `yaml:"ignored-headers"`
+
+	// Rules states or corrects what operations do, by their operationId.
+	Rules map[string]plan.StatedRule `yaml:"rules"`
 
 	// Models is the version of the Go types. With 2 they keep unknown members, and have Go's usual names and plain
 	// slices. 1 or 0 selects the types for which older programs were written.

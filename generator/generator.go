@@ -66,10 +66,11 @@ func ParseSpec(file string, spec []byte) (*document.Document, error) {
 func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c, false) }
 
 // AnalyzeForComparison is like Analyze, for one of two versions of a spec. It uses only the settings that select operations and
-// Go types, and the header. The version need not have all operations in c.Only.
+// Go types, the rules, and the header. The version need not have all operations in c.Only.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	used := DefaultConfig()
 	used.Spec, used.Header, used.Only, used.Raw, used.Optional = c.Spec, c.Header, c.Only, c.Raw, c.Optional
+	used.Rules = c.Rules
 	used.Models, used.GoNames, used.Renames = c.Models, c.GoNames, maps.Clone(c.Renames)
 	if err := used.checkModels(); err != nil {
 		return nil, err
@@ -88,6 +89,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	}
 	a := &Analysis{Read: read, config: c}
 	a.removeStaleEntries()
+	a.config.Rules = a.selectedRules()
 	missing := a.removeUnlistedOperations()
 	if allowMissing {
 		missing = nil
@@ -112,7 +114,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	}
 	a.Plan, err = plan.Build(read, a.Repaired, plan.Options{
 		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
-		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders,
+		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders, Rules: c.Rules, SkipInvalidRules: allowMissing,
 		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional,
 	})
 	if err != nil {
@@ -165,16 +167,16 @@ func Generate(spec []byte, c Config) (*Analysis, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a, emit.Write(c.Out, files)
+	return a, a.Write(files)
 }
 
 // Check compares the files in the configured folder with those that Generate would write.
 func Check(spec []byte, c Config) ([]emit.StaleFile, error) {
-	_, files, err := Render(spec, c)
+	a, files, err := Render(spec, c)
 	if err != nil {
 		return nil, err
 	}
-	return emit.FindStale(c.Out, files)
+	return a.FindStale(files)
 }
 
 // replaceDescriptions replaces the descriptions in the spec by the texts that Config.DocComments selects. oapi-codegen

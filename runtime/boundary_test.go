@@ -20,7 +20,7 @@ import (
 var icebergFiles = []string{
 	"recovery_rule.go", "recovery_partial.go", "recovery_opaque.go", "recovery_read.go",
 	"recovery_commit.go", "recovery_loss.go", "recovery_replay.go", "recovery_secrets.go", "recovery_undeclared.go",
-	"iceberg_operations.go", "served_operations.go", "outer_layer.go",
+	"iceberg_operations.go", "iceberg_operations.gen.go", "served_operations.go", "outer_layer.go",
 }
 
 // gates lists the names of icebergFiles that other files may use, with these files. Apart from newRecovery,
@@ -142,7 +142,7 @@ func TestOnlyTheTableNamesOperationsAndEngines(t *testing.T) {
 			case *ast.SelectorExpr:
 				text = strings.Replace(node.Sel.Name, "UserAgent", "User-Agent", 1)
 			}
-			if slices.Contains(names, text) && set.Position(node.Pos()).Filename != "iceberg_operations.go" {
+			if slices.Contains(names, text) && set.Position(node.Pos()).Filename != "iceberg_operations.gen.go" {
 				t.Errorf("%s names %s; use a Rule or an Engine of package iceberg", set.Position(node.Pos()), text)
 			}
 			return true

@@ -12,9 +12,9 @@ import (
 // stores its outcome and replays it, and knows no operation and no engine. Whenever it needs such knowledge,
 // or a read of the catalog, it calls the recovery of the request.
 //
-// newRecovery chooses the implementation once for each request: ruleRecovery for an operation of Iceberg's
-// spec, and opaqueRecovery for any other operation. A test checks that the protocol uses nothing else of
-// the files recovery_*.go.
+// newRecovery chooses the implementation once for each request: ruleRecovery for an operation on a namespace,
+// table or view, partialRecovery if its rule describes only its shape, and opaqueRecovery without a rule. A test
+// checks that the protocol uses nothing else of the files recovery_*.go.
 type recovery interface {
 	// traits returns the facts about the operation and its client that need no read.
 	traits() traits

@@ -27,14 +27,19 @@ func (o opaqueRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) fi
 }
 
 func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
+	op := o.state.op
+	isOtherAPI := op.CheckKey != nil
 	return verdict.LossFacts{
-		ReadOnly:     o.g.cfg.isReadOnly(o.state.op),
-		HasReconcile: o.g.cfg.Reconcile != nil,
-		MayBeFirst:   !k.wasLost && k.keyPredatesGuard(),
-		// Code that earlier releases have generated has no CheckKey.
-		ExpectsRerun: !o.state.position.isBeforeAuthentication() && o.state.op.CheckKey == nil,
+		ReadOnly:     o.g.cfg.isReadOnly(op),
+		HasReconcile: o.isEarlierCode() && o.g.cfg.Reconcile != nil,
+		MayBeFirst:   (o.isEarlierCode() || isOtherAPI) && !k.wasLost && k.keyPredatesGuard(),
+		ExpectsRerun: o.isEarlierCode() && !isOtherAPI && !o.state.position.isBeforeAuthentication(),
 	}
 }
+
+// isEarlierCode reports whether the operation has no Rule at all, as in the code that earlier releases have generated.
+// Such code keeps its behaviour: for example, its handlers may rely on a second run.
+func (o opaqueRecovery) isEarlierCode() bool { return o.state.op.Rule == nil }
 
 func (opaqueRecovery) runWithKey(run func() error) error { return run() }
 
@@ -44,8 +49,11 @@ func (opaqueRecovery) refuseWithoutKey(refusal error) error { return refusal }
 
 func (opaqueRecovery) correct(a *attempt, _ bool) *attempt { return a }
 
-func (o opaqueRecovery) findSecrets([]byte, *replayNote) (secrets []Secret, omit bool) {
-	return o.state.op.Secrets, false
+func (o opaqueRecovery) findSecrets(body []byte, _ *replayNote) (secrets []Secret, omit bool) {
+	if o.isEarlierCode() {
+		return o.state.op.Secrets, false
+	}
+	return o.allSecrets(body), false
 }
 
 func (o opaqueRecovery) checkReplay(k *keyedRequest, outcome *store.Outcome) replayCheck {

@@ -2,7 +2,6 @@ package runtime
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
@@ -25,12 +24,6 @@ func (p partialRecovery) traits() traits {
 
 // lossFacts never calls a creation safe to repeat. A missing object proves nothing, because a rival may have dropped it.
 func (p partialRecovery) lossFacts(k *keyedRequest) verdict.LossFacts { return p.opaque().lossFacts(k) }
-
-func (p partialRecovery) findSecrets(body []byte, note *replayNote) (secrets []Secret, omit bool) {
-	secrets, omit = p.ruleRecovery.findSecrets(body, note)
-	more, omitsToo := p.opaque().findSecrets(body, note)
-	return slices.Concat(secrets, more), omit || omitsToo
-}
 
 func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCheck {
 	check := p.ruleRecovery.checkReplay(k, o)

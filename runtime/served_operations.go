@@ -3,13 +3,15 @@ package runtime
 import (
 	"slices"
 	"sync"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // servedOperations has the operations for which a guard has made a handler or a middleware.
 type servedOperations struct {
 	mu         sync.RWMutex
 	operations []*Operation
-	generated  map[string]*Operation // by the ID in Iceberg's spec
+	generated  map[*Operation]endpoint // by the counterpart in IcebergOperations
 }
 
 func (s *servedOperations) add(e endpoint) {
@@ -19,12 +21,22 @@ func (s *servedOperations) add(e endpoint) {
 		return
 	}
 	s.operations = append(s.operations, e.op)
-	if e.hasRule() && !isStandard(e.op) {
-		if s.generated == nil {
-			s.generated = map[string]*Operation{}
-		}
-		s.generated[e.standard.ID] = e.op
+	if isStandard(e.op) || !e.op.Idempotent {
+		return
 	}
+	if s.generated == nil {
+		s.generated = map[*Operation]endpoint{}
+	}
+	for _, standard := range icebergOperations() {
+		if _, hasOne := s.generated[standard]; standard.routeWithoutNames() == e.op.routeWithoutNames() || !hasOne && isMoved(standard, e.op) {
+			s.generated[standard] = e
+		}
+	}
+}
+
+// isMoved reports whether op is an element of IcebergOperations under another base path.
+func isMoved(standard, op *Operation) bool {
+	return iceberg.Identify(op.ID, op.Method, op.Path).ID == standard.ID
 }
 
 func (s *servedOperations) list() []*Operation {
@@ -34,12 +46,12 @@ func (s *servedOperations) list() []*Operation {
 }
 
 // prefer replaces an element of IcebergOperations by the server's generated operation, whose spec
-// may declare more secrets and headers.
+// may declare more secrets and headers, and whose team may have corrected the rule.
 func (s *servedOperations) prefer(e endpoint) endpoint {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if op := s.generated[e.standard.ID]; op != nil && op.Idempotent && isStandard(e.op) {
-		e.op = op
+	if generated, ok := s.generated[e.op]; ok {
+		return generated
 	}
 	return e
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/generator"
-	"github.com/onceberg/onceberg/generator/emit"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/report"
 )
@@ -39,7 +38,7 @@ func newGenerateCommand(c *config) *cobra.Command {
 				return err
 			}
 			signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // until the process ends, in some milliseconds
-			if err := emit.Write(settings.Out, files); err != nil {
+			if err := a.Write(files); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s; written to %s\n", report.Describe(a), settings.Out)
@@ -68,7 +67,7 @@ func newCheckCommand(c *config) *cobra.Command {
 				return err
 			}
 			printWarnings(cmd, a)
-			stale, err := emit.FindStale(settings.Out, files)
+			stale, err := a.FindStale(files)
 			if err != nil {
 				return err
 			}
@@ -91,7 +90,7 @@ func newReportCommand(c *config) *cobra.Command {
 		Use:   "report",
 		Short: "List the operations, their keys and statuses, and the repairs",
 		Long: "report lists the operations of a spec: whether they accept a key, which statuses are\n" +
-			"stored, which release the key, and which response fields are never stored. It also\n" +
+			"stored, which release the key, their rules, and which response fields are never stored. It also\n" +
 			"lists what the generator repaired in the spec.",
 		Example: "  gen report\n" +
 			"  gen report --spec openapi.yaml --format json | jq '.operations[] | select(.idempotent)'",

@@ -88,6 +88,7 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.StringSliceVar(&c.flags.StoredFields, "stored-fields", nil, "names that are stored although they look like those of secrets")
 	f.StringSliceVar(&c.flags.ComparedHeaders, "compared-headers", nil, "declared headers that a retry must repeat although they look like credentials or tracing")
 	f.StringSliceVar(&c.flags.IgnoredHeaders, "ignored-headers", nil, "more declared headers that may differ in a retry")
+	f.Var((*rulesFlag)(&c.flags.Rules), "rules", "what operations do, such as 'purge: {effect: drop, load: loadTable}'")
 	f.StringSliceVar(&c.flags.Raw, "raw", nil, "schemas that become raw JSON in Go; '' empties the list")
 	f.StringSliceVar(&c.flags.Optional, "optional", nil, "properties (Schema.property) that are optional although the spec requires them")
 	f.IntVar(&c.flags.Models, "models", 0, "version of the Go types: 2 keeps unknown members and has Go's usual names (default 1, for existing code)")

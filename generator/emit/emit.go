@@ -65,7 +65,7 @@ type templateData struct {
 }
 
 func executeTemplate(name string, data templateData) (string, error) {
-	t, err := template.New(name).Funcs(functions).Parse(templates.Text(name) + templates.Text("getters.tmpl"))
+	t, err := template.New(name).Funcs(functions).Parse(templates.Text(name) + templates.Text("getters.tmpl") + templates.Text("operation.tmpl"))
 	if err != nil {
 		return "", err
 	}

@@ -43,6 +43,8 @@ type Operation struct {
 	Headers []string
 	// Secrets are the fields of success responses that must not be stored.
 	Secrets []Secret
+	// Rule tells the guard what the operation does.
+	Rule Rule
 	// Status is the default status of success responses: the lowest declared one.
 	Status int
 	// Shapes has the name of the request body's shape for each media type that is

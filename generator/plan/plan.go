@@ -52,6 +52,9 @@ type Options struct {
 	SecretFields, StoredFields []string
 	// ComparedHeaders and IgnoredHeaders add names to Operation.Selectors, and remove names from it.
 	ComparedHeaders, IgnoredHeaders []string
+	// Rules has a team's rules by operationId. With SkipInvalidRules, a rule that does not fit the spec has no effect.
+	Rules            map[string]StatedRule
+	SkipInvalidRules bool
 	// Validate adds the limits of values to the shapes, such as enum and maximum.
 	Validate bool
 	// Raw lists the schemas that get no shape. Optional lists the properties, as Schema.property,
@@ -91,7 +94,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		}
 	}
 	if len(problems) == 0 { // otherwise the plan lacks operations
-		problems = append(problems, b.checkAlsoAndExcept(p), b.checkSecretFields(), b.checkHeaderOptions())
+		problems = append(problems, b.checkAlsoAndExcept(p), b.checkSecretFields(), b.checkHeaderOptions(), b.setRules(p))
 	}
 	if err := errors.Join(append(problems, document.Join(RouteProblems(repaired)))...); err != nil {
 		return nil, err

@@ -127,9 +127,12 @@ func (s symbol) String() string {
 	return s.declared
 }
 
-// writeCode writes the sections about keys and Go code, if they have changes.
+// writeCode writes the sections about keys, rules and Go code, if they have changes.
 func (d Diff) writeCode(w io.Writer) {
-	var keys []string
+	var keys, rules []string
+	for _, c := range d.Rules {
+		rules = append(rules, c.String())
+	}
 	for _, c := range d.Keys {
 		keys = append(keys, c.String())
 	}
@@ -139,6 +142,7 @@ func (d Diff) writeCode(w io.Writer) {
 		lines []string
 	}{
 		{d.New.KeyHeader, keys},
+		{"Rules", rules},
 		{"Go changes that may break your code", goLines(d.Go[:breaking])},
 		{"Other Go changes", goLines(d.Go[breaking:])},
 	} {
@@ -146,7 +150,7 @@ func (d Diff) writeCode(w io.Writer) {
 			fmt.Fprintf(w, "%s:\n%s\n\n", section.title, strings.Join(section.lines, "\n"))
 		}
 	}
-	if len(d.Keys)+len(d.Go) > 0 && len(d.Changes) > 0 {
+	if len(d.Keys)+len(d.Rules)+len(d.Go) > 0 && len(d.Changes) > 0 {
 		fmt.Fprintln(w, "Changes of the spec:")
 	}
 }

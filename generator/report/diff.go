@@ -14,11 +14,12 @@ import (
 
 // Diff lists the differences between two specs.
 type Diff struct {
-	Old     Spec        `json:"old"`
-	New     Spec        `json:"new"`
-	Keys    []KeyChange `json:"keys"`
-	Go      []GoChange  `json:"go"` // nil unless CompareWithCode has set it
-	Changes []Change    `json:"changes"`
+	Old     Spec         `json:"old"`
+	New     Spec         `json:"new"`
+	Keys    []KeyChange  `json:"keys"`
+	Rules   []RuleChange `json:"rules"`
+	Go      []GoChange   `json:"go"` // nil unless CompareWithCode has set it
+	Changes []Change     `json:"changes"`
 
 	usages map[string]*usage // by place
 }
@@ -35,7 +36,7 @@ type Change struct {
 // Compare lists the differences between the interfaces that two specs define. It ignores descriptions,
 // examples, extensions, and the order of fields, parameters and values. It also lists the schemas that become raw JSON in Go.
 func Compare(old, new *generator.Analysis) Diff {
-	d := Diff{Old: Describe(old), New: Describe(new), Keys: compareKeys(old.Plan, new.Plan), Changes: []Change{}}
+	d := Diff{Old: Describe(old), New: Describe(new), Keys: compareKeys(old.Plan, new.Plan), Rules: compareRules(old.Plan, new.Plan), Changes: []Change{}}
 	oldInterface, newInterface := operationsAndComponents(old), operationsAndComponents(new)
 	d.usages = map[string]*usage{}
 	d.addUsages(oldInterface)

@@ -47,6 +47,8 @@ type Operation struct {
 	ReleasedStatuses []string `json:"released_statuses"`
 	StateUnknown     bool     `json:"state_unknown"`
 	SecretFields     []string `json:"secret_fields"`
+	// Rule tells the guard what the operation does. It is nil if the operation has none.
+	Rule *plan.Rule `json:"rule,omitempty"`
 	// ComparedHeaders are the headers and cookies that a retry must repeat.
 	ComparedHeaders []string `json:"compared_headers,omitempty"`
 }
@@ -66,7 +68,7 @@ func New(a *generator.Analysis) Report {
 		r.Operations = append(r.Operations, Operation{
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
-			SecretFields: secrets, ComparedHeaders: compared,
+			SecretFields: secrets, ComparedHeaders: compared, Rule: ruleOf(op),
 		})
 	}
 	return r
@@ -120,14 +122,17 @@ func WriteJSON(w io.Writer, value any) error {
 func (r Report) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "%s\n%s, OpenAPI %s, sha256 %s\n\n", r.Spec, r.Spec.File, r.Spec.OpenAPI, r.Spec.SHA256)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "METHOD\tPATH\tOPERATION\tKEY\tFINAL\tRELEASED\tSTATE UNKNOWN\tSECRETS")
+	fmt.Fprintln(table, "METHOD\tPATH\tOPERATION\tKEY\tFINAL\tRELEASED\tSTATE UNKNOWN\tSECRETS\tRULE")
 	for _, op := range r.Operations {
-		unknown := "-"
+		unknown, rule := "-", "-"
+		if op.Idempotent {
+			rule = describeRule(op.Rule)
+		}
 		if op.StateUnknown {
 			unknown = "possible"
 		}
 		fmt.Fprintln(table, strings.Join([]string{
-			op.Method, op.Path, op.ID, op.describeKey(), joinOrDash(op.FinalStatuses), joinOrDash(op.ReleasedStatuses), unknown, joinOrDash(op.SecretFields),
+			op.Method, op.Path, op.ID, op.describeKey(), joinOrDash(op.FinalStatuses), joinOrDash(op.ReleasedStatuses), unknown, joinOrDash(op.SecretFields), rule,
 		}, "\t"))
 	}
 	if err := table.Flush(); err != nil {

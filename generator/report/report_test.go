@@ -55,10 +55,10 @@ func TestReport(t *testing.T) {
 	want := `Shop 1: 3 operations, 2 idempotent (1 declares Idempotency-Key, and the configuration adds 1)
 shop.yaml, OpenAPI 3.1.0, sha256 ` + r.Spec.SHA256 + `
 
-METHOD  PATH     OPERATION    KEY                FINAL    RELEASED  STATE UNKNOWN  SECRETS
-GET     /orders  listOrders   declared, ignored  -        -         -              /*/token
-POST    /orders  createOrder  declared           201,409  502       possible       /token
-POST    /login   logIn        added by also      200      -         -              -
+METHOD  PATH     OPERATION    KEY                FINAL    RELEASED  STATE UNKNOWN  SECRETS   RULE
+GET     /orders  listOrders   declared, ignored  -        -         -              /*/token  -
+POST    /orders  createOrder  declared           201,409  502       possible       /token    no rule
+POST    /login   logIn        added by also      200      -         -              -         no rule
 
 Repairs: 1
   nullable at /components/schemas/Order/properties/token: OpenAPI 3.1 has no keyword nullable; the schema has the type null now

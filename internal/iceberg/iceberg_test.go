@@ -11,7 +11,8 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-func TestEachMutationOfTheSpecHasARule(t *testing.T) {
+// Code that earlier releases have generated has no rules. The table must give it the rules of today's code.
+func TestTableAgreesWithTheSpec(t *testing.T) {
 	var reads []string
 	for _, op := range generated.Operations {
 		if op.Method == http.MethodGet {
@@ -21,19 +22,30 @@ func TestEachMutationOfTheSpecHasARule(t *testing.T) {
 	for _, op := range generated.Operations {
 		row := iceberg.ByID(op.ID)
 		if op.Method == http.MethodGet || op.Method == http.MethodHead {
-			if row.IsKnown() {
-				t.Errorf("%s is a read, but has the rule %+v", op.ID, row)
+			if row.IsKnown() || op.Rule != nil {
+				t.Errorf("%s is a read, but has the rules %+v and %+v", op.ID, row, op.Rule)
 			}
 			continue
 		}
-		if !row.IsKnown() || row.Method != op.Method || row.Path != strings.TrimPrefix(op.Path, iceberg.BasePath) {
+		if op.Idempotent && op.Rule == nil {
+			t.Errorf("%s accepts a key, but has no rule", op.ID)
+		}
+		if !row.IsKnown() { // it is newer than the table
+			continue
+		}
+		if got, _, _ := iceberg.Recognize(op.Method, op.Path); !reflect.DeepEqual(got, row) {
 			t.Errorf("%s is %s, but its row is %+v", op.ID, op.Endpoint(), row)
 		}
 		if isCommit := row.Effect == iceberg.Commit || row.Effect == iceberg.Replace; isCommit != op.StateUnknown {
-			t.Errorf("%s: StateUnknown is %v, but the effect is %d", op.ID, op.StateUnknown, row.Effect)
+			t.Errorf("%s: StateUnknown is %v, but the effect is %s", op.ID, op.StateUnknown, row.Effect)
 		}
 		if op.Idempotent == (row.Effect == iceberg.NoChange) {
-			t.Errorf("%s: Idempotent is %v, but the effect is %d", op.ID, op.Idempotent, row.Effect)
+			t.Errorf("%s: Idempotent is %v, but the effect is %s", op.ID, op.Idempotent, row.Effect)
+		}
+		got, err := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status)
+		if err != nil || got.Effect != row.Effect || got.Kind != row.Kind || got.Name != row.Name || got.Read != row.Read ||
+			got.ReturnsObject() != row.ReturnsObject() || got.ReturnsMember("config") != row.ReturnsMember("config") {
+			t.Errorf("%s: the generated rule is %+v, error %v, but its row is %+v", op.ID, got, err, row)
 		}
 		if !op.Idempotent {
 			continue
@@ -47,6 +59,45 @@ func TestEachMutationOfTheSpecHasARule(t *testing.T) {
 		if same := iceberg.ByID(row.StandardID()); same.Effect != row.Effect || same.Kind != row.Kind || same.Name != row.Name {
 			t.Errorf("%s has the standard ID of %+v", op.ID, same)
 		}
+	}
+}
+
+// No combination of values may panic, and a rule that Resolve accepts must give paths without parameters.
+func TestResolveAcceptsOnlyUsableRules(t *testing.T) {
+	paths := []string{
+		"", "/", "x", "//", "/{a}", "/{prefix}", "/{prefix}/", "/things", "/things/{a}", "/{a}/{b}", "/v1/{prefix}/namespaces", "/v1/{prefix}/namespaces/{a}",
+		"/v1/{prefix}/namespaces/{a}/things", "/v1/{prefix}/namespaces/{a}/things/{b}", "/v1/{prefix}/namespaces/{a}/things/{b}/parts/{c}",
+		"/v1/{prefix}/namespaces/{a}/tables/{b}", "/v2/{prefix}/namespaces/{a}/tables/{b}", "/v1/{prefix}/things/rename", "/namespaces/{a", "/{a}/namespaces/{prefix}",
+	}
+	body := func() []byte {
+		const id = `{"namespace":["n"],"name":"t"}`
+		return []byte(`{"name":"t","namespace":["n"],"source":` + id + `,"destination":` + id + `,"table-changes":[{"identifier":` + id + `}]}`)
+	}
+	accepted := 0
+	for _, effect := range strings.Split(",Drop,unknown,none,create,register,commit,replace,update,set-properties,rename,drop,plan", ",") {
+		for _, name := range []string{"", "query", "path", "body", "source-and-destination", "table-changes"} {
+			for i := range len(paths) * len(paths) {
+				template, rule := paths[i/len(paths)], iceberg.Declared{Effect: effect, Name: name, Load: paths[i%len(paths)]}
+				op, err := rule.Resolve("POST", template, 200)
+				if err != nil && op.IsKnown() {
+					t.Fatalf("%+v for %s is invalid, but has the rule %+v", rule, template, op)
+				}
+				if op.Read == "" {
+					continue
+				}
+				accepted++
+				segments := strings.Split(strings.NewReplacer("{", "", "}", "").Replace(op.Path), "/")[1:]
+				if _, path := op.ObjectPaths(segments, body, ""); strings.Count(path, "/") != strings.Count(op.Read, "/") {
+					t.Fatalf("%+v for %s reads %q", rule, template, path)
+				}
+				if strings.HasPrefix(template, "/v1") && strings.HasPrefix(rule.Load, "/v2") {
+					t.Fatalf("%+v for %s reads through another version", rule, template)
+				}
+			}
+		}
+	}
+	if accepted == 0 {
+		t.Error("Resolve accepts no rule")
 	}
 }
 

@@ -59,8 +59,8 @@ var operations = []Operation{
 	{"renameView", post, "/views/rename", newRule(Rename, View, InSourceAndDestination, view, NoDetails)},
 	{"dropView", del, view, newRule(Drop, View, InPath, view, NoDetails)},
 
-	// These operations accept no key. The path of getToken has no prefix.
-	{"getToken", post, "/v1/oauth/tokens", Rule{Effect: NoChange}},
+	// These operations accept no key. The path of getToken has a version, but no prefix.
+	{"getToken", post, "/oauth/tokens", Rule{Effect: NoChange}},
 	{"reportMetrics", post, table + "/metrics", Rule{Effect: NoChange}},
 	{"signRequest", post, table + "/sign", Rule{Effect: NoChange}},
 }

@@ -71,7 +71,7 @@ func authenticate(next http.Handler) http.Handler {
 
 func TestIcebergOperationsFollowTheSpec(t *testing.T) {
 	if diff := cmp.Diff(generated.Operations, runtime.IcebergOperations()); diff != "" {
-		t.Errorf("update runtime/iceberg_operations.go (-generated +runtime):\n%s", diff)
+		t.Errorf("run go generate ./generated (-generated +runtime):\n%s", diff)
 	}
 }
 

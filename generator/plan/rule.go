@@ -1,0 +1,145 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+// This file decides which rule an operation gets, and checks the rules that a team states.
+
+// Rule tells the guard what an operation does. The zero value is no rule, which gets the strictest treatment.
+type Rule struct {
+	// These fields are those of runtime.Rule.
+	Effect  string   `json:"effect"`
+	Name    string   `json:"name,omitempty"`
+	Load    string   `json:"load,omitempty"`
+	UUID    string   `json:"uuid,omitempty"`
+	Returns []string `json:"returns,omitempty"`
+	// LoadID is the operationId of the load. It is empty if the spec lacks the load of one of Iceberg's operations.
+	LoadID string `json:"load_id,omitempty"`
+	// Source is "iceberg" for an operation that is recognised by its method and path, "derived" for a rule that follows
+	// from the shape of the spec, and "stated" for an entry of Options.Rules.
+	Source string `json:"source,omitempty"`
+}
+
+const (
+	sourceIceberg = "iceberg"
+	sourceDerived = "derived"
+	sourceStated  = "stated"
+)
+
+// StatedRule is a team's rule for an operation. It is an entry of the setting "rules".
+type StatedRule struct {
+	// Effect and Name are as in runtime.Rule. The default of Name follows from the effect.
+	Effect string `yaml:"effect"`
+	Name   string `yaml:"name"`
+	// Load is the operationId of the GET operation that returns the object.
+	Load string `yaml:"load"`
+	// UUID is as in runtime.Rule. The default is the member of the metadata that is named after the object.
+	UUID string `yaml:"uuid"`
+}
+
+func (r Rule) declared() iceberg.Declared {
+	return iceberg.Declared{Effect: r.Effect, Name: r.Name, Load: r.Load, UUID: r.UUID, Returns: r.Returns}
+}
+
+// resolve returns the rule as the guard will understand it, or the reason why the guard would ignore it.
+func (r Rule) resolve(op Operation) (iceberg.Operation, error) {
+	return r.declared().Resolve(op.Method, op.Path, op.Status)
+}
+
+// setRules sets the rule of each mutation, and warns about the keyed operations of Iceberg's spec that get none.
+func (b *builder) setRules(p *Plan) error {
+	finder := ruleFinder{b, p, &flattener{doc: b.read, discriminated: declaredDiscriminator}}
+	var problems []error
+	for _, id := range slices.Sorted(maps.Keys(b.opts.Rules)) {
+		if _, ok := p.Find(id); !ok && !b.opts.SkipInvalidRules {
+			problems = append(problems, fmt.Errorf("rules: the spec has no operation %q; %s", id, p.suggestOperation(id)))
+		}
+	}
+	for i, op := range p.Operations {
+		rule, reason := finder.find(op)
+		if stated, ok := b.opts.Rules[op.ID]; ok {
+			if own, err := finder.state(op, stated); err == nil {
+				rule = own
+			} else if !b.opts.SkipInvalidRules {
+				problems = append(problems, fmt.Errorf("rules: %s: %w", op.ID, err))
+			}
+		}
+		if p.Operations[i].Rule = rule; rule.Effect == "" && op.Idempotent && b.isIceberg {
+			b.warn(operationPointer(op), "%s has no rule, because %s; so it gets \"state unknown\" after a failure, and only its first caller "+
+				"gets a replay; state its rule under rules, or accept this with \"%[1]s: {effect: unknown}\"", op.ID, reason)
+		}
+	}
+	return errors.Join(problems...)
+}
+
+func operationPointer(op Operation) document.Pointer {
+	return document.Pointer("/paths").To(op.Path, strings.ToLower(op.Method))
+}
+
+// state returns the rule for an entry of Options.Rules. The error begins with the key that is wrong.
+func (f ruleFinder) state(op Operation, stated StatedRule) (Rule, error) {
+	effect, err := iceberg.ParseEffect(stated.Effect)
+	switch {
+	case err != nil:
+		return Rule{}, err
+	case !op.Mutates():
+		return Rule{}, fmt.Errorf("it is a %s, and reads need no rule", op.Method)
+	case effect == iceberg.NoChange && op.Idempotent:
+		return Rule{}, errors.New("effect: none is for operations without a key; also list the operation under except")
+	case effect != iceberg.Opaque && effect != iceberg.NoChange:
+		return f.stateWithLoad(op, effect, stated)
+	case stated != StatedRule{Effect: stated.Effect}:
+		return Rule{}, fmt.Errorf("effect: %s allows no load, name or uuid", effect)
+	}
+	return Rule{Effect: stated.Effect, Source: sourceStated}, nil
+}
+
+func (f ruleFinder) stateWithLoad(op Operation, effect iceberg.Effect, stated StatedRule) (Rule, error) {
+	load, exists := f.plan.Find(stated.Load)
+	switch {
+	case !f.isIceberg:
+		return Rule{}, errors.New("effect: the guard reads only the objects of Iceberg's spec and its extensions; set runtime.Config.Reconcile instead")
+	case stated.Load == "":
+		return Rule{}, errors.New("load: missing; name the GET operation that returns the object")
+	case !exists:
+		return Rule{}, fmt.Errorf("load: the spec has no operation %q, or the setting only omits it; %s", stated.Load, f.plan.suggestOperation(stated.Load))
+	case load.Method != http.MethodGet:
+		return Rule{}, fmt.Errorf("load: %s is a %s, not a GET", load.ID, load.Method)
+	}
+	rule := f.newRule(op, effect, f.usualNaming(op, effect), load)
+	if rule.Source = sourceStated; stated.Name != "" {
+		rule.Name = stated.Name
+	}
+	if stated.UUID != "" {
+		if rule.UUID = stated.UUID; !slices.Contains(f.metadataMembers(load), stated.UUID) {
+			return Rule{}, fmt.Errorf("uuid: the response of %s has no member %q in \"metadata\"", load.ID, stated.UUID)
+		}
+	}
+	resolved, err := rule.resolve(op)
+	if err != nil {
+		return Rule{}, err
+	}
+	return rule, f.checkShapes(op, resolved.Rule, load)
+}
+
+// usualNaming returns the place where Iceberg's operations with an effect have the name of their object.
+func (f ruleFinder) usualNaming(op Operation, effect iceberg.Effect) iceberg.Naming {
+	switch {
+	case effect == iceberg.Create, effect == iceberg.Register:
+		return iceberg.InBody
+	case effect == iceberg.Rename:
+		return iceberg.InSourceAndDestination
+	case effect == iceberg.Commit && slices.Contains(f.requestMembers(op), "table-changes"):
+		return iceberg.InChanges
+	}
+	return iceberg.InPath
+}

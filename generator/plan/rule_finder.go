@@ -1,0 +1,196 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+// ruleFinder finds the rule of an operation in the paths and schemas of the spec.
+type ruleFinder struct {
+	*builder
+	plan *Plan
+	// schemas also reads the schemas that are raw JSON in Go.
+	schemas *flattener
+}
+
+// find returns the rule of an operation, or the reason why it has none.
+func (f ruleFinder) find(op Operation) (Rule, error) {
+	if standard, base, ok := iceberg.Recognize(op.Method, op.Path); ok {
+		return f.recognized(op, standard, base)
+	}
+	if !f.isIceberg || !op.Mutates() { // the guard could not even tell a missing object of another API from a missing route
+		return Rule{}, errors.New("it is no mutation of a catalog")
+	}
+	rule, err := f.derive(op)
+	if err != nil {
+		return Rule{}, err
+	}
+	if resolved, err := rule.resolve(op); err != nil || !resolved.IsPartial() {
+		return Rule{}, errors.New("its path does not fit the path of a load")
+	}
+	rule.Source = sourceDerived
+	return rule, nil
+}
+
+// recognized returns the rule for an operation with the method and the path of one of Iceberg's operations.
+func (f ruleFinder) recognized(op Operation, standard iceberg.Operation, base string) (Rule, error) {
+	// Iceberg's prose describes the operations below /v1. They keep their rule also if the server has its load elsewhere.
+	isOriginal := iceberg.Identify(op.ID, op.Method, op.Path).IsKnown()
+	switch {
+	case !f.isIceberg && !isOriginal:
+		return Rule{}, errors.New("it belongs to another API")
+	case standard.Effect == iceberg.NoChange && op.Idempotent:
+		return Rule{}, errors.New("Iceberg's spec gives it no key, so the effect of its handler is unknown") //nolint:staticcheck // a name
+	case standard.Effect == iceberg.NoChange:
+		return Rule{Effect: standard.Effect.String(), Source: sourceIceberg}, nil
+	}
+
+	// The load of another version may not see the same objects.
+	load, err := f.loadAt(base + standard.Read)
+	if err == nil {
+		err = f.checkShapes(op, standard.Rule, load)
+	}
+	if err != nil && !(isOriginal && f.isIceberg) {
+		return Rule{}, err
+	}
+	rule := f.newRule(op, standard.Effect, standard.Name, load)
+	switch rule.Source = sourceIceberg; {
+	case !standard.ReturnsObject():
+		rule.Returns = nil
+	case isOriginal && standard.Response == iceberg.Loaded:
+		rule.Returns = []string{iceberg.AllMembers}
+	case isOriginal && rule.Returns == nil:
+		rule.Returns = []string{"metadata"}
+	}
+	return rule, nil
+}
+
+// derive returns the rule for the three plain shapes of an operation.
+func (f ruleFinder) derive(op Operation) (Rule, error) {
+	body := f.requestMembers(op)
+	switch {
+	case op.Method == http.MethodDelete:
+		load, err := f.loadAt(op.Path)
+		return f.newRule(op, iceberg.Drop, iceberg.InPath, load), err
+	case slices.Contains(body, "requirements") && slices.Contains(body, "updates"):
+		load, err := f.loadAt(op.Path)
+		return f.newRule(op, iceberg.Update, iceberg.InPath, load), err
+	case op.Method != http.MethodPost || !slices.Contains(body, "name"):
+		return Rule{}, errors.New("it is no DELETE, no POST with a name, and has no body with requirements and updates")
+	}
+	load, err := f.loadAt(op.Path + "/{name}")
+	// The server may choose the value of a parameter such as {id}. The guard would then read another object.
+	parameter := strings.TrimRight(strings.TrimSuffix(strings.ToLower(strings.Trim(path.Base(load.Path), "{}")), "name"), "-_")
+	if err == nil && parameter != "" && !isNamedAfter(path.Base(op.Path), parameter) {
+		err = fmt.Errorf("the last parameter of %s may not be the name in the body", load.ID)
+	}
+	return f.newRule(op, iceberg.Create, iceberg.InBody, load), err
+}
+
+// isNamedAfter reports whether a collection such as "policies" has objects of a kind such as "policy". The kind may be
+// the last word, as "table" in "generic-tables".
+func isNamedAfter(collection, kind string) bool {
+	plain := strings.NewReplacer("-", "", "_", "")
+	collection, kind = plain.Replace(strings.ToLower(collection)), plain.Replace(kind)
+	return slices.ContainsFunc([]string{kind + "s", kind + "es", strings.TrimSuffix(kind, "y") + "ies"}, func(plural string) bool {
+		return strings.HasSuffix(collection, plural)
+	})
+}
+
+// loadAt returns the GET operation with a path. After an error, the result has only this path.
+func (f ruleFinder) loadAt(template string) (Operation, error) {
+	for _, op := range f.plan.Operations {
+		if op.Method == http.MethodGet && iceberg.IsSamePath(op.Path, template) {
+			return op, nil
+		}
+	}
+	return Operation{Path: template}, fmt.Errorf("the generated operations have no GET %s", template)
+}
+
+func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Naming, load Operation) Rule {
+	rule := Rule{Effect: effect.String(), Name: name.String(), Load: load.Path, LoadID: load.ID}
+	_, read := iceberg.SplitBase(load.Path)
+	isOther := iceberg.KindOf(read) == iceberg.Other
+	if isOther {
+		rule.UUID = f.uuidMember(load)
+	}
+	returned, loaded := f.success(op).propertyNames(), f.success(load).propertyNames()
+	shared := slices.DeleteFunc(slices.Clone(returned), func(member string) bool { return !slices.Contains(loaded, member) })
+	switch {
+	case effect == iceberg.Drop, effect == iceberg.Plan, !slices.Contains(shared, "metadata"):
+	case slices.Equal(returned, loaded):
+		rule.Returns = []string{iceberg.AllMembers}
+	case slices.Equal(returned, shared), !isOther && effect != iceberg.Update: // else the right to the load does not cover the response
+		rule.Returns = shared
+	}
+	return rule
+}
+
+// uuidMember returns the member of a load's metadata that is named after the object, as "function-uuid" for
+// /functions/{function}. Other UUIDs may belong to a parent, and stay the same if the object is created again.
+func (f ruleFinder) uuidMember(load Operation) string {
+	for _, member := range f.metadataMembers(load) {
+		if kind, ok := strings.CutSuffix(member, "-uuid"); ok && strings.HasSuffix(load.Path, "}") && isNamedAfter(path.Base(path.Dir(load.Path)), kind) {
+			return member
+		}
+	}
+	return ""
+}
+
+// checkShapes returns an error if the bodies lack a member that the guard reads for a rule.
+func (f ruleFinder) checkShapes(op Operation, rule iceberg.Rule, load Operation) error {
+	var needed []string
+	switch {
+	case rule.Name == iceberg.InBody && rule.Kind == iceberg.Namespace:
+		needed = []string{"namespace"}
+	case rule.Name == iceberg.InBody:
+		needed = []string{"name"}
+	case rule.Name == iceberg.InSourceAndDestination:
+		needed = []string{"source", "destination"}
+	case rule.Name == iceberg.InChanges:
+		needed = []string{"table-changes"}
+	case rule.Effect == iceberg.Commit, rule.Effect == iceberg.Replace, rule.Effect == iceberg.SetProperties:
+		needed = []string{"updates"}
+	}
+	for _, member := range needed {
+		if !slices.Contains(f.requestMembers(op), member) {
+			return fmt.Errorf("the body of %s has no member %q", op.ID, member)
+		}
+	}
+	member := map[iceberg.Kind]string{iceberg.Namespace: "namespace", iceberg.Table: "metadata", iceberg.View: "metadata"}[rule.Kind]
+	if member != "" && !slices.Contains(f.success(load).propertyNames(), member) {
+		return fmt.Errorf("the response of %s has no member %q", load.ID, member)
+	}
+	return nil
+}
+
+func (f ruleFinder) requestMembers(op Operation) []string {
+	return f.jsonBody(operationPointer(op).To("requestBody")).propertyNames()
+}
+
+func (f ruleFinder) success(op Operation) flatSchema {
+	return f.jsonBody(operationPointer(op).To("responses", strconv.Itoa(op.Status)))
+}
+
+func (f ruleFinder) metadataMembers(load Operation) []string {
+	return f.schemas.child(f.success(load), "properties", "metadata").propertyNames()
+}
+
+// jsonBody returns the schema of a request body or a response. It is empty if there is no JSON body.
+func (f ruleFinder) jsonBody(at document.Pointer) flatSchema {
+	at, holder := f.read.ResolveAt(at)
+	for mediaType := range holder.Get("content").Members() {
+		if IsJSON(mediaType) {
+			return f.schemas.flatten(at.To("content", mediaType, "schema"))
+		}
+	}
+	return flatSchema{}
+}

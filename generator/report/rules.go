@@ -1,0 +1,65 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/onceberg/onceberg/generator/plan"
+)
+
+// RuleChange is an operation that gains the key, or whose rule changes.
+type RuleChange struct {
+	Operation string `json:"operation"`
+	// Old and New are as in the column RULE of a report. Old is empty if the old spec lacks the operation or its key.
+	Old string `json:"old"`
+	New string `json:"new"`
+}
+
+// String returns the change as a line for a terminal.
+func (c RuleChange) String() string {
+	if c.Old == "" {
+		return c.Operation + ": " + c.New
+	}
+	return c.Operation + ": " + c.Old + " -> " + c.New
+}
+
+func compareRules(old, new *plan.Plan) []RuleChange {
+	changes := []RuleChange{}
+	for _, op := range new.Operations {
+		c := RuleChange{Operation: op.ID, New: describeRule(ruleOf(op))}
+		if before, ok := old.Find(op.ID); ok && (before.Idempotent || !op.Idempotent) {
+			c.Old = describeRule(ruleOf(before))
+		}
+		// The operations of other APIs have no rules. The setting "also" may give a key to a mutation with a load.
+		isRelevant := op.Idempotent && (op.KeyShape == "" || c.Old != "") || op.Rule.Load != ""
+		if isRelevant && c.Old != c.New {
+			changes = append(changes, c)
+		}
+	}
+	return changes
+}
+
+func ruleOf(op plan.Operation) *plan.Rule {
+	if op.Rule.Effect == "" {
+		return nil
+	}
+	return &op.Rule
+}
+
+// describeRule returns a text such as "drop, reads loadFunction by function-uuid (derived)".
+func describeRule(rule *plan.Rule) string {
+	if rule == nil {
+		return "no rule"
+	}
+	text := rule.Effect
+	if rule.Load != "" {
+		text += ", reads " + cmp.Or(rule.LoadID, rule.Load)
+	}
+	if rule.UUID != "" {
+		text += " by " + rule.UUID
+	}
+	if rule.Source == "iceberg" {
+		return text
+	}
+	return fmt.Sprintf("%s (%s)", text, rule.Source)
+}

@@ -1,0 +1,58 @@
+package generator
+
+import (
+	"os"
+	"path/filepath"
+
+	"github.com/onceberg/onceberg/generator/emit"
+)
+
+// Package runtime has the operations of Iceberg's spec for servers without a generated package. It cannot import the
+// package generated, which imports it. So the generator writes the table into both.
+
+// runtimeFolder returns the folder of package runtime if the output is onceberg's own package generated, and otherwise "".
+func (c Config) runtimeFolder() string {
+	out, err := filepath.Abs(c.Out)
+	if err != nil || filepath.Base(out) != "generated" {
+		return ""
+	}
+	folder := filepath.Join(filepath.Dir(out), "runtime")
+	if _, err := os.Stat(filepath.Join(folder, emit.RuntimeTableFile)); err != nil {
+		return ""
+	}
+	return folder
+}
+
+// Write writes the result of Render into the configured folder, and the table of package runtime if it belongs to them.
+func (a *Analysis) Write(files []emit.File) error {
+	folder := a.config.runtimeFolder()
+	if folder == "" {
+		return emit.Write(a.config.Out, files)
+	}
+	table, err := emit.RenderRuntimeTable(a.Plan)
+	if err != nil {
+		return err
+	}
+	if err := emit.Write(a.config.Out, files); err != nil {
+		return err
+	}
+	return emit.Write(folder, []emit.File{table})
+}
+
+// FindStale returns the files that Write would change. Their names are relative to Config.Out.
+func (a *Analysis) FindStale(files []emit.File) ([]emit.StaleFile, error) {
+	stale, err := emit.FindStale(a.config.Out, files)
+	folder := a.config.runtimeFolder()
+	if err != nil || folder == "" {
+		return stale, err
+	}
+	table, err := emit.RenderRuntimeTable(a.Plan)
+	if err != nil {
+		return nil, err
+	}
+	inRuntime, err := emit.FindStale(folder, []emit.File{table})
+	for _, file := range inRuntime {
+		stale = append(stale, emit.StaleFile{Name: filepath.Join("..", "runtime", file.Name), Why: file.Why})
+	}
+	return stale, err
+}
