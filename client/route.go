@@ -130,6 +130,7 @@ func standardOf(op *runtime.Operation) iceberg.Operation {
 	if err != nil || standard.IsPartial() {
 		return iceberg.Operation{}
 	}
+	standard.ID = standard.StandardID() // for commitcheck
 	return standard
 }
 

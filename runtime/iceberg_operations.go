@@ -28,7 +28,8 @@ type endpoint struct {
 func newEndpoint(op *Operation) endpoint {
 	standard := iceberg.Identify(op.ID, op.Method, op.Path)
 	if op.Rule != nil {
-		standard, _ = iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status) // an invalid rule is opaque
+		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status) // an invalid rule is opaque
+		standard.Path, standard.Rule = declared.Path, declared.Rule
 	}
 	if standard.Effect == iceberg.NoChange { // no read can check such a request
 		standard.Rule = iceberg.Rule{}

@@ -42,8 +42,8 @@ func ParseEffect(text string) (Effect, error) {
 	return Opaque, fmt.Errorf("effect: %q is not one of %s", text, strings.Join(effectTexts, ", "))
 }
 
-// Resolve returns the operation that a declared rule describes. template and status are the path and the success
-// status of the operation. If the rule is invalid, Resolve returns an error and an operation with the zero Rule.
+// Resolve returns the operation that a declared rule describes, without an ID. template and status are the path and the
+// success status of the operation. If the rule is invalid, Resolve returns an error and an operation with the zero Rule.
 func (d Declared) Resolve(method, template string, status int) (Operation, error) {
 	_, path := SplitBase(template)
 	unknown := Operation{Method: method, Path: path}
@@ -66,7 +66,6 @@ func (d Declared) Resolve(method, template string, status int) (Operation, error
 	if err := errors.Join(op.checkEffect(), op.checkName()); err != nil {
 		return unknown, err
 	}
-	op.ID = op.StandardID()
 	return op, nil
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Operation is an operation of Iceberg's spec with its rule.
 type Operation struct {
-	// ID is the operationId of an operation in Iceberg's spec that makes the same kind of change, or empty.
+	// ID is the operationId in the table below. It is empty for any other operation, also for a copy below /v2.
 	ID     string
 	Method string
 	// Path is the path template after the prefix.
