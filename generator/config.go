@@ -34,6 +34,10 @@ type Config struct {
 	DocComments  DocComments `yaml:"doc-comments"`
 	Summaries    string      `yaml:"summaries"` // file with one-line summaries, for FromSummaries
 
+	// Overlays are the paths of OpenAPI Overlay files, which change the spec in this order. A team's additions
+	// in these files survive a new version of the spec.
+	Overlays []string `yaml:"overlays"`
+
 	// ComparedHeaders and IgnoredHeaders correct the list of declared headers and cookies that a retry must repeat.
 	ComparedHeaders []string `yaml:"compared-headers"`
 	IgnoredHeaders  []string `yaml:"ignored-headers"`
@@ -84,7 +88,11 @@ func ReadConfig(path string) (Config, error) {
 	if err := readYAML(path, &c); err != nil {
 		return c, fmt.Errorf("configuration: %w", err)
 	}
-	for _, file := range []*string{&c.Spec, &c.Out, &c.Summaries} {
+	files := []*string{&c.Spec, &c.Out, &c.Summaries}
+	for i := range c.Overlays {
+		files = append(files, &c.Overlays[i])
+	}
+	for _, file := range files {
 		if *file != "" && *file != "-" && !filepath.IsAbs(*file) {
 			*file = filepath.Join(filepath.Dir(path), *file)
 		}
@@ -99,6 +107,8 @@ func (c Config) Validate() error {
 	switch {
 	case c.Spec == "":
 		return errors.New("spec: missing; set spec in " + ConfigFile + " or use --spec")
+	case slices.Contains(c.Overlays, ""):
+		return errors.New("overlays: an entry is empty")
 	case c.Out == "":
 		return errors.New("out: missing")
 	case !token.IsIdentifier(c.Package):

@@ -66,12 +66,16 @@ func ParseSpec(file string, spec []byte) (*document.Document, error) {
 func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c, false) }
 
 // AnalyzeForComparison is like Analyze, for one of two versions of a spec. It uses only the settings that select operations and
-// Go types, the rules, and the header. The version need not have all operations in c.Only.
+// Go types, the rules, the header and the overlays. The version need not have all operations in c.Only, nor all targets of the overlays.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	used := DefaultConfig()
 	used.Spec, used.Header, used.Only, used.Raw, used.Optional = c.Spec, c.Header, c.Only, c.Raw, c.Optional
 	used.Rules = c.Rules
 	used.Models, used.GoNames, used.Renames = c.Models, c.GoNames, maps.Clone(c.Renames)
+	used.Overlays = c.Overlays
+	if len(c.Only) > 0 { // for warnAboutUnlistedKeys
+		used.Except = slices.DeleteFunc(slices.Clone(c.Except), func(id string) bool { return slices.Contains(c.Only, id) })
+	}
 	if err := used.checkModels(); err != nil {
 		return nil, err
 	}
@@ -83,7 +87,10 @@ func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 }
 
 func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
-	read, renamed, err := document.Load(c.Spec, spec)
+	read, renamed, err := document.LoadWithOverlays(c.Spec, spec, c.Overlays)
+	if err == nil && !allowMissing {
+		err = document.Join(read.UnmatchedTargets)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package generator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,6 +70,7 @@ func (a *Analysis) removeUnlistedOperations() error {
 		return nil
 	}
 	isUnlisted := func(id string) bool { return !slices.Contains(c.Only, id) }
+	a.warnAboutUnlistedKeys()
 	c.Also, c.Except = slices.DeleteFunc(c.Also, isUnlisted), slices.DeleteFunc(c.Except, isUnlisted)
 	missing := slices.Clone(c.Only)
 	for p, op := range a.Read.Operations() {
@@ -90,6 +92,27 @@ func (a *Analysis) removeUnlistedOperations() error {
 	}
 	a.Read.Root.Get("paths").Delete(unused...)
 	return nil
+}
+
+// warnAboutUnlistedKeys warns about the mutations that declare the key, if neither Config.Only nor Config.Except lists
+// them. The guard does not know them, so it cannot protect them if the team serves them with its own code.
+func (a *Analysis) warnAboutUnlistedKeys() {
+	c := a.config
+	header := cmp.Or(c.Header, plan.DefaultHeader)
+	isKey := func(parameter *document.Node) bool { return a.Read.IsHeader(parameter, header) }
+	var unlisted []string
+	for p, op := range a.Read.Operations() {
+		id, item := op.Get("operationId").Str(), a.Read.Root.At("paths", p.Tokens()[1])
+		isMutation := plan.Operation{Method: strings.ToUpper(p.Last())}.Mutates()
+		declaresKey := slices.ContainsFunc(slices.Concat(op.Get("parameters").Elements(), item.Get("parameters").Elements()), isKey)
+		if isMutation && declaresKey && !slices.Contains(c.Only, id) && !slices.Contains(c.Except, id) {
+			unlisted = append(unlisted, id)
+		}
+	}
+	if len(unlisted) > 0 {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("only: these operations declare %s but get no code, so their keys are ignored: %s; "+
+			"list each under only, or under except if you do not serve it", header, strings.Join(unlisted, ", ")))
+	}
 }
 
 // check returns the errors in the parts of the spec that the generated code needs. It sets a.Repaired to a copy of the spec

@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/generator/repair"
 	"github.com/onceberg/onceberg/generator/report"
 )
 
@@ -45,6 +47,7 @@ func newGenerateCommand(c *config) *cobra.Command {
 			printWarnings(cmd, a)
 			warnAboutKeys(cmd.ErrOrStderr(), a.Plan, settings)
 			warnAboutErrors(cmd.ErrOrStderr(), a.Plan, settings)
+			warnAboutJavaClient(cmd.ErrOrStderr(), a, settings)
 			return nil
 		},
 	}
@@ -67,6 +70,7 @@ func newCheckCommand(c *config) *cobra.Command {
 				return err
 			}
 			printWarnings(cmd, a)
+			warnAboutHiddenKeys(cmd.ErrOrStderr(), a.Plan, settings)
 			stale, err := a.FindStale(files)
 			if err != nil {
 				return err
@@ -122,7 +126,7 @@ func newDiffCommand(c *config) *cobra.Command {
 		Long: "diff lists the operations that gain or lose the key, then each Go symbol that is added,\n" +
 			"removed, or changes its type or value, and then the changes of the spec. It marks those\n" +
 			"that may break clients or servers. It ignores descriptions and examples.\n" +
-			"Of the configuration it uses header, models, go-names, only, raw, optional, also and except.",
+			"Of the configuration it uses overlays, header, models, go-names, only, raw, optional, also and except.",
 		Example: "  gen diff rest-catalog-1.10.yaml rest-catalog-1.11.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -165,6 +169,10 @@ func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Conf
 		}
 	}
 	if err := errors.Join(problems[:]...); err != nil {
+		return specs, err
+	}
+	// The overlays must fit the new spec. They may have been changed for it, and then need not fit the old spec.
+	if err := document.Join(specs[1].Read.UnmatchedTargets); err != nil {
 		return specs, err
 	}
 	for _, id := range settings.Only {
@@ -224,6 +232,39 @@ func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Config) {
 		fmt.Fprintf(w, "gen: warning: reads ignore %s, although the spec declares it on %s\n", p.KeyHeader, strings.Join(reads, ", "))
 	}
 	warnAboutNeedlessAlso(w, p, c)
+	warnAboutHiddenKeys(w, p, c)
+}
+
+// warnAboutHiddenKeys warns about the operations in c.Except for which the spec declares the key. A team lists
+// operations there while its spec has no keys, and may forget them after an update.
+func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Config) {
+	var hidden []string
+	for _, op := range p.Operations {
+		if op.DeclaresKey() && slices.Contains(c.Except, op.ID) {
+			hidden = append(hidden, op.ID)
+		}
+	}
+	if len(hidden) > 0 {
+		fmt.Fprintf(w, "gen: warning: except hides the %s that the spec declares, so a retry runs these operations again: %s; remove each from except\n",
+			p.KeyHeader, strings.Join(hidden, ", "))
+	}
+}
+
+// warnAboutJavaClient names the missing settings without which Iceberg's Java client cannot create a view, or
+// cannot retry that. The client differs from Iceberg's spec in both points.
+func warnAboutJavaClient(w io.Writer, a *generator.Analysis, c generator.Config) {
+	const properties = "CreateViewRequest.properties"
+	op, found := a.Plan.Find("createView")
+	if !found || a.Read.Lookup(document.SchemaPointer("CreateViewRequest")) == nil {
+		return
+	}
+	if repair.CheckOptional(a.Read, properties) == nil && !slices.Contains(c.Optional, properties) && !slices.Contains(c.Raw, "CreateViewRequest") {
+		fmt.Fprintf(w, "gen: warning: Iceberg's Java client omits empty properties in createView, and would get a 400; "+
+			"add \"optional: [%s]\" to %s, or start with gen init --generate\n", properties, generator.ConfigFile)
+	}
+	if !op.Idempotent && a.Plan.CountMutationsWithKey() > 0 && !slices.Contains(c.Except, op.ID) {
+		fmt.Fprintf(w, "gen: warning: Iceberg's Java client sends a key with createView, and retries it; add \"also: [createView]\" to %s\n", generator.ConfigFile)
+	}
 }
 
 // warnAboutErrors warns if the guard's errors would not have the form that the spec declares.
@@ -260,4 +301,5 @@ func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Config)
 		}
 	}
 	warnAboutNeedlessAlso(w, new, c)
+	warnAboutHiddenKeys(w, new, c)
 }

@@ -76,6 +76,7 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f := cmd.PersistentFlags()
 	f.StringVar(&c.file, "config", "", "configuration file (default "+generator.ConfigFile+" if it exists)")
 	f.StringVar(&c.flags.Spec, "spec", "", "the OpenAPI spec, YAML or JSON; - reads standard input")
+	f.StringSliceVar(&c.flags.Overlays, "overlays", nil, "OpenAPI Overlay files with your changes to the spec; '' empties the list")
 	f.StringVar(&c.flags.Out, "out", "", "folder for the generated code (default generated)")
 	f.StringVar(&c.flags.Package, "package", "", "name of the generated package (default generated)")
 	f.StringVar(&c.flags.Runtime, "runtime", "", "import path of onceberg's runtime")

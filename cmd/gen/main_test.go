@@ -192,6 +192,9 @@ func TestDiff(t *testing.T) {
 	if r.code != exitOK || r.stderr != "gen: warning: the spec declares Idempotency-Key for createPayment; remove createPayment from also\n" {
 		t.Errorf("a needless entry of also: %+v", r)
 	}
+	if r = gen("", "diff", "--except", "createPayment", payments, payments); r.code != exitOK || !strings.Contains(r.stderr, "except hides") {
+		t.Errorf("except hides a key: %+v", r)
+	}
 }
 
 func TestHelp(t *testing.T) {
@@ -223,7 +226,7 @@ func TestWarnings(t *testing.T) {
 	}{
 		"nothing declares it":         {"    post: {operationId: a, responses: {}}\n", nil, []string{undeclared}},
 		"the configuration adds it":   {"    post: {operationId: a, responses: {}}\n", []string{"--also", "a"}, nil},
-		"the configuration takes it":  {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--except", "a"}, nil},
+		"the configuration takes it":  {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--except", "a"}, []string{"except hides the Idempotency-Key that the spec declares, so a retry runs these operations again: a;"}},
 		"nothing changes anything":    {"    get: {operationId: a, responses: {}}\n", nil, nil},
 		"a read declares it":          {"    get: {operationId: a, responses: {}, " + key + "}\n", nil, []string{"reads ignore Idempotency-Key, although the spec declares it on a\n"}},
 		"a read alone declares it":    {"    get: {operationId: a, responses: {}, " + key + "}\n    put: {operationId: b, responses: {}}\n", nil, []string{undeclared, "reads ignore"}},
@@ -232,6 +235,11 @@ func TestWarnings(t *testing.T) {
 			"    post: {operationId: a, responses: {}, " + key + "}\n    put: {operationId: b, responses: {}}\n    patch: {operationId: c, responses: {}}\n",
 			[]string{"--except", "c"},
 			[]string{"these operations accept no Idempotency-Key, so a retry runs them again: b; list"},
+		},
+		"only leaves it out": {
+			"    " + key + "\n    get: {operationId: a, responses: {}}\n    put: {operationId: b, responses: {}}\n    post: {operationId: c, responses: {}}\n",
+			[]string{"--only", "a", "--except", "c"},
+			[]string{"only: these operations declare Idempotency-Key but get no code, so their keys are ignored: b;"},
 		},
 		"the configuration repeats it": {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--also", "a"}, []string{"remove a from also"}},
 		"its header has another name":  {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--header", "Request-Id"}, []string{"declares Request-Id"}},
@@ -251,6 +259,29 @@ func TestWarnings(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestSettingsForJavaClient(t *testing.T) {
+	t.Parallel()
+	args := []string{"--spec", icebergSpec, "--out", t.TempDir(), "--only", "createView,dropView"}
+	hints := []string{"optional: [CreateViewRequest.properties]", "also: [createView]"}
+	plain, complete := gen("", args...), gen("", append(args, "--optional", "CreateViewRequest.properties", "--also", "createView")...)
+	for _, hint := range hints {
+		if !strings.Contains(plain.stderr, hint) || complete.code != exitOK || strings.Contains(complete.stderr, hint) {
+			t.Errorf("%s: without the settings %+v, with them %+v", hint, plain, complete)
+		}
+	}
+}
+
+func TestBodyWithoutSchemaIsRawJSON(t *testing.T) {
+	t.Parallel()
+	out := t.TempDir()
+	r := gen("openapi: 3.1.0\ninfo: {title: T, version: '1'}\npaths:\n  /a: {post: {operationId: a, requestBody: {required: true, "+
+		"content: {application/json: {}}}, responses: {'204': {description: d}}}}\n", "--spec", "-", "--out", out, "--models", "2")
+	code, err := os.ReadFile(filepath.Join(out, "models.gen.go"))
+	if err != nil || !bytes.Contains(code, []byte("type AJSONBody = json.RawMessage")) {
+		t.Errorf("%+v, %v\n%s", r, err, code)
 	}
 }
 

@@ -2,6 +2,7 @@ package document
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"iter"
@@ -51,7 +52,8 @@ type Node struct {
 	// RawReason is set on a schema that a repair made raw JSON although the spec describes its values.
 	RawReason string
 
-	fault *Error // why the node could not be read; Check reports it, unless the node is in an example
+	overlay string // the overlay file that has added the node; File is then the main file of the spec
+	fault   *Error // why the node could not be read; Check reports it, unless the node is in an example
 }
 
 // Field is a field of an object.
@@ -163,8 +165,21 @@ func (n *Node) Strings() []string {
 // setFault records why a node could not be read. It keeps an earlier fault.
 func (n *Node) setFault(format string, args ...any) {
 	if n.fault == nil {
-		n.fault = &Error{File: n.File, Line: n.Line, Column: n.Column, Problem: fmt.Sprintf(format, args...)}
+		n.fault = n.errorf(format, args...)
 	}
+}
+
+// errorf returns an error with the position of the node.
+func (n *Node) errorf(format string, args ...any) *Error {
+	return &Error{File: n.Source(), Line: n.Line, Column: n.Column, Problem: fmt.Sprintf(format, args...)}
+}
+
+// Source returns the file to which Line and Column refer. It differs from File if an overlay has added the node.
+func (n *Node) Source() string { return cmp.Or(n.overlay, n.File) }
+
+// SetPosition gives the node the file, the line and the column of another node.
+func (n *Node) SetPosition(other *Node) {
+	n.File, n.overlay, n.Line, n.Column = other.File, other.overlay, other.Line, other.Column
 }
 
 // object returns the object in a field. It adds an empty object if the field is missing or null.

@@ -24,6 +24,8 @@ type Document struct {
 	File   string // name of the file, for messages
 	SHA256 string // digest of the file, in hexadecimal
 	Root   *Node
+	// UnmatchedTargets has an error for each target of an overlay that matches nothing.
+	UnmatchedTargets []*Error
 }
 
 // Parse reads a single file in YAML or JSON. It refuses duplicate keys, and values that JSON cannot express.
@@ -45,8 +47,19 @@ func Parse(file string, data []byte) (*Document, error) {
 // It returns an error only if data is no OpenAPI 3 spec at all. Check reports all other errors, so that a caller can first
 // remove the parts that it does not need.
 func Load(file string, data []byte) (d *Document, warnings []*Error, err error) {
+	return LoadWithOverlays(file, data, nil)
+}
+
+// LoadWithOverlays is like Load, but first applies OpenAPI Overlay files to the main file, in their order. It returns an
+// error for an invalid overlay. A target that matches nothing is only listed in Document.UnmatchedTargets.
+func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document, warnings []*Error, err error) {
 	if d, err = parseDocument(file, data); err != nil {
 		return nil, nil, err
+	}
+	for _, overlay := range overlays {
+		if err := d.applyOverlay(overlay); err != nil {
+			return nil, nil, err
+		}
 	}
 	if err := d.checkVersion(); err != nil {
 		return nil, nil, err

@@ -171,7 +171,7 @@ func (d *Document) Errorf(p Pointer, format string, args ...any) *Error {
 	n := d.Root
 	for _, token := range p.Tokens() {
 		if n = n.child(token); n != nil && n.Line > 0 {
-			e.File, e.Line, e.Column = cmp.Or(n.File, d.File), n.Line, n.Column
+			e.File, e.Line, e.Column = cmp.Or(n.Source(), d.File), n.Line, n.Column
 		}
 	}
 	return e

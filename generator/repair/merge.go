@@ -175,7 +175,7 @@ func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
 		}
 	}
 	if err != nil {
-		into.File, into.Line, into.Column = other.File, other.Line, other.Column // for the warning
+		into.SetPosition(other) // for the warning
 		m.keepRaw(p, into, err.Error())
 	}
 }

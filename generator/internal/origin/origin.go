@@ -10,4 +10,4 @@ type Position struct {
 }
 
 // Of returns the position of a node.
-func Of(n *document.Node) Position { return Position{n.File, n.Line, n.Column} }
+func Of(n *document.Node) Position { return Position{n.Source(), n.Line, n.Column} }

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const (
+	shopSpec = `openapi: 3.1.0
+info: {title: Shop, version: '1'}
+paths:
+  /orders:
+    post: {operationId: order, parameters: [{name: note, in: query}], responses: {'204': {description: done}}}
+    delete: {operationId: clear, responses: {'204': {description: done}}}
+components:
+  parameters:
+    key: {name: Idempotency-Key, in: header, schema: {type: string}}
+  schemas:
+    Item: {type: object, properties: {name: {type: string}}}
+`
+	overlayHead = "overlay: 1.0.0\ninfo: {title: Ours, version: '1'}\nactions:\n"
+	shopOverlay = overlayHead + `  - target: $.paths
+    update:
+      /gifts:
+        post:
+          operationId: give
+          parameters: [{$ref: '#/components/parameters/key'}]
+          requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/Item'}}}}
+          responses: {204: {description: done}}
+  - target: $.paths.*[?@.operationId == 'order'].parameters
+    update: {$ref: '#/components/parameters/key'}
+  - target: $.paths['/orders'].delete
+    remove: true
+  - target: $.components.schemas
+    update: {Gift: {}}
+  - target: $.components.schemas.Gift
+    copy: $.components.schemas.Item
+`
+)
+
+// newShop writes a project with a spec and overlays. The overlays are in another folder than the spec.
+func newShop(t *testing.T, overlays ...string) (folder, config string) {
+	t.Helper()
+	folder, settings := t.TempDir(), "spec: shop.yaml\nout: api\npackage: api\nmodels: 2\noverlays:\n"
+	for i, text := range overlays {
+		name := "ours/" + string(rune('a'+i)) + ".yaml"
+		writeFile(t, filepath.Join(folder, name), text)
+		settings += "  - " + name + "\n"
+	}
+	config = filepath.Join(folder, "onceberg.yaml")
+	writeFile(t, config, settings)
+	writeFile(t, filepath.Join(folder, "shop.yaml"), shopSpec)
+	return folder, config
+}
+
+func TestOverlays(t *testing.T) {
+	t.Parallel()
+	folder, config := newShop(t, shopOverlay, overlayHead+"  - {target: '$.paths[\"/gifts\"].post.operationId', update: donate}\n")
+	if r := gen("", "--config", config); r.code != exitOK || !strings.Contains(r.stdout, "2 operations") || r.stderr != "" {
+		t.Fatalf("generate: %+v", r)
+	}
+	code, err := os.ReadFile(filepath.Join(folder, "api", "server.gen.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for part, want := range map[string]bool{"DonateInput": true, "*Item": true, `query:"note"`: true, "GiveInput": false, "ClearInput": false} {
+		if strings.Contains(string(code), part) != want {
+			t.Errorf("the code has %s: %t, want %t", part, !want, want)
+		}
+	}
+	if r := gen("", "report", "--config", config); r.code != exitOK || !strings.Contains(r.stdout, "donate") {
+		t.Errorf("report: %+v", r)
+	}
+	if r := gen("", "check", "--config", config); r.code != exitOK {
+		t.Errorf("check: %+v", r)
+	}
+	if r := gen("", "check", "--config", config, "--overlays", filepath.Join(folder, "ours/a.yaml")); r.code != exitFindings {
+		t.Errorf("check without the second overlay: %+v", r)
+	}
+}
+
+func TestDiffAppliesOverlays(t *testing.T) {
+	t.Parallel()
+	folder, config := newShop(t, shopOverlay)
+	current := filepath.Join(folder, "shop.yaml")
+	r := gen(strings.Replace(shopSpec, "name: {type: string}", "name: {type: integer}", 1), "diff", "--config", config, current, "-")
+	if r.code != exitOK || !strings.Contains(r.stdout, "give") || !strings.Contains(r.stdout, "schemas.Gift") {
+		t.Errorf("a change that affects the overlay: %+v", r)
+	}
+	other := strings.Replace(shopSpec, "delete:", "put:", 1)
+	if r := gen(other, "diff", "--config", config, current, "-"); r.code != exitError || !strings.Contains(r.stderr, "a.yaml:14:13: ") {
+		t.Errorf("a target that the new spec lacks: %+v", r)
+	}
+	// The team has already adapted its overlay to the new spec.
+	if r := gen(other, "diff", "--config", config, "-", current); r.code != exitOK {
+		t.Errorf("a target that the old spec lacks: %+v", r)
+	}
+}
+
+func TestOverlayErrors(t *testing.T) {
+	t.Parallel()
+	changed := func(old, new string) string { return strings.Replace(shopOverlay, old, new, 1) }
+	for want, overlay := range map[string]string{
+		`a.yaml:14:13: "$.paths['/order'].delete" matches nothing in `:     changed("['/orders']", "['/order']"),
+		`a.yaml:19:11: "$.components.schemas.None" matches nothing`:        changed("copy: $.components.schemas.Item", "copy: $.components.schemas.None"),
+		`a.yaml:19:11: copy must match one value`:                          changed("copy: $.components.schemas.Item", "copy: $.components.schemas.*"),
+		`a.yaml:14:13: "$.paths./orders.delete" is not a JSONPath`:         changed("['/orders']", "./orders"),
+		`a.yaml:10:69: $ref "#/components/schemas/Itme" refers to a missi`: changed("schemas/Item'", "schemas/Itme'"),
+		`a.yaml:15:13: an action has no key "remvoe"`:                      changed("remove", "remvoe"),
+		`a.yaml:15:13: remove must be true or false`:                       changed("remove: true", "remove: yes"),
+		`a.yaml:14:5: the action must have exactly one of`:                 changed("remove: true", "description: d"),
+		`a.yaml:16:5: the target is an object`:                             changed("{Gift: {}}", "[Gift]"),
+		`a.yaml:17:24: duplicate key "Gift"`:                               changed("{Gift: {}}", "{Gift: {}, Gift: {}}"),
+		`a.yaml:1:10: overlay must be the version`:                         changed("1.0.0", "2.0.0"),
+		`a.yaml:1:10: an overlay has no key "openapi"`:                     shopSpec,
+		`a.yaml:3:9: actions must be a list`:                               overlayHead,
+		`a.yaml:4:5: the action has no target`:                             overlayHead + "  - remove: true\n",
+		`a.yaml:4:14: an action cannot remove the whole spec`:              overlayHead + "  - {target: $, remove: true}\n",
+		`a.yaml:21:20: "text" is not a type`:                               shopOverlay + "  - target: $..Item\n    update: {type: text}\n",
+		`a.yaml:1: the overlay is empty`:                                   "",
+	} {
+		_, config := newShop(t, overlay)
+		for _, command := range []string{"generate", "check", "report"} {
+			if r := gen("", command, "--config", config); r.code != exitError || !strings.Contains(r.stderr, want) {
+				t.Errorf("%s: %+v, want %s", command, r, want)
+			}
+		}
+	}
+	_, config := newShop(t)
+	if r := gen("", "--config", config, "--overlays", "missing.yaml"); r.code != exitError || !strings.Contains(r.stderr, "overlay: open missing.yaml") {
+		t.Errorf("a missing file: %+v", r)
+	}
+}

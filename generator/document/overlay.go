@@ -1,0 +1,209 @@
+package document
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/theory/jsonpath"
+)
+
+// This file applies OpenAPI Overlay files. oapi-codegen's loader cannot do that for us: it needs a spec that is
+// already repaired, and it loses the order of fields and their lines. We use the same library for the targets.
+
+var overlayVersion = regexp.MustCompile(`^1\.[01](\.\d+)?$`)
+
+// applyOverlay applies the actions of an overlay file in their order.
+func (d *Document) applyOverlay(path string) error {
+	root, err := readFile(path)
+	if fault, ok := errors.AsType[*Error](err); ok { // it names the file, but calls it a spec
+		fault.Problem = strings.Replace(fault.Problem, "the spec", "the overlay", 1)
+		return fault
+	} else if err != nil {
+		return fmt.Errorf("overlay: %w", err)
+	}
+	root.adopt(d.File)
+	if err := root.checkKeys("an overlay", "overlay", "info", "extends", "actions"); err != nil {
+		return err
+	}
+	version, actions := root.Get("overlay"), root.Get("actions")
+	switch {
+	case version == nil || !overlayVersion.MatchString(version.Text):
+		return cmp.Or(version, root).errorf("overlay must be the version of OpenAPI Overlay: 1.0.0 or 1.1.0")
+	case actions == nil || actions.Kind != Array:
+		return cmp.Or(actions, root).errorf("actions must be a list")
+	}
+	for _, action := range actions.Items {
+		if err := d.applyAction(action); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// adopt makes the nodes of an overlay a part of the spec's main file, so that their references start there.
+// Errors still name the overlay.
+func (n *Node) adopt(main string) {
+	n.overlay, n.File = n.File, main
+	for _, value := range n.Members() {
+		value.adopt(main)
+	}
+	for _, item := range n.Items {
+		item.adopt(main)
+	}
+}
+
+// checkKeys returns an error unless n is an object that has only known keys and extensions. A misspelled key would
+// leave the spec unchanged.
+func (n *Node) checkKeys(what string, known ...string) *Error {
+	switch {
+	case n.fault != nil:
+		return n.fault
+	case n.Kind != Object:
+		return n.errorf("%s must be an object, got %s", what, n.Kind.WithArticle())
+	}
+	for name, value := range n.Members() {
+		if !slices.Contains(known, name) && !strings.HasPrefix(name, "x-") {
+			return value.errorf("%s has no key %q; its keys are %s", what, name, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
+// checkAction returns an error unless an action has a target and one change.
+func checkAction(action *Node) *Error {
+	if err := action.checkKeys("an action", "target", "description", "update", "copy", "remove"); err != nil {
+		return err
+	}
+	update, remove := action.Get("update"), action.Get("remove")
+	changes := slices.DeleteFunc([]bool{update != nil, action.Has("copy"), remove.True()}, func(isSet bool) bool { return !isSet })
+	switch {
+	case !action.Has("target"):
+		return action.errorf("the action has no target")
+	case remove != nil && remove.Kind != Bool:
+		return remove.errorf("remove must be true or false")
+	case len(changes) != 1:
+		return action.errorf(`the action must have exactly one of update, copy and "remove: true"`)
+	case update != nil:
+		return update.fault
+	}
+	return nil
+}
+
+func (d *Document) applyAction(action *Node) *Error {
+	if err := checkAction(action); err != nil {
+		return err
+	}
+	targets, err := d.selectNodes(action.Get("target"))
+	if err != nil {
+		return err
+	}
+	if action.Get("remove").True() {
+		if slices.Contains(targets, d.Root) {
+			return action.Get("target").errorf("an action cannot remove the whole spec")
+		}
+		d.Root.removeAll(targets)
+		return nil
+	}
+	update := action.Get("update")
+	if query := action.Get("copy"); query != nil {
+		sources, err := d.selectNodes(query)
+		if err != nil || len(sources) == 0 {
+			return err
+		}
+		if len(sources) > 1 {
+			return query.errorf("copy must match one value, but %q matches %d", query.Text, len(sources))
+		}
+		update = sources[0].Clone()
+	}
+	for _, target := range targets {
+		switch {
+		case target.Kind == Array && update.Kind != Array:
+			target.Items = append(target.Items, update.Clone())
+		case target.Kind == Object && update.Kind != Object:
+			return action.errorf("the target is an object, so its update must be an object, got %s", update.Kind.WithArticle())
+		default:
+			target.merge(update.Clone())
+		}
+	}
+	return nil
+}
+
+// selectNodes returns the nodes that a JSONPath query matches. If there are none, it adds an error to d.UnmatchedTargets.
+func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
+	if query.fault != nil {
+		return nil, query.fault
+	}
+	path, err := jsonpath.Parse(strings.TrimSpace(query.Str()))
+	if err != nil {
+		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as $.paths['/v1/config'].get: %v", query.Text, err)
+	}
+	var nodes []*Node
+	matches := path.SelectLocated(d.Root.plain()).Deduplicate()
+	matches.Sort()
+	for _, match := range matches {
+		nodes = append(nodes, d.Lookup(Pointer(match.Path.Pointer())))
+	}
+	if len(nodes) == 0 {
+		d.UnmatchedTargets = append(d.UnmatchedTargets, query.errorf("%q matches nothing in %s", query.Text, d.File))
+	}
+	return nodes, nil
+}
+
+// plain returns the node as a value of encoding/json, which package jsonpath needs.
+func (n *Node) plain() any {
+	switch n.Kind {
+	case Object:
+		members := make(map[string]any, len(n.Fields))
+		for name, value := range n.Members() {
+			members[name] = value.plain()
+		}
+		return members
+	case Array:
+		elements := make([]any, len(n.Items))
+		for i, item := range n.Items {
+			elements[i] = item.plain()
+		}
+		return elements
+	case String:
+		return n.Text
+	case Number:
+		return json.Number(n.Text)
+	case Bool:
+		return n.True()
+	}
+	return nil
+}
+
+// merge merges an object into an object, and appends a list to a list. Any other update replaces n.
+func (n *Node) merge(update *Node) {
+	if n.Kind != update.Kind || n.Kind != Object && n.Kind != Array {
+		*n = *update
+		return
+	}
+	n.fault = cmp.Or(n.fault, update.fault)
+	n.Items = append(n.Items, update.Items...)
+	for name, value := range update.Members() {
+		if existing := n.Get(name); existing != nil {
+			existing.merge(value)
+		} else {
+			n.Set(name, value)
+		}
+	}
+}
+
+// removeAll removes nodes from n, at any depth.
+func (n *Node) removeAll(nodes []*Node) {
+	n.Fields = slices.DeleteFunc(n.Fields, func(f Field) bool { return slices.Contains(nodes, f.Value) })
+	n.Items = slices.DeleteFunc(n.Items, func(item *Node) bool { return slices.Contains(nodes, item) })
+	for _, value := range n.Members() {
+		value.removeAll(nodes)
+	}
+	for _, item := range n.Items {
+		item.removeAll(nodes)
+	}
+}
