@@ -1,0 +1,110 @@
+//go:build corpus
+
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/upstream"
+)
+
+// serveFile is a Go file with the imports and the lines that gen init has printed.
+const serveFile = "package main\n\nimport (\n\t\"context\"\n%s\n)\n\nfunc serve(ctx context.Context) error {\n%s\n}\n"
+
+// TestCorpusMaintainersYear starts with Iceberg 1.11.0, adds an endpoint in an overlay, and updates the spec twice. The
+// maintainer only runs go generate. After each step, the program in testdata/year retries each keyed operation.
+func TestCorpusMaintainersYear(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	r := gen("", "init", "--generate", "--dir", folder, "--spec", upstream.Path(t, "iceberg-1.11.0.yaml"))
+	if r.code != exitOK {
+		t.Fatalf("%+v", r)
+	}
+	printed := strings.Split(r.stdout, "\n\n")
+	writeFile(t, filepath.Join(folder, "serve.go"), fmt.Sprintf(serveFile, printed[1], printed[2]))
+	copyFile := func(from, to string) { writeFile(t, filepath.Join(folder, to), readText(t, from)) }
+	copyFile("testdata/year/main.go", "main.go")
+	config := filepath.Join(folder, "onceberg.yaml")
+
+	var known []string
+	for _, step := range []struct {
+		name   string
+		change func()
+		added  string // a keyed operation that the step adds
+	}{
+		{"Iceberg 1.11.0", func() {}, "updateTable"},
+		{"own endpoint", func() {
+			copyFile("testdata/year/ours.yaml", "ours.yaml")
+			writeFile(t, config, readText(t, config)+"\noverlays: [ours.yaml]\n")
+		}, "compactTable"},
+		{"today's spec", func() { copyFile(upstream.Path(t, upstream.Files[0]), "rest-catalog-open-api.yaml") }, "unregisterTable"},
+		{"proposal 17543", func() { copyFile(upstream.Path(t, "corpus/prs/pr17543.yaml"), "rest-catalog-open-api.yaml") }, "dropTableV2"},
+	} {
+		step.change()
+		runGo(t, folder, "generate", "./...")
+		// Inlining and debug information take much of the time to compile generated code.
+		replayed := strings.Fields(runGo(t, folder, "run", "-ldflags=-s", "-gcflags=example.com/...=-l -dwarf=false", "."))
+		if keyed := keyedOperations(t, config); !slices.Equal(replayed, keyed) {
+			t.Fatalf("%s: replayed %v, want %v", step.name, replayed, keyed)
+		}
+		if slices.Contains(known, step.added) {
+			t.Errorf("%s: %s is not new", step.name, step.added)
+		}
+		for _, id := range append(known, step.added) {
+			if !slices.Contains(replayed, id) {
+				t.Errorf("%s: %s is not replayed", step.name, id)
+			}
+		}
+		known = replayed
+	}
+}
+
+// keyedOperations returns the operations with a key in gen report.
+func keyedOperations(t *testing.T, config string) (ids []string) {
+	t.Helper()
+	var report struct {
+		Operations []struct {
+			ID         string
+			Idempotent bool
+		}
+	}
+	r := gen("", "report", "--format", "json", "--config", config)
+	if err := json.Unmarshal([]byte(r.stdout), &report); err != nil {
+		t.Fatalf("%v: %+v", err, r)
+	}
+	for _, op := range report.Operations {
+		if op.Idempotent {
+			ids = append(ids, op.ID)
+		}
+	}
+	return ids
+}
+
+// runGo runs the go command in a module, and returns its standard output.
+func runGo(t *testing.T, folder string, args ...string) string {
+	t.Helper()
+	var problems strings.Builder
+	cmd := exec.CommandContext(t.Context(), "go", args...)
+	cmd.Dir, cmd.Env, cmd.Stderr = folder, append(os.Environ(), "GOWORK=off"), &problems
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go %v: %v\n%s", args, err, &problems)
+	}
+	return string(out)
+}
+
+func readText(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
