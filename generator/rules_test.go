@@ -1,0 +1,230 @@
+package generator_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/emit"
+	"github.com/onceberg/onceberg/generator/report"
+)
+
+// catalog is a small extension of Iceberg's spec. KEYED, body(X) and returns(X) are expanded by catalogSpec.
+const catalog = `openapi: 3.1.0
+info: {title: Catalog, version: '1'}
+paths:
+  /v2/{prefix}/namespaces/{ns}/tables:
+    parameters: [PREFIX, NS]
+    post: {operationId: makeTable, KEYED, body(Named), returns(Table)}
+  /v2/{prefix}/namespaces/{ns}/tables/{name}:
+    parameters: [PREFIX, NS, NAME]
+    get: {operationId: getTable, returns(Table)}
+    post: {operationId: commit, KEYED, body(Commit), returns(Committed)}
+    delete: {operationId: removeTable, KEYED, EMPTY}
+  /v2/{prefix}/namespaces/{ns}/tables/{name}/purge:
+    parameters: [PREFIX, NS, NAME]
+    post: {operationId: purgeTable, KEYED, EMPTY}
+  /v2/{prefix}/namespaces/{ns}/indexes:
+    parameters: [PREFIX, NS]
+    post: {operationId: createIndex, KEYED, body(Named), returns(Index)}
+  /v2/{prefix}/namespaces/{ns}/indexes/{name}:
+    parameters: [PREFIX, NS, NAME]
+    get: {operationId: loadIndex, returns(Index)}
+    put: {operationId: updateIndex, KEYED, body(Commit), returns(Index)}
+    delete: {operationId: dropIndex, KEYED, EMPTY}
+  /v2/{prefix}/jobs:
+    parameters: [PREFIX]
+    post: {operationId: createJob, KEYED, body(Named), returns(Named)}
+  /v2/{prefix}/jobs/{id}:
+    parameters: [PREFIX, {name: id, in: path, required: true, schema: {type: string}}]
+    get: {operationId: loadJob, returns(Named)}
+    delete: {operationId: dropJob, KEYED, EMPTY}
+components:
+  schemas:
+    Named: {properties: {name: {type: string}}}
+    Commit: {properties: {requirements: {type: array}, updates: {type: array}}}
+    Committed: {properties: {metadata: {type: object}, table-location: {type: string}}}
+    Table: {allOf: [{$ref: '#/components/schemas/Committed'}, {properties: {etag: {type: string}}}]}
+    Index: {properties: {metadata: {properties: {table-uuid: {type: string}, index-uuid: {type: string}, id: {type: string}}}}}
+`
+
+// catalogSpec returns the catalog after pairs of replacements.
+func catalogSpec(replacements ...string) []byte {
+	const parameter, content = ", in: path, required: true, schema: {type: string}}", "content: {application/json: {schema: {$ref: '#/components/schemas/"
+	return []byte(strings.NewReplacer(
+		"PREFIX", "{name: prefix"+parameter, "NS", "{name: ns"+parameter, "NAME", "{name: name"+parameter,
+		"KEYED", "parameters: [{name: Idempotency-Key, in: header, schema: {type: string}}]", "EMPTY", "responses: {'204': {description: ok}}",
+		"body(", "requestBody: {"+content, "),", "'}}}},", "returns(", "responses: {'200': {description: ok, "+content, ")}", "'}}}}}}",
+	).Replace(strings.NewReplacer(replacements...).Replace(catalog)))
+}
+
+func catalogConfig(t *testing.T, settings string) generator.Config {
+	t.Helper()
+	c := generator.DefaultConfig()
+	if err := yaml.Unmarshal([]byte("spec: catalog.yaml\n"+settings), &c); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestRules(t *testing.T) {
+	t.Parallel()
+	const none = "no rule"
+	for name, c := range map[string]struct {
+		replacements []string
+		settings     string
+		want         map[string]string // the column RULE of the report
+	}{
+		"plain shapes": {want: map[string]string{
+			"makeTable": "create, reads getTable", "commit": "commit, reads getTable", "removeTable": "drop, reads getTable",
+			"createIndex": "create, reads loadIndex by index-uuid (derived)", "updateIndex": "update, reads loadIndex by index-uuid (derived)",
+			"dropIndex": "drop, reads loadIndex by index-uuid (derived)", "dropJob": "drop, reads loadJob (derived)",
+			"purgeTable": none, "createJob": none,
+		}},
+		"another base path": {replacements: []string{"/v2/", "/api/catalog/v3/"}, want: map[string]string{"commit": "commit, reads getTable"}},
+		"raw schemas":       {settings: "raw: [Index, Commit]", want: map[string]string{"updateIndex": "update, reads loadIndex by index-uuid (derived)"}},
+		"only the UUID of a parent": {
+			replacements: []string{"index-uuid", "other"}, want: map[string]string{"dropIndex": "drop, reads loadIndex (derived)"},
+		},
+		"the loads are left out": {
+			settings: "only: [makeTable, removeTable, dropIndex]", want: map[string]string{"makeTable": none, "removeTable": none, "dropIndex": none},
+		},
+		"below v1 the load may be elsewhere": {
+			replacements: []string{"/v2/", "/v1/"}, settings: "only: [removeTable]",
+			want: map[string]string{"removeTable": "drop, reads /v1/{prefix}/namespaces/{namespace}/tables/{table}"},
+		},
+		"the load has another version": {
+			replacements: []string{"/v2/{prefix}/namespaces/{ns}/tables:", "/v3/{prefix}/namespaces/{ns}/tables:"}, want: map[string]string{"makeTable": none},
+		},
+		"the name has moved": {replacements: []string{"{name: {type", "{title: {type"}, want: map[string]string{"makeTable": none, "createIndex": none}},
+		"the load returns no table": {
+			replacements: []string{"getTable, returns(Table)", "getTable, returns(Named)"}, want: map[string]string{"makeTable": none, "removeTable": none},
+		},
+		"segments after the prefix": {
+			replacements: []string{"/{prefix}/namespaces", "/{prefix}/trash/namespaces", "components:\n  schemas:", "components:\n  schemas:\n    IcebergErrorResponse: {type: object}"},
+			want:         map[string]string{"removeTable": "drop, reads getTable (derived)"},
+		},
+		"another API with the same shape": {
+			replacements: []string{"/{prefix}", "", "[PREFIX, ", "[", "[PREFIX]", "[]"}, want: map[string]string{"removeTable": none, "dropIndex": none},
+		},
+		"stated": {
+			settings: "rules: {purgeTable: {effect: drop, load: getTable}, dropIndex: {effect: drop, load: loadIndex, uuid: id}, commit: {effect: unknown}}",
+			want: map[string]string{
+				"purgeTable": "drop, reads getTable (stated)", "dropIndex": "drop, reads loadIndex by id (stated)", "commit": "unknown (stated)",
+			},
+		},
+		"stated for an operation that is left out": {
+			settings: "only: [dropJob, loadJob, getTable]\nrules: {purgeTable: {effect: drop, load: getTable}}", want: map[string]string{"dropJob": "drop, reads loadJob (derived)"},
+		},
+	} {
+		a, err := generator.Analyze(catalogSpec(c.replacements...), catalogConfig(t, c.settings))
+		var text strings.Builder
+		if err != nil || report.New(a).WriteText(&text) != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		for id, want := range c.want {
+			hasRule := func(line string) bool {
+				return strings.Contains(line, " "+id+" ") && strings.HasSuffix(line, "  "+want)
+			}
+			if !slices.ContainsFunc(strings.Split(text.String(), "\n"), hasRule) {
+				t.Errorf("%s: want the rule %q for %s in\n%s", name, want, id, &text)
+			}
+			isNamed := strings.Contains(strings.Join(a.Warnings, "\n"), id+" has no rule, because ")
+			if isNamed != (want == none && !strings.HasPrefix(name, "another API")) {
+				t.Errorf("%s: %s has the rule %q, and the warnings are %q", name, id, want, a.Warnings)
+			}
+		}
+	}
+}
+
+func TestGeneratedCodeHasTheRules(t *testing.T) {
+	t.Parallel()
+	_, files, err := generator.Render(catalogSpec(), catalogConfig(t, ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	code := string(files[slices.IndexFunc(files, func(f emit.File) bool { return f.Name == "operations.gen.go" })].Text)
+	for _, want := range []string{
+		`{Effect: "commit", Name: "path", Load: "/v2/{prefix}/namespaces/{ns}/tables/{name}", Returns: []string{"metadata", "table-location"}}`,
+		`{Effect: "create", Name: "body", Load: "/v2/{prefix}/namespaces/{ns}/indexes/{name}", UUID: "index-uuid", Returns: []string{"*"}}`,
+		`{Effect: "unknown"}`,
+	} {
+		if !strings.Contains(code, "Rule: &runtime.Rule"+want) {
+			t.Errorf("the code lacks the rule %s:\n%s", want, code)
+		}
+	}
+}
+
+func TestInvalidRules(t *testing.T) {
+	t.Parallel()
+	for rule, want := range map[string]string{
+		"purgetable: {effect: unknown}":                           `rules: the spec has no operation "purgetable"; did you mean "purgeTable"?`,
+		"purgeTable: {}":                                          `rules: purgeTable: effect: "" is not one of unknown, create,`,
+		"purgeTable: {effect: delete}":                            `rules: purgeTable: effect: "delete" is not one of`,
+		"purgeTable: {effect: none}":                              "rules: purgeTable: effect: none is for operations without a key",
+		"purgeTable: {effect: unknown, load: getTable}":           "rules: purgeTable: effect: unknown allows no load",
+		"getTable: {effect: unknown}":                             "rules: getTable: it is a GET",
+		"purgeTable: {effect: drop}":                              "rules: purgeTable: load: missing",
+		"purgeTable: {effect: drop, load: gettable}":              `rules: purgeTable: load: the spec has no operation "gettable"`,
+		"purgeTable: {effect: drop, load: commit}":                "rules: purgeTable: load: commit is a POST",
+		"purgeTable: {effect: drop, load: loadIndex}":             "rules: purgeTable: load: a request to /namespaces/{ns}/tables/{name}/purge with the name in path cannot",
+		"purgeTable: {effect: drop, load: getTable, name: query}": `rules: purgeTable: name: "query" is not one of path, body,`,
+		"purgeTable: {effect: commit, load: getTable}":            `rules: purgeTable: the body of purgeTable has no member "updates"`,
+		"updateIndex: {effect: commit, load: loadIndex}":          "rules: updateIndex: effect: commit with the name in path is not possible",
+		"dropIndex: {effect: drop, load: loadIndex, uuid: x}":     `rules: dropIndex: uuid: the response of loadIndex has no member "x"`,
+	} {
+		config := catalogConfig(t, "rules: {"+rule+"}")
+		if _, err := generator.Analyze(catalogSpec(), config); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%s: error %v, want %s", rule, err, want)
+		}
+		// The rule may fit the other spec of a comparison.
+		if _, err := generator.AnalyzeForComparison(catalogSpec(), config); err != nil {
+			t.Errorf("%s: %v", rule, err)
+		}
+	}
+}
+
+func TestDiffShowsRules(t *testing.T) {
+	t.Parallel()
+	config := catalogConfig(t, "rules: {purgeTable: {effect: drop, load: getTable}}")
+	old, oldErr := generator.AnalyzeForComparison(catalogSpec("purgeTable", "wipe", "createJob", "start", "get: {operationId: loadJob, returns(Named)}", ""), config)
+	updated, err := generator.AnalyzeForComparison(catalogSpec(), config)
+	var text strings.Builder
+	if oldErr != nil || err != nil || report.Compare(old, updated).WriteText(&text) != nil {
+		t.Fatal(oldErr, err)
+	}
+	const want = "Rules:\npurgeTable: drop, reads getTable (stated)\ncreateJob: no rule\ndropJob: no rule -> drop, reads loadJob (derived)\n\n"
+	if !strings.Contains(text.String(), want) {
+		t.Errorf("want %q in\n%s", want, &text)
+	}
+}
+
+// An update of onceberg's own spec must reach runtime.IcebergOperations, and no other output may touch that table.
+func TestRuntimeTableFollowsThePackageGenerated(t *testing.T) {
+	t.Parallel()
+	root, config := t.TempDir(), catalogConfig(t, "")
+	table, outdated := filepath.Join(root, "runtime", emit.RuntimeTableFile), "// Code generated by onceberg\npackage runtime\n"
+	if os.Mkdir(filepath.Dir(table), 0o700) != nil || os.WriteFile(table, []byte(outdated), 0o600) != nil {
+		t.Fatal("cannot write", table)
+	}
+	for _, out := range []string{"other", "generated"} {
+		config.Out = filepath.Join(root, out)
+		stale, err := generator.Check(catalogSpec(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := generator.Generate(catalogSpec(), config); err != nil {
+			t.Fatal(err)
+		}
+		text, err := os.ReadFile(table)
+		isStale := slices.Contains(stale, emit.StaleFile{Name: filepath.Join("..", "runtime", emit.RuntimeTableFile), Why: emit.Differs})
+		if isOwn := out == "generated"; err != nil || isStale != isOwn || strings.Contains(string(text), `{ID: "dropIndex"`) != isOwn {
+			t.Errorf("%s: stale files %v, error %v, table:\n%s", out, stale, err, text)
+		}
+	}
+}
