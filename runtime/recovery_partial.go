@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
@@ -24,6 +25,16 @@ func (p partialRecovery) traits() traits {
 
 // lossFacts never calls a creation safe to repeat. A missing object proves nothing, because a rival may have dropped it.
 func (p partialRecovery) lossFacts(k *keyedRequest) verdict.LossFacts { return p.opaque().lossFacts(k) }
+
+// findLostAttempt accepts an unchanged object as proof only if reads cannot lag. An old copy of a dropped object would
+// let the retry drop a new object of the same name.
+func (p partialRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) finding {
+	found := p.ruleRecovery.findLostAttempt(ctx, k)
+	if !p.g.cfg.ConsistentReads && isOneOf(found.Trace, verdict.Unchanged, verdict.SameFile) {
+		found.Trace = verdict.NoProof
+	}
+	return found
+}
 
 func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCheck {
 	check := p.ruleRecovery.checkReplay(k, o)

@@ -155,7 +155,7 @@ func (r reader) targetsOf(point *entry.Point) iter.Seq[readTarget] {
 // caller's request. The result is nil if that URL does not end with the path of the operation.
 func (r reader) newRead(ctx context.Context, caller *http.Request, original *url.URL, path string) *http.Request {
 	base, _, ok := r.state.splitPath(original)
-	target, err := url.ParseRequestURI(base + path)
+	target, err := url.ParseRequestURI(r.baseFor(base, path) + path)
 	if !ok || err != nil {
 		return nil
 	}
