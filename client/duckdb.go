@@ -77,27 +77,37 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 	if !mayRunAgain {
 		subjects = r.subjectsOf(body)
 	}
+	start := l.options.Clock.Now()
 	for i := range subjects {
-		subjects[i].before, _ = r.load(ctx, subjects[i].path) // after an error, the subject counts as changed
+		subjects[i].before, _ = r.load(ctx, subjects[i].path) // see mayBeAsBefore for an error
 	}
 	l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
 	response, err := l.send()
 	if err == nil || !l.mayHaveApplied || !l.duckDBRepeats() || !mayRunAgain && subjects == nil {
 		return response, err
 	}
+	return nil, l.checkRepetition(r, subjects, start, body, err)
+}
+
+// checkRepetition returns the error for a mutation that has failed with cause. It has the reason ErrUnresolved,
+// which lets DuckDB repeat the mutation, unless a load shows that the repetition could destroy newer work.
+func (l *retryLoop) checkRepetition(r *reader, subjects []subject, start time.Time, body []byte, cause error) error {
+	ctx := l.request.Context()
 	for _, s := range subjects {
-		now, loadErr := r.load(ctx, s.path)
-		if loadErr != nil && !isDenied(loadErr) {
-			now, loadErr = r.load(ctx, s.path)
+		now, err := r.load(ctx, s.path)
+		if err != nil && !isDenied(err) {
+			now, err = r.load(ctx, s.path)
 		}
-		if loadErr != nil {
-			return nil, l.newError(l.attempts, loadErr, causeOf(err))
-		}
-		if !now.isUnchanged(s.before, l.standard.ID, body) && (s.isInEffect == nil || !s.isInEffect(now)) {
-			return nil, err
+		switch {
+		case err != nil && !isDenied(err) && !s.before.exists(): // a table that never loads must still be dropped
+		case err != nil:
+			return l.newError(l.attempts, err, causeOf(cause))
+		case !s.before.exists() && now.mayBeAsBefore(start), now.isUnchanged(s.before, l.standard.ID, body):
+		case s.isInEffect == nil || !s.isInEffect(now):
+			return cause
 		}
 	}
-	return nil, l.unresolved(nil, err)
+	return l.unresolved(nil, cause)
 }
 
 // subject is an object that a mutation changes.
@@ -113,8 +123,16 @@ func (o loadedObject) isUnchanged(before loadedObject, operation string, body []
 	return footprint != "" && footprint == before.footprint(operation, body) && bytes.Equal(o.Location, before.Location)
 }
 
+// mayBeAsBefore replaces isUnchanged if the load before the mutation has failed, or was too old to have the
+// object. It reports whether the object exists and was not created after start. A namespace has no age.
+func (o loadedObject) mayBeAsBefore(start time.Time) bool {
+	return o.Namespace != nil || iceberg.ExistedBefore(o.Metadata, start)
+}
+
+func (o loadedObject) exists() bool { return o.Location != nil || o.Namespace != nil }
+
 func (o loadedObject) footprint(operation string, body []byte) string {
-	if o.Location == nil && o.Namespace == nil {
+	if !o.exists() {
 		return ""
 	}
 	return commitcheck.Object{Location: o.Location, Metadata: o.Metadata, Properties: o.Properties}.Footprint(operation, body)

@@ -106,5 +106,11 @@ func (c *Commit) IsRecognizable() bool {
 	return len(c.snapshots) > 0 || c.creates && c.assignedUUID != ""
 }
 
+// FitsAnyTable reports whether the commit has updates, but requires neither a UUID, nor a snapshot of a ref, nor
+// that its table does not exist. A new table of the same name would then accept it too.
+func (c *Commit) FitsAnyTable() bool {
+	return len(c.actions) > 0 && c.assertedUUID == "" && len(c.assertedRefs) == 0 && !c.creates
+}
+
 // Creates reports whether the commit requires that its table does not exist.
 func (c *Commit) Creates() bool { return c.creates }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -20,8 +21,17 @@ type Attempts struct {
 
 // ConfirmsRefusal reports whether a client may delete the files of a commit that the catalog has
 // refused. Even the refusal of a first attempt needs this check, because gateways repeat requests.
-// load is as for [Request.Resolve].
+// load is as for [Request.Resolve]. It may return an old version of a table, as a replica does: if an earlier
+// attempt may have been applied, only a version that is newer than the writer's confirms the refusal.
 func (r *Request) ConfirmsRefusal(attempts Attempts, load func(Change) (metadata []byte, err error)) (bool, error) {
+	if !r.IsRecognizable() && !r.Start.IsZero() && attempts.MayHaveApplied {
+		return r.isOutdated(load)
+	}
+	return r.usesNoFiles(attempts, load)
+}
+
+// usesNoFiles reports whether no table uses a file of the refused request, and no running attempt can change that.
+func (r *Request) usesNoFiles(attempts Attempts, load func(Change) (metadata []byte, err error)) (bool, error) {
 	isFinal := !attempts.MayHaveApplied
 	for _, change := range r.Changes {
 		if !change.Commit.IsRecognizable() {
@@ -47,24 +57,48 @@ func (r *Request) ConfirmsRefusal(attempts Attempts, load func(Change) (metadata
 	return isFinal, nil
 }
 
+// isOutdated reports whether any table fails a requirement; see [Commit.isOutdated].
+func (r *Request) isOutdated(load func(Change) (metadata []byte, err error)) (bool, error) {
+	for _, change := range r.Changes {
+		metadata, err := load(change)
+		if err != nil || metadata == nil {
+			return false, err
+		}
+		if isOutdated, err := change.Commit.isOutdated(metadata); isOutdated || err != nil {
+			return isOutdated, err
+		}
+	}
+	return false, nil
+}
+
 // isAbsent reports whether a table uses no file of a refused commit.
 func (c *Commit) isAbsent(metadata []byte, attempts Attempts) (bool, error) {
 	result, err := c.Check(metadata)
-	if err != nil || result.State != Unknown || result.Partial {
-		return result.State == NotApplied, err
+	if err != nil || result.State == Applied || result.Partial {
+		return false, err
 	}
-	if !result.KeepFiles { // another table has the name
+	if result.State == Unknown && !result.KeepFiles { // another table has the name
 		return !attempts.MayHaveApplied || attempts.AreKnown, nil
 	}
 	t, err := parseTable(metadata)
-	if err != nil {
+	switch {
+	case err != nil:
 		return false, err
+	case attempts.IsConflict && !attempts.AreKnown && c.isBehindBase(t): // the commit itself may be the conflict
+		return false, nil
+	case result.State == NotApplied:
+		return true, nil
 	}
-	// The history has a gap, as always in Nessie. Only a later snapshot can have inherited the files.
-	return !slices.ContainsFunc(c.snapshots, func(added snapshot) bool {
+	return !c.mayBeInGap(t, attempts), nil
+}
+
+// mayBeInGap reports whether a table may use the commit's files although its history has a gap, as always in
+// Nessie. Only a later snapshot can have inherited the files.
+func (c *Commit) mayBeInGap(t *table, attempts Attempts) bool {
+	return slices.ContainsFunc(c.snapshots, func(added snapshot) bool {
 		isLater := func(s snapshot) bool { return s.Time >= added.Time }
 		return t.mentions(*added.ID) || !attempts.AreKnown && slices.ContainsFunc(t.Snapshots, isLater)
-	}), nil
+	})
 }
 
 // assertedMembers maps requirements to the members of the metadata that they assert.
@@ -74,20 +108,29 @@ var assertedMembers = map[string]string{
 	"assert-default-sort-order-id": "default-sort-order-id",
 }
 
-// isOutdated reports whether a table fails a requirement, so that a running attempt must fail too.
+// isOutdated reports whether a table fails a requirement, so that a running attempt must fail too. A version
+// of the table that may be older than the commit's base fails requirements too, but proves nothing.
 func (c *Commit) isOutdated(metadata []byte) (bool, error) {
+	t, err := parseTable(metadata)
+	if err != nil || c.creates || c.mayBeOlderThanBase(t) {
+		return err == nil && c.creates, err
+	}
 	e := &effects{decoded: map[string]value{}}
 	if err := json.Unmarshal(metadata, &e.members); err != nil {
 		return false, fmt.Errorf("commitcheck: invalid table metadata: %w", err)
 	}
 	// Further changes of the table assert the results of the first change.
-	return c.creates || slices.ContainsFunc(decodeValue([]byte(c.texts[0])).get("requirements").elements(), func(requirement value) bool {
-		var have, want string
-		if kind := strings.ToLower(requirement.get("type").text()); kind == "assert-ref-snapshot-id" {
-			have, want = e.head(requirement.get("ref").text()), requirement.get("snapshot-id").text()
-		} else {
-			have, want = e.member(assertedMembers[kind]).text(), requirement.get(strings.TrimPrefix(kind, "assert-")).text()
+	return slices.ContainsFunc(decodeValue([]byte(c.texts[0])).get("requirements").elements(), func(requirement value) bool {
+		kind := strings.ToLower(requirement.get("type").text())
+		if kind == "assert-ref-snapshot-id" {
+			have, want := e.head(requirement.get("ref").text()), requirement.get("snapshot-id").text()
+			id, err := strconv.ParseInt(want, 10, 64)
+			knowsBase := len(c.snapshots) > 0 || err != nil || t.mentions(id)
+			return have != "" && have != want && knowsBase
 		}
-		return have != "" && have != want
+		// New schemas, specs and orders get higher IDs, so a lower ID may be that of an older version.
+		have, haveErr := strconv.Atoi(e.member(assertedMembers[kind]).text())
+		want, wantErr := strconv.Atoi(requirement.get(strings.TrimPrefix(kind, "assert-")).text())
+		return haveErr == nil && wantErr == nil && have > want
 	}), nil
 }

@@ -42,3 +42,32 @@ func TestConfirmsRefusal(t *testing.T) {
 		}
 	}
 }
+
+// The commit appends snapshot 30 to snapshot 20. A replica may return any older version of the table.
+func TestOldTableConfirmsNoRefusal(t *testing.T) {
+	t.Parallel()
+	for _, step := range []int64{0, 1} { // format version 1 has no sequence numbers
+		first, second := snapshot(10, -1, step), snapshot(20, 10, 2*step)
+		commit := replace(appendCommit(30, 20, 3*step), `"manifest`, `"timestamp-ms":100,"manifest`)
+		request, err := commitcheck.ParseUpdateTable([]byte(commit))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, c := range map[string]struct {
+			metadata                  string
+			afterConflict, afterDoubt bool
+		}{
+			"without the parent":   {with(`"current-snapshot-id":10,"last-updated-ms":200`, table(step, first)), false, false},
+			"before main moved":    {with(`"current-snapshot-id":10,"last-updated-ms":99`, table(2*step, first, second)), true, false},
+			"after a rollback":     {with(`"current-snapshot-id":10,"last-updated-ms":101`, table(2*step, first, second)), true, true},
+			"after a rival append": {with(`"current-snapshot-id":31,"last-updated-ms":101`, table(3*step, first, second, snapshot(31, 20, 3*step))), true, true},
+		} {
+			for attempts, want := range map[commitcheck.Attempts]bool{{IsConflict: true}: c.afterConflict, {MayHaveApplied: true}: c.afterDoubt} {
+				got, err := request.ConfirmsRefusal(attempts, func(commitcheck.Change) ([]byte, error) { return []byte(c.metadata), nil })
+				if got != want || err != nil {
+					t.Errorf("%s, step %d, after %+v: %t, %v", name, step, attempts, got, err)
+				}
+			}
+		}
+	}
+}

@@ -168,15 +168,23 @@ func (s commitState) presence() verdict.Presence {
 		return verdict.InPart
 	case s.Superseded:
 		return verdict.Superseded
-	case s.State == commitcheck.NotApplied:
-		return verdict.Absent
 	case s.KeepFiles && !s.confirmsRefusal(commitcheck.Attempts{}):
 		return verdict.Hidden
+	case s.isBehind():
+		return verdict.Behind
+	case s.State == commitcheck.NotApplied:
+		return verdict.Absent
 	}
 	return verdict.Unproven
 }
 
-// failsRequirement reports whether an attempt that still runs must fail.
+// isBehind reports whether the tables lack the commit, but are too old to confirm a conflict.
+func (s commitState) isBehind() bool {
+	isSameTable := s.State == commitcheck.NotApplied || s.KeepFiles
+	return isSameTable && s.last.result == verdict.ReadFound && !s.confirmsRefusal(commitcheck.Attempts{IsConflict: true})
+}
+
+// failsRequirement reports whether the tables have moved on without the commit. An attempt that still runs must then fail.
 func (s commitState) failsRequirement() bool {
 	return s.confirmsRefusal(commitcheck.Attempts{MayHaveApplied: true})
 }

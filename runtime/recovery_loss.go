@@ -20,7 +20,8 @@ import (
 // needed only in two-phase mode. A commit can be found in its table. For a drop, a rename and other
 // requests that must not run twice, the guard compares the object before and after the attempt.
 
-// firstState describes the start of the first attempt. The reservation keeps it as store.Claim.Audit.
+// firstState describes the start of the first attempt. The reservation keeps it as store.Claim.Audit. If no read
+// has returned the object before the attempt, a later read may supply it; see recovery_identity.go.
 type firstState struct {
 	start  int64  // in Unix milliseconds, by the clock of the node
 	before string // see fingerprint
@@ -42,6 +43,17 @@ func firstStateOf(k *keyedRequest) (s firstState) {
 	return s
 }
 
+func (s firstState) String() string { return fmt.Sprintf(evidenceFormat, s.start, s.before, s.file) }
+
+// replaceFirstState changes the evidence that the attempt leaves for its retry.
+func replaceFirstState(k *keyedRequest, s firstState) {
+	if strings.HasPrefix(k.claim.Audit, unobservedMark) {
+		k.claim.Audit = unobservedMark + s.String()
+	} else {
+		k.claim.Audit = s.String()
+	}
+}
+
 func (r *ruleRecovery) collectEvidence(k *keyedRequest) string {
 	if !r.state.position.canRead {
 		return ""
@@ -50,7 +62,11 @@ func (r *ruleRecovery) collectEvidence(k *keyedRequest) string {
 		path, _ := r.objectPaths()
 		r.before = r.read(path)
 	}
-	return fmt.Sprintf(evidenceFormat, r.g.cfg.Now().UnixMilli(), r.fingerprint(k, r.before), fileDigest(k, r.before))
+	first := firstState{r.g.cfg.Now().UnixMilli(), r.fingerprint(k, r.before), fileDigest(k, r.before)}
+	if failsToLoad(r.before) {
+		first.file = unreadableFile
+	}
+	return first.String()
 }
 
 func (r *ruleRecovery) isSafeToRepeat() bool {
@@ -92,6 +108,9 @@ func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) 
 		return a, a, false
 	}
 	isSlow, request := time.Since(k.startedAt) > slowAttempt, r.parseCommit()
+	if request != nil && a.classify(true) == resultUnknown {
+		r.rememberTables(k, request)
+	}
 	if request == nil || !request.IsRecognizable() {
 		return r.verifyChange(ctx, k, a, verdict.FailureFacts{IsSlow: isSlow, IsCommit: request != nil})
 	}
@@ -109,6 +128,7 @@ func (r *ruleRecovery) verifyChange(
 	}
 	found := r.inspect(ctx, k)
 	facts.IsSilent, facts.MayStillRun, facts.SafeToRepeat, facts.Evidence = a.succeeded, a.mayRunFor > 0, r.isSafeToRepeat(), found.Evidence
+	facts.IsUncheckedDrop = r.isDrop() && (found.Read == verdict.ReadFailed || found.Read == verdict.ReadMissing && r.before.result == verdict.ReadMissing)
 
 	switch v := verdict.AfterFailure(facts); v.Action {
 	case verdict.Succeed:
@@ -132,7 +152,9 @@ func (r *ruleRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) fin
 	if !isFinal {
 		return r.inspect(ctx, k)
 	}
-	found.Creates, found.Unobserved = r.creates(r.parseCommit()), isLossUnobserved(k)
+	request := r.parseCommit()
+	found.Creates, found.Unobserved = r.creates(request), isLossUnobserved(k)
+	found.MayBeOtherTable = found.Trace == verdict.NoProof && len(unboundChanges(request)) > 0
 	return found
 }
 
@@ -171,7 +193,10 @@ func (r *ruleRecovery) inspect(ctx context.Context, k *keyedRequest) (found find
 		found.Creates, found.Read = true, r.readPatiently(path).result
 	} else if first := firstStateOf(k); first.before != "" {
 		found = r.inspectObject(ctx, k, first)
+	} else if r.isDrop() && first.start != 0 {
+		found = r.inspectUnseenDrop(k, first)
 	}
+	found.Overwrites = !isOneOf(r.rule.Effect, iceberg.Create, iceberg.Drop, iceberg.Rename) && !r.isSafeToRepeat()
 	found.Unobserved = isLossUnobserved(k)
 	return found
 }
@@ -192,7 +217,11 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 	case state.Superseded:
 		found.Trace = verdict.RuledOut
 	case state.State == commitcheck.NotApplied && !mayStillRun:
-		found.Trace, found.MayStillApply = verdict.NotInHistory, request.IsRecognizable() && !state.failsRequirement()
+		isAcceptable := !state.failsRequirement()
+		found.Trace, found.MayStillApply = verdict.NotInHistory, isAcceptable && request.IsRecognizable()
+		found.MayBeOld = isAcceptable && !r.g.cfg.ConsistentReads
+	default:
+		found.MayBeOtherTable = !r.hasSameTables(k, state)
 	}
 	return found
 }
@@ -200,15 +229,14 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 func (r *ruleRecovery) inspectObject(ctx context.Context, k *keyedRequest, first firstState) (found finding) {
 	source, _ := r.objectPaths()
 	now := r.readPatiently(source)
-	found.Read = now.result
-	isPlainDrop := r.r.Method == http.MethodDelete && !strings.EqualFold(r.r.URL.Query().Get("purgeRequested"), "true")
+	found.Read, found.MayBeOld = now.result, r.rule.Effect != iceberg.Drop && !r.g.cfg.ConsistentReads
 	switch {
 	case now.result != verdict.ReadFound && now.result != verdict.ReadMissing:
 	case r.fingerprint(k, now) != first.before:
 		if success := r.successOfChange(k, first.before, now); success != nil {
 			found.Trace, found.success = verdict.ResultShown, r.whenDurable(ctx, success)
 		}
-	case isPlainDrop && now.object.isCommitted() && fileDigest(k, now) == first.file:
+	case r.isPlainDrop() && now.object.isCommitted() && (fileDigest(k, now) == first.file || isVersionBefore(now, first.start)):
 		found.Trace = verdict.SameFile
 	default:
 		found.Trace = verdict.Unchanged

@@ -258,7 +258,7 @@ func TestCorrectedCommitsAreReported(t *testing.T) {
 func TestAppliedRerunIsReported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		o, owner, runs := newOperator(t, newMemory(t), nil), "old", 0
+		o, owner, runs := newOperator(t, newMemory(t), nil, func(cfg *runtime.Config) { cfg.ConsistentReads = true }), "old", 0
 		o.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodGet {
 				fmt.Fprintf(w, `{"namespace":["n"],"properties":{"owner":%q}}`, owner)

@@ -44,6 +44,7 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	defer cancel()
 	k.state.key = k.claim.Key
 
+	reserved := k.claim.Audit
 	var a, stored *attempt
 	onlyAttempt := true // no earlier attempt can have been applied
 	if takenOver {
@@ -61,7 +62,7 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	if lease.stop() {
 		return k.sendAfterLostLease(a)
 	}
-	return k.storeAndSend(a, stored, onlyAttempt)
+	return k.storeAndSend(a, stored, onlyAttempt, reserved)
 }
 
 // verify checks an attempt right after its end. It returns the response to send, and the attempt to store
@@ -73,8 +74,8 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 }
 
 // storeAndSend sends the response of a, after it has stored the result for retries. stored is
-// usually the same attempt.
-func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool) error {
+// usually the same attempt. reserved is the evidence that the reservation has.
+func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool, reserved string) error {
 	key, token := k.claim.Key, k.claim.Token
 	var outcome *store.Outcome
 	var write func(context.Context) error
@@ -88,7 +89,7 @@ func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool) error 
 	case resultNotApplied:
 		write = func(ctx context.Context) error { return k.g.store.Release(ctx, key, token) }
 	case resultUnknown:
-		write = k.endLease
+		write = func(ctx context.Context) error { return k.endLease(ctx, reserved) }
 	}
 	ctx, cancel := k.detachedContext(storeTimeout)
 	err := write(ctx)
@@ -112,13 +113,16 @@ func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool) error 
 }
 
 // endLease lets a retry take the key over, as soon as the handler has probably ended.
-func (k *keyedRequest) endLease(ctx context.Context) error {
+func (k *keyedRequest) endLease(ctx context.Context, reserved string) error {
 	claim := k.claim
-	if k.isUnobserved && !k.wasUnobserved || k.hasFalseEvidence { // only a new reservation can change the evidence
+	if k.isUnobserved && !k.wasUnobserved || k.hasFalseEvidence {
+		claim.Audit = unobservedMark + claim.Audit
+	}
+	if claim.Audit != reserved { // only a new reservation can change the evidence
 		if err := k.g.store.Renew(ctx, claim.Key, claim.Token, 0); err != nil {
 			return err
 		}
-		claim.Token, claim.Audit, claim.NoTakeover = store.NewToken(), unobservedMark+claim.Audit, false
+		claim.Token, claim.NoTakeover = store.NewToken(), false
 		if reservation, err := k.g.store.Reserve(ctx, claim); err != nil || !reservation.Acquired {
 			return err
 		}

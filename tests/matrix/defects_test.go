@@ -24,8 +24,9 @@ func (w *world) check500(e icebergError) {
 	if e.Message == refusalMessage || e.Type == runtime.TypeStateUnknown && !isInternal {
 		return
 	}
-	// A replay needs new credentials for the table, and the guard cannot get them if the table has another name.
-	if e.Type == "InternalServerException" && strings.Contains(e.Message, "no new credentials") && oneOf(w.event.name, "renamed name-reused") {
+	// A replay needs new credentials for the table, and the guard cannot get them if the table has another name,
+	// or if the read is older than the table.
+	if e.Type == "InternalServerException" && strings.Contains(e.Message, "no new credentials") && (oneOf(w.event.name, "renamed name-reused") || w.readsLag()) {
 		return
 	}
 	w.mu.Lock()

@@ -13,6 +13,13 @@ type event struct {
 	only    func(*operation) bool // optional
 	// onNetwork is true if the event hits reads on the network. Only the client and the proxy send these.
 	onNetwork bool
+	// prepare runs before the client's first request. It is optional, like onlyFault.
+	prepare   func(*world)
+	onlyFault func(*fault) bool
+}
+
+func (e *event) fits(op *operation, f *fault) bool {
+	return (e.only == nil || e.only(op)) && (e.onlyFault == nil || e.onlyFault(f))
 }
 
 func addsFile(op *operation) bool { return op.addsFile }
@@ -23,7 +30,7 @@ var (
 	strangerRetries = &event{name: "stranger-retries", happen: func(*world) {}}
 )
 
-var events = []*event{
+var events = append([]*event{
 	noEvent,
 	strangerRetries,
 	{name: "token-expires", happen: func(w *world) { w.isExpired = true }},
@@ -40,11 +47,13 @@ var events = []*event{
 			o.snapshots = o.snapshots[len(o.snapshots)-1:]
 		}
 	}},
-	{name: "name-reused", isRival: true, happen: func(w *world) {
-		moveAway(w)
-		w.objects[subject] = w.newObject(w.op.route.kind)
-	}},
+	{name: "name-reused", isRival: true, happen: reuseName},
 	{name: "renamed", isRival: true, happen: moveAway},
+}, readEvents...)
+
+func reuseName(w *world) {
+	moveAway(w)
+	w.objects[subject] = w.newObject(w.op.route.kind)
 }
 
 func commitAsRival(w *world) {

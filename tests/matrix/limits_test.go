@@ -28,7 +28,7 @@ var limits = []*limit{
 		reason: "DuckDB deletes its files after every failure, and neither a response nor a read has shown the success",
 		harm:   filesLost,
 		covers: func(c cell) bool {
-			hasNoProof := !c.seesSuccess() && oneOf(c.event.name, "right-revoked reads-fail snapshots-expire name-reused renamed")
+			hasNoProof := !c.seesSuccess() && (c.readsLag() || oneOf(c.event.name, "right-revoked reads-fail snapshots-expire name-reused renamed"))
 			return c.engine == duckDB && (c.fault.name == "half-transaction" || hasNoProof)
 		},
 	},
@@ -40,21 +40,23 @@ var limits = []*limit{
 	{
 		reason: "without a key, the repeated creation of a table that has another name now looks like a new one",
 		harm:   appliedTwice,
-		covers: func(c cell) bool { return !c.ours.hasKey && c.op.creates && c.event.name == "renamed" },
+		covers: func(c cell) bool {
+			return !c.ours.hasKey && c.op.creates && oneOf(c.event.name, "renamed reads-lag-renamed")
+		},
 	},
 	{
 		reason: "the client or the proxy gets only the refusal of a gateway's repetition, which equals that of a first attempt",
 		harm:   filesLost | falseRefusal,
 		covers: func(c cell) bool {
 			return c.entry.isBesideEngine() && oneOf(c.fault.name, "gateway-repeats-after half-transaction") &&
-				oneOf(c.event.name, "token-expires right-revoked name-reused renamed")
+				(c.readsLag() || oneOf(c.event.name, "token-expires right-revoked name-reused renamed"))
 		},
 	},
 	{
-		reason: "a gateway breaks the promise of 503 with Retry-After, and the snapshots that would show it have expired",
+		reason: "a gateway breaks the promise of 503 with Retry-After, and the snapshots that would show it have expired or the reads lag",
 		harm:   filesLost | appliedTwice,
 		covers: func(c cell) bool {
-			return c.entry.isProxy && !c.ours.hasKey && c.fault.name == "gateway-503-retry-after" && c.event.name == "snapshots-expire"
+			return c.entry.isProxy && !c.ours.hasKey && c.fault.name == "gateway-503-retry-after" && (c.event.name == "snapshots-expire" || c.readsLag())
 		},
 	},
 	{
@@ -69,14 +71,14 @@ var limits = []*limit{
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
 			isLate := c.backend.isStock && c.fault.name == "slow-before"
-			return !c.setup.isTransactional && isLate && c.op.route.method == "POST" && oneOf(c.event.name, "rival-commits snapshots-expire")
+			return !c.setup.isTransactional && isLate && c.op.route.method == "POST" && oneOf(c.event.name, "rival-commits reads-lag-rival-commits snapshots-expire")
 		},
 	},
 	{
-		reason: "the catalog applies half of a transaction and refuses it, while the changed table gets another name",
+		reason: "the catalog applies half of a transaction and refuses it, while the changed table gets another name or its reads lag",
 		harm:   filesLost,
 		covers: func(c cell) bool {
-			return c.fault.name == "half-transaction" && oneOf(c.event.name, "name-reused renamed")
+			return c.fault.name == "half-transaction" && (c.readsLag() || oneOf(c.event.name, "name-reused renamed"))
 		},
 	},
 	{
@@ -86,6 +88,16 @@ var limits = []*limit{
 		covers: func(c cell) bool {
 			isRestored := c.op.creates && c.event.name == "renamed" || c.op.route.kind == namespaces && c.event.name == "name-reused"
 			return isRestored && oneOf(c.fault.name, "500-after 502-after 503-after 504-after panic-after")
+		},
+	},
+	{
+		reason: "a creation, drop or rename is applied and fails, and a rival frees or reuses the name before the reads catch up; " +
+			"each read equals that after a failure before the change, whose retry must run",
+		harm: appliedTwice, mayExceedControl: true,
+		covers: func(c cell) bool {
+			isLostAfterChange := c.fault.inHandler != nil && strings.HasSuffix(c.fault.name, "-after")
+			isHidden := oneOf(c.event.name, "reads-lag-renamed reads-lag-name-reused") || c.event.name == "outage-name-reused" && c.op.route.kind == namespaces
+			return !c.setup.isTransactional && isLostAfterChange && isHidden
 		},
 	},
 	{

@@ -140,7 +140,7 @@ func (e *entry) scenarios() (all []scenario) {
 					continue
 				}
 				for _, ev := range events {
-					if (ev.only == nil || ev.only(op)) && (!ev.onNetwork || e.isBesideEngine()) {
+					if ev.fits(op, f) && (!ev.onNetwork || e.isBesideEngine()) {
 						all = append(all, scenario{op, client, f, ev})
 					}
 				}

@@ -27,6 +27,8 @@ type world struct {
 	failingReads         int
 	readsFailUntil       time.Time
 	silentReads          int
+	replica              *replica // nil unless the reads lag
+	isDamaged            bool     // the subject does not load
 	hasLeaked            bool
 	running              map[string]int // handlers by key
 	hasOverlapped        bool
@@ -188,11 +190,11 @@ func (w *world) serve(in call) reply {
 	if in.route.method == "GET" && w.takeReadFailure() {
 		return refuse(503, "ServiceUnavailableException")
 	}
-	return in.route.serve(&w.catalog, in)
+	return in.route.serve(w.catalogFor(in), in)
 }
 
 // takeReadFailure reports whether the next read fails. The caller holds mu.
 func (w *world) takeReadFailure() bool {
 	w.failingReads--
-	return w.failingReads >= 0 || time.Now().Before(w.readsFailUntil)
+	return w.failingReads >= 0 || time.Now().Before(w.readsFailUntil) || w.isDamaged && w.objects[subject] != nil
 }

@@ -34,6 +34,9 @@ func (w writer) run() report {
 	if !w.op.creates {
 		w.locked(func() { base = w.objects[subject].clone() })
 	}
+	if w.event.prepare != nil {
+		w.locked(func() { w.event.prepare(w.world) })
+	}
 	if w.fault == noFault {
 		w.runEvent()
 	}

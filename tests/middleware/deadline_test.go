@@ -43,7 +43,9 @@ func TestHandlerHasNoDeadlineWhileClientWaits(t *testing.T) {
 func TestHandlerEndsAfterClientHasLeft(t *testing.T) {
 	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
 		server := wrap(func(_ http.ResponseWriter, r *http.Request) error {
-			<-r.Context().Done()
+			if r.Method == http.MethodDelete {
+				<-r.Context().Done()
+			}
 			return nil
 		})
 		impatient := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

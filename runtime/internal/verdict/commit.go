@@ -40,8 +40,8 @@ type Search struct {
 	OtherMayApply bool
 	// OtherSucceeded is true if such a run has succeeded.
 	OtherSucceeded bool
-	// FailsRequirement reports whether a table now fails a requirement of the commit. If so, the
-	// other run cannot apply the commit any more.
+	// FailsRequirement reports whether a table fails a requirement of the commit, in a version that is newer
+	// than the one that the client has loaded. If so, the other run cannot apply the commit any more.
 	FailsRequirement func() bool
 }
 
@@ -66,7 +66,11 @@ const (
 	// Hidden means that a table does not show the commit, but may use its files. For example, the snapshots
 	// that would show the commit have expired.
 	Hidden
-	// Absent means that the history of the tables proves that they have never had the commit.
+	// Behind means that a table lacks snapshots that the client had seen before its commit. So the read has come
+	// from a replica or a cache that lags, and proves nothing.
+	Behind
+	// Absent means that the history of the loaded tables lacks the commit. Unless they also fail a requirement,
+	// they may be older than the commit.
 	Absent
 	// Superseded is like Absent, and a table has another snapshot with the commit's sequence number. So the
 	// tables can never accept the commit.
@@ -96,6 +100,8 @@ func AfterCommit(f CommitFacts) Verdict {
 
 	s := f.Search()
 	isConflict := f.Status == http.StatusConflict
+	// Another run may have applied the commit after the version that the read shows, or may still apply it.
+	isOtherRuledOut := s.Presence == Superseded || s.Presence == Absent && s.OtherMayApply && s.FailsRequirement()
 	switch {
 	// The commit has no files that a wrong refusal could destroy, and no table can show it.
 	case s.Presence == Unrecognizable:
@@ -106,8 +112,8 @@ func AfterCommit(f CommitFacts) Verdict {
 		return Verdict{Action: Succeed, Rule: "commit-in-effect"}
 
 	// This node has seen the commit succeed, and the client would delete live files after any error. The
-	// table's name may belong to another table now, so the response shows no table.
-	case f.DeletesAfterAnyError && s.OtherSucceeded && s.Presence != Absent && s.Presence != Superseded:
+	// read may lag, or the table's name may belong to another table now, so the response shows no table.
+	case f.DeletesAfterAnyError && s.OtherSucceeded && !isOtherRuledOut:
 		return Verdict{Action: SucceedWithoutData, Rule: "success-remembered"}
 
 	// The client would take an empty 200 for a success, but the tables do not confirm it.
@@ -130,7 +136,7 @@ func AfterCommit(f CommitFacts) Verdict {
 
 	// The tables lack the commit, and no run that has not ended can add it. The 409 alone does not rule
 	// out such a run, because the reason for the 409 may be a lock that this other run holds.
-	case isConflict && s.Presence == Absent && (!s.OtherMayApply || s.FailsRequirement()):
+	case isConflict && s.Presence == Absent && (!s.OtherMayApply || isOtherRuledOut):
 		return Verdict{Action: Keep, Rule: "true-conflict"}
 
 	// A table uses the commit's files, so they must stay. But a success would promise updates that are not in effect.
@@ -141,7 +147,7 @@ func AfterCommit(f CommitFacts) Verdict {
 		}
 
 	// This run may have changed some tables before its conflict, and the reads do not rule that out.
-	case isConflict && s.TableByTable && (s.Presence == Hidden || s.Read == ReadFailed || s.Read == ReadDenied):
+	case isConflict && s.TableByTable && (s.Presence == Hidden || s.Presence == Behind || s.Read == ReadFailed || s.Read == ReadDenied):
 		return Verdict{
 			Action: StateUnknown, Rule: "transaction-unchecked",
 			Message: "The transaction is refused, but some of its tables may have been changed",
@@ -159,6 +165,10 @@ func AfterCommit(f CommitFacts) Verdict {
 	// The request may be the repetition of an applied commit. A later read can tell.
 	case s.Read == ReadFailed:
 		return Verdict{Action: TryLater, Rule: "table-unreadable", Message: messageUnchecked}
+
+	// The conflict may be with an earlier run on another node, which the read is too old to show.
+	case isConflict && s.Presence == Behind:
+		return Verdict{Action: TryLater, Rule: "table-behind", Message: messageUnchecked}
 
 	// A client that gives up after a 429 deletes the files. After a 503 it waits too, but keeps them.
 	case f.Status == http.StatusTooManyRequests && s.OtherMayApply:

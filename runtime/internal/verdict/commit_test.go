@@ -22,11 +22,11 @@ func anyCommit(c *chooser) (s commitSituation) {
 	s.DeletesAfterAnyError = c.either()
 	s.DeletesAfterExpiredToken = !s.DeletesAfterAnyError && c.either()
 
-	s.found.Presence = pick(c, Unproven, Unrecognizable, InEffect, Undone, InPart, Hidden, Absent, Superseded)
+	s.found.Presence = pick(c, Unproven, Unrecognizable, InEffect, Undone, InPart, Hidden, Behind, Absent, Superseded)
 	switch s.found.Presence {
 	case Unrecognizable:
 		return s
-	case InEffect, Absent, Superseded: // these need all tables
+	case InEffect, Behind, Absent, Superseded: // these need all tables
 		s.found.Read = ReadFound
 	default:
 		s.found.Read = pick(c, allReads...)
@@ -92,6 +92,9 @@ func TestAfterCommit(t *testing.T) {
 				"without a key, a commit to a missing or forbidden table looks like its repetition after a rename on another node": func(s situation) bool {
 					return !s.IsFirst && s.found.Presence == Unproven && s.found.Read != ReadFailed && !s.found.OtherMayApply
 				},
+				"an earlier run that an old read hides would cause a conflict, and no other refusal": func(s situation) bool {
+					return s.found.Presence == Behind && s.Status != 409 && !s.found.OtherMayApply
+				},
 				"the handler has checked that no expired snapshot hides the commit": func(s situation) bool {
 					return s.MarkedNotApplied && s.found.Presence == Hidden && s.found.Read != ReadFailed && !s.found.OtherMayApply
 				},
@@ -106,7 +109,7 @@ func TestAfterCommit(t *testing.T) {
 		{
 			promise: "rule 2: a success needs a proof",
 			isBroken: func(s situation, v Verdict) bool {
-				isProven := s.found.Presence == InEffect || s.found.OtherSucceeded && !isOneOf(s.found.Presence, Absent, Superseded)
+				isProven := s.found.Presence == InEffect || s.found.OtherSucceeded && !s.isNeverApplied()
 				return !isProven && (isOneOf(v.Action, Succeed, SucceedWithoutData) || v.Action == Keep && s.Status == 0)
 			},
 			exceptions: map[string]func(situation) bool{

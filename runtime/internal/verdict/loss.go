@@ -22,6 +22,16 @@ type Evidence struct {
 	Unobserved bool
 	// Creates is true if the request creates a namespace, table or view, and cannot replace an object.
 	Creates bool
+	// MayBeOld is true if the read does not show that it is newer than the attempt. A replica or a cache that lags
+	// shows an unchanged object although the attempt was applied. It is false with Config.ConsistentReads, and
+	// for a drop, which clients repeat without a key too.
+	MayBeOld bool
+	// Overwrites is true if a second run would replace values that others may have written since, such as
+	// properties or the version of a view, and the catalog would not refuse it.
+	Overwrites bool
+	// MayBeOtherTable is true if the request is a commit that a new table of the same name would accept too,
+	// and the guard has not seen the same table right after the attempt and now.
+	MayBeOtherTable bool
 	// MayStillApply is true if the request is a commit with a snapshot, and its tables would still accept
 	// it from a handler that has not ended.
 	MayStillApply bool
@@ -49,15 +59,18 @@ const (
 	RuledOut
 	// Unchanged means that the object of a drop, a rename or a similar request is as before the attempt.
 	// Only the part that the request would destroy is compared. For the drop or rename of a table, that is its
-	// UUID, so a rival's commit to the table does not count as a change.
+	// UUID, so a rival's commit to the table does not count as a change. If no read has returned the object of a
+	// drop before the attempt, it counts as unchanged unless its metadata shows that it was created since.
 	Unchanged
 	// SameFile is like Unchanged, for the drop of a table or view without purge. The object also has the
-	// same metadata file as before the attempt.
+	// same metadata file as before the attempt. If the read before it has failed or lagged, its age decides.
 	SameFile
+	// NeverLoads means that the object of a drop could not be loaded before the attempt, or at any time since.
+	NeverLoads
 )
 
-// provesNoChange reports whether the attempt has not been applied so far.
-func (e Evidence) provesNoChange() bool {
+// showsNoChange reports whether the attempt was not applied in the state that the read shows.
+func (e Evidence) showsNoChange() bool {
 	return e.Trace == NotInHistory || e.Trace == RuledOut || e.Trace == SameFile || e.Trace == Unchanged && !e.Unobserved
 }
 
@@ -96,6 +109,8 @@ type LossFacts struct {
 //
 //nolint:gocyclo // a flat list of named rules
 func AfterLoss(f LossFacts) Verdict {
+	// If the read lags, the attempt may have been applied, and a rival may have written a newer value since.
+	mayUndoRival := f.Overwrites && f.MayBeOld
 	switch {
 	// The request was applied. A second run would fail, or would apply it twice.
 	case f.Trace == ResultShown:
@@ -105,19 +120,23 @@ func AfterLoss(f LossFacts) Verdict {
 	case f.Trace == RuledOut:
 		return Verdict{Action: RunAsFirst, Rule: "lost-attempt-ruled-out"}
 
-	// The commit was not applied, so a second run cannot undo newer work.
-	case f.Trace == NotInHistory:
+	// The commit was not applied. If the read lags and it was, the catalog refuses the second run.
+	case f.Trace == NotInHistory && !mayUndoRival:
 		return Verdict{Action: Run, Rule: "commit-not-in-history"}
 
 	// The object was unchanged right after the attempt, and is unchanged now. So the attempt has failed
 	// before its change.
-	case f.Trace == Unchanged && !f.Unobserved:
+	case f.Trace == Unchanged && !f.Unobserved && !mayUndoRival:
 		return Verdict{Action: Run, Rule: "object-unchanged"}
 
 	// It is exactly the table or view that the client wants to drop. Somebody may have registered its file
 	// again, but a drop without purge deletes no data.
 	case f.Trace == SameFile:
 		return Verdict{Action: Run, Rule: "same-metadata-file"}
+
+	// A damaged table never loads, and must still be dropped. A new table of the same name would load.
+	case f.Trace == NeverLoads:
+		return Verdict{Action: Run, Rule: "object-never-loads"}
 
 	// A later read may bring a proof, so a decision now could be needlessly unsafe or needlessly final.
 	case f.Read == ReadFailed:
@@ -137,6 +156,14 @@ func AfterLoss(f LossFacts) Verdict {
 	// A second run could add the same rows again, or could undo a rollback.
 	case f.Trace == FilesInUse:
 		return Verdict{Action: StateUnknown, Rule: "files-may-be-in-use", Message: messageNoRerun}
+
+	// A second run could add the rows of a dropped table to a new table of the same name.
+	case f.MayBeOtherTable:
+		return Verdict{Action: StateUnknown, Rule: "table-may-be-replaced", Message: messageNoRerun}
+
+	// The object looks unchanged, but so would it in a read that lags.
+	case mayUndoRival && f.showsNoChange():
+		return Verdict{Action: StateUnknown, Rule: "read-may-lag", Message: messageNoRerun}
 
 	// The attempt may have created the object, and somebody may have renamed or dropped it since. A second
 	// run would then create it again.
@@ -197,8 +224,8 @@ func AfterRerun(f RerunFacts) Verdict {
 		return Verdict{Action: Keep, Rule: "lost-attempt-ruled-out"}
 
 	// The lost attempt was not applied, and would meet the same conflict. The client needs the 409 to make
-	// a new commit.
-	case f.Status == http.StatusConflict && f.provesNoChange() && !f.MayStillApply:
+	// a new commit. An old read cannot tell this from a conflict with the lost attempt itself.
+	case f.Status == http.StatusConflict && f.showsNoChange() && !f.MayBeOld && !f.MayStillApply:
 		return Verdict{Action: Keep, Rule: "true-conflict"}
 
 	// The response is a 5xx. It does not claim that the request has failed.
@@ -228,6 +255,8 @@ type FailureFacts struct {
 	MayStillRun bool
 	// IsCommit is true for a commit to tables.
 	IsCommit bool
+	// IsUncheckedDrop is true for a drop whose object cannot be read, or was missing before the attempt too.
+	IsUncheckedDrop bool
 	// SafeToRepeat is as in LossFacts.
 	SafeToRepeat bool
 	// Evidence comes from a read right after the attempt, before other clients can hide its change.
@@ -252,7 +281,7 @@ func AfterFailure(f FailureFacts) Verdict {
 		return Verdict{Action: KeepAndStoreSuccess, Rule: "failed-attempt-applied"}
 
 	// The client would take the missing response for a success, but the catalog does not confirm it.
-	case f.IsSilent && (f.provesNoChange() || f.Trace == Unchanged || isNotCreated || f.Read == ReadFailed):
+	case f.IsSilent && (f.showsNoChange() || f.Trace == Unchanged || isNotCreated || f.Read == ReadFailed):
 		return Verdict{Action: StateUnknown, Rule: "no-response", Message: MessageNoResponse}
 	}
 
@@ -270,6 +299,9 @@ func (f FailureFacts) LeavesUnobserved() bool {
 	// The name of a creation must be free. A server without reads can show nothing, and must still make progress.
 	case f.SafeToRepeat:
 		return f.IsSlow || f.Read != ReadMissing && f.Read != ReadUnsupported
+	// The usual cause is an outage, which has stopped the handler too. The retry still compares the object.
+	case f.IsUncheckedDrop:
+		return f.IsSlow || f.MayStillRun
 	}
-	return f.IsSlow || f.MayStillRun || !f.provesNoChange()
+	return f.IsSlow || f.MayStillRun || !f.showsNoChange()
 }

@@ -26,16 +26,20 @@ func anyEvidence(c *chooser, kind request) (e Evidence) {
 	case commitWithFiles, otherCommit:
 		traces = append(traces, FilesInUse, NotInHistory)
 	case change:
-		traces = append(traces, Unchanged, SameFile)
+		traces = append(traces, Unchanged, SameFile, NeverLoads)
 	}
 	switch e.Trace = pick(c, traces...); e.Trace {
 	case NoProof, FilesInUse:
 		e.Read = pick(c, allReads...)
 	case ResultShown, RuledOut:
 		e.Read = pick(c, ReadFound, ReadMissing, ReadUnsupported) // Config.Reconcile needs no read
+	case NeverLoads:
+		e.Read = ReadFailed
 	default:
 		e.Read = ReadFound
 	}
+	e.MayBeOld = isOneOf(e.Trace, NotInHistory, Unchanged) && c.either()
+	e.MayBeOtherTable = isOneOf(kind, commitWithFiles, otherCommit) && e.Trace == NoProof && c.either()
 	e.MayStillApply = kind == commitWithFiles && e.Trace == NotInHistory && c.either()
 	return e
 }
@@ -44,10 +48,13 @@ func anySafety(c *chooser, kind request) bool {
 	return isOneOf(kind, creation, commitWithFiles, scanPlan) || kind == otherCommit && c.either()
 }
 
-// isProvenNotApplied reports whether the evidence proves that the attempt has not been applied so far.
-func isProvenNotApplied(e Evidence) bool {
+// looksNotApplied reports whether the attempt was not applied in the state that the read shows.
+func looksNotApplied(e Evidence) bool {
 	return isOneOf(e.Trace, NotInHistory, RuledOut) || isOneOf(e.Trace, Unchanged, SameFile) && !e.Unobserved
 }
+
+// isProvenNotApplied reports whether the evidence proves that the attempt has not been applied so far.
+func isProvenNotApplied(e Evidence) bool { return looksNotApplied(e) && !e.MayBeOld }
 
 type lossSituation struct {
 	LossFacts
@@ -57,6 +64,7 @@ type lossSituation struct {
 func anyLoss(c *chooser) (s lossSituation) {
 	kind := pick(c, opaque, creation, commitWithFiles, otherCommit, change, scanPlan)
 	s.Evidence, s.SafeToRepeat = anyEvidence(c, kind), anySafety(c, kind)
+	s.Overwrites = !s.SafeToRepeat && (kind == otherCommit || kind == change && !isOneOf(s.Trace, SameFile, NeverLoads) && c.either())
 	s.hasHook = c.either()
 	s.hookRefuses = s.hasHook && c.either()
 	if kind == opaque {
@@ -67,7 +75,7 @@ func anyLoss(c *chooser) (s lossSituation) {
 
 // isHarmlessToRepeat reports whether a second run changes nothing if the lost attempt was applied.
 func (s lossSituation) isHarmlessToRepeat() bool {
-	mayBeUndone := s.Trace == FilesInUse || s.Creates && s.Unobserved
+	mayBeUndone := s.Trace == FilesInUse || s.MayBeOtherTable || s.Creates && s.Unobserved
 	return s.ReadOnly || s.SafeToRepeat && !mayBeUndone
 }
 
@@ -93,6 +101,10 @@ func TestAfterLoss(t *testing.T) {
 				"a drop without purge deletes no data, and would otherwise fail for good after each crash": func(s situation) bool {
 					return s.Trace == SameFile
 				},
+				"a damaged table must still be dropped": func(s situation) bool { return s.Trace == NeverLoads },
+				"if an old read hides a rename or a creation, the second run fails unless a rival has freed the name": func(s situation) bool {
+					return looksNotApplied(s.Evidence) && !s.Overwrites
+				},
 				"without reads, no creation could ever follow a crash": func(s situation) bool {
 					return s.Creates && s.Trace == NoProof && s.Read == ReadUnsupported
 				},
@@ -110,7 +122,13 @@ func TestAfterLoss(t *testing.T) {
 		{
 			promise: "rule 2: no request runs again without proof if Config.RefuseRerun refuses it, or while a later read may bring proof",
 			isBroken: func(s situation, v Verdict) bool {
-				return runs(v) && (s.hookRefuses || s.Read == ReadFailed) && !isProvenNotApplied(s.Evidence) && s.Trace != SameFile
+				return runs(v) && (s.hookRefuses || s.Read == ReadFailed) && !looksNotApplied(s.Evidence) && !isOneOf(s.Trace, SameFile, NeverLoads)
+			},
+		},
+		{
+			promise: "rule 2: a read that may lag lets no request overwrite values",
+			isBroken: func(s situation, v Verdict) bool {
+				return runs(v) && s.Overwrites && s.MayBeOld && (!s.hasHook || s.hookRefuses)
 			},
 		},
 		{
@@ -173,6 +191,7 @@ func TestAfterFailure(t *testing.T) {
 		f.Evidence, f.SafeToRepeat, f.IsCommit = anyEvidence(c, kind), anySafety(c, kind), kind == otherCommit
 		f.IsSilent, f.IsSlow = c.either(), c.either()
 		f.MayStillRun = !f.IsSilent && c.either()
+		f.IsUncheckedDrop = kind == change && isOneOf(f.Read, ReadFailed, ReadMissing) && c.either()
 		return f
 	}
 
@@ -191,13 +210,14 @@ func TestAfterFailure(t *testing.T) {
 		{
 			promise: "rule 2: a retry trusts an unchanged catalog only if the attempt has ended, and a timely read has shown no change",
 			isBroken: func(f FailureFacts, _ Verdict) bool {
-				showsNoChange := isProvenNotApplied(f.Evidence) || f.Creates && f.Read == ReadMissing
+				showsNoChange := looksNotApplied(f.Evidence) || f.Creates && f.Read == ReadMissing
 				return f.Trace != ResultShown && !f.LeavesUnobserved() && (f.IsSlow || f.MayStillRun || !showsNoChange)
 			},
 			exceptions: map[string]func(FailureFacts) bool{
 				"the history of a table shows a commit later too":      func(f FailureFacts) bool { return f.IsCommit && !f.MayStillRun },
 				"without reads, no creation could ever follow a fault": func(f FailureFacts) bool { return f.Creates && f.Read == ReadUnsupported },
 				"of two overlapping creations, one fails":              func(f FailureFacts) bool { return f.Creates && f.MayStillRun && !f.IsSlow },
+				"an outage must not make a drop fail for good":         func(f FailureFacts) bool { return f.IsUncheckedDrop && !f.IsSlow && !f.MayStillRun },
 				"the retry of this drop runs in any case":              func(f FailureFacts) bool { return f.Trace == SameFile },
 			},
 		},

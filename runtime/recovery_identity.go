@@ -1,0 +1,121 @@
+package runtime
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file finds out whether a name still belongs to the same object, if no read has returned that object
+// before the first attempt. The read before a drop can fail or lag, and a commit has no such read. The first later
+// read then takes its place, provided that its object is older than the attempt.
+
+// These values stand in firstState in place of a digest. Earlier releases take them for the digests of another object.
+const (
+	// unreadableFile means that no read has loaded the object so far.
+	unreadableFile = "unreadable"
+	// goneObject means that the name was free after the attempt, or belonged to a new object.
+	goneObject = "gone"
+)
+
+// shortOutage is how long reads must fail before their object counts as damaged. It is well below the five
+// seconds in which Java uses up its retries after 503.
+const shortOutage = 2 * time.Second
+
+// isDrop reports whether the request drops a namespace, a table or a view. Clients repeat these without a key too.
+func (r *ruleRecovery) isDrop() bool {
+	return r.rule.Effect == iceberg.Drop && r.r.Method == http.MethodDelete && isOneOf(r.rule.Kind, iceberg.Namespace, iceberg.Table, iceberg.View)
+}
+
+// isPlainDrop reports whether the request is a DELETE without purge.
+func (r *ruleRecovery) isPlainDrop() bool {
+	return r.r.Method == http.MethodDelete && !strings.EqualFold(r.r.URL.Query().Get("purgeRequested"), "true")
+}
+
+// failsToLoad reports whether the server could not load an object. A 429 says nothing about the object.
+func failsToLoad(found reading) bool {
+	return found.result == verdict.ReadFailed && found.status != http.StatusTooManyRequests
+}
+
+// isVersionBefore reports whether a table was last changed before a time in Unix milliseconds. If the read
+// before the attempt has shown another version of this table, then that read has lagged.
+func isVersionBefore(table reading, start int64) bool {
+	updated, err := strconv.ParseInt(string(splitObject(table.object["metadata"])["last-updated-ms"]), 10, 64)
+	return err == nil && updated < start
+}
+
+// inspectUnseenDrop is inspectObject for a drop whose object no read has returned so far.
+func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (found finding) {
+	path, _ := r.objectPaths()
+	now := r.readPatiently(path)
+	found.Read = now.result
+	start := time.UnixMilli(first.start)
+	// A namespace has no age, but a catalog drops only an empty namespace.
+	isOld := r.rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.object["metadata"], start)
+	switch fingerprint := r.fingerprint(k, now); {
+	case fingerprint != "" && isOld:
+		if found.Trace = verdict.Unchanged; r.isPlainDrop() && now.object.isCommitted() {
+			found.Trace = verdict.SameFile
+		}
+		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})
+	case fingerprint != "", now.result == verdict.ReadMissing && first.file == unreadableFile:
+		replaceFirstState(k, firstState{start: first.start, before: goneObject})
+	case failsToLoad(now) && first.file == unreadableFile && r.g.cfg.Now().Sub(start) >= shortOutage:
+		found.Trace = verdict.NeverLoads
+	}
+	return found
+}
+
+// unboundChanges returns the changes of a commit that a new table of the same name would accept too. It
+// leaves out those without a snapshot if another table of the transaction can show the commit. request may be nil.
+func unboundChanges(request *commitcheck.Request) (unbound []commitcheck.Change) {
+	if request == nil {
+		return nil
+	}
+	isRecognizable := request.IsRecognizable()
+	for _, change := range request.Changes {
+		if change.Commit.FitsAnyTable() && change.Commit.IsRecognizable() == isRecognizable {
+			unbound = append(unbound, change)
+		}
+	}
+	return unbound
+}
+
+// rememberTables keeps the UUIDs of the tables that a failed commit does not identify itself. A retry must not
+// supply them, because any table may have got the name in the meantime.
+func (r *ruleRecovery) rememberTables(k *keyedRequest, request *commitcheck.Request) {
+	first := firstStateOf(k)
+	if first.start == 0 || k.wasLost || len(unboundChanges(request)) == 0 {
+		return
+	}
+	dated := *request
+	dated.Start = time.UnixMilli(first.start) // otherwise a commit without a snapshot loads no table
+	first.before = r.unboundTables(k, r.findCommit(&dated))
+	replaceFirstState(k, first)
+}
+
+// hasSameTables reports whether a second run of a commit would reach the same tables as the first.
+func (r *ruleRecovery) hasSameTables(k *keyedRequest, state commitState) bool {
+	before := firstStateOf(k).before
+	return len(unboundChanges(state.request)) == 0 || before != "" && before == r.unboundTables(k, state)
+}
+
+// unboundTables returns a digest of the UUIDs of the tables of unboundChanges. It is empty if one of these
+// tables was not loaded, or was created after the start of the first attempt.
+func (r *ruleRecovery) unboundTables(k *keyedRequest, state commitState) string {
+	var uuids []string
+	for _, change := range unboundChanges(state.request) {
+		metadata := state.tables[change.Commit]
+		uuid := string(splitObject(metadata)["table-uuid"])
+		if uuid == "" || !iceberg.ExistedBefore(metadata, state.request.Start) {
+			return ""
+		}
+		uuids = append(uuids, strings.ToLower(uuid))
+	}
+	return k.digest(uuids...)
+}

@@ -1,0 +1,118 @@
+package matrix
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// This file has the events in which reads lag or fail already before the first attempt. The guard and the proxy
+// read an object before some requests, and they compare it with a later read.
+
+const (
+	// lagTime is how long after the fault the reads stay behind. It outlasts all but Java's last retry.
+	lagTime = 20 * time.Second
+	// outageTime is how long after the fault the reads fail. It outlasts the guard's quick repetitions of a read.
+	outageTime = 700 * time.Millisecond
+)
+
+var readEvents = []*event{
+	lagging("reads-lag", nil, nil),
+	lagging("reads-lag-rival-commits", commitAsRival, func(op *operation) bool { return !op.creates && !freesName(op) }),
+	lagging("reads-lag-name-reused", reuseName, freesName),
+	lagging("reads-lag-renamed", moveAway, func(op *operation) bool { return op.creates }),
+	{
+		name: "reads-lag-far", only: func(op *operation) bool { return op.addsFile && !op.creates || isDrop(op) }, onlyFault: isDistinct,
+		prepare: func(w *world) { startLag(w); forgetLastChange(w.replica) }, happen: endLagLater,
+	},
+	{name: "first-read-fails", only: freesName, onlyFault: isDistinct, prepare: func(w *world) { w.failingReads = 1 }, happen: func(w *world) { w.failingReads = 0 }},
+	{name: "outage", only: isCompared, onlyFault: isDistinct, prepare: startOutage, happen: endOutageLater},
+	{name: "outage-begins", only: isDrop, onlyFault: isDistinct, happen: endOutageLater},
+	{name: "never-loads", only: isDrop, onlyFault: isDistinct, prepare: func(w *world) { w.isDamaged = true }, happen: func(*world) {}},
+	{name: "outage-name-reused", isRival: true, only: isDrop, onlyFault: isDistinct, prepare: startOutage, happen: func(w *world) {
+		endOutageLater(w)
+		reuseName(w)
+	}},
+}
+
+func isDrop(op *operation) bool { return op.route.method == "DELETE" }
+
+// freesName reports whether an operation drops, renames or unregisters its object.
+func freesName(op *operation) bool {
+	return isDrop(op) || strings.HasSuffix(op.route.path, "/rename") || strings.HasSuffix(op.route.path, "/unregister")
+}
+
+// readsLag reports whether the reads of a cell show the state before the first attempt.
+func (s scenario) readsLag() bool { return strings.HasPrefix(s.event.name, "reads-lag") }
+
+// isCompared reports whether the guard or the proxy may read the object of an operation before the first attempt.
+func isCompared(op *operation) bool { return !op.addsFile && !op.creates }
+
+// isDistinct leaves out the faults that differ from a 500 only in their status, to save time.
+func isDistinct(f *fault) bool {
+	for _, status := range []string{"502", "503", "504"} {
+		if strings.HasSuffix(f.name, status+"-before") || strings.HasSuffix(f.name, status+"-after") {
+			return false
+		}
+	}
+	return true
+}
+
+// lagging returns an event in which all reads show the state before the first attempt. rival may be nil.
+func lagging(name string, rival func(*world), only func(*operation) bool) *event {
+	return &event{name: name, isRival: rival != nil, only: only, onlyFault: isDistinct, prepare: startLag, happen: func(w *world) {
+		if endLagLater(w); rival != nil {
+			rival(w)
+		}
+	}}
+}
+
+// replica is an old copy of the catalog, which serves all reads until a time.
+type replica struct {
+	catalog
+	until time.Time
+}
+
+func startLag(w *world)    { w.replica = &replica{w.clone(), time.Now().Add(time.Hour)} }
+func endLagLater(w *world) { w.replica.until = time.Now().Add(lagTime) }
+
+// forgetLastChange makes a replica older than the state that the client has loaded. It then lacks the parent of
+// the client's snapshot, or the whole object.
+func forgetLastChange(r *replica) {
+	if o := r.objects[subject]; len(o.snapshots) > 0 {
+		o.snapshots, o.main, o.sequence, o.times = nil, 0, 0, o.times[:1]
+	} else {
+		delete(r.objects, subject)
+	}
+}
+
+func startOutage(w *world)    { w.readsFailUntil = time.Now().Add(time.Hour) }
+func endOutageLater(w *world) { w.readsFailUntil = time.Now().Add(outageTime) }
+
+// catalogFor returns the catalog that serves a request. The caller holds mu.
+func (w *world) catalogFor(in call) *catalog {
+	if in.route.method == "GET" && w.replica != nil && time.Now().Before(w.replica.until) {
+		return &w.replica.catalog
+	}
+	return &w.catalog
+}
+
+// TestRecoveryDespiteReads has cells that must end in a success, whichever cells TestMatrix selects.
+func TestRecoveryDespiteReads(t *testing.T) {
+	for _, name := range []string{
+		"echo4/defaults/router-stock/append/java1.12/500-after/reads-lag-far",
+		"echo4/defaults/router-stock/drop-table/java1.12/crash-before/reads-lag-far",
+		"echo4/defaults/router-stock/drop-namespace/java1.12/500-before/outage",
+		"http/defaults/router-bare/drop-table/java1.11/500-before/outage",
+		"http/defaults/router-bare/drop-view/java1.12/500-before/never-loads",
+		"http/defaults/router-bare/append/duckdb/lost-after/reads-lag",
+		"proxy/defaults/memory/drop-table/duckdb/500-before/first-read-fails",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			if got := runCell(t, name); !got.isCleanSuccess() {
+				t.Errorf("%s: success %t, harm %v", name, got.isSuccess, got.harm)
+			}
+		})
+	}
+}
