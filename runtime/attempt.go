@@ -30,6 +30,15 @@ type exchange struct {
 	startedAt time.Time
 	outer     *entry.Point // shared with the outer layer; nil if the request has passed none
 	isCounted bool         // an event has ended the request
+
+	keyed        *keyedRequest // nil without a key
+	caller       *callerID     // see callerID
+	turn         *turn         // set while a caller who is not accepted uses the store
+	hasReadFirst bool          // the server has accepted a request of the guard before the caller's own
+	deniedReads  int
+
+	sentCredentials []string // see credentials
+	hasCredentials  bool
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
@@ -94,6 +103,10 @@ type attempt struct {
 	succeeded bool
 	isSilent  bool // the handler has returned without a response
 	timedOut  bool
+	// isForeign is true if a middleware or the router may have sent the response, and isFromStranger if the server
+	// has refused the caller before its handler. request is the body that the server has got; see exchange.screen.
+	isForeign, isFromStranger bool
+	request                   *watchedBody
 	// mayRunFor is how much longer the handler may run, after a timeout middleware has responded for it.
 	mayRunFor time.Duration
 
@@ -164,7 +177,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	}
 	x.state.response = responseState{}
 	start := time.Now()
-	err := callHandler(h, a, x.requestWithContext(ctx))
+	err := x.runScreened(h, a, x.requestWithContext(ctx))
 	a.state, a.timedOut = x.state.response, ctx.Err() != nil
 	if recorded := a.recorded.Load(); recorded != nil {
 		a.state.cause = *recorded
@@ -184,6 +197,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	a.isSilent = a.status == 0
 	a.WriteHeader(http.StatusOK)
 	a.succeeded = x.isSuccessStatus(a.status)
+	x.screen(ctx, a)
 	if etag, ok := a.header["Etag"]; ok {
 		delete(a.header, "Etag")
 		a.header["ETag"] = etag // the only spelling that Iceberg's Java client finds
@@ -263,6 +277,9 @@ func (x *exchange) sendResponse(a *attempt) error {
 	x.report(a.rule, a.status, a.err, a.errLevel)
 	if a.aborted {
 		panic(http.ErrAbortHandler)
+	}
+	if x.passErrorOn(a) {
+		return nil
 	}
 	parts := [][]byte{a.body.Bytes()}
 	if a.encode != nil {

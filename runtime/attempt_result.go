@@ -52,7 +52,7 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	switch {
 	case status == 0 && ctx.Err() != nil, x.state.op.StateUnknown && (isTimeout(status) || isLate && isClientError(status)):
 		return timeoutError()
-	case status == 0 && x.state.position.isBeforeAuthentication() && x.recovery.traits().needsBody:
+	case status == 0 && x.state.position.isProtected && x.recovery.traits().needsBody:
 		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
 	}
 	return nil
@@ -78,7 +78,9 @@ func timeoutError() error {
 func (a *attempt) reportsSuccess() bool { return a.succeeded && !a.isSilent }
 
 // isFinal reports whether the response of the only attempt is stored.
-func (a *attempt) isFinal() bool { return a.succeeded || IsFinal(a.status) && !a.timedOut }
+func (a *attempt) isFinal() bool {
+	return a.succeeded || IsFinal(a.status) && !a.timedOut && !a.isForeign
+}
 
 // isMarkedNotApplied reports whether the handler's error rules out a change.
 func (a *attempt) isMarkedNotApplied() bool {
@@ -109,7 +111,7 @@ func (a *attempt) classify(onlyAttempt bool) attemptResult {
 		return resultUnknown
 	case a.isFinal():
 		return resultFinal
-	case a.isMarkedNotApplied():
+	case a.isMarkedNotApplied(), a.isForeign:
 		return resultNotApplied
 	case a.timedOut, isTimeout(a.status):
 		return resultUnknown

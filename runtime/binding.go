@@ -83,13 +83,12 @@ func hashRequest(r *http.Request, state *requestState, version string) (store.Ha
 
 // isSameRequest reports whether the binding of a record belongs to this request. It returns an
 // error if the record has an unknown version of the hash.
-func (k *keyedRequest) isSameRequest(stored store.Binding) (bool, error) {
-	own := k.callID.binding
-	if stored.Principal != own.Principal {
+func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
+	own, stored := k.callID.binding, record.Binding
+	if stored.Principal != own.Principal && !k.isPrincipalInNote(record) {
 		return false, nil
 	}
-	_, version, _ := strings.Cut(stored.Operation, versionPrefix)
-	hasFields := strings.HasSuffix(own.Operation, hashVersionWithFields)
+	version, hasFields := versionOf(stored), versionOf(own) == hashVersionWithFields
 	switch {
 	case stored.Request == own.Request, version == "" && stored.Request == hashV1(k.r, k.state):
 		return hasSamePath(stored, k.r, k.state.op), nil
@@ -100,6 +99,18 @@ func (k *keyedRequest) isSameRequest(stored store.Binding) (bool, error) {
 		return false, nil
 	}
 	return false, fmt.Errorf("unknown version %q of the request hash", version)
+}
+
+func versionOf(binding store.Binding) string {
+	_, version, _ := strings.Cut(binding.Operation, versionPrefix)
+	version, _, _ = strings.Cut(version, tenantPrefix)
+	return version
+}
+
+// isPrincipalInNote reports whether a guard before the authentication has written the record for this principal.
+func (k *keyedRequest) isPrincipalInNote(record *store.Record) bool {
+	name := Principal(k.r.Context())
+	return name != "" && record.Final() && noteOf(record.Outcome).principal == k.digest(name)
 }
 
 // hasSamePath reports whether a binding has the operation and the path of a request. The hash does

@@ -28,14 +28,18 @@ var icebergFiles = []string{
 var gates = map[string][]string{
 	"newRecovery": {"guard.go"},
 
-	"endpoint":    {"guard.go", "middleware_routes.go", "request.go"},
+	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go"},
 	"newEndpoint": {"guard.go", "middleware_routes.go"},
 	"hasRule":     {"guard.go"},
 	"escapedPath": {"guard.go", "ignored_keys.go", "middleware.go", "protect.go"},
-	"endsAtGuard": {"guard.go", "middleware.go"},
 
 	"icebergOperations": {"protect.go"},
 	"wrapServer":        {"protect.go"},
+	"serveOuterLayer":   {"protect.go"},
+	"correctRefusal":    {"screening.go"},
+	"hasInner":          {"protect.go"},
+	"wasReached":        {"protect.go"},
+	"markReached":       {"guard.go"},
 	"servedOperations":  {"guard.go"},
 	"add":               {"guard.go", "middleware.go"},
 	"list":              {"ignored_keys.go", "protect.go"},

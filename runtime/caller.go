@@ -89,12 +89,16 @@ func (k *keyedRequest) digest(values ...string) string {
 
 // credentials returns the credentials that the request had when it entered the server.
 func (x *exchange) credentials() []string {
+	if x.hasCredentials {
+		return x.sentCredentials
+	}
 	credentials := credentialsOf(x.entryRequest())
 	for _, declared := range x.declaredCredentials() {
 		if !slices.Contains(credentials, declared) {
 			credentials = append(credentials, declared)
 		}
 	}
+	x.sentCredentials, x.hasCredentials = credentials, true
 	return credentials
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/store"
@@ -61,6 +62,10 @@ type Config struct {
 	// MaxRequestBodyOf returns the size in bytes of the largest request body of an operation.
 	// It is optional and replaces MaxRequestBody.
 	MaxRequestBodyOf func(op *Operation) int64
+	// TenantHeaders has the request headers that select a tenant, such as "X-Organization". A key then belongs
+	// to their values, and gets a 422 in another tenant. Polaris-Realm, X-Project-Id, X-Tenant and X-Tenant-Id
+	// always count if the first request has them.
+	TenantHeaders []string
 	// AnyUUIDVersion allows keys that are UUIDs of other versions than 7. It has no effect on an
 	// operation with CheckKey.
 	AnyUUIDVersion bool
@@ -227,6 +232,7 @@ func (cfg *Config) validate(s store.Store) error {
 		{cfg.MaxStoredBody >= 0 && cfg.MaxStoredBody <= maxStoredBody, "MaxStoredBody", cfg.MaxStoredBody, "must be between 0 and 1 GiB"},
 		{cfg.MaxRequestBody >= 0, "MaxRequestBody", cfg.MaxRequestBody, "must not be negative"},
 		{isOneOf(cfg.Mode, ModeTwoPhase, ModeTransactional), "Mode", cfg.Mode, "must be two-phase or transactional"},
+		{!slices.ContainsFunc(cfg.TenantHeaders, isNoHeaderName), "TenantHeaders", cfg.TenantHeaders, "must have only names of headers"},
 		{cfg.Mode != ModeTransactional || transactional, "Mode", cfg.Mode, "needs a store.Transactional as the store"},
 	} {
 		if !rule.valid {
@@ -248,5 +254,7 @@ func (cfg *Config) validate(s store.Store) error {
 	}
 	return nil
 }
+
+func isNoHeaderName(name string) bool { return name == "" || strings.ContainsAny(name, " \t,:;") }
 
 func isOneOf[T comparable](value T, allowed ...T) bool { return slices.Contains(allowed, value) }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -24,13 +25,16 @@ type Guard struct {
 	createdAt     time.Time
 	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
 
-	served        servedOperations
-	hasWarned     atomic.Bool // see warnOfPosition
-	hasIgnoredKey atomic.Bool // see warnOfIgnoredKeys
-	arrivals      arrivals
-	commits       recentCommits
-	calls         inFlightCalls
-	waiting       atomic.Int64
+	served         servedOperations
+	hasWarned      atomic.Bool // see warnOfPosition
+	hasIgnoredKey  atomic.Bool // see warnOfIgnoredKeys
+	hasCostlyReads atomic.Bool // see warnOfReads
+	seesReads      atomic.Bool // a GET request has reached the guard within the server
+	callers        callers
+	arrivals       arrivals
+	commits        recentCommits
+	calls          inFlightCalls
+	waiting        atomic.Int64
 
 	mu       sync.Mutex
 	closed   bool
@@ -57,6 +61,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of the time in keys
 		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		closing:   make(chan struct{}),
+		callers:   callers{unknownLane: make(chan struct{}, 1), refusedLane: make(chan struct{}, 1)},
 	}
 	g.hasOwnTimeout = hasOwnTimeout
 	if g.durable = cfg.Durable; g.durable == nil {
@@ -148,33 +153,33 @@ func (g *Guard) Waiting() int {
 // but has no valid KeyHeader, because retries would be applied again.
 func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	if g == nil {
-		return (&Guard{cfg: Config{}.withDefaults()}).handler(endpoint{op: op}, path, h)
+		unguarded := &guardedHandler{endpoint: endpoint{op: op}, g: &Guard{cfg: Config{}.withDefaults()}, template: strings.Split(path, "/"), handler: h}
+		return http.HandlerFunc(unguarded.ServeHTTP)
 	}
 	if err := op.checkKey(); err != nil && op.Idempotent && g.store != nil {
 		panic(err)
 	}
 	e := newEndpoint(op)
-	g.served.add(e)
-	return &guardedHandler{g.handler(e, path, h), g, op}
+	g.served.add(e, inHandler)
+	return &guardedHandler{endpoint: e, g: g, template: strings.Split(path, "/"), handler: h}
 }
 
-func (g *Guard) handler(e endpoint, path string, h Handler) http.HandlerFunc {
-	op, template := e.op, strings.Split(path, "/")
-	return func(w http.ResponseWriter, r *http.Request) {
-		r = g.withErrorForm(r, op)
-		pathValues, ok := matchPath(template, escapedPath(r))
-		if !ok {
-			g.sendError(w, r, op, RouteNotFound(r))
-			return
+func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	g, op := h.g, h.op
+	r = g.withErrorForm(r, op)
+	pathValues, ok := matchPath(h.template, escapedPath(r))
+	switch {
+	case !ok:
+		g.sendError(w, r, op, RouteNotFound(r))
+	case g.endsHere(r):
+	case g.isWrapping(r, op):
+		g.serveBehindMiddleware(w, r, op, h.handler)
+	default:
+		state := &requestState{endpoint: h.endpoint, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}
+		if h.reads != nil && op.Idempotent {
+			state.position.inner = &entry.Point{Server: h.reads, Request: r}
 		}
-		if endsAtGuard(r) {
-			return
-		}
-		if g.isWrapping(r, op) {
-			g.serveBehindMiddleware(w, r, op, h)
-			return
-		}
-		g.serveOperation(w, r, &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}, h)
+		g.serveOperation(w, r, state, h.handler)
 	}
 }
 
@@ -203,26 +208,34 @@ func (x *exchange) serve() (err error) {
 		}
 	}()
 	markReachedGuard(x.r.Context())
-	state.position = g.locate(x.r, state.position.layer, state.hasRule())
+	state.position = g.locate(x.r, state, state.hasRule())
+	if g.store != nil && op.Idempotent && !state.position.isBeforeAuthentication() {
+		g.served.markReached(state.endpoint, state.position.layer)
+	}
 	x.recovery = newRecovery(x)
 	x.r = x.r.WithContext(context.WithValue(withRequestHeader(x.r), requestStateKey{}, state))
 	g.warnOfPosition(x.r, state)
 	var leave func()
 	x.r, leave = g.arrive(x.r, op)
 	defer leave()
-	if err := x.authenticateLargeRequest(); err != nil {
-		return err
-	}
 	if hasKey {
 		return x.serveKeyed()
 	}
-	authorized, err := g.authorize(x.r, state)
+	return x.serveWithoutKey()
+}
+
+func (x *exchange) serveWithoutKey() error {
+	g, op := x.g, x.state.op
+	authorized, err := g.authorize(x.r, x.state)
 	if err != nil {
 		return x.recovery.refuseWithoutKey(err)
 	}
 	if x.r = authorized; g.store != nil && g.cfg.requiresKey(op) {
 		x.observe(EventInvalidKey)
 		return ruled("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
+	}
+	if done, err := x.screenLargeRequest(); done {
+		return err
 	}
 	return x.runWithoutKey()
 }

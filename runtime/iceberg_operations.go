@@ -23,6 +23,8 @@ type endpoint struct {
 	op *Operation
 	// standard has the rule of op. If there is none, it has only the path after the prefix. It is nil without a guard.
 	standard *iceberg.Operation
+	// route is equal for an element of IcebergOperations and its generated counterpart.
+	route string
 }
 
 func newEndpoint(op *Operation) endpoint {
@@ -34,7 +36,7 @@ func newEndpoint(op *Operation) endpoint {
 	if standard.Effect == iceberg.NoChange { // no read can check such a request
 		standard.Rule = iceberg.Rule{}
 	}
-	return endpoint{op, &standard}
+	return endpoint{op, &standard, op.routeWithoutNames()}
 }
 
 // hasRule reports whether the guard knows the effect of the operation.

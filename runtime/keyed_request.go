@@ -63,14 +63,19 @@ func (x *exchange) serveKeyed() error {
 	}
 	x.r = authorized
 	k := &keyedRequest{exchange: x}
+	x.keyed = k
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.recovery.traits().acceptsAnyUUID
 	if k.claim.Key, err = recordKey(k.r, state.op, state.sentKeys, anyVersion); err != nil {
 		k.observe(EventInvalidKey)
 		return ruled("invalid-key", err)
 	}
+	if done, err := x.screenLargeRequest(); done {
+		return err
+	}
 	if k.claim.Binding, err = newBinding(k.r, state); err != nil {
 		return g.refuse(r, state.op, ruled("unreadable-request", err))
 	}
+	k.claim.Binding.Operation += g.tenantOf(x.entryRequest())
 	k.claim.Lease, k.claim.Retain = g.cfg.Lease, g.cfg.Lifetime+g.cfg.Grace
 	k.claim.Retry, k.claim.NoTakeover = k.keyAge() > retryAge, true
 	k.callID = callID{k.claim.Key, k.claim.Binding}
@@ -120,12 +125,8 @@ func (k *keyedRequest) shareOutcome(outcome *store.Outcome) {
 // runOrAwaitOtherNode reserves the key and runs the handler. While another node holds the key, it
 // waits and tries again.
 func (k *keyedRequest) runOrAwaitOtherNode() error {
-	try := k.tryTwoPhase
-	if k.g.transactional != nil {
-		try = k.tryTransactional
-	}
 	for delay := minPollDelay; ; delay = min(2*delay, maxPollDelay) {
-		holder, err := try()
+		holder, err := k.try()
 		if holder == nil {
 			return err
 		}
@@ -148,6 +149,19 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 	}
 }
 
+// try reserves the key and runs the handler. If a record holds the key, it only returns that record.
+func (k *keyedRequest) try() (holder *store.Record, err error) {
+	var ok bool
+	if k.turn, ok = k.awaitTurn(); !ok {
+		return nil, unavailableError("client-disconnected", "The request was not executed", nil)
+	}
+	defer k.turn.leave()
+	if k.g.transactional != nil {
+		return k.tryTransactional()
+	}
+	return k.tryTwoPhase()
+}
+
 const (
 	minPollDelay = 25 * time.Millisecond
 	maxPollDelay = 250 * time.Millisecond
@@ -166,11 +180,14 @@ func (k *keyedRequest) loadRecord(ctx context.Context) (*store.Record, error) {
 // for a reused key. It returns false if the record has no outcome, because an attempt is running or
 // was lost.
 func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err error) {
-	same, err := k.isSameRequest(record.Binding)
+	same, err := k.isSameRequest(record)
 	if err != nil {
 		return true, k.notReplayableError("a newer release has written it", err)
 	}
 	mayHaveOtherPosition := !same && (k.state.position.isBeforeAuthentication() || !record.Final() || noteOf(record.Outcome).principal != "")
+	if same && !hasSameTenant(record.Binding.Operation, k.entryRequest()) {
+		return true, k.keyReusedError()
+	}
 	if mayHaveOtherPosition && record.Binding.Request == k.claim.Binding.Request {
 		// While a server moves from Middleware to Protect, only some of its nodes know the principal.
 		return true, k.g.refuse(k.r, k.state.op, k.keyReusedError())

@@ -50,6 +50,11 @@ func (x *exchange) needsTransaction(ctx context.Context) bool {
 // runBuffered runs the handler of a request without a key, and keeps its response in memory.
 func (x *exchange) runBuffered(ctx context.Context) *attempt {
 	if x.needsTransaction(ctx) {
+		var ok bool
+		if x.turn, ok = x.awaitTurn(); !ok {
+			return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
+		}
+		defer x.turn.leave()
 		return x.runInTransaction(ctx)
 	}
 	return x.runHandler(ctx, x.handler)
@@ -70,6 +75,9 @@ type lateWriter struct {
 	ctx context.Context
 	x   *exchange
 }
+
+// IsDirect is for entry.IsDirect. Without Protect, earlier middlewares never get the error of a mutation.
+func (w lateWriter) IsDirect() bool { return w.x.state.position.isProtected && w.ctx.Err() == nil }
 
 func (w lateWriter) WriteHeader(status int) {
 	if w.ctx.Err() == nil || !w.x.mayBeSilence(status) {

@@ -9,9 +9,9 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
-// Middleware returns the guard as a middleware, for a position after your authentication. Prefer
-// Protect, which also corrects the refusals of the authentication; the two can be combined.
-// operations is IcebergOperations(), or the variable Operations of a generated package:
+// Middleware returns the guard as a middleware. Put it directly around your router, after your authentication and
+// rate limits, and wrap the whole server in Protect. operations is IcebergOperations(), or the variable Operations of
+// a generated package:
 //
 //	handler = runtime.Middleware(guard, catalog.Operations)(handler)
 //
@@ -20,8 +20,10 @@ import (
 // Config.Authorize, and applies a request with a key once. It adds the lifetime of keys to the
 // response to GET /v1/config. It passes all other requests on unchanged, without Config.Authorize.
 //
-// The reads that Protect describes go to the handler of the http.Server, because next may be the
-// handler of a single route. A nil guard passes all requests on.
+// The guard sends reads such as loadTable, with the headers and the context of the caller. They show whether a
+// failed request was applied and whether the caller may see a replay, and they give a replay new credentials. If next
+// is a router of net/http, chi, gorilla/mux, Gin or Echo, they go to next. Any other handler may serve a single route,
+// so the reads then pass the whole server. A nil guard passes all requests on.
 //
 // Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {
@@ -30,48 +32,90 @@ func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.
 
 // middleware implements Middleware, and Protect if l is inProtect.
 func (g *Guard) middleware(operations []*Operation, l layer) func(next http.Handler) http.Handler {
+	return g.newMiddleware(operations, l).wrap
+}
+
+// middleware is the guard in a layer of an existing server.
+type middleware struct {
+	g      *Guard
+	layer  layer
+	routes routeTable
+	// isLeftToInner reports whether a later layer does the work for an operation. It is optional.
+	isLeftToInner func(*endpoint) bool
+}
+
+func (g *Guard) newMiddleware(operations []*Operation, l layer) *middleware {
 	if err := g.CheckOperations(operations); err != nil {
 		panic(err)
 	}
 	if !slices.ContainsFunc(operations, isConfig) { // clients send no keys without the lifetime
 		operations = append(slices.Clone(operations), configOperation)
 	}
-	routes := newRoutes(operations)
-	if g == nil {
-		return func(next http.Handler) http.Handler { return next }
-	}
-	for _, route := range routes {
-		g.served.add(route.endpoint)
-	}
-	return func(next http.Handler) http.Handler {
-		_, isMux := next.(*http.ServeMux)
-		isFiber := routers.IsFiberMiddleware()
-		var guarded http.HandlerFunc
-		guarded = func(w http.ResponseWriter, r *http.Request) {
-			route, pathValues := routes.find(r.Method, escapedPath(r))
-			if route == nil || g.isWrapping(r, route.op) {
-				next.ServeHTTP(w, r)
-				return
-			}
-			if isFiber {
-				g.sendError(w, r, route.op, fiberMiddlewareError())
-				return
-			}
-			if endsAtGuard(r) && l != inProtect {
-				return
-			}
-			r = g.withErrorForm(r, route.op)
-			if l == inProtect {
-				r = entry.Mark(r, routerOf(next, r))
-			} else if isMux { // the reads need Config.Authorize
-				r = entry.Mark(r, routerOf(guarded, r))
-			}
-			e := g.served.prefer(*route)
-			state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), position: position{layer: l}}
-			g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, next)
+	m := &middleware{g: g, layer: l, routes: newRoutes(operations)}
+	if g != nil {
+		for _, route := range m.routes {
+			g.served.add(route.endpoint, l)
 		}
-		return guarded
 	}
+	return m
+}
+
+func (m *middleware) wrap(next http.Handler) http.Handler {
+	if m.g == nil {
+		return next
+	}
+	h := &wrappedHandler{middleware: m, next: next}
+	if chain, isChain := next.(*entry.Chain); isChain {
+		h.reads = chain.Reads
+	} else if h.isFiber = routers.IsFiberMiddleware(); m.layer != inProtect && routers.IsRouter(next) {
+		h.reads, h.nextIsRouter = h, true // the reads need Config.Authorize
+	}
+	return h
+}
+
+// wrappedHandler is a handler behind a middleware.
+type wrappedHandler struct {
+	*middleware
+	next                  http.Handler
+	reads                 http.Handler // see position.inner
+	isFiber, nextIsRouter bool
+}
+
+func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	g := h.g
+	route, pathValues := h.routes.find(r.Method, escapedPath(r))
+	switch {
+	case route == nil || g.isWrapping(r, route.op):
+		h.next.ServeHTTP(w, r)
+	case h.isFiber:
+		g.sendError(w, r, route.op, fiberMiddlewareError())
+	case h.isLeftToInner != nil && h.isLeftToInner(route):
+		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() {
+			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
+		}
+		h.next.ServeHTTP(w, r)
+	case h.layer == inProtect || !g.endsHere(r):
+		e := g.served.prefer(*route)
+		state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op)}
+		r, state.position = h.enter(g.withErrorForm(r, route.op))
+		g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, h.next)
+	}
+}
+
+// enter returns the request with an entry point if this layer can be one, and the position of this layer.
+func (h *wrappedHandler) enter(r *http.Request) (*http.Request, position) {
+	reads := h.reads
+	if h.layer == inProtect {
+		r = entry.Mark(r, routerOf(h.next, r))
+	} else if h.nextIsRouter {
+		reads = routerOf(h, r)
+		r = entry.Mark(r, reads)
+	}
+	p := position{layer: h.layer}
+	if reads != nil {
+		p.inner = &entry.Point{Server: reads, Request: r}
+	}
+	return r, p
 }
 
 func (g *Guard) serveWrapped(w http.ResponseWriter, r *http.Request, state *requestState, next http.Handler) {

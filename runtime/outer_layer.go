@@ -1,15 +1,19 @@
 package runtime
 
 import (
+	"bytes"
+	"hash/maphash"
 	"io"
 	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
+	"sync"
 
-	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
 // This file replaces the refusals of commits that do not reach the protocol, such as the 401 of an authentication.
@@ -24,50 +28,92 @@ func (g *Guard) wrapServer(server http.Handler) http.Handler {
 			server.ServeHTTP(w, r)
 			return
 		}
-		r = entry.Mark(r, routerOf(server, r))
-		if point := entry.Of(r.Context()); point != nil && route.op.StateUnknown {
-			var leave func()
-			r, leave = g.arrive(r, route.op)
-			defer leave()
-			x := g.newExchange(w, point.Request.WithContext(r.Context()), newState(route.op))
-			w = &refusalWriter{ResponseWriter: w, x: x, header: w.Header().Clone()}
-		}
-		server.ServeHTTP(w, r)
+		g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server)
 	})
 }
+
+// serveOuterLayer passes a mutation with an entry point to the server, and returns the status of the server's response.
+func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler) (status int) {
+	if !op.Idempotent {
+		server.ServeHTTP(w, r)
+		return 0
+	}
+	point := entry.Of(r.Context())
+	r, leave := g.arrive(r, op)
+	defer leave()
+	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, r: r, point: point, coding: w.Header()["Content-Encoding"]}
+	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
+		finish := g.commits.start(routeID(r))
+		outer.leave = sync.OnceFunc(func() { finish(commitHistory{}) })
+		defer outer.leave()
+	}
+	server.ServeHTTP(outer, r)
+	if a := outer.amended; a != nil {
+		(*point.Amend.Load())(w, a.status, a.header, a.body.Bytes())
+	}
+	return outer.status
+}
+
+// routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.
+func routeID(r *http.Request) commitID { return commitID(maphash.String(commitSeed, r.URL.Path)) &^ 1 }
 
 // refusalWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
 type refusalWriter struct {
 	http.ResponseWriter
-	x        *exchange
-	header   http.Header // before the server ran
+	g      *Guard
+	op     *Operation
+	r      *http.Request
+	point  *entry.Point
+	coding []string // Content-Encoding before the server ran
+	leave  func()   // ends the request's count under its routeID; optional
+
+	status   int
 	replaced bool
+	amended  *attempt // the response that a middleware has made of a handler's error
 }
 
 func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // Flush implements http.Flusher.
-func (w *refusalWriter) Flush() { _ = http.NewResponseController(w.ResponseWriter).Flush() }
+func (w *refusalWriter) Flush() {
+	if w.amended == nil {
+		_ = http.NewResponseController(w.ResponseWriter).Flush()
+	}
+}
 
 func (w *refusalWriter) WriteHeader(status int) {
 	if w.replaced {
 		return
 	}
-	x := w.x
-	var err error
-	switch {
-	case isTimeout(status):
-		err = timeoutError()
-	case !isClientError(status), x.outer.IsClaimed():
+	w.status = status
+	switch isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther); {
+	case isClientError(status) && !isTimeout(status) && w.point.Amend.Load() != nil:
+		w.amended = &attempt{status: status, header: w.Header().Clone()}
+		w.discardResponse()
+	case !w.op.StateUnknown, !isTimeout(status) && (!isRefusal || w.point.IsClaimed()):
+		w.ResponseWriter.WriteHeader(status)
 	default:
+		w.correct(status)
+	}
+}
+
+func (w *refusalWriter) correct(status int) {
+	x := w.g.newExchange(w.ResponseWriter, w.point.Request.WithContext(w.r.Context()), newState(w.op))
+	x.outer = w.point
+	if w.leave != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
+		w.leave()
+		w.g.awaitOtherAttempts(w.r.Context(), routeID(w.r))
+	}
+	err := timeoutError()
+	if !isTimeout(status) {
 		var isSuccess bool
-		if isSuccess, err = x.judgeRefusal(statusError(status)); isSuccess {
+		if isSuccess, err = x.judgeStatus(status); isSuccess {
 			w.discardResponse()
 			x.sendRememberedSuccess()
 			return
 		}
 	}
-	if ruleOf(err) == "" {
+	if err == nil {
 		w.ResponseWriter.WriteHeader(status)
 		return
 	}
@@ -75,18 +121,54 @@ func (w *refusalWriter) WriteHeader(status int) {
 	x.sendError(err)
 }
 
-// discardResponse removes the headers of the server's response, and ignores its body.
+// discardResponse ignores the body of the server's response, and removes the headers that describe it. Other
+// headers stay, such as those for CORS.
 func (w *refusalWriter) discardResponse() {
 	w.replaced = true
-	clear(w.Header())
-	maps.Copy(w.Header(), w.header)
+	maps.DeleteFunc(w.Header(), func(name string, _ []string) bool {
+		return strings.HasPrefix(name, "Content-") && name != "Content-Security-Policy" || isOneOf(name, "Www-Authenticate", "Location", "Retry-After")
+	})
+	if w.coding != nil {
+		w.Header()["Content-Encoding"] = w.coding
+	}
 }
 
 func (w *refusalWriter) Write(p []byte) (int, error) {
-	if w.replaced {
+	switch {
+	case w.amended != nil:
+		return w.amended.Write(p)
+	case w.replaced:
 		return len(p), nil
+	case w.status == 0:
+		w.status = http.StatusOK
 	}
 	return w.ResponseWriter.Write(p)
+}
+
+// judgeStatus is judgeRefusal for the response of a middleware. err is nil if that response can stay.
+func (x *exchange) judgeStatus(status int) (isSuccess bool, err error) {
+	if isRedirect(status) { // to a login
+		status = http.StatusUnauthorized
+	}
+	if x.g.store != nil && x.r.Header.Get(x.state.op.KeyHeader) != "" && !isInTransaction(x.r.Context()) {
+		turn, _ := takeTurn(x.r.Context(), x.g.callers.refusedLane) // if the client has left, the store is not read
+		defer turn.leave()
+	}
+	if isSuccess, err = x.judgeRefusal(statusError(status)); ruleOf(err) == "" {
+		return isSuccess, nil
+	}
+	return false, err
+}
+
+// correctRefusal is judgeStatus within the guard, for a request whose handler has not run. It sends a success itself.
+func (x *exchange) correctRefusal(status int) (isSuccess bool, err error) {
+	if !x.state.op.StateUnknown || status >= http.StatusInternalServerError {
+		return false, nil
+	}
+	if isSuccess, err = x.judgeStatus(status); isSuccess {
+		x.sendRememberedSuccess()
+	}
+	return isSuccess, err
 }
 
 // judgeRefusal decides the response to a commit that a middleware or Config.Authorize has refused. That is
@@ -120,22 +202,35 @@ func (x *exchange) earlierAttempts(waits bool) commitHistory {
 	if x.r.Body == nil {
 		return commitHistory{}
 	}
-	body, _ := io.ReadAll(io.LimitReader(x.r.Body, maxAnonymousBody)) // a part of the body has another ID
-	id := newCommitID(x.r, body)
+	var hash maphash.Hash
+	hash.SetSeed(commitSeed)
+	body := &limitedCopy{free: maxUnscreened}
+	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(x.r.Body, maxAnonymousBody)) // a part of the body has another ID
+	id := x.commitIDOfHash(hash.Sum64())
 	if waits {
 		x.g.awaitOtherAttempts(x.entryRequest().Context(), id)
 	}
-	if history := x.g.commits.others(id); history.mayBeApplied && isRecognizableCommit(body) {
+	if history := x.g.commits.others(id); history.mayBeApplied && (body.free < 0 || x.mayHaveRandomIDs(body.data)) {
 		return history
 	}
 	return commitHistory{}
 }
 
-// isRecognizableCommit reports whether a body is a commit with random IDs, so that an equal body is its repetition.
-func isRecognizableCommit(body []byte) bool {
-	request, err := commitcheck.ParseTransaction(body)
-	if err == nil && len(request.Changes) == 0 {
-		request, err = commitcheck.ParseUpdateTable(body)
+// mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, so that an equal body is its
+// repetition. It neither unpacks nor parses the body, because the server has refused the caller.
+func (x *exchange) mayHaveRandomIDs(body []byte) bool {
+	return contentCoding(x.r.Header) != "" || bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
+}
+
+// searchForStranger replaces the search for a commit whose caller the server has refused. The reads would be
+// refused too, so only this node's memory counts.
+func (r *ruleRecovery) searchForStranger() verdict.Search {
+	if !r.mayHaveRandomIDs(r.state.body) {
+		return verdict.Search{Presence: verdict.Unrecognizable}
 	}
-	return err == nil && request.IsRecognizable()
+	if r.engine().DeletesAfterAnyError() {
+		r.g.awaitOtherAttempts(r.r.Context(), r.commit)
+	}
+	others := r.g.commits.others(r.commit)
+	return verdict.Search{Read: verdict.ReadDenied, OtherMayApply: others.mayBeApplied, OtherSucceeded: others.succeeded}
 }

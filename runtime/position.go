@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -19,6 +20,11 @@ type position struct {
 	entry *entry.Point
 	// canRead is true if these reads reach the server's router.
 	canRead bool
+	// inner routes a read from the guard's own position, so that it passes no earlier middleware and uses up
+	// no quota and no token. It is nil if the guard knows only the entry point.
+	inner *entry.Point
+	// isProtected is true if the server has Protect.
+	isProtected bool
 }
 
 // layer is the function through which a request has reached the guard.
@@ -27,29 +33,73 @@ type layer int
 const (
 	inHandler    layer = iota // Guard.Handler, around the function of one operation
 	inMiddleware              // Middleware, after the authentication of an existing server
+	inRouter                  // the middleware that the Protect of an adapter adds to its router
 	inProtect                 // Protect, around a whole server
 )
 
 // wrapsServer reports whether the handler is an existing server, with its own routing, errors and content codings.
 func (p position) wrapsServer() bool { return p.layer != inHandler }
 
-// isBeforeAuthentication reports whether the server's authentication runs only within the handler.
+// isBeforeAuthentication reports whether all of the server's middlewares run within the handler.
 func (p position) isBeforeAuthentication() bool { return p.layer == inProtect }
 
-// locate returns the position of the guard for a request that has reached it in a layer.
-func (g *Guard) locate(r *http.Request, l layer, hasRule bool) position {
-	point := entry.Of(r.Context())
+// locate completes the position of the guard for a request that has reached it.
+func (g *Guard) locate(r *http.Request, state *requestState, hasRule bool) position {
+	p, point := state.position, entry.Of(r.Context())
+	p.isProtected = p.layer == inProtect || p.layer == inRouter
 	if point != nil {
 		point.Claim()
+		p.isProtected = p.isProtected || point.IsProtected
+		if p.inner == nil {
+			p.inner = point.Inner.Load()
+		}
 	}
+	// Without a rule, a read can only show that the catalog still accepts the caller. Other APIs have no such read.
+	isCatalog := hasRule || !state.op.needsPrincipal() && (p.isProtected || state.op.Rule != nil)
 	hasAllHooks := g.cfg.Authorize != nil && g.cfg.Reconcile != nil && g.cfg.Replay != nil
 	switch {
-	case !hasRule && l != inProtect, isInTransaction(r.Context()), point == nil && hasAllHooks:
-		return position{layer: l}
+	case !isCatalog, !state.op.isMutation(), isInTransaction(r.Context()), point == nil && hasAllHooks:
+		return position{layer: p.layer, isProtected: p.isProtected}
 	case point == nil:
 		point = pointAt(r)
 	}
-	return position{layer: l, entry: point, canRead: point.Server != nil || httpServerOf(r) != nil}
+	if p.entry, p.canRead = point, point.Server != nil || httpServerOf(r) != nil; !p.canRead {
+		p.inner = nil
+	}
+	return p
+}
+
+// IsGuardRequest reports whether the guard has sent a request itself, such as the loadTable that looks for a
+// failed commit. Use it to leave such requests out of your access log, metrics and quotas. The mark is in the
+// context, so no client can forge it. The request has the headers of a client, so you must still check its rights.
+func IsGuardRequest(ctx context.Context) bool { return entry.ReadOf(ctx) != nil }
+
+// withOwnRequest returns the context for a request of the guard that is no read.
+func withOwnRequest(ctx context.Context) context.Context { return entry.WithRead(ctx, &entry.Read{}) }
+
+// endsHere records that a read has reached the guard within the server. It reports whether that is all that the read checks.
+func (g *Guard) endsHere(r *http.Request) bool {
+	if r.Method != http.MethodGet {
+		return false
+	}
+	if !g.seesReads.Load() {
+		g.seesReads.Store(true)
+	}
+	read := entry.ReadOf(r.Context())
+	if read != nil {
+		read.HasReachedGuard.Store(true)
+	}
+	return read != nil && read.EndsAtGuard
+}
+
+// warnOfReads logs once that the guard's reads pass a middleware that counts them.
+func (g *Guard) warnOfReads() {
+	if !g.hasCostlyReads.Swap(true) {
+		g.cfg.Logger.Warn("the guard's reads pass your rate limit or authentication, and use up the quota or the token of a client; " +
+			"move the guard behind them: call echov4.Protect(e, guard) after e.Use, or put " +
+			"runtime.Middleware(guard, runtime.IcebergOperations())(router) directly around the router; " +
+			"a middleware can also recognise the reads with runtime.IsGuardRequest (logged once)")
+	}
 }
 
 // pointAt returns an entry point whose reads go to the handler of the http.Server.
@@ -77,8 +127,7 @@ type protectedServer struct{ guarded http.Handler }
 // withSafeReads returns guarded, which wraps server. Unless the result is the handler of the http.Server,
 // or server is certainly a router, the guard's reads go to the http.Server.
 func withSafeReads(guarded, server http.Handler) http.Handler {
-	switch server.(type) {
-	case *http.ServeMux, *entry.SecondPass:
+	if _, isAdapter := server.(*entry.SecondPass); isAdapter || routers.IsRouter(server) {
 		return guarded
 	}
 	return &protectedServer{guarded}
@@ -116,7 +165,7 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 
 // warnOfPosition logs once that a commit has passed an authentication whose refusals the guard cannot see.
 func (g *Guard) warnOfPosition(r *http.Request, state *requestState) {
-	if g.store == nil || state.position.isBeforeAuthentication() || state.position.entry == nil || !state.op.StateUnknown || r.Header.Get("Authorization") == "" {
+	if g.store == nil || state.position.isProtected || state.position.entry == nil || !state.op.StateUnknown || r.Header.Get("Authorization") == "" {
 		return
 	}
 	if id, _, hasOuterLayer := g.arrivalOf(r, state.op); id.key != "" && !hasOuterLayer && !g.hasWarned.Swap(true) {

@@ -4,77 +4,168 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would
-// give to http.Server: the router, with authentication and all other middlewares.
+// Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would give
+// to http.Server. Put Middleware around your router, after your authentication:
 //
+//	handler := runtime.Middleware(guard, runtime.IcebergOperations())(router)
+//	handler = authenticate(handler) // and your other middlewares
 //	handler = runtime.Protect(handler, guard)
 //
-// Each request with a key is applied once, and GET /v1/config advertises keys. The guard sends reads
-// such as loadTable to server, with the headers of the caller. They show whether a failed request was
-// applied and whether the caller may see a replay, and they give a replay new credentials.
+// Middleware applies each request with a key once, and GET /v1/config advertises keys. Generated handlers
+// need no Middleware. Protect only replaces the refusal of a commit that may have been applied, because
+// clients would delete its files.
+//
+// If server has neither for an operation, Protect does their work itself, before your authentication. Replays
+// then skip your middlewares, and the guard's reads count against your rate limits. Protect panics if that
+// position is not safe: with Config.Authorize, and for the operations of other specs than Iceberg's, whose
+// keys depend on the principal. See also Guard.CheckOperations.
 //
 // The default of operations is IcebergOperations. For a spec with more operations, pass the variable
 // Operations of the generated package. Other routes ignore keys, and the guard logs one warning if a
 // mutation on such a route has a key. With a nil guard, Protect returns server.
-//
-// Config.Authorize must run after your authentication. If it is set, server must contain Middleware
-// or generated handlers with the same guard. Protect panics otherwise; see also Guard.CheckOperations.
-// The same holds for the operations of other specs than Iceberg's, whose keys depend on the principal.
 func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handler {
-	switch {
-	case g == nil:
+	if g == nil {
 		return server
-	case g.cfg.Authorize == nil:
-		if len(operations) == 0 {
-			operations = icebergOperations()
-		}
-		return withSafeReads(g.warnOfIgnoredKeys(g.wrapOutermost(server, operations)), server)
-	case len(g.served.list()) == 0:
-		panic("runtime: Protect would call Config.Authorize before your authentication; " +
-			"also add runtime.Middleware(guard, runtime.IcebergOperations()) after the authentication")
 	}
-	return withSafeReads(g.warnOfIgnoredKeys(g.wrapServer(server)), server)
+	if len(operations) == 0 {
+		operations = icebergOperations()
+	}
+	p := &protection{g: g, server: server}
+	served := g.served.list() // before middleware adds the operations
+	if pass, ok := server.(*entry.SecondPass); ok {
+		p.hasRouterLayer = true
+		pass.Inner, pass.Log = p.routerLayer(operations), g.cfg.Logger
+	} else {
+		g.checkOutermost(operations, served)
+	}
+	if g.cfg.Authorize == nil {
+		p.outermost = g.middleware(operations, inProtect)(server)
+	}
+	p.routes = newRoutes(slices.Concat(operations, served, []*Operation{configOperation}))
+	return withSafeReads(g.warnOfIgnoredKeys(p), server)
 }
 
 // needsPrincipal reports whether the guard must run after the authentication. That is so for other specs than
 // Iceberg's: a key such as order-1234 is separate for each principal, and no read shows that a token is revoked.
 func (op *Operation) needsPrincipal() bool { return op != nil && op.Idempotent && op.CheckKey != nil }
 
-// wrapOutermost puts the guard around a server. It leaves the operations that need the principal to the
-// guard within the server, and panics if there is none.
-func (g *Guard) wrapOutermost(server http.Handler, operations []*Operation) http.Handler {
-	served := g.served.list() // before middleware adds the operations
+// checkOutermost panics if Protect would have to do work that is safe only after the authentication.
+func (g *Guard) checkOutermost(operations, served []*Operation) {
+	if g.cfg.Authorize != nil {
+		if len(served) == 0 {
+			panic("runtime: Protect would call Config.Authorize before your authentication; " +
+				"also add runtime.Middleware(guard, runtime.IcebergOperations()) after the authentication")
+		}
+		return
+	}
 	for _, op := range operations {
 		if op.needsPrincipal() && !slices.Contains(served, op) {
 			panic(fmt.Sprintf("runtime: Protect runs before your authentication, so all clients would share the keys of %s; "+
 				"use the generated handlers, or runtime.Middleware(guard, Operations) after the authentication", op.ID))
 		}
 	}
-	outermost := g.middleware(operations, inProtect)(server)
-	if !slices.ContainsFunc(operations, (*Operation).needsPrincipal) {
-		return outermost
-	}
-	routes, inner := newRoutes(operations), g.wrapServer(server)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if route, _ := routes.find(r.Method, escapedPath(r)); route != nil && route.op.needsPrincipal() {
-			inner.ServeHTTP(w, g.withErrorForm(r, route.op))
-			return
+}
+
+// protection is a server with Protect. For each request, the innermost of up to three layers does the work:
+// the team's Middleware or a generated handler, the layer that an adapter has added to its router, or Protect itself.
+type protection struct {
+	g      *Guard
+	server http.Handler
+	routes routeTable
+	// outermost runs the guard before the server. It is nil if Config.Authorize forbids that.
+	outermost      http.Handler
+	hasRouterLayer bool
+
+	// A guard knows that the team has made a Middleware, but not which routes have it. If a mutation succeeds
+	// without passing the expected layer, the next outer layer takes over.
+	missesInner, missesRouterLayer atomic.Bool
+}
+
+func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	route, _ := p.routes.find(r.Method, escapedPath(r))
+	switch {
+	case route == nil || !route.op.isMutation() && !isConfig(route.op) || p.g.isWrapping(r, route.op):
+		p.server.ServeHTTP(w, r)
+	case p.runsOutermost(r, route):
+		p.outermost.ServeHTTP(w, r)
+	case isConfig(route.op):
+		p.server.ServeHTTP(w, r)
+	default:
+		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
+		point := entry.Of(r.Context())
+		point.IsProtected = true
+		if status := p.g.serveOuterLayer(w, r, route.op, p.server); isSuccess(status) && !point.IsClaimed() && route.op.Idempotent {
+			p.noteMissingLayer(route, point)
 		}
-		outermost.ServeHTTP(w, r)
-	})
+	}
+}
+
+// runsOutermost reports whether no layer within the server does the work for an operation.
+func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
+	switch {
+	case p.outermost == nil, route.op.needsPrincipal():
+		return false
+	case p.hasRouterLayer:
+		if !p.missesRouterLayer.Load() || p.g.served.wasReached(*route, inHandler, inMiddleware, inRouter) {
+			return false
+		}
+	case isConfig(route.op): // the team may serve it without the generated handler
+	case routerOf(p.server, r) != nil && p.hasInner(route): // around a single route, Protect is itself the inner layer
+		return false
+	}
+	return true
+}
+
+// hasInner reports whether the team's Middleware or a generated handler does the work for an operation.
+func (p *protection) hasInner(route *endpoint) bool {
+	return p.g.served.hasInner(*route) && (!p.missesInner.Load() || p.g.served.wasReached(*route, inHandler, inMiddleware))
+}
+
+// routerLayer returns the middleware that an adapter adds to its router. It leaves a mutation to a later layer,
+// such as Middleware on a group, but never with Config.Authorize: a route without that layer would be open.
+func (p *protection) routerLayer(operations []*Operation) func(http.Handler) http.Handler {
+	m := p.g.newMiddleware(operations, inRouter)
+	m.isLeftToInner = func(route *endpoint) bool {
+		return p.g.cfg.Authorize == nil && !isConfig(route.op) && p.hasInner(route)
+	}
+	return m.wrap
+}
+
+// noteMissingLayer handles a mutation that has succeeded without the guard.
+func (p *protection) noteMissingLayer(route *endpoint, point *entry.Point) {
+	if p.g.store == nil || p.g.served.wasReached(*route, inHandler, inMiddleware, inRouter) {
+		return
+	}
+	misses := &p.missesInner
+	if p.hasRouterLayer && point.Inner.Load() == nil {
+		misses = &p.missesRouterLayer
+	}
+	if !misses.Swap(true) {
+		p.g.cfg.Logger.Warn("a mutation has not passed the guard after the authentication, so its key was ignored; "+
+			"add Middleware to all routes, before you register them (logged once)", "operation", route.op.ID)
+	}
 }
 
 // guardedHandler is the result of Guard.Handler. Router adapters find the guard through it.
 type guardedHandler struct {
-	http.HandlerFunc
-	g  *Guard
-	op *Operation
+	endpoint
+	g        *Guard
+	template []string
+	handler  Handler
+	// reads has the GET handlers of the same API, for the guard's own reads. It is nil if they are unknown.
+	reads http.Handler
 }
 
 // WrapServer implements entry.Guarded.
 func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
+	if pass, ok := server.(*entry.SecondPass); ok {
+		pass.Log = h.g.cfg.Logger
+	}
 	server = h.g.warnOfIgnoredKeys(h.g.wrapServer(server))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { server.ServeHTTP(w, h.WithErrorForm(r)) })
 }
@@ -82,4 +173,30 @@ func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 // WithErrorForm implements entry.Guarded.
 func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
 	return h.g.withErrorForm(r, h.op)
+}
+
+// SetSiblings implements entry.Guarded.
+func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
+	h.reads = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if best := h.findRead(siblings, escapedPath(r)); best != nil {
+			best.ServeHTTP(w, r)
+		} else {
+			w.WriteHeader(http.StatusNotImplemented)
+		}
+	})
+}
+
+// findRead returns the GET handler with the longest template that matches a path, or nil. A read has a prefix
+// only if the request of h has one.
+func (h *guardedHandler) findRead(siblings []entry.Guarded, path string) (best *guardedHandler) {
+	for _, sibling := range siblings {
+		s, ok := sibling.(*guardedHandler)
+		if !ok || s.op.Method != http.MethodGet || slices.Contains(s.template, "{prefix}") != slices.Contains(h.template, "{prefix}") {
+			continue
+		}
+		if _, matches := matchPath(s.template, path); matches && (best == nil || len(s.template) > len(best.template)) {
+			best = s
+		}
+	}
+	return best
 }

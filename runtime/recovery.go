@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
@@ -63,6 +64,8 @@ type traits struct {
 	hasPlainSuccess bool
 	// needsBody is true if a success without a body is useless for the client.
 	needsBody bool
+	// needsRequestBody is true if the handler cannot change anything before it has read the request's body.
+	needsRequestBody bool
 	// isCorrectedWithoutKey is true if the response must be buffered and checked also without a key.
 	isCorrectedWithoutKey bool
 
@@ -81,6 +84,16 @@ type reading struct {
 	header    http.Header
 	object    jsonObject // the body, for verdict.ReadFound
 	principal string     // set if the server has called WithPrincipal
+	// isUnverified is true if the server has denied the read behind the guard, although the caller's own request
+	// might pass. For example, its signature is valid only for that request.
+	isUnverified bool
+}
+
+// refusesCaller reports whether the response asks for a login.
+func (r reading) refusesCaller() bool {
+	isLoginPage := r.status == http.StatusOK && r.object == nil && strings.HasPrefix(r.header.Get("Content-Type"), "text/html")
+	return isLoginPage || isUnauthenticated(r.status) && (r.result == verdict.ReadDenied || r.status == http.StatusProxyAuthRequired) ||
+		isOneOf(r.status, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect)
 }
 
 // finding is the result of looking for an attempt whose outcome is unknown.

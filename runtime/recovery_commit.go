@@ -21,7 +21,7 @@ func (r *ruleRecovery) isCheckedCommit() bool {
 // runWithKey remembers the commits of DuckDB. Their key is the proxy's, which can send a repetition without it.
 func (r *ruleRecovery) runWithKey(run func() error) error {
 	if r.isCheckedCommit() && r.engine().DeletesAfterAnyError() {
-		finish := r.g.commits.start(newCommitID(r.r, r.state.body))
+		finish := r.g.commits.start(r.commitID(r.state.body))
 		defer func() { finish(commitHistory{mayBeApplied: isSuccess(r.w.status), succeeded: isSuccess(r.w.status)}) }()
 	}
 	return run()
@@ -32,7 +32,7 @@ func (r *ruleRecovery) runWithoutKey(ctx context.Context) *attempt {
 	if !r.isCheckedCommit() {
 		return r.runBuffered(ctx)
 	}
-	r.commit = newCommitID(r.r, r.state.body)
+	r.commit = r.commitID(r.state.body)
 	finish := r.g.commits.start(r.commit)
 	a := r.runBuffered(ctx)
 	finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown, succeeded: a.reportsSuccess()})
@@ -65,6 +65,9 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 		DeletesAfterAnyError:     r.engine().DeletesAfterAnyError(),
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {
+			if a.isFromStranger && (isFirst || r.state.key == "") {
+				return r.searchForStranger()
+			}
 			found, table = r.searchCommit()
 			return found
 		},

@@ -58,7 +58,7 @@ func (r *ruleRecovery) collectEvidence(k *keyedRequest) string {
 	if !r.state.position.canRead {
 		return ""
 	}
-	if r.rule.Effect != iceberg.Commit && !r.isSafeToRepeat() {
+	if r.rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && r.mayReadFirst() {
 		path, _ := r.objectPaths()
 		r.before = r.read(path)
 	}
@@ -104,6 +104,9 @@ func propertiesOf(namespace jsonObject) (properties map[string]string) {
 
 // verify reads at once, because other requests may hide the change before the retry arrives.
 func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) (sent, stored *attempt, isUnobserved bool) {
+	if a.isFromStranger && k.isKeyFresh() { // the handler has not run
+		return a, a, false
+	}
 	if a.reportsSuccess() || !r.state.position.canRead || r.isHarmless() {
 		return a, a, false
 	}

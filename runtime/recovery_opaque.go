@@ -8,7 +8,7 @@ import (
 )
 
 // opaqueRecovery is the recovery of an operation whose effect the guard does not know. No read can show
-// the outcome of such a request. In Protect, a read can still show that the server accepts the caller.
+// the outcome of such a request. A read can still show that the server accepts the caller.
 type opaqueRecovery struct{ reader }
 
 func (o opaqueRecovery) traits() traits { return o.engineTraits() }
@@ -33,7 +33,7 @@ func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
 		ReadOnly:     o.g.cfg.isReadOnly(op),
 		HasReconcile: o.isEarlierCode() && o.g.cfg.Reconcile != nil,
 		MayBeFirst:   (o.isEarlierCode() || isOtherAPI) && !k.wasLost && k.keyPredatesGuard(),
-		ExpectsRerun: o.isEarlierCode() && !isOtherAPI && !o.state.position.isBeforeAuthentication(),
+		ExpectsRerun: o.isEarlierCode() && !isOtherAPI && !o.state.position.isProtected,
 	}
 }
 

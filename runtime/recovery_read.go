@@ -57,10 +57,9 @@ func (r reader) readPatiently(path string) reading {
 // mayBeRefused reports whether the server may have refused the caller of a read. Anybody can claim to have
 // a signature, and some authentications respond with 400 or with a redirect to their login.
 func (r reader) mayBeRefused(found reading) bool {
-	return found.result == verdict.ReadDenied || Principal(r.r.Context()) == "" && found.principal == "" &&
-		(found.status == http.StatusBadRequest && r.state.position.isBeforeAuthentication() && r.state.hasRule() || // else it may be RouteNotFound
-			isOneOf(found.status, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect,
-				http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired, statusAuthenticationTimeout))
+	isBadRequest := found.status == http.StatusBadRequest && r.state.position.wrapsServer() && r.state.hasRule() // else it may be RouteNotFound
+	return found.result == verdict.ReadDenied || found.isUnverified ||
+		Principal(r.r.Context()) == "" && found.principal == "" && (isBadRequest || found.refusesCaller())
 }
 
 // readPurpose selects the form of a read.
@@ -73,44 +72,93 @@ const (
 	forAuthentication
 )
 
-type readPurposeKey struct{}
-
-func endsAtGuard(r *http.Request) bool {
-	return r.Method == http.MethodGet && r.Context().Value(readPurposeKey{}) == forAuthentication
-}
+// maxDeniedReads bounds the reads for a caller whom the server has not accepted, because a transaction can name any number of tables.
+const maxDeniedReads = 4
 
 func (r reader) readFor(purpose readPurpose, path string) reading {
-	return r.readVia(r.state.position.entry, purpose, path)
+	p := r.state.position
+	if r.deniedReads >= maxDeniedReads && !r.isAccepted() {
+		return reading{result: verdict.ReadDenied, status: http.StatusForbidden}
+	}
+	var inner *entry.Point
+	if purpose != forAuthentication {
+		inner = p.inner
+	}
+	found := r.readVia(inner, p.entry, purpose, path)
+	switch found.result {
+	case verdict.ReadDenied:
+		r.deniedReads++
+	case verdict.ReadFound, verdict.ReadMissing:
+		r.hasReadFirst = true
+	}
+	return found
 }
 
-// readVia sends a read to an entry point. If point is nil or path is empty, it sends none.
-func (r reader) readVia(point *entry.Point, purpose readPurpose, path string) (found reading) {
+// readVia sends a read to the guard's own position, and then to an entry point if it has found no route there.
+// inner may be nil. If point is nil or path is empty, it sends no read.
+func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) (found reading) {
 	if point == nil || path == "" {
 		return found
 	}
+	for target := range r.targetsOf(inner, point) {
+		mark := &entry.Read{EndsAtGuard: purpose == forAuthentication}
+		next := r.readAt(target, mark, purpose, path)
+		if last, isRefused := r.afterUselessRefusal(found, next, mark, point.Request); isRefused {
+			return last
+		}
+		if next.result != verdict.ReadUnsupported || next.refusesCaller() || found.status == 0 || found.result == verdict.ReadFailed {
+			found = next
+		}
+		if next.refusesCaller() || found.result != verdict.ReadUnsupported && (found.result != verdict.ReadFailed || !mark.HasError.Load()) {
+			break
+		}
+	}
+	return found
+}
+
+// afterUselessRefusal returns the result of a read whose refusal next says nothing about the caller's own request.
+// earlier is the result from the previous target.
+func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, caller *http.Request) (_ reading, isRefused bool) {
+	switch {
+	case r.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
+		r.g.warnOfReads()
+		if earlier.status == 0 && next.result == verdict.ReadFailed {
+			return next, true
+		}
+		return earlier, true
+	case next.result == verdict.ReadDenied && r.cannotReuseCredentials(caller, next.status):
+		next.result = verdict.ReadUnsupported
+		next.isUnverified = Principal(r.r.Context()) == "" || next.status == http.StatusForbidden && mark.HasReachedGuard.Load()
+		return next, true
+	}
+	return reading{}, false
+}
+
+func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose, path string) reading {
 	timeout := readTimeout
 	if purpose == forAuthentication {
 		timeout = recheckTimeout
 	}
-	for target := range r.targetsOf(point) {
-		ctx, cancel := context.WithTimeout(context.WithValue(target.ctx, readPurposeKey{}, purpose), timeout)
-		if request := r.newRead(ctx, point.Request, target.url, path); request != nil {
-			if purpose != forCredentials {
-				request.Header.Del(delegationHeader)
-			}
-			if next := r.g.sendRead(target.server, request); next.result != verdict.ReadUnsupported || found.status == 0 {
-				found = next
-			}
-		}
-		cancel()
-		if found.result != verdict.ReadUnsupported {
-			break
-		}
+	ctx, cancel := context.WithTimeout(entry.WithRead(target.ctx, mark), timeout)
+	defer cancel()
+	request := r.newRead(ctx, target.caller, target.url, path)
+	if request == nil {
+		return reading{}
 	}
-	if found.result == verdict.ReadDenied && r.cannotReuseCredentials(point.Request, found.status) {
-		found.result = verdict.ReadUnsupported
+	if purpose != forCredentials {
+		request.Header.Del(delegationHeader)
 	}
-	return found
+	return r.g.sendRead(target.server, request)
+}
+
+// isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing
+// about the caller's rights. If no read has ever reached the guard, it may wrap only the routes of mutations.
+func (r reader) isStoppedBeforeGuard(found reading, mark *entry.Read) bool {
+	if mark.EndsAtGuard || mark.HasReachedGuard.Load() || r.state.position.isBeforeAuthentication() || !r.g.seesReads.Load() {
+		return false
+	}
+	return isUnauthenticated(found.status) || found.status == http.StatusTooManyRequests ||
+		found.result == verdict.ReadDenied && isSigned(r.entryRequest())
 }
 
 // cannotReuseCredentials reports whether a read was denied with status although its caller may have the right. A
@@ -119,20 +167,23 @@ func (r reader) cannotReuseCredentials(caller *http.Request, status int) bool {
 	return isSigned(caller) || Principal(r.r.Context()) != "" && status == http.StatusUnauthorized && len(credentialsOf(caller)) == 0
 }
 
-// readTarget is a handler that may route a read, with the context and the URL that the caller's request had there.
+// readTarget is a handler that may route a read, with the caller's request, context and URL at that handler.
 type readTarget struct {
 	ctx    context.Context
 	server http.Handler
+	caller *http.Request
 	url    *url.URL
 }
 
-// targetsOf returns the router of an entry point, and then the handler of the http.Server. The first may be
-// only a part of the server.
-func (r reader) targetsOf(point *entry.Point) iter.Seq[readTarget] {
+// targetsOf returns the routers of both points, and then the handler of the http.Server. Each may be only a part of the next.
+func (r reader) targetsOf(inner, point *entry.Point) iter.Seq[readTarget] {
 	return func(yield func(readTarget) bool) {
-		if point.Server != nil {
-			ctx := routers.WithoutChiRoute(context.WithoutCancel(point.Request.Context()))
-			if !yield(readTarget{ctx, point.Server, point.Request.URL}) {
+		for _, p := range []*entry.Point{inner, point} {
+			if p == nil || p.Server == nil {
+				continue
+			}
+			ctx := routers.WithoutChiRoute(context.WithoutCancel(p.Request.Context()))
+			if !yield(readTarget{ctx, p.Server, p.Request, p.Request.URL}) {
 				return
 			}
 		}
@@ -147,7 +198,7 @@ func (r reader) targetsOf(point *entry.Point) iter.Seq[readTarget] {
 		if handler == nil {
 			handler = http.DefaultServeMux
 		}
-		yield(readTarget{ctx, handler, sent})
+		yield(readTarget{ctx, handler, point.Request, sent})
 	}
 }
 

@@ -16,14 +16,15 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 	note := noteOf(o)
 	isIncomplete := isSuccess(o.Status) && o.Kind != store.KindSummary && (o.Kind == store.KindOmitted || r.needsSecrets(note))
 	_, path := r.objectPaths()
-	check.read = r.readForReplay(path, isIncomplete)
+	check.read = r.readForReplay(path, isIncomplete, func(found reading) bool { return r.isFirstCaller(k, note, found) })
 
 	facts := r.replayFacts(k, o, note, check.read)
 	facts.IsIncomplete = isIncomplete
 	facts.IsPlan, facts.IsStaged = r.rule.Effect == iceberg.Plan, r.rule.IsStaged(r.decodedBody)
 	facts.DeletesAfterAnyError = r.rule.Effect == iceberg.Commit && r.engine().DeletesAfterAnyError()
 	facts.ReadsObject = path != ""
-	facts.IsSameObject = check.read.result == verdict.ReadFound && r.uuidOf(check.read.object) == note.uuid
+	facts.IsSameObject = check.read.result == verdict.ReadFound && r.uuidOf(check.read.object) == note.uuid &&
+		(note.uuid != "" || showsProperties(check.read.object, o))
 	facts.ListsNamespaces = r.listsNamespaces
 	facts.CanRebuild = func() bool {
 		check.success = r.rebuild(o, note, path, check.read)
@@ -36,27 +37,48 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 	return check
 }
 
+// showsProperties reports whether a namespace has the properties in a stored response. Without a UUID, that is the
+// only sign that the response shows nothing of another tenant's namespace with the same name.
+func showsProperties(namespace jsonObject, o *store.Outcome) bool {
+	body, _ := storedBody(o)
+	loaded := propertiesOf(namespace)
+	for name, value := range propertiesOf(splitObject(body)) {
+		if loaded[name] != value {
+			return false
+		}
+	}
+	return true
+}
+
 // readForReplay reads the object at path, if the caller's right or an incomplete record needs it.
-func (r *ruleRecovery) readForReplay(path string, isIncomplete bool) (found reading) {
+func (r *ruleRecovery) readForReplay(path string, isIncomplete bool, isFirstCaller func(reading) bool) (found reading) {
 	isAuthorized := r.isAuthorized()
 	if isIncomplete {
 		found = r.readFor(forCredentials, cmp.Or(path, iceberg.NamespacesPath))
 	} else if !isAuthorized {
 		found = r.read(cmp.Or(path, iceberg.NamespacesPath))
 	}
-	if !isAuthorized && found.result == verdict.ReadFound && r.mayHaveRightsOutside() {
-		outer := r.readVia(pointAt(r.entryRequest()), forState, path)
-		if outer.result == verdict.ReadDenied && outer.status == http.StatusForbidden {
-			return outer
-		}
+	// The first caller has already been sent the stored response, so only newer data needs a further check.
+	if isAuthorized || found.result != verdict.ReadFound || !r.mayHaveRightsOutside() || !isIncomplete && isFirstCaller(found) {
+		return found
+	}
+	outermost := pointAt(r.entryRequest())
+	if httpServerOf(r.r) == nil {
+		outermost = r.state.position.entry
+	}
+	outer := r.readVia(nil, outermost, forState, path)
+	if outer.result == verdict.ReadDenied && outer.status == http.StatusForbidden || outer.result == verdict.ReadFailed && !isFirstCaller(found) {
+		return outer
 	}
 	return found
 }
 
-// mayHaveRightsOutside reports whether a middleware before the entry point may allow this creation, but
+// mayHaveRightsOutside reports whether a middleware that the read has skipped may allow this creation, but
 // forbid the read of its object. The replay would have new storage credentials.
 func (r *ruleRecovery) mayHaveRightsOutside() bool {
-	return r.rule.ReturnsObject() && !r.state.op.StateUnknown && r.state.position.entry.Server != nil && len(r.credentials()) > 0
+	p := r.state.position
+	hasSkipped := p.inner != nil || p.entry != nil && p.entry.Server != nil && httpServerOf(r.r) != nil
+	return r.rule.ReturnsObject() && !r.state.op.StateUnknown && hasSkipped && len(r.credentials()) > 0
 }
 
 // isAuthorized reports whether Config.Authorize replaces the read before a replay.
@@ -68,7 +90,7 @@ func (r reader) listsNamespaces() bool { return r.probe().result == verdict.Read
 
 // replayFacts returns the facts that do not depend on the rule of the operation. found is the caller's read.
 func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, found reading) verdict.ReplayFacts {
-	return verdict.ReplayFacts{
+	facts := verdict.ReplayFacts{
 		Status:            o.Status,
 		HasData:           isSuccess(o.Status) && (len(o.Payload) > 0 || o.Kind == store.KindOmitted),
 		IsOmitted:         o.Kind == store.KindOmitted,
@@ -81,11 +103,17 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 		Read:              found.result,
 		ReadStatus:        found.status,
 	}
+	if found.result == verdict.ReadUnsupported && !found.isUnverified && r.mayBeRefused(found) { // such as a redirect to a login
+		facts.Read, facts.ReadStatus = verdict.ReadDenied, http.StatusUnauthorized
+	}
+	return facts
 }
 
 // callerOf compares the sender of a retry with that of the first attempt.
 func (r reader) callerOf(k *keyedRequest, note replayNote, found reading) verdict.Caller {
 	switch {
+	case found.isUnverified: // the same token without its proof would look like the first caller
+		return verdict.OtherCredentials
 	case r.isFirstCaller(k, note, found):
 		return verdict.FirstCaller
 	case note.principal != "" && found.principal != "":
@@ -98,8 +126,8 @@ func (r reader) callerOf(k *keyedRequest, note replayNote, found reading) verdic
 
 // isFirstCaller reports whether the retry has the principal or the credentials of the first attempt.
 func (r reader) isFirstCaller(k *keyedRequest, note replayNote, found reading) bool {
-	if note.principal != "" && (found.principal != "" || note.credentials == "") {
-		return note.principal == k.digest(found.principal)
+	if name := cmp.Or(found.principal, Principal(r.r.Context())); note.principal != "" && (name != "" || note.credentials == "") {
+		return note.principal == k.digest(name)
 	}
 	if note.credentials == "" { // also if an earlier release has written the record
 		return Principal(r.r.Context()) != "" || !r.mayBeRefused(found)

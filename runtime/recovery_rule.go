@@ -38,6 +38,7 @@ func (r *ruleRecovery) traits() traits {
 	t := r.engineTraits()
 	t.acceptsAnyUUID = r.rule.Effect == iceberg.Plan // DuckDB plans with version 4
 	t.hasPlainSuccess = true
+	t.needsRequestBody = r.r.Method == http.MethodPost && r.rule.Effect != iceberg.Drop
 	t.needsBody = r.rule.ReturnsObject()
 	t.isCorrectedWithoutKey = r.isCheckedCommit()
 	return t
@@ -49,7 +50,7 @@ func (r *ruleRecovery) recheck() reading {
 		point = pointAt(r.r)
 	}
 	_, path := r.objectPathsAt(point.Request)
-	return r.readVia(point, forAuthentication, path)
+	return r.readVia(nil, point, forAuthentication, path)
 }
 
 // objectPaths returns the path of the request's object before and after the request. Both are empty if

@@ -68,21 +68,8 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) bool {
 	return hasSamePath(record.Binding, r, op) && (!record.Final() || !isClientError(record.Outcome.Status))
 }
 
-// maxAnonymousBody is the size of the largest body that is read before the sender is authenticated.
+// maxAnonymousBody is the size of the largest body of a refused request that the guard recognises as a repetition.
 const maxAnonymousBody = 1 << 20
-
-// authenticateLargeRequest returns the 401 for a large request. Protect runs before the server's
-// authentication, so anybody could otherwise fill the memory with request bodies.
-func (x *exchange) authenticateLargeRequest() error {
-	if size := x.r.ContentLength; !x.state.position.isBeforeAuthentication() || !x.state.op.Idempotent || size >= 0 && size <= maxAnonymousBody {
-		return nil
-	}
-	if found := x.recovery.probe(); found.result == verdict.ReadDenied && found.status != http.StatusForbidden {
-		x.copyChallenge(found)
-		return x.g.refuse(x.r, x.state.op, ruled("large-request-denied", statusError(found.status)))
-	}
-	return nil
-}
 
 // copyChallenge tells a caller whose read was denied how to authenticate.
 func (x *exchange) copyChallenge(found reading) {

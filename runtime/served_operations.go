@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // servedOperations has the operations for which a guard has made a handler or a middleware.
@@ -12,11 +13,74 @@ type servedOperations struct {
 	mu         sync.RWMutex
 	operations []*Operation
 	generated  map[*Operation]endpoint // by the counterpart in IcebergOperations
+
+	// These maps have the operations by endpoint.route.
+	inMiddleware map[string]bool
+	inHandler    map[string]*Operation
+	reached      sync.Map // by reachedKey
+	// implemented has the endpoints whose generated handlers have a function.
+	implemented map[string]bool
 }
 
-func (s *servedOperations) add(e endpoint) {
+func init() {
+	entry.DeclareEndpoints = func(guard any, endpoints []string) {
+		if g, _ := guard.(*Guard); g != nil {
+			g.served.implement(endpoints)
+		}
+	}
+}
+
+func (s *servedOperations) implement(endpoints []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.implemented == nil {
+		s.implemented = map[string]bool{}
+	}
+	for _, text := range endpoints {
+		s.implemented[text] = true
+	}
+}
+
+// hasInner reports whether the team has made a Middleware or a generated handler for an operation. A handler
+// without a function does not count, because the team may still serve that operation with its own handler.
+func (s *servedOperations) hasInner(e endpoint) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	op := s.inHandler[e.route]
+	return s.inMiddleware[e.route] || op != nil && (op.needsPrincipal() || s.implemented[op.Endpoint()])
+}
+
+type reachedKey struct {
+	route string
+	layer layer
+}
+
+func (s *servedOperations) markReached(e endpoint, l layer) {
+	if !s.wasReached(e, l) {
+		s.reached.Store(reachedKey{e.route, l}, true)
+	}
+}
+
+// wasReached reports whether one of the layers has served a request of the operation.
+func (s *servedOperations) wasReached(e endpoint, layers ...layer) bool {
+	return slices.ContainsFunc(layers, func(l layer) bool {
+		_, ok := s.reached.Load(reachedKey{e.route, l})
+		return ok
+	})
+}
+
+func (s *servedOperations) add(e endpoint, l layer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.inHandler == nil {
+		s.inHandler, s.inMiddleware = map[string]*Operation{}, map[string]bool{}
+	}
+	switch l {
+	case inHandler:
+		s.inHandler[e.route] = e.op
+	case inMiddleware:
+		s.inMiddleware[e.route] = true
+	}
 	if slices.Contains(s.operations, e.op) {
 		return
 	}

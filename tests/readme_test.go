@@ -74,7 +74,11 @@ func deployGenerated(d *deployment, binary string) {
 // TestReadmeExistingServer follows the README with an Echo server from plain oapi-codegen.
 func TestReadmeExistingServer(t *testing.T) {
 	t.Parallel()
-	lines, folder := readmeBlocks(t, "Protect an existing server", 1)[0], testproc.StableDir(t)
+	blocks, folder := readmeBlocks(t, "Protect an existing server", 2), testproc.StableDir(t)
+	lines, httpLines := blocks[0], blocks[1]
+	// Packages matrix and routers run the lines for net/http.
+	checkExcerpt(t, httpLines, strings.NewReplacer("{{$operations}}", "runtime.IcebergOperations()", "{{$arguments}}", "guard").
+		Replace(readFile(t, "../cmd/gen/internal/starter/templates", "instructions.txt.tmpl")))
 	if err := os.CopyFS(folder, os.DirFS("testdata/existing")); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -22,6 +23,7 @@ func Routes(api any, operations []*runtime.Operation, shapes Shapes, guard *runt
 	for i, op := range operations {
 		supported[op] = !functions.Field(i).IsNil()
 	}
+	entry.DeclareEndpoints(guard, Endpoints(operations, supported))
 	for i, op := range operations {
 		function := functions.Field(i)
 		if t := function.Type(); op.ID == configID && t.NumOut() == 2 && isConfig(t.Out(0)) {

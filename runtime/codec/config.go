@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // The operation GET /v1/config, and the members of its response that WithConfigDefaults sets.
@@ -23,6 +24,7 @@ const (
 func WithConfigDefaults[Input, Config any](
 	function func(context.Context, Input) (*Config, error), endpoints []string, guard *runtime.Guard,
 ) func(context.Context, Input) (*Config, error) {
+	entry.DeclareEndpoints(guard, endpoints)
 	if !isConfig(reflect.TypeFor[*Config]()) {
 		return function
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
@@ -49,7 +50,18 @@ func (t *RouteTable) Add(op *runtime.Operation, guard *runtime.Guard, handler ru
 }
 
 // Routes returns the routes in the order in which they were added.
-func (t *RouteTable) Routes() []Route { return t.routes }
+func (t *RouteTable) Routes() []Route {
+	var guarded []entry.Guarded
+	for _, route := range t.routes {
+		if h, ok := route.Handler.(entry.Guarded); ok {
+			guarded = append(guarded, h)
+		}
+	}
+	for _, h := range guarded {
+		h.SetSiblings(guarded)
+	}
+	return t.routes
+}
 
 // routeWithoutNames returns a route without the names of its parameters, which routers ignore.
 func routeWithoutNames(method, path string) string {

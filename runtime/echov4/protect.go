@@ -1,37 +1,103 @@
 package echov4
 
 import (
+	"context"
 	"net/http"
 	"reflect"
+	"sync"
 
 	"github.com/labstack/echo/v4"
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
-// Protect is runtime.Protect for Echo. Call it once before the server starts. It wraps all middlewares
-// and routes of e, also those that you add later:
+// Protect is runtime.Protect for Echo. Call it once before the server starts, after you have added your
+// authentication and rate limits:
 //
+//	e.Use(authenticate)
 //	echov4.Protect(e, guard)
 //
-// If Config.Authorize is set, it runs after the middlewares that e has at this time.
+// The guard and Config.Authorize run after the middlewares that e has at this time, and the guard's reads skip
+// these middlewares. Protect covers all routes, also those that you add later. If a group authenticates, see Middleware.
 func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operation) {
-	if len(operations) == 0 {
-		operations = runtime.IcebergOperations()
+	if guard == nil {
+		return
 	}
-	e.Use(Middleware(guard, operations)) // for Config.Authorize, and for paths that e.Pre rewrites
-	wrapEcho(e, func(server http.Handler) http.Handler { return runtime.Protect(server, guard, operations...) })
+	pass := &entry.SecondPass{Router: e}
+	outer := runtime.Protect(pass, guard, operations...)
+	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c echo.Context) error { return serve(c, pass.Inner, next, readsOf(c, pass, next)) }
+	})
+	// All requests pass the outer layer before Echo reads its list of middlewares, so the first one can still extend it.
+	addDispatch := sync.OnceFunc(func() { e.Use(dispatchReads) })
+	wrapEcho(e, pass, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		addDispatch()
+		outer.ServeHTTP(w, r)
+	}))
 }
 
-// wrapEcho lets all requests of e pass a wrapper before they reach the first middleware.
-func wrapEcho(e *echo.Echo, wrap func(server http.Handler) http.Handler) {
-	pass := &entry.SecondPass{Router: e}
-	wrapped := wrap(pass)
-	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
+// readHandlerName is the name under which the context of a read has the handler of its route.
+const readHandlerName = "onceberg.read"
+
+// readHandlerKey is the key of that handler in the context of the read's request.
+type readHandlerKey struct{}
+
+// readsOf returns the handler that gives a read to the middlewares after the guard, with the values that earlier
+// middlewares have set in c. It returns nil if c has a type of the team, which only those middlewares can make.
+func readsOf(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http.Handler {
+	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
+		return nil
+	}
+	names, ok := routers.ValueNames(c)
+	if !ok {
+		return nil
+	}
+	e, values := c.Echo(), make([]any, len(names))
+	for i, name := range names {
+		values[i] = c.Get(name)
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		read := e.NewContext(r, w)
+		for i, name := range names {
+			read.Set(name, values[i])
+		}
+		router := e.Routers()[r.Host]
+		if router == nil {
+			router = e.Router()
+		}
+		router.Find(r.Method, echo.GetPath(r), read)
+		read.Set(readHandlerName, read.Handler())
+		read.SetRequest(r.WithContext(context.WithValue(r.Context(), readHandlerKey{}, read.Handler())))
+		read.Set(entry.ContextName, read.Request().Context())
+		if err := serve(read, pass.Inner, next, nil); err != nil {
+			entry.ReadOf(r.Context()).HasError.Store(true)
+			e.HTTPErrorHandler(err, read)
+		}
+	})
+}
+
+// dispatchReads is the last middleware. A read has taken the chain of the caller's request, which ends in the
+// handler of the mutation.
+func dispatchReads(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c echo.Context) error {
+		if handler, ok := c.Get(readHandlerName).(echo.HandlerFunc); ok {
+			return handler(c)
+		}
+		if handler, ok := c.Request().Context().Value(readHandlerKey{}).(echo.HandlerFunc); ok && c.Get(entry.ContextName) == nil {
+			return handler(c) // a middleware has replaced c
+		}
+		return next(c)
+	}
+}
+
+// wrapEcho lets all requests of e pass the outer layer before they reach the first middleware. outer ends in pass.
+func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
+	isFirst := prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
 			if !pass.HasSent(c.Request()) {
-				wrapped.ServeHTTP(c.Response().Writer, c.Request())
+				outer.ServeHTTP(c.Response().Writer, c.Request())
 				return nil
 			}
 			// Echo reuses its contexts, also while a handler behind middleware.Timeout still writes to one.
@@ -46,17 +112,29 @@ func wrapEcho(e *echo.Echo, wrap func(server http.Handler) http.Handler) {
 			return nil
 		}
 	})
+	if !isFirst {
+		pass.Log.Warn("echov4: in this version of Echo, the guard cannot see the refusals of middlewares that e.Pre has already added, " +
+			"and these middlewares run twice; if there are any, call e.Pre after Protect or Register")
+	}
 }
 
-// prepend adds a middleware before all others. The authentication may already be in e.Pre.
-func prepend(e *echo.Echo, middleware echo.MiddlewareFunc) {
+// prepend adds a middleware before all others, and reports whether that has worked. The authentication may already be
+// in e.Pre, and Echo v4 has no public hook that runs earlier.
+func prepend(e *echo.Echo, middleware echo.MiddlewareFunc) bool {
 	e.Pre(middleware)
-	// Echo v4 has no method that returns this list.
-	field := reflect.ValueOf(e).Elem().FieldByName("premiddleware")
-	if !field.IsValid() || field.Type() != reflect.TypeFor[[]echo.MiddlewareFunc]() {
-		panic("echov4: this version of Echo is not supported; use runtime.Protect(e, guard) as the handler of your http.Server")
+	return moveLastToFront(reflect.ValueOf(e).Elem().FieldByName("premiddleware"))
+}
+
+// moveLastToFront changes a private list of middlewares. It returns false if the field is no such list.
+func moveLastToFront(field reflect.Value) bool {
+	if !field.IsValid() || field.Type() != reflect.TypeFor[[]echo.MiddlewareFunc]() || field.Len() == 0 {
+		return false
 	}
-	list := *(*[]echo.MiddlewareFunc)(field.Addr().UnsafePointer())
-	copy(list[1:], list)
-	list[0] = middleware
+	if field.Len() > 1 {
+		list := *(*[]echo.MiddlewareFunc)(field.Addr().UnsafePointer())
+		last := list[len(list)-1]
+		copy(list[1:], list)
+		list[0] = last
+	}
+	return true
 }

@@ -20,7 +20,8 @@ func Register(e *echo.Echo, routes []codec.Route) {
 	}
 	for _, route := range routes {
 		if guarded, ok := route.Handler.(entry.Guarded); ok {
-			wrapEcho(e, guarded.WrapServer)
+			pass := &entry.SecondPass{Router: e}
+			wrapEcho(e, pass, guarded.WrapServer(pass))
 			return
 		}
 	}

@@ -2,35 +2,86 @@ package echov5
 
 import (
 	"net/http"
+	"slices"
+	"sync"
 
 	"github.com/labstack/echo/v5"
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
-// Protect is runtime.Protect for Echo. Call it once before the server starts. It wraps all middlewares
-// and routes of e, also those that you add later:
+// Protect is runtime.Protect for Echo. Call it once before the server starts, after you have added your
+// authentication and rate limits:
 //
+//	e.Use(authenticate)
 //	echov5.Protect(e, guard)
 //
-// If Config.Authorize is set, it runs after the middlewares that e has at this time.
+// The guard and Config.Authorize run after the middlewares that e has at this time, and the guard's reads skip
+// these middlewares. Protect covers all routes, also those that you add later. If a group authenticates, see Middleware.
 func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operation) {
-	if len(operations) == 0 {
-		operations = runtime.IcebergOperations()
+	if guard == nil {
+		return
 	}
-	e.Use(Middleware(guard, operations)) // for Config.Authorize, and for paths that e.Pre rewrites
-	wrapEcho(e, func(server http.Handler) http.Handler { return runtime.Protect(server, guard, operations...) })
+	pass := &entry.SecondPass{Router: e}
+	outer, position := runtime.Protect(pass, guard, operations...), len(e.Middlewares())
+	// later is the chain of a read: the middlewares after the guard, and the handler of the read's route.
+	later := sync.OnceValue(func() echo.HandlerFunc {
+		h := func(c *echo.Context) error {
+			if handler, ok := c.Get(readHandlerName).(echo.HandlerFunc); ok {
+				return handler(c)
+			}
+			return echo.ErrNotFound
+		}
+		for _, middleware := range slices.Backward(e.Middlewares()[position+1:]) {
+			h = middleware(h)
+		}
+		return h
+	})
+	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c *echo.Context) error { return serve(c, pass.Inner, next, readsOf(c, pass, later)) }
+	})
+	wrapEcho(e, pass, outer)
 }
 
-// wrapEcho lets all requests of e pass a wrapper before they reach the first middleware.
-func wrapEcho(e *echo.Echo, wrap func(server http.Handler) http.Handler) {
-	pass := &entry.SecondPass{Router: e}
-	wrapped := wrap(pass)
+// readHandlerName is the name under which the context of a read has the handler of its route.
+const readHandlerName = "onceberg.read"
+
+// readsOf returns the handler that gives a read to the middlewares after the guard, with the values that earlier
+// middlewares have set in c. It returns nil if these values are unknown.
+func readsOf(c *echo.Context, pass *entry.SecondPass, later func() echo.HandlerFunc) http.Handler {
+	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
+		return nil
+	}
+	names, ok := routers.ValueNames(c)
+	if !ok {
+		return nil
+	}
+	e, values := c.Echo(), make([]any, len(names))
+	for i, name := range names {
+		values[i] = c.Get(name)
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		read := e.NewContext(r, w)
+		for i, name := range names {
+			read.Set(name, values[i])
+		}
+		read.Set(readHandlerName, e.Router().Route(read))
+		read.Set(entry.ContextName, r.Context())
+		if err := serve(read, pass.Inner, later(), nil); err != nil {
+			entry.ReadOf(r.Context()).HasError.Store(true)
+			e.HTTPErrorHandler(read, err)
+		}
+	})
+}
+
+// wrapEcho lets all requests of e pass the outer layer before they reach the first middleware. outer ends in pass.
+func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) error {
 			if !pass.HasSent(c.Request()) {
-				wrapped.ServeHTTP(c.Response(), c.Request())
+				outer.ServeHTTP(c.Response(), c.Request())
 				return nil
 			}
 			ctx := c.Request().Context()

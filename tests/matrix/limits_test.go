@@ -143,13 +143,12 @@ var limits = []*limit{
 
 // hidesHandler reports whether http.TimeoutHandler responds while the handler continues.
 func (c cell) hidesHandler() bool {
-	return oneOf(c.fault.name, "slow-before slow-after") && c.backend.isStock && oneOf(c.entry.name, "http handler")
+	return oneOf(c.fault.name, "slow-before slow-after") && c.backend.isStock && oneOf(c.entry.name, "http http-first handler")
 }
 
 // seesSuccess reports whether the handler's success reaches code of onceberg that knows of the request.
 func (c cell) seesSuccess() bool {
-	isInLogin := c.entry.name == "register" && c.backend.auth != inHandler && c.fault.name == "slow-login-before"
-	return !isInLogin && c.entry.name != "proxy" && !c.hidesHandler() &&
+	return c.entry.name != "proxy" && !c.hidesHandler() &&
 		!oneOf(c.fault.name, "500-after 500-sent-after 502-after 503-after 504-after deadline-after panic-after crash-after")
 }
 

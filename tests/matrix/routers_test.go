@@ -28,7 +28,8 @@ type adoption int
 const (
 	plain adoption = iota
 	protect
-	protectFirst // before the team adds its middlewares and routes
+	protectFirst // before the team adds its middlewares and routes; for net/http, Protect without Middleware
+	protectGroup // Protect, and Middleware after the authentication of a group
 	middleware   // after the middlewares of the router, and before those of a group
 	generatedHandlers
 	protectedHandlers // generated handlers, and Protect around the middlewares
@@ -99,7 +100,7 @@ func onHTTP(a adoption) builder {
 			}
 			h = mux
 		}
-		if a == middleware || a == protect && n.setup.authorizes {
+		if a == middleware || a == protect {
 			h = runtime.Middleware(n.guard, generated.Operations)(h)
 		}
 		h = n.withLogin(onRouter, h)
@@ -109,7 +110,7 @@ func onHTTP(a adoption) builder {
 		if n.backend.compresses {
 			h = must(gzhttp.NewWrapper(gzhttp.MinSize(1), gzhttp.CompressionLevel(gzip.HuffmanOnly)))(h)
 		}
-		if a == protect || a == protectedHandlers {
+		if a == protect || a == protectFirst || a == protectedHandlers {
 			h = runtime.Protect(h, n.guard)
 		}
 		return h
@@ -159,11 +160,14 @@ func onEcho4(a adoption) builder {
 			return e
 		}
 		group := e.Group("/v1", login(onGroup))
+		if a == protectGroup {
+			group.Use(echov4.Middleware(n.guard, runtime.IcebergOperations()))
+		}
 		for _, rt := range routes {
 			group.Add(rt.method, colonPath(rt.path), func(c echo4.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) })
 		}
 		switch a {
-		case protect:
+		case protect, protectGroup:
 			echov4.Protect(e, n.guard)
 		case middleware:
 			e.Use(echov4.Middleware(n.guard, generated.Operations))
@@ -201,11 +205,14 @@ func onEcho5(a adoption) builder {
 		e.Pre(login(beforeRouter))
 		e.Use(login(onRouter))
 		group := e.Group("/v1", login(onGroup))
+		if a == protectGroup {
+			group.Use(echov5.Middleware(n.guard, runtime.IcebergOperations()))
+		}
 		for _, rt := range routes {
 			group.Add(rt.method, colonPath(rt.path), func(c *echo5.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) })
 		}
 		switch a {
-		case protect:
+		case protect, protectGroup:
 			echov5.Protect(e, n.guard)
 		case middleware:
 			e.Use(echov5.Middleware(n.guard, generated.Operations))

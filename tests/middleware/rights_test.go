@@ -138,7 +138,12 @@ func TestMoveFromMiddlewareToProtect(t *testing.T) {
 		for i, first := range nodes {
 			key := newKey()
 			wantResponse(t, send(first, updateTable, key, "Authorization", "alice-1"), 200, "{}", false)
-			wantError(t, send(nodes[1-i], updateTable, key, "Authorization", "alice-1"), 500, runtime.TypeStateUnknown)
+			if retry := send(nodes[1-i], updateTable, key, "Authorization", "alice-1"); i == 0 {
+				wantError(t, retry, 500, runtime.TypeStateUnknown)
+			} else { // the record of a guard before the authentication names the principal too
+				wantResponse(t, retry, 200, "{}", true)
+				wantError(t, send(nodes[0], updateTable, key, "Authorization", "bob-1"), 500, runtime.TypeStateUnknown)
+			}
 			if runs != i+1 {
 				t.Errorf("after node %d, the retry of an applied commit ran again", i)
 			}
@@ -146,7 +151,7 @@ func TestMoveFromMiddlewareToProtect(t *testing.T) {
 	})
 }
 
-func TestTransactionWithoutTokenCausesOneRead(t *testing.T) {
+func TestTransactionWithoutTokenCausesNoRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		requests := 0
 		server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -158,7 +163,7 @@ func TestTransactionWithoutTokenCausesOneRead(t *testing.T) {
 			changes[i] = fmt.Sprintf(`{"identifier":{"namespace":["n"],"name":"t%d"},%s`, i, firstAppend[1:])
 		}
 		got := send(withBody(server, `{"table-changes":[`+strings.Join(changes, ",")+`]}`), "POST /v1/transactions/commit", newKey())
-		if got.Code != 401 || requests != 2 {
+		if got.Code != 401 || requests != 1 {
 			t.Errorf("got %d after %d requests", got.Code, requests)
 		}
 	})

@@ -13,6 +13,11 @@ func onChi(b *backend, guard *runtime.Guard) *http.Server {
 	return &http.Server{Handler: runtime.Protect(newChi(b, nil, b.authenticate), guard)}
 }
 
+// aroundChi has the README's lines for net/http.
+func aroundChi(b *backend, guard *runtime.Guard) *http.Server {
+	return &http.Server{Handler: runtime.Protect(b.authenticate(useMiddleware(guard)(newChi(b, nil))), guard)}
+}
+
 func belowChi(b *backend, guard *runtime.Guard) *http.Server {
 	handler, outer := newChi(b, nil, b.authenticate), chi.NewRouter()
 	outer.Mount("/catalog", runtime.Protect(handler, guard))

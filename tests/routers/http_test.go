@@ -15,6 +15,15 @@ func onServeMux(b *backend, guard *runtime.Guard) *http.Server {
 	return server
 }
 
+// withReadmeLines runs the guard after the authentication.
+func withReadmeLines(b *backend, guard *runtime.Guard) *http.Server {
+	router, authenticate := newRoutes(b), b.authenticate
+	handler := runtime.Middleware(guard, runtime.IcebergOperations())(router)
+	handler = authenticate(handler) // and your other middlewares
+	handler = runtime.Protect(handler, guard)
+	return &http.Server{Handler: handler}
+}
+
 func belowServeMux(b *backend, guard *runtime.Guard) *http.Server {
 	handler, outer := newServeMux(b), http.NewServeMux()
 	outer.Handle("/catalog/", http.StripPrefix("/catalog", runtime.Protect(handler, guard)))
@@ -22,12 +31,17 @@ func belowServeMux(b *backend, guard *runtime.Guard) *http.Server {
 }
 
 func newServeMux(b *backend) http.Handler {
-	group, mux := http.NewServeMux(), http.NewServeMux()
+	mux := http.NewServeMux()
+	mux.Handle("/v1/", b.authenticate(newRoutes(b)))
+	return mux
+}
+
+func newRoutes(b *backend) *http.ServeMux {
+	group := http.NewServeMux()
 	for _, route := range b.routes() {
 		group.Handle(route.Method+" /v1"+route.Path, b.httpHandler(route, (*http.Request).PathValue))
 	}
-	mux.Handle("/v1/", b.authenticate(group))
-	return mux
+	return group
 }
 
 func (b *backend) authenticate(next http.Handler) http.Handler {

@@ -37,11 +37,13 @@ func TestRecipes(t *testing.T) {
 		name, basePath string
 		build          recipe
 	}{
+		{"http-readme", "", withReadmeLines},
 		{"http", "", onServeMux},
 		{"http-mounted", "/catalog", belowServeMux},
 		{"gin", "", onGin},
 		{"fiber2", "", onFiber2},
 		{"fiber3", "", onFiber3},
+		{"chi-readme", "", aroundChi},
 		{"chi", "", onChi},
 		{"chi-mounted", "/catalog", belowChi},
 		{"chi-use-middleware", "", inChiRouter(useMiddleware)},

@@ -4,6 +4,7 @@ package entry
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"sync/atomic"
 )
@@ -14,6 +15,12 @@ type Point struct {
 	Server http.Handler
 	// Request is a copy, because middlewares may change the path or remove credentials.
 	Request *http.Request
+	// IsProtected is true if the point is that of Protect.
+	IsProtected bool
+	// Inner is the position of the router's layer, if that layer has left the request to a later one.
+	Inner atomic.Pointer[Point]
+	// Amend is set if the guard has passed on a Failure that it has judged as a 5xx.
+	Amend atomic.Pointer[Amendment]
 
 	claimed, counted atomic.Bool
 }
@@ -54,11 +61,18 @@ type Guarded interface {
 	WrapServer(server http.Handler) http.Handler
 	// WithErrorForm returns a request for which runtime.WriteError writes the errors of this handler's spec.
 	WithErrorForm(r *http.Request) *http.Request
+	// SetSiblings names all handlers of the API, so that the guard's reads need not pass the server's middlewares.
+	SetSiblings(siblings []Guarded)
 }
 
 // SecondPass sends requests to a router again. With it, the first middleware of a router can wrap
 // the whole router.
-type SecondPass struct{ Router http.Handler }
+type SecondPass struct {
+	Router http.Handler
+	// Inner is the middleware that does the work within the router, and Log is the guard's logger. Package runtime sets them.
+	Inner func(next http.Handler) http.Handler
+	Log   *slog.Logger
+}
 
 // ServeHTTP implements http.Handler.
 func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -2,6 +2,7 @@
 // them. `make routers` tests it with these versions:
 //
 //   - chi v5.5.0: the name of its context key
+//   - Echo v4 and v5, in the versions of go.mod: the field with the values of a context
 //   - Fiber v2.52.16 and v3.7.0: the name of the function in adaptor.HTTPMiddleware
 //   - Gin v1.12.0: the method Written of its writer
 package routers
@@ -10,10 +11,46 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
 )
+
+// IsRouter reports whether a handler certainly chooses a route by the method and the path of each request. Any other
+// handler may serve a single route, and take a read for its mutation.
+func IsRouter(h http.Handler) bool {
+	if _, isMux := h.(*http.ServeMux); isMux {
+		return true
+	}
+	t := reflect.TypeOf(h)
+	if t == nil || t.Kind() != reflect.Pointer {
+		return false
+	}
+	switch t = t.Elem(); t.PkgPath() + "." + t.Name() {
+	case "github.com/go-chi/chi/v5.Mux", "github.com/gin-gonic/gin.Engine", "github.com/gorilla/mux.Router",
+		"github.com/labstack/echo/v4.Echo", "github.com/labstack/echo/v5.Echo":
+		return true
+	}
+	return false
+}
+
+// ValueNames returns the names of the values in a context of Echo, which has no method for this. It returns false if the
+// context has another type, such as a team's own context, or if Echo has changed its fields.
+func ValueNames(c any) (names []string, ok bool) {
+	v := reflect.ValueOf(c)
+	if v.Kind() != reflect.Pointer || !strings.HasPrefix(v.Type().Elem().PkgPath(), "github.com/labstack/echo/") {
+		return nil, false
+	}
+	store := v.Elem().FieldByName("store")
+	if store.Kind() != reflect.Map || store.Type().Key().Kind() != reflect.String {
+		return nil, false
+	}
+	for _, name := range store.MapKeys() {
+		names = append(names, name.String())
+	}
+	return names, true
+}
 
 // WithoutChiRoute returns a context that hides the result of an outer chi router. An inner chi router would
 // take the method and the path from it, and run the mutation's handler for a read.

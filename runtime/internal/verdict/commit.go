@@ -107,6 +107,10 @@ func AfterCommit(f CommitFacts) Verdict {
 	case s.Presence == Unrecognizable:
 		return Verdict{Action: Keep, Rule: "commit-without-files"}
 
+	// The server has refused this caller. Anybody who can read the table can write a commit that the table seems to have.
+	case s.Presence == InEffect && !s.OtherSucceeded && (f.Status == http.StatusUnauthorized || f.Status == http.StatusForbidden || f.Status == 419):
+		return Verdict{Action: StateUnknown, Rule: "refused-retry", Message: messageMayBeApplied}
+
 	// The commit was applied, by this run or by an earlier one. After an error the client would delete live files.
 	case s.Presence == InEffect:
 		return Verdict{Action: Succeed, Rule: "commit-in-effect"}

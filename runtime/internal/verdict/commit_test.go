@@ -65,6 +65,7 @@ func TestAfterCommit(t *testing.T) {
 	}
 	isRefused := func(s situation, v Verdict) bool { return v.Action == Keep && slices.Contains(refusals, s.Status) }
 	needsNewToken := func(s situation) bool { return isOneOf(s.Status, 401, 419) && !s.HasKey && !s.DeletesAfterExpiredToken }
+	isUnseenAndDenied := func(s situation) bool { return isOneOf(s.Status, 401, 403, 419) && !s.found.OtherSucceeded }
 
 	checkAll(t, anyCommit, decide, rulesIn(t, "commit.go", "AfterCommit"), []invariant[situation]{
 		{
@@ -79,7 +80,16 @@ func TestAfterCommit(t *testing.T) {
 			isBroken: func(s situation, v Verdict) bool {
 				return s.found.Presence == InEffect && v.Action != Succeed && !(v.Action == Keep && is2xx(s.Status))
 			},
-			exceptions: map[string]func(situation) bool{"the client sends the commit again with a new token": needsNewToken},
+			exceptions: map[string]func(situation) bool{
+				"the client sends the commit again with a new token":               needsNewToken,
+				"the server refuses a caller whose success the guard has not seen": isUnseenAndDenied,
+			},
+		},
+		{
+			promise: "rule 5: a 401 or 403 becomes a success only if the guard has seen the same commit succeed",
+			isBroken: func(s situation, v Verdict) bool {
+				return isUnseenAndDenied(s) && isOneOf(v.Action, Succeed, SucceedWithoutData)
+			},
 		},
 		{
 			promise:  "rule 2: a commit is refused only with proof that it is never applied",

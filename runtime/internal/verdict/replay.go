@@ -127,6 +127,10 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.Read == ReadDenied && (f.ReadsObject || !isForbidden):
 		return f.refuse(f.ReadStatus, "read-denied", fmt.Sprintf("%d %s", f.ReadStatus, http.StatusText(f.ReadStatus)))
 
+	// No read shows the right to an operation without a rule. So the caller must at least have access to the catalog.
+	case f.IsOpaque && f.Read == ReadDenied && f.Caller == FirstCaller:
+		return f.withhold()
+
 	// The caller has sent the first request, and the server has not refused it since.
 	case f.Caller == FirstCaller:
 		return f.replay("first-caller")

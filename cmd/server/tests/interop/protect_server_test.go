@@ -93,36 +93,21 @@ func (s *plainServer) report(err error) {
 
 // startNode starts a node that gets all further requests.
 func (s *plainServer) startNode(recordsFile string) error {
-	e := s.newEcho()
-	if s.isProtected {
-		ready, ended := make(chan struct{}), make(chan error, 1)
-		go func() { ended <- runProtected(s.t.Context(), e, "sqlite:"+recordsFile, ready) }()
-		select {
-		case err := <-ended:
-			return err
-		case <-ready:
-			s.t.Cleanup(func() { <-ended })
-		}
+	if !s.isProtected {
+		s.node.Store(s.newEcho(nil))
+		return nil
 	}
-	s.node.Store(e)
-	return nil
-}
-
-// runProtected has the lines of the README. It returns when ctx ends.
-func runProtected(ctx context.Context, e *echo.Echo, dsn string, ready chan<- struct{}) error {
-	guard, closeGuard, err := sqlguard.Open(ctx, dsn, runtime.Config{})
+	guard, closeGuard, err := sqlguard.Open(s.t.Context(), "sqlite:"+recordsFile, runtime.Config{})
 	if err != nil {
 		return err
 	}
-	defer closeGuard()
-	echov4.Protect(e, guard)
-
-	close(ready)
-	<-ctx.Done()
+	s.t.Cleanup(func() { _ = closeGuard() }) // a node that has crashed may leave work unfinished
+	s.node.Store(s.newEcho(guard))
 	return nil
 }
 
-func (s *plainServer) newEcho() *echo.Echo {
+// newEcho has the README's lines for authentication on a group. With a nil guard, they change nothing.
+func (s *plainServer) newEcho(guard *runtime.Guard) *echo.Echo {
 	e := echo.New()
 	e.Use(middleware.Recover(), middleware.ContextTimeout(time.Second))
 	e.POST("/v1/oauth/tokens", func(c echo.Context) error {
@@ -136,6 +121,8 @@ func (s *plainServer) newEcho() *echo.Echo {
 			return next(c)
 		}
 	})
+	group.Use(echov4.Middleware(guard, runtime.IcebergOperations()))
+	echov4.Protect(e, guard)
 	var extra []plaincatalog.Route
 	if s.fault.plansScans {
 		extra = append(extra, plaincatalog.Route{Method: http.MethodPost, Path: plaincatalog.TablePath + "/plan", Handle: s.planScan})

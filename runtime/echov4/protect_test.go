@@ -1,0 +1,19 @@
+package echov4
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/labstack/echo/v4"
+)
+
+// A later version of Echo may rename the list of its middlewares, or change its type.
+func TestUnknownListOfMiddlewaresCausesNoPanic(t *testing.T) {
+	other := reflect.ValueOf(&struct{ premiddleware []string }{[]string{"a", "b"}}).Elem()
+	if moveLastToFront(other.FieldByName("premiddleware")) || moveLastToFront(other.FieldByName("missing")) {
+		t.Error("an unknown field counts as the list")
+	}
+	if !prepend(echo.New(), func(next echo.HandlerFunc) echo.HandlerFunc { return next }) {
+		t.Error("the list of this version is not found")
+	}
+}

@@ -1,0 +1,74 @@
+package entry
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+)
+
+// Chain is the rest of a router's chain of middlewares for one request, from the guard's position on.
+type Chain struct {
+	http.Handler
+	// Reads routes a read of the guard from the same position. It is nil if the adapter cannot do that.
+	Reads http.Handler
+}
+
+// Read is in the context of a request that the guard has sent itself.
+type Read struct {
+	// EndsAtGuard is true if the read only checks the authentication, and must not reach its handler.
+	EndsAtGuard bool
+	// HasReachedGuard is true once the read has passed all middlewares before the guard.
+	HasReachedGuard atomic.Bool
+	// HasError is true if the read has skipped these middlewares, and its handler has returned an error. One of
+	// them may turn that error into another response.
+	HasError atomic.Bool
+}
+
+type readKey struct{}
+
+// WithRead returns the context for a read of the guard.
+func WithRead(ctx context.Context, read *Read) context.Context {
+	return context.WithValue(ctx, readKey{}, read)
+}
+
+// ReadOf returns nil for the request of a client.
+func ReadOf(ctx context.Context) *Read {
+	read, _ := ctx.Value(readKey{}).(*Read)
+	return read
+}
+
+// Failure is an error that a handler has returned to its router. The adapter lets the router's error handler write
+// a response for the guard to judge. If the guard keeps that response, it sends none, and the adapter returns the
+// error instead. So the middlewares before the guard get the same errors as without the guard.
+type Failure struct {
+	// Writer has received the response of the error handler.
+	Writer http.ResponseWriter
+	// IsPassedOn is true if the guard has kept that response.
+	IsPassedOn bool
+}
+
+type failureKey struct{}
+
+// WithFailure returns a context through which the guard finds the failure of its handler.
+func WithFailure(ctx context.Context, f *Failure) context.Context {
+	return context.WithValue(ctx, failureKey{}, f)
+}
+
+// FailureOf returns nil if the router's handlers return no errors.
+func FailureOf(ctx context.Context) *Failure {
+	f, _ := ctx.Value(failureKey{}).(*Failure)
+	return f
+}
+
+// IsDirect reports whether the guard lets a handler write to the client, and needs no response for its error.
+func IsDirect(w http.ResponseWriter) bool {
+	direct, ok := w.(interface{ IsDirect() bool })
+	return ok && direct.IsDirect()
+}
+
+// Amendment sends a 4xx that a middleware has written for a Failure, which the guard has judged as a 5xx.
+type Amendment func(w http.ResponseWriter, status int, header http.Header, body []byte)
+
+// DeclareEndpoints tells a *runtime.Guard which generated operations have a function. Package runtime sets it, so
+// that package codec needs no exported method for this.
+var DeclareEndpoints func(guard any, endpoints []string)

@@ -1,0 +1,227 @@
+package runtime
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file keeps refused requests cheap. The guard cannot see where a server authenticates: that may happen behind
+// it, on a group of routes or in the handler. So it spends little on a caller until the server has accepted that caller.
+
+// maxUnscreened is the size of the largest request that the guard hashes before the server has accepted its caller.
+const maxUnscreened = 16 << 10
+
+// mayPrecedeAuthentication reports whether the server may still refuse the caller without reading the body.
+func (x *exchange) mayPrecedeAuthentication() bool {
+	return x.state.position.wrapsServer() && Principal(x.r.Context()) == "" && !x.state.op.needsPrincipal()
+}
+
+// screenLargeRequest makes sure that the server accepts the caller before the guard reads or unpacks a large request.
+// If done is true, the request has ended.
+func (x *exchange) screenLargeRequest() (done bool, err error) {
+	readsBody := x.state.op.Idempotent || x.g.exclusive != nil
+	if !readsBody || x.state.bodyRead || !x.mayPrecedeAuthentication() || !x.isLarge() || x.isAccepted() {
+		return false, nil
+	}
+	found := x.probeFirst()
+	switch {
+	case found.result == verdict.ReadFound:
+		x.noteAccepted()
+		return false, nil
+	case x.recovery.traits().needsRequestBody:
+		return x.tryWithoutBody()
+	case found.refusesCaller():
+		x.noteRefused()
+		x.copyChallenge(found)
+		return true, x.g.refuse(x.r, x.state.op, ruled("large-request-denied", statusError(http.StatusUnauthorized)))
+	case x.recovery.traits().hasPlainSuccess && x.r.ContentLength != 0: // Iceberg's operation has no body
+		x.state.maxBody = min(x.state.maxBody, maxUnscreened)
+	}
+	return false, nil
+}
+
+// isLarge reports whether a request may be larger than the guard takes from anybody. It reads the start of a body of unknown size.
+func (x *exchange) isLarge() bool {
+	free := int64(maxUnscreened - len(x.r.URL.Path) - len(x.r.URL.RawQuery))
+	if isWithin(&x.g.callers.lastUsedToken, callerMemory) { // a check would use up the token of each attempt
+		free += maxAnonymousBody
+	}
+	switch {
+	case free < 0, x.r.ContentLength != 0 && contentCoding(x.r.Header) != "":
+		return true
+	case x.r.ContentLength >= 0 || x.r.Body == nil:
+		return x.r.ContentLength > free
+	}
+	start, err := io.ReadAll(io.LimitReader(x.r.Body, free+1))
+	rest := io.Reader(x.r.Body)
+	if err != nil {
+		rest = failingReader{err}
+	}
+	x.r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(start), rest))
+	return err != nil || int64(len(start)) > free
+}
+
+type failingReader struct{ err error }
+
+func (r failingReader) Read([]byte) (int, error) { return 0, r.err }
+
+// probeFirst sends a read before the caller's own request.
+func (x *exchange) probeFirst() reading {
+	if isSigned(x.entryRequest()) && x.state.position.isBeforeAuthentication() { // the signature is not valid for a read
+		return reading{}
+	}
+	return x.recovery.probe()
+}
+
+var errBodyWithheld = errors.New("the guard checks the caller before it passes on a large body, and then sends this request again")
+
+// tryWithoutBody gives the server the request with a body that fails, for a caller whom no read has shown as accepted.
+// The handler cannot change anything without the body. If the server tries to read it, it has accepted the caller.
+// Otherwise its response does not depend on the body, and the caller gets it.
+func (x *exchange) tryWithoutBody() (done bool, err error) {
+	a, body := &attempt{header: x.w.Header().Clone()}, &watchedBody{Reader: failingReader{errBodyWithheld}}
+	r := x.r.WithContext(withOwnRequest(context.WithValue(x.r.Context(), attemptKey{}, a)))
+	r.Body = body
+	x.hasReadFirst = true
+	err = callHandler(x.handler, a, r)
+	x.state.bodyRead, x.state.body, x.state.bodyErr = false, nil, nil // a generated handler has read the failing body
+	switch {
+	case body.wasRead.Load():
+		return false, nil
+	case err != nil:
+		return true, err
+	case a.status == 0 || isSuccess(a.status): // the handler ignores its body; the response still needs a record
+		x.handler = func(w http.ResponseWriter, _ *http.Request) error { a.copyTo(w); return nil }
+		return false, nil
+	}
+	x.noteRefused()
+	if isSuccess, err := x.correctRefusal(a.status); isSuccess || err != nil {
+		return true, err
+	}
+	return true, x.sendResponse(a)
+}
+
+// watchedBody records whether the server has started to read a request body.
+type watchedBody struct {
+	io.Reader
+	wasRead atomic.Bool
+	turn    *turn
+}
+
+func (b *watchedBody) Read(p []byte) (int, error) {
+	if !b.wasRead.Swap(true) {
+		b.turn.leave()
+	}
+	return b.Reader.Read(p)
+}
+
+func (*watchedBody) Close() error { return nil }
+
+// runScreened calls a handler with a body that shows screen whether the server has read it.
+func (x *exchange) runScreened(h Handler, a *attempt, r *http.Request) error {
+	if Principal(r.Context()) != "" {
+		return callHandler(h, a, r)
+	}
+	a.request = &watchedBody{Reader: r.Body, turn: x.turn}
+	r.Body = a.request
+	x.turn.endAfter(maxHandlerTurn)
+	defer x.turn.endAfter(maxTurn)
+	return callHandler(h, a, r)
+}
+
+// screen learns from a response whether the server accepts the caller, and marks the responses of middlewares.
+func (x *exchange) screen(ctx context.Context, a *attempt) {
+	switch status := a.status; {
+	case a.request == nil, a.rule != "", x.g.store == nil:
+	case isSuccess(status), isOneOf(status, http.StatusConflict, http.StatusUnprocessableEntity):
+		x.noteAccepted()
+	case status >= http.StatusInternalServerError, isTimeout(status), a.timedOut:
+	case isUnauthenticated(status):
+		x.noteRefused()
+		a.isForeign, a.isFromStranger = true, x.mayPrecedeAuthentication()
+		x.forgiveUsedToken(ctx, a)
+	case x.mayPrecedeAuthentication():
+		x.screenRefusal(ctx, a)
+	case status == http.StatusForbidden && !x.isAccepted():
+		x.noteRefused()
+	}
+}
+
+// screenRefusal is screen for a status that a handler, a middleware or the router may have sent.
+func (x *exchange) screenRefusal(ctx context.Context, a *attempt) {
+	if a.status == http.StatusTooManyRequests && x.hasReadFirst {
+		x.g.callers.throttled.add(x.callerID())
+		x.g.warnOfReads()
+	}
+	isAccepted := x.isAccepted()
+	if a.succeeded { // an operation without a rule may succeed with a redirect, unless that leads to a login
+		a.succeeded = isAccepted && a.request.wasRead.Load() || isInTransaction(ctx) || !x.recovery.probe().refusesCaller()
+		a.isForeign = !a.succeeded
+		return
+	}
+	errorType, hasReadBody := a.errorType(), a.request.wasRead.Load()
+	a.isForeign = !hasReadBody && errorType == "" || isRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge
+	if !isAccepted && x.isRefusalOfCaller(ctx, a, strings.HasPrefix(errorType, "NoSuch")) {
+		x.noteRefused()
+		a.isForeign, a.isFromStranger = true, !hasReadBody
+	}
+}
+
+// isRefusalOfCaller reports whether a response refuses the caller, and not only this request. A middleware then
+// refuses a read in the same way. namesMissingObject is true for a 404 that only a handler can send.
+func (x *exchange) isRefusalOfCaller(ctx context.Context, a *attempt, namesMissingObject bool) bool {
+	if isInTransaction(ctx) { // a read might wait for the connection of the transaction
+		return !namesMissingObject && !a.request.wasRead.Load()
+	}
+	found := x.recovery.probe()
+	return found.refusesCaller() || found.status == a.status && !namesMissingObject
+}
+
+// forgiveUsedToken replaces a 401 if the guard's own read has used up the caller's token. The retry has a new
+// token, and no read precedes it.
+func (x *exchange) forgiveUsedToken(ctx context.Context, a *attempt) {
+	if !x.hasReadFirst || x.state.takenOver || isInTransaction(ctx) || !isUnauthenticated(x.recovery.probe().status) {
+		return
+	}
+	setNow(&x.g.callers.lastUsedToken)
+	x.g.warnOfReads()
+	e := unavailableError("token-used-by-read", "The request was not executed; send it again with a new token", nil)
+	e.response.NotApplied = true
+	x.fail(ctx, a, e)
+}
+
+// mayReadFirst reports whether a read before the attempt leaves the caller's own request unharmed, as far as the guard knows.
+func (x *exchange) mayReadFirst() bool {
+	if !x.mayPrecedeAuthentication() {
+		return true
+	}
+	return !isWithin(&x.g.callers.lastUsedToken, callerMemory) && !x.g.callers.throttled.has(x.callerID())
+}
+
+func isUnauthenticated(status int) bool {
+	return isOneOf(status, http.StatusUnauthorized, http.StatusProxyAuthRequired, statusAuthenticationTimeout)
+}
+
+// errorType returns the type in an error response of Iceberg's form, or an empty string.
+func (a *attempt) errorType() string {
+	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxUnscreened)
+	return strings.Trim(string(splitObject(splitObject(body)["error"])["type"]), `"`)
+}
+
+// copyTo writes the response of an attempt.
+func (a *attempt) copyTo(w http.ResponseWriter) {
+	for name, values := range a.header {
+		w.Header()[name] = values
+	}
+	if a.status != 0 {
+		w.WriteHeader(a.status)
+		_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected or the status has no body
+	}
+}
