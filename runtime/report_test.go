@@ -170,6 +170,8 @@ func TestFailedTransactionsAreReported(t *testing.T) {
 		o.wantReport(request{key: newKey()}, 500, "commit-unconfirmed", runtime.EventUnknown)
 		records.commitErr = store.ErrBusy
 		o.wantReport(request{key: newKey()}, 503, "transaction-failed", runtime.EventRefused)
+		records.commitErr = store.ErrRefused
+		o.wantReport(request{key: newKey()}, 500, "transaction-refused", runtime.EventRefused)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
@@ -165,6 +166,10 @@ func (k *keyedRequest) handleTransactionError(err error) error {
 func transactionError(err error) error {
 	if errors.Is(err, store.ErrUnknownOutcome) {
 		return stateUnknownError("commit-unconfirmed", "The database did not confirm the commit; it is unknown whether it was applied", err)
+	}
+	if errors.Is(err, store.ErrRefused) {
+		const message = "The database has refused the change; this attempt has changed nothing"
+		return &ruledError{"transaction-refused", &Error{Status: http.StatusInternalServerError, Message: message, Cause: err}}
 	}
 	return unavailableError("transaction-failed", "The database is busy or unavailable; this attempt has changed nothing", err)
 }

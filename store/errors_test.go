@@ -14,7 +14,7 @@ func TestErrorsDiffer(t *testing.T) {
 	t.Parallel()
 	all := []error{
 		store.ErrNotFound, store.ErrLeaseLost, store.ErrFull,
-		store.ErrCorrupt, store.ErrUnknownOutcome, store.ErrClosed,
+		store.ErrCorrupt, store.ErrUnknownOutcome, store.ErrClosed, store.ErrBusy, store.ErrRefused,
 	}
 	for i, a := range all {
 		if !strings.HasPrefix(a.Error(), "store: ") {

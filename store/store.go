@@ -60,6 +60,10 @@ var (
 	// or a temporary failure of the database rolled it back. It was not applied.
 	ErrBusy = errors.New("store: the database is busy or unavailable")
 
+	// ErrRefused means that the database has rolled a transaction back for a reason that a retry does not
+	// remove, such as a deferred constraint. It was not applied.
+	ErrRefused = errors.New("store: the database has refused the transaction")
+
 	// ErrClosed means that the store has been closed.
 	ErrClosed = errors.New("store: closed")
 )

@@ -34,6 +34,7 @@ type fault struct {
 	text         *regexp.Regexp
 	loseResponse bool // lose the response instead of the request
 	cut          bool // then refuse all connections
+	forget       bool // keep the connection open, and drop all its later requests too
 	happened     chan struct{}
 }
 
@@ -108,6 +109,12 @@ func (p *TCPProxy) LoseResponse(text string) <-chan struct{} {
 // CutAtResponse is like LoseResponse, but also closes all other connections, and refuses new ones until Restore is called.
 func (p *TCPProxy) CutAtResponse(text string) <-chan struct{} {
 	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text), loseResponse: true, cut: true})
+}
+
+// ForgetConnection acts like a firewall that has forgotten a connection. From the next request that contains the
+// text, it drops all requests of that connection without closing it. The channel is closed at that request.
+func (p *TCPProxy) ForgetConnection(text string) <-chan struct{} {
+	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text), forget: true})
 }
 
 // wholeText matches a text unless a capital follows it. MySQL's connections begin with READ COMMITTED, which is no COMMIT.
@@ -199,6 +206,9 @@ func (p *TCPProxy) serve(client net.Conn) {
 		}
 		if f != nil {
 			close(f.happened)
+			if f.forget {
+				_, _ = io.Copy(io.Discard, client) // until the client gives up
+			}
 		}
 		return f == nil
 	})

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
@@ -17,10 +19,20 @@ import (
 // durableTimeout limits the wait for that confirmation.
 const durableTimeout = 3 * time.Second
 
-// rewriteFinalRow changes a column that has no meaning in a final record. It changes the record
-// itself, because a failover may have lost the record since it was read.
-const rewriteFinalRow = `UPDATE ` + table + ` SET attempt = attempt % 1000000 + 1
-	WHERE idempotency_key = ?key AND owner = ?owner AND http_status IS NOT NULL`
+// confirmations lets replays share the writes that confirm their records.
+type confirmations struct {
+	turn      chan struct{} // has a value during a write, so that at most one of them waits for an absent standby
+	started   atomic.Int64  // the number of the last write
+	confirmed atomic.Int64  // the number of the last successful write
+	horizon   atomic.Int64  // all transactions of PostgreSQL below this ID are durable
+}
+
+// covers reports whether an earlier write has confirmed the transaction that wrote a row.
+func (c *confirmations) covers(r *row) bool {
+	horizon := c.horizon.Load()
+	// The IDs in rows wrap around, so they can be compared only with a recent horizon.
+	return horizon > 0 && horizon <= r.Horizon && r.Horizon-horizon < 1<<30 && int32(horizon-r.Writer) > 0
+}
 
 // AwaitDurable implements store.Durable. It commits a row that has already expired.
 func (s *Store) AwaitDurable(ctx context.Context) error {
@@ -29,7 +41,7 @@ func (s *Store) AwaitDurable(ctx context.Context) error {
 	}
 	// A session that waits for the standby outlives its client. With a single row, only one can do so.
 	a := reservationRow(store.Claim{Key: "barrier", Token: "none"})
-	a.Marker = rand.Text()
+	a.Audit = rand.Text()
 	_, err := s.changeDurably(ctx, s.statements.barrier, a)
 	return s.wrapError(ctx, "wait until changes are durable", err)
 }
@@ -37,8 +49,11 @@ func (s *Store) AwaitDurable(ctx context.Context) error {
 func (s *Store) changeDurably(ctx context.Context, text string, a *arguments) (changed bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.durableTimeout)
 	defer cancel()
-	err = sqldialect.Retry(ctx, s.isTransient, func() (err error) {
-		changed, err = s.change(ctx, s.writer, text, a)
+	retryable := func(err error) bool { return s.isTransient(err) || errors.Is(err, sqldialect.ErrNoStandby) }
+	err = sqldialect.Retry(ctx, retryable, func() (err error) {
+		if err = s.pool.Admit(ctx); err == nil {
+			changed, err = s.change(ctx, s.writer, text, a)
+		}
 		return err
 	})
 	return changed, cmp.Or(err, ctx.Err()) // after a cancel request, a success proves nothing
@@ -46,14 +61,44 @@ func (s *Store) changeDurably(ctx context.Context, text string, a *arguments) (c
 
 // confirm returns nil if a row is a reservation, or a final record that is durable.
 func (s *Store) confirm(ctx context.Context, r *row) error {
-	if r.Status == nil || !r.MayBeLost {
+	if r.Status == nil || !r.MayBeLost || s.confirmations.covers(r) {
 		return nil
 	}
-	changed, err := s.changeDurably(ctx, rewriteFinalRow, &arguments{Key: r.Key, Owner: r.Owner})
-	if err == nil && !changed {
+	ctx, cancel := context.WithTimeout(ctx, s.durableTimeout)
+	defer cancel()
+	if wrote, err := s.awaitConfirmation(ctx, r); wrote || err != nil {
+		return err
+	}
+	// The write was for another record, and a failover may have lost this one before it.
+	again, err := s.find(ctx, r.Key)
+	if err == nil && (again == nil || again.Owner != r.Owner || again.Status == nil) {
 		return errUnstableKey
 	}
 	return err
+}
+
+// awaitConfirmation waits for the success of a write that has begun after this call. If no other call has
+// made such a write, it writes the record of r itself.
+func (s *Store) awaitConfirmation(ctx context.Context, r *row) (wrote bool, err error) {
+	c := &s.confirmations
+	earlier := c.started.Load()
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+	if c.confirmed.Load() > earlier {
+		return false, nil
+	}
+	number := c.started.Add(1)
+	changed, err := s.changeDurably(ctx, s.statements.confirm, &arguments{Key: r.Key, Owner: r.Owner, Horizon: r.Horizon})
+	if err != nil || !changed {
+		return false, cmp.Or(err, errUnstableKey)
+	}
+	c.confirmed.Store(number)
+	c.horizon.Store(r.Horizon)
+	return true, nil
 }
 
 // recordOf decodes a row. Until a final record is durable, its request counts as in progress. An

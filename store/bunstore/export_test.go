@@ -32,6 +32,9 @@ func (s *Store) SetResolveTimeout(d time.Duration) { s.resolveTimeout = d }
 // SetHeartbeatTimeout sets how long a new reservation or a heartbeat shows that an attempt is alive.
 func (s *Store) SetHeartbeatTimeout(d time.Duration) { s.heartbeatTimeout = d }
 
+// SetSendTimeout sets how long the store tries to send a heartbeat.
+func (s *Store) SetSendTimeout(d time.Duration) { s.sendTimeout = d }
+
 // SetDurableTimeout sets how long the store waits for the confirmation that a change is durable.
 func (s *Store) SetDurableTimeout(d time.Duration) { s.durableTimeout = d }
 
@@ -71,7 +74,8 @@ func RowOfNulls() *Row { return &Row{Key: "nulls"} }
 
 // PurgeableKeysSQL returns the query that finds the records to purge.
 func (s *Store) PurgeableKeysSQL() string {
-	return strings.Replace(s.withClock(purgeableKeysSQL), "?limit", "?", 1)
+	ses, _ := s.session(context.Background(), s.writer)
+	return strings.Replace(s.bind(ses, purgeableKeysSQL, &arguments{}).Text, "?limit", "?", 1)
 }
 
 // StopHeartbeats makes all heartbeats fail, on a pool of sqlstore.OpenDB.

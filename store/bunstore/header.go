@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"unicode/utf8"
 )
 
 // encodeHeader returns the headers as a JSON object of lists. Header values are bytes (RFC 9110,
@@ -31,7 +32,16 @@ func encodeHeader(header http.Header) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("encode the response headers: %w", err)
 	}
-	return string(b), nil
+	// With only ASCII, the text does not depend on the character set of a connection.
+	var ascii strings.Builder
+	for _, r := range string(b) {
+		if r < utf8.RuneSelf {
+			ascii.WriteRune(r)
+		} else {
+			fmt.Fprintf(&ascii, `\u%04x`, r)
+		}
+	}
+	return ascii.String(), nil
 }
 
 // decodeHeader is the inverse of encodeHeader.

@@ -18,7 +18,7 @@ import (
 const (
 	heartbeatPeriod  = 750 * time.Millisecond
 	heartbeatTimeout = 3 * time.Second
-	// sendTimeout is longer, because a heartbeat that gives up loses its place in a pooler's queue.
+	// sendTimeout limits a heartbeat with all its tries.
 	sendTimeout = 10 * time.Second
 )
 
@@ -131,16 +131,21 @@ func (h *heartbeats) hasSlowAttempt() bool {
 
 // send writes one heartbeat for all attempts.
 func (h *heartbeats) send(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	ctx, cancel := context.WithTimeout(ctx, h.s.sendTimeout)
 	defer cancel()
-	a := reservationRow(store.Claim{Key: h.key, Token: "none", Lease: h.s.heartbeatTimeout, Retain: time.Minute})
-	return sqldialect.Retry(ctx, h.s.isRetryable, func() error {
-		return h.conn.use(ctx, func(conn sqlpool.Conn) error {
-			a.Marker = strings.Join(h.tokens(), " ")
-			_, err := h.s.change(ctx, conn, h.s.statements.heartbeat, a)
-			return err
-		})
-	})
+	write := func(ctx context.Context, conn sqlpool.Conn) error {
+		tokens := strings.Join(h.tokens(), " ")
+		a := reservationRow(store.Claim{Key: h.key, Token: "none", Lease: h.s.heartbeatTimeout, Retain: time.Minute, Audit: tokens})
+		_, err := h.s.change(ctx, conn, h.s.statements.heartbeat, a)
+		return err
+	}
+	if h.s.dialect != sqldialect.SQLite {
+		// A firewall may have forgotten the connection, or a pooler may have no free session. A second heartbeat on the pool
+		// helps in the first case, and keeps its place in the pooler's queue in the second. It ends with ctx.
+		backup := time.AfterFunc(heartbeatPeriod, func() { repeat(ctx, func() { _ = write(ctx, h.s.writer) }) })
+		defer backup.Stop()
+	}
+	return sqldialect.Retry(ctx, h.s.isRetryable, func() error { return h.conn.use(ctx, write) })
 }
 
 // cancelLostAttempts stops handlers whose results can no longer be committed. It uses the pool,

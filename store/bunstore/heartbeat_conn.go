@@ -20,6 +20,9 @@ const (
 	// failure, the next test follows after sizeTestPause.
 	sizeTestTimeout = 500 * time.Millisecond
 	sizeTestPause   = time.Minute
+	// responseTimeout is the time after which a silent connection is replaced. The heartbeat on the new connection
+	// then still arrives within heartbeatTimeout.
+	responseTimeout = 2 * heartbeatPeriod
 )
 
 // lenders has each *sql.DB that has lent a connection, so that several stores cannot exhaust it.
@@ -141,16 +144,32 @@ func (c *heartbeatConn) canLend(ctx context.Context) bool {
 	return true
 }
 
-// use calls send with the connection for heartbeats, or else with the pool.
-func (c *heartbeatConn) use(ctx context.Context, send func(sqlpool.Conn) error) error {
+// use calls send with the connection for heartbeats, or else with the pool. If the connection does not respond, use
+// calls send again with another one, and waits twice as long.
+func (c *heartbeatConn) use(ctx context.Context, send sendFunc) error {
 	select {
 	case c.sending <- struct{}{}:
 		defer func() { <-c.sending }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	if c.pool.Dialect == sqldialect.SQLite {
+		return c.try(ctx, ctx, send)
+	}
+	for timeout := responseTimeout; ; timeout *= 2 {
+		deadline := time.Now().Add(timeout)
+		limited, cancel := context.WithDeadline(ctx, deadline)
+		err := c.try(ctx, limited, send)
+		if cancel(); err == nil || ctx.Err() != nil || time.Now().Before(deadline) {
+			return err
+		}
+	}
+}
+
+// try calls send with the context limited. If a borrowed connection fails, try replaces it within ctx.
+func (c *heartbeatConn) try(ctx, limited context.Context, send sendFunc) error {
 	if c.pool.Heartbeats != nil || c.isUnlimited() {
-		err := c.pool.WithPriority(func() error { return send(cmp.Or(c.pool.Heartbeats, c.pool.DB.DB)) })
+		err := c.pool.WithPriority(func() error { return send(limited, cmp.Or(c.pool.Heartbeats, c.pool.DB.DB)) })
 		if !c.pool.Dialect.IsOutOfConnections(err) {
 			return err
 		}
@@ -159,10 +178,10 @@ func (c *heartbeatConn) use(ctx context.Context, send func(sqlpool.Conn) error) 
 	conn := c.borrowed
 	c.mu.Unlock()
 	if conn == nil {
-		return send(c.pool.DB.DB)
+		return send(ctx, c.pool.DB.DB)
 	}
-	err := c.pool.WithPriority(func() error { return send(conn) })
-	if err != nil && !c.pool.Dialect.IsTransient(err) {
+	err := c.pool.WithPriority(func() error { return send(limited, conn) })
+	if err != nil && !c.pool.Dialect.IsTransient(err) && !errors.Is(err, sqldialect.ErrNoStandby) {
 		sqlpool.Discard(conn)
 		err = errors.Join(err, c.connect(ctx))
 	}

@@ -177,3 +177,29 @@ func TestRenewalOnExhaustedPool(t *testing.T) {
 		testkit.Wait(t, "the lent connection", func() bool { return db.Stats().InUse == 0 })
 	}
 }
+
+// A firewall drops all packets of the connection on which heartbeats were sent. They continue on another connection.
+func TestSilentHeartbeatConnection(t *testing.T) {
+	onEachOf(t, []database{databases[0], databases[1], driverNamed("pgdriver"), driverNamed("pgx")}, func(t *testing.T, d database) {
+		other, dsn := d.openMigrated(t)
+		proxy, dsn := d.server(t).Proxy(t, dsn)
+		s := d.open(t, dsn)
+		lastBeat := func() (end int64) {
+			other.Base().QueryRow("SELECT lease_expires_at FROM iceberg_idempotency_key_meta WHERE owner = 'none'").Scan(&end)
+			return end
+		}
+		s.SetSendTimeout(time.Hour) // so the test fails if a heartbeat waits for this timeout
+		err := transact(t.Context(), s, true, func(context.Context) error {
+			testkit.Wait(t, "a heartbeat", func() bool { return lastBeat() > 0 })
+			<-proxy.ForgetConnection("none") // the owner in the statement of a heartbeat
+			for range 2 {
+				before := lastBeat()
+				testkit.Wait(t, "the next heartbeat", func() bool { return lastBeat() > before })
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}

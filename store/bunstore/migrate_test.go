@@ -3,14 +3,19 @@ package bunstore_test
 import (
 	"context"
 	"crypto/rand"
+	"database/sql/driver"
 	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/migrate"
+	"modernc.org/sqlite"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/testkit"
@@ -194,17 +199,39 @@ func TestMigrateInFirstSchema(t *testing.T) {
 func TestReadinessChecksShareWrites(t *testing.T) {
 	t.Parallel()
 	s, _ := databases[2].openMigrated(t)
-	mustExec(t, s.Base(), `CREATE TABLE writes (x);
-		CREATE TRIGGER counter AFTER INSERT ON iceberg_idempotency_migrations BEGIN INSERT INTO writes VALUES (1); END`)
-	start := time.Now()
+	mustExec(t, s.Base(), "CREATE TRIGGER counter AFTER INSERT ON iceberg_idempotency_migrations BEGIN SELECT count_probe(); END")
+	before, start := probeWrites.Load(), time.Now()
 	concurrently(20, func(int) {
 		if err := s.CheckMigrations(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
-	n, err := s.Base().NewSelect().Table("writes").Count(t.Context())
-	if elapsed := time.Since(start); n == 0 || time.Duration(n-1)*100*time.Millisecond > elapsed {
-		t.Errorf("%d writes in %v, error %v", n, elapsed, err)
+	if n, elapsed := probeWrites.Load()-before, time.Since(start); n == 0 || time.Duration(n-1)*100*time.Millisecond > elapsed {
+		t.Errorf("%d writes in %v", n, elapsed)
+	}
+}
+
+// probeWrites counts the calls of the SQL function count_probe, also in transactions that are rolled back.
+var probeWrites atomic.Int64
+
+func init() {
+	sqlite.MustRegisterScalarFunction("count_probe", 0, func(*sqlite.FunctionContext, []driver.Value) (driver.Value, error) {
+		return probeWrites.Add(1), nil
+	})
+}
+
+// A check reaches the disk, so that it notices a full one. But it commits nothing that a replicator would upload.
+func TestReadinessCheckCommitsNothing(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "db")
+	s := open(t, "sqlite:"+file)
+	mustMigrate(t, s)
+	mustExec(t, s.Base(), "PRAGMA wal_checkpoint(TRUNCATE)")
+	var committedPages int
+	err := errors.Join(s.CheckMigrations(t.Context()), s.Base().QueryRow("PRAGMA wal_checkpoint").Scan(new(int), &committedPages, new(int)))
+	wal, errStat := os.ReadFile(file + "-wal")
+	if err := errors.Join(err, errStat); err != nil || committedPages != 0 || len(wal) < 16<<10 {
+		t.Errorf("%d committed pages, %d bytes in the log, error %v", committedPages, len(wal), err)
 	}
 }
 

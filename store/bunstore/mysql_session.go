@@ -23,7 +23,7 @@ func checkMySQLSession(ctx context.Context, db *bun.DB) error {
 	err := db.QueryRowContext(ctx, "SELECT @@autocommit, @@completion_type, @@sql_mode, @@character_set_client LIMIT 1").
 		Scan(&autocommit, &completion, &sqlMode, &charset)
 	if err != nil {
-		return fmt.Errorf("sqlstore: read the session variables: %w", err)
+		return fmt.Errorf("store: read the session variables: %w", err)
 	}
 	var needed []string
 	if !autocommit {
@@ -41,7 +41,7 @@ func checkMySQLSession(ctx context.Context, db *bun.DB) error {
 		needed = append(needed, "charset=utf8mb4")
 	}
 	if len(needed) > 0 {
-		return fmt.Errorf("sqlstore: the MySQL connections need %s; change the DSN, or use OpenDB", strings.Join(needed, " and "))
+		return fmt.Errorf("store: the MySQL connections need %s; change the DSN, or use OpenDB", strings.Join(needed, " and "))
 	}
 	return nil
 }

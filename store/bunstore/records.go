@@ -3,7 +3,6 @@ package bunstore
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,10 +13,6 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/store"
 )
-
-// errUnstableKey means that a key could neither be reserved nor read. Each time, a record held the
-// key, and was deleted before it could be read.
-var errUnstableKey = errors.New("the key could be neither reserved nor read, because other requests reserve and release it all the time")
 
 // Reserve implements store.Store. A new key needs one statement. A second statement reads the
 // record of a key that is held. With Claim.Retry it reads first.
@@ -33,39 +28,42 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 			}
 		}()
 	}
-	readFirst := claim.Retry
-	err := sqldialect.Retry(ctx, s.isRetryable, func() (err error) {
-		reservation, err = s.reserve(ctx, claim, readFirst)
-		readFirst = true // the failed statement may have written the row
-		return err
-	})
+	err := s.acquire(ctx, &leaseAttempt{s, claim, &reservation}, claim)
+	if err != nil {
+		reservation = store.Reservation{}
+	}
 	return reservation, s.wrapError(ctx, "reserve", err)
 }
 
-// reserve is Reserve without retries after an error. If readFirst is true, it looks for a record
-// before it writes.
-func (s *Store) reserve(ctx context.Context, claim store.Claim, readFirst bool) (store.Reservation, error) {
-	for range 10 {
-		if readFirst {
-			r, err := s.find(ctx, claim.Key)
-			switch {
-			case err != nil:
-				return store.Reservation{}, err
-			case r == nil || !r.blocks(claim):
-			case r.ownedBy(claim.Token) && r.Status == nil: // the caller repeats the call
-				return store.Reservation{Acquired: true, TakenOver: r.Attempt > 1}, nil
-			default:
-				existing, err := s.recordOf(ctx, r)
-				return store.Reservation{Existing: existing}, err
-			}
-		}
-		result, err := s.putUnlessHeld(ctx, reservationRow(claim))
-		if err != nil || result != held {
-			return store.Reservation{Acquired: err == nil, TakenOver: result == takenOver}, err
-		}
-		readFirst = true
+// leaseAttempt is the attempt of a call of Reserve. Its methods set the result.
+type leaseAttempt struct {
+	s      *Store
+	claim  store.Claim
+	result *store.Reservation
+}
+
+func (l *leaseAttempt) row() *arguments {
+	a := reservationRow(l.claim)
+	a.Attempt = 1
+	return a
+}
+
+func (l *leaseAttempt) insert(ctx context.Context) error {
+	*l.result = store.Reservation{Acquired: true}
+	return l.s.changeOrUnstable(ctx, l.s.statements.reserve, l.row())
+}
+
+func (l *leaseAttempt) resume(own *row) {
+	*l.result = store.Reservation{Acquired: true, TakenOver: own.Attempt > 1}
+}
+
+func (l *leaseAttempt) meet(ctx context.Context, old *row, record *store.Record) error {
+	if !record.LeaseExpired || !record.Binding.Same(l.claim.Binding) || l.claim.NoTakeover {
+		*l.result = store.Reservation{Existing: record}
+		return nil
 	}
-	return store.Reservation{}, errUnstableKey
+	*l.result = store.Reservation{Acquired: true, TakenOver: old.Attempt > 0}
+	return l.s.takeOver(ctx, l.row(), record)
 }
 
 // Load implements store.Store.
@@ -92,21 +90,20 @@ func (s *Store) Load(ctx context.Context, key string) (*store.Record, error) {
 func (s *Store) Finalize(ctx context.Context, key string, token store.Token, outcome store.Outcome, retain time.Duration) error {
 	a := &arguments{Key: key, KeyTime: keyTime(key), Owner: string(token)}
 	if err := a.setOutcome(outcome, retain); err != nil {
-		return fmt.Errorf("sqlstore: finalize: %w", err)
+		return fmt.Errorf("store: finalize: %w", err)
 	}
-	err := s.changeReservation(ctx, s.usePool, "finalize", finalizeRow, a, func(r *row) bool { return r.Status != nil && *r.Status == *a.Status })
+	err := s.changeReservation(ctx, s.usePool, "finalize", s.statements.finalize, a, func(r *row) bool { return r.Status != nil && *r.Status == a.Status })
 	s.leases.update(token, 0, err)
 	return err
 }
 
 // Renew implements store.Store.
 func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease time.Duration) error {
-	millis := max(lease, 0).Milliseconds()
 	use := s.usePool
 	if s.leases.has(token) || s.pool.Heartbeats != nil && s.pool.IsFull() {
 		use = s.heartbeats.conn.use
 	}
-	a := &arguments{Key: key, Owner: string(token), Lease: &millis}
+	a := &arguments{Key: key, Owner: string(token), Lease: max(lease, 0).Milliseconds()}
 	// MySQL may report no changed row if a lease is renewed twice in the same millisecond.
 	err := s.changeReservation(ctx, use, "renew", renewRow, a, func(r *row) bool { return r.Status == nil })
 	s.leases.update(token, lease, err)
@@ -115,17 +112,18 @@ func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease 
 
 // Release implements store.Store.
 func (s *Store) Release(ctx context.Context, key string, token store.Token) error {
-	err := s.changeReservation(ctx, s.usePool, "release", releaseRow, &arguments{Key: key, Owner: string(token)}, nil)
+	err := s.changeReservation(ctx, s.usePool, "release", releaseRow+"?durably", &arguments{Key: key, Owner: string(token)}, nil)
 	s.leases.update(token, 0, err)
 	return err
 }
 
 // useConn chooses a connection and calls send with it.
-type useConn func(ctx context.Context, send func(sqlpool.Conn) error) error
+type useConn func(ctx context.Context, send sendFunc) error
 
-func (s *Store) usePool(_ context.Context, send func(sqlpool.Conn) error) error {
-	return send(s.writer)
-}
+// sendFunc runs a statement on a connection.
+type sendFunc func(ctx context.Context, conn sqlpool.Conn) error
+
+func (s *Store) usePool(ctx context.Context, send sendFunc) error { return send(ctx, s.writer) }
 
 // changeReservation runs a statement that changes the reservation of a token. If the token holds no
 // reservation, it returns store.ErrLeaseLost.
@@ -142,7 +140,7 @@ func (s *Store) changeReservation(ctx context.Context, use useConn, operation, s
 	}
 	err := sqldialect.Retry(ctx, retryable, func() error {
 		var changed bool
-		err := use(ctx, func(conn sqlpool.Conn) (err error) {
+		err := use(ctx, func(ctx context.Context, conn sqlpool.Conn) (err error) {
 			changed, err = s.change(ctx, conn, st, a)
 			return err
 		})
@@ -202,20 +200,23 @@ func (s *Store) PurgeExpired(ctx context.Context, limit int) (int, error) {
 func (s *Store) purge(ctx context.Context, limit int) (found, deleted int, err error) {
 	var keys []string
 	err = sqldialect.Retry(ctx, s.isRetryable, func() error {
-		keys = nil
-		st := sqlpool.Statement{Text: s.withClock(purgeableKeysSQL), Args: sqlpool.Args{"limit": int64(limit)}}
-		return s.pool.Query(ctx, s.writer, st, func(rows *sql.Rows) error {
-			keys = append(keys, "")
-			return rows.Scan(&keys[len(keys)-1])
+		return s.send(ctx, s.writer, purgeableKeysSQL, &arguments{Limit: int64(limit)}, func(conn sqlpool.Conn, st sqlpool.Statement) error {
+			keys = nil
+			return s.pool.Query(ctx, conn, st, func(rows *sql.Rows) error {
+				keys = append(keys, "")
+				return rows.Scan(&keys[len(keys)-1])
+			})
 		})
 	})
 	if err != nil || len(keys) == 0 {
 		return 0, 0, err
 	}
 	slices.Sort(keys) // all nodes lock in the same order
-	err = sqldialect.Retry(ctx, s.isRetryable, func() (err error) {
-		deleted, err = rowsAffected(s.pool.DB.ExecContext(ctx, s.withClock(purgeSQL), bun.List(keys)))
-		return err
+	err = sqldialect.Retry(ctx, s.isRetryable, func() error {
+		return s.send(ctx, s.writer, purgeSQL, &arguments{}, func(conn sqlpool.Conn, st sqlpool.Statement) (err error) {
+			deleted, err = rowsAffected(conn.ExecContext(ctx, s.pool.DB.QueryGen().FormatQuery(st.Text, bun.List(keys))))
+			return err
+		})
 	})
 	return len(keys), deleted, err
 }

@@ -24,6 +24,8 @@ type reservation struct {
 	s       *Store
 	claim   store.Claim
 	started time.Time
+	// holder is the record that has prevented the reservation, or nil.
+	holder *store.Record
 	// lost is the expired reservation of Reserve that this one has taken over, or nil.
 	lost *store.Record
 	// monitored is true if the heartbeats of this attempt never wait for a connection.
@@ -43,93 +45,47 @@ func (s *Store) newReservation(ctx context.Context, claim store.Claim) *reservat
 // row returns the arguments for the reservation.
 func (r *reservation) row() *arguments {
 	a := reservationRow(r.claim)
-	a.Marker = r.marker()
+	a.Audit = r.marker()
 	return a
 }
 
 // finalRow returns the arguments that make the reservation final.
 func (r *reservation) finalRow(outcome store.Outcome) (*arguments, error) {
-	a := r.row()
+	a := reservationRow(r.claim)
+	a.Marker = r.marker()
 	return a, a.setOutcome(outcome, r.claim.Retain)
-}
-
-// acquire reserves the key, or returns the record that holds it.
-func (r *reservation) acquire(ctx context.Context) (holder *store.Record, err error) {
-	readFirst := r.claim.Retry
-	retryable := func(err error) bool { return errors.Is(err, errUnstableKey) || r.s.isRetryable(err) }
-	err = sqldialect.Retry(ctx, retryable, func() error {
-		if !readFirst {
-			readFirst = true
-			if inserted, err := r.s.insertReservation(ctx, r.row()); inserted || err != nil {
-				return err
-			}
-		}
-		holder, err = r.readAndAcquire(ctx)
-		return err
-	})
-	return holder, err
-}
-
-// readAndAcquire is like acquire. It returns errUnstableKey if the row changes after it was read.
-func (r *reservation) readAndAcquire(ctx context.Context) (*store.Record, error) {
-	old, err := r.s.find(ctx, r.claim.Key)
-	switch {
-	case err != nil:
-		return nil, err
-	case old == nil:
-		return nil, r.insert(ctx)
-	case old.expired():
-		return nil, r.replace(ctx, deleteExpiredRow, old)
-	case old.ownedBy(r.claim.Token) && old.Status == nil: // the response to the last statement was lost
-		return nil, nil
-	}
-	record, err := r.s.recordOf(ctx, old)
-	if err != nil || old.Status != nil {
-		return record, err
-	}
-	record.LeaseExpired = !r.s.isAlive(ctx, old)
-	switch {
-	case !record.LeaseExpired || !record.Binding.Same(r.claim.Binding):
-		return record, nil
-	case old.Attempt == 0:
-		return nil, r.replace(ctx, releaseRow, old)
-	case r.claim.NoTakeover:
-		return record, nil
-	}
-	return nil, r.takeOver(ctx, record)
 }
 
 func (r *reservation) insert(ctx context.Context) error {
 	r.lost = nil
-	inserted, err := r.s.insertReservation(ctx, r.row())
-	if err == nil && !inserted {
-		return errUnstableKey
+	if r.s.dialect == sqldialect.SQLite {
+		return r.s.beginOnSQLite(ctx, r.row())
 	}
-	return err
-}
-
-// replace deletes the old row with the statement remove, and inserts the reservation.
-func (r *reservation) replace(ctx context.Context, remove string, old *row) error {
-	if _, err := r.s.change(ctx, r.s.writer, remove, &arguments{Key: old.Key, Owner: old.Owner}); err != nil {
+	if err := r.s.pool.Admit(ctx); err != nil { // the mutation could not commit
 		return err
 	}
-	return r.insert(ctx)
+	return r.s.changeOrUnstable(ctx, r.s.statements.begin, r.row())
 }
 
-// takeOver takes the key from a lost attempt that may have been applied. The row stays, so that
-// later attempts know about the lost one.
-func (r *reservation) takeOver(ctx context.Context, lost *store.Record) error {
+func (r *reservation) resume(*row) {}
+
+func (r *reservation) meet(ctx context.Context, old *row, record *store.Record) error {
+	if old.Status == nil {
+		record.LeaseExpired = !r.s.isAlive(ctx, old)
+	}
+	switch {
+	case !record.LeaseExpired || !record.Binding.Same(r.claim.Binding), old.Attempt > 0 && r.claim.NoTakeover:
+		r.holder = record
+		return nil
+	case old.Attempt == 0:
+		return r.s.replace(ctx, r, releaseRow+"?quickly", old)
+	}
+	// The lost attempt may have been applied. Its row stays, so that later attempts know about it.
 	if err := r.s.heartbeats.send(ctx); err != nil { // created_at does not show that this attempt is new
 		return err
 	}
-	r.lost = lost
-	a := r.row()
-	a.Owner, a.NewOwner, a.OldLeaseEnd = string(lost.Token), a.Owner, lost.LeaseExpiresAt.UnixMilli()
-	changed, err := r.s.change(ctx, r.s.writer, takeOverRow, a)
-	if err == nil && !changed {
-		return errUnstableKey
-	}
-	return err
+	r.lost = record
+	return r.s.takeOver(ctx, r.row(), record)
 }
 
 // checkHeld returns store.ErrLeaseLost if the key no longer belongs to this attempt.
@@ -144,7 +100,12 @@ func (r *reservation) checkHeld(ctx context.Context) error {
 // finalChange returns the change that stores the outcome in the transaction of the mutation.
 func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error) {
 	a, err := r.finalRow(outcome)
-	return sqlpool.Change{Statement: r.s.bind(r.s.statements.finalize, a), ErrNoRow: store.ErrLeaseLost}, err
+	ses := r.s.firstSession.Load() // the reservation has read it
+	change := sqlpool.Change{Statement: r.s.bind(ses, r.s.statements.commit, a), ErrNoRow: store.ErrLeaseLost}
+	if r.s.dialect == sqldialect.Postgres {
+		change.Returning, change.Enter, change.Leave = failIfInserted+", "+raiseSync, ses.enter, leaveSession
+	}
+	return change, err
 }
 
 func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome) error {
@@ -153,7 +114,7 @@ func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome
 	if err != nil {
 		return r.s.wrapError(ctx, operation, err)
 	}
-	return r.s.changeReservation(ctx, r.s.usePool, operation, r.s.statements.finalize, a, func(own *row) bool { return own.Status != nil })
+	return r.s.changeReservation(ctx, r.s.usePool, operation, r.s.statements.reject, a, func(own *row) bool { return own.Status != nil })
 }
 
 // release frees the key after a rollback, even if ctx is done. If that fails, the missing
@@ -161,7 +122,7 @@ func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome
 func (r *reservation) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.s.resolveTimeout)
 	defer cancel()
-	st, a := r.s.statements.release, r.row()
+	st, a := releaseRow+"?quickly", r.row()
 	if r.lost != nil {
 		st, a.NewOwner, a.Audit = restoreRow, string(r.lost.Token), r.lost.Audit
 	}

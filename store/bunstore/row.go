@@ -36,6 +36,9 @@ type row struct {
 
 	ReadAt    int64 `bun:"read_at,scanonly"` // the time of the database when it read the row
 	MayBeLost bool  `bun:"-"`                // the database can show rows before they are durable
+	// On PostgreSQL, Writer has the low 32 bits of the ID of the transaction that has written the row. All
+	// transactions below Horizon had ended before the row was read. Other databases have zero in both.
+	Writer, Horizon int64 `bun:"-"`
 }
 
 // expired reports whether the row counts as absent.
@@ -44,13 +47,6 @@ func (r *row) expired() bool { return r.ExpiresAt <= r.ReadAt }
 // leaseExpired reports whether the row is a reservation whose lease has expired.
 func (r *row) leaseExpired() bool {
 	return r.Status == nil && r.LeaseExpiresAt != nil && *r.LeaseExpiresAt <= r.ReadAt
-}
-
-// blocks reports whether the claim cannot acquire the key because of this row. A reservation with
-// an expired lease blocks only other requests and claims with NoTakeover.
-func (r *row) blocks(claim store.Claim) bool {
-	sameRequest := r.Principal == claim.Binding.Principal.String() && r.Request == claim.Binding.Request.String()
-	return !r.expired() && !(r.leaseExpired() && sameRequest && !claim.NoTakeover)
 }
 
 // ownedBy reports whether the token reserved or finalized the row.

@@ -28,7 +28,7 @@ func TestZeroAndNull(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			read.ReadAt, read.MayBeLost = 0, false
+			read.ReadAt, read.MayBeLost, read.Writer, read.Horizon = 0, false, 0, 0
 			if diff := cmp.Diff(written, read); diff != "" {
 				t.Errorf("written and read differ:\n%s", diff)
 			}

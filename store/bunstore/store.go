@@ -22,7 +22,7 @@ import (
 
 // ErrNotMigrated means that the table does not exist or that migrations of this release
 // are missing. [Migrate] applies them.
-var ErrNotMigrated = errors.New("sqlstore: the database has not been migrated")
+var ErrNotMigrated = errors.New("store: the database has not been migrated")
 
 // Options configures [New]. The zero value is a working configuration.
 type Options struct {
@@ -37,16 +37,19 @@ type Store struct {
 	now        string  // the SQL expression for ?now
 	heartbeats *heartbeats
 	leases     *leases
-	statements *reservationStatements
+	statements *statements
 	dialect    *sqldialect.Dialect
 	logger     *slog.Logger
 	closed     atomic.Bool
+
+	firstSession  atomic.Pointer[session] // nil until it was read
+	confirmations confirmations
 
 	// resolveTimeout limits the time for finding out whether a commit was applied after its
 	// response was lost.
 	resolveTimeout time.Duration
 	// These fields have the values of the constants with the same names. Only tests change them.
-	heartbeatTimeout, durableTimeout time.Duration
+	heartbeatTimeout, sendTimeout, durableTimeout time.Duration
 }
 
 var (
@@ -60,7 +63,7 @@ var (
 func New(db *bun.DB, options Options) (*Store, error) {
 	pool, err := sqlpool.Of(db)
 	if err != nil {
-		return nil, fmt.Errorf("sqlstore: %w", err)
+		return nil, fmt.Errorf("store: %w", err)
 	}
 	s := &Store{
 		pool:           pool,
@@ -72,8 +75,10 @@ func New(db *bun.DB, options Options) (*Store, error) {
 		resolveTimeout: 10 * time.Second, // enough for a restart of the database
 
 		heartbeatTimeout: heartbeatTimeout,
+		sendTimeout:      sendTimeout,
 		durableTimeout:   durableTimeout,
 	}
+	s.confirmations.turn = make(chan struct{}, 1)
 	s.heartbeats = newHeartbeats(s)
 	s.leases = &leases{conn: s.heartbeats.conn, ends: map[store.Token]*time.Timer{}}
 	return s, nil
@@ -90,7 +95,7 @@ func (s *Store) Close() error {
 var files embed.FS
 
 var migrations = &migration.Set{
-	Component:      "sqlstore",
+	Component:      "store",
 	Prefix:         "iceberg_idempotency",
 	Files:          files,
 	ErrNotMigrated: ErrNotMigrated,
@@ -122,10 +127,19 @@ func CheckMigrations(ctx context.Context, db *bun.DB) error {
 func PrintMigrations(w io.Writer, database string) error { return migrations.Print(w, database) }
 
 // Migrate calls [Migrate] with the database of the store.
-func (s *Store) Migrate(ctx context.Context) error { return Migrate(ctx, s.pool.DB) }
+func (s *Store) Migrate(ctx context.Context) error { return s.prepare(ctx, Migrate) }
 
 // CheckMigrations calls [CheckMigrations] with the database of the store.
-func (s *Store) CheckMigrations(ctx context.Context) error { return CheckMigrations(ctx, s.pool.DB) }
+func (s *Store) CheckMigrations(ctx context.Context) error { return s.prepare(ctx, CheckMigrations) }
+
+// prepare runs a step of the start, and then reads the settings of the session before a handler can change them.
+func (s *Store) prepare(ctx context.Context, step func(context.Context, *bun.DB) error) error {
+	err := step(ctx, s.pool.DB)
+	if err == nil && !s.pool.IsFull() {
+		_, _ = s.session(ctx, s.writer) // after an error, the first statement reads them
+	}
+	return err
+}
 
 // wrapError turns errors of the database into errors of the store. If the context is done, the
 // error also matches the context's error.
@@ -137,6 +151,8 @@ func (s *Store) wrapError(ctx context.Context, operation string, err error) erro
 		return store.ErrClosed
 	case s.dialect.IsMissingTable(err):
 		err = fmt.Errorf("%w: %w", ErrNotMigrated, err)
+	case s.dialect.IsReadOnlyTransaction(err):
+		err = fmt.Errorf("the database is read-only, or a handler has turned transaction_read_only on: %w", err)
 	case s.dialect.IsTooLarge(err):
 		err = fmt.Errorf("the server's max_allowed_packet is too small for this record: %w", err)
 	}
@@ -146,7 +162,7 @@ func (s *Store) wrapError(ctx context.Context, operation string, err error) erro
 	if done := ctx.Err(); done != nil && !errors.Is(err, done) {
 		err = fmt.Errorf("%w: %w", done, err)
 	}
-	return fmt.Errorf("sqlstore: %s: %w", operation, err)
+	return fmt.Errorf("store: %s: %w", operation, err)
 }
 
 // isTransient reports whether a statement or transaction was rolled back and can run again. That

@@ -25,9 +25,8 @@ func (s *Store) Transact(ctx context.Context, claim store.Claim, mutation store.
 	}
 	r := s.newReservation(ctx, claim)
 	defer s.heartbeats.add(ctx, r)()
-	holder, err := r.acquire(ctx)
-	if err != nil || holder != nil {
-		return holder, s.wrapError(ctx, "reserve", err)
+	if err := s.acquire(ctx, r, r.claim); err != nil || r.holder != nil {
+		return r.holder, s.wrapError(ctx, "reserve", err)
 	}
 	return r.run(ctx, mutation)
 }
@@ -93,8 +92,9 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.
 		return store.ErrClosed
 	}
 	if sqltx.From(ctx) != nil {
-		return errors.New("sqlstore: RunInTransaction: the context already has a transaction")
+		return errors.New("store: RunInTransaction: the context already has a transaction")
 	}
+	_, _ = s.session(ctx, s.writer) // before a handler can change it; a mutation without a key needs no table of records
 	var own error
 	result, err := sqltx.Run(ctx, s.pool, sqltx.Work{Do: func(ctx context.Context) error {
 		own = mutation(ctx)
@@ -107,9 +107,11 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.
 func (s *Store) transactionError(ctx context.Context, result sqltx.Result, err, own error) error {
 	switch {
 	case result == sqltx.Unknown: // also if the store was closed meanwhile
-		return fmt.Errorf("sqlstore: transact: %w: %w", store.ErrUnknownOutcome, err)
+		return fmt.Errorf("store: transact: %w: %w", store.ErrUnknownOutcome, err)
 	case isBusy(err):
 		err = fmt.Errorf("%w: %w", store.ErrBusy, err)
+	case own == nil && errors.Is(err, sqltx.ErrRefused):
+		err = fmt.Errorf("%w: %w", store.ErrRefused, err)
 	case own != nil:
 		return err
 	}

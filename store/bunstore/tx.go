@@ -27,9 +27,9 @@ func DB(ctx context.Context, fallback bun.IDB) bun.IDB {
 // sqlc. Without a transaction it returns nil and no error. The caller must neither
 // commit the transaction nor roll it back.
 //
-// The isolation level is the default of the connection. For databases opened by sqlstore.OpenDB that is
-// READ COMMITTED on PostgreSQL, MySQL and MariaDB, unless the DSN or the server changes it, and
-// serializable on SQLite.
+// The isolation level is the default of the connection. On PostgreSQL that is default_transaction_isolation,
+// usually READ COMMITTED. sqlstore.OpenDB sets READ COMMITTED on MySQL and MariaDB, unless the DSN has another
+// level. SQLite is serializable.
 //
 // After a deadlock the store runs the mutation again. It recognizes the deadlock by
 // the error that the mutation returns; unlike with DB, it does not see the errors of

@@ -11,6 +11,7 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/mysqldialect"
 
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
@@ -34,7 +35,7 @@ func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error
 		return nil, dsnSyntaxError("MySQL")
 	}
 	// The server's timeout applies to all idle connections, so the pool closes them earlier.
-	sqldb := openPool(mysqlConnector{connector, config, options}, options.MaxPoolSize, options.frozenSessionTimeout()*2/3, sqlpool.Extras{})
+	sqldb := openPool(sqldialect.MySQL, mysqlConnector{connector, config, options}, options.MaxPoolSize, options.frozenSessionTimeout()*2/3, sqlpool.Extras{})
 	if err := sqldb.PingContext(ctx); err != nil { // before the dialect reads the version
 		sqldb.Close()
 		return nil, err

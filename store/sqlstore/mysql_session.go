@@ -67,7 +67,7 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 		"sql_mode = '" + strings.Join(modes, ",") + "'",
 		"autocommit = 1",      // a statement outside of a transaction would never be committed
 		"completion_type = 0", // COMMIT would begin another transaction, or close the connection
-		"sql_select_limit = 18446744073709551615",
+		"sql_select_limit = GREATEST(@@sql_select_limit, 9223372036854775807)", // OceanBase refuses larger values
 		"sql_safe_updates = 0", "unique_checks = 1", "foreign_key_checks = 1",
 	}
 	// Shorter than the read timeout, so that a lock gives an error instead of breaking the connection.

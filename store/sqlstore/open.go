@@ -133,9 +133,9 @@ func (e hiddenError) Unwrap() error { return e.cause }
 
 // openPool opens the pool for a database server, with its connections for heartbeats and probes.
 // Connections are replaced after a while, so that they follow a database that moves to another machine.
-func openPool(connector driver.Connector, size int, idleTime time.Duration, extras sqlpool.Extras) *sql.DB {
+func openPool(d *sqldialect.Dialect, connector driver.Connector, size int, idleTime time.Duration, extras sqlpool.Extras) *sql.DB {
 	extras.Heartbeats, extras.Probes = withSize(sql.OpenDB(connector), 1), withSize(sql.OpenDB(connector), 1)
-	pool := withSize(sqlpool.Open(connector, extras), size)
+	pool := withSize(sqlpool.Open(d, connector, extras), size)
 	for _, db := range []*sql.DB{pool, extras.Heartbeats, extras.Probes} {
 		db.SetConnMaxLifetime(30 * time.Minute)
 		db.SetConnMaxIdleTime(idleTime)

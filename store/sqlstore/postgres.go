@@ -8,13 +8,14 @@ import (
 	"github.com/uptrace/bun/dialect/pgdialect"
 
 	"github.com/onceberg/onceberg/internal/database/pgconnect"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 func openPostgres(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
 	limits := map[string]time.Duration{
 		// If a connection is closed while its statement waits for a lock, the server continues to wait,
-		// and the session still counts as a connection. This timeout ends it, before the driver gives up.
+		// and the session still counts against the pool. This timeout ends it, before the driver gives up.
 		"statement_timeout":                   readTimeout - time.Second,
 		"idle_in_transaction_session_timeout": options.frozenSessionTimeout(),
 	}
@@ -30,6 +31,6 @@ func openPostgres(ctx context.Context, dsn string, options Options) (*bun.DB, er
 	if err != nil {
 		return nil, &DSNError{err.Error()}
 	}
-	pool := openPool(connector, options.MaxPoolSize, maxIdleTime, sqlpool.Extras{InlineCommit: options.Pgx})
+	pool := openPool(sqldialect.Postgres, connector, options.MaxPoolSize, maxIdleTime, sqlpool.Extras{InlineCommit: options.Pgx})
 	return pingOrClose(ctx, bun.NewDB(pool, pgdialect.New()))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/uptrace/bun/dialect/sqlitedialect"
 	"modernc.org/sqlite"
 
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
@@ -34,12 +35,12 @@ func openSQLite(ctx context.Context, dsn string, options Options) (*bun.DB, erro
 	}
 	extras := sqlpool.Extras{RefuseCommits: refuseCommits}
 	if strings.Contains(dsn, memoryDSN) || strings.Contains(dsn, "mode=memory") {
-		return pingOrClose(ctx, bun.NewDB(withSize(sqlpool.Open(writes, extras), 1), sqlitedialect.New()))
+		return pingOrClose(ctx, bun.NewDB(withSize(sqlpool.Open(sqldialect.SQLite, writes, extras), 1), sqlitedialect.New()))
 	}
 	extras.Heartbeats = withSize(sql.OpenDB(writes), 1)
 	extras.Probes = withSize(sql.OpenDB(probeConnector{writes}), 1)
 	extras.Reads = withSize(sql.OpenDB(reads), options.MaxPoolSize)
-	writer := withSize(sqlpool.Open(writes, extras), 1)
+	writer := withSize(sqlpool.Open(sqldialect.SQLite, writes, extras), 1)
 	// The ping creates the file in WAL mode.
 	db, err := pingOrClose(ctx, bun.NewDB(writer, sqlitedialect.New(), bun.WithConnResolver(readResolver{extras.Reads})))
 	if err != nil {
@@ -57,7 +58,8 @@ func sqliteConnector(dsn string, readOnly bool) (driver.Connector, error) {
 	return sqlite.NewConnector(name)
 }
 
-// probeConnector opens connections that hardly wait for the write lock.
+// probeConnector opens connections that hardly wait for the write lock, and that write changes to the file before
+// the commit.
 type probeConnector struct{ driver.Connector }
 
 // Connect implements driver.Connector.
@@ -66,7 +68,7 @@ func (c probeConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := conn.(driver.ExecerContext).ExecContext(ctx, "PRAGMA busy_timeout = 100", nil); err != nil {
+	if _, err := conn.(driver.ExecerContext).ExecContext(ctx, "PRAGMA busy_timeout = 100; PRAGMA cache_size = 1; PRAGMA cache_spill = 1", nil); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil

@@ -58,7 +58,7 @@ func (s *Set) tryLock(ctx context.Context, db *bun.DB) (bun.Tx, error) {
 		return bun.Tx{}, err
 	}
 	var id int
-	row := tx.QueryRowContext(ctx, "SELECT id FROM "+s.Prefix+"_migration_lock WHERE id = 1 FOR UPDATE SKIP LOCKED")
+	row := tx.QueryRowContext(ctx, "SELECT id FROM "+s.Prefix+"_migration_lock WHERE id = 1 LIMIT 1 FOR UPDATE SKIP LOCKED")
 	if err := row.Scan(&id); err != nil {
 		_ = tx.Rollback()
 		return bun.Tx{}, err

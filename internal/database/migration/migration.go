@@ -11,7 +11,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/migrate"
@@ -71,16 +73,23 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 		return fmt.Errorf("wait for the migration by another node: %w", err)
 	}
 	defer unlock()
-	m, err := s.migrator(db, d)
+	files, err := s.filesFor(ctx, db, d)
+	if err != nil {
+		return err
+	}
+	known, err := s.discover(files, d)
 	if err != nil {
 		return err
 	}
 	retryable := func(err error) bool { return errors.Is(err, errApplied) || d.IsTransient(err) }
 	return sqldialect.Retry(ctx, retryable, func() error {
-		if err := checkNewerRelease(ctx, m); err != nil {
-			return err
+		applied, err := s.readApplied(ctx, db)
+		if err == nil {
+			err = checkNewerRelease(known, applied)
 		}
-		_, err := m.Migrate(ctx)
+		if err == nil {
+			_, err = s.migrator(db, known).Migrate(ctx)
+		}
 		return err
 	})
 }
@@ -127,33 +136,39 @@ func (s *Set) check(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) err
 
 // checkApplied is CheckMigrations without the check that the database accepts changes.
 func (s *Set) checkApplied(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) error {
-	m, err := s.migrator(db, d)
-	if err != nil {
-		return err
-	}
-	all, err := m.MigrationsWithStatus(ctx)
+	applied, err := s.readApplied(ctx, db)
 	if d.IsMissingTable(err) {
 		return s.ErrNotMigrated
 	}
 	if err != nil {
-		return fmt.Errorf("read the state of the migrations: %w", err)
+		return err
 	}
-	if missing := all.Unapplied(); len(missing) > 0 {
+	known, err := s.discover(s.Files, d)
+	if err != nil {
+		return err
+	}
+	missing := slices.DeleteFunc(known.Sorted(), func(m migrate.Migration) bool { return slices.Contains(applied, m.Name) })
+	if len(missing) > 0 {
 		return fmt.Errorf("%w: missing %s", s.ErrNotMigrated, missing)
 	}
-	return checkNewerRelease(ctx, m)
+	return checkNewerRelease(known, applied)
+}
+
+// readApplied returns the numbers of the applied migrations. Unlike bun's query, it depends neither on the format of
+// dates nor on MySQL's sql_select_limit.
+func (s *Set) readApplied(ctx context.Context, db *bun.DB) (applied []string, err error) {
+	if err := db.NewSelect().Table(s.stateTable()).Column("name").Limit(1_000_000).Scan(ctx, &applied); err != nil {
+		return nil, fmt.Errorf("read the state of the migrations: %w", err)
+	}
+	return applied, nil
 }
 
 // checkNewerRelease returns an error if a newer release has applied a migration that makes the
 // tables unusable for this release; see Set.Files.
-func checkNewerRelease(ctx context.Context, m *migrate.Migrator) error {
-	unknown, err := m.MissingMigrations(ctx)
-	if err != nil {
-		return fmt.Errorf("read the state of the migrations: %w", err)
-	}
-	for _, migration := range unknown {
-		if strings.HasSuffix(migration.Name, "00") {
-			return fmt.Errorf("a newer release has changed the tables (migration %s), and this release cannot use them", migration.Name)
+func checkNewerRelease(known *migrate.Migrations, applied []string) error {
+	for _, name := range applied {
+		if strings.HasSuffix(name, "00") && !slices.ContainsFunc(known.Sorted(), func(m migrate.Migration) bool { return m.Name == name }) {
+			return fmt.Errorf("a newer release has changed the tables (migration %s), and this release cannot use them", name)
 		}
 	}
 	return nil
@@ -202,27 +217,30 @@ func (s *Set) migrationSQL(database string) (string, error) {
 	return script.String(), nil
 }
 
-// migrator returns the migrator of bun. It records a migration as applied in the same transaction,
-// where the database supports that. Bun then records it again, which has no effect.
-func (s *Set) migrator(db *bun.DB, d *sqldialect.Dialect) (*migrate.Migrator, error) {
-	folder, err := fs.Sub(s.Files, "migrations/"+d.Name)
+// discover returns the migrations for a kind of database.
+func (s *Set) discover(files fs.FS, d *sqldialect.Dialect) (*migrate.Migrations, error) {
+	folder, err := fs.Sub(files, "migrations/"+d.Name)
 	if err != nil {
 		return nil, err
 	}
 	migrations := migrate.NewMigrations()
-	if err := migrations.Discover(folder); err != nil {
-		return nil, err
-	}
+	return migrations, migrations.Discover(folder)
+}
+
+// migrator returns the migrator of bun. It records a migration as applied in the same transaction,
+// where the database supports that. Bun then records it again, which has no effect.
+func (s *Set) migrator(db *bun.DB, migrations *migrate.Migrations) *migrate.Migrator {
 	return migrate.NewMigrator(db, migrations,
 		migrate.WithTableName(s.stateTable()),
 		migrate.WithMarkAppliedOnSuccess(true),
 		migrate.WithUpsert(true),
 		migrate.BeforeMigration(s.checkNotApplied),
 		migrate.AfterMigration(func(ctx context.Context, conn bun.IConn, m *migrate.Migration) error {
+			m.MigratedAt = time.Now() // bun would otherwise read the time back, which fails with another DateStyle
 			_, err := conn.ExecContext(ctx, s.recordAppliedSQL(m.Name))
 			return err
 		}),
-	), nil
+	)
 }
 
 var errApplied = errors.New("another node has applied the migration")
@@ -232,7 +250,7 @@ var errApplied = errors.New("another node has applied the migration")
 // migrations.
 func (s *Set) checkNotApplied(ctx context.Context, conn bun.IConn, m *migrate.Migration) error {
 	var n int
-	err := conn.QueryRowContext(ctx, "SELECT count(*) FROM "+s.stateTable()+" WHERE name = '"+m.Name+"'").Scan(&n)
+	err := conn.QueryRowContext(ctx, "SELECT count(*) FROM "+s.stateTable()+" WHERE name = '"+m.Name+"' LIMIT 1").Scan(&n)
 	if err == nil && n > 0 {
 		err = errApplied
 	}

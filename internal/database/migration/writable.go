@@ -19,6 +19,9 @@ func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql
 		}
 		return nil
 	}
+	if err := pool.CheckStandby(ctx); err != nil {
+		return err
+	}
 	if probes != nil {
 		if closed, err := pool.Dialect.CloseIfReadOnly(ctx, probes); !closed {
 			return err
@@ -31,8 +34,8 @@ func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql
 // readiness check, and could otherwise keep the write lock busy.
 const probePause = 100 * time.Millisecond
 
-// tryWrite commits a transaction that needs free pages and leaves no row. SQLite reports a full or
-// read-only disk only to a write.
+// tryWrite writes a large row and rolls it back. SQLite reports a full or read-only disk only to a write. The
+// connection has almost no cache, so the row reaches the file. A replicator uploads only commits.
 func (s *Set) tryWrite(ctx context.Context, pool *sqlpool.Pool) error {
 	conn, err := pool.Probes.Conn(ctx) // waits for concurrent checks
 	if err != nil {
@@ -46,13 +49,9 @@ func (s *Set) tryWrite(ctx context.Context, pool *sqlpool.Pool) error {
 	if err != nil {
 		return err
 	}
-	_, err = tx.ExecContext(ctx, fmt.Sprintf(
-		"INSERT INTO %[1]s (id, name, group_id) VALUES (-1, hex(zeroblob(16384)), 0); DELETE FROM %[1]s WHERE id = -1", s.stateTable()))
-	if err != nil {
-		_ = tx.Rollback()
-		return err
-	}
-	if err = tx.Commit(); err == nil {
+	_, err = tx.ExecContext(ctx, "INSERT INTO "+s.stateTable()+" (id, name, group_id) VALUES (-1, hex(zeroblob(16384)), 0)")
+	_ = tx.Rollback() // after a full disk, SQLite has already rolled back
+	if err == nil {
 		pool.LastProbe.Store(new(time.Now()))
 	}
 	return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,6 +41,29 @@ type conn struct {
 	pooled        bool        // each transaction may run in another session
 	localSettings string      // the statements with which each transaction begins
 	unreplicated  atomic.Bool // the server has stopped a commit's wait for the standby
+
+	// The next two functions are nil before Report.
+	onAbandon func(started time.Time)
+	onClose   func()
+	callStart time.Time // of a statement without a response; zero if the server has responded to all
+}
+
+// Report makes the connection call onClose when it is closed. If a statement may then still run in the server,
+// it first calls onAbandon with the start of that statement.
+func (c *conn) Report(onAbandon func(started time.Time), onClose func()) {
+	c.onAbandon, c.onClose = onAbandon, sync.OnceFunc(onClose)
+}
+
+// Close implements driver.Conn.
+func (c *conn) Close() error {
+	err := c.session.Close()
+	if c.onClose != nil {
+		if !c.callStart.IsZero() {
+			c.onAbandon(c.callStart)
+		}
+		c.onClose()
+	}
+	return err
 }
 
 // ExecContext implements driver.ExecerContext.
@@ -87,7 +111,9 @@ func (t cancelableTx) Commit() error {
 
 // Ping implements driver.Pinger.
 func (c *conn) Ping(ctx context.Context) error {
+	earlier := c.callStart
 	_, err := closeOnCancel(ctx, c, func(ctx context.Context) (struct{}, error) { return struct{}{}, c.session.Ping(ctx) })
+	c.callStart = earlier // a ping does not continue in the server
 	return err
 }
 
@@ -140,9 +166,13 @@ func (c *conn) responds(ctx context.Context) bool {
 // a deadline, because the driver would otherwise time out a moment before ctx ends.
 func closeOnCancel[T any](ctx context.Context, c *conn, call func(context.Context) (T, error)) (T, error) {
 	stop := context.AfterFunc(ctx, func() { c.socket.Close() })
+	started := time.Now()
 	value, err := call(context.WithoutCancel(ctx))
 	c.lastCall = time.Now()
 	isClosed := !stop()
+	if err != nil && c.callStart.IsZero() && (isClosed || !c.session.IsValid()) {
+		c.callStart = started
+	}
 	c.unusable = c.unusable || isClosed || isReadOnlyError(err)
 	if isClosed && err != nil {
 		err = fmt.Errorf("%w: %w", ctx.Err(), err)

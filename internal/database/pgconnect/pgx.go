@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
 // pgxSession adds read and write timeouts to a connection of pgx, and chooses the protocol of each query.
@@ -122,7 +124,12 @@ func (t pgxTx) Commit() error {
 		return nil
 	}
 	defer t.session.clearTimeouts()
-	return t.session.call(t.tx.Commit)
+	if t.session.Conn.Conn().PgConn().TxStatus() == 'E' { // pgx reports that the transaction has failed
+		return t.session.call(t.tx.Commit)
+	}
+	return t.session.call(func() error {
+		return t.session.Conn.Conn().PgConn().Exec(context.Background(), sqldialect.CommitWithWarnings).Close()
+	})
 }
 
 // Rollback implements driver.Tx.

@@ -2,6 +2,7 @@ package pgconnect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -21,6 +22,19 @@ import (
 
 // trackedSettings are the settings that poolers restore for each client.
 var trackedSettings = []string{"timezone", "datestyle"}
+
+// corrections replace the defaults with which the drivers cannot read values, or a commit is not confirmed. A value
+// in the DSN has priority.
+var corrections = []struct {
+	name    string
+	isWrong func(value string) bool
+	value   string
+}{
+	{"bytea_output", func(v string) bool { return v == "escape" }, "hex"},
+	{"datestyle", func(v string) bool { return v != "" && !strings.HasPrefix(v, "ISO") }, "ISO"},
+	{"client_min_messages", func(v string) bool { return v == "error" }, "warning"},
+	{"synchronous_commit", func(v string) bool { return v == "off" }, "on"},
+}
 
 // configure checks a new session and applies the settings.
 func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
@@ -43,11 +57,19 @@ func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 	// A pooler invents the process ID that it sends at the login.
 	c.pooled = !c.connector.keepsSessions && string(state[0]) != fmt.Sprint(session.PID())
 	settings, script := c.connector.settingsWithLimits(defaults), ""
+	var local []string
+	for _, correction := range corrections {
+		if name := correction.name; settings[name] == "" && correction.isWrong(defaults[name]) {
+			settings[name], local = correction.value, append(local, name)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		switch value := settings[name]; {
 		case !c.pooled || slices.Contains(trackedSettings, name):
 			script += fmt.Sprintf("SELECT set_config(%s, %s, false);", quote(name), quote(value))
-		case strings.HasSuffix(name, "_timeout"):
+		case name == "bytea_output" && slices.Contains(local, name): // reads outside of transactions need it too
+			return errors.New("bytea_output must be hex behind a pooler; set it with ALTER ROLE")
+		case strings.HasSuffix(name, "_timeout") || slices.Contains(local, name):
 			c.localSettings += fmt.Sprintf("SET LOCAL %s = %s;", pgx.Identifier{name}.Sanitize(), quote(value))
 		case !isDefault(value, defaults[name]):
 			return invalid(name, "would reach other clients of the pooler; set it with ALTER ROLE, "+

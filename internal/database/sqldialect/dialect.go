@@ -28,6 +28,8 @@ type Dialect struct {
 	ForUpdate, ForShare string
 	// readOnly is a query that returns "on" if the server refuses changes. It is empty for SQLite.
 	readOnly string
+	// readOnlyReason names the settings that make readOnly return "on".
+	readOnlyReason string
 
 	// code returns the database's code of an error. It returns "" for other errors.
 	code       func(error) string
@@ -47,6 +49,7 @@ const (
 	missingTable
 	tooLarge
 	unprepared // a prepared statement is missing, exists already, or is out of date
+	permanent  // a constraint, a trigger or a missing right refuses the change, also if it is sent again
 )
 
 // Postgres is the dialect of PostgreSQL with pgdriver, pgx or lib/pq.
@@ -56,6 +59,8 @@ var Postgres = &Dialect{
 	ForShare:  " FOR SHARE",
 	readOnly:  "SHOW transaction_read_only",
 	code:      postgresCode,
+
+	readOnlyReason: "it is a standby, or default_transaction_read_only is on",
 	// Conflicts, deferred constraints, and exceptions of deferred triggers.
 	rollbacks: []string{"40001", "40P01", "23000", "23001", "23502", "23503", "23505", "23514", "23P01", "P0001"},
 	conditions: map[string]condition{
@@ -79,6 +84,12 @@ var Postgres = &Dialect{
 		"26000": unprepared,   // invalid_sql_statement_name
 		"42P05": unprepared,   // duplicate_prepared_statement
 		"0A000": unprepared,   // the type of a column has changed
+		"22":    permanent,    // the class of invalid data
+		"23":    permanent,    // the class of violated constraints
+		"27":    permanent,    // the class of violations by triggers
+		"42":    permanent,    // the class of invalid statements and missing rights
+		"44":    permanent,    // the class of violated checks of views
+		"P0":    permanent,    // the class of exceptions in PL/pgSQL
 	},
 }
 
@@ -89,6 +100,8 @@ var MySQL = &Dialect{
 	ForShare:  " LOCK IN SHARE MODE", // MariaDB has no FOR SHARE
 	readOnly:  "SELECT IF(CONCAT(@@read_only, @@innodb_read_only) REGEXP '^(0|OFF)+$', 'off', 'on')",
 	code:      mysqlCode,
+
+	readOnlyReason: "read_only or innodb_read_only is on",
 	conditions: map[string]condition{
 		"1213": transient,    // deadlock
 		"1205": transient,    // lock wait timeout
@@ -119,6 +132,9 @@ var MySQL = &Dialect{
 		"4031": disconnected, // wait_timeout (MySQL)
 		"1146": missingTable,
 		"1153": tooLarge,
+		"1142": permanent, // a missing right for a table
+		"1143": permanent, // a missing right for a column
+		"1644": permanent, // SIGNAL in a trigger
 	},
 }
 
@@ -136,6 +152,7 @@ var SQLite = &Dialect{
 		"9":         unavailable, // SQLITE_INTERRUPT
 		"10":        unavailable, // SQLITE_IOERR
 		"14":        unavailable, // SQLITE_CANTOPEN
+		"19":        permanent,   // SQLITE_CONSTRAINT
 		noSuchTable: missingTable,
 	},
 }
@@ -168,6 +185,28 @@ func (d *Dialect) condition(err error) condition {
 // IsTransient reports whether the database rolled back a statement or transaction because
 // of a conflict, such as a deadlock. Running it again can succeed.
 func (d *Dialect) IsTransient(err error) bool { return d.condition(err) == transient }
+
+// IsPermanent reports whether the database has refused a change for a reason that a retry does not remove.
+func (d *Dialect) IsPermanent(err error) bool {
+	return d.condition(err) == permanent || d.IsTooLarge(err)
+}
+
+// IsLockTimeout reports whether a statement of MySQL has not got a lock in time. MariaDB uses this error for NOWAIT too.
+func (d *Dialect) IsLockTimeout(err error) bool { return d.code(err) == "1205" }
+
+// IsDuplicateKey reports whether an INSERT of MySQL has found a row with its key.
+func (d *Dialect) IsDuplicateKey(err error) bool { return d.code(err) == "1062" }
+
+// IsOutOfRange reports whether an addition of MySQL has overflowed.
+func (d *Dialect) IsOutOfRange(err error) bool { return d.code(err) == "1690" }
+
+// IsDenied reports whether the current role of a PostgreSQL session lacks a right.
+func (d *Dialect) IsDenied(err error) bool { return d.code(err) == "42501" }
+
+// IsReadOnlyTransaction reports whether a change was refused because its transaction is read-only.
+func (d *Dialect) IsReadOnlyTransaction(err error) bool {
+	return d.code(err) == "25006" || d.code(err) == "1792"
+}
 
 // IsMissingTable reports whether a statement used a table that does not exist.
 func (d *Dialect) IsMissingTable(err error) bool { return d.condition(err) == missingTable }
@@ -213,7 +252,7 @@ func (d *Dialect) CheckWritable(ctx context.Context, db *sql.DB) error {
 			return nil
 		}
 	}
-	return ErrReadOnly
+	return fmt.Errorf("%w: %s", ErrReadOnly, d.readOnlyReason)
 }
 
 // CloseIfReadOnly takes a connection from the pool, and closes it if its server is read-only.
@@ -256,7 +295,7 @@ var ErrNoConnection = errors.New("no connection to the database")
 func (d *Dialect) ReportsOutage(err error) bool {
 	c := d.condition(err)
 	return c == unavailable || c == disconnected || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrNoConnection) ||
-		errors.Is(err, driver.ErrBadConn) || hasCause(err, mysqlInvalidConn)
+		errors.Is(err, ErrNoStandby) || errors.Is(err, driver.ErrBadConn) || hasCause(err, mysqlInvalidConn)
 }
 
 // IsDivisionByZero reports whether a statement of PostgreSQL has divided by zero.

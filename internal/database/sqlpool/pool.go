@@ -46,6 +46,7 @@ type shared struct {
 	templates sync.Map // *template by the text of its statement
 	prepared  sync.Map // *sql.Stmt by preparedKey
 	group     commitGroup
+	abandoned abandoned
 	priority  sync.RWMutex // see WithPriority
 	// LastProbe is the time of the last successful write on Probes, or nil.
 	LastProbe atomic.Pointer[time.Time]
@@ -56,23 +57,25 @@ type shared struct {
 var opened sync.Map
 
 // Open opens a pool with extras. Closing the pool closes them too.
-func Open(connector driver.Connector, extras Extras) *sql.DB {
-	c := &closingConnector{Connector: connector, extras: extras}
+func Open(d *sqldialect.Dialect, connector driver.Connector, extras Extras) *sql.DB {
+	c := &ownConnector{Connector: connector, dialect: d, shared: &shared{Extras: extras, IsOwn: true}}
 	c.db = sql.OpenDB(c)
-	opened.Store(c.db, &shared{Extras: extras, IsOwn: true})
+	opened.Store(c.db, c.shared)
 	return c.db
 }
 
-type closingConnector struct {
+// ownConnector is the connector of a pool from Open.
+type ownConnector struct {
 	driver.Connector
-	db     *sql.DB
-	extras Extras
+	*shared
+	db      *sql.DB
+	dialect *sqldialect.Dialect
 }
 
 // Close closes the extra connections. sql.DB.Close calls it.
-func (c *closingConnector) Close() (err error) {
+func (c *ownConnector) Close() (err error) {
 	opened.Delete(c.db)
-	for _, db := range []*sql.DB{c.extras.Heartbeats, c.extras.Probes, c.extras.Reads} {
+	for _, db := range []*sql.DB{c.Heartbeats, c.Probes, c.Reads} {
 		if db != nil {
 			err = errors.Join(err, db.Close())
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
@@ -82,6 +83,11 @@ func (p *Pool) bind(st Statement) (*template, []any) {
 // Format returns the text of a statement with its arguments as literals.
 func (p *Pool) Format(st Statement) string {
 	t, values := p.bind(st)
+	if p.Dialect == sqldialect.Postgres {
+		for i, value := range values {
+			values[i] = postgresLiteral(value)
+		}
+	}
 	return p.DB.QueryGen().FormatQuery(t.forBun, values...)
 }
 
@@ -134,7 +140,10 @@ func (p *Pool) Exec(ctx context.Context, conn Conn, st Statement) (sql.Result, e
 	case c.prepared != nil:
 		return c.prepared.ExecContext(ctx, c.args...)
 	}
-	return conn.ExecContext(ctx, c.text, c.args...)
+	started := time.Now()
+	result, err := conn.ExecContext(ctx, c.text, c.args...)
+	p.NoteError(conn, started, err)
+	return result, err
 }
 
 // Change runs a statement and reports whether it has changed a row.

@@ -117,11 +117,29 @@ func (t *Tx) isEndedBy(err error) bool {
 	switch {
 	case t.tx.Tx == nil: // tryBegin has failed
 		return false
-	case d.IsTransient(err) || d.IsConnectionLost(err):
+	case d.IsConnectionLost(err):
+		return true
+	case d.IsLockTimeout(err) || d == sqldialect.MySQL && d.ReportsOutage(err):
+		// On MySQL, a timeout or NOWAIT usually ends only the statement, but that depends on
+		// innodb_rollback_on_timeout. Outside of a transaction, a savepoint ends with its own statement.
+		return !t.keepsSavepoint()
+	case d.IsTransient(err):
 		return true
 	case d == sqldialect.SQLite: // the error does not show it, but BEGIN succeeds only after a rollback
 		_, err = t.tx.Tx.ExecContext(t.ctx, "BEGIN")
 		return err == nil
 	}
-	return d == sqldialect.MySQL && d.ReportsOutage(err)
+	return false
+}
+
+// keepsSavepoint reports whether a new savepoint still exists at the next statement.
+func (t *Tx) keepsSavepoint() bool {
+	// With autocommit off, a savepoint would begin a new transaction.
+	var autocommit bool
+	if err := t.tx.Tx.QueryRowContext(t.ctx, "SELECT @@autocommit LIMIT 1").Scan(&autocommit); err != nil || !autocommit {
+		return false
+	}
+	_, errSet := t.tx.Tx.ExecContext(t.ctx, "SAVEPOINT onceberg_open")
+	_, errRelease := t.tx.Tx.ExecContext(t.ctx, "RELEASE SAVEPOINT onceberg_open")
+	return errSet == nil && errRelease == nil
 }

@@ -32,6 +32,8 @@ var (
 	ErrUnavailable = errors.New("the database is unavailable")
 	// ErrConflict means that conflicts with other transactions rolled back every run.
 	ErrConflict = errors.New("conflict with another transaction")
+	// ErrRefused means that the database has refused the commit, and would refuse it again.
+	ErrRefused = errors.New("permanent error")
 	// ErrStale means that a compare-and-swap has failed. Run then runs the work again.
 	ErrStale = errors.New("another transaction has changed the row")
 )
@@ -114,6 +116,8 @@ func (t *Tx) run() error {
 		return fmt.Errorf("%w: %w", ErrConflict, err)
 	case d.IsUnavailable(err), t.ctx.Err() != nil:
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	case d.IsPermanent(err):
+		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return err
 }
@@ -142,7 +146,11 @@ func (t *Tx) commit(begun bool) error {
 		t.result = Committed
 		return nil
 	case !begun:
-		return t.send(func() error { return t.pool.Commit(t.ctx, changes...) })
+		err := t.send(func() error { return t.pool.Commit(t.ctx, changes...) })
+		// An earlier handler may have left its role on the connection. Only a transaction can replace the role.
+		if t.result != RolledBack || !t.pool.Dialect.IsDenied(err) || t.beginAtEnd() != nil {
+			return err
+		}
 	case t.openRows:
 		return errors.New("the handler has not closed its pgx.Rows or pgx.BatchResults")
 	case t.pool.InlineCommit && len(changes) == 1:
@@ -158,12 +166,21 @@ func (t *Tx) commit(begun bool) error {
 	}
 	return t.send(func() error {
 		t.refuseCommits(t.conn, false)
+		started := time.Now()
 		err := t.tx.Commit()
+		t.pool.NoteError(nil, started, err)
 		if err != nil && !t.pool.Dialect.IsRolledBack(err) {
 			return fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, err)
 		}
 		return err
 	})
+}
+
+// beginAtEnd begins the transaction after Work.Do has returned.
+func (t *Tx) beginAtEnd() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.tryBegin()
 }
 
 // send runs the call that commits, and sets t.result.

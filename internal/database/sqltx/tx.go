@@ -42,7 +42,8 @@ type Tx struct {
 	ended    bool // Work.Do has returned
 	undo     []func()
 	deferred []sqlpool.Change // at most one; see Defer
-	marked   bool             // the transaction has the savepoint of checkIntact
+	options  sql.TxOptions
+	marked   bool // the transaction has the savepoint of checkIntact
 	// abort rolls back and frees the connection. It runs when ctx ends, unless stopWatch was called.
 	abort     func()
 	stopWatch func() bool
@@ -69,7 +70,10 @@ func (t *Tx) Begin() (bun.Tx, error) {
 		return t.tx, t.errBegin
 	}
 	retryable := func(err error) bool { return t.pool.Dialect.IsTransient(err) || t.pool.Dialect.IsConnectionLost(err) }
-	err := sqldialect.Retry(t.ctx, retryable, t.tryBegin)
+	err := t.pool.Admit(t.ctx)
+	if err == nil {
+		err = sqldialect.Retry(t.ctx, retryable, t.tryBegin)
+	}
 	if err == nil && t.deferred != nil {
 		err, t.deferred = t.pool.Apply(t.ctx, t.tx.Tx, t.deferred[0]), nil
 	}
@@ -77,6 +81,16 @@ func (t *Tx) Begin() (bun.Tx, error) {
 		t.errBegin = fmt.Errorf("%w: begin the transaction: %w", ErrUnavailable, err)
 	}
 	return t.tx, t.errBegin
+}
+
+// UseReadCommitted makes a transaction of PostgreSQL independent of default_transaction_isolation. It has no
+// effect if the transaction has begun.
+func (t *Tx) UseReadCommitted() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.pool.Dialect == sqldialect.Postgres {
+		t.options.Isolation = sql.LevelReadCommitted
+	}
 }
 
 // Defer postpones the first change of the transaction. If no other statement follows, it is sent
@@ -116,7 +130,7 @@ func (t *Tx) tryBegin() error {
 	}
 	stop := context.AfterFunc(t.ctx, cancel)
 	t.pool.Yield()
-	tx, err := conn.BeginTx(ctx, nil)
+	tx, err := conn.BeginTx(ctx, &t.options)
 	if err == nil {
 		if err = t.start(ctx, conn, tx.Tx); err != nil {
 			_ = tx.Rollback()

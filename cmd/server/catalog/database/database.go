@@ -17,7 +17,8 @@
 //
 // # Concurrent changes
 //
-// The catalog uses row locks and does not depend on the isolation level. A transaction that adds an entry
+// The catalog uses row locks. After a lock, it must see the changes of the previous holder, so its transactions
+// on PostgreSQL are READ COMMITTED, whatever the database's default is. A transaction that adds an entry
 // to a namespace locks the namespace as [Shared]. A transaction that drops a namespace locks it as
 // [Exclusive]. A commit replaces the metadata location by a compare-and-swap on the version of the entry.
 // Within a process, changes of one entry take turns without a connection; see [Tx.AwaitTurn].
@@ -182,13 +183,17 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 		tx.begin = func() (bun.IDB, error) { return d.config.Tx(ctx, nil), nil }
 		tx.onRollback = func(undo func()) { d.config.OnRollback(ctx, undo) }
 		defer tx.endTurns()
-		if tx.managed != nil && tx.managed.HasChanges() { // do must read the changes of an earlier call
-			_ = tx.beginOnce() // statements return the error
+		if tx.managed != nil {
+			tx.managed.UseReadCommitted()
+			if tx.managed.HasChanges() { // do must read the changes of an earlier call
+				_ = tx.beginOnce() // statements return the error
+			}
 		}
 		err = do(tx)
 	} else {
 		err = d.runTransaction(ctx, func(ctx context.Context) error {
 			t := sqltx.From(ctx)
+			t.UseReadCommitted()
 			tx = &Tx{Reader: *d.Read(), turns: d.turns, managed: t, onRollback: t.OnRollback}
 			tx.begin = func() (bun.IDB, error) { return t.Begin() }
 			return do(tx)

@@ -1,0 +1,46 @@
+package sqldialect
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/uptrace/bun"
+)
+
+// ErrNoStandby means that a write was not sent, because earlier commits still wait for a synchronous standby.
+var ErrNoStandby = errors.New("commits wait for a synchronous standby of the database")
+
+// These queries count the running statements of the user whose age in seconds is between two values. They also
+// return the highest age of those that wait for a standby, or NULL.
+const (
+	// Without track_activities, PostgreSQL shows only the waits, and no age.
+	runningOnPostgres = `SELECT count(*), max(coalesce(age, %[2]f)) FILTER (WHERE wait_event = 'SyncRep')
+		FROM pg_stat_activity, date_part('epoch', clock_timestamp() - query_start) AS age
+		WHERE datname = current_database() AND usename = session_user AND pid <> pg_backend_pid() AND CASE state
+		WHEN 'active' THEN age BETWEEN %[1]f AND %[2]f
+		WHEN 'disabled' THEN wait_event = 'SyncRep' OR wait_event_type = 'Lock' END`
+	runningOnMySQL = `SELECT count(*), max(CASE WHEN state LIKE '%%semi-sync%%' THEN time END) FROM information_schema.processlist
+		WHERE db = DATABASE() AND command = 'Query' AND id <> CONNECTION_ID() AND time BETWEEN %f - 1 AND %f LIMIT 1`
+)
+
+// CountRunning returns the number of statements that have been running for minAge to maxAge in other sessions.
+// standbyWait is the age of the oldest one that waits for a synchronous standby, or else zero. SQLite has no sessions.
+func (d *Dialect) CountRunning(ctx context.Context, db bun.IConn, minAge, maxAge time.Duration) (n int, standbyWait time.Duration, err error) {
+	query := runningOnPostgres
+	if d == MySQL {
+		query = runningOnMySQL
+	}
+	var seconds sql.NullFloat64
+	err = db.QueryRowContext(ctx, fmt.Sprintf(query, minAge.Seconds(), maxAge.Seconds())).Scan(&n, &seconds)
+	if seconds.Valid {
+		standbyWait = max(time.Duration(seconds.Float64*float64(time.Second)), 1)
+	}
+	return n, standbyWait, err
+}
+
+// CommitWithWarnings commits a transaction of PostgreSQL. If an administrator cancels the wait for the standby, only
+// a warning shows that, and the transaction may have turned warnings off.
+const CommitWithWarnings = "SET LOCAL client_min_messages = warning; COMMIT"

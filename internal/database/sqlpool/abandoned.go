@@ -1,0 +1,207 @@
+package sqlpool
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/wait"
+)
+
+// A statement continues in the database after its client has given up and closed the connection. While
+// a synchronous standby is away, a commit continues for ever, and keeps its session. So a pool counts its
+// abandoned statements until the database shows that they have ended. It sends no further writes while
+// one of them waits for the standby, and it opens no connections in their place.
+
+const (
+	recountPeriod  = 100 * time.Millisecond
+	recountTimeout = 2 * time.Second
+	// standbyPatience is the time for which a write waits for the return of the standby.
+	standbyPatience = 3 * time.Second
+	// standbyOutage is the wait for the standby after which a node is not ready. Each healthy commit waits a moment too.
+	standbyOutage = 5 * time.Second
+	// connectPatience is the time for which a new connection waits for the end of an abandoned statement.
+	connectPatience = 300 * time.Millisecond
+)
+
+// abandoned has the statements that a pool has given up, and that may still run.
+type abandoned struct {
+	mu          sync.Mutex
+	count       int
+	firstStart  time.Time     // none of the statements has started earlier
+	lastEnd     time.Time     // none of the statements was given up later
+	standbyWait time.Duration // the longest wait for the standby at the last recount, or zero
+	recounted   time.Time
+	recounting  chan struct{} // is closed at the end of the running recount; nil without one
+	open        int           // the connections that report their statements
+}
+
+// add counts a statement that has started at a given time, and was given up now.
+func (a *abandoned) add(started time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.count++; a.count == 1 || started.Before(a.firstStart) {
+		a.firstStart = started
+	}
+	a.lastEnd, a.recounted = time.Now(), time.Time{}
+}
+
+// ages returns the range of the times for which the statements have been running. The caller must hold the lock.
+func (a *abandoned) ages() (minAge, maxAge time.Duration) {
+	return time.Since(a.lastEnd), time.Since(a.firstStart) + recountTimeout
+}
+
+// recount forgets the statements that have ended. Behind a pooler, a client does not know its session. So
+// recount looks for the sessions of its user whose statement began at a fitting time.
+func (a *abandoned) recount(ctx context.Context, d *sqldialect.Dialect, db *sql.DB) {
+	a.mu.Lock()
+	if running := a.recounting; running != nil || a.count == 0 || time.Since(a.recounted) < recountPeriod {
+		if a.mu.Unlock(); running != nil {
+			select {
+			case <-running:
+			case <-ctx.Done():
+			}
+		}
+		return
+	}
+	before := a.count
+	minAge, maxAge := a.ages()
+	a.recounting, a.recounted = make(chan struct{}), time.Now()
+	a.mu.Unlock()
+
+	ctx, cancel := context.WithTimeout(ctx, recountTimeout)
+	defer cancel()
+	running, standbyWait, err := d.CountRunning(ctx, db, minAge, maxAge)
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	close(a.recounting)
+	a.recounting = nil
+	if err == nil || ctx.Err() == nil && !d.IsUnavailable(err) { // a database may not show its sessions
+		a.count -= max(before-running, 0)
+		a.standbyWait = standbyWait
+	}
+}
+
+// await calls isDone under the lock until it returns true, or until patience has passed.
+func (a *abandoned) await(ctx context.Context, d *sqldialect.Dialect, db *sql.DB, patience time.Duration, isDone func() bool) bool {
+	for deadline := time.Now().Add(patience); ; {
+		a.recount(ctx, d, db)
+		a.mu.Lock()
+		done := isDone()
+		a.mu.Unlock()
+		if done || !time.Now().Before(deadline) || wait.For(ctx, recountPeriod) != nil {
+			return done
+		}
+	}
+}
+
+// NoteError counts a statement as abandoned if its error shows that the driver has stopped waiting for it.
+// conn is nil for the statements of a transaction.
+func (p *Pool) NoteError(conn Conn, started time.Time, err error) {
+	if err == nil || p.Dialect == sqldialect.SQLite || p.connsReport() && conn != Conn(p.Heartbeats) {
+		return
+	}
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
+		p.Dialect.IsConnectionLost(err) {
+		p.abandoned.add(started)
+	}
+}
+
+// connsReport reports whether the connections of the pool implement reportingConn.
+func (p *Pool) connsReport() bool { return p.IsOwn && p.Dialect == sqldialect.Postgres }
+
+// HasAbandoned reports whether an abandoned statement may still run.
+func (p *Pool) HasAbandoned() bool {
+	p.abandoned.mu.Lock()
+	defer p.abandoned.mu.Unlock()
+	return p.abandoned.count > 0
+}
+
+// Admit returns nil if a write may be sent. While an abandoned commit waits for the standby, Admit waits a
+// few seconds, and then returns sqldialect.ErrNoStandby. Call it before you take a connection.
+func (p *Pool) Admit(ctx context.Context) error { return p.checkStandby(ctx, standbyPatience, 0) }
+
+// AdmitOn is Admit without the wait, for a caller that has a connection and must not wait for another one.
+func (p *Pool) AdmitOn(ctx context.Context, conn *sql.Conn) error {
+	p.abandoned.mu.Lock()
+	count := p.abandoned.count
+	minAge, maxAge := p.abandoned.ages()
+	p.abandoned.mu.Unlock()
+	if count == 0 {
+		return nil
+	}
+	if _, standbyWait, _ := p.Dialect.CountRunning(ctx, conn, minAge, maxAge); standbyWait > 0 { // after an error, the write decides
+		return sqldialect.ErrNoStandby
+	}
+	return nil
+}
+
+// CheckStandby returns sqldialect.ErrNoStandby at once if an abandoned commit has waited for the standby for some seconds.
+func (p *Pool) CheckStandby(ctx context.Context) error { return p.checkStandby(ctx, 0, standbyOutage) }
+
+func (p *Pool) checkStandby(ctx context.Context, patience, harmlessWait time.Duration) error {
+	a, db := &p.abandoned, p.Probes
+	if db == nil {
+		db = p.DB.DB
+	}
+	if !p.HasAbandoned() || a.await(ctx, p.Dialect, db, patience, func() bool { return a.standbyWait <= harmlessWait }) {
+		return nil
+	}
+	return errors.Join(sqldialect.ErrNoStandby, ctx.Err())
+}
+
+// reportingConn is a connection of package pgconnect.
+type reportingConn interface {
+	Report(onAbandon func(started time.Time), onClose func())
+}
+
+var errPoolIsUsedUp = fmt.Errorf("%w: statements that have timed out still run in the database, and count against the pool", sqldialect.ErrNoConnection)
+
+// Connect opens a connection if the pool has room for it beside the abandoned statements.
+func (c *ownConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	if err := c.takeSlot(ctx); err != nil {
+		return nil, err
+	}
+	conn, err := c.Connector.Connect(ctx)
+	if reporting, ok := conn.(reportingConn); ok {
+		reporting.Report(c.abandoned.add, c.freeSlot)
+	} else {
+		c.freeSlot()
+	}
+	return conn, err
+}
+
+func (c *ownConnector) takeSlot(ctx context.Context) error {
+	a, size, isEmpty := &c.abandoned, c.db.Stats().MaxOpenConnections, false
+	take := func() bool {
+		if a.count > 0 && a.open+a.count >= size && size > 0 && c.dialect == sqldialect.Postgres {
+			isEmpty = a.open == 0
+			return false
+		}
+		a.open++
+		return true
+	}
+	a.mu.Lock()
+	taken := take()
+	a.mu.Unlock()
+	switch {
+	case taken || a.await(ctx, c.dialect, c.Probes, connectPatience, take):
+		return nil
+	case isEmpty || ctx.Err() != nil:
+		return errors.Join(errPoolIsUsedUp, ctx.Err())
+	}
+	return fmt.Errorf("%w: %w", errPoolIsUsedUp, driver.ErrBadConn) // database/sql then looks for a free connection again
+}
+
+func (c *ownConnector) freeSlot() {
+	c.abandoned.mu.Lock()
+	defer c.abandoned.mu.Unlock()
+	c.abandoned.open--
+}

@@ -1,0 +1,47 @@
+package sqlpool
+
+import (
+	"encoding/hex"
+	"strings"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+)
+
+// postgresLiteral returns a value in a form that has the same meaning with each standard_conforming_strings.
+func postgresLiteral(value any) any {
+	switch v := value.(type) {
+	case *string:
+		if v != nil {
+			return postgresLiteral(*v)
+		}
+	case string:
+		if strings.Contains(v, `\`) && !strings.Contains(v, "\x00") { // bun refuses NUL
+			return bun.Safe("E'" + strings.NewReplacer(`\`, `\134`, "'", "''").Replace(v) + "'")
+		}
+	case []byte:
+		if v != nil {
+			return bun.Safe("decode('" + hex.EncodeToString(v) + "', 'hex')")
+		}
+	}
+	return value
+}
+
+// Text returns the argument for a value of a text column. On MySQL, it has the same meaning with each sql_mode:
+// its literals are not empty, and contain no backslash.
+func (p *Pool) Text(value string) any {
+	if p.Dialect != sqldialect.MySQL || value != "" && !strings.Contains(value, `\`) {
+		return value
+	}
+	b := []byte("CONCAT(SPACE(0)")
+	for i, part := range strings.Split(value, `\`) {
+		if i > 0 {
+			b = append(b, ", CHAR(92 USING utf8mb4)"...)
+		}
+		if part != "" {
+			b = p.DB.Dialect().AppendString(append(b, ", "...), part)
+		}
+	}
+	return bun.Safe(append(b, ')'))
+}

@@ -1,0 +1,107 @@
+package bunstore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/store"
+)
+
+// errUnstableKey means that the row of a key has changed between two statements. A caller gets it only if
+// that has happened many times.
+var errUnstableKey = errors.New("the key could be neither reserved nor read, because other requests reserve and release it all the time")
+
+// attempt has the steps in which Reserve and Transact differ. A step returns errUnstableKey if it finds
+// another row than it expects.
+type attempt interface {
+	// insert reserves a key that has no row.
+	insert(ctx context.Context) error
+	// resume accepts the attempt's own reservation. The response to an earlier statement or call was lost.
+	resume(own *row)
+	// meet takes the key from the record of another attempt, or leaves it to that record.
+	meet(ctx context.Context, old *row, record *store.Record) error
+}
+
+// acquire reserves a key, or finds the record that holds it. A new key needs one statement.
+func (s *Store) acquire(ctx context.Context, at attempt, claim store.Claim) error {
+	// While the standby is away, the insert is refused, but a read can still find the record.
+	readFirst := claim.Retry || s.pool.HasAbandoned()
+	retryable := func(err error) bool { return errors.Is(err, errUnstableKey) || s.isRetryable(err) }
+	return sqldialect.Retry(ctx, retryable, func() error {
+		if !readFirst {
+			readFirst = true // also after an error, because the statement may have written the row
+			if err := at.insert(ctx); !errors.Is(err, errUnstableKey) {
+				return err
+			}
+		}
+		old, err := s.find(ctx, claim.Key)
+		switch {
+		case err != nil:
+			return err
+		case old == nil:
+			return at.insert(ctx)
+		case old.expired():
+			return s.replace(ctx, at, deleteExpiredRow, old)
+		case old.ownedBy(claim.Token) && old.Status == nil:
+			at.resume(old)
+			return nil
+		}
+		record, err := s.recordOf(ctx, old)
+		if err != nil {
+			return err
+		}
+		return at.meet(ctx, old, record)
+	})
+}
+
+// replace deletes the old row with the statement remove, and inserts the reservation.
+func (s *Store) replace(ctx context.Context, at attempt, remove string, old *row) error {
+	if _, err := s.change(ctx, s.writer, remove, &arguments{Key: old.Key, Owner: old.Owner}); err != nil {
+		return err
+	}
+	return at.insert(ctx)
+}
+
+// takeOver replaces the reservation of a lost attempt by the one in a.
+func (s *Store) takeOver(ctx context.Context, a *arguments, lost *store.Record) error {
+	a.Owner, a.NewOwner, a.OldLeaseEnd = string(lost.Token), a.Owner, lost.LeaseExpiresAt.UnixMilli()
+	return s.changeOrUnstable(ctx, takeOverRow, a)
+}
+
+// changeOrUnstable runs a statement, and returns errUnstableKey if it changes no row.
+func (s *Store) changeOrUnstable(ctx context.Context, text string, a *arguments) error {
+	changed, err := s.change(ctx, s.writer, text, a)
+	if err == nil && !changed {
+		return errUnstableKey
+	}
+	return err
+}
+
+// beginOnSQLite inserts a reservation of Transact. It returns errUnstableKey if the key has a row.
+func (s *Store) beginOnSQLite(ctx context.Context, a *arguments) error {
+	ses, err := s.session(ctx, s.writer)
+	if err != nil {
+		return err
+	}
+	// A duplicate must not wait for the write lock, which the first attempt may hold.
+	switch found, err := s.pool.QueryRow(ctx, s.pool.Reader(), s.bind(ses, findOwner, a), new(string)); {
+	case err != nil:
+		return err
+	case found:
+		return errUnstableKey
+	}
+	return s.pool.CommitWithoutSync(ctx, sqlpool.Change{Statement: s.bind(ses, s.statements.begin, a), ErrNoRow: errUnstableKey})
+}
+
+// lockSQLite takes the write lock, which the BEGIN of a caller's pool may not do. Otherwise a
+// transaction that has read could not write after a heartbeat on another connection.
+func (s *Store) lockSQLite(ctx context.Context, tx *sql.Tx) error {
+	if s.dialect != sqldialect.SQLite || s.writer.Stats().MaxOpenConnections == 1 {
+		return nil
+	}
+	_, err := s.change(ctx, tx, markRow, &arguments{})
+	return err
+}

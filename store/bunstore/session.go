@@ -1,0 +1,159 @@
+package bunstore
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+)
+
+// The store shares its sessions with handlers, which select their tenant with a role, a search path or a
+// database. So it reads once where its table is and which role it has, and then depends on neither setting.
+
+// session has the SQL that depends on these first settings.
+type session struct {
+	placeholders *strings.Replacer // see statements.go
+	// enter changes to the store's role until the end of a transaction of PostgreSQL.
+	enter string
+}
+
+const (
+	// leaveSession restores the role that session.enter has replaced. Deferred triggers need it at the commit.
+	leaveSession = `CASE WHEN session_user <> current_setting('onceberg.user')
+		THEN set_config('session_authorization', current_setting('onceberg.user'), true) END,
+		set_config('role', current_setting('onceberg.role'), true)`
+	// enterSession is the format of session.enter. The handler's statement_timeout does not apply to a commit either.
+	enterSession = `SET LOCAL statement_timeout = '29s';
+		SELECT set_config('onceberg.user', session_user, true), set_config('onceberg.role', current_setting('role'), true),
+		CASE WHEN session_user <> %[1]s THEN set_config('session_authorization', %[1]s, true) END, set_config('role', %[2]s, true);`
+
+	// planEachTime is a true condition that looks expensive until its argument is known. So PostgreSQL keeps no plan
+	// for the prepared statement. A plan from a time when the table was empty would scan all rows.
+	planEachTime = ` AND (?true OR (SELECT count(*) FROM generate_series(1, 100000)) > 0)`
+
+	// checkMySQL overflows if a statement outside of a transaction might not be committed.
+	checkMySQL = `18446744073709551615 + (@@autocommit = 0 OR @@completion_type <> 'NO_CHAIN') > 0`
+)
+
+// session returns the settings of the store. The first successful call reads them from conn.
+func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error) {
+	if known := s.firstSession.Load(); known != nil {
+		return known, nil
+	}
+	var schema, user, role, enter string
+	var err error
+	name, byKey, checked, durably, quickly := table, `idempotency_key = ?key`, `TRUE`, "", ""
+	switch s.dialect {
+	case sqldialect.Postgres:
+		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: `SELECT CAST(CAST(relnamespace AS regnamespace) AS TEXT),
+			quote_literal(session_user), quote_literal(current_setting('role')) FROM pg_class WHERE oid = CAST('` + table + `' AS regclass)`,
+		}, &schema, &user, &role)
+		enter = fmt.Sprintf(enterSession, user, role)
+		durably, quickly = ` RETURNING `+raiseSync, ` RETURNING set_config('synchronous_commit', 'off', true)`
+		if s.pool.UsesPgx {
+			byKey += planEachTime
+		}
+	case sqldialect.MySQL:
+		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: "SELECT CONCAT('`', REPLACE(DATABASE(), '`', '``'), '`') LIMIT 1"}, &schema)
+		byKey, checked = byKey+` AND `+checkMySQL, checkMySQL
+	}
+	if err != nil {
+		return nil, err
+	}
+	if schema != "" && !strings.Contains(schema, "?") { // a question mark would become an argument
+		name = schema + "." + table
+	}
+	s.firstSession.CompareAndSwap(nil, &session{
+		placeholders: strings.NewReplacer("?table", name, "?by_key", byKey, "?checked", checked, "?durably", durably, "?quickly", quickly),
+		enter:        enter,
+	})
+	return s.firstSession.Load(), nil
+}
+
+// bind returns a statement with its arguments.
+func (s *Store) bind(ses *session, text string, a *arguments) sqlpool.Statement {
+	return sqlpool.Statement{Text: strings.ReplaceAll(ses.placeholders.Replace(text), "?now", s.now), Args: a.named(s.pool)}
+}
+
+// send calls run with a connection and a statement. If an earlier handler has left settings on the connection that make the
+// statement fail, send calls run again with the right ones.
+func (s *Store) send(ctx context.Context, conn sqlpool.Conn, text string, a *arguments, run func(sqlpool.Conn, sqlpool.Statement) error) error {
+	ses, err := s.session(ctx, conn)
+	if err != nil {
+		return err
+	}
+	st := s.bind(ses, text, a)
+	err = run(conn, st)
+	if !s.dialect.IsDenied(err) && !s.dialect.IsOutOfRange(err) {
+		return err
+	}
+	single, ok := conn.(*sql.Conn)
+	if !ok {
+		if single, err = s.writer.Conn(ctx); err != nil {
+			return err
+		}
+		defer single.Close()
+	}
+	if s.dialect == sqldialect.MySQL {
+		for _, repair := range []string{"SET completion_type = 0, autocommit = 1", "COMMIT"} {
+			if _, err := single.ExecContext(ctx, repair); err != nil {
+				return err
+			}
+		}
+		return run(single, st)
+	}
+	tx, err := single.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }()
+	if _, err := tx.ExecContext(ctx, ses.enter); err != nil {
+		return err
+	}
+	if err := run(tx, st); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+// change runs a statement and reports whether it has changed a row.
+func (s *Store) change(ctx context.Context, conn sqlpool.Conn, text string, a *arguments) (changed bool, err error) {
+	if lent, isLent := conn.(*sql.Conn); isLent && strings.Contains(text, "?durably") {
+		err = s.pool.AdmitOn(ctx, lent)
+	} else if strings.Contains(text, "?durably") {
+		err = s.pool.Admit(ctx)
+	}
+	if err != nil {
+		return false, err
+	}
+	err = s.send(ctx, conn, text, a, func(conn sqlpool.Conn, st sqlpool.Statement) (err error) {
+		changed, err = s.pool.Change(ctx, conn, st)
+		return err
+	})
+	if s.dialect.IsDivisionByZero(err) || s.dialect.IsDuplicateKey(err) { // see upsertSQL and statements.reserve
+		return false, nil
+	}
+	return changed && err == nil, err
+}
+
+// find returns the row of a key, expired or not. It returns nil if the key has no row.
+func (s *Store) find(ctx context.Context, key string) (*row, error) {
+	r, found := new(row), false
+	var payload sql.Null[[]byte]
+	err := s.send(ctx, s.pool.Reader(), s.statements.find, &arguments{Key: key}, func(conn sqlpool.Conn, st sqlpool.Statement) (err error) {
+		found, err = s.pool.QueryRow(ctx, conn, st, &r.Key, &r.Operation, &r.Principal, &r.Request, &r.Owner,
+			&r.Attempt, &r.LeaseExpiresAt, &r.Status, &r.Header, &r.Encoding, &payload,
+			&r.Audit, &r.CreatedAt, &r.FinalizedAt, &r.ExpiresAt, &r.ReadAt, &r.MayBeLost, &r.Writer, &r.Horizon)
+		return err
+	})
+	if !found || err != nil {
+		return nil, err
+	}
+	if r.Payload = payload.V; payload.Valid && payload.V == nil { // some drivers return nil for no bytes
+		r.Payload = []byte{}
+	}
+	return r, nil
+}
