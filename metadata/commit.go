@@ -8,7 +8,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 // Commit has the requirements and updates for one table. It can be applied several times, also concurrently.
@@ -18,7 +20,7 @@ type Commit struct{ engine *tables.Commit }
 func ParseCommit(request any) (*Commit, error) {
 	parsed, err := parseRequest(request, tables.ParseCommit)
 	if err != nil {
-		return nil, responseError(err)
+		return nil, storage.ResponseError(err)
 	}
 	return &Commit{parsed}, nil
 }
@@ -44,15 +46,18 @@ func (t *Transaction) Apply(ctx context.Context, commit *Commit, current *Table)
 	var base *tables.Table
 	if current != nil {
 		base = current.engine
+		if err := work.ReserveCommit(ctx, int64(len(current.text))); err != nil {
+			return nil, err
+		}
 	}
 	result, err := commit.engine.Apply(ctx, base, time.Now(), uuid.NewString)
 	if err != nil {
-		return nil, responseError(t.refusal(commit, base, err))
+		return nil, storage.ResponseError(t.refusal(commit, base, err))
 	}
 	t.repeated, t.changed = t.repeated || result.Repeated, t.changed || result.Changed
 	switch {
 	case t.repeated && t.changed:
-		return nil, responseError(errMayBeApplied)
+		return nil, storage.ResponseError(errMayBeApplied)
 	case !result.Changed:
 		return current, nil
 	}

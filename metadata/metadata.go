@@ -1,9 +1,10 @@
 // Package metadata parses and creates the metadata of Iceberg tables and views, and applies commits to it. It follows the
-// rules of Iceberg's Java library, and keeps the members that it does not know. It uses neither files nor a database.
+// rules of Iceberg's Java library, and keeps the members that it does not know. It uses no database, and
+// gets files only through the function that you give to [NewReader]. [LimitRequests] limits the memory of a catalog.
 //
 // To commit to a table, a catalog
 //
-//   - reads the current metadata file and calls [LoadTable], or takes the [Table] from its cache,
+//   - calls [Reader.LoadTableForCommit], or reads the current metadata file itself and calls [LoadTable],
 //   - calls [ParseCommit] and [Commit.Apply],
 //   - writes [File.Content] to [File.FileLocation],
 //   - stores that location in its database, under a lock or by compare-and-swap.
@@ -20,13 +21,13 @@
 package metadata
 
 import (
+	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"github.com/onceberg/onceberg/internal/metadata/compression"
-	"github.com/onceberg/onceberg/internal/metadata/fault"
-	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
+	"github.com/onceberg/onceberg/internal/work"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -71,30 +72,18 @@ func parseRequest[T any](request any, parse func([]byte) (*T, error)) (_ *T, err
 
 // parseFile calls parse with the text of a file that a client has named.
 func parseFile[T any](location string, content []byte, parse func(string, []byte) (*T, error)) (*T, error) {
-	text, err := compression.Decompress(content)
+	text, err := storage.Unpack(context.Background(), content, work.DefaultLimit)
 	if err != nil {
-		return nil, fault.New(fault.Invalid, "Cannot decompress %s: %w", location, err)
+		return nil, storage.ReadError(location, err)
 	}
 	return parse(location, text)
 }
 
-// storedText returns the text of a file that the catalog has stored. Responses and later versions contain the text without
-// another check.
-func storedText(location string, content []byte) ([]byte, error) {
-	text, err := compression.Decompress(content)
+// loadFile calls parse with the text of a file that the catalog has stored.
+func loadFile[T any](location string, content []byte, parse func(string, []byte) (*T, error)) (*T, error) {
+	text, err := storage.Unpack(context.Background(), content, compression.MaxSize)
 	if err != nil {
-		return nil, fmt.Errorf("decompress %s: %w", location, err)
+		return nil, fmt.Errorf("read %s: %w", location, err)
 	}
-	if !json.Valid(text) {
-		return nil, fmt.Errorf("metadata file %s is not valid JSON", location)
-	}
-	return text, nil
-}
-
-// responseError converts an error that a request has caused. It returns other errors unchanged.
-func responseError(err error) error {
-	if problem, ok := errors.AsType[*fault.Error](err); ok {
-		return runtime.Errorf(problem.Kind.Status(), problem.Kind.Type(), "%s", problem.Message)
-	}
-	return err
+	return parse(location, text)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
@@ -19,7 +20,7 @@ type Table struct {
 
 func newTable(t *tables.Table, err error) (*Table, error) {
 	if err != nil {
-		return nil, responseError(err)
+		return nil, storage.ResponseError(err)
 	}
 	identity, err := t.Identity()
 	if err != nil {
@@ -32,13 +33,13 @@ func newTable(t *tables.Table, err error) (*Table, error) {
 func CreateTable(request any, defaultLocation string) (*Table, error) {
 	parsed, err := parseRequest(request, tables.ParseCreate)
 	if err != nil {
-		return nil, responseError(err)
+		return nil, storage.ResponseError(err)
 	}
 	return newTable(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
 }
 
 // ParseTable parses the file of a registerTable request. It accepts the files that Iceberg's Java library can read.
-// The content may be compressed, and must not be changed afterwards.
+// The content must not be changed afterwards. It may be compressed, if it needs at most 128 MiB for decompression.
 func ParseTable(fileLocation string, content []byte) (*Table, error) {
 	return newTable(parseFile(fileLocation, content, tables.ParseFile))
 }
@@ -46,8 +47,11 @@ func ParseTable(fileLocation string, content []byte) (*Table, error) {
 // LoadTable is like [ParseTable] for a file that the catalog has stored. It does not check the rules of the table spec, so
 // it is faster, and a commit can repair a table that breaks them.
 func LoadTable(fileLocation string, content []byte) (*Table, error) {
-	text, err := storedText(fileLocation, content)
-	if err != nil {
+	return loadFile(fileLocation, content, storedTable)
+}
+
+func storedTable(fileLocation string, text []byte) (*Table, error) {
+	if err := storage.CheckStored(fileLocation, text); err != nil {
 		return nil, err
 	}
 	return newTable(tables.NewTable(fileLocation, text), nil)
@@ -58,7 +62,7 @@ func LoadTable(fileLocation string, content []byte) (*Table, error) {
 func (t *Table) SelectSnapshots(mode string) (text json.RawMessage, etag string, err error) {
 	parsed, err := tables.ParseSnapshotMode(mode)
 	if err != nil {
-		return nil, "", responseError(err)
+		return nil, "", storage.ResponseError(err)
 	}
 	text, err = t.engine.MetadataFor(parsed)
 	return text, t.engine.ETag(parsed), err

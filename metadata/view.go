@@ -7,7 +7,9 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/views"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 // View is one version of a view's metadata. It never changes, and is safe for concurrent use.
@@ -15,7 +17,7 @@ type View struct{ File }
 
 func newView(v *views.View, err error) (*View, error) {
 	if err != nil {
-		return nil, responseError(err)
+		return nil, storage.ResponseError(err)
 	}
 	identity, err := v.Identity()
 	if err != nil {
@@ -28,7 +30,7 @@ func newView(v *views.View, err error) (*View, error) {
 func CreateView(request any, defaultLocation string) (*View, error) {
 	parsed, err := parseRequest(request, views.ParseCreate)
 	if err != nil {
-		return nil, responseError(err)
+		return nil, storage.ResponseError(err)
 	}
 	return newView(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
 }
@@ -40,8 +42,11 @@ func ParseView(fileLocation string, content []byte) (*View, error) {
 
 // LoadView is like [LoadTable], for the stored file of a view.
 func LoadView(fileLocation string, content []byte) (*View, error) {
-	text, err := storedText(fileLocation, content)
-	if err != nil {
+	return loadFile(fileLocation, content, storedView)
+}
+
+func storedView(fileLocation string, text []byte) (*View, error) {
+	if err := storage.CheckStored(fileLocation, text); err != nil {
 		return nil, err
 	}
 	return newView(&views.View{MetadataLocation: fileLocation, Metadata: text}, nil)
@@ -52,12 +57,15 @@ func LoadView(fileLocation string, content []byte) (*View, error) {
 func (v *View) Replace(ctx context.Context, request any) (*View, error) {
 	commit, err := parseRequest(request, views.ParseCommit)
 	if err != nil {
-		return nil, responseError(err)
+		return nil, storage.ResponseError(err)
+	}
+	if err := work.ReserveCommit(ctx, int64(len(v.text))); err != nil {
+		return nil, err
 	}
 	result, err := commit.Apply(ctx, &views.View{MetadataLocation: v.fileLocation, Metadata: v.text}, time.Now(), uuid.NewString)
 	switch {
 	case err != nil:
-		return nil, responseError(err)
+		return nil, storage.ResponseError(err)
 	case !result.Changed:
 		return v, nil
 	}

@@ -56,12 +56,7 @@ func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, 
 	if err := s.save(ctx, e, &next.File); err != nil {
 		return nil, err
 	}
-	if current != nil {
-		s.cache.remove(current.FileLocation())
-	}
-	if version, err := s.files.stat(next.FileLocation()); err == nil {
-		s.cache.put(next, version)
-	}
+	s.reader.CacheCommit(ctx, current, next)
 	return next, nil
 }
 
@@ -78,6 +73,6 @@ func (s *server) lockTable(ctx context.Context, e entry, mayCreate bool) (*metad
 	case err != nil:
 		return nil, err
 	default:
-		return s.readTable(location)
+		return s.reader.LoadTableForCommit(ctx, location)
 	}
 }

@@ -88,7 +88,7 @@ func (s *server) save(ctx context.Context, e entry, file *metadata.File) error {
 
 // setFile sets the current metadata file. The request must have locked the entry or reserved its name.
 func (s *server) setFile(ctx context.Context, e entry, file *metadata.File) error {
-	if err := s.files.checkLocation(file.Location()); err != nil {
+	if _, _, err := s.files.locate(file.Location()); err != nil {
 		return err
 	}
 	return s.exec(ctx, `INSERT INTO ? (namespace, name, metadata_location) VALUES (?, ?, ?)

@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	goruntime "runtime"
-	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/google/uuid"
 
@@ -18,9 +18,6 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
-
-// maxFileBytes limits the size of a file that a client registers.
-const maxFileBytes = 256 << 20
 
 // warehouse has all access to the files of tables and views. Replace it to use an object store.
 type warehouse struct {
@@ -33,12 +30,12 @@ func openWarehouse(folders []string) (*warehouse, error) {
 	w := &warehouse{}
 	for _, folder := range folders {
 		absolute, err := filepath.Abs(folder)
-		if err != nil {
+		if err := cmp.Or(err, os.MkdirAll(absolute, 0o777)); err != nil {
 			return nil, err
 		}
 		w.folders = append(w.folders, absolute)
 	}
-	return w, os.MkdirAll(w.folders[0], 0o755)
+	return w, nil
 }
 
 // root returns the location of the folder for new tables and views.
@@ -47,90 +44,78 @@ func (w *warehouse) root() string { return "file://" + w.folders[0] }
 // newLocation returns the location for a new table or view. It does not contain the name, which can change.
 func (w *warehouse) newLocation() string { return w.root() + "/" + uuid.NewString() }
 
-// pathOf returns the path of a location in the file system.
-func pathOf(location string) string {
-	return filepath.Clean(strings.TrimPrefix(strings.TrimPrefix(location, "file://"), "file:"))
-}
-
-// checkLocation refuses the files of the database, and locations outside of the folders.
-func (w *warehouse) checkLocation(location string) error {
-	isDatabase := strings.HasPrefix(strings.ToLower(pathOf(location)), strings.ToLower(filepath.Join(w.folders[0], sqliteFile)))
-	if isDatabase || checkName(location) != nil || !slices.ContainsFunc(w.folders, func(folder string) bool {
-		relative, err := filepath.Rel(folder, pathOf(location))
-		return err == nil && filepath.IsLocal(relative) && relative != "."
-	}) {
-		return runtime.Errorf(http.StatusBadRequest, "", "A location must be below %s: %.200q", strings.Join(w.folders, " or "), location)
+// locate returns the innermost folder that contains a location, and the path within that folder. It refuses the files of
+// the database, and locations outside of the folders.
+func (w *warehouse) locate(location string) (folder, name string, _ error) {
+	path := strings.TrimPrefix(strings.TrimPrefix(location, "file://"), "file:")
+	for _, candidate := range w.folders {
+		relative, err := filepath.Rel(candidate, path)
+		if err == nil && filepath.IsLocal(relative) && relative != "." && len(candidate) > len(folder) {
+			folder, name = candidate, relative
+		}
 	}
-	return nil
+	isDatabase := strings.HasPrefix(strings.ToLower(filepath.Clean(path)), strings.ToLower(filepath.Join(w.folders[0], sqliteFile)))
+	if folder == "" || isDatabase || checkName(location) != nil {
+		return "", "", runtime.Errorf(http.StatusBadRequest, "", "A location must be below %s: %.200q", strings.Join(w.folders, " or "), location)
+	}
+	return folder, name, nil
 }
 
-// createFolders creates the folders in which clients write the files of a table.
-func (w *warehouse) createFolders(location string) error {
-	if err := w.checkLocation(location); err != nil {
+// access calls use with the folder of a location. An os.Root follows no symbolic link out of its folder.
+func (w *warehouse) access(location string, use func(root *os.Root, name string) error) error {
+	folder, name, err := w.locate(location)
+	if err != nil {
 		return err
 	}
-	return errors.Join(os.MkdirAll(pathOf(location+"/metadata"), 0o755), os.MkdirAll(pathOf(location+"/data"), 0o755))
-}
-
-// fileVersion changes if a file is replaced.
-type fileVersion struct{ size, modified int64 }
-
-func (w *warehouse) stat(location string) (fileVersion, error) {
-	info, err := os.Stat(pathOf(location))
+	root, err := os.OpenRoot(folder)
 	if err != nil {
-		return fileVersion{}, err
+		return err
 	}
-	return fileVersion{info.Size(), info.ModTime().UnixNano()}, nil
+	defer root.Close()
+	return use(root, name)
 }
 
-func (w *warehouse) read(location string) ([]byte, error) { return os.ReadFile(pathOf(location)) }
-
-// readForClient reads a metadata file that a request names.
-func (w *warehouse) readForClient(location string) ([]byte, error) {
-	if err := w.checkLocation(location); err != nil {
-		return nil, err
-	}
-	if info, err := os.Stat(pathOf(location)); err != nil {
-		return nil, missingAs404(location, err)
-	} else if !info.Mode().IsRegular() || info.Size() > maxFileBytes {
-		return nil, runtime.Errorf(http.StatusBadRequest, "", "Expected a file of at most %d bytes: %s", maxFileBytes, location)
-	}
-	return w.read(location)
+// open opens a file for the server's metadata.Reader.
+func (w *warehouse) open(_ context.Context, location string) (file fs.File, err error) {
+	err = w.access(location, func(root *os.Root, name string) error {
+		file, err = root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe would block
+		return err
+	})
+	return file, err
 }
 
-// missingAs404 converts the error for a missing file. Commits to tables don't use it, because
-// clients delete their files after a 4xx.
-func missingAs404(location string, err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return runtime.Errorf(http.StatusNotFound, "", "Failed to open input stream for file: %s", location)
-	}
-	return err
+// createFolders creates the folders in which clients write the files of a table. The umask decides which users can write there.
+func (w *warehouse) createFolders(location string) error {
+	return metadata.WriteError(location, w.access(location, func(root *os.Root, name string) error {
+		return cmp.Or(root.MkdirAll(name+"/metadata", 0o777), root.MkdirAll(name+"/data", 0o777))
+	}))
 }
 
 // write writes a new metadata file. If the request's transaction is rolled back, the file is deleted.
 func (w *warehouse) write(ctx context.Context, file *metadata.File) error {
-	if err := cmp.Or(w.createFolders(file.Location()), w.checkLocation(file.FileLocation())); err != nil {
+	if err := w.createFolders(file.Location()); err != nil {
 		return err
 	}
-	name := pathOf(file.FileLocation())
-	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil { // a property can name another folder
-		return err
-	}
-	out, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if err != nil {
-		return err
-	}
-	sqlstore.OnRollback(ctx, func() { os.Remove(name) })
-	_, err = out.Write(file.Content())
-	// After a power failure, the database must not name a file that is missing or empty.
-	return errors.Join(err, out.Sync(), out.Close(), w.syncFolders(name))
+	return metadata.WriteError(file.FileLocation(), w.access(file.FileLocation(), func(root *os.Root, name string) error {
+		if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil { // a property can name another folder
+			return err
+		}
+		out, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+		if err != nil {
+			return err
+		}
+		sqlstore.OnRollback(ctx, func() { _ = w.access(file.FileLocation(), (*os.Root).Remove) })
+		_, err = out.Write(file.Content())
+		// After a power failure, the database must not name a file that is missing or empty.
+		return errors.Join(err, out.Sync(), out.Close(), syncFolders(root, name))
+	}))
 }
 
-// syncFolders writes the folders above a file to the disk, up to a folder of the warehouse.
-func (w *warehouse) syncFolders(name string) error {
-	for !slices.Contains(w.folders, name) && goruntime.GOOS != "windows" { // Windows cannot sync a folder
+// syncFolders writes the folders above a file to the disk.
+func syncFolders(root *os.Root, name string) error {
+	for name != "." && goruntime.GOOS != "windows" { // Windows cannot sync a folder
 		name = filepath.Dir(name)
-		folder, err := os.Open(name)
+		folder, err := root.Open(name)
 		if err != nil {
 			return err
 		}

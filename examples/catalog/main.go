@@ -15,8 +15,11 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime/debug"
 	"syscall"
 	"time"
+
+	"github.com/onceberg/onceberg/metadata"
 )
 
 func main() {
@@ -24,10 +27,11 @@ func main() {
 	folder := flag.String("folder", "data", "folder for the tables and the SQLite database")
 	locations := flag.String("locations", "", "more folders in which clients may create and register tables, separated as in PATH")
 	dsn := flag.String("dsn", "", "database, such as postgres://user@host/catalog (default $CATALOG_DSN, or SQLite in the folder)")
+	maxWork := flag.Int64("limits.work", 128, "MiB of request bodies and metadata in progress; the default suits a process with 1 GiB")
 	flag.Parse()
 	err := errors.New("the server takes only flags; -help lists them")
 	if flag.NArg() == 0 {
-		err = run(*listen, cmp.Or(*dsn, os.Getenv("CATALOG_DSN")), append([]string{*folder}, filepath.SplitList(*locations)...))
+		err = run(*listen, cmp.Or(*dsn, os.Getenv("CATALOG_DSN")), *maxWork<<20, append([]string{*folder}, filepath.SplitList(*locations)...))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -36,7 +40,10 @@ func main() {
 }
 
 // run serves requests until the process gets a signal to stop.
-func run(listen, dsn string, folders []string) error {
+func run(listen, dsn string, maxWork int64, folders []string) error {
+	if os.Getenv("GOMEMLIMIT") == "" { // without a limit, the heap grows to twice its live data
+		debug.SetMemoryLimit(256<<20 + 3*maxWork)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	s, err := openServer(ctx, dsn, folders...)
@@ -51,7 +58,7 @@ func run(listen, dsn string, folders []string) error {
 	}
 	fmt.Println("http://" + listener.Addr().String())
 	httpServer := &http.Server{
-		Handler:           s.handler(),
+		Handler:           s.withHealth(metadata.LimitRequests(s.handler(), maxWork)),
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       time.Minute, // for the whole request
 	}
@@ -66,4 +73,18 @@ func run(listen, dsn string, folders []string) error {
 		defer cancel()
 		return errors.Join(httpServer.Shutdown(ctx), httpServer.Close())
 	}
+}
+
+// withHealth adds two probes that need no token. /healthz shows that the process runs, and /readyz also checks the database.
+func (s *server) withHealth(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/readyz" && s.exec(r.Context(), "SELECT 1 FROM namespaces LIMIT 1") != nil:
+			http.Error(w, "the database is unavailable", http.StatusServiceUnavailable)
+		case r.URL.Path == "/readyz", r.URL.Path == "/healthz":
+			fmt.Fprintln(w, "ok")
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -19,19 +20,21 @@ type server struct {
 	//
 	// The server has no field for the pool. A statement on the pool would survive a rollback, or wait
 	// for the locks of its own request.
-	conn    func(context.Context) bun.IDB
-	files   *warehouse
-	cache   tableCache
+	conn  func(context.Context) bun.IDB
+	files *warehouse
+	// reader reads and caches the metadata files.
+	reader  *metadata.Reader
 	guard   *runtime.Guard
 	closeDB func() error
 }
 
 // openServer opens the warehouse and the database of a catalog. It creates both if they are new.
 func openServer(ctx context.Context, dsn string, folders ...string) (s *server, err error) {
-	s = &server{cache: tableCache{tables: map[string]cachedTable{}}}
+	s = &server{}
 	if s.files, err = openWarehouse(folders); err != nil {
 		return nil, err
 	}
+	s.reader = metadata.NewReader(s.files.open)
 	db, err := openDatabase(ctx, s.files.folders[0], dsn)
 	if err != nil {
 		return nil, err

@@ -31,11 +31,7 @@ func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInpu
 	if err := s.reserveName(ctx, e, valueOf(in.Body.Overwrite)); err != nil {
 		return nil, err
 	}
-	content, err := s.files.readForClient(in.Body.MetadataLocation)
-	if err != nil {
-		return nil, err
-	}
-	table, err := metadata.ParseTable(in.Body.MetadataLocation, content)
+	table, err := s.reader.ParseTable(ctx, in.Body.MetadataLocation)
 	if err != nil {
 		return nil, err
 	}
@@ -55,9 +51,9 @@ func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cat
 	if err != nil {
 		return nil, err
 	}
-	table, err := s.readTable(location)
+	table, err := s.reader.LoadTable(ctx, location)
 	if err != nil {
-		return nil, missingAs404(location, err)
+		return nil, err
 	}
 	text, etag, err := table.SelectSnapshots(string(valueOf(in.Snapshots)))
 	if err != nil {
@@ -71,26 +67,6 @@ func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cat
 	result := &catalog.LoadTableResult{Metadata: text}
 	result.MetadataLocation.Set(location)
 	return result, nil
-}
-
-// readTable returns the table in a metadata file, from the cache if possible.
-func (s *server) readTable(location string) (*metadata.Table, error) {
-	version, err := s.files.stat(location)
-	if err != nil {
-		return nil, err
-	}
-	if table := s.cache.get(location, version); table != nil {
-		return table, nil
-	}
-	content, err := s.files.read(location)
-	if err != nil {
-		return nil, err
-	}
-	table, err := metadata.LoadTable(location, content)
-	if err == nil {
-		s.cache.put(table, version)
-	}
-	return table, err
 }
 
 func (s *server) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {

@@ -25,11 +25,7 @@ func (s *server) registerView(ctx context.Context, in catalog.RegisterViewInput)
 	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
-	content, err := s.files.readForClient(in.Body.MetadataLocation)
-	if err != nil {
-		return nil, err
-	}
-	view, err := metadata.ParseView(in.Body.MetadataLocation, content)
+	view, err := s.reader.ParseView(ctx, in.Body.MetadataLocation)
 	if err != nil {
 		return nil, err
 	}
@@ -66,11 +62,7 @@ func (s *server) findView(ctx context.Context, e entry) (*metadata.View, error) 
 	if err != nil {
 		return nil, err
 	}
-	content, err := s.files.read(location)
-	if err != nil {
-		return nil, missingAs404(location, err)
-	}
-	return metadata.LoadView(location, content)
+	return s.reader.LoadView(ctx, location)
 }
 
 func viewResult(view *metadata.View) *catalog.LoadViewResult {

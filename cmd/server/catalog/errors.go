@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -60,10 +61,8 @@ func responseError(err error) error {
 	case err == nil, errors.As(err, &response):
 		return err
 	case errors.As(err, &problem):
-		response = runtime.Errorf(problem.Kind.Status(), problem.Kind.Type(), "%s", problem.Message)
-		response.NotApplied = problem.Kind == fault.Unavailable || problem.Kind == fault.Denied
-		if response.NotApplied || problem.Kind == fault.StateUnknown {
-			err = problem.Unwrap() // for the log
+		if response = storage.Response(problem); response.Status >= http.StatusInternalServerError {
+			return response
 		}
 	case errors.Is(err, database.ErrUnknownOutcome):
 		response = runtime.Errorf(http.StatusInternalServerError, runtime.TypeStateUnknown,

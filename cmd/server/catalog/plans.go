@@ -11,10 +11,10 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
-	"github.com/onceberg/onceberg/cmd/server/internal/work"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/work"
 	"github.com/onceberg/onceberg/runtime"
 )
 

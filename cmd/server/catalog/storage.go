@@ -1,47 +1,33 @@
 package catalog
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/cmd/server/internal/work"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/internal/metadata/views"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 // readContent reads a metadata file that an entry points to, or has pointed to, without the cache. It checks only that the
 // text is JSON, because responses contain the text without another check.
 func (c *Catalog) readContent(ctx context.Context, kind database.Kind, location string) (content, error) {
-	text, err := c.files.Read(ctx, location)
+	text, err := c.files.ReadStored(ctx, location)
 	if err != nil {
-		return content{}, storedFileError(location, err)
+		return content{}, storage.StoredFileError(location, err)
 	}
-	if !json.Valid(text) {
-		return content{}, fmt.Errorf("metadata file %s is not valid JSON", location)
-	}
-	if cap(text) > len(text)+len(text)/8 { // after decompression
-		text = bytes.Clone(text)
+	if err := storage.CheckStored(location, text); err != nil {
+		return content{}, err
 	}
 	if kind == database.View {
 		return content{view: &views.View{MetadataLocation: location, Metadata: text}}, nil
 	}
 	return content{table: tables.NewTable(location, text)}, nil
-}
-
-// storedFileError returns the error for a file that the catalog has chosen to read. It is never the client's fault, and a
-// 400 would make the client delete the files of a commit that may have been applied before.
-func storedFileError(location string, err error) error {
-	if fault.Is(err, fault.Invalid) {
-		return fault.Wrap(fmt.Errorf("read %s: %w", location, err), fault.Denied, "%v", err)
-	}
-	return err
 }
 
 // readTable reads a metadata file of a table without the cache.
@@ -59,7 +45,7 @@ func (c *Catalog) contentOf(ctx context.Context, e *database.Entry) (content, er
 	if err != nil {
 		return content{}, err
 	}
-	return c.cache.get(ctx, key, func() (content, error) { return c.readContent(ctx, e.Kind, e.MetadataLocation) })
+	return c.cache.Get(ctx, key, func() (content, error) { return c.readContent(ctx, e.Kind, e.MetadataLocation) })
 }
 
 // baseOfCommit is contentOf for a commit. It reserves memory for the new version, which has about the same size.
@@ -68,7 +54,7 @@ func (c *Catalog) baseOfCommit(ctx context.Context, e *database.Entry) (content,
 	if err != nil {
 		return content{}, err
 	}
-	return base, work.Reserve(ctx, int64(len(base.text())))
+	return base, work.ReserveCommit(ctx, int64(len(base.text())))
 }
 
 // cacheKeyOf returns the key of an entry's metadata file. It looks at a local file, which costs little, so that the catalog
@@ -78,14 +64,14 @@ func (c *Catalog) cacheKeyOf(ctx context.Context, e *database.Entry) (key cacheK
 	if files.IsLocal(e.MetadataLocation) {
 		key.fingerprint, err = c.files.Stat(ctx, e.MetadataLocation)
 	}
-	return key, storedFileError(e.MetadataLocation, err)
+	return key, storage.StoredFileError(e.MetadataLocation, err)
 }
 
 // cacheWritten adds a file that the catalog has written for an entry. A rollback needs no undo: the location is unique, and
 // no entry will point to it.
 func (c *Catalog) cacheWritten(ctx context.Context, e *database.Entry, file content) {
 	if key, err := c.cacheKeyOf(ctx, e); err == nil {
-		c.cache.put(key, file)
+		c.cache.Put(key, file)
 	}
 }
 

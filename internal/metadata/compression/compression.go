@@ -4,6 +4,7 @@ package compression
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -11,11 +12,17 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// MaxSize is the maximum size of a metadata file in bytes, before and after decompression.
-const MaxSize = 512 << 20
+const (
+	// MaxSize is the maximum size of a metadata file in bytes, before and after decompression.
+	MaxSize = 512 << 20
+	// HeaderSize is the number of bytes that [DecoderMemory] needs.
+	HeaderSize = zstd.HeaderMaxSize
+	// A decoder of zstd allocates the window that the file announces. Levels up to 19 need at most usualWindow.
+	usualWindow, maxWindow = 8 << 20, 64 << 20
+	gzipWindow             = 32 << 10
+)
 
-// ErrTooLarge is the error for a file with more than MaxSize bytes.
-var ErrTooLarge = fmt.Errorf("it has more than %d bytes", MaxSize)
+var gzipMagic, zstdMagic = []byte{0x1f, 0x8b}, []byte{0x28, 0xb5, 0x2f, 0xfd}
 
 // Compress returns the content of the file at a location. It compresses the text for names such as "t.gz.metadata.json".
 func Compress(location string, text []byte) []byte {
@@ -29,35 +36,69 @@ func Compress(location string, text []byte) []byte {
 	return compressed.Bytes()
 }
 
-// Decompress returns the text of a file. It looks at the content, because writers do not agree on the names of
-// compressed files.
-func Decompress(content []byte) ([]byte, error) {
+// DecoderMemory returns the bytes that the decoder needs for a file with the given start, or 0 if the file is not compressed.
+// It looks at the content, because writers do not agree on the names of compressed files.
+func DecoderMemory(start []byte) int64 {
 	switch {
-	case bytes.HasPrefix(content, []byte{0x1f, 0x8b}):
-		decoder, err := gzip.NewReader(bytes.NewReader(content))
-		if err != nil {
-			return nil, err
+	case bytes.HasPrefix(start, gzipMagic):
+		return gzipWindow
+	case bytes.HasPrefix(start, zstdMagic):
+		var header zstd.Header
+		_ = header.Decode(start) // the decoder reports the error
+		if header.SingleSegment {
+			header.WindowSize = header.FrameContentSize
 		}
-		return ReadAll(decoder, 0)
-	case bytes.HasPrefix(content, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		decoder, err := zstd.NewReader(bytes.NewReader(content), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(MaxSize))
-		if err != nil {
-			return nil, err
-		}
-		defer decoder.Close()
-		return ReadAll(decoder, 0)
+		return int64(min(max(header.WindowSize, usualWindow), maxWindow))
 	}
-	return content, nil
+	return 0
 }
 
-// ReadAll reads up to MaxSize bytes. It allocates memory for the expected size, which is 0 if it is unknown.
-func ReadAll(r io.Reader, expectedSize int64) ([]byte, error) {
-	text := bytes.NewBuffer(make([]byte, 0, min(max(expectedSize, 0), MaxSize)+bytes.MinRead))
-	if _, err := text.ReadFrom(io.LimitReader(r, MaxSize+1)); err != nil {
+// Decompress returns the text of a file. It returns an error if the compressed content and the text together have more than
+// limit bytes. It calls reserve with the size of the text before it allocates the text, and returns the error of reserve unchanged.
+//
+// Decompress decodes the content twice. The first pass only counts, so a file that is too large needs no memory.
+func Decompress(content []byte, limit int64, reserve func(size int64) error) ([]byte, error) {
+	if DecoderMemory(content) == 0 {
+		return content, nil
+	}
+	var size int64
+	err := decode(content, func(text io.Reader) (err error) {
+		size, err = io.Copy(io.Discard, io.LimitReader(text, limit-int64(len(content))+1))
+		return err
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case int64(len(content))+size > limit:
+		return nil, fmt.Errorf("it needs more than %d MiB for decompression", limit>>20)
+	}
+	if err := reserve(size); err != nil {
 		return nil, err
 	}
-	if text.Len() > MaxSize {
-		return nil, ErrTooLarge
+	text := make([]byte, size)
+	return text, decode(content, func(r io.Reader) error {
+		_, err := io.ReadFull(r, text)
+		return err
+	})
+}
+
+// decode calls read with the text of a compressed file.
+func decode(content []byte, read func(text io.Reader) error) error {
+	if bytes.HasPrefix(content, gzipMagic) {
+		decoder, err := gzip.NewReader(bytes.NewReader(content))
+		if err != nil {
+			return err
+		}
+		return read(decoder)
 	}
-	return text.Bytes(), nil
+	window := DecoderMemory(content)
+	decoder, err := zstd.NewReader(bytes.NewReader(content), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(uint64(window)))
+	if err != nil {
+		return err
+	}
+	defer decoder.Close()
+	if err = read(decoder); errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+		return fmt.Errorf("its zstd window is larger than %d MiB", window>>20)
+	}
+	return err
 }

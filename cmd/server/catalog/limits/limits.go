@@ -4,9 +4,8 @@ package limits
 
 import (
 	"cmp"
-	"fmt"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 // Limits are the limits for requests. Zero means the default.
@@ -29,12 +28,12 @@ type Limits struct {
 // WithDefaults returns the limits with defaults in place of zeros.
 func (l Limits) WithDefaults() Limits {
 	return Limits{
-		Updates:    cmp.Or(l.Updates, 100_000),
+		Updates:    cmp.Or(l.Updates, work.DefaultMaxElements),
 		Depth:      cmp.Or(l.Depth, 100),
-		Properties: cmp.Or(l.Properties, 20_000),
+		Properties: cmp.Or(l.Properties, work.DefaultMaxMembers),
 		Manifests:  cmp.Or(l.Manifests, 100_000),
 		Body:       cmp.Or(l.Body, 1<<20),
-		LargeBody:  cmp.Or(l.LargeBody, 16<<20),
+		LargeBody:  cmp.Or(l.LargeBody, work.DefaultMaxBody),
 	}
 }
 
@@ -53,33 +52,6 @@ func (l Limits) MaxBody(operationID string) int64 {
 // CheckJSON returns an error if an object in text has more members than Properties, or an array has more elements than
 // Updates. It needs little memory, so it can run before the text is decoded. It does not check that the text is JSON.
 func (l Limits) CheckJSON(text []byte) error {
-	const maxNesting = 10_000 // of encoding/json
-	type container struct {
-		entries, limit int
-		noun           string
-	}
-	var open []container
-	r := jsonread.NewLenient(text)
-	for token := r.Token(); token != nil; token = r.Token() {
-		switch token[0] {
-		case '{':
-			open = append(open, container{1, l.Properties, "members in an object"})
-		case '[':
-			open = append(open, container{1, l.Updates, "elements in a list"})
-		case '}', ']':
-			open = open[:max(0, len(open)-1)]
-		case ',':
-			if len(open) == 0 {
-				continue
-			}
-			innermost := &open[len(open)-1]
-			if innermost.entries++; innermost.entries > innermost.limit {
-				return fmt.Errorf("more than %d %s", innermost.limit, innermost.noun)
-			}
-		}
-		if len(open) > maxNesting {
-			return fmt.Errorf("more than %d nested values", maxNesting)
-		}
-	}
-	return nil
+	counter := work.EntryCounter{MaxElements: l.Updates, MaxMembers: l.Properties}
+	return counter.Add(text)
 }

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/work"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 const (

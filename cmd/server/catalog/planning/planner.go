@@ -7,8 +7,8 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/work"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 // Planner plans scans part by part, in limited memory. It is safe for concurrent use.

@@ -16,9 +16,9 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/backend"
 	"github.com/onceberg/onceberg/cmd/server/internal/middleware"
 	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
-	"github.com/onceberg/onceberg/cmd/server/internal/work"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/work"
 	"github.com/onceberg/onceberg/runtime"
 )
 

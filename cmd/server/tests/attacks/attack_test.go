@@ -23,10 +23,14 @@ package attacks
 import (
 	"testing"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // attack is a test that attacks a new server.
 type attack struct {
+	// starter is the path of the server of "gen init". If it is empty, the test uses cmd/server.
+	starter string
 	// settings contains additional arguments of the server.
 	settings []string
 	// rights makes the server require tokens. The principal owner has all rights, and the principal
@@ -42,6 +46,17 @@ type attack struct {
 	memory int64
 	// cpu is the limit for the processor time that the server uses.
 	cpu time.Duration
+}
+
+// onBothCatalogs runs attacks on cmd/server and on the server of "gen init".
+func onBothCatalogs(t *testing.T, attacks map[string]attack) {
+	t.Parallel()
+	for catalog, starter := range map[string]string{"server": "", "starter": testproc.Build(t, "../../../..", "./examples/catalog")} {
+		for name, a := range attacks {
+			a.starter = starter
+			t.Run(catalog+"/"+name, a.run)
+		}
+	}
 }
 
 func (a attack) run(t *testing.T) {

@@ -40,19 +40,24 @@ type server struct {
 // startServer starts a server that is killed when the test ends.
 func startServer(t *testing.T, a attack) *server {
 	t.Helper()
-	binary := buildServer(t)
 	folder := t.TempDir()
-	args := append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", folder}, a.settings...)
+	args := append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", folder + "/data"}, a.settings...)
 	if a.rights {
 		tokens, rules := filepath.Join(folder, "tokens"), filepath.Join(folder, "rules")
 		writeFile(t, tokens, fmt.Sprintf("%x %s\n%x %s\n", sha256.Sum256([]byte(owner)), owner, sha256.Sum256([]byte(stranger)), stranger))
 		writeFile(t, rules, `rules: [{principal: owner, actions: ["*"], namespace: "**"}, `+a.rules+`]`)
 		args = append(args, "--auth.type=tokens", "--auth.tokens-file", tokens, "--auth.rules-file", rules)
 	}
+	binary := a.starter
+	if binary == "" {
+		binary = buildServer(t)
+	} else {
+		args = []string{"-listen", "127.0.0.1:0", "-folder", folder}
+	}
 	// With Expect: 100-continue, a client sends the body only if the server reads it.
 	transport := &http.Transport{ExpectContinueTimeout: timeout}
 	s := &server{t: t, client: &http.Client{Transport: transport, Timeout: timeout}, principal: owner}
-	s.url, s.process = testproc.Serve(t, exec.Command(binary, args...))
+	s.url, s.process = testproc.Serve(t, exec.Command("sh", append([]string{"-c", `umask 002; exec "$@"`, "sh", binary}, args...)...))
 	t.Cleanup(transport.CloseIdleConnections)
 	return s
 }

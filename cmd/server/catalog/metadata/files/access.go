@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -88,7 +89,8 @@ func followLinks(path string) (string, error) {
 			return filepath.Join(target, missing), nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
-			return "", err
+			_, cause := os.Stat(path) // the error of EvalSymlinks for a loop of links has no code
+			return "", cmp.Or(cause, err)
 		}
 		if _, err := os.Lstat(path); err == nil {
 			return "", fmt.Errorf("%w: %q is a link to a file that does not exist", ErrNotAllowed, path)

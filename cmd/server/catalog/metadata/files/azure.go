@@ -13,6 +13,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 func init() {
@@ -31,7 +33,7 @@ func (b azureBucket) remove(ctx context.Context, key string) error {
 		if err == nil {
 			return nil
 		}
-		if err = azureError(err); !isMissing(err) {
+		if err = azureError(err); !storage.IsMissing(err) {
 			return err
 		}
 	}
@@ -46,6 +48,8 @@ func azureError(err error) error {
 		return fs.ErrNotExist
 	case bloberror.HasCode(err, bloberror.ContainerNotFound):
 		return errNoBucket
+	case bloberror.HasCode(err, bloberror.InvalidResourceName, bloberror.InvalidURI):
+		return errInvalidName
 	case bloberror.HasCode(err, bloberror.BlobAlreadyExists, bloberror.ConditionNotMet):
 		return fs.ErrExist
 	case responded && (response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden):

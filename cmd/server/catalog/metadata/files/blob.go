@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net"
+	"unicode/utf8"
 
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
@@ -15,6 +16,9 @@ import (
 // The build tags gcs and azure replace these functions with versions that use the error codes of the SDKs. The SDKs are too
 // large for every build.
 var newGCSBucket, newAzureBucket = newBlobBucket, newBlobBucket
+
+// maxKeyLength is the number of characters above which Google Cloud Storage and Azure refuse a key.
+const maxKeyLength = 1024
 
 // blobBucket is a bucket behind the Go Cloud Development Kit.
 type blobBucket struct {
@@ -42,6 +46,9 @@ func (b blobBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 }
 
 func (b blobBucket) create(ctx context.Context, key string, content []byte) error {
+	if utf8.RuneCountInString(key) > maxKeyLength {
+		return errInvalidName
+	}
 	// With a buffer for the whole content, the upload is one request.
 	if err := b.client.WriteAll(ctx, key, content, &blob.WriterOptions{IfNotExist: true, BufferSize: len(content) + 1}); err != nil {
 		return b.convert(err)

@@ -13,6 +13,8 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/io/gocloud/blobfs"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // bucket is the client of a bucket in an object store. Its errors are fs.ErrNotExist, fs.ErrExist, fs.ErrPermission,
@@ -75,7 +77,7 @@ func checkAbsent(ctx context.Context, b bucket, key string) error {
 	switch {
 	case err == nil:
 		return errors.Join(fs.ErrExist, body.Close())
-	case isMissing(err):
+	case storage.IsMissing(err):
 		return nil
 	}
 	return err

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 
 	iceio "github.com/apache/iceberg-go/io"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // customBucket is a bucket behind a file IO that the program has registered with iceberg-go.
@@ -73,7 +75,7 @@ func (b customBucket) hasObjects(_ context.Context, prefix string, counts func(s
 		}
 		return err
 	})
-	if found || isMissing(err) {
+	if found || storage.IsMissing(err) {
 		return found, nil
 	}
 	return false, customError(err)
@@ -84,7 +86,7 @@ func customError(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrInvalid):
 		return errInvalidName
-	case s3Code(err) != "" && !isMissing(err):
+	case s3Code(err) != "" && !storage.IsMissing(err):
 		return s3Error(err)
 	}
 	return err

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	iceio "github.com/apache/iceberg-go/io"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // disk is the storage of local files. The operating system cannot interrupt its calls.
@@ -16,7 +18,7 @@ type disk struct{}
 // open only opens regular files: a pipe could block, and a device may have no end.
 func (disk) open(_ context.Context, file parsedLocation) (iceio.File, error) {
 	if info, err := os.Stat(file.path); err == nil && !info.Mode().IsRegular() {
-		return nil, errNotAFile
+		return nil, storage.ErrNotAFile
 	}
 	return os.Open(file.path)
 }
@@ -27,7 +29,7 @@ func (disk) stat(_ context.Context, file parsedLocation) (fs.FileInfo, error) {
 
 func (disk) remove(_ context.Context, file parsedLocation) error {
 	if info, err := os.Lstat(file.path); err == nil && info.IsDir() { // Remove would delete an empty folder
-		return errNotAFile
+		return storage.ErrNotAFile
 	}
 	return os.Remove(file.path)
 }
@@ -36,7 +38,7 @@ func (disk) remove(_ context.Context, file parsedLocation) error {
 func (disk) create(_ context.Context, location parsedLocation, text []byte) (err error) {
 	path := location.path
 	folder := filepath.Dir(path)
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := os.MkdirAll(folder, 0o777); err != nil {
 		return err
 	}
 	file, err := os.CreateTemp(folder, "."+filepath.Base(path)+".*.tmp")

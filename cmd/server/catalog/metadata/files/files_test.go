@@ -172,7 +172,13 @@ func TestWriteErrors(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "file")
 	put(t, path, nil)
-	if err := store.Write(t.Context(), path+"/under", nil); err == nil || fault.Is(err, fault.Invalid) {
+	for _, location := range []string{path + "/under", path + strings.Repeat("x", 300) + "/file"} {
+		if err := store.Write(t.Context(), location, nil); !fault.Is(err, fault.Invalid) {
+			t.Errorf("%q: %v", location, err)
+		}
+	}
+	// Not even root can create a folder in /proc.
+	if err := store.Write(t.Context(), "/proc/onceberg/file", nil); err == nil || fault.Is(err, fault.Invalid) {
 		t.Errorf("a full disk or a missing right is not the client's fault: %v", err)
 	}
 }

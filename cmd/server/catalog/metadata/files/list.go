@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // HasFiles reports whether there is a file in a folder or below it. It skips the files for whose path or key ignore returns
@@ -22,7 +24,7 @@ func (s *Store) HasFiles(ctx context.Context, location string, ignore func(name 
 		found, err = s.hasObjects(ctx, folder, counts)
 	}
 	if err != nil {
-		return false, storageError("list", location, err)
+		return false, storage.AccessError("list", location, err)
 	}
 	return found, nil
 }
@@ -34,7 +36,7 @@ func hasLocalFiles(folder string, counts func(string) bool) (found bool, err err
 			found = true
 			return fs.SkipAll
 		}
-		if isMissing(err) {
+		if storage.IsMissing(err) {
 			return nil
 		}
 		return err

@@ -3,14 +3,13 @@ package files
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 
 	iceio "github.com/apache/iceberg-go/io"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/work"
 	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // MaxMetadata is the maximum size of a metadata file in bytes, before and after decompression.
@@ -18,49 +17,26 @@ import (
 // Deprecated: [Store] applies the limit itself.
 const MaxMetadata = compression.MaxSize
 
-var (
-	errContent  = errors.New("unreadable")
-	errNotAFile = fmt.Errorf("%w: it is not a regular file", errContent)
-)
-
-// Read returns the content of a metadata file without compression. The kind of the error is [fault.NotFound],
-// [fault.Invalid] for an invalid location or content, [fault.Unavailable] or [fault.Denied]. In the catalog server, the
-// content counts against the limit for work in progress, and the error can be the 503 of that limit.
+// Read returns the content of a metadata file that a client has named, without compression. The kind of the error is
+// [fault.NotFound], [fault.Invalid] for an invalid location or content, [fault.Unavailable] or [fault.Denied]. The file may need
+// 128 MiB. In the catalog server, it may need the limit for work in progress if that is higher. It counts against that limit, and
+// the error can be the 503 of the limit.
 func (s *Store) Read(ctx context.Context, location string) ([]byte, error) {
+	return s.read(ctx, location, storage.MaxNewFile(ctx))
+}
+
+// ReadStored is like Read for a file that the catalog has accepted before. It may need 512 MiB, because tables grow.
+func (s *Store) ReadStored(ctx context.Context, location string) ([]byte, error) {
+	return s.read(ctx, location, compression.MaxSize)
+}
+
+func (s *Store) read(ctx context.Context, location string, limit int64) ([]byte, error) {
 	file, err := s.IO(ctx).Open(location)
 	if err != nil {
 		return nil, err
 	}
-	var size int64
-	if info, err := file.Stat(); err == nil {
-		size = info.Size()
-	}
-	if err := work.Reserve(ctx, size); err != nil {
-		file.Close()
-		return nil, err
-	}
-	text, err := readFile(file, size)
-	if err = errors.Join(err, file.Close()); err != nil {
-		return nil, readError(location, err)
-	}
-	if err := work.Reserve(ctx, int64(len(text))); err != nil { // more after decompression
-		return nil, err
-	}
-	return text, nil
-}
-
-func readFile(file iceio.File, size int64) ([]byte, error) {
-	raw, err := compression.ReadAll(file, size)
-	if errors.Is(err, compression.ErrTooLarge) {
-		return nil, fmt.Errorf("%w: %w", errContent, err)
-	} else if err != nil {
-		return nil, err
-	}
-	text, err := compression.Decompress(raw)
-	if err != nil {
-		return nil, fmt.Errorf("%w: decompress: %w", errContent, err)
-	}
-	return text, nil
+	defer file.Close()
+	return storage.Read(ctx, location, file, limit)
 }
 
 // Fingerprint changes if another file replaces a metadata file. Compare fingerprints with ==.
@@ -70,20 +46,20 @@ type Fingerprint struct{ size, modified int64 }
 func (s *Store) Stat(ctx context.Context, location string) (Fingerprint, error) {
 	info, err := s.fileInfo(ctx, location)
 	if err == nil && info.IsDir() {
-		err = errNotAFile
+		err = storage.ErrNotAFile
 	}
 	if err != nil {
-		return Fingerprint{}, readError(location, err)
+		return Fingerprint{}, storage.ReadError(location, err)
 	}
 	return Fingerprint{info.Size(), info.ModTime().UnixNano()}, nil
 }
 
 func (s *Store) fileInfo(ctx context.Context, location string) (fs.FileInfo, error) {
-	storage, file, err := s.storageOf(ctx, location)
+	backend, file, err := s.storageOf(ctx, location)
 	if err != nil {
 		return nil, err
 	}
-	return storage.stat(ctx, file)
+	return backend.stat(ctx, file)
 }
 
 // IO returns the store as iceberg-go's file IO. It serves the locations of all buckets until the context ends.
@@ -96,13 +72,13 @@ type storeIO struct {
 
 // Open implements [iceio.IO].
 func (o storeIO) Open(location string) (iceio.File, error) {
-	storage, parsed, err := o.store.storageOf(o.ctx, location)
+	backend, parsed, err := o.store.storageOf(o.ctx, location)
 	if err != nil {
-		return nil, readError(location, err)
+		return nil, storage.ReadError(location, err)
 	}
-	file, err := storage.open(o.ctx, parsed)
+	file, err := backend.open(o.ctx, parsed)
 	if err != nil {
-		return nil, readError(location, err)
+		return nil, storage.ReadError(location, err)
 	}
 	return openFile{file, location}, nil
 }
@@ -135,5 +111,5 @@ func (f openFile) addFaultKind(err error) error {
 	if err == nil || errors.Is(err, io.EOF) {
 		return err
 	}
-	return readError(f.location, err)
+	return storage.ReadError(f.location, err)
 }

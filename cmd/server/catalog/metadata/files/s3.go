@@ -14,6 +14,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // s3Bucket is a bucket in S3 or in a compatible object store.
@@ -39,7 +41,7 @@ func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCl
 			out, err = plain, nil
 		}
 	}
-	if err = s3Error(err); isMissing(err) && escapedKey(key) != key {
+	if err = s3Error(err); storage.IsMissing(err) && escapedKey(key) != key {
 		return b.get(ctx, escapedKey(key), offset)
 	}
 	if err != nil {
@@ -96,7 +98,7 @@ func (b *s3Bucket) put(ctx context.Context, key string, content []byte, ifNoneMa
 
 func (b *s3Bucket) remove(ctx context.Context, key string) error {
 	_, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: &key})
-	if err = s3Error(err); (err == nil || isMissing(err)) && escapedKey(key) != key {
+	if err = s3Error(err); (err == nil || storage.IsMissing(err)) && escapedKey(key) != key {
 		return b.remove(ctx, escapedKey(key))
 	}
 	return err

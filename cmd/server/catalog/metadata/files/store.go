@@ -10,16 +10,17 @@ package files
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"maps"
 	"sync"
 
 	iceio "github.com/apache/iceberg-go/io"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // ErrInvalidLocation is the cause of errors for locations that the store cannot use.
-var ErrInvalidLocation = errors.New("invalid location")
+var ErrInvalidLocation error = storage.Refusal("invalid location")
 
 // Store gives access to files. It is safe for concurrent use.
 type Store struct {
@@ -36,8 +37,8 @@ func NewStore(properties map[string]string) *Store {
 	return &Store{properties: maps.Clone(properties), buckets: map[string]func() (bucket, error){}}
 }
 
-// storage is a local disk or a bucket. Its errors are fs.ErrNotExist only if the file is certainly missing.
-type storage interface {
+// backend is a local disk or a bucket. Its errors are fs.ErrNotExist only if the file is certainly missing.
+type backend interface {
 	open(ctx context.Context, file parsedLocation) (iceio.File, error)
 	stat(ctx context.Context, file parsedLocation) (fs.FileInfo, error)
 	// create returns fs.ErrExist instead of replacing a file.
@@ -46,7 +47,7 @@ type storage interface {
 }
 
 // storageOf checks a location and returns its storage.
-func (s *Store) storageOf(ctx context.Context, location string) (storage, parsedLocation, error) {
+func (s *Store) storageOf(ctx context.Context, location string) (backend, parsedLocation, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, parsedLocation{}, err
 	}

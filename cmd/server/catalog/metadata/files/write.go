@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // Write creates a metadata file. It compresses the text for names such as "t.gz.metadata.json". If the file exists, Write
@@ -18,21 +20,21 @@ import (
 //
 // An object that exists with the same content is no error, because a retry after a lost response finds such an object.
 func (s *Store) Write(ctx context.Context, location string, text []byte) error {
-	storage, file, err := s.storageOf(ctx, location)
+	backend, file, err := s.storageOf(ctx, location)
 	if err != nil {
-		return writeError(location, err)
+		return storage.WriteError(location, err)
 	}
-	return writeError(location, storage.create(ctx, file, compression.Compress(location, text)))
+	return storage.WriteError(location, backend.create(ctx, file, compression.Compress(location, text)))
 }
 
 // MakeFolder creates a local folder and its parents. It ignores locations in object stores, because folders need
-// not exist there. Its errors are those of Write.
+// not exist there. The umask decides who may write there, because engines may run as other users. Its errors are those of Write.
 func (s *Store) MakeFolder(ctx context.Context, location string) error {
 	folder, err := s.parseAllowed(location)
 	if err == nil && folder.isLocal() {
-		err = os.MkdirAll(folder.path, 0o755)
+		err = os.MkdirAll(folder.path, 0o777)
 	}
-	return writeError(location, err)
+	return storage.WriteError(location, err)
 }
 
 const (
@@ -56,11 +58,11 @@ func (s *Store) Delete(ctx context.Context, locations ...string) error {
 		}
 		deletions.Go(func() error {
 			err := s.deleteFile(ctx, location)
-			if err == nil || isMissing(err) || errors.Is(err, errInvalidName) {
+			if err == nil || storage.IsMissing(err) || errors.Is(err, errInvalidName) {
 				return nil
 			}
 			failures[i] = fmt.Errorf("delete %s: %w", location, err)
-			if !IsLocal(location) && !isDenied(err) && !errors.Is(err, ErrInvalidLocation) {
+			if !IsLocal(location) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, ErrInvalidLocation) {
 				outages.Add(1)
 			}
 			return nil
@@ -71,9 +73,9 @@ func (s *Store) Delete(ctx context.Context, locations ...string) error {
 }
 
 func (s *Store) deleteFile(ctx context.Context, location string) error {
-	storage, file, err := s.storageOf(ctx, location)
+	backend, file, err := s.storageOf(ctx, location)
 	if err != nil {
 		return err
 	}
-	return storage.remove(ctx, file)
+	return backend.remove(ctx, file)
 }

@@ -16,8 +16,8 @@ const (
 // ReservePlan is [Reserve] for a request that plans a scan. Such requests get at most half of the bytes for metadata, so that
 // commits continue. Only the first call of a request has an effect. A later Reserve counts in addition, and can use the other half.
 func ReservePlan(ctx context.Context, size int64) error {
-	r, ok := ctx.Value(reservationKey{}).(*reservation)
-	if !ok {
+	r := reservationOf(ctx)
+	if r == nil {
 		return nil
 	}
 	r.mu.Lock()
@@ -42,7 +42,7 @@ func ReservePlan(ctx context.Context, size int64) error {
 
 // PlanMemory returns the number of bytes that all plans of the server may keep between their requests.
 func PlanMemory(ctx context.Context) int64 {
-	if r, ok := ctx.Value(reservationKey{}).(*reservation); ok {
+	if r := reservationOf(ctx); r != nil {
 		return max(2*r.limit.largest, minPlanMemory)
 	}
 	return defaultPlanMemory

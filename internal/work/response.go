@@ -126,5 +126,8 @@ func (w *limitedResponse) FlushError() error {
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
+// Flush implements http.Flusher.
+func (w *limitedResponse) Flush() { _ = w.FlushError() }
+
 // Unwrap returns the writer for http.ResponseController.
 func (w *limitedResponse) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -3,8 +3,9 @@
 // Half of a limit is for request bodies, and half for the metadata and plans that handlers read and write. The server holds
 // several copies of these bytes. Other large responses have one copy, and may have the size of the limit in addition.
 //
-// A request reserves in the order body, plan, metadata, response, so two requests never wait for each other. Plans count as
-// metadata too, but leave room for the largest reservation.
+// A request reserves in the order body, decoded body, plan, compressed file, metadata, response. So two requests wait for each
+// other only if both increase a reservation, and then one of them gets a 503. Plans count as metadata too, but leave room for
+// the largest reservation.
 package work
 
 import (
@@ -20,6 +21,8 @@ import (
 )
 
 const (
+	// DefaultLimit is the default for [NewLimit], in bytes. It suits a process with 1 GiB of memory.
+	DefaultLimit = 128 << 20
 	// smallSize is the size up to which bodies and metadata need no reservation.
 	smallSize = 64 << 10
 	// maxWait is how long a request waits for a reservation.
@@ -34,6 +37,10 @@ type Limit struct {
 	bodies, metadata *semaphore.Weighted
 	// slowBodies is the part of bodies that slow senders may keep.
 	slowBodies *semaphore.Weighted
+	// decoded is for the Go values of bodies, and compressed for files while they are decompressed.
+	decoded, compressed *semaphore.Weighted
+	// oversized admits one request at a time whose metadata is larger than the whole pool for metadata.
+	oversized *semaphore.Weighted
 	// plans is the part of metadata that scans may use.
 	plans *semaphore.Weighted
 	// responses is for the responses that no reservation for metadata covers.
@@ -60,6 +67,7 @@ func NewLimit(bytes int64) *Limit {
 		bodies: semaphore.NewWeighted(2 * quarter), metadata: semaphore.NewWeighted(2 * quarter),
 		slowBodies: semaphore.NewWeighted(quarter), largest: quarter,
 		plans: semaphore.NewWeighted(quarter), responses: semaphore.NewWeighted(4*quarter + connectionSize),
+		decoded: semaphore.NewWeighted(quarter), compressed: semaphore.NewWeighted(quarter), oversized: semaphore.NewWeighted(1),
 		readers: map[sharedText]int{},
 	}
 }
@@ -75,7 +83,7 @@ func (l *Limit) Handler(next http.Handler, maxBody int64) http.Handler {
 			defer body.finish()
 			r.Body = body
 		}
-		defer reserved.release()
+		defer reserved.end()
 		response := &limitedResponse{ResponseWriter: w, request: r, reserved: reserved, refusable: r.Method == http.MethodGet}
 		defer response.stopWatching()
 		next.ServeHTTP(response, r)
@@ -120,27 +128,22 @@ func (l *Limit) reserveResponse(ctx context.Context, text []byte) (release func(
 	}, nil
 }
 
-// Reserve reserves bytes for metadata until the request of ctx ends. Call it before the request has changed anything:
-// the error is a 503 that lets the client retry. Without [Limit.Handler], Reserve has no effect.
-//
-// Only the first call of a request can wait or fail. Later calls increase it to size, if the limit allows that.
-func Reserve(ctx context.Context, size int64) error {
-	r, ok := ctx.Value(reservationKey{}).(*reservation)
-	if !ok || size <= smallSize {
-		return nil
-	}
-	return r.grow(ctx, r.limit.metadata, &r.metadata, size)
-}
-
 type reservationKey struct{}
+
+// reservationOf returns nil for a request without [Limit.Handler].
+func reservationOf(ctx context.Context) *reservation {
+	r, _ := ctx.Value(reservationKey{}).(*reservation)
+	return r
+}
 
 // reservation has the bytes that one request holds.
 type reservation struct {
 	limit *Limit
 
-	mu                   sync.Mutex
-	body, plan, metadata int64
-	released             bool
+	mu                            sync.Mutex
+	body, decoded, plan, metadata int64
+	oversized                     int64
+	released                      bool
 }
 
 // grow increases held, the request's part of pool, to size.
@@ -148,16 +151,13 @@ func (r *reservation) grow(ctx context.Context, pool *semaphore.Weighted, held *
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	more := min(size, r.limit.largest) - *held
-	switch {
-	case more <= 0 || r.released:
-	case pool.TryAcquire(more):
-		*held += more
-	case *held == 0:
-		if err := r.limit.acquire(ctx, pool, more, maxWait); err != nil {
-			return err
-		}
-		*held = more
+	if more <= 0 || r.released {
+		return nil
 	}
+	if err := r.limit.acquire(ctx, pool, more, maxWait); err != nil {
+		return err
+	}
+	*held += more
 	return nil
 }
 
@@ -171,18 +171,29 @@ func (r *reservation) covers(size int64) bool {
 func (r *reservation) holdsAny() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.body+r.plan+r.metadata > 0
+	return r.body+r.decoded+r.plan+r.metadata > 0
 }
 
+// release frees the bytes of the request. The place of an oversized request remains until the request ends, because its
+// response has the same size.
 func (r *reservation) release() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.body+r.plan+r.metadata > 0 {
+	if r.body+r.decoded+r.plan+r.metadata > 0 {
+		r.limit.decoded.Release(r.decoded)
 		r.limit.plans.Release(r.plan)
 		r.limit.bodies.Release(r.body)
 		r.limit.metadata.Release(r.plan + r.metadata)
 	}
-	r.body, r.plan, r.metadata, r.released = 0, 0, 0, true
+	r.body, r.decoded, r.plan, r.metadata, r.released = 0, 0, 0, 0, true
+}
+
+// end frees everything that the request holds.
+func (r *reservation) end() {
+	r.release() // no other method changes oversized after this
+	if r.oversized > 0 {
+		r.limit.oversized.Release(r.oversized)
+	}
 }
 
 // BusyError returns the 503 for a request that does not fit the limit.

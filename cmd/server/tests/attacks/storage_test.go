@@ -1,0 +1,150 @@
+//go:build linux
+
+package attacks
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+)
+
+const (
+	viewsPath   = "/v1/namespaces/ns/views"
+	schemaField = `"schema":{"type":"struct","schema-id":0,"fields":[{"id":1,"name":"id","type":"long","required":false}]}`
+	viewFields  = schemaField + `,"properties":{},"view-version":{"version-id":1,"timestamp-ms":1,"schema-id":0,"summary":{},` +
+		`"default-namespace":["ns"],"representations":[{"type":"sql","sql":"select 1","dialect":"spark"}]}`
+)
+
+func setProperty(name, value string) string {
+	return fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-properties","updates":{%q:%q}}]}`, name, value)
+}
+
+func (s *server) check(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// TestStorage checks that both catalogs respond alike to the failures of a local disk, and to locations that it cannot have.
+func TestStorage(t *testing.T) {
+	attacks := map[string]attack{}
+	for name, send := range map[string]func(*server){
+		"stored files": checkStoredFiles, "files to register": checkFilesToRegister, "locations": checkLocations,
+		"umask": checkUmask, "probes": checkProbes,
+	} {
+		attacks[name] = attack{settings: []string{"--idempotency.enabled"}, memory: 100 << 20, cpu: 10 * time.Second, send: send}
+	}
+	onBothCatalogs(t, attacks)
+}
+
+// checkStoredFiles damages the current file of a table and of a view. After the repair, a commit succeeds with the same key.
+func checkStoredFiles(s *server) {
+	const javaClient = "Apache Iceberg 1.11.0 (commit 0)"
+	outside := s.t.TempDir() + "/file"
+	s.createTable("t")
+	s.want(200, s.do("POST", viewsPath, `{"name":"v",`+viewFields+`}`))
+	for _, path := range []string{tablesPath + "/t", viewsPath + "/v"} {
+		for name, c := range map[string]struct {
+			replace func(file string) error
+			status  int
+			message string
+		}{
+			"missing":     {func(string) error { return nil }, 503, "The metadata file is missing"},
+			"no JSON":     {func(file string) error { return os.WriteFile(file, []byte("{"), 0o600) }, 500, "Internal server error"},
+			"broken gzip": {func(file string) error { return os.WriteFile(file, []byte{0x1f, 0x8b}, 0o600) }, 500, "decompress"},
+			"folder":      {func(file string) error { return os.Mkdir(file, 0o700) }, 500, "not a regular file"},
+			"link":        {func(file string) error { return os.Symlink(outside, file) }, 500, "outside of the locations"},
+		} {
+			file := s.want(200, s.do("GET", path, "")).metadataFile(s)
+			s.check(errors.Join(os.Rename(file, outside), c.replace(file)))
+			key := uuid.Must(uuid.NewV7()).String()
+			commit := func() response {
+				return s.do("POST", path, setProperty("p", name), "Idempotency-Key", key, "X-Client-Version", javaClient)
+			}
+			for _, r := range []response{s.do("GET", path, ""), commit()} {
+				if s.wantError(c.status, c.message, r); (r.header.Get("Retry-After") != "") != (c.status == 503) {
+					s.t.Errorf("%s, %s: Retry-After is %q", name, r.request, r.header.Get("Retry-After"))
+				}
+			}
+			if name == "missing" && strings.HasPrefix(path, tablesPath) {
+				s.wantError(404, `"NotFoundException"`, s.do("GET", path, "", "X-Client-Version", javaClient))
+			}
+			s.check(errors.Join(os.RemoveAll(file), os.Rename(outside, file)))
+			s.want(200, commit())
+		}
+	}
+}
+
+func checkFilesToRegister(s *server) {
+	folder := s.createTable("t").tableFolder(s)
+	writeFile(s.t, folder+"/text", "{")
+	s.check(syscall.Mkfifo(folder+"/pipe", 0o600))
+	for _, path := range []string{registerPath, registerPath + "-view"} {
+		s.wantError(404, "Failed to open input stream", s.do("POST", path, registration(folder+"/none")))
+		s.wantError(404, "Failed to open input stream", s.do("POST", path, registration(folder+"/text/below")))
+		s.wantError(400, "invalid JSON", s.do("POST", path, registration(folder+"/text")))
+		s.wantError(400, "not a regular file", s.do("POST", path, registration(folder+"/pipe")))
+		s.wantError(400, "not a regular file", s.do("POST", path, registration(folder+"/metadata")))
+	}
+}
+
+// checkLocations sends all requests that contain a location, with locations that can never have a file.
+func checkLocations(s *server) {
+	table := s.createTable("t")
+	root, outside := filepath.Dir(table.tableFolder(s)), s.t.TempDir()
+	relative, err := filepath.Rel(root, outside)
+	s.check(errors.Join(err, os.Link(table.metadataFile(s), outside+"/m.json"), os.WriteFile(root+"/file", nil, 0o600),
+		os.Symlink(outside, root+"/absolute"), os.Symlink(relative, root+"/relative"), os.Symlink("loop", root+"/loop")))
+	for _, name := range []string{"absolute", "relative", "loop", strings.Repeat("x", 300), "file", "file/below"} {
+		location := root + "/" + name
+		at := fmt.Sprintf(`{"name":"new","location":%q,`, location)
+		requests := [][2]string{
+			{tablesPath, at + schemaField + `}`},
+			{tablesPath, at + schemaField + `,"stage-create":true}`},
+			{viewsPath, at + viewFields + `}`},
+			{tablesPath + "/t", fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-location","location":%q}]}`, location)},
+			{tablesPath + "/t", setProperty("write.metadata.path", location)},
+		}
+		if !strings.HasPrefix(name, "file") { // there the file to register is missing
+			requests = append(requests, [2]string{registerPath, registration(location + "/m.json")})
+		}
+		for _, request := range requests {
+			if r := s.do("POST", request[0], request[1]); r.status != 400 || !strings.Contains(r.body, name) {
+				s.t.Errorf("%.200s: got %d %.400s; want 400", request[1], r.status, r.body)
+			}
+		}
+	}
+	if found, err := os.ReadDir(outside); err != nil || len(found) != 1 {
+		s.t.Errorf("the folder outside contains %v, %v", found, err)
+	}
+}
+
+// checkUmask checks that an engine in the server's group can reach and write the folders of a table. The server has the umask 002.
+func checkUmask(s *server) {
+	folder := s.createTable("t").tableFolder(s)
+	for _, name := range []string{folder, folder + "/metadata"} {
+		if info, err := os.Stat(name); err != nil || info.Mode().Perm() != 0o775 {
+			s.t.Errorf("%s: %v, %v; want the mode 775", name, info, err)
+		}
+	}
+	if data, _, ok := strings.Cut(folder, "/warehouse/"); ok { // cmd/server has created its data folder
+		for name, mode := range map[string]os.FileMode{data: 0o711, data + "/catalog.db": 0o600, data + "/catalog.db-wal": 0o600} {
+			if info, err := os.Stat(name); err != nil || info.Mode().Perm() != mode {
+				s.t.Errorf("%s: %v, %v; want the mode %o", name, info, err, mode)
+			}
+		}
+	}
+}
+
+func checkProbes(s *server) {
+	s.want(200, s.do("GET", "/healthz", ""))
+	s.want(200, s.do("GET", "/readyz", ""))
+}

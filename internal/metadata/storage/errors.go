@@ -1,0 +1,145 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// Refusal is the reason why the catalog can never use a location or a file. Clients see its text.
+type Refusal string
+
+// Error returns the reason.
+func (r Refusal) Error() string { return string(r) }
+
+// ErrNotAFile is the error for a folder, a pipe or a device.
+const ErrNotAFile = Refusal("unreadable: it is not a regular file")
+
+// IsMissing reports whether an error means that a file does not exist.
+func IsMissing(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// refusalOf returns the reason if the storage can never accept a location, and nil for all other errors.
+func refusalOf(err error) error {
+	if _, ok := errors.AsType[Refusal](err); ok {
+		return err
+	}
+	for _, code := range []syscall.Errno{syscall.ENAMETOOLONG, syscall.ELOOP, syscall.EILSEQ, syscall.ENOTDIR} {
+		if errors.Is(err, code) {
+			return code
+		}
+	}
+	path, ok := errors.AsType[*fs.PathError](err)
+	switch {
+	case !ok:
+		return nil
+	case strings.HasPrefix(path.Op, "mkdir") && errors.Is(err, fs.ErrExist): // MkdirAll has found a file or a broken link
+		return syscall.ENOTDIR
+	case strings.HasSuffix(path.Err.Error(), "path escapes from parent"): // os.Root does not export this error
+		return Refusal("a link leads outside of the locations that this catalog may use")
+	}
+	return nil
+}
+
+// ReadError adds a [fault.Kind] to an error in reading a file. The message does not contain the error of the storage.
+func ReadError(location string, err error) error {
+	if IsMissing(err) && !isClassified(err) {
+		return fault.Wrap(fs.ErrNotExist, fault.NotFound, "Failed to open input stream for file: %s", location)
+	}
+	return AccessError("read", location, err)
+}
+
+// WriteError is like [ReadError] for writing a file or creating a folder. If the file exists, the error has no kind.
+func WriteError(location string, err error) error {
+	if errors.Is(err, fs.ErrExist) && refusalOf(err) == nil {
+		return fmt.Errorf("write %s: %w", location, err)
+	}
+	return AccessError("write", location, err)
+}
+
+// AccessError returns the error for storage that refuses a location, denies access or does not work. It returns nil for nil.
+func AccessError(verb, location string, err error) error {
+	if err == nil || isClassified(err) {
+		return err
+	}
+	cause := fmt.Errorf("%s %s: %w", verb, location, err)
+	switch reason := refusalOf(err); {
+	case reason != nil:
+		return fault.Wrap(cause, fault.Invalid, "Cannot %s file: %s: %v", verb, location, reason)
+	case errors.Is(err, context.Canceled):
+		return cause
+	case errors.Is(err, fs.ErrPermission):
+		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: this server has no access", verb, location)
+	}
+	return fault.Wrap(cause, fault.Unavailable, "Cannot %s file: %s: the storage is unavailable", verb, location)
+}
+
+// isClassified reports whether an error determines its response already.
+func isClassified(err error) bool {
+	_, hasKind := errors.AsType[*fault.Error](err)
+	_, isResponse := errors.AsType[*runtime.Error](err)
+	return hasKind || isResponse
+}
+
+// StoredFileError returns the error for a file that the catalog has chosen to read. It is never the client's fault, and a
+// 400 would make the client delete the files of a commit that may have been applied before.
+func StoredFileError(location string, err error) error {
+	if fault.Is(err, fault.Invalid) {
+		return fault.Wrap(fmt.Errorf("read %s: %w", location, err), fault.Denied, "%v", err)
+	}
+	return err
+}
+
+// MissingMetadataError returns the error for a table or view whose current metadata file is missing.
+//
+// It is a 503, unless the client expects a 404. Most clients read every 404 as "no such table", and may then skip the table or
+// create it again. A 404 would also be replayed to every retry, although the storage may only be unmounted.
+func MissingMetadataError(location string, expectsNotFound bool) error {
+	cause := fmt.Errorf("metadata file %s: %w", location, fs.ErrNotExist)
+	if expectsNotFound {
+		return fault.Wrap(cause, fault.NotFound, "Failed to open input stream for file: %s", location)
+	}
+	return fault.Wrap(cause, fault.Unavailable, "The metadata file is missing: %s", location)
+}
+
+// ClientHeader is the request header for [ExpectsNotFound].
+const ClientHeader = "X-Client-Version"
+
+// ExpectsNotFound reports whether a client expects a 404 from loadTable if the metadata file is missing. Iceberg's Java client
+// distinguishes NotFoundException from a missing table since version 1.11, and Apache's compatibility kit requires that error.
+func ExpectsNotFound(client string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(client, "Apache Iceberg %d.%d", &major, &minor)
+	return err == nil && (major > 1 || major == 1 && minor >= 11)
+}
+
+// ResponseError converts an error with a [fault.Kind] to the response that clients expect. It returns other errors unchanged.
+func ResponseError(err error) error {
+	_, isResponse := errors.AsType[*runtime.Error](err)
+	if problem, ok := errors.AsType[*fault.Error](err); ok && !isResponse {
+		return Response(problem)
+	}
+	return err
+}
+
+// Response returns the response to a problem. Only a 5xx has a cause.
+func Response(problem *fault.Error) *runtime.Error {
+	response := runtime.Errorf(problem.Kind.Status(), problem.Kind.Type(), "%s", problem.Message)
+	response.NotApplied = problem.Kind == fault.Unavailable || problem.Kind == fault.Denied
+	if response.Status >= http.StatusInternalServerError {
+		response.Cause = problem.Unwrap() // for the log
+	}
+	if response.Status == http.StatusServiceUnavailable {
+		response.RetryAfter = time.Second
+	}
+	return response
+}

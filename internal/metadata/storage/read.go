@@ -1,0 +1,122 @@
+// Package storage has the rules for metadata files that all catalogs share: how much memory a file may need, and which
+// response a client gets for a failure of the storage.
+package storage
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+const (
+	// entrySize estimates the bytes of a parsed member or element. Its text may have only two bytes.
+	entrySize = 128
+	// fewEntries is the number of entries up to which their memory does not matter.
+	fewEntries = 8 << 10
+)
+
+// MaxNewFile returns the limit of [Read] for a file that a client registers. Files that a catalog has stored have the
+// higher limit [compression.MaxSize], so that a table still loads after it has grown.
+func MaxNewFile(ctx context.Context) int64 { return min(work.MaxNewFile(ctx), compression.MaxSize) }
+
+// Read returns the content of a metadata file without compression. It refuses a file that needs more than limit bytes, and
+// reserves all memory with package work before it allocates it. The errors are those of [ReadError] and [work.Reserve].
+func Read(ctx context.Context, location string, file fs.File, limit int64) ([]byte, error) {
+	var size int64 // stays 0 if it is unknown
+	if info, err := file.Stat(); err == nil {
+		size = max(info.Size(), 0)
+	}
+	text, err := read(ctx, file, size, limit)
+	if err != nil {
+		return nil, ReadError(location, err)
+	}
+	return text, nil
+}
+
+func read(ctx context.Context, file io.Reader, size, limit int64) ([]byte, error) {
+	tooLarge := Refusal(fmt.Sprintf("it is larger than %d MiB", limit>>20))
+	if size > limit {
+		return nil, tooLarge
+	}
+	in := bufio.NewReaderSize(io.LimitReader(file, limit+1), compression.HeaderSize)
+	start, err := in.Peek(compression.HeaderSize)
+	if err != nil && err != io.EOF { //nolint:errorlint // a wrapped io.EOF is a broken connection
+		return nil, err
+	}
+	if decoder := compression.DecoderMemory(start); decoder > 0 {
+		release, err := work.ReserveDecompression(ctx, size+decoder)
+		if err != nil {
+			return nil, err
+		}
+		defer release()
+	} else if err := work.Reserve(ctx, size); err != nil {
+		return nil, err
+	}
+	content := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+	if _, err := content.ReadFrom(in); err != nil {
+		return nil, err
+	}
+	if int64(content.Len()) > limit {
+		return nil, tooLarge
+	}
+	return Unpack(ctx, content.Bytes(), limit)
+}
+
+// Unpack is the part of [Read] for content that is in memory already. Its error is a [Refusal] or that of [work.Reserve].
+func Unpack(ctx context.Context, content []byte, limit int64) ([]byte, error) {
+	text, err := compression.Decompress(content, limit, func(size int64) error { return work.Reserve(ctx, size) })
+	if _, isBusy := errors.AsType[*runtime.Error](err); isBusy {
+		return nil, err
+	} else if err != nil {
+		return nil, Refusal("unreadable: decompress: " + err.Error())
+	}
+	entries := parsedEntries(text)
+	if entries*entrySize > limit {
+		return nil, Refusal(fmt.Sprintf("it has more than %d list elements and object members", limit/entrySize))
+	}
+	return text, work.Reserve(ctx, max(int64(len(text)), entries*entrySize))
+}
+
+// parsedEntries returns the number of members and elements that the parser of metadata holds at the same time. It splits
+// all lists and objects at the top level, such as the snapshots and the properties, but parses their items one after another.
+func parsedEntries(text []byte) int64 {
+	if bytes.Count(text, []byte(",")) <= fewEntries {
+		return 0
+	}
+	const itemDepth = 3
+	var items, inItem, largestItem, depth int64
+	r := jsonread.NewLenient(text)
+	for token := r.Token(); token != nil; token = r.Token() {
+		switch first := token[0]; {
+		case first == '{', first == '[':
+			depth++
+		case first == '}', first == ']':
+			depth--
+		case first == ',' && depth < itemDepth:
+			items, inItem = items+1, 0
+		case first == ',':
+			inItem++
+			largestItem = max(largestItem, inItem)
+		}
+	}
+	return items + largestItem
+}
+
+// CheckStored returns an error unless the text of a stored file is JSON. Responses and later versions contain the text without
+// another check.
+func CheckStored(location string, text []byte) error {
+	if !json.Valid(text) {
+		return fmt.Errorf("metadata file %s is not valid JSON", location)
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+package work
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// The default limits of a request body.
+const (
+	// DefaultMaxBody is the size in bytes for operations that receive schemas, filters or files.
+	DefaultMaxBody = 16 << 20
+	// DefaultMaxElements is the number of elements in each JSON array.
+	DefaultMaxElements = 100_000
+	// DefaultMaxMembers is the number of members in each JSON object.
+	DefaultMaxMembers = 20_000
+)
+
+const (
+	// maxNesting is the limit of encoding/json.
+	maxNesting = 10_000
+	// maxDecodedEntries limits the elements and members of a whole body that is decoded into Go types. Each of them can
+	// need 200 bytes, although its text has only three.
+	maxDecodedEntries = 1_000_000
+	// entryWeight is the reservation for each of these entries, in bytes of the limit.
+	entryWeight = 32
+)
+
+// EntryCounter limits the entries of each array and object in a JSON text. It needs little memory, so it can run before the
+// text is decoded. It does not check that the text is JSON.
+type EntryCounter struct {
+	// MaxElements and MaxMembers are the limits for an array and for an object.
+	MaxElements, MaxMembers int
+
+	open              []container
+	total             int64
+	inString, escaped bool
+}
+
+type container struct {
+	entries, limit int
+	noun           string
+}
+
+// Add counts the next part of the text. It returns an error if the text exceeds a limit.
+func (c *EntryCounter) Add(text []byte) error {
+	for _, b := range text {
+		switch {
+		case c.escaped:
+			c.escaped = false
+		case b == '"':
+			c.inString = !c.inString
+		case c.inString:
+			c.escaped = b == '\\'
+		case b == '{':
+			c.open = append(c.open, container{0, c.MaxMembers, "members in an object"})
+			if err := c.addEntry(); err != nil {
+				return err
+			}
+		case b == '[':
+			c.open = append(c.open, container{0, c.MaxElements, "elements in a list"})
+			if err := c.addEntry(); err != nil {
+				return err
+			}
+		case b == '}', b == ']':
+			c.open = c.open[:max(0, len(c.open)-1)]
+		case b == ',' && len(c.open) > 0:
+			if err := c.addEntry(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (c *EntryCounter) addEntry() error {
+	innermost := &c.open[len(c.open)-1]
+	c.total++
+	if innermost.entries++; innermost.entries > innermost.limit {
+		return fmt.Errorf("more than %d %s", innermost.limit, innermost.noun)
+	}
+	if len(c.open) > maxNesting {
+		return fmt.Errorf("more than %d nested values", maxNesting)
+	}
+	return nil
+}
+
+// DecodingHandler is [Limit.Handler] for a server that decodes JSON bodies into Go types. It applies the default limits
+// while the server reads a body, and reserves memory for the decoded values.
+func (l *Limit) DecodingHandler(next http.Handler) http.Handler {
+	return l.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength != 0 { // Handler has copied the request
+			r.Body = &decodedBody{
+				ReadCloser: http.MaxBytesReader(w, r.Body, DefaultMaxBody), ctx: r.Context(), announced: r.ContentLength,
+				isJSON:  strings.Contains(strings.ToLower(r.Header.Get("Content-Type")), "json"),
+				counter: EntryCounter{MaxElements: DefaultMaxElements, MaxMembers: DefaultMaxMembers},
+			}
+		}
+		next.ServeHTTP(w, r)
+	}), DefaultMaxBody)
+}
+
+// decodedBody is a request body that fails with a *runtime.Error or an *http.MaxBytesError if it exceeds a limit. The guard
+// then responds, so the refusal of a commit follows its rules.
+type decodedBody struct {
+	io.ReadCloser
+	ctx       context.Context
+	announced int64
+	isJSON    bool
+	counter   EntryCounter
+	refusal   error
+}
+
+// Read implements io.Reader.
+func (b *decodedBody) Read(p []byte) (int, error) {
+	if b.announced > DefaultMaxBody {
+		return 0, &http.MaxBytesError{Limit: DefaultMaxBody}
+	}
+	if b.refusal != nil {
+		return 0, b.refusal
+	}
+	n, err := b.ReadCloser.Read(p)
+	if !b.isJSON {
+		return n, err
+	}
+	if b.refusal = b.check(p[:n], err == io.EOF); b.refusal != nil {
+		_, _ = io.Copy(io.Discard, b.ReadCloser) // many clients read the response only after they have sent everything
+		return 0, b.refusal
+	}
+	return n, err
+}
+
+func (b *decodedBody) check(part []byte, isLast bool) error {
+	if err := b.counter.Add(part); err != nil {
+		return runtime.Errorf(http.StatusBadRequest, "", "Request body has %v", err)
+	}
+	if b.counter.total > maxDecodedEntries {
+		return runtime.Errorf(http.StatusBadRequest, "", "Request body has more than %d elements and members", maxDecodedEntries)
+	}
+	if size := b.counter.total * entryWeight; isLast && size > smallSize {
+		r := reservationOf(b.ctx)
+		return r.grow(b.ctx, r.limit.decoded, &r.decoded, size)
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+package metadata
+
+import (
+	"context"
+	"io/fs"
+
+	"github.com/onceberg/onceberg/internal/metadata/cache"
+	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/views"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// Reader reads the metadata files of a catalog. It keeps 128 MiB of recently used files in memory, and concurrent requests for
+// a stored file share one read. Behind [LimitRequests], each read counts against the server's limit before it allocates memory.
+// A Reader is safe for concurrent use.
+//
+// A handler returns the errors unchanged. They have these statuses:
+//
+//   - 503 if the storage fails, a stored file is missing, or the server is busy,
+//   - 500 if the storage denies access, or a stored file is damaged or too large,
+//   - 404 or 400 if a file to register is missing or unusable.
+type Reader struct {
+	open   func(ctx context.Context, location string) (fs.File, error)
+	cached *cache.Cache[fileSlot, fileVersion, storedFile]
+}
+
+// fileSlot is the place of a file in the cache.
+type fileSlot struct {
+	location string
+	isView   bool
+}
+
+// fileVersion changes if another file replaces a metadata file.
+type fileVersion struct {
+	fileSlot
+	size, modified int64
+}
+
+// Slot implements [cache.Key].
+func (v fileVersion) Slot() fileSlot { return v.fileSlot }
+
+// storedFile is a table or a view.
+type storedFile struct {
+	table *Table
+	view  *View
+}
+
+func (f storedFile) size() int64 {
+	if f.table != nil {
+		return f.table.engine.Size()
+	}
+	return int64(cap(f.view.text))
+}
+
+// NewReader returns a Reader that gets files from open. The function must refuse locations that the catalog may not use. Its
+// error must be [fs.ErrNotExist] only if the file is certainly missing, and [fs.ErrPermission] if the storage denies access.
+//
+// Each request opens its file and calls Stat, so that the cache notices a replaced file. Read is called only if the file is not cached.
+func NewReader(open func(ctx context.Context, location string) (fs.File, error)) *Reader {
+	return &Reader{open, cache.New[fileSlot, fileVersion](cache.DefaultSize, storedFile.size)}
+}
+
+// LoadTable returns a stored table for the operation loadTable. If the file is missing, Iceberg's Java client gets the 404
+// that it expects since version 1.11. Other clients get 503, because they would conclude that the table does not exist.
+func (r *Reader) LoadTable(ctx context.Context, fileLocation string) (*Table, error) {
+	file, err := r.load(ctx, fileSlot{location: fileLocation}, storage.ExpectsNotFound(runtime.RequestHeader(ctx, storage.ClientHeader)))
+	return file.table, err
+}
+
+// LoadTableForCommit is like [Reader.LoadTable], but its error is never a 4xx. After a 4xx, a client would delete the files of a
+// commit that may have been applied before.
+func (r *Reader) LoadTableForCommit(ctx context.Context, fileLocation string) (*Table, error) {
+	file, err := r.load(ctx, fileSlot{location: fileLocation}, false)
+	return file.table, err
+}
+
+// LoadView returns a stored view.
+func (r *Reader) LoadView(ctx context.Context, fileLocation string) (*View, error) {
+	file, err := r.load(ctx, fileSlot{fileLocation, true}, false)
+	return file.view, err
+}
+
+// ParseTable reads and checks the file of a registerTable request, as the function [ParseTable] does.
+func (r *Reader) ParseTable(ctx context.Context, fileLocation string) (*Table, error) {
+	text, err := r.readNew(ctx, fileLocation)
+	if err != nil {
+		return nil, storage.ResponseError(err)
+	}
+	return newTable(tables.ParseFile(fileLocation, text))
+}
+
+// ParseView reads and checks the file of a registerView request, as the function [ParseView] does.
+func (r *Reader) ParseView(ctx context.Context, fileLocation string) (*View, error) {
+	text, err := r.readNew(ctx, fileLocation)
+	if err != nil {
+		return nil, storage.ResponseError(err)
+	}
+	return newView(views.ParseFile(fileLocation, text))
+}
+
+// CacheCommit replaces a table in the cache by its next version, so that the next request need not parse that version. Call it
+// after you have written the file of next. For a new table, previous is nil. A rollback needs no undo, because the location of
+// each file is unique.
+func (r *Reader) CacheCommit(ctx context.Context, previous, next *Table) {
+	if previous != nil {
+		r.cached.Remove(fileSlot{location: previous.fileLocation})
+	}
+	if file, version, err := r.openFile(ctx, fileSlot{location: next.fileLocation}); err == nil {
+		file.Close()
+		r.cached.Put(version, storedFile{table: next})
+	}
+}
+
+// openFile opens a regular file. Its errors are those of [storage.ReadError].
+func (r *Reader) openFile(ctx context.Context, slot fileSlot) (fs.File, fileVersion, error) {
+	file, err := r.open(ctx, slot.location)
+	if err != nil {
+		return nil, fileVersion{}, storage.ReadError(slot.location, err)
+	}
+	info, err := file.Stat()
+	if err == nil && info.Mode().Type()&^fs.ModeIrregular != 0 { // the files of object stores are often irregular
+		err = storage.ErrNotAFile
+	}
+	if err != nil {
+		file.Close()
+		return nil, fileVersion{}, storage.ReadError(slot.location, err)
+	}
+	return file, fileVersion{slot, info.Size(), info.ModTime().UnixNano()}, nil
+}
+
+// readNew returns the text of a file that a client has named. It does not use the cache, which has unchecked files.
+func (r *Reader) readNew(ctx context.Context, location string) ([]byte, error) {
+	file, _, err := r.openFile(ctx, fileSlot{location: location})
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return storage.Read(ctx, location, file, storage.MaxNewFile(ctx))
+}
+
+// load returns a stored file, from the cache if possible.
+func (r *Reader) load(ctx context.Context, slot fileSlot, expectsNotFound bool) (stored storedFile, err error) {
+	file, version, err := r.openFile(ctx, slot)
+	if err == nil {
+		defer file.Close()
+		stored, err = r.cached.Get(ctx, version, func() (storedFile, error) { return readStored(ctx, slot, file) })
+	}
+	if fault.Is(err, fault.NotFound) {
+		err = storage.MissingMetadataError(slot.location, expectsNotFound)
+	}
+	return stored, storage.ResponseError(storage.StoredFileError(slot.location, err))
+}
+
+func readStored(ctx context.Context, slot fileSlot, file fs.File) (stored storedFile, err error) {
+	if err := ctx.Err(); err != nil {
+		return stored, err
+	}
+	text, err := storage.Read(ctx, slot.location, file, compression.MaxSize)
+	switch {
+	case err != nil:
+	case slot.isView:
+		stored.view, err = storedView(slot.location, text)
+	default:
+		stored.table, err = storedTable(slot.location, text)
+	}
+	return stored, err
+}
+
+// WriteError converts an error in writing a metadata file, or in creating a folder, to the response that clients expect. The
+// status is 400 if the storage can never accept the location, 500 if it denies access, and otherwise 503. The response states that
+// the request has changed nothing, so the handler must return it before it stores the location. WriteError returns nil for nil.
+func WriteError(location string, err error) error {
+	return storage.ResponseError(storage.WriteError(location, err))
+}
