@@ -2,14 +2,16 @@
 package purge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
-	"github.com/apache/iceberg-go/table"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
@@ -22,6 +24,10 @@ const (
 	purgeBatch = 10_000
 	// maxManifests is the maximum number of manifests in a table.
 	maxManifests = 1_000_000
+	// maxManifestPaths limits the bytes of their locations together.
+	maxManifestPaths = 128 << 20
+	// maxPath is the length of the longest location in bytes. No storage has a file with a longer one.
+	maxPath = 8 << 10
 )
 
 // Table calls remove with all files of a dropped table, in several batches. It never removes a folder, because another
@@ -43,7 +49,6 @@ func Table(ctx context.Context, t *tables.Table, files iceio.IO, remove func(loc
 	if err != nil {
 		return err
 	}
-	files = manifests.IO{IO: files}
 	found, lists, err := allManifests(ctx, s, files)
 	if err != nil {
 		return err
@@ -82,8 +87,16 @@ func pathMember(object rawjson.Value, name string) string {
 // snapshotManifests returns the manifests of a snapshot. In format version 1, it may name them instead of a manifest list.
 func snapshotManifests(id int64, snapshot rawjson.Value, files iceio.IO) (found []iceberg.ManifestFile, _ error) {
 	embedded := rawjson.Member(snapshot, "manifests")
-	if list := pathMember(snapshot, "manifest-list"); list != "" || embedded == nil {
-		return table.Snapshot{ManifestList: list}.Manifests(files)
+	if list := pathMember(snapshot, "manifest-list"); list != "" {
+		limits := manifests.Limits{Size: manifests.MaxSize, Records: maxManifests, Retained: true}
+		err := decode(files, list, limits, func(plain io.Reader) (err error) {
+			found, err = iceberg.ReadManifestList(plain)
+			return err
+		})
+		return found, err
+	}
+	if embedded == nil {
+		return nil, nil
 	}
 	paths, err := rawjson.ArrayOf(rawjson.AsString)(embedded)
 	for _, path := range paths {
@@ -92,9 +105,28 @@ func snapshotManifests(id int64, snapshot rawjson.Value, files iceio.IO) (found 
 	return found, err
 }
 
+// decode calls parse with the decompressed content of an Avro file, which it reads block by block.
+func decode(files iceio.IO, location string, limits manifests.Limits, parse func(plain io.Reader) error) error {
+	file, err := files.Open(location)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	plain := manifests.NewReader(file, limits)
+	defer plain.Close()
+	err = parse(plain)
+	return cmp.Or(plain.Err(), err)
+}
+
+// withoutSummaries returns a manifest with only the fields that reading it needs.
+func withoutSummaries(m iceberg.ManifestFile) iceberg.ManifestFile {
+	return iceberg.NewManifestFile(m.Version(), strings.Clone(m.FilePath()), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
+		Content(m.ManifestContent()).SequenceNum(m.SequenceNum(), m.MinSequenceNum()).Build()
+}
+
 // allManifests returns the manifests of all snapshots without duplicates, and the locations of their manifest lists.
 func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO) (found []iceberg.ManifestFile, lists []string, err error) {
-	seen := map[string]bool{}
+	seen, pathBytes := map[string]bool{}, 0
 	for _, snapshot := range s.Snapshots.Items() {
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
@@ -109,12 +141,15 @@ func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO) (found [
 		}
 		for _, manifest := range some {
 			if !seen[manifest.FilePath()] {
+				manifest = withoutSummaries(manifest)
 				seen[manifest.FilePath()] = true
+				pathBytes += len(manifest.FilePath())
 				found = append(found, manifest)
 			}
 		}
-		if len(found) > maxManifests {
-			return nil, nil, fmt.Errorf("the snapshots have more than %d manifests", maxManifests)
+		if len(found) > maxManifests || pathBytes > maxManifestPaths {
+			return nil, nil, fmt.Errorf("the snapshots have more than %d manifests, or their locations more than %d bytes",
+				maxManifests, maxManifestPaths)
 		}
 	}
 	return found, lists, nil
@@ -137,7 +172,7 @@ type fileRemover struct {
 
 func (f *fileRemover) add(paths ...string) {
 	for _, path := range paths {
-		if path == "" || f.seen[path] {
+		if path == "" || len(path) > maxPath || f.seen[path] {
 			continue
 		}
 		f.seen[path] = true
@@ -168,17 +203,24 @@ func (f *fileRemover) removeCollected() {
 // addListedFiles adds the files that a manifest lists. It includes entries marked as deleted, because their files exist
 // as long as the snapshot does.
 func (f *fileRemover) addListedFiles(ctx context.Context, manifest iceberg.ManifestFile, files iceio.IO) error {
-	for entry, err := range manifest.Entries(files, false) {
-		if isUnreadable(err) {
-			return nil
-		}
+	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
+	err := decode(files, manifest.FilePath(), limits, func(plain io.Reader) error {
+		entries, err := iceberg.NewManifestReader(manifest, plain)
 		if err != nil {
-			return fmt.Errorf("manifest %s: %w", manifest.FilePath(), err)
-		}
-		if err := ctx.Err(); err != nil {
 			return err
 		}
-		f.add(entry.DataFile().FilePath())
+		defer entries.Close()
+		for ctx.Err() == nil {
+			entry, err := entries.ReadEntry()
+			if err != nil {
+				return err
+			}
+			f.add(entry.DataFile().FilePath())
+		}
+		return ctx.Err()
+	})
+	if err == io.EOF || isUnreadable(err) { //nolint:errorlint // a wrapped io.EOF is an incomplete record or a broken connection
+		return nil
 	}
-	return nil
+	return fmt.Errorf("manifest %s: %w", manifest.FilePath(), err)
 }

@@ -25,11 +25,20 @@ func mayHaveJavaFixed(metadata map[string][]byte) bool {
 
 // withFixedAsBytes returns the metadata of a manifest, with a corrected schema if necessary. Java 1.11 declares partition
 // values of type fixed[N] as Avro's fixed, but writes them as bytes, after their length. Other readers fail or get wrong
-// values. The header does not show the version of the writer, so the records decide.
-func withFixedAsBytes(metadata map[string][]byte, sync []byte, blocks net.Buffers) map[string][]byte {
+// values. The header does not show the version of the writer, so the records decide. text is the rest of the
+// file after its header, and blocks has the records in it.
+func withFixedAsBytes(metadata map[string][]byte, sync []byte, text net.Buffers, blocks [][]byte) map[string][]byte {
 	schema, corrected := metadata["avro.schema"], maps.Clone(metadata)
 	corrected["avro.schema"] = javaFixedField.ReplaceAll(schema, []byte(`"name":"$1","type":["null","bytes"]`))
-	records, err := ocf.NewReader(new(append(net.Buffers{appendHeader(nil, corrected, sync)}, blocks...)))
+	header := appendHeader(nil, corrected, sync)
+	counter, err := newItemCounter(header)
+	for i := 0; i < len(blocks) && err == nil; i++ {
+		_, _, err = counter.count(blocks[i])
+	}
+	if err != nil {
+		return metadata
+	}
+	records, err := ocf.NewReader(new(append(net.Buffers{header}, text...)))
 	if err != nil {
 		return metadata
 	}

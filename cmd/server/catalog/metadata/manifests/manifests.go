@@ -28,6 +28,8 @@ const (
 )
 
 // IO decompresses all files that it opens.
+//
+// Deprecated: IO holds each file in memory twice. Use [NewReader].
 type IO struct{ iceio.IO }
 
 // Open implements [iceio.IO].

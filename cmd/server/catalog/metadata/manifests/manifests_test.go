@@ -114,3 +114,34 @@ func TestInvalidFiles(t *testing.T) {
 		}
 	}
 }
+
+// The reader counts the items in a large block before they are decoded. It must find its way through all types.
+func TestItemsInLargeBlocks(t *testing.T) {
+	t.Parallel()
+	parsed, err := avro.Parse(`{"type":"record","name":"r","namespace":"n","fields":[
+		{"name":"a","type":{"type":"fixed","name":"fixed_2","size":2}},{"name":"b","type":["null","fixed_2"]},
+		{"name":"c","type":{"type":"enum","name":"e","symbols":["x"]}},{"name":"d","type":"double"},{"name":"e","type":"float"},
+		{"name":"f","type":{"type":"int","logicalType":"date"}},{"name":"g","type":{"type":"map","values":"string"}},
+		{"name":"items","type":{"type":"array","items":"boolean"}}]}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for items, isValid := range map[int]bool{200_000: true, 1_000_000: false} { // the map has one more
+		var content bytes.Buffer
+		w, err := ocf.NewWriter(&content, parsed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		record := map[string]any{
+			"a": []byte("ab"), "b": []byte("cd"), "c": "x", "d": 1.5, "e": float32(2), "f": 20_000,
+			"g": map[string]string{"key": "value"}, "items": make([]bool, items),
+		}
+		if err := errors.Join(w.Encode(record), w.Encode(record), w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		_, _, err = manifests.Unpack(content.Bytes())
+		if _, isLimit := errors.AsType[*manifests.LimitError](err); isValid && err != nil || !isValid && !isLimit {
+			t.Errorf("%d items: %v", items, err)
+		}
+	}
+}

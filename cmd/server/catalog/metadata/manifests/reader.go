@@ -16,6 +16,12 @@ const (
 	smallBuffer = 1 << 20
 	// maxHeaderKeys limits the keys in the header of a file. Writers use fewer than ten.
 	maxHeaderKeys = 1000
+	// maxHeaderJSON limits the Avro schema and the partition spec in the header, because they are decoded.
+	maxHeaderJSON = 1 << 20
+	// maxRetained limits the bytes of a file that stays in memory as a whole, with its decoded items.
+	maxRetained = 128 << 20
+	// tinyBlock is the size up to which a block cannot have enough items to matter. Java's blocks have about 64 KiB.
+	tinyBlock = 128 << 10
 )
 
 // Limits are the limits of a [Reader].
@@ -26,7 +32,8 @@ type Limits struct {
 	Records int64
 	// BeforeLarge is called once, before the reader holds more than 1 MiB. Its error ends the reading. Optional.
 	BeforeLarge func() error
-	// Retained is true if the caller keeps all records. BeforeLarge then applies to the size of the whole file.
+	// Retained is true if the caller keeps all records. BeforeLarge then applies to the whole file, which may need
+	// at most 128 MiB.
 	Retained bool
 }
 
@@ -37,6 +44,11 @@ type Reader struct {
 	codecName string
 	codec     ocf.Codec
 	sync      []byte
+	// header is the header of the result. It is nil while the records must still decide the schema.
+	header []byte
+	// counter is nil until a block needs it. itemBytes estimates the memory of the items that the caller has retained.
+	counter   *itemCounter
+	itemBytes int64
 	// ready has the text for the next calls of Read.
 	ready             net.Buffers
 	received, size    int64
@@ -52,23 +64,29 @@ func NewReader(in io.Reader, limits Limits) *Reader {
 	if r.err != nil {
 		return r
 	}
+	var blocks [][]byte
 	if mayHaveJavaFixed(metadata) { // any record may decide, so the whole file is needed
-		r.limits.Retained, r.limits.Size = true, min(limits.Size, MaxSize)
 		for !r.hasEnded && r.err == nil {
-			r.readBlock()
+			if block := r.readBlock(); len(block) > 0 {
+				blocks = append(blocks, block)
+			}
 		}
 		if r.err == nil {
-			metadata = withFixedAsBytes(metadata, r.sync, r.ready)
+			metadata = withFixedAsBytes(metadata, r.sync, r.ready, blocks)
 		}
 	}
-	r.ready = append(net.Buffers{appendHeader(nil, metadata, r.sync)}, r.ready...)
+	r.header = appendHeader(nil, metadata, r.sync)
+	r.ready = append(net.Buffers{r.header}, r.ready...)
+	for _, block := range blocks {
+		r.countItems(block)
+	}
 	return r
 }
 
 // Read implements [io.Reader].
 func (r *Reader) Read(p []byte) (int, error) {
 	for len(r.ready) == 0 && !r.hasEnded && r.err == nil {
-		r.readBlock()
+		r.countItems(r.readBlock())
 	}
 	if r.err != nil {
 		return 0, r.err
@@ -119,6 +137,10 @@ func (r *Reader) readHeader() map[string][]byte {
 		}
 	}
 	r.sync = r.readBytes(syncSize)
+	if max(len(metadata["avro.schema"]), len(metadata["partition-spec"])) > maxHeaderJSON {
+		r.fail(&LimitError{maxHeaderJSON, "bytes in its schema or partition spec"})
+		return nil
+	}
 	r.fail(checkDecimals(metadata["avro.schema"]))
 	r.codecName = string(metadata["avro.codec"])
 	r.resetCodec()
@@ -134,10 +156,11 @@ func (r *Reader) resetCodec() {
 	r.fail(err)
 }
 
-func (r *Reader) readBlock() {
+// readBlock adds the next block to ready, and returns its records.
+func (r *Reader) readBlock() []byte {
 	if _, err := r.in.Peek(1); err == io.EOF {
 		r.hasEnded = true
-		return
+		return nil
 	} else if err != nil {
 		r.fail(err)
 	}
@@ -154,12 +177,42 @@ func (r *Reader) readBlock() {
 	if r.size += int64(len(block)); r.size > r.limits.Size {
 		r.fail(&LimitError{r.limits.Size, "bytes"})
 	}
-	if r.limits.Retained {
-		r.hold(max(r.size, r.received))
+	if r.limits.Retained || r.header == nil {
+		r.retain()
 	}
 	if count > 0 || len(block) > 0 {
 		r.ready = append(r.ready, binary.AppendVarint(binary.AppendVarint(nil, count), int64(len(block))), block, r.sync)
 	}
+	return block
+}
+
+// countItems counts the memory that a decoder needs for the arrays and maps in a block.
+func (r *Reader) countItems(block []byte) {
+	if r.err != nil || len(block) <= tinyBlock && (!r.limits.Retained || r.size <= tinyBlock) {
+		return
+	}
+	if r.counter == nil {
+		var err error
+		if r.counter, err = newItemCounter(r.header); err != nil {
+			r.fail(err)
+			return
+		}
+	}
+	all, largest, err := r.counter.count(block)
+	r.fail(err)
+	if r.hold(largest * itemSize); r.limits.Retained {
+		r.itemBytes += all * itemSize
+		r.retain()
+	}
+}
+
+// retain applies the limits for a file that stays in memory as a whole.
+func (r *Reader) retain() {
+	size := max(r.size, r.received) + r.itemBytes
+	if size > maxRetained {
+		r.fail(&LimitError{maxRetained, "bytes when it is decoded"})
+	}
+	r.hold(size)
 }
 
 func (r *Reader) decompress(data []byte) []byte {

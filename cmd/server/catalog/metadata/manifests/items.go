@@ -1,0 +1,184 @@
+package manifests
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/avro/ocf"
+)
+
+const (
+	// itemSize estimates the bytes of a decoded item of an array or a map, such as the lower bound of a column. In a file, an
+	// item may have a single byte.
+	itemSize = 64
+	// maxItems limits the items in one record. A data file has up to six for each column.
+	maxItems = 1_000_000
+	// maxDepth limits the nesting of values. Those of a manifest have fewer than ten levels.
+	maxDepth = 100
+	// stepsPerByte limits the time for a schema with many fields that have no bytes.
+	stepsPerByte = 16
+)
+
+// complexTypes has the names that Avro allows for a type, although a reference to it would look like a definition.
+var complexTypes = []string{"record", "error", "enum", "fixed", "union", "array", "map"}
+
+// itemCounter counts the items of arrays and maps in Avro blocks, before a decoder allocates memory for them.
+type itemCounter struct {
+	root *avro.SchemaNode
+	// named has the records, enums and fixed types by their names without namespace.
+	named map[string]*avro.SchemaNode
+
+	rest         []byte
+	items, steps int64
+	err          error
+}
+
+// newItemCounter returns a counter for the blocks that follow the header of a file.
+func newItemCounter(header []byte) (*itemCounter, error) {
+	decoder, err := ocf.NewReader(bytes.NewReader(header))
+	if err != nil {
+		return nil, err
+	}
+	defer decoder.Close()
+	c := &itemCounter{root: decoder.Schema().Root(), named: map[string]*avro.SchemaNode{}}
+	c.addNames(c.root)
+	return c, c.err
+}
+
+func withoutNamespace(name string) string { return name[strings.LastIndex(name, ".")+1:] }
+
+func (c *itemCounter) addNames(node *avro.SchemaNode) {
+	if node == nil {
+		return
+	}
+	switch node.Type {
+	case "record", "error", "enum", "fixed":
+		name := withoutNamespace(node.Name)
+		other := c.named[name]
+		isSameFixed := other != nil && other.Type == "fixed" && node.Type == "fixed" && other.Size == node.Size
+		if other != nil && !isSameFixed || slices.Contains(complexTypes, name) {
+			c.err = fmt.Errorf("the schema has an ambiguous type name: %.100q", name)
+		}
+		c.named[name] = node
+		for i := range node.Fields {
+			c.addNames(&node.Fields[i].Type)
+		}
+	case "union":
+		for i := range node.Branches {
+			c.addNames(&node.Branches[i])
+		}
+	case "array":
+		c.addNames(node.Items)
+	case "map":
+		c.addNames(node.Values)
+	}
+}
+
+// count returns the number of items in all records of a block, and in the record that has the most.
+func (c *itemCounter) count(block []byte) (all, largest int64, _ error) {
+	c.rest, c.steps, c.err = block, stepsPerByte*int64(len(block))+maxItems, nil
+	for len(c.rest) > 0 && c.err == nil {
+		c.items = 0
+		c.skip(c.root, 0)
+		all, largest = all+c.items, max(largest, c.items)
+	}
+	return all, largest, c.err
+}
+
+// skip moves past one value.
+func (c *itemCounter) skip(node *avro.SchemaNode, depth int) {
+	if c.steps--; c.steps < 0 || depth > maxDepth {
+		c.fail(errors.New("the schema has too many fields or levels"))
+	}
+	if c.err != nil {
+		return
+	}
+	switch node.Type {
+	case "null":
+	case "boolean":
+		c.skipBytes(1)
+	case "int", "long", "enum":
+		c.readLong()
+	case "float":
+		c.skipBytes(4)
+	case "double":
+		c.skipBytes(8)
+	case "fixed":
+		c.skipBytes(int64(node.Size))
+	case "bytes", "string":
+		c.skipBytes(c.readLong())
+	case "record", "error":
+		for i := range node.Fields {
+			c.skip(&node.Fields[i].Type, depth+1)
+		}
+	case "array", "map":
+		c.skipItems(node, depth+1)
+	case "union":
+		if branch := c.readLong(); branch >= 0 && branch < int64(len(node.Branches)) {
+			c.skip(&node.Branches[branch], depth+1)
+		} else {
+			c.fail(errBroken)
+		}
+	default:
+		if named := c.named[withoutNamespace(node.Type)]; named != nil {
+			c.skip(named, depth+1)
+		} else {
+			c.fail(errBroken)
+		}
+	}
+}
+
+// skipItems moves past an array or a map.
+func (c *itemCounter) skipItems(node *avro.SchemaNode, depth int) {
+	for count := c.readLong(); count != 0 && c.err == nil; count = c.readLong() {
+		hasSize, restAfterItems := count < 0, int64(0)
+		if hasSize {
+			size := c.readLong()
+			count, restAfterItems = -count, int64(len(c.rest))-size
+		}
+		if count < 0 || count > maxItems-c.items {
+			c.fail(&LimitError{maxItems, "list items in a record"})
+			return
+		}
+		for c.items += count; count > 0 && c.err == nil; count-- {
+			if node.Type == "map" {
+				c.skipBytes(c.readLong())
+				c.skip(node.Values, depth)
+			} else {
+				c.skip(node.Items, depth)
+			}
+		}
+		if hasSize && restAfterItems != int64(len(c.rest)) { // a decoder that skips by the size would find other values
+			c.fail(errBroken)
+		}
+	}
+}
+
+func (c *itemCounter) readLong() int64 {
+	value, size := binary.Varint(c.rest)
+	if size <= 0 {
+		c.fail(errBroken)
+		return 0
+	}
+	c.rest = c.rest[size:]
+	return value
+}
+
+func (c *itemCounter) skipBytes(n int64) {
+	if n < 0 || n > int64(len(c.rest)) {
+		c.fail(errBroken)
+		return
+	}
+	c.rest = c.rest[n:]
+}
+
+func (c *itemCounter) fail(err error) {
+	if c.err == nil {
+		c.err = err
+	}
+}
