@@ -27,7 +27,7 @@ func TestDocumentedCode(t *testing.T) {
 	source, count := strings.ReplaceAll(goSource(t), "\t", ""), 0
 	for page, text := range currentPages(t) {
 		for _, block := range codeBlock.FindAllStringSubmatch(text, -1) {
-			if page == "README.md" || !strings.EqualFold(block[1], "go") { // the README has its own tests
+			if isFollowedByTest(page) || !strings.EqualFold(block[1], "go") {
 				continue
 			}
 			for part := range strings.SplitSeq(strings.ReplaceAll(block[2], "\n}\n", omission), omission) {
@@ -40,6 +40,11 @@ func TestDocumentedCode(t *testing.T) {
 	if count == 0 {
 		t.Error("the manual has no code")
 	}
+}
+
+// isFollowedByTest reports whether TestReadme or TestStarterManual performs the steps of a page.
+func isFollowedByTest(page string) bool {
+	return page == "README.md" || page == "docs/tutorial.md" || path.Dir(page) == "docs/tasks"
 }
 
 // TestDocumentedCommands checks that the make targets, tests and folders in the manual's commands exist.
@@ -55,7 +60,7 @@ func TestDocumentedCommands(t *testing.T) {
 		command := regexp.MustCompile(pattern)
 		for page, text := range currentPages(t) {
 			for _, match := range command.FindAllStringSubmatch(text, -1) {
-				if !exists(match[1]) {
+				if !exists(match[1]) && !strings.Contains(text, "\nfunc "+match[1]+"(") { // a page may define a test itself
 					t.Errorf("%s: %s does not exist", page, match[1])
 				}
 			}

@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// guarantees has the checks for each row of the README's table, by its first cell.
+// guarantees has the checks for each row of the table in docs/library/guarantees.md, by its first cell.
 var guarantees = map[string][]func(*deployment){
 	"after a lost response":                    {retryAfterLostResponse},
 	"during the first attempt":                 {retryDuringAttempt},
@@ -36,11 +36,11 @@ var guarantees = map[string][]func(*deployment){
 func checkGuarantees(t *testing.T, deploy func(*deployment)) {
 	t.Helper()
 	var rows []string
-	for _, match := range regexp.MustCompile(`\|\n\| (.*?) \|`).FindAllStringSubmatch(readmeSection(t, "Guarantees"), -1) {
+	for _, match := range regexp.MustCompile(`\|\n\| (.*?) \|`).FindAllStringSubmatch(readFile(t, "..", "docs/library/guarantees.md"), -1) {
 		rows = append(rows, match[1])
 	}
 	if slices.Sort(rows); !slices.Equal(rows, slices.Sorted(maps.Keys(guarantees))) {
-		t.Fatalf("the README's guarantees differ from the checks: %q", rows)
+		t.Fatalf("the manual's guarantees differ from the checks: %q", rows)
 	}
 	for _, row := range rows {
 		for i, check := range guarantees[row] {

@@ -21,30 +21,31 @@ import (
 // TestReadmeGeneratedServer follows the README in an empty folder.
 func TestReadmeGeneratedServer(t *testing.T) {
 	t.Parallel()
-	blocks := readmeBlocks(t, "Generate a server", 5)
-	spec, commands, generatedCode, function, curl := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	spec, blocks := readmeBlocks(t, "How it works", 1)[0], readmeBlocks(t, "Generate a server", 4)
+	commands, functions, curl, replay := blocks[0], blocks[1], blocks[2], blocks[3]
 	folder, data := testproc.StableDir(t), t.TempDir()
 
-	// Package install tests "go install". Here gen is that of the checkout, and only "go generate" leaves generated code.
-	commands = replaceOnce(t, commands, "go install "+module+"/cmd/gen@main",
-		`gen() { (cd "$checkout" && "$program" "$@" --dir "$folder") && rm -r catalog; }`)
+	// Package install tests "make install". Here gen runs in the checkout, and only "go generate" leaves generated code.
+	commands = `gen() { (cd "$checkout" && "$program" "$@" --dir "$folder") && rm -r catalog; }; ` + commands
 	commands = replaceOnce(t, commands, "go run . ", "") // the test needs the program, and a free port
 	execute(t, "..", "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
 	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
 	checkExcerpt(t, spec, readFile(t, folder, "rest-catalog-open-api.yaml"))
-	checkExcerpt(t, generatedCode, readFile(t, folder, "catalog/server.gen.go")+readFile(t, folder, "catalog/operations.gen.go"))
-	if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
-		t.Fatalf("namespaces.go lacks:\n%s", function)
+	for function := range strings.SplitSeq(functions, omission) {
+		if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
+			t.Fatalf("namespaces.go lacks:\n%s", function)
+		}
 	}
 	writeFile(t, folder, "hooks.go", readFile(t, "testdata", "starter_hooks.go"))
 	binary := testproc.Build(t, folder, ".")
 
 	url := serveUntilInterrupt(t, binary, data)
 	curl = replaceOnce(t, curl, "http://127.0.0.1:8181", url)
-	for _, isRetry := range []bool{false, true} {
-		got := execute(t, folder, "sh", "-c", curl)
-		if !strings.HasPrefix(got, "HTTP/1.1 200") || !strings.Contains(got, `["sales"]`) || strings.Contains(got, "Idempotency-Replayed: true") != isRetry {
-			t.Errorf("retry %t: %s", isRetry, got)
+	const mark = "Idempotency-Replayed: true\n"
+	for _, want := range []string{replaceOnce(t, replay, mark, ""), replay} {
+		got := strings.ReplaceAll(execute(t, folder, "sh", "-c", curl), "\r", "") + "\n"
+		if checkExcerpt(t, want, got); strings.Contains(got, mark) != (want == replay) {
+			t.Errorf("want\n%s\ngot\n%s", want, got)
 		}
 	}
 	checkStarter(t, folder, url, data)
@@ -167,7 +168,7 @@ func checkExcerpt(t *testing.T, excerpt, text string) {
 	for line := range strings.Lines(strings.ReplaceAll(excerpt, omission, "")) {
 		var found bool
 		if _, text, found = strings.Cut(text, line); !found {
-			t.Fatalf("gen has not written this line of the README: %s", line)
+			t.Fatalf("this line of the README is missing or out of order: %s", line)
 		}
 	}
 }

@@ -55,11 +55,11 @@ func TestInstall(t *testing.T) {
 	t.Run("go install", func(t *testing.T) {
 		bin := t.TempDir()
 		t.Setenv("GOBIN", bin)
-		readme, err := os.ReadFile(filepath.Join(clone, "README.md"))
+		manual, err := os.ReadFile(filepath.Join(clone, "docs", "README.md"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, command := range regexp.MustCompile(`go install \S+@main`).FindAllString(string(readme), -1) {
+		for _, command := range regexp.MustCompile(`go install \S+@main`).FindAllString(string(manual), -1) {
 			run(t, bin, command)
 		}
 		usePrograms(t, bin, " v")
