@@ -174,7 +174,11 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 		return c.concludeDeclined(found, n)
 	}
 	c.history.IsConflict = c.pending.StatusCode == http.StatusConflict
-	if c.lookup.confirmsRefusal(found, c.history) && c.forget() {
+	history := c.history
+	// A gateway may have declined an attempt that was applied, and a load that lags hides this. The conflict of
+	// the loop's own repetition must not delete files that a direct connection would have kept.
+	history.MayHaveApplied = history.MayHaveApplied || history.IsConflict && !c.keyed && c.attempts > 1
+	if c.lookup.confirmsRefusal(found, history) && c.forget() {
 		return c.pending
 	}
 	return nil

@@ -79,7 +79,7 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 	}
 	start := l.options.Clock.Now()
 	for i := range subjects {
-		subjects[i].before, _ = r.load(ctx, subjects[i].path) // see mayBeAsBefore for an error
+		subjects[i].before, subjects[i].beforeErr = r.load(ctx, subjects[i].path)
 	}
 	l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
 	response, err := l.send()
@@ -92,17 +92,13 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 // checkRepetition returns the error for a mutation that has failed with cause. It has the reason ErrUnresolved,
 // which lets DuckDB repeat the mutation, unless a load shows that the repetition could destroy newer work.
 func (l *retryLoop) checkRepetition(r *reader, subjects []subject, start time.Time, body []byte, cause error) error {
-	ctx := l.request.Context()
 	for _, s := range subjects {
-		now, err := r.load(ctx, s.path)
-		if err != nil && !isDenied(err) {
-			now, err = r.load(ctx, s.path)
-		}
+		now, err := r.loadPatiently(l.request.Context(), s.path)
 		switch {
 		case err != nil && !isDenied(err) && !s.before.exists(): // a table that never loads must still be dropped
 		case err != nil:
 			return l.newError(l.attempts, err, causeOf(cause))
-		case !s.before.exists() && now.mayBeAsBefore(start), now.isUnchanged(s.before, l.standard.ID, body):
+		case s.mayBeAsBefore(now, start), now.isUnchanged(s.before, l.standard.ID, body):
 		case s.isInEffect == nil || !s.isInEffect(now):
 			return cause
 		}
@@ -114,6 +110,7 @@ func (l *retryLoop) checkRepetition(r *reader, subjects []subject, start time.Ti
 type subject struct {
 	path       string
 	before     loadedObject
+	beforeErr  error
 	isInEffect func(loadedObject) bool // optional
 }
 
@@ -124,9 +121,12 @@ func (o loadedObject) isUnchanged(before loadedObject, operation string, body []
 }
 
 // mayBeAsBefore replaces isUnchanged if the load before the mutation has failed, or was too old to have the
-// object. It reports whether the object exists and was not created after start. A namespace has no age.
-func (o loadedObject) mayBeAsBefore(start time.Time) bool {
-	return o.Namespace != nil || iceberg.ExistedBefore(o.Metadata, start)
+// object. The object must be still missing, or older than start. A namespace has no age.
+func (s subject) mayBeAsBefore(now loadedObject, start time.Time) bool {
+	if !now.exists() {
+		return !s.before.exists() && s.beforeErr == nil
+	}
+	return !s.before.exists() && (now.Namespace != nil || iceberg.ExistedBefore(now.Metadata, start))
 }
 
 func (o loadedObject) exists() bool { return o.Location != nil || o.Namespace != nil }

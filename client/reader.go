@@ -79,6 +79,25 @@ func (r *reader) load(ctx context.Context, path string) (loadedObject, error) {
 	return loadedObject{}, fmt.Errorf("loading %s: %w", path, err)
 }
 
+// The limits of loadPatiently. They outlast a short outage, and leave time for DuckDB's repetition.
+const (
+	patientLoads = 6
+	loadPatience = 2 * time.Second
+)
+
+// loadPatiently repeats a load that fails, at least once.
+func (r *reader) loadPatiently(ctx context.Context, path string) (loadedObject, error) {
+	clock := r.options.Clock
+	end := clock.Now().Add(loadPatience)
+	for n := 1; ; n++ {
+		object, err := r.load(ctx, path)
+		pause := backoff(r.options, n)
+		if err == nil || isDenied(err) || n == patientLoads || n > 1 && clock.Now().After(end) || clock.Wait(ctx, min(pause, loadPatience)) != nil {
+			return object, err
+		}
+	}
+}
+
 func (r *reader) get(ctx context.Context, path string) (object loadedObject, err error) {
 	request, err := newRead(ctx, r.mutation, r.op, origin(r.mutation)+path)
 	if err != nil {

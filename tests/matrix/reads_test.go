@@ -108,6 +108,9 @@ func TestRecoveryDespiteReads(t *testing.T) {
 		"http/defaults/router-bare/drop-view/java1.12/500-before/never-loads",
 		"http/defaults/router-bare/append/duckdb/lost-after/reads-lag",
 		"proxy/defaults/memory/drop-table/duckdb/500-before/first-read-fails",
+		"proxy/defaults/memory/drop-table/duckdb/500-before/outage-begins",
+		"proxy/defaults/memory/drop-namespace/duckdb/500-before/reads-lag-far",
+		"proxy/defaults/memory/append/pyiceberg/gateway-503-retry-after/reads-lag",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			if got := runCell(t, name); !got.isCleanSuccess() {
