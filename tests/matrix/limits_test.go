@@ -135,6 +135,14 @@ var limits = []*limit{
 		},
 	},
 	{
+		reason: "the replay of a slow creation needs new credentials, which reads that lag cannot give; DuckDB's repetition then gets a new key from the proxy",
+		harm:   falseRefusal | blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			isOvertaken := c.fault.isImpatient || oneOf(c.fault.name, "overtaken-before slow-before")
+			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.op.needsVends && c.readsLag() && isOvertaken
+		},
+	},
+	{
 		reason: "a store that ignores NoTakeover overwrites the evidence of a lost attempt, so a request that must not run twice does not run again",
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
