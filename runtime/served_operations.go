@@ -92,15 +92,12 @@ func (s *servedOperations) add(e endpoint, l layer) {
 		s.generated = map[*Operation]endpoint{}
 	}
 	for _, standard := range icebergOperations() {
-		if _, hasOne := s.generated[standard]; standard.routeWithoutNames() == e.op.routeWithoutNames() || !hasOne && isMoved(standard, e.op) {
+		_, hasOne := s.generated[standard]
+		isMoved := standard.ID == e.standard.ID // it may have another base path
+		if isMoved && !hasOne || standard.Method == e.op.Method && iceberg.IsSamePath(standard.Path, e.op.Path) {
 			s.generated[standard] = e
 		}
 	}
-}
-
-// isMoved reports whether op is an element of IcebergOperations under another base path.
-func isMoved(standard, op *Operation) bool {
-	return iceberg.Identify(op.ID, op.Method, op.Path).ID == standard.ID
 }
 
 func (s *servedOperations) list() []*Operation {

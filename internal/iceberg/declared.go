@@ -133,7 +133,9 @@ func cutSegments(template, start string) (rest string, ok bool) {
 }
 
 // IsSamePath reports whether two path templates differ at most in the names of their parameters.
-func IsSamePath(a, b string) bool { return withoutNames(a) == withoutNames(b) }
+func IsSamePath(a, b string) bool {
+	return strings.Count(a, "/") == strings.Count(b, "/") && withoutNames(a) == withoutNames(b)
+}
 
 // KindOf returns the kind of the object that a path template after the prefix loads.
 func KindOf(read string) Kind {

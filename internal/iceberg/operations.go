@@ -119,7 +119,18 @@ func Identify(id, method, template string) Operation {
 
 var parameter = regexp.MustCompile(`\{[^{}/]+\}`)
 
-func withoutNames(template string) string { return parameter.ReplaceAllString(template, "{}") }
+// withoutNames returns a template with {} for each parameter. It uses no regular expression, because a server compares
+// each of its operations with many others when it starts.
+func withoutNames(template string) string {
+	text := make([]byte, 0, len(template))
+	for {
+		start, end := strings.IndexByte(template, '{'), strings.IndexByte(template, '}')
+		if start < 0 || end < start {
+			return string(text) + template
+		}
+		text, template = append(append(text, template[:start]...), "{}"...), template[end+1:]
+	}
+}
 
 // StandardID returns the ID of an operation in Iceberg's spec that makes the same kind of change, or an
 // empty string. It is for the public functions of commitcheck, which take an ID instead of a Rule.
