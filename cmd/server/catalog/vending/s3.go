@@ -127,7 +127,11 @@ func (s *S3) Check(storage catalog.Storage) error {
 	return err
 }
 
-// Vend returns the same credentials for each folder of a table that is in S3.
+// Lifetime returns the time for which new credentials are valid.
+func (s *S3) Lifetime() time.Duration { return s.config.Lifetime }
+
+// Vend returns the same credentials for each folder of a table that is in S3. Each prefix ends with a slash, because clients
+// use a credential for every path that begins with its prefix.
 func (s *S3) Vend(ctx context.Context, storage catalog.Storage) ([]generated.StorageCredential, error) {
 	folders := foldersInS3(storage)
 	if len(folders) == 0 {
@@ -149,7 +153,7 @@ func (s *S3) Vend(ctx context.Context, storage catalog.Storage) ([]generated.Sto
 	maps.Copy(config, s.settings)
 	credentials := make([]generated.StorageCredential, len(folders))
 	for i, f := range folders {
-		credentials[i] = generated.StorageCredential{Prefix: f.location, Config: config}
+		credentials[i] = generated.StorageCredential{Prefix: f.location + "/", Config: config}
 	}
 	return credentials, nil
 }

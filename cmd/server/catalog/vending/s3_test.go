@@ -21,7 +21,7 @@ import (
 
 const role = "arn:aws-cn:iam::123456789012:role/tables"
 
-// recordingSTS numbers its credentials. It refuses the external ID "wrong".
+// recordingSTS numbers its credentials. It refuses the external IDs "wrong" and "packed".
 type recordingSTS struct {
 	mu       sync.Mutex
 	requests []url.Values
@@ -32,6 +32,11 @@ func (s *recordingSTS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.mu.Unlock()
 	if r.FormValue("ExternalId") == "wrong" {
 		http.Error(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>private</Message></Error></ErrorResponse>", http.StatusForbidden)
+		return
+	}
+	if r.FormValue("ExternalId") == "packed" {
+		http.Error(w, "<ErrorResponse><Error><Code>PackedPolicyTooLarge</Code><Message>Packed policy consumes 118% of allotted space, "+
+			"please use smaller policy.</Message></Error></ErrorResponse>", http.StatusBadRequest)
 		return
 	}
 	s.requests = append(s.requests, r.Form)
@@ -67,7 +72,7 @@ func TestRequestToAWS(t *testing.T) {
 		request.Get("RoleArn") != role || request.Get("RoleSessionName") != "onceberg-auth0__"+strings.Repeat("x", 48) {
 		t.Errorf("request: %v", request)
 	}
-	if c := issued[0].Config; c["s3.endpoint"] != "https://public.test/" ||
+	if c := issued[0].Config; c["s3.endpoint"] != "https://public.test/" || issued[0].Prefix != `s3a://b/*?${x}"表/` ||
 		c["client.refresh-credentials-endpoint"] != "v1/namespaces/a%20b%1Fc%2B/tables/t%2F/credentials" {
 		t.Errorf("credentials: %v", issued)
 	}
@@ -120,5 +125,17 @@ func TestErrors(t *testing.T) {
 	}
 	if issued, err := s.Vend(t.Context(), catalog.Storage{Location: "gs://b/t"}); err != nil || len(issued) > 0 {
 		t.Errorf("outside of S3: %v, %v", issued, err)
+	}
+}
+
+// AWS also limits the compressed size of a policy. A retry cannot help, so the client gets the table without credentials.
+func TestPackedPolicyTooLarge(t *testing.T) {
+	s, _, err := newS3(t, vending.Config{ExternalID: "packed"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = s.Vend(t.Context(), catalog.Storage{Location: "s3://b/t"})
+	if !fault.Is(err, fault.Forbidden) || !strings.Contains(err.Error(), "118%") || !strings.Contains(err.Error(), "Use shorter folders") {
+		t.Error(err)
 	}
 }

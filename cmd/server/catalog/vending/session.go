@@ -69,6 +69,19 @@ func refusal(location string, reason error) error {
 	return fault.New(fault.Forbidden, "Cannot issue credentials for %s: %w", location, reason)
 }
 
+var percentage = regexp.MustCompile(`consumes (\d+%)`)
+
+// packedSizeError explains the error PackedPolicyTooLarge. AWS does not publish how it compresses a policy, so [S3.Check] cannot
+// predict this error.
+func packedSizeError(err error) error {
+	size := "more than 100%"
+	if match := percentage.FindStringSubmatch(err.Error()); match != nil {
+		size = match[1]
+	}
+	return fmt.Errorf("the compressed policy for the table's folders needs %s of the space that the token service allows (PackedPolicyTooLarge). "+
+		"Use shorter folders, or end the claim on an earlier folder with release-claim", size)
+}
+
 // stsError adds a fault.Kind to an error of STS. Only the log contains the original error.
 func stsError(location string, err error) error {
 	code := ""
@@ -78,7 +91,7 @@ func stsError(location string, err error) error {
 	}
 	switch code {
 	case "PackedPolicyTooLarge":
-		return refusal(location, errTooLong)
+		return refusal(location, packedSizeError(err))
 	case "AccessDenied", "InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "RegionDisabledException",
 		"ValidationError", "InvalidParameterValue", "MalformedPolicyDocument":
 		return fault.Wrap(err, fault.Denied, "Cannot issue credentials for %s: the token service refuses this server (%s)", location, code)

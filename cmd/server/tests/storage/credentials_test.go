@@ -71,6 +71,9 @@ func testCredentials(t *testing.T, l *lake) {
 		for _, other := range []string{location + "2/file", l.warehouse + "/file"} {
 			l.expectAccess(r, other, "")
 		}
+		if prefix := r.Credentials[0].Prefix; prefix != location+"/" { // Java would use it for the files in location+"2" too
+			t.Errorf("the prefix is %s", prefix)
+		}
 		config := r.Credentials[0].Config
 		expires, _ := strconv.ParseInt(config["s3.session-token-expires-at-ms"], 10, 64)
 		if left := time.Until(time.UnixMilli(expires)); left < 45*time.Minute || left > time.Hour ||
