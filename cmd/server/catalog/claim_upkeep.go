@@ -25,8 +25,9 @@ const (
 )
 
 // RecordFolders adds the claims for tables, views and namespaces that an earlier release has written. With Config.Credentials,
-// it reads the metadata file of each such table and view once. Call it before the catalog serves requests; otherwise
-// [Catalog.RunDeletions] does the same in the background. Several servers may run it at the same time.
+// it reads the metadata file of each such table and view once, and checks its folders like [Catalog.CheckFolders]. Call it before
+// the catalog serves requests; otherwise [Catalog.RunDeletions] does the same in the background. Several servers may run it at the
+// same time.
 //
 // If the storage is unavailable or refuses access, RecordFolders leaves the remaining files to RunDeletions.
 func (c *Catalog) RecordFolders(ctx context.Context) error {
@@ -35,7 +36,7 @@ func (c *Catalog) RecordFolders(ctx context.Context) error {
 		err = c.recordEntries(ctx, database.Unclaimed)
 	}
 	if err == nil && c.config.Credentials != nil {
-		err = c.recordEntries(ctx, database.Unread)
+		err = c.readAndCheckFolders(ctx, database.Unread)
 	}
 	if err != nil && !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Denied) {
 		return fmt.Errorf("catalog: record the folders of tables: %w", err)
@@ -70,9 +71,20 @@ func (c *Catalog) completeClaims(ctx context.Context) error {
 		}
 	}
 	if c.config.Credentials == nil {
-		return c.recordEntries(ctx, database.Unread)
+		return c.readAndCheckFolders(ctx, database.Unread)
 	}
-	return c.recordEntries(ctx, database.Changed) // the database does not show which release has made a commit
+	return c.readAndCheckFolders(ctx, database.Changed) // the database does not show which release has made a commit
+}
+
+// readAndCheckFolders records the folders in the metadata files of entries with a lag. It checks them afterwards, because the
+// check compares the folders of all tables.
+func (c *Catalog) readAndCheckFolders(ctx context.Context, lag database.Lag) error {
+	err := c.recordEntries(ctx, lag)
+	if err != nil && !fault.Is(err, fault.Denied) {
+		return err
+	}
+	_, failed := c.checkClaims(ctx, database.Unchecked)
+	return cmp.Or(failed, err)
 }
 
 // recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
@@ -149,9 +161,9 @@ func (c *Catalog) recordEntries(ctx context.Context, lag database.Lag) error {
 
 // entryFolders has the folders of a version of an entry.
 type entryFolders struct {
-	entry         *database.Entry
-	current, held folderList
-	wasRead       bool
+	entry          *database.Entry
+	current, known folderList
+	wasRead        bool
 }
 
 // findFolders returns nil if it should read the metadata file, and that file is missing or damaged.
@@ -173,9 +185,10 @@ func (c *Catalog) findFolders(ctx context.Context, e *database.Entry, read bool)
 			slog.String("location", e.MetadataLocation), slog.Any("cause", err))
 		return nil, nil
 	}
-	held, err := c.heldFolders(ctx, c.db.Read(), e, &file)
+	known, err := c.knownFolders(ctx, c.db.Read(), e, &file)
+	held := known.held()
 	current := slices.DeleteFunc(c.foldersOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
-	return &entryFolders{e, current, held, true}, err
+	return &entryFolders{e, current, known, true}, err
 }
 
 func (c *Catalog) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*entryFolders) error {
@@ -191,21 +204,21 @@ func (c *Catalog) storeFoundFolders(ctx context.Context, tx *database.Tx, all []
 		if err != nil {
 			return err
 		}
-		if e == nil || len(stored) > 0 && (!found.wasRead || stored[0].Version >= found.entry.Version) { // others were faster
+		if e == nil || len(stored) > 0 && (!found.wasRead || folderList(stored).version() >= found.entry.Version) { // others were faster
 			continue
 		}
 		owner := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current}
 		if found.wasRead {
 			owner.Version = found.entry.Version
 		}
-		if err := c.putClaims(ctx, tx, owner, stored, found.current, found.held); err != nil {
+		if err := c.putClaims(ctx, tx, owner, stored, found.current, found.known); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// reviewClaims ends the claims of staged and dropped tables that have left no files. The others stay as dropped.
+// reviewClaims ends the claims of staged and dropped tables that have left no files, and the released claims. The others stay as dropped.
 func (c *Catalog) reviewClaims(ctx context.Context) error {
 	for {
 		claims, err := c.db.Read().ClaimsToReview(ctx, c.config.Now(), upkeepBatch)
@@ -213,7 +226,9 @@ func (c *Catalog) reviewClaims(ctx context.Context) error {
 			return err
 		}
 		for _, claim := range claims {
-			claim.State, claim.ReviewAt = database.Dropped, 0
+			if claim.ReviewAt = 0; claim.State == database.Staged {
+				claim.State = database.Dropped
+			}
 			isEmpty, err := c.isAbandoned(ctx, claim)
 			if fault.Is(err, fault.Unavailable) { // after any other error the claim stays, and a request can still end it
 				return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -14,11 +13,7 @@ import (
 )
 
 // A request claims folders in two steps. First it compares the folders with existing claims, which can need the object store.
-// Then its transaction locks all claims, and starts again if the compared claims have changed.
-
-// reviewDelay is the time after which the claims of a staged or dropped table end if their folders are empty. It is longer
-// than the lifetime of all credentials.
-const reviewDelay = 24 * time.Hour
+// Then its transaction locks all claims, and starts again if a claim has appeared that could change the result.
 
 // claimRequest asks for the folders in a metadata file.
 type claimRequest struct {
@@ -40,8 +35,14 @@ type claimPlan struct {
 	claimRequest
 	// current has the folders in the metadata file. held has those that the table or view may use without a check.
 	current, held folderList
+	// unchecked has the folders of an earlier release that still wait for their check.
+	unchecked folderList
 	// replaced has the claims of staged and dropped tables that end.
 	replaced []database.Claim
+	// abandoned has the IDs of the replaced claims that have no files. They give no right on the files of others.
+	abandoned []string
+	// formerIDs has the IDs that a registered table had before it was dropped.
+	formerIDs []string
 	// checked has the folders that were compared with the claims of others, and seen has these claims.
 	checked folderList
 	seen    []database.Claim
@@ -51,7 +52,7 @@ type claimPlan struct {
 
 // isOwn reports whether a claim belongs to the table or view of the plan, or ends with the plan.
 func (p *claimPlan) isOwn(claim database.Claim) bool {
-	return p.base != nil && claim.OwnerID == p.base.ID ||
+	return p.base != nil && claim.OwnerID == p.base.ID || slices.Contains(p.formerIDs, claim.OwnerID) ||
 		slices.ContainsFunc(p.replaced, func(r database.Claim) bool { return r.ID == claim.ID })
 }
 
@@ -70,9 +71,11 @@ func (c *Catalog) planClaims(ctx context.Context, r *database.Reader, request cl
 		return nil, err
 	}
 	if request.base != nil && request.base.ID != "" { // without an ID, an earlier commit of the same request creates it
-		if p.held, err = c.heldFolders(ctx, r, request.base, request.baseFile); err != nil {
+		known, err := c.knownFolders(ctx, r, request.base, request.baseFile)
+		if err != nil {
 			return nil, err
 		}
+		p.held, p.unchecked = known.held(), known.inState(database.Unchecked)
 	}
 	if file.written {
 		err = c.planRegistration(ctx, r, p)
@@ -88,9 +91,14 @@ func (c *Catalog) planClaims(ctx context.Context, r *database.Reader, request cl
 // planRegistration plans the claims for an existing metadata file. A table that was dropped gets its folders back.
 func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *claimPlan) error {
 	named := c.addLoggedFolders(slices.Clone(p.current), p.file)
-	if err := c.findDroppedClaims(ctx, r, p, named); err != nil {
+	above, err := r.ClaimsAbove(ctx, named.paths()...)
+	if err == nil {
+		err = c.findDroppedClaims(ctx, r, p, above)
+	}
+	if err != nil {
 		return err
 	}
+	former := folderList(slices.DeleteFunc(above, func(o database.Claim) bool { return !slices.Contains(p.formerIDs, o.OwnerID) }))
 	var unchanged, handedOver folderList
 	for _, claim := range p.replaced {
 		if slices.Equal(claim.Namespace, p.id.namespace) { // it shares no more folders than before
@@ -112,6 +120,9 @@ func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *c
 	}
 	p.held = append(p.held, handedOver...)
 	for _, logged := range named[len(p.current):] { // the table works without these, apart from its older files
+		if former.index(logged.Location) >= 0 {
+			continue
+		}
 		extended := *p
 		if err := c.authorizeFolders(ctx, r, &extended, folderList{logged}); err == nil {
 			extended.held = c.addFolder(p.held, logged.Location, logged.Purpose)
@@ -124,11 +135,7 @@ func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *c
 }
 
 // findDroppedClaims sets p.replaced to all claims that the registered table had, if the principal has the rights on its last name.
-func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *claimPlan, named folderList) error {
-	above, err := r.ClaimsAbove(ctx, named.paths()...)
-	if err != nil {
-		return err
-	}
+func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *claimPlan, above []database.Claim) error {
 	for _, dropped := range above {
 		if dropped.State != database.Dropped || dropped.Name == "" || !strings.EqualFold(dropped.UUID, p.file.uuid) || p.isOwn(dropped) {
 			continue
@@ -144,7 +151,7 @@ func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *
 		if err != nil {
 			return err
 		}
-		p.replaced = append(p.replaced, claims...)
+		p.replaced, p.formerIDs = append(p.replaced, claims...), append(p.formerIDs, dropped.OwnerID)
 	}
 	return nil
 }
@@ -162,24 +169,40 @@ func (c *Catalog) lockClaims(ctx context.Context, tx *database.Tx, plans ...*cla
 		return err
 	}
 	for _, p := range plans {
-		claims, err := c.claimsAround(ctx, &tx.Reader, p.checked.paths()...)
+		isValid, err := c.isStillValid(ctx, &tx.Reader, p)
 		if err != nil {
 			return err
 		}
-		if !isSubset(claims, p.seen) {
+		if !isValid {
 			return tx.Restart()
-		}
-		for _, claim := range p.replaced { // a concurrent request may have got the same files, in another folder
-			if p.checked.contains(claim.Path) && !isSubset([]database.Claim{claim}, claims) {
-				return tx.Restart()
-			}
 		}
 	}
 	return nil
 }
 
-// isSubset reports whether all claims are among others, with the same state and the same name of their owner.
-func isSubset(claims, others []database.Claim) bool {
+// isStillValid reports whether the claims that have appeared since the check allow a plan too. Many tables of a namespace can
+// be created in one folder at the same time. If each of them restarted all others, the last ones would run out of time.
+func (c *Catalog) isStillValid(ctx context.Context, r *database.Reader, p *claimPlan) (bool, error) {
+	claims, err := c.claimsAround(ctx, r, p.checked.paths()...)
+	if err != nil {
+		return false, err
+	}
+	for _, other := range claimsExcept(claims, p.seen) {
+		if isOfNamespace(other) || c.isolates(other.Path) && !slices.Equal(other.Namespace, p.id.namespace) {
+			return false, nil
+		}
+		if access, err := c.accessToClaim(ctx, other); access < writeAccess {
+			return false, err
+		}
+	}
+	// A concurrent request may have registered the same table, in another folder.
+	return !slices.ContainsFunc(claimsExcept(p.replaced, claims), func(gone database.Claim) bool {
+		return slices.Contains(p.formerIDs, gone.OwnerID) && p.checked.contains(gone.Path)
+	}), nil
+}
+
+// claimsExcept returns the claims that are not among others with the same state and the same name of their owner.
+func claimsExcept(claims, others []database.Claim) []database.Claim {
 	type key struct {
 		owner, path, namespace, name string
 		state                        database.ClaimState
@@ -191,7 +214,7 @@ func isSubset(claims, others []database.Claim) bool {
 	for _, other := range others {
 		known[keyOf(other)] = true
 	}
-	return !slices.ContainsFunc(claims, func(c database.Claim) bool { return !known[keyOf(c)] })
+	return slices.DeleteFunc(slices.Clone(claims), func(c database.Claim) bool { return known[keyOf(c)] })
 }
 
 // lockNamespace locks the namespace of a new table or view. A random location needs no lock on the claims, because the claim of
@@ -206,16 +229,32 @@ func lockNamespace(ctx context.Context, tx *database.Tx, p *claimPlan) (*databas
 
 // storeClaims stores a plan for the next version of an entry.
 func (c *Catalog) storeClaims(ctx context.Context, tx *database.Tx, p *claimPlan, next *database.Entry) (err error) {
-	var stored []database.Claim
+	var stored folderList
 	if p.base != nil {
 		if stored, err = tx.ClaimsOf(ctx, next.ID); err != nil {
 			return err
 		}
 	}
-	if err := tx.DeleteClaims(ctx, p.replaced...); err != nil {
+	refused := stored.inState(database.Refused) // the plan has checked those that the metadata still names
+	if err := tx.DeleteClaims(ctx, refused...); err != nil {
 		return err
 	}
-	return c.putClaims(ctx, tx, database.Claim{OwnerID: next.ID, Kind: p.file.kind, State: database.Current, Version: next.Version}, stored, p.current, p.held)
+	if err := c.endClaims(ctx, tx, p); err != nil {
+		return err
+	}
+	for _, id := range p.formerIDs {
+		if err := tx.TransferArchivedClaims(ctx, id, database.Claim{OwnerID: next.ID, State: database.Earlier}); err != nil {
+			return err
+		}
+	}
+	owner := database.Claim{OwnerID: next.ID, Kind: p.file.kind, State: database.Current, Version: next.Version}
+	if err := c.putClaims(ctx, tx, owner, claimsExcept(stored, refused), p.current, slices.Concat(p.held, p.unchecked)); err != nil {
+		return err
+	}
+	if len(p.held) <= maxEarlier {
+		return nil
+	}
+	return c.shortenHistory(ctx, tx, next)
 }
 
 // storeStagedClaims stores the plan of a staged table.
@@ -226,12 +265,12 @@ func (c *Catalog) storeStagedClaims(ctx context.Context, tx *database.Tx, p *cla
 	if _, err := lockNamespace(ctx, tx, p); err != nil {
 		return err
 	}
-	if err := tx.DeleteClaims(ctx, p.replaced...); err != nil {
+	if err := c.endClaims(ctx, tx, p); err != nil {
 		return err
 	}
 	return c.putClaims(ctx, tx, database.Claim{
 		OwnerID: uuid.NewString(), Kind: database.Table, State: database.Staged, Namespace: p.id.namespace, Name: p.id.name,
-		Principal: principalID(ctx), ReviewAt: c.config.Now().Add(reviewDelay).UnixMilli(),
+		Principal: principalID(ctx), ReviewAt: c.nextReview(),
 	}, nil, p.current, nil)
 }
 
@@ -248,11 +287,16 @@ func (c *Catalog) putClaims(ctx context.Context, tx *database.Tx, owner database
 			audit.Folders(ctx, f.Location)
 		}
 		claim.Path, claim.Location, claim.Purpose = f.Path, f.Location, f.Purpose
-		if !isCurrent {
-			claim.State = database.Earlier
-		}
 		if j := stored.index(f.Location); j >= 0 {
 			claim.ID = stored[j].ID
+		}
+		if !isCurrent {
+			if claim.State = database.Earlier; !isEffective(f) {
+				claim.State = f.State
+			}
+			if claim.ID != "" && claim.State == f.State { // the row would not change
+				continue
+			}
 		}
 		var err error
 		if c.deservesClaim(claim) {
@@ -270,38 +314,10 @@ func (c *Catalog) putClaims(ctx context.Context, tx *database.Tx, owner database
 // deservesClaim returns false for an earlier metadata file. It also returns false for a folder that would keep everybody out of the
 // warehouse, unless it is a current location.
 func (c *Catalog) deservesClaim(claim database.Claim) bool {
-	if c.containsWarehouse(claim) {
+	if c.containsWarehouse(claim) && isEffective(claim) {
 		return claim.State == database.Current && claim.Purpose == database.ForLocation
 	}
 	return claim.Purpose != database.ForFile || claim.State != database.Earlier
-}
-
-// keepClaimsOfDropped marks the claims of an entry as dropped. Call it before the entry is deleted.
-func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry, purges bool) error {
-	held, err := c.heldFolders(ctx, &tx.Reader, e, nil)
-	if err != nil {
-		return err
-	}
-	above, err := tx.ClaimsAbove(ctx, held.paths()...)
-	if err != nil {
-		return err
-	}
-	// A job that creates and drops the same table each day would add a claim each day.
-	repeated := slices.DeleteFunc(above, func(o database.Claim) bool {
-		return o.State != database.Dropped || !isOwnedBy(o, id) || o.Kind != e.Kind || held.index(o.Location) < 0
-	})
-	if err := tx.DeleteClaims(ctx, repeated...); err != nil {
-		return err
-	}
-	stored := slices.DeleteFunc(slices.Clone(held), func(f database.Claim) bool { return f.ID == "" })
-	owner := database.Claim{
-		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.namespace, Name: id.name,
-		ReviewAt: c.config.Now().Add(reviewDelay).UnixMilli(),
-	}
-	if !purges {
-		owner.UUID = e.UUID
-	}
-	return c.putClaims(ctx, tx, owner, stored, held, nil)
 }
 
 func isOwnedBy(claim database.Claim, id identifier) bool {

@@ -74,11 +74,12 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 			if len(forgotten) == 1 { // as while a node of that release runs
 				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/second/data")))
 			}
+			c.expect(200, "", "owner", "/owner/tables/t", "") // nobody has checked its write.data.path yet
 			for range 2 {
+				c.check(c.catalog.RecordFolders(t.Context()))
 				if got := c.expect(200, "write", "owner", "/owner/tables/t", "").prefixes(w); got != "/data /first /second" {
 					t.Errorf("without %s: credentials for %s", forgotten, got)
 				}
-				c.check(c.catalog.RecordFolders(t.Context()))
 			}
 			for _, folder := range []string{"/first/data", "/second/data", "/data", "/view/new", "/owner/new"} {
 				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+folder)))
@@ -88,7 +89,7 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 		c.bucket.fail(errUnreachable)
 		c.check(c.catalog.RecordFolders(t.Context()))
 		c.bucket.fail(nil)
-		c.runUntil(func() bool { return c.countClaims("purpose = 'data'") == 1 })
+		c.runUntil(func() bool { return c.countClaims("purpose = 'data' AND state = 'current'") == 1 })
 		// An earlier release drops a table and leaves its claims.
 		_, err := c.config.DB.ExecContext(t.Context(), "DELETE FROM iceberg_tables WHERE name = 't'")
 		c.check(err)
@@ -111,7 +112,7 @@ func TestFoldersOfDeniedFile(t *testing.T) {
 	c.check(c.catalog.RecordFolders(t.Context()))
 	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will try again") })
 	c.bucket.fail(nil)
-	c.runUntil(func() bool { return c.countClaims("purpose = 'data'") == 1 })
+	c.runUntil(func() bool { return c.countClaims("purpose = 'data' AND state = 'current'") == 1 })
 }
 
 func (c tenants) countClaims(where string) int {
@@ -157,10 +158,9 @@ func TestClaimsEnd(t *testing.T) {
 	}
 	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/reused")))
 	c.finishPurges()
-	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own", inFolder(w+"/reused")))
+	c.after(62*time.Minute).expect(200, "write", "stranger", "/stranger/tables", newTable("own", inFolder(w+"/reused")))
 
-	c.config.Now = func() time.Time { return time.Now().Add(25 * time.Hour) }
-	c = c.start()
+	c = c.after(25 * time.Hour)
 	c.runUntil(func() bool { return c.countClaims("review_at > 0") == 0 })
 	if n := c.countClaims("state <> 'current'"); n != 2 {
 		t.Errorf("%d claims remain, not those on failed and daily", n)

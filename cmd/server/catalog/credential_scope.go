@@ -39,7 +39,13 @@ func (c *Catalog) storageOf(ctx context.Context, r *database.Reader, id identifi
 	} else {
 		own = p.held
 	}
-	current, earlier := c.foldersForCredentials(c.foldersOf(file), own)
+	named := c.foldersOf(file)
+	if p.base != nil { // a property from an earlier release can name a folder that the table has not got
+		named = slices.DeleteFunc(named, func(f database.Claim) bool {
+			return f.Purpose != database.ForLocation && c.isolates(f.Path) && !own.contains(f.Path)
+		})
+	}
+	current, earlier := c.foldersForCredentials(named, own)
 	if earlier, access, err = c.limitBySharing(ctx, r, p, own, current, earlier, access); err != nil {
 		return Storage{}, err
 	}
@@ -95,13 +101,15 @@ func (c *Catalog) limitBySharing(
 	if err != nil {
 		return nil, noAccess, err
 	}
-	others = slices.DeleteFunc(others, func(o database.Claim) bool { return isOfNamespace(o) || p.isOwn(o) })
+	others = slices.DeleteFunc(others, func(o database.Claim) bool { return isOfNamespace(o) || p.isOwn(o) || !isEffective(o) })
+	// A dropped table gets no new credentials, because they would outlast the reservation of its folders.
+	inUse := folderList(slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.State == database.Dropped }))
 	for _, f := range current {
 		if !c.isolates(f.Path) {
 			continue
 		}
 		// Somebody with keys of the storage has changed the metadata file, or a replayed table has lost its folder.
-		if !own.contains(f.Path) && (p.base != nil || !folderList(others).contains(f.Path)) {
+		if !own.contains(f.Path) && (p.base != nil || !inUse.contains(f.Path)) {
 			return nil, noAccess, fault.New(fault.Forbidden, "Not authorized to use %s: the table has no claim on it", f.Location)
 		}
 		if access, err = c.accessToFolder(ctx, f, others, access); err != nil {

@@ -46,6 +46,9 @@ func (s Storage) CredentialsPath() string {
 func (s Storage) allFolders() []string { return append([]string{s.Location}, s.Folders...) }
 
 // Credentials issues storage credentials. Vend must be safe for concurrent use.
+//
+// After a table is gone, its folders stay reserved for its namespace until the credentials have expired. The catalog assumes a
+// lifetime of 12 hours, unless the type has the method Lifetime() time.Duration.
 type Credentials interface {
 	// Vend returns credentials for a table's files. runtime.Principal returns the
 	// principal of the request. The credentials are sent to the client and not stored.

@@ -75,7 +75,7 @@ func (c *Catalog) runOrPostponeDeletion(ctx context.Context, d *database.Deletio
 	switch d.Kind {
 	case database.DeleteFile:
 		err = c.deleteMetadataFile(ctx, d.Location)
-	case database.DeleteTable:
+	case database.DeleteTable, database.DeleteTableBesideDropped:
 		err = c.purgeTable(ctx, d)
 	default:
 		err = fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
@@ -126,8 +126,9 @@ func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 			slog.String("location", metadataLocation))
 		return nil
 	}
+	by := deleter{location: identity.Location, purgeID: d.ID, mayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
 	return purge.Table(ctx, file.table, c.files.IO(ctx), func(useless []string) error {
-		useless, err := c.filterDeletable(ctx, c.db.Read(), deleter{location: identity.Location, purgeID: d.ID}, useless)
+		useless, err := c.filterDeletable(ctx, c.db.Read(), by, useless)
 		if err != nil {
 			return err
 		}

@@ -205,7 +205,7 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 			if !isSameVersion(p.base, e) {
 				return tx.Restart()
 			}
-			if err := tx.DeleteClaims(ctx, p.replaced...); err != nil {
+			if err := c.endClaims(ctx, tx, p); err != nil {
 				return err
 			}
 		}

@@ -113,10 +113,10 @@ func (c *Catalog) hasFiles(ctx context.Context, claim database.Claim, ignore fun
 	return err == nil, err
 }
 
-// isAbandoned reports whether a claim belongs to a dropped table or view whose files are gone.
+// isAbandoned reports whether a claim belongs to a dropped table or view whose files are gone, or was released.
 func (c *Catalog) isAbandoned(ctx context.Context, claim database.Claim) (bool, error) {
 	if claim.State != database.Dropped {
-		return false, nil
+		return claim.State == database.Released, nil
 	}
 	found, err := c.hasFiles(ctx, claim, nil)
 	return !found && err == nil, err

@@ -56,6 +56,38 @@ func (l folderList) index(location string) int {
 	return slices.IndexFunc(l, func(f database.Claim) bool { return f.Location == location })
 }
 
+// held returns the folders that their owner may use.
+func (l folderList) held() folderList {
+	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return !isEffective(f) })
+}
+
+// stored returns the folders that have a row in the database.
+func (l folderList) stored() folderList {
+	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return f.ID == "" })
+}
+
+func (l folderList) inState(state database.ClaimState) folderList {
+	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return f.State != state })
+}
+
+// version returns the newest version of the owner that the claims reflect, or 0 if its metadata was never read.
+func (l folderList) version() (version int64) {
+	for _, f := range l {
+		version = max(version, f.Version)
+	}
+	return version
+}
+
+// isEffective reports whether a claim gives its owner a folder, and protects the files in it.
+func isEffective(claim database.Claim) bool {
+	return keepsOthersOut(claim) && claim.State != database.Released
+}
+
+// keepsOthersOut reports whether a claim can keep a new table or view out of its folder.
+func keepsOthersOut(claim database.Claim) bool {
+	return claim.State != database.Unchecked && claim.State != database.Refused
+}
+
 func (l folderList) paths() []string {
 	paths := make([]string, len(l))
 	for i, f := range l {
@@ -130,23 +162,28 @@ func (c *Catalog) containsWarehouse(folder database.Claim) bool {
 	return err == nil && database.IsWithin(warehouse, folder.Path)
 }
 
-// heldFolders returns the claims of an entry, and the folders that a node without claims has given it. file is the entry's
-// metadata file, or nil if it was not read.
+// heldFolders returns the folders that an entry may use. file is the entry's metadata file, or nil if it was not read.
 func (c *Catalog) heldFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *metadataFile) (folderList, error) {
+	known, err := c.knownFolders(ctx, r, e, file)
+	return known.held(), err
+}
+
+// knownFolders returns the claims of an entry, and the folders that a node without claims has given it. Such a node has checked
+// only locations. So the other folders in the metadata file are database.Unchecked.
+func (c *Catalog) knownFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *metadataFile) (folderList, error) {
 	claims, err := r.ClaimsOf(ctx, e.ID)
-	if err != nil || len(claims) > 0 && claims[0].Version == e.Version {
-		return claims, err
+	known := folderList(claims)
+	if err != nil || len(known) > 0 && known.version() == e.Version {
+		return known, err
 	}
-	held, wasRead := folderList(claims), len(claims) > 0 && claims[0].Version > 0
 	location, err := r.LocationOf(ctx, e)
 	if err != nil {
 		return nil, err
 	}
-	if file != nil && strings.HasSuffix(file.metadataLocation, metadataSuffix) { // a client may have replaced any other file
-		for _, f := range c.foldersOf(*file) {
-			if f.Purpose != database.ForLocation || location == "" || location == f.Path {
-				held = c.addFolder(held, f.Location, f.Purpose)
-			}
+	isTrusted := file != nil && strings.HasSuffix(file.metadataLocation, metadataSuffix) // a client may have replaced any other file
+	if isTrusted {
+		if resolved, _ := c.files.Resolve(file.location); location == "" || location == resolved {
+			known = c.addFolder(known, file.location, database.ForLocation)
 		}
 	}
 	earlier, err := r.EarlierLocations(ctx, e)
@@ -154,58 +191,52 @@ func (c *Catalog) heldFolders(ctx context.Context, r *database.Reader, e *databa
 		return nil, err
 	}
 	for _, row := range append(earlier, database.Folders{Location: location}) {
-		if !slices.Contains(held.paths(), row.Location) {
-			held = c.addFolder(held, row.Location, database.ForLocation)
+		if !slices.Contains(known.paths(), row.Location) {
+			known = c.addFolder(known, row.Location, database.ForLocation)
 		}
 	}
-	if file != nil && !wasRead { // not all releases have stored the earlier locations
-		if held, err = c.addOwnLoggedFolders(ctx, r, held, e, *file); err != nil {
-			return nil, err
-		}
+	if isTrusted {
+		known = c.addUncheckedFolders(known, *file)
 	}
-	if resolved, err := c.files.Resolve(e.MetadataLocation); err == nil && !held.contains(resolved) {
-		held = c.addFolder(held, e.MetadataLocation, database.ForFile)
+	if resolved, err := c.files.Resolve(e.MetadataLocation); err == nil && !known.held().contains(resolved) {
+		known = c.addFolder(known, e.MetadataLocation, database.ForFile)
 	}
-	return held, nil
+	return known, nil
 }
 
-// addOwnLoggedFolders is addLoggedFolders without the folders of the table that an entry is a copy of.
-func (c *Catalog) addOwnLoggedFolders(ctx context.Context, r *database.Reader, l folderList, e *database.Entry, file metadataFile) (folderList, error) {
-	for _, f := range c.addLoggedFolders(slices.Clone(l), file)[len(l):] {
-		claims, err := c.claimsAbove(ctx, r, f.Path)
-		if err != nil {
-			return nil, err
-		}
-		isOfOriginal := false
-		for _, claim := range claims {
-			other, err := r.EntryByID(ctx, claim.OwnerID)
-			if err != nil {
-				return nil, err
-			}
-			isOfOriginal = isOfOriginal || other != nil && other.ID != e.ID && strings.EqualFold(other.UUID, e.UUID)
-		}
-		if !isOfOriginal {
-			l = append(l, f)
+// addUncheckedFolders appends the folders in the properties and in the log of a metadata file.
+func (c *Catalog) addUncheckedFolders(known folderList, file metadataFile) folderList {
+	count := len(known)
+	for _, f := range c.foldersOf(file) {
+		if f.Purpose == database.ForData || f.Purpose == database.ForMetadata {
+			known = c.addFolder(known, f.Location, f.Purpose)
 		}
 	}
-	return l, nil
+	if known.version() == 0 { // not all releases have stored the earlier locations
+		known = c.addLoggedFolders(known, file)
+	}
+	for i := count; i < len(known); i++ {
+		known[i].State = database.Unchecked
+	}
+	return known
 }
 
-// claimsAbove returns the claims of tables and views that contain one of the resolved paths.
+// claimsAbove returns the effective claims of tables and views that contain one of the resolved paths.
 func (c *Catalog) claimsAbove(ctx context.Context, r *database.Reader, paths ...string) ([]database.Claim, error) {
 	claims, err := r.ClaimsAbove(ctx, paths...)
 	if err != nil {
 		return nil, err
 	}
-	return c.addUnrecordedClaims(ctx, r, slices.DeleteFunc(claims, isOfNamespace), paths)
+	return c.addUnrecordedClaims(ctx, r, slices.DeleteFunc(folderList(claims).held(), isOfNamespace), paths)
 }
 
-// claimsAround returns the claims that overlap with one of the resolved paths, also those of namespaces.
+// claimsAround returns the effective and the released claims that overlap with one of the resolved paths, also those of namespaces.
 func (c *Catalog) claimsAround(ctx context.Context, r *database.Reader, paths ...string) ([]database.Claim, error) {
 	claims, err := r.ClaimsAround(ctx, paths...)
 	if err != nil {
 		return nil, err
 	}
+	claims = slices.DeleteFunc(claims, func(o database.Claim) bool { return !keepsOthersOut(o) })
 	return c.addUnrecordedClaims(ctx, r, claims, paths)
 }
 

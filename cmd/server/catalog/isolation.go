@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
@@ -20,10 +21,11 @@ import (
 //   - No folder contains the warehouse or the folder of a namespace, because credentials would cover future tables.
 //   - A folder in that of a namespace needs the right to create a table there.
 //   - A folder with files but without an owner needs rights on the root namespace.
+//   - A folder that a table has lost stays reserved for its namespace until the last credentials for it have expired.
 
 // isolates reports whether these rules apply to a location.
 func (c *Catalog) isolates(location string) bool {
-	return c.config.Credentials != nil && c.authorizer != nil && !files.IsLocal(location)
+	return c.authorizer != nil && c.vends(location)
 }
 
 // authorizeFolders returns an error unless the principal may add folders to a plan.
@@ -66,7 +68,7 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 	p.checked, p.seen = append(p.checked, f), append(p.seen, around...)
 	hasOwner := false
 	for _, other := range around {
-		if isOfNamespace(other) || p.base != nil && other.OwnerID == p.base.ID {
+		if isOfNamespace(other) {
 			continue
 		}
 		counts, err := c.authorizeSharing(ctx, p, f, other)
@@ -86,19 +88,28 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 	if err := c.authorizeInNamespaceFolder(ctx, p.id, p.file.kind, f, around); err != nil {
 		return err
 	}
-	return c.authorizeFilesWithoutOwner(ctx, f)
+	if err = c.authorizeFilesWithoutOwner(ctx, f); fault.Is(err, fault.Forbidden) {
+		// A concurrent request may have claimed the folder, and its client may have written the files since.
+		if latest, _ := c.claimsAround(ctx, r, f.Path); len(claimsExcept(latest, around)) > 0 {
+			return c.authorizeIsolatedFolder(ctx, r, p, f)
+		}
+	}
+	return err
 }
 
 // authorizeSharing returns an error unless a folder may overlap with the claim of another table or view. The result is false
 // for a claim whose files are gone.
 func (c *Catalog) authorizeSharing(ctx context.Context, p *claimPlan, f, other database.Claim) (counts bool, err error) {
 	if p.isOwn(other) {
-		return true, nil
+		return !slices.Contains(p.abandoned, other.ID), nil
 	}
-	if other.State == database.Dropped && !slices.Contains(p.withFiles, other.Location) {
-		if empty, err := c.isAbandoned(ctx, other); empty || err != nil {
-			p.replaced = append(p.replaced, other)
+	if other.State == database.Released || other.State == database.Dropped && !slices.Contains(p.withFiles, other.Location) {
+		empty, err := c.isAbandoned(ctx, other)
+		if err != nil {
 			return false, err
+		}
+		if empty {
+			return false, c.replaceAbandoned(p, f, other)
 		}
 		p.withFiles = append(p.withFiles, other.Location)
 	}
@@ -114,6 +125,16 @@ func (c *Catalog) authorizeSharing(ctx context.Context, p *claimPlan, f, other d
 		return false, otherNamespaceError(f, other)
 	}
 	return true, nil
+}
+
+// replaceAbandoned lets a plan end a claim without files, unless credentials of another namespace still reach the folder.
+func (c *Catalog) replaceAbandoned(p *claimPlan, f, other database.Claim) error {
+	if until, isReserved := c.reservedUntil(other); isReserved && !slices.Equal(other.Namespace, p.id.namespace) {
+		return fault.New(fault.Forbidden, "Not authorized to use %s before %s: until then, the credentials of another namespace for %s can reach it",
+			f.Location, until.UTC().Format(time.RFC3339), describeOwner(other))
+	}
+	p.replaced, p.abandoned = append(p.replaced, other), append(p.abandoned, other.ID)
+	return nil
 }
 
 // succeeds reports whether the table of a plan takes over the files of a staged or dropped table.
@@ -215,6 +236,8 @@ func describeOwner(claim database.Claim) string {
 		owner = "a staged table"
 	case claim.State == database.Dropped:
 		owner = "a dropped table or view"
+	case claim.State == database.Released:
+		owner = "a former folder of a table"
 	case isOfNamespace(claim):
 		owner = "another namespace"
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/generated"
@@ -24,6 +25,8 @@ func (accessAsSecret) Vend(_ context.Context, s catalog.Storage) ([]generated.St
 	}
 	return issued, nil
 }
+
+func (accessAsSecret) Lifetime() time.Duration { return time.Hour }
 
 func (accessAsSecret) Check(s catalog.Storage) error {
 	if len(s.Folders) > 4 {
@@ -73,6 +76,12 @@ func (c tenants) start() tenants {
 		},
 	})
 	return c
+}
+
+// after returns a node whose clock is ahead.
+func (c tenants) after(d time.Duration) tenants {
+	c.config.Now = func() time.Time { return time.Now().Add(d) }
+	return c.start()
 }
 
 // withoutCredentials returns a node that issues no credentials, and therefore accepts overlaps.

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -35,8 +36,12 @@ func (c *Catalog) folderForNewTables(ctx context.Context, r *database.Reader, na
 	if namespaceLocation(n) != "" || !c.isolates(folder) {
 		return folder, nil
 	}
-	claims, err := c.claimsAbove(ctx, r, c.addFolder(nil, folder, database.ForLocation).paths()...)
-	if len(claims) > 0 || len(folder) > len(c.config.Warehouse)+maxIsolatedFolder {
+	paths := c.addFolder(nil, folder, database.ForLocation).paths()
+	claims, err := r.ClaimsAbove(ctx, paths...)
+	if err == nil { // unlike claimsAbove, this keeps the released claims
+		claims, err = c.addUnrecordedClaims(ctx, r, slices.DeleteFunc(claims, isOfNamespace), paths)
+	}
+	if slices.ContainsFunc(claims, keepsOthersOut) || len(folder) > len(c.config.Warehouse)+maxIsolatedFolder {
 		return c.config.Warehouse, err
 	}
 	return folder, err

@@ -18,7 +18,11 @@ import (
 // folder that another table or view has claimed. It does not know files that an entry has elsewhere.
 
 // deleter is the table whose files are deleted. It has the ID of its entry for a commit, or that of the deletion for a purge.
-type deleter struct{ location, entryID, purgeID string }
+type deleter struct {
+	location, entryID, purgeID string
+	// mayWriteDropped is true for a purge of the kind database.DeleteTableBesideDropped.
+	mayWriteDropped bool
+}
 
 // filterDeletable returns the files that may be deleted with a table: they are in its
 // location, and belong to no other table or view. It logs the remaining files.
@@ -40,6 +44,11 @@ func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, d del
 	var foreign folderList
 	for _, claim := range claims {
 		if claim.OwnerID == d.entryID || !c.protects(claim, own) {
+			continue
+		}
+		if yields, err := c.yieldsTo(ctx, claim, d); err != nil {
+			return nil, err
+		} else if yields {
 			continue
 		}
 		if file := c.metadataOfSuccessor(ctx, r, claim, d.purgeID); file != "" {
@@ -74,6 +83,45 @@ func (c *Catalog) protects(claim database.Claim, location string) bool {
 		return claim.UUID != "" && c.hasAuthorizer.Load() // without rights, the sender could register and purge that table too
 	}
 	return true
+}
+
+// yieldsTo reports whether a table may delete its files in a folder that the owner of a claim has left. The claim only guards
+// against forged metadata, and a principal that may write its owner needs no forgery.
+func (c *Catalog) yieldsTo(ctx context.Context, claim database.Claim, d deleter) (bool, error) {
+	if d.purgeID != "" {
+		return d.mayWriteDropped && claim.State == database.Dropped, nil
+	}
+	if claim.State != database.Dropped && claim.State != database.Earlier {
+		return false, nil
+	}
+	access, err := c.accessToClaim(ctx, claim)
+	return access == writeAccess, err
+}
+
+// kindOfPurge returns the kind of deletion for the purge of a table. The purge runs without a principal, so the drop checks the
+// rights on other tables in the same folder.
+func (c *Catalog) kindOfPurge(ctx context.Context, r *database.Reader, e *database.Entry) (string, error) {
+	if c.authorizer == nil {
+		return database.DeleteTable, nil
+	}
+	location, err := r.LocationOf(ctx, e)
+	if err != nil || location == "" {
+		return database.DeleteTable, err
+	}
+	around, err := c.claimsAround(ctx, r, location)
+	kind := database.DeleteTable
+	for _, other := range around {
+		if isOfNamespace(other) || other.OwnerID == e.ID || !isEffective(other) || !c.protects(other, location) {
+			continue
+		}
+		if access, err := c.accessToClaim(ctx, other); access < writeAccess { // also for a live table, which may be dropped before the purge
+			return database.DeleteTable, err
+		}
+		if other.State == database.Dropped {
+			kind = database.DeleteTableBesideDropped
+		}
+	}
+	return kind, err
 }
 
 // metadataOfSuccessor returns the resolved metadata file of a claim's owner, if that table and all its snapshots are newer than a purge.

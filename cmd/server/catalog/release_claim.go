@@ -7,8 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
+
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
 // releaseAttempts limits how often ReleaseClaim checks a table that gets commits during the check.
@@ -18,6 +22,8 @@ var errChangedDuringCheck = errors.New("the table has changed during each check:
 
 // ReleaseClaim ends a claim of a staged or dropped table, or on an earlier folder, and returns it. The argument is the ID of the
 // claim, or a folder with only one such claim. ReleaseClaim deletes no file and checks no right: it is for administrators.
+//
+// The folder stays reserved for the table's namespace until the last credentials for it have expired. A second call ends that too.
 func (c *Catalog) ReleaseClaim(ctx context.Context, idOrFolder string) (claim database.Claim, err error) {
 	if claim, err = c.findReleasable(ctx, c.db.Read(), idOrFolder); err != nil {
 		return claim, err
@@ -55,10 +61,20 @@ func (c *Catalog) releaseIfUnused(ctx context.Context, finder outside.HistoryFin
 		if _, err := c.findReleasable(ctx, &tx.Reader, claim.ID); err != nil { // the table may have returned to the folder
 			return err
 		}
-		if err := tx.RemoveEarlierLocation(ctx, claim.OwnerID, claim.Path); err != nil { // heldFolders would restore the claim
+		if err := tx.RemoveEarlierLocation(ctx, claim.OwnerID, claim.Path); err != nil { // knownFolders would restore the claim
 			return err
 		}
-		return tx.DeleteClaims(ctx, claim)
+		if err := tx.DeleteClaims(ctx, claim); err != nil || !isEffective(claim) || claim.Kind != database.Table || files.IsLocal(claim.Path) {
+			return err
+		}
+		if claim.IsLive() {
+			claim.ReviewAt = c.nextReview()
+		}
+		if claim.ReviewAt == 0 { // the review has passed, so all credentials have expired
+			return nil
+		}
+		claim.ID, claim.OwnerID, claim.State = "", uuid.NewString(), database.Released
+		return tx.PutClaim(ctx, claim)
 	})
 }
 
@@ -70,6 +86,9 @@ func (c *Catalog) findReleasable(ctx context.Context, r *database.Reader, idOrFo
 	} else {
 		claims, err = r.ClaimsAbove(ctx, folder)
 		claims = slices.DeleteFunc(claims, func(claim database.Claim) bool { return claim.Path != folder })
+		if held := folderList(claims).held(); slices.ContainsFunc(held, func(o database.Claim) bool { return o.State != database.Current }) {
+			claims = held // the reservation from an earlier call is no second candidate
+		}
 	}
 	if err != nil {
 		return database.Claim{}, err
@@ -103,17 +122,8 @@ func (c *Catalog) checkUnused(ctx context.Context, finder outside.HistoryFinder,
 	if err != nil {
 		return err
 	}
-	remaining := folderList(slices.DeleteFunc(claims, func(other database.Claim) bool { return other.ID == claim.ID }))
-	place := func(location string) outside.Place {
-		switch resolved, err := c.files.Resolve(location); {
-		case err != nil:
-			return outside.OtherStore
-		case database.IsWithin(resolved, claim.Path) && !remaining.contains(resolved):
-			return outside.Uncovered
-		}
-		return outside.Covered
-	}
-	file, err := finder.Find(ctx, t, outside.Scope{Name: strings.Join(remaining.paths(), "\x00"), Place: place, Open: c.files.IO})
+	remaining := folderList(slices.DeleteFunc(claims, func(other database.Claim) bool { return other.ID == claim.ID })).held()
+	file, err := c.findFileIn(ctx, finder, t, claim, remaining)
 	if err != nil {
 		return fmt.Errorf("check whether the table %s still uses %s: %w", ownerName(claim), claim.Location, err)
 	}
@@ -121,6 +131,20 @@ func (c *Catalog) checkUnused(ctx context.Context, finder outside.HistoryFinder,
 		return fmt.Errorf("the table %s still uses %s: rewrite its files and expire the older snapshots, or drop it first", ownerName(claim), file)
 	}
 	return nil
+}
+
+// findFileIn returns a file of any snapshot that is in the folder of a claim and in none of the other folders, or an empty text.
+func (c *Catalog) findFileIn(ctx context.Context, finder outside.HistoryFinder, t *tables.Table, claim database.Claim, others folderList) (string, error) {
+	place := func(location string) outside.Place {
+		switch resolved, err := c.files.Resolve(location); {
+		case err != nil:
+			return outside.OtherStore
+		case database.IsWithin(resolved, claim.Path) && !others.contains(resolved):
+			return outside.Uncovered
+		}
+		return outside.Covered
+	}
+	return finder.Find(ctx, t, outside.Scope{Name: strings.Join(others.paths(), "\x00"), Place: place, Open: c.files.IO})
 }
 
 func ownerName(claim database.Claim) string {

@@ -79,7 +79,11 @@ func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) er
 		if !purge {
 			return nil
 		}
-		return tx.ScheduleDeletion(ctx, database.DeleteTable, e.MetadataLocation, c.config.Now())
+		kind, err := c.kindOfPurge(ctx, &tx.Reader, e)
+		if err != nil {
+			return err
+		}
+		return tx.ScheduleDeletion(ctx, kind, e.MetadataLocation, c.config.Now())
 	})
 	return err
 }

@@ -82,7 +82,7 @@ func keysAbove(paths []string) (keys [][]byte) {
 	return keys
 }
 
-// ClaimsOf returns the claims of an owner, sorted by ID.
+// ClaimsOf returns the claims of an owner, sorted by ID. It omits those of [Tx.ArchiveClaim].
 func (r *Reader) ClaimsOf(ctx context.Context, ownerID string) ([]Claim, error) {
 	return r.selectClaims(ctx, 0, "c.owner_id = ?", ownerID)
 }
@@ -102,14 +102,20 @@ func (r *Reader) NamespaceClaims(ctx context.Context) ([]Claim, error) {
 	return r.selectClaims(ctx, 0, "c.kind = ?", NamespaceKind)
 }
 
+// ClaimsInStates returns the claims that have one of the states. It reads the whole table.
+func (r *Reader) ClaimsInStates(ctx context.Context, states ...ClaimState) ([]Claim, error) {
+	return r.selectClaims(ctx, 0, "c.state IN (?)", bun.List(states))
+}
+
 // selectClaims returns up to limit claims, sorted by ID. A limit of 0 means all.
 func (r *Reader) selectClaims(ctx context.Context, limit int, where string, args ...any) ([]Claim, error) {
 	var rows []claimRow
+	const owner = "REPLACE(c.owner_id, '" + archiveMark + "', '-')"
 	// Subqueries keep the plan independent of the statistics of the other tables.
 	err := r.db.NewSelect().Model(&rows).ColumnExpr("?TableColumns").
-		ColumnExpr("(SELECT e.name FROM iceberg_tables AS e WHERE e.id = c.owner_id) AS live_name").
+		ColumnExpr("(SELECT e.name FROM iceberg_tables AS e WHERE e.id = "+owner+") AS live_name").
 		ColumnExpr("(SELECT n.name FROM iceberg_namespaces AS n WHERE n.id = "+
-			"COALESCE((SELECT e.namespace_id FROM iceberg_tables AS e WHERE e.id = c.owner_id), c.owner_id)) AS live_namespace").
+			"COALESCE((SELECT e.namespace_id FROM iceberg_tables AS e WHERE e.id = "+owner+"), c.owner_id)) AS live_namespace").
 		Where(where, args...).Limit(int64(limit)).Scan(ctx)
 	if err != nil {
 		return nil, r.wrapError("read claims", err)

@@ -24,6 +24,13 @@ const (
 	Staged ClaimState = "staged"
 	// Dropped means that the owner has left the catalog. It can be registered again.
 	Dropped ClaimState = "dropped"
+	// Released means that the claim has ended, but credentials for the folder may still be valid.
+	Released ClaimState = "released"
+	// Unchecked means that the owner's metadata names the folder, and that no release has checked whether the owner may use it.
+	// The claim has no effect.
+	Unchecked ClaimState = "unchecked"
+	// Refused means that an Unchecked claim has failed the check. It has no effect either.
+	Refused ClaimState = "refused"
 )
 
 // Purpose is the reason for a claim.
@@ -52,7 +59,7 @@ type Claim struct {
 	// Path is the folder, from files.Store.Resolve. Location is the same folder as the metadata spells it.
 	Path, Location string
 	// Namespace and Name are the owner's name today, or its last name. They are empty if a node that knows no claims has
-	// dropped the owner.
+	// dropped the owner. If the claim stands for several purged tables, Name has a star in place of their differences.
 	Namespace []string
 	Name      string
 	// UUID is the UUID of a dropped table or view. It is empty if the table is purged.
@@ -106,13 +113,13 @@ func newClaimRow(c Claim) *claimRow {
 
 func (row *claimRow) claim() Claim {
 	c := Claim{
-		ID: row.ID, OwnerID: row.OwnerID, Kind: row.Kind, State: row.State, Purpose: row.Purpose,
+		ID: row.ID, OwnerID: strings.ReplaceAll(row.OwnerID, archiveMark, "-"), Kind: row.Kind, State: row.State, Purpose: row.Purpose,
 		Path: string(row.Path), Location: string(row.Location), Name: cmp.Or(row.LiveName, string(row.Name)),
 		UUID: string(row.UUID), Principal: string(row.Principal), Version: row.Version, ReviewAt: row.ReviewAt,
 	}
 	if namespace := cmp.Or(row.LiveNamespace, string(row.Namespace)); namespace != "" {
 		c.Namespace = strings.Split(namespace, separator)
-	} else {
+	} else if c.IsLive() {
 		c.State = Dropped
 	}
 	return c

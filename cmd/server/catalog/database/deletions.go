@@ -16,6 +16,8 @@ const (
 	DeleteFile = "file"
 	// DeleteTable deletes the metadata file at the location and all files of its table.
 	DeleteTable = "table"
+	// DeleteTableBesideDropped is DeleteTable for a principal that may also write the dropped tables in the same folder.
+	DeleteTableBesideDropped = "beside"
 )
 
 // Deletion is a scheduled deletion of useless files.
@@ -23,7 +25,7 @@ type Deletion struct {
 	bun.BaseModel `bun:"table:iceberg_deletions,alias:d"`
 
 	ID       string `bun:"id,pk"`
-	Kind     string `bun:"what"` // DeleteFile or DeleteTable
+	Kind     string `bun:"what"` // one of the kinds above
 	Location string `bun:"location"`
 	Attempts int    `bun:"attempts"`
 	// DueAt is the time of the next attempt, in milliseconds since 1970.

@@ -11,19 +11,32 @@ import (
 
 // ReleaseClaim opens the catalog for one call of [catalog.Catalog.ReleaseClaim].
 func ReleaseClaim(ctx context.Context, s *settings.Settings, idOrFolder string, log *slog.Logger) (database.Claim, error) {
+	return withCatalog(ctx, s, log, func(c *catalog.Catalog) (database.Claim, error) { return c.ReleaseClaim(ctx, idOrFolder) })
+}
+
+// CheckFolders opens the catalog for one call of [catalog.Catalog.CheckFolders]. Without a role for credentials it does nothing,
+// because the settings may then name only the database.
+func CheckFolders(ctx context.Context, s *settings.Settings, log *slog.Logger) ([]catalog.RefusedFolder, error) {
+	if s.Storage.Vending.Role == "" {
+		return nil, nil
+	}
+	return withCatalog(ctx, s, log, func(c *catalog.Catalog) ([]catalog.RefusedFolder, error) { return c.CheckFolders(ctx) })
+}
+
+func withCatalog[T any](ctx context.Context, s *settings.Settings, log *slog.Logger, use func(*catalog.Catalog) (T, error)) (result T, err error) {
 	db, err := openCatalogDatabase(ctx, s, sqlOptions(s.Catalog.SQL, log))
 	if err != nil {
-		return database.Claim{}, err
+		return result, err
 	}
 	defer db.Close()
 	if err := requireTables(ctx, s, db); err != nil {
-		return database.Claim{}, err
+		return result, err
 	}
 	c, err := catalog.New(catalog.Config{
 		DB: db, Warehouse: warehouseLocation(s), Locations: allowedLocations(s), FileIO: s.Catalog.IO, Logger: log,
 	})
 	if err != nil {
-		return database.Claim{}, err
+		return result, err
 	}
-	return c.ReleaseClaim(ctx, idOrFolder)
+	return use(c)
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"log/slog"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +18,9 @@ func newMigrateCommand(file *string) *cobra.Command {
 		Long: "migrate creates or updates the tables of the catalog in the database of catalog.dsn, and\n" +
 			"those of the idempotency records in the database of idempotency.sql.dsn, or else in the\n" +
 			"catalog's database. Several processes may run it at the same time. With --print it\n" +
-			"prints the SQL and does not connect to a database.",
+			"prints the SQL and does not connect to a database.\n\n" +
+			"With catalog.vending.role, it also checks the folders that tables have named under an\n" +
+			"earlier release, such as write.data.path. It lists those that credentials will not cover.",
 		Example: "  server migrate --catalog.dsn postgres://catalog@db/catalog\n" +
 			"  server migrate --print --catalog.dsn mysql:",
 		Args: cobra.NoArgs,
@@ -29,10 +32,18 @@ func newMigrateCommand(file *string) *cobra.Command {
 			if printOnly {
 				return backend.PrintMigrations(cmd.OutOrStdout(), s)
 			}
-			if err := backend.Migrate(cmd.Context(), s, logging.New(s, cmd.ErrOrStderr())); err != nil {
+			log := logging.New(s, cmd.ErrOrStderr())
+			if err := backend.Migrate(cmd.Context(), s, log); err != nil {
 				return markFailure(err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "the tables are up to date")
+			refused, err := backend.CheckFolders(cmd.Context(), s, log)
+			for _, folder := range refused {
+				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", folder.Location, folder.Owner, folder.Reason)
+			}
+			if err != nil { // a job that migrates often has no keys for the storage
+				log.WarnContext(cmd.Context(), "not all folders were checked; the server checks the rest when it starts", slog.Any("cause", err))
+			}
 			return nil
 		},
 	}

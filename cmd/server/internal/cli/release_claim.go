@@ -18,7 +18,8 @@ func newReleaseClaimCommand(file *string) *cobra.Command {
 			"Name it by the ID in an error, or by its folder if only one such claim has that folder.\n" +
 			"No file is deleted. If the folder overlaps with another table, the readers of that table\n" +
 			"then reach its files. A folder with files of any snapshot of the table is refused.\n" +
-			"The nodes may keep running.",
+			"Other namespaces can use the folder when its last credentials have expired, or after a\n" +
+			"second release-claim. The nodes may keep running.",
 		Example: "  server release-claim --config server.yaml 019b2c6e-79b0-7cc3-98c4-dc0c0c07398f\n" +
 			"  server release-claim --config server.yaml s3://lake/warehouse/orders-2024",
 		Args: cobra.ExactArgs(1),

@@ -1,0 +1,170 @@
+package catalog
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+)
+
+// A move or a drop leaves files behind, so a claim outlives its use. The functions in this file end such claims, and limit the
+// number that one request must read.
+
+const (
+	// reviewDelay is the time after which the claims of a staged or dropped table end if their folders are empty. It is longer
+	// than the lifetime of all credentials.
+	reviewDelay = 24 * time.Hour
+	// longestLifetime is assumed for Credentials that do not report their lifetime.
+	longestLifetime = 12 * time.Hour
+	// expiryMargin covers the clock of the object store, and a load that runs at the same time as a drop.
+	expiryMargin = time.Minute
+
+	// maxEarlier is the number of earlier folders that a request for a table or view reads. Credentials need all folders of a
+	// table, so maxEarlierWithCredentials is more than a policy of S3 can describe.
+	maxEarlier, maxEarlierWithCredentials = 8, 64
+	// maxPurged is the number of claims that the purged tables of a namespace have on one folder.
+	maxPurged = 8
+)
+
+func (c *Catalog) nextReview() int64 { return c.config.Now().Add(reviewDelay).UnixMilli() }
+
+// vends reports whether clients can get credentials for a location.
+func (c *Catalog) vends(location string) bool {
+	return c.config.Credentials != nil && !files.IsLocal(location)
+}
+
+// reservedUntil returns the time at which the last credentials for a dropped or released claim expire, and whether that time is
+// in the future. Until then, these credentials would reach the files of the next table in the folder.
+func (c *Catalog) reservedUntil(claim database.Claim) (until time.Time, isReserved bool) {
+	lifetime := longestLifetime
+	if credentials, ok := c.config.Credentials.(interface{ Lifetime() time.Duration }); ok {
+		lifetime = credentials.Lifetime()
+	}
+	until = time.UnixMilli(claim.ReviewAt).Add(lifetime + expiryMargin - reviewDelay)
+	return until, claim.Kind == database.Table && c.config.Now().Before(until)
+}
+
+// endClaims ends the claims that a plan replaces. A reserved folder stays reserved, unless the plan's own claims protect all of it.
+// Those of a staged table do not, because its principal can take them into another namespace.
+func (c *Catalog) endClaims(ctx context.Context, tx *database.Tx, p *claimPlan) error {
+	for _, claim := range p.replaced {
+		var err error
+		isProtected := (p.current.contains(claim.Path) || p.held.contains(claim.Path)) && (!p.isStaged() || claim.State == database.Staged)
+		if _, isReserved := c.reservedUntil(claim); isReserved && !isProtected {
+			claim.State, claim.OwnerID = database.Released, uuid.NewString() // a registration must not get it back
+			err = tx.PutClaim(ctx, claim)
+		} else {
+			err = tx.DeleteClaims(ctx, claim)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// shortenHistory removes the oldest earlier folders from the claims that the requests for an entry read. Those of a view end,
+// because they have only outdated definitions. Those of a table can have live data, so they are archived and still keep others out.
+func (c *Catalog) shortenHistory(ctx context.Context, tx *database.Tx, e *database.Entry) error {
+	stored, err := tx.ClaimsOf(ctx, e.ID)
+	if err != nil {
+		return err
+	}
+	earlier, limit := folderList(stored).inState(database.Earlier), maxEarlier
+	if slices.ContainsFunc(earlier, func(f database.Claim) bool { return f.Kind == database.Table && c.vends(f.Path) }) {
+		limit = maxEarlierWithCredentials
+	}
+	for _, claim := range earlier[:max(len(earlier)-limit, 0)] {
+		if err := tx.RemoveEarlierLocation(ctx, e.ID, claim.Path); err != nil { // knownFolders would restore the claim
+			return err
+		}
+		above, err := tx.ClaimsAbove(ctx, claim.Path)
+		if err != nil {
+			return err
+		}
+		isArchived := slices.ContainsFunc(above, func(o database.Claim) bool { // the table has been in this folder twice
+			return o.OwnerID == e.ID && o.Location == claim.Location && o.ID != claim.ID
+		})
+		if claim.Kind == database.View || isArchived {
+			err = tx.DeleteClaims(ctx, claim)
+		} else {
+			err = tx.ArchiveClaim(ctx, claim)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keepClaimsOfDropped marks the claims of an entry as dropped. Call it before the entry is deleted.
+func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry, purges bool) error {
+	known, err := c.knownFolders(ctx, &tx.Reader, e, nil)
+	if err != nil {
+		return err
+	}
+	held := known.held()
+	above, err := tx.ClaimsAbove(ctx, held.paths()...)
+	if err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(above, func(o database.Claim) bool {
+		return o.State != database.Dropped || !slices.Equal(o.Namespace, id.namespace) || o.Kind != e.Kind || held.index(o.Location) < 0
+	})
+	// A job that creates and drops the same table each day would add a claim each day.
+	repeated := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Name != id.name })
+	owner := database.Claim{
+		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.namespace, Name: id.name, UUID: e.UUID, ReviewAt: c.nextReview(),
+	}
+	if purges { // only credentials must be kept away from the remains of a purged table
+		owner.UUID, held = "", slices.DeleteFunc(held, func(f database.Claim) bool { return !c.vends(f.Path) })
+	}
+	if err := tx.DeleteClaims(ctx, slices.Concat(repeated, folderList(claimsExcept(known, held)).stored())...); err != nil {
+		return err
+	}
+	for _, f := range held {
+		purged := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Location != f.Location || o.UUID != "" || o.Name == id.name })
+		if err := mergeOldestClaims(ctx, tx, purged); err != nil {
+			return err
+		}
+	}
+	if err := tx.TransferArchivedClaims(ctx, e.ID, owner); err != nil {
+		return err
+	}
+	return c.putClaims(ctx, tx, owner, held.stored(), held, nil)
+}
+
+// mergeOldestClaims makes room for one more claim of a purged table on a folder. A purge leaves the files in a shared folder, so
+// these claims would never end. The merged claim has a name such as "tmp_*", which a rule matches only if it matches all their names.
+func mergeOldestClaims(ctx context.Context, tx *database.Tx, purged []database.Claim) error {
+	if len(purged) < maxPurged {
+		return nil
+	}
+	oldest := purged[:len(purged)-maxPurged+2]
+	merged := oldest[0]
+	merged.ID, merged.OwnerID, merged.Principal = "", uuid.NewString(), "" // a new row, because a concurrent request may replace one of the old rows
+	for _, claim := range oldest[1:] {
+		merged.Name, merged.ReviewAt = commonPattern(merged.Name, claim.Name), max(merged.ReviewAt, claim.ReviewAt)
+	}
+	if err := tx.DeleteClaims(ctx, oldest...); err != nil {
+		return err
+	}
+	return tx.PutClaim(ctx, merged)
+}
+
+// commonPattern returns the common beginning and the common end of two names, with a star between them.
+func commonPattern(a, b string) string {
+	start, end := 0, 0
+	for start < min(len(a), len(b)) && a[start] == b[start] {
+		start++
+	}
+	for start+end < min(len(a), len(b)) && a[len(a)-1-end] == b[len(b)-1-end] {
+		end++
+	}
+	return strings.TrimRight(strings.ToValidUTF8(a[:start], ""), "*") + "*" + strings.TrimLeft(strings.ToValidUTF8(a[len(a)-end:], ""), "*")
+}
