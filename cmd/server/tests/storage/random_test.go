@@ -3,12 +3,14 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -29,12 +31,16 @@ var teams = []string{"red", "green", "blue"}
 type modelTable struct {
 	team, name string
 	// stagedBy is the principal that has staged the table, until a commit creates it.
-	stagedBy string
-	isLive   bool
-	last     response
+	stagedBy         string
+	isLive, isPurged bool
+	last             response
+	// folders and metadataFiles have all that the table has ever had.
+	folders, metadataFiles []string
 }
 
 func (m *modelTable) path() string { return "/v1/namespaces/" + m.team + "/tables/" + m.name }
+
+func (m *modelTable) dataPath() string { return m.last.Metadata.Properties["write.data.path"] }
 
 type modelFile struct {
 	location string
@@ -51,12 +57,17 @@ type randomRun struct {
 	// probes has the results of MinIO by session, method and file.
 	probes map[[3]string]bool
 	counts map[string]int
+	// earlier has all credentials that each team has got. They stay valid for the whole test.
+	earlier map[string][]generated.StorageCredential
+	// given has the folders of the tables that the administrator has moved to another team. Earlier credentials still reach them.
+	given []string
 }
 
 // After any changes by any principals, no new credential reaches a file without the right on its table, and each team reads
-// all files of its tables.
+// all files of its tables. Earlier credentials reach no file that another team writes later.
 func testRandomChanges(t *testing.T, l *lake) {
 	r := &randomRun{lake: l, server: l.start(vendingFlag), random: rand.New(rand.NewPCG(*seed, 0)), probes: map[[3]string]bool{}, counts: map[string]int{}}
+	r.earlier = map[string][]generated.StorageCredential{}
 	for _, team := range teams {
 		r.server.must(200, "POST", "/v1/namespaces", `{"namespace":["`+team+`"]}`)
 	}
@@ -64,9 +75,12 @@ func testRandomChanges(t *testing.T, l *lake) {
 		r.files = append(r.files, &modelFile{location: l.warehouse + folder + "/foreign"})
 		l.put(l.warehouse+folder+"/foreign", []byte("rows"))
 	}
-	changes := []func(){r.create, r.create, r.commitStaged, r.move, r.move, r.rename, r.drop, r.register}
+	changes := []func(){r.create, r.create, r.commitStaged, r.move, r.move, r.rename, r.drop, r.register, r.purge}
 	for step := 0; step < *steps && !t.Failed(); step++ {
 		pick(r, changes)()
+		if step%20 == 10 {
+			r.createInParallel()
+		}
 		for _, m := range r.tables {
 			if m.isLive && (step%10 == 9 || r.random.IntN(8) == 0) {
 				r.checkLoads(m)
@@ -74,10 +88,13 @@ func testRandomChanges(t *testing.T, l *lake) {
 		}
 	}
 	t.Logf("seed %d: %v; %d files, %d probes", *seed, r.counts, len(r.files), len(r.probes))
-	for _, kind := range []string{"create", "stage", "move", "data path", "rename", "register"} {
+	for _, kind := range []string{"create", "stage", "move", "data path", "rename", "register", "parallel", "after purge"} {
 		if r.counts[kind] == 0 || r.counts[kind+" refused"] == 0 && kind != "rename" {
 			t.Errorf("%s was not both allowed and refused", kind)
 		}
+	}
+	if r.counts["shared data path"] == 0 || r.counts["earlier credentials work"] == 0 {
+		t.Error("no data path was shared, or no earlier credential has reached a file of its own team")
 	}
 }
 
@@ -99,6 +116,9 @@ func (r *randomRun) pickFolder() string {
 	if len(r.tables) > 0 && r.random.IntN(4) == 0 {
 		return pick(r, r.tables).last.Metadata.Location + pick(r, []string{"", "", "/data"})
 	}
+	if m := r.pickTable(func(m *modelTable) bool { return m.dataPath() != "" }); m != nil && r.random.IntN(8) == 0 {
+		return m.dataPath()
+	}
 	folder := fmt.Sprint(r.warehouse, pick(r, []string{"", "", "", "/red", "/blue"}), "/", r.random.IntN(3+len(r.files)/3))
 	return folder + pick(r, []string{"", "/a", "/a/b", "/b"})
 }
@@ -110,7 +130,10 @@ func (r *randomRun) pickName() string { return fmt.Sprint("t", r.random.IntN(5))
 
 // send sends a change. The catalog may refuse it, but must not fail.
 func (r *randomRun) send(kind, who, method, path, body string) (_ response, ok bool) {
-	got := r.server.do(method, path, body, "Authorization: Bearer "+who, delegation)
+	return r.judge(kind, who, method, path, body, r.server.do(method, path, body, "Authorization: Bearer "+who, delegation))
+}
+
+func (r *randomRun) judge(kind, who, method, path, body string, got response) (_ response, ok bool) {
 	if testing.Verbose() {
 		r.t.Logf("%s: %s %s %.150s: %d", who, method, path, body, got.status)
 	}
@@ -143,6 +166,60 @@ func (r *randomRun) create() {
 	if got, ok := r.send(kind, who, "POST", "/v1/namespaces/"+m.team+"/tables", newTable(m.name, members...)); ok {
 		r.tables = append(r.tables, m)
 		r.changed(m, who, got)
+	}
+}
+
+// createInParallel creates tables with one data path at the same time, like the threads of dbt. All get the same status.
+func (r *randomRun) createInParallel() {
+	team, folder := pick(r, teams), r.pickFolder()
+	path, first := "/v1/namespaces/"+team+"/tables", len(r.tables)
+	var bodies [4]string
+	var responses [len(bodies)]response
+	var requests sync.WaitGroup
+	for i := range bodies {
+		bodies[i] = newTable(fmt.Sprint("p", first+i), fmt.Sprintf(`"properties":{"write.data.path":%q}`, folder))
+		requests.Go(func() { responses[i] = r.server.do("POST", path, bodies[i], "Authorization: Bearer "+team, delegation) })
+	}
+	requests.Wait()
+	for i, got := range responses {
+		if got.status != responses[0].status {
+			r.t.Errorf("parallel creations got %d %s and %d %s", responses[0].status, responses[0].text, got.status, got.text)
+		}
+		if _, ok := r.judge("parallel", team, "POST", path, bodies[i], got); ok {
+			m := &modelTable{team: team, name: fmt.Sprint("p", first+i), isLive: true}
+			r.tables = append(r.tables, m)
+			r.changed(m, team, got)
+		}
+	}
+}
+
+// purge purges a table. Then a team asks for its location.
+func (r *randomRun) purge() {
+	m := r.pickTable(isLive)
+	if m == nil {
+		return
+	}
+	r.server.must(204, "DELETE", m.path()+"?purgeRequested=true", "", "Authorization: Bearer "+m.team)
+	m.isLive, m.isPurged = false, true
+	// No manifest lists the files of this test, so the test deletes them like a purge: only in the location, and before the next step.
+	location, useless := m.last.Metadata.Location, m.metadataFiles
+	r.files = slices.DeleteFunc(r.files, func(f *modelFile) bool {
+		if f.owner != m || !strings.HasPrefix(f.location, location+"/") {
+			return false
+		}
+		useless = append(useless, f.location)
+		return true
+	})
+	for _, file := range useless {
+		bucket, key := testminio.Split(file)
+		_, err := r.minio.Client.DeleteObject(r.t.Context(), &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
+		check(r.t, err)
+	}
+	next := &modelTable{team: pick(r, teams), name: r.pickName(), isLive: true}
+	who := r.pickPrincipal(next.team)
+	if got, ok := r.send("after purge", who, "POST", "/v1/namespaces/"+next.team+"/tables", newTable(next.name, at(location))); ok {
+		r.tables = append(r.tables, next)
+		r.changed(next, who, got)
 	}
 }
 
@@ -186,9 +263,17 @@ func (r *randomRun) rename() {
 	team, name := pick(r, teams), r.pickName()
 	body := fmt.Sprintf(`{"source":{"namespace":[%q],"name":%q},"destination":{"namespace":[%q],"name":%q}}`, m.team, m.name, team, name)
 	if _, ok := r.send("rename", r.pickPrincipal("admin"), "POST", "/v1/tables/rename", body); ok {
-		m.team, m.name = team, name
+		r.give(m, team, name)
 		r.checkLoads(m)
 	}
+}
+
+// give follows a rename or a registration.
+func (r *randomRun) give(m *modelTable, team, name string) {
+	if team != m.team {
+		r.given = append(r.given, m.folders...)
+	}
+	m.team, m.name = team, name
 }
 
 func (r *randomRun) drop() {
@@ -200,7 +285,7 @@ func (r *randomRun) drop() {
 }
 
 func (r *randomRun) register() {
-	m := r.pickTable(func(m *modelTable) bool { return !m.isLive && m.stagedBy == "" })
+	m := r.pickTable(func(m *modelTable) bool { return !m.isLive && !m.isPurged && m.stagedBy == "" })
 	if m == nil {
 		return
 	}
@@ -210,7 +295,8 @@ func (r *randomRun) register() {
 		if who != "admin" && who != m.team && slices.ContainsFunc(r.files, func(f *modelFile) bool { return f.owner == m }) {
 			r.t.Errorf("%s has registered a table of %s", who, m.team)
 		}
-		m.team, m.name, m.isLive = team, name, true
+		m.isLive = true
+		r.give(m, team, name)
 		r.changed(m, who, got)
 	}
 }
@@ -218,9 +304,12 @@ func (r *randomRun) register() {
 // changed follows a change of a table's folders. It hands over files as the manual describes, checks the credentials, and adds a file.
 func (r *randomRun) changed(m *modelTable, who string, got response) {
 	m.last = got
-	data := got.Metadata.Properties["write.data.path"]
-	if data == "" {
-		data = got.Metadata.Location + "/data"
+	data := cmp.Or(m.dataPath(), got.Metadata.Location+"/data")
+	if m.folders = append(m.folders, got.Metadata.Location, data); got.File != "" {
+		m.metadataFiles = append(m.metadataFiles, got.File)
+	}
+	if slices.ContainsFunc(r.tables, func(o *modelTable) bool { return o != m && o.isLive && o.dataPath() == data }) {
+		r.counts["shared data path"]++
 	}
 	for _, f := range r.files {
 		if o := f.owner; strings.HasPrefix(f.location, got.Metadata.Location+"/") || strings.HasPrefix(f.location, data+"/") {
@@ -230,7 +319,10 @@ func (r *randomRun) changed(m *modelTable, who string, got response) {
 		}
 	}
 	r.checkCredentials(who, got.Credentials)
-	file := &modelFile{fmt.Sprint(data, "/", len(r.files), ".parquet"), m}
+	defer r.remember(who, got.Credentials)
+	r.counts["file"]++
+	file := &modelFile{fmt.Sprint(data, "/", r.counts["file"], ".parquet"), m}
+	r.checkEarlierCredentials(file)
 	if m.isLive {
 		got = r.server.must(200, "GET", m.path(), "", "Authorization: Bearer "+m.team, delegation)
 	}
@@ -238,6 +330,33 @@ func (r *randomRun) changed(m *modelTable, who string, got response) {
 		r.t.Errorf("%s cannot write %s of %s", m.team, file.location, m.path())
 	}
 	r.files = append(r.files, file)
+	if m.isLive {
+		r.remember(m.team, got.Credentials)
+	}
+}
+
+func (r *randomRun) remember(who string, issued []generated.StorageCredential) {
+	if slices.Contains(teams, who) {
+		r.earlier[who] = append(r.earlier[who], issued...)
+	}
+}
+
+// checkEarlierCredentials tries to write a new file with the earlier credentials that match it, and with one other of each team.
+func (r *randomRun) checkEarlierCredentials(f *modelFile) {
+	if slices.ContainsFunc(r.given, func(folder string) bool { return strings.HasPrefix(f.location, folder+"/") }) {
+		return
+	}
+	for _, team := range teams {
+		issued := slices.DeleteFunc(slices.Clone(r.earlier[team]), func(c generated.StorageCredential) bool { return !strings.HasPrefix(f.location, c.Prefix) })
+		switch {
+		case team == f.owner.team:
+			if r.reaches(issued, "PUT", f.location) {
+				r.counts["earlier credentials work"]++
+			}
+		case len(r.earlier[team]) > 0 && r.reaches(append(issued, pick(r, r.earlier[team])), "PUT", f.location):
+			r.t.Errorf("earlier credentials of %s reach %s of %s", team, f.location, f.owner.path())
+		}
+	}
 }
 
 // checkLoads checks the credentials that the team and the reader get for a table.

@@ -1,0 +1,153 @@
+//go:build compat
+
+package compat
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+// Release 865bd0a has accepted any write.data.path. After the upgrade, such a path neither gives a team the files of another team,
+// nor takes that team's credentials away. "server migrate" lists these paths.
+func TestOldDataPaths(t *testing.T) {
+	t.Parallel()
+	old := baselines[slices.IndexFunc(baselines, func(r release) bool { return r.commit == "865bd0a" })]
+	minio := testminio.Start(t)
+	for _, kind := range []string{"sqlite", "postgres"} {
+		t.Run(kind, func(t *testing.T) {
+			l := newTeamLake(t, minio, kind)
+			w := l.warehouse
+			l.migrate(old)
+			oldNode := l.start(old)
+			for _, team := range []string{"sales", "hr"} {
+				l.send(team, "POST", "", `{"namespace":["`+team+`"]}`)
+			}
+			live, dropped, own := w+"/gold/pay/data/1", w+"/archive/leavers/data/1", w+"/own/1"
+			for name, folder := range map[string]string{"pay": "/gold/pay", "leavers": "/archive/leavers"} {
+				l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":%q,"location":%q,%s}`, name, w+folder, schema))
+			}
+			l.send("hr", "DELETE", "/hr/tables/leavers", "")
+			for _, name := range []string{"gold", "archive", "own"} {
+				l.send("sales", "POST", "/sales/tables", fmt.Sprintf(`{"name":%q,"properties":{"write.data.path":%q},%s}`, name, w+"/"+name, schema))
+			}
+			for _, file := range []string{live, dropped, own} {
+				bucket, key := testminio.Split(file)
+				_, err := minio.Client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("rows")})
+				check(t, err)
+			}
+			l.send("sales", "POST", "/sales/tables/own", fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-statistics","snapshot-id":1,`+
+				`"statistics":{"snapshot-id":1,"statistics-path":%q,"file-size-in-bytes":4,"file-footer-size-in-bytes":1,"blob-metadata":[]}}]}`, own))
+			expectAccess := func(when string, hasOwn bool) {
+				t.Helper()
+				got := []bool{l.reaches("hr", "pay", live), l.reaches("sales", "gold", live), l.reaches("sales", "archive", dropped), l.reaches("sales", "own", own)}
+				if want := []bool{true, false, false, hasOwn}; !slices.Equal(got, want) {
+					t.Errorf("%s: the access is %v, not %v", when, got, want)
+				}
+			}
+			expectListed := func() {
+				t.Helper()
+				if out := l.migrate(current); strings.Count(out, "no credentials for") != 2 ||
+					!strings.Contains(out, w+`/gold" of "sales.gold"`) || !strings.Contains(out, w+`/archive" of "sales.archive"`) {
+					t.Errorf("server migrate prints:\n%s", out)
+				}
+			}
+			expectAccess("before the upgrade", false)
+
+			if kind == "sqlite" { // the server migrates it at its start
+				check(t, oldNode.Stop(syscall.SIGTERM))
+			} else {
+				expectListed()
+				expectAccess("on the old node", false)
+			}
+			l.start(current)
+			expectAccess("after the upgrade", true)
+			for _, name := range []string{"gold", "archive", "own"} {
+				l.send("sales", "POST", "/sales/tables/"+name, `{"requirements":[],"updates":[{"action":"set-properties","updates":{"a":"b"}}]}`)
+			}
+			expectAccess("after a commit", true)
+			expectListed()
+			expectAccess("after another check", true)
+		})
+	}
+}
+
+// teamLake is a catalog on MinIO with credentials. The principals sales and hr may do everything in the namespace with their name.
+type teamLake struct {
+	t                      *testing.T
+	minio                  *testminio.Server
+	warehouse, folder, url string
+	flags                  []string
+}
+
+func newTeamLake(t *testing.T, minio *testminio.Server, kind string) *teamLake {
+	l := &teamLake{t: t, minio: minio, warehouse: minio.Bucket(t) + "/w", folder: t.TempDir()}
+	writeFile(t, filepath.Join(l.folder, "tokens"), fmt.Sprintf("%x sales\n%x hr\n", sha256.Sum256([]byte("sales")), sha256.Sum256([]byte("hr"))))
+	writeFile(t, filepath.Join(l.folder, "rules"),
+		`rules: [{principal: sales, actions: ["*"], namespace: sales}, {principal: hr, actions: ["*"], namespace: hr}]`)
+	l.flags = []string{
+		"--listen=127.0.0.1:0", "--catalog.dsn", newDatabase(t, kind), "--catalog.warehouse", l.warehouse, minio.Flag(),
+		"--catalog.vending.role", testminio.Role, "--auth.type=tokens", "--auth.tokens-file=tokens", "--auth.rules-file=rules",
+	}
+	return l
+}
+
+func (l *teamLake) command(r release, args ...string) *exec.Cmd {
+	cmd := command(l.folder, r.program("server"), append(args, l.flags...)...)
+	cmd.Env = []string{"HOME=" + l.folder, "AWS_EC2_METADATA_DISABLED=true"}
+	return cmd
+}
+
+func (l *teamLake) migrate(r release) string { return testproc.Output(l.t, l.command(r, "migrate")) }
+
+// start starts a node. All further requests go to it.
+func (l *teamLake) start(r release) (process *testproc.Process) {
+	l.url, process = testproc.Serve(l.t, l.command(r))
+	return process
+}
+
+// send sends a request below /v1/namespaces, which must succeed, and returns the body of the response.
+func (l *teamLake) send(team, method, path, body string) []byte {
+	l.t.Helper()
+	request, err := http.NewRequestWithContext(l.t.Context(), method, l.url+"/v1/namespaces"+path, strings.NewReader(body))
+	check(l.t, err)
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Authorization", "Bearer "+team)
+	response, err := http.DefaultClient.Do(request)
+	check(l.t, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode >= 300 {
+		l.t.Fatalf("%s %s: %d %s %v", method, path, response.StatusCode, text, err)
+	}
+	return text
+}
+
+// reaches reports whether MinIO lets the credentials for a table read a file. The table must have credentials.
+func (l *teamLake) reaches(team, table, file string) bool {
+	l.t.Helper()
+	var issued generated.LoadCredentialsResponse
+	check(l.t, json.Unmarshal(l.send(team, "GET", "/"+team+"/tables/"+table+"/credentials", ""), &issued))
+	config := issued.StorageCredentials[0].Config
+	client := l.minio.ClientWith(config["s3.access-key-id"], config["s3.secret-access-key"], config["s3.session-token"])
+	bucket, key := testminio.Split(file)
+	_, err := client.HeadObject(l.t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
+	if err != nil && !strings.Contains(err.Error(), "StatusCode: 403") {
+		l.t.Fatal(err)
+	}
+	return err == nil
+}
