@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
 // Checker has the shapes of a spec, prepared for checking requests. It is safe for concurrent use.
@@ -35,6 +37,7 @@ func (c *Checker) shape(name string) *linkedShape { return c.linked()[name] }
 type linkedShape struct {
 	types                 JSONType
 	members               []linkedMember // the required members first
+	names                 gotype.Names   // of members
 	required              int            // the number of required members
 	items, values, nullOr *linkedShape
 	allowsAllStrings      bool
@@ -68,14 +71,7 @@ func (s *linkedShape) orAny() *linkedShape {
 func (s *linkedShape) notNull() *linkedShape { return cmp.Or(s.orAny().nullOr, s.orAny()) }
 
 // memberIndex returns the index of a member, or -1.
-func (s *linkedShape) memberIndex(name []byte) int {
-	for i := range s.members {
-		if s.members[i].name == string(name) {
-			return i
-		}
-	}
-	return -1
-}
+func (s *linkedShape) memberIndex(name []byte) int { return s.names.Index(name) }
 
 func (s Shapes) link() map[string]*linkedShape {
 	linked := make(map[string]*linkedShape, len(s))
@@ -108,6 +104,7 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 			}
 			if l.memberIndex([]byte(name)) < 0 {
 				l.members = append(l.members, linkedMember{name, linked[shape], slices.Contains(s.WriteOnly, name)})
+				l.names.Add(name)
 			}
 		}
 	}

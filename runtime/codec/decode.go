@@ -57,7 +57,8 @@ type decoder struct {
 	// otherCase has the positions of unknown members such as "Name" in a shape that has "name".
 	otherCase []span
 
-	block strings.Builder // see newString
+	block           strings.Builder // see newString
+	optionalStrings []string        // see newOptionalString
 
 	strictness strictness
 	isResponse bool // writeOnly members are not required

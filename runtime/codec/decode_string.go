@@ -24,6 +24,20 @@ func (d *decoder) newString(text []byte) string {
 	return d.block.String()[d.block.Len()-len(text):]
 }
 
+// newOptionalString is like newString, but returns a pointer. The targets of a few such pointers share one allocation.
+// Long strings get their own, so that a short string does not hold them in memory.
+func (d *decoder) newOptionalString(text []byte) *string {
+	if len(text) > stringBlockSize/4 {
+		return new(string(text))
+	}
+	if len(d.optionalStrings) == 0 {
+		d.optionalStrings = make([]string, min(8, 1+d.Remaining()/64))
+	}
+	target := &d.optionalStrings[0]
+	*target, d.optionalStrings = d.newString(text), d.optionalStrings[1:]
+	return target
+}
+
 // isPlainString reports whether the next value is a string, and the shape allows all strings.
 func (d *decoder) isPlainString(s *linkedShape) bool {
 	return (s == nil || s.allowsAllStrings) && d.Peek() == '"'
@@ -35,7 +49,7 @@ func (d *decoder) readPlainString(t *gotype.Type, v reflect.Value) bool {
 	case t.Kind == gotype.String:
 		v.SetString(d.newString(d.Text()))
 	case t.Go == reflect.TypeFor[*string]():
-		v.Set(reflect.ValueOf(new(d.newString(d.Text()))))
+		v.Set(reflect.ValueOf(d.newOptionalString(d.Text())))
 	default:
 		return false
 	}

@@ -155,7 +155,8 @@ func enumCheck(array string) limitCheck {
 		problem = "must be " + listed[0]
 	}
 	return newCheck(0, problem, func(v limitedValue) bool {
-		if spellings[string(v.json)] {
+		// Comparing a few strings is faster than hashing one.
+		if len(listed) <= 8 && slices.Contains(listed, string(v.json)) || spellings[string(v.json)] {
 			return true
 		}
 		form, _ := jsoncodec.AppendCanonical(nil, v.json)

@@ -49,9 +49,8 @@ func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
 // UnmarshalWithFields stores a text in a union, and decodes the holder's fields from it.
 func UnmarshalWithFields[U any](text []byte, union *json.RawMessage, holder *U) error {
 	t, v := describeHolder(holder)
-	asStruct := gotype.Type{Kind: gotype.Struct, Go: t.Go, Fields: t.Fields, Additional: t.Additional}
 	v.SetZero()
-	if err := decodeAs(text, nil, &asStruct, v); err != nil {
+	if err := decodeAs(text, nil, t.AsStruct(), v); err != nil {
 		return err
 	}
 	*union = bytes.Clone(bytes.TrimSpace(text))

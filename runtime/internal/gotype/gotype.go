@@ -43,6 +43,7 @@ type Type struct {
 	Elem *Type
 	// Fields are the fields of a struct that hold a member.
 	Fields []Field
+	names  Names // of Fields
 	// Additional is the map for the undeclared members of a struct, or nil.
 	Additional *Field
 	// Lossless is true for structs and unions of the setting "models: 2". Their last field has the tag models.
@@ -96,14 +97,15 @@ func Of(goType reflect.Type) *Type {
 
 // FieldIndex returns the index of a member in t.Fields, or -1. t may be nil.
 func (t *Type) FieldIndex(name []byte) int {
-	if t != nil {
-		for i := range t.Fields {
-			if own := t.Fields[i].Name; len(own) == len(name) && own[0] == name[0] && own == string(name) { // the first byte saves a call
-				return i
-			}
-		}
+	if t == nil {
+		return -1
 	}
-	return -1
+	return t.names.Index(name)
+}
+
+// AsStruct describes a union with properties next to its variants as a struct that has only these properties.
+func (t *Type) AsStruct() *Type {
+	return &Type{Kind: Struct, Go: t.Go, Fields: t.Fields, names: t.names, Additional: t.Additional}
 }
 
 // describe returns the description of a type. seen is needed because a type may contain itself.
@@ -213,6 +215,7 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 				t.Required |= 1 << len(t.Fields)
 			}
 			t.Fields = append(t.Fields, f)
+			t.names.Add(name)
 		}
 	}
 	if !t.Lossless || t.Additional == nil || t.Additional.Type.Go != RawMap {
