@@ -3,6 +3,7 @@ package matrix
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"testing"
 
 	"github.com/onceberg/onceberg/client"
@@ -28,6 +29,7 @@ type backend struct {
 	compresses bool
 	hasTLS     bool
 	hasHTTP2   bool
+	quota      quota // checked where the token is
 }
 
 func serverBackends(places ...place) (all []backend) {
@@ -38,6 +40,13 @@ func serverBackends(places ...place) (all []backend) {
 			backend{name: string(at) + "-gzip", auth: at, isStock: true, compresses: true})
 	}
 	return all
+}
+
+// withQuotas adds the backends with a quota. Only a guard after the authentication can leave a quota alone.
+func withQuotas(others []backend) []backend {
+	return append(slices.Clone(others),
+		backend{name: "router-limited", auth: onRouter, isStock: true, quota: rateLimit},
+		backend{name: "router-once", auth: onRouter, quota: oneTimeTokens})
 }
 
 var (
@@ -66,16 +75,16 @@ type entry struct {
 }
 
 var entries = []*entry{
-	{name: "echo4", server: onEcho4(protect), control: onEcho4(plain), backends: echoBackends},
+	{name: "echo4", server: onEcho4(protect), control: onEcho4(plain), backends: withQuotas(echoBackends)},
 	{name: "echo4-first", server: onEcho4(protectFirst), control: onEcho4(plain), backends: echoBackends, isAddedFirst: true},
-	{name: "echo5", server: onEcho5(protect), control: onEcho5(plain), backends: echoBackends},
+	{name: "echo5", server: onEcho5(protect), control: onEcho5(plain), backends: withQuotas(echoBackends)},
 	{name: "echo5-first", server: onEcho5(protectFirst), control: onEcho5(plain), backends: echoBackends, isAddedFirst: true},
-	{name: "http", server: onHTTP(protect), control: onHTTP(plain), backends: httpBackends},
+	{name: "http", server: onHTTP(protect), control: onHTTP(plain), backends: withQuotas(httpBackends)},
 	{name: "http-first", server: onHTTP(protectFirst), control: onHTTP(plain), backends: httpBackends, isAddedFirst: true},
 	{name: "echo4-group", server: onEcho4(protectGroup), control: onEcho4(plain), backends: serverBackends(onGroup)},
 	{name: "echo5-group", server: onEcho5(protectGroup), control: onEcho5(plain), backends: serverBackends(onGroup)},
-	{name: "register", server: onEcho4(generatedHandlers), control: onEcho4(plain), backends: serverBackends(onRouter, beforeRouter, inHandler)},
-	{name: "handler", server: onHTTP(protectedHandlers), control: onHTTP(plain), backends: serverBackends(onRouter, inHandler)},
+	{name: "register", server: onEcho4(generatedHandlers), control: onEcho4(plain), backends: withQuotas(serverBackends(onRouter, beforeRouter, inHandler))},
+	{name: "handler", server: onHTTP(protectedHandlers), control: onHTTP(plain), backends: withQuotas(serverBackends(onRouter, inHandler))},
 	{name: "handler-alone", server: onHTTP(generatedHandlers), control: onHTTP(plain), backends: serverBackends(inHandler, onRouter), isInside: true},
 	{name: "echo4-middleware", server: onEcho4(middleware), control: onEcho4(plain), backends: httpBackends, isInside: true},
 	{name: "echo5-middleware", server: onEcho5(middleware), control: onEcho5(plain), backends: httpBackends, isInside: true},

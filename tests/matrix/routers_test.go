@@ -70,6 +70,10 @@ func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) (_ *http.
 	if n.backend.auth != at {
 		return r, true
 	}
+	if refusal := n.charge(r); refusal.status != 0 {
+		refusal.write(w)
+		return r, false
+	}
 	token := r.Header.Get("Authorization")
 	refusal := n.world.Load().authenticate(n, r.Method, token)
 	refusal.write(w)

@@ -35,6 +35,7 @@ type node struct {
 	adoption   adoption
 	guard      *runtime.Guard
 	handler    http.Handler
+	meter      meter
 	hasCrashed atomic.Bool
 	crashed    chan struct{}
 }
@@ -53,7 +54,7 @@ func (s *server) liveNode() *node {
 	if s.node == nil || s.node.hasCrashed.Load() {
 		n := &node{server: s, crashed: make(chan struct{})}
 		n.guard = n.newGuard()
-		n.handler, s.node = s.build(n), n
+		n.handler, s.node = n.withQuota(s.build(n)), n
 	}
 	return s.node
 }

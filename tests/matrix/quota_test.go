@@ -1,0 +1,67 @@
+package matrix
+
+import (
+	"fmt"
+	"net/http"
+	"sync"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// quota is a check that lets each request of a client through exactly once. So it never refuses a request in the
+// control, and each read of the guard that passes it takes something from the client.
+type quota int
+
+const (
+	noQuota       quota = iota
+	rateLimit           // the client sends exactly as many requests as its limit allows
+	oneTimeTokens       // each request has a new token beside its Authorization
+)
+
+const oneTimeHeader = "X-One-Time-Token"
+
+// meter has the state of a node's quota.
+type meter struct {
+	mu     sync.Mutex
+	issued int
+	slots  int
+	tokens map[string]bool
+}
+
+// withQuota grants a slot and a token to each request of a client.
+func (n *node) withQuota(next http.Handler) http.Handler {
+	if n.backend.quota == noQuota {
+		return next
+	}
+	m := &n.meter
+	m.tokens = map[string]bool{}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !runtime.IsGuardRequest(r.Context()) {
+			m.mu.Lock()
+			m.issued, m.slots = m.issued+1, m.slots+1
+			if token := fmt.Sprint(m.issued); n.backend.quota == oneTimeTokens {
+				m.tokens[token] = true
+				r.Header.Set(oneTimeHeader, token)
+			}
+			m.mu.Unlock()
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// charge uses up the slot or the token of a request. It returns the refusal, or the zero reply.
+func (n *node) charge(r *http.Request) reply {
+	m := &n.meter
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch token := r.Header.Get(oneTimeHeader); {
+	case n.backend.quota == rateLimit && m.slots == 0:
+		return retryLater(429)
+	case n.backend.quota == oneTimeTokens && !m.tokens[token]:
+		return refuse(401, "NotAuthorizedException")
+	default:
+		m.slots--
+		delete(m.tokens, token)
+		return reply{}
+	}
+}
