@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	echo4 "github.com/labstack/echo/v4"
+	"github.com/labstack/echo/v4"
 	"github.com/labstack/echo/v4/middleware"
 	echo5 "github.com/labstack/echo/v5"
 
@@ -67,16 +67,33 @@ func TestReadsAreMarked(t *testing.T) {
 	}
 }
 
-type teamContext struct{ echo4.Context }
+func TestRateLimitCanSkipReads(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		e := echo.New()
+		echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
+		e.Use(middleware.RateLimiterWithConfig(middleware.RateLimiterConfig{
+			Store:   middleware.NewRateLimiterMemoryStore(1),
+			Skipper: func(c echo.Context) bool { return runtime.IsGuardRequest(c.Request().Context()) },
+		}))
+		e.Any("/v1/*", echo.WrapHandler(&stubCatalog{}))
+		wantResponse(t, send(e, "DELETE "+tableURL, newKey()), 204, "", false)
+		if got := send(e, "GET "+tableURL, ""); got.Code != http.StatusTooManyRequests {
+			t.Errorf("the second request of the client got %d", got.Code)
+		}
+	})
+}
+
+type teamContext struct{ echo.Context }
 
 // A read skips the middlewares before the guard, but its handler needs what they have put into Echo's context.
 func TestReadsKeepValuesOfEchoContext(t *testing.T) {
 	t.Parallel()
 	var servers []http.Handler
 	for _, hasOwnType := range []bool{false, true} {
-		e := echo4.New()
-		e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
-			return func(c echo4.Context) error {
+		e := echo.New()
+		e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
+			return func(c echo.Context) error {
 				if c.Set("user", "alice"); hasOwnType {
 					c = teamContext{c}
 				}
@@ -84,7 +101,7 @@ func TestReadsKeepValuesOfEchoContext(t *testing.T) {
 			}
 		})
 		echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
-		e.Any("/v1/namespaces/:namespace/tables/:table", func(c echo4.Context) error {
+		e.Any("/v1/namespaces/:namespace/tables/:table", func(c echo.Context) error {
 			if hasOwnType {
 				c = c.(teamContext)
 			}
@@ -109,17 +126,17 @@ func TestReadsKeepValuesOfEchoContext(t *testing.T) {
 
 func TestResponsesOfTheGuardPassMiddlewares(t *testing.T) {
 	t.Parallel()
-	e, key := echo4.New(), newKey()
+	e, key := echo.New(), newKey()
 	var logged []string
-	e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
-		return func(c echo4.Context) error {
+	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c echo.Context) error {
 			err := next(c)
 			logged = append(logged, fmt.Sprint(c.Request().Method, " ", c.Response().Status))
 			return err
 		}
-	}, middleware.CORS(), echo4.WrapMiddleware(onlyAlice(401)))
+	}, middleware.CORS(), echo.WrapMiddleware(onlyAlice(401)))
 	echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
-	e.Any("/v1/*", echo4.WrapHandler(&stubCatalog{}))
+	e.Any("/v1/*", echo.WrapHandler(&stubCatalog{}))
 	for _, c := range []struct {
 		request, token string
 		want           int
@@ -144,9 +161,9 @@ func TestErrorsOfCommitsAreMappedByMiddleware(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const missing = `{"error":{"type":"NoSuchTableException"}}`
 		table, failure := "", error(nil)
-		e := echo4.New()
-		e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
-			return func(c echo4.Context) error {
+		e := echo.New()
+		e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
+			return func(c echo.Context) error {
 				switch err := next(c); {
 				case errors.Is(err, io.EOF):
 					return c.String(404, missing)
@@ -158,8 +175,8 @@ func TestErrorsOfCommitsAreMappedByMiddleware(t *testing.T) {
 			}
 		})
 		echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
-		e.POST(tableURL, func(echo4.Context) error { return failure })
-		e.GET(tableURL, func(c echo4.Context) error {
+		e.POST(tableURL, func(echo.Context) error { return failure })
+		e.GET(tableURL, func(c echo.Context) error {
 			if table == "" {
 				return io.EOF
 			}
@@ -183,9 +200,9 @@ func TestErrorsOfCommitsAreMappedByMiddleware(t *testing.T) {
 func TestProtectTakesOverFromMissingMiddleware(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
-	e, guard, catalog, key := echo4.New(), loggedGuard(t, nil, &log), &stubCatalog{}, newKey()
+	e, guard, catalog, key := echo.New(), loggedGuard(t, nil, &log), &stubCatalog{}, newKey()
 	group := e.Group("/v1")
-	group.POST("/namespaces/n/tables/t", echo4.WrapHandler(catalog))
+	group.POST("/namespaces/n/tables/t", echo.WrapHandler(catalog))
 	group.Use(echov4.Middleware(guard, runtime.IcebergOperations()))
 	echov4.Protect(e, guard)
 	send(e, updateTable, "")

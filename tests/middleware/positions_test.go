@@ -73,8 +73,11 @@ var positions = []position{
 	}},
 	{"echo4, group with Middleware", false, func(guard *runtime.Guard, check middlewareFunc, catalog http.Handler) http.Handler {
 		e := echo4.New()
-		e.Group("/v1", echo4.WrapMiddleware(check), echov4.Middleware(guard, runtime.IcebergOperations())).Any("/*", echo4.WrapHandler(catalog))
+		authenticate := echo4.WrapMiddleware(check)
+		v1 := e.Group("/v1", authenticate)
+		v1.Use(echov4.Middleware(guard, runtime.IcebergOperations()))
 		echov4.Protect(e, guard)
+		v1.Any("/*", echo4.WrapHandler(catalog))
 		return e
 	}},
 	{"echo4, handler", false, func(guard *runtime.Guard, check middlewareFunc, catalog http.Handler) http.Handler {

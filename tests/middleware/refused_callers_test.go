@@ -72,7 +72,9 @@ func TestKeyBelongsToTenant(t *testing.T) {
 			wantResponse(t, send(node, "POST /v1/namespaces", key, c.header, c.first, "Authorization", "alice"), 200, first, true)
 		}
 	}
-	if _, err := runtime.NewGuard(nil, runtime.Config{TenantHeaders: []string{"X-Org: a"}}); err == nil || !strings.Contains(err.Error(), "TenantHeaders") {
+	cfg := runtime.Config{TenantHeaders: []string{"X-Organization"}}
+	cfg.TenantHeaders[0] += ": a"
+	if _, err := runtime.NewGuard(nil, cfg); err == nil || !strings.Contains(err.Error(), "TenantHeaders") {
 		t.Errorf("an invalid name gives %v", err)
 	}
 }
