@@ -111,7 +111,7 @@ func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) 
 		return a, a, false
 	}
 	isSlow, request := time.Since(k.startedAt) > slowAttempt, r.parseCommit()
-	if request != nil && a.classify(true) == resultUnknown {
+	if request != nil && (a.isSilent || a.classify(true) == resultUnknown) {
 		r.rememberTables(k, request)
 	}
 	if request == nil || !request.IsRecognizable() {

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 )
@@ -23,6 +24,7 @@ var situations = map[string]func(*server){
 	},
 	"silent timeout before a commit": func(s *server) {
 		s.send(s.createRequest()).wantTable()
+		<-time.After(10 * time.Minute) // a table as young as the commit could have replaced the commit's table
 		commit := s.commitRequest(1)
 		s.timeoutBefore.Store(true)
 		s.send(commit).want(500, "CommitStateUnknownException")
