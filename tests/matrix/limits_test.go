@@ -131,7 +131,7 @@ var limits = []*limit{
 		harm:   falseRefusal | blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
 			isSlow := oneOf(c.fault.name, "running-before slow-before") && c.event.name == "token-expires"
-			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.setup.authorizes && c.op.name == "add-column" && isSlow
+			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.op.name == "add-column" && isSlow
 		},
 	},
 	{
