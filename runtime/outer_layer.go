@@ -34,11 +34,11 @@ func (g *Guard) wrapServer(server http.Handler) http.Handler {
 
 // serveOuterLayer passes a mutation with an entry point to the server, and returns the status of the server's response.
 func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler) (status int) {
-	if !op.Idempotent {
+	point := entry.Of(r.Context())
+	if !op.Idempotent || point == nil {
 		server.ServeHTTP(w, r)
 		return 0
 	}
-	point := entry.Of(r.Context())
 	r, leave := g.arrive(r, op)
 	defer leave()
 	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, r: r, point: point, coding: w.Header()["Content-Encoding"]}

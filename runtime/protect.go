@@ -93,7 +93,7 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.server.ServeHTTP(w, r)
 	case p.runsOutermost(r, route):
 		p.outermost.ServeHTTP(w, r)
-	case isConfig(route.op):
+	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // these get no entry point
 		p.server.ServeHTTP(w, r)
 	default:
 		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
