@@ -17,6 +17,9 @@ func (s *Store) Base() *bun.DB { return s.pool.DB }
 // SetSkew moves the database's clock by d for this store.
 func (s *Store) SetSkew(d time.Duration) {
 	s.now = fmt.Sprintf("(%s + %d)", nowSQL[s.dialect], d.Milliseconds())
+	if ses := s.firstSession.Load(); ses != nil {
+		ses.texts.Clear()
+	}
 }
 
 // Now returns the time of the database.

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
@@ -15,7 +16,8 @@ import (
 
 // session has the SQL that depends on these first settings.
 type session struct {
-	placeholders *strings.Replacer // see statements.go
+	placeholders []string // pairs of a name and its SQL; see statements.go
+	texts        sync.Map // the statements without placeholders, by their original text
 	// enter changes to the store's role until the end of a transaction of PostgreSQL.
 	enter string
 }
@@ -67,7 +69,7 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 		name = schema + "." + table
 	}
 	s.firstSession.CompareAndSwap(nil, &session{
-		placeholders: strings.NewReplacer("?table", name, "?by_key", byKey, "?checked", checked, "?durably", durably, "?quickly", quickly),
+		placeholders: []string{"?table", name, "?by_key", byKey, "?checked", checked, "?durably", durably, "?quickly", quickly},
 		enter:        enter,
 	})
 	return s.firstSession.Load(), nil
@@ -75,7 +77,11 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 
 // bind returns a statement with its arguments.
 func (s *Store) bind(ses *session, text string, a *arguments) sqlpool.Statement {
-	return sqlpool.Statement{Text: strings.ReplaceAll(ses.placeholders.Replace(text), "?now", s.now), Args: a.named(s.pool)}
+	replaced, ok := ses.texts.Load(text)
+	if !ok {
+		replaced, _ = ses.texts.LoadOrStore(text, strings.ReplaceAll(strings.NewReplacer(ses.placeholders...).Replace(text), "?now", s.now))
+	}
+	return sqlpool.Statement{Text: replaced.(string), Args: a.named(s.pool)}
 }
 
 // send calls run with a connection and a statement. If an earlier handler has left settings on the connection that make the

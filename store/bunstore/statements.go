@@ -1,6 +1,10 @@
 package bunstore
 
-import "github.com/onceberg/onceberg/internal/database/sqldialect"
+import (
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+)
 
 // The statements have arguments such as ?key, and these placeholders for SQL; see session.go:
 //
@@ -136,8 +140,9 @@ const (
 // empty would scan all rows, but ON CONFLICT always uses the index. If the key has no row, the statement inserts one
 // without an owner. failIfInserted then divides by zero, which undoes the statement.
 func upsertSQL(assignments, condition string) string {
+	assignments = strings.ReplaceAll(assignments, "?now", "EXCLUDED.created_at") // each use of the clock is slow to plan
 	return `INSERT INTO ?table AS r (idempotency_key, operation_binding, principal_hash, request_hash, owner, attempt,
-		audit_info, created_at, expires_at) VALUES (?key, '', '', '', '', 0, '', 0, 0)
+		audit_info, created_at, expires_at) VALUES (?key, '', '', '', '', 0, '', ?now, 0)
 		ON CONFLICT (idempotency_key) DO UPDATE SET ` + assignments + ` WHERE ` + condition
 }
 

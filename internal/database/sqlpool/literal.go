@@ -9,6 +9,8 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
+var postgresEscapes = strings.NewReplacer(`\`, `\134`, "'", "''")
+
 // postgresLiteral returns a value in a form that has the same meaning with each standard_conforming_strings.
 func postgresLiteral(value any) any {
 	switch v := value.(type) {
@@ -18,7 +20,7 @@ func postgresLiteral(value any) any {
 		}
 	case string:
 		if strings.Contains(v, `\`) && !strings.Contains(v, "\x00") { // bun refuses NUL
-			return bun.Safe("E'" + strings.NewReplacer(`\`, `\134`, "'", "''").Replace(v) + "'")
+			return bun.Safe("E'" + postgresEscapes.Replace(v) + "'")
 		}
 	case []byte:
 		if v != nil {
