@@ -149,7 +149,7 @@ func (x *exchange) screen(ctx context.Context, a *attempt) {
 		x.forgiveUsedToken(ctx, a)
 	case x.mayPrecedeAuthentication():
 		x.screenRefusal(ctx, a)
-	case status == http.StatusForbidden && !x.isAccepted():
+	case status == http.StatusForbidden && x.callerID() != 0 && !x.isAccepted(): // a server without credentials forbids only the request
 		x.noteRefused()
 	}
 }
