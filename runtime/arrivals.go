@@ -39,7 +39,9 @@ type arrivalKey struct {
 
 func (g *Guard) arrivalOf(r *http.Request, op *Operation) (id arrivalKey, at time.Time, isCounted bool) {
 	id = arrivalKey{g, strings.ToLower(r.Header.Get(op.KeyHeader))}
-	at, isCounted = r.Context().Value(id).(time.Time)
+	if id.key != "" {
+		at, isCounted = r.Context().Value(id).(time.Time)
+	}
 	return id, at, isCounted
 }
 

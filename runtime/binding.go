@@ -46,7 +46,7 @@ func hashRequest(r *http.Request, state *requestState, version string) (store.Ha
 	if err != nil {
 		return store.Hash{}, err
 	}
-	h := fieldHash{sha256.New()}
+	h := newFieldHash()
 	h.add("operation", state.op.ID)
 	for _, v := range state.pathValues {
 		value, _, err := state.pathValue(v.name)
@@ -55,14 +55,8 @@ func hashRequest(r *http.Request, state *requestState, version string) (store.Ha
 		}
 		h.add("path", v.name, value)
 	}
-	if query, err := url.ParseQuery(r.URL.RawQuery); err != nil {
-		h.add("raw query", r.URL.RawQuery)
-	} else {
-		for _, name := range slices.Sorted(maps.Keys(query)) {
-			if version == hashVersion || !slices.Contains(state.op.Credentials, RequestField{"query", name}) {
-				h.add("query", append([]string{name}, query[name]...)...)
-			}
-		}
+	if r.URL.RawQuery != "" {
+		hashQuery(h, r.URL.RawQuery, state.op, version)
 	}
 	for _, field := range state.op.Selectors {
 		if values := field.values(r); version == hashVersionWithFields && len(values) > 0 {
@@ -71,14 +65,27 @@ func hashRequest(r *http.Request, state *requestState, version string) (store.Ha
 	}
 	canonical, ok := []byte(nil), false
 	if len(body) > 0 && isJSON(r.Header) {
-		canonical, ok = jsoncodec.AppendCanonical(nil, body)
+		canonical, ok = jsoncodec.AppendCanonical(make([]byte, 0, len(body)), body)
 	}
 	if ok {
 		h.addBytes("JSON", canonical)
 	} else {
 		h.addBytes("body", body)
 	}
-	return store.Hash(h.Sum(nil)), nil
+	return h.sum(), nil
+}
+
+func hashQuery(h *fieldHash, text string, op *Operation, version string) {
+	query, err := url.ParseQuery(text)
+	if err != nil {
+		h.add("raw query", text)
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if version == hashVersion || !slices.Contains(op.Credentials, RequestField{"query", name}) {
+			h.add("query", append([]string{name}, query[name]...)...)
+		}
+	}
 }
 
 // isSameRequest reports whether the binding of a record belongs to this request. It returns an
@@ -131,10 +138,14 @@ func hasSamePath(stored store.Binding, r *http.Request, op *Operation) bool {
 // fullPath returns the path of a request, with a base path that http.StripPrefix has removed. It is
 // escaped to ASCII, which every database accepts.
 func fullPath(r *http.Request) string {
+	path := r.URL.EscapedPath()
+	if sent, _, _ := strings.Cut(r.RequestURI, "?"); sent == path {
+		return path
+	}
 	if sent, err := url.ParseRequestURI(r.RequestURI); err == nil && strings.HasSuffix(sent.Path, r.URL.Path) {
 		return sent.EscapedPath()
 	}
-	return r.URL.EscapedPath()
+	return path
 }
 
 // normalizePath returns the same text for all encodings of a path.
@@ -146,24 +157,31 @@ func normalizePath(path string) string {
 }
 
 // fieldHash hashes fields with their lengths, so that ("ab", "c") and ("a", "bc") differ.
-type fieldHash struct{ hash.Hash }
+type fieldHash struct {
+	hash   hash.Hash
+	buffer [128]byte // for the encoding of one field
+}
+
+func newFieldHash() *fieldHash { return &fieldHash{hash: sha256.New()} }
 
 // add adds a field to the hash. kind distinguishes fields of different kinds with equal values.
-func (h fieldHash) add(kind string, values ...string) {
-	field := binary.BigEndian.AppendUint64(make([]byte, 0, 128), uint64(len(values)))
+func (h *fieldHash) add(kind string, values ...string) {
+	field := binary.BigEndian.AppendUint64(h.buffer[:0], uint64(len(values)))
 	field = appendWithLength(field, kind)
 	for _, value := range values {
 		field = appendWithLength(field, value)
 	}
-	h.Write(field)
+	h.hash.Write(field)
 }
 
 // addBytes is like add for a single value, which it does not copy.
-func (h fieldHash) addBytes(kind string, value []byte) {
-	field := appendWithLength(binary.BigEndian.AppendUint64(nil, 1), kind)
-	h.Write(binary.BigEndian.AppendUint64(field, uint64(len(value))))
-	h.Write(value)
+func (h *fieldHash) addBytes(kind string, value []byte) {
+	field := appendWithLength(binary.BigEndian.AppendUint64(h.buffer[:0], 1), kind)
+	h.hash.Write(binary.BigEndian.AppendUint64(field, uint64(len(value))))
+	h.hash.Write(value)
 }
+
+func (h *fieldHash) sum() store.Hash { return store.Hash(h.hash.Sum(h.buffer[:0])) }
 
 func appendWithLength(out []byte, text string) []byte {
 	return append(binary.BigEndian.AppendUint64(out, uint64(len(text))), text...)

@@ -3,7 +3,6 @@ package runtime
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
 	"slices"
@@ -82,9 +81,10 @@ func isSigned(r *http.Request) bool {
 
 // digest returns a hash that differs for each key, so that records cannot be linked by it.
 func (k *keyedRequest) digest(values ...string) string {
-	h := fieldHash{sha256.New()}
+	h := newFieldHash()
 	h.add(k.claim.Key, values...)
-	return hex.EncodeToString(h.Sum(nil)[:12])
+	sum := h.sum()
+	return hex.EncodeToString(sum[:12])
 }
 
 // credentials returns the credentials that the request had when it entered the server.

@@ -45,14 +45,21 @@ func (e endpoint) hasRule() bool { return e.standard != nil && e.standard.IsKnow
 // splitPath splits the escaped path of a request after its prefix.
 func (e endpoint) splitPath(u *url.URL) (base string, segments []string, ok bool) {
 	template, escaped := strings.Split(e.standard.Path, "/")[1:], cmp.Or(u.RawPath, u.EscapedPath())
-	for _, variant := range []string{escaped, path.Clean("/" + escaped), slashDecoder.Replace(escaped)} {
-		segments = strings.Split(variant, "/")
+	for _, variant := range pathVariants {
+		segments = strings.Split(variant(escaped), "/")
 		if _, ok := matchEnd(template, segments); ok {
 			start := len(segments) - len(template)
 			return strings.Join(segments[:start], "/"), segments[start:], true
 		}
 	}
 	return "", nil, false
+}
+
+// pathVariants are the forms of a path that routers commonly accept, the most common first.
+var pathVariants = []func(string) string{
+	func(escaped string) string { return escaped },
+	func(escaped string) string { return path.Clean("/" + escaped) },
+	slashDecoder.Replace,
 }
 
 // escapedPath returns the encoded path of a request. In the result, "+" means a space and "%2B" a
@@ -63,7 +70,7 @@ func escapedPath(r *http.Request) string {
 	if path == "" {
 		path = r.URL.EscapedPath()
 	}
-	if !iceberg.EngineOf(r.Header).EncodesSpaceAsPlus() {
+	if strings.Contains(path, "+") && !iceberg.EngineOf(r.Header).EncodesSpaceAsPlus() {
 		path = strings.ReplaceAll(path, "+", "%2B")
 	}
 	return path

@@ -1,7 +1,6 @@
 package runtime
 
 import (
-	"crypto/sha256"
 	"net/http"
 	"regexp"
 	"strings"
@@ -45,9 +44,10 @@ func unquoteKey(key string) string {
 // that form. Several principals may choose the same key, so each gets another result. Records depend
 // on this function: it must not change.
 func deriveKey(principal, key string) string {
-	h := fieldHash{sha256.New()}
+	h := newFieldHash()
 	h.add("key", principal, key)
-	id := uuid.UUID(h.Sum(nil)[:16])
+	sum := h.sum()
+	id := uuid.UUID(sum[:16])
 	id[6] = id[6]&0x0f | 0x80 // version 8, which has no time
 	id[8] |= 0xe0             // a variant that parseKey refuses, so that no client can occupy another's key
 	return id.String()
@@ -61,14 +61,14 @@ func parseKey(header string, values []string, anyVersion bool) (string, error) {
 	}
 	id, err := uuid.Parse(values[0])
 	switch {
-	case err != nil || len(values[0]) != len(id.String()):
+	case err != nil || len(values[0]) != 36:
 		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of 36 characters", header)
 	case id.Variant() != uuid.RFC4122:
 		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of the variant of RFC 9562", header)
 	case id.Version() != 7 && !anyVersion:
 		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of version 7, not %d", header, id.Version())
 	}
-	return id.String(), nil
+	return strings.ToLower(values[0]), nil
 }
 
 // FormatDuration returns d as an ISO 8601 duration for GET /v1/config, such as PT30M or

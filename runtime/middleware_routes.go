@@ -53,13 +53,14 @@ func countVariableSegments(template string) int {
 // find returns the operation of a request and its path parameters, or nil. It also accepts the
 // variants of a request that routers commonly accept, because their keys must not be ignored.
 func (routes routeTable) find(method, escaped string) (*endpoint, []pathValue) {
-	segments := strings.Split(escaped, "/")[1:]
-	for i, r := range routes {
+	segments := slices.AppendSeq(make([]string, 0, 16), strings.SplitSeq(escaped, "/"))[1:]
+	for i := range routes {
+		r := &routes[i]
 		if r.op.Method != method {
 			continue
 		}
 		if values, ok := r.match(segments); ok {
-			return &routes[i].endpoint, values
+			return &r.endpoint, values
 		}
 	}
 	if clean := path.Clean("/" + escaped); clean != escaped {
@@ -79,7 +80,7 @@ func (routes routeTable) find(method, escaped string) (*endpoint, []pathValue) {
 var slashDecoder = strings.NewReplacer("%2F", "/", "%2f", "/")
 
 // match returns the path parameters. It prefers the shortest prefix.
-func (r route) match(segments []string) ([]pathValue, bool) {
+func (r *route) match(segments []string) ([]pathValue, bool) {
 	values, ok := matchEnd(r.tail, segments)
 	if !ok || !r.hasPrefix {
 		return values, ok
@@ -93,6 +94,9 @@ func (r route) match(segments []string) ([]pathValue, bool) {
 		if start < len(segments) {
 			before = append(before, pathValue{"prefix", strings.Join(segments[start:], "/")})
 		}
+		if len(before) == 0 {
+			return values, true
+		}
 		return append(before, values...), true
 	}
 	return nil, false
@@ -103,18 +107,37 @@ func matchEnd(template, segments []string) (values []pathValue, ok bool) {
 	if len(segments) < len(template) {
 		return nil, false
 	}
-	for i, segment := range segments[len(segments)-len(template):] {
+	segments = segments[len(segments)-len(template):]
+	parameters, ok := matchText(template, segments)
+	if !ok || parameters == 0 {
+		return nil, ok
+	}
+	values = make([]pathValue, 0, parameters)
+	for i, segment := range segments {
 		name, isParameter := parameterName(template[i])
-		switch decoded, _ := url.PathUnescape(segment); {
+		switch {
 		case mixedpath.IsMixed(template[i]):
 			if values, ok = appendMixedValues(values, template[i], segment); !ok {
 				return nil, false
 			}
 		case isParameter && segment != "":
 			values = append(values, pathValue{name, segment})
-		case decoded != name:
+		case isParameter:
 			return nil, false
 		}
 	}
 	return values, true
+}
+
+// matchText compares the segments of a template that have no parameter, and counts the others. Most routes
+// differ from a request in these segments, so matchEnd allocates nothing for them.
+func matchText(template, segments []string) (parameters int, ok bool) {
+	for i, text := range template {
+		if _, isParameter := parameterName(text); isParameter || mixedpath.IsMixed(text) {
+			parameters++
+		} else if decoded, _ := url.PathUnescape(segments[i]); decoded != text {
+			return 0, false
+		}
+	}
+	return parameters, true
 }

@@ -131,34 +131,44 @@ type replayNote struct {
 	wasAnonymous           bool // the server has served it without the authentication that the spec requires
 }
 
-func noteOf(o *store.Outcome) replayNote {
-	values, _ := url.ParseQuery(o.Header.Get(noteHeader))
-	return replayNote{
-		credentials: values.Get("credentials"), principal: values.Get("principal"), uuid: values.Get("uuid"),
-		hadSecrets: values.Has("renew"), hasReducedMetadata: values.Has("reload"), wasAnonymous: values.Has("anonymous"),
+// noteOf ignores names that it does not know. It needs no url.Values, whose map is a large part of a replay's cost.
+func noteOf(o *store.Outcome) (n replayNote) {
+	for field := range strings.SplitSeq(o.Header.Get(noteHeader), "&") {
+		name, escaped, _ := strings.Cut(field, "=")
+		switch value, _ := url.QueryUnescape(escaped); name {
+		case "anonymous":
+			n.wasAnonymous = true
+		case "credentials":
+			n.credentials = value
+		case "principal":
+			n.principal = value
+		case "reload":
+			n.hasReducedMetadata = true
+		case "renew":
+			n.hadSecrets = true
+		case "uuid":
+			n.uuid = value
+		}
 	}
+	return n
 }
 
 func (n replayNote) addTo(o *store.Outcome) {
-	if n == (replayNote{}) {
-		return
-	}
-	values := url.Values{}
-	for name, value := range map[string]string{"credentials": n.credentials, "principal": n.principal, "uuid": n.uuid} {
-		if value != "" {
-			values.Set(name, value)
+	query := make([]byte, 0, 192)
+	add := func(name, value string, isSet bool) {
+		if isSet {
+			query = append(append(append(append(query, '&'), name...), '='), url.QueryEscape(value)...)
 		}
 	}
-	if n.hadSecrets {
-		values.Set("renew", "1")
+	add("anonymous", "1", n.wasAnonymous)
+	add("credentials", n.credentials, n.credentials != "")
+	add("principal", n.principal, n.principal != "")
+	add("reload", "1", n.hasReducedMetadata)
+	add("renew", "1", n.hadSecrets)
+	add("uuid", n.uuid, n.uuid != "")
+	if len(query) > 0 {
+		o.Header.Set(noteHeader, string(query[1:]))
 	}
-	if n.hasReducedMetadata {
-		values.Set("reload", "1")
-	}
-	if n.wasAnonymous {
-		values.Set("anonymous", "1")
-	}
-	o.Header.Set(noteHeader, values.Encode())
 }
 
 // newNote returns a note that identifies the sender of an attempt.

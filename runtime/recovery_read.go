@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -210,19 +211,21 @@ func (r reader) newRead(ctx context.Context, caller *http.Request, original *url
 	if !ok || err != nil {
 		return nil
 	}
-	query := original.Query() // it may select the tenant
-	query.Del("purgeRequested")
-	query.Del("snapshots")
-	target.RawQuery = query.Encode()
+	if original.RawQuery != "" { // it may select the tenant
+		query := original.Query()
+		query.Del("purgeRequested")
+		query.Del("snapshots")
+		target.RawQuery = query.Encode()
+	}
 	request := &http.Request{
 		Method: http.MethodGet, URL: target, RequestURI: target.RequestURI(), Header: http.Header{}, Body: http.NoBody,
 		Proto: caller.Proto, ProtoMajor: caller.ProtoMajor, ProtoMinor: caller.ProtoMinor,
 		Host: caller.Host, RemoteAddr: caller.RemoteAddr, TLS: caller.TLS,
 	}
-	for name, values := range caller.Header.Clone() {
+	for name, values := range caller.Header {
 		describesMutation := strings.HasPrefix(name, "Content-") || strings.HasPrefix(name, "If-") || strings.HasSuffix(name, "Method-Override")
 		if !describesMutation && !isOneOf(name, r.state.op.KeyHeader, "Accept-Encoding", "Expect", "Range") {
-			request.Header[name] = values
+			request.Header[name] = slices.Clone(values)
 		}
 	}
 	request.Header.Set("Cache-Control", "no-cache")
