@@ -169,7 +169,7 @@ func transactionError(err error) error {
 	}
 	if errors.Is(err, store.ErrRefused) {
 		const message = "The database has refused the change; this attempt has changed nothing"
-		return &ruledError{"transaction-refused", &Error{Status: http.StatusInternalServerError, Message: message, Cause: err}}
+		return ruled("transaction-refused", &Error{Status: http.StatusInternalServerError, Message: message, Cause: err})
 	}
 	return unavailableError("transaction-failed", "The database is busy or unavailable; this attempt has changed nothing", err)
 }
