@@ -59,7 +59,7 @@ func (v *View) Replace(ctx context.Context, request any) (*View, error) {
 	if err != nil {
 		return nil, storage.ResponseError(err)
 	}
-	if err := work.ReserveCommit(ctx, int64(len(v.text))); err != nil {
+	if err := work.ReserveCommit(ctx, "", int64(len(v.text))); err != nil {
 		return nil, err
 	}
 	result, err := commit.Apply(ctx, &views.View{MetadataLocation: v.fileLocation, Metadata: v.text}, time.Now(), uuid.NewString)

@@ -96,7 +96,8 @@ func (w *warehouse) write(ctx context.Context, file *metadata.File) error {
 	if err := w.createFolders(file.Location()); err != nil {
 		return err
 	}
-	return metadata.WriteError(file.FileLocation(), w.access(file.FileLocation(), func(root *os.Root, name string) error {
+	location := file.FileLocation() // the function for the rollback must not keep the metadata in memory
+	return metadata.WriteError(location, w.access(location, func(root *os.Root, name string) error {
 		if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil { // a property can name another folder
 			return err
 		}
@@ -104,7 +105,7 @@ func (w *warehouse) write(ctx context.Context, file *metadata.File) error {
 		if err != nil {
 			return err
 		}
-		sqlstore.OnRollback(ctx, func() { _ = w.access(file.FileLocation(), (*os.Root).Remove) })
+		sqlstore.OnRollback(ctx, func() { _ = w.access(location, (*os.Root).Remove) })
 		_, err = out.Write(file.Content())
 		// After a power failure, the database must not name a file that is missing or empty.
 		return errors.Join(err, out.Sync(), out.Close(), syncFolders(root, name))

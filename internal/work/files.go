@@ -37,14 +37,34 @@ func MaxNewFile(ctx context.Context) int64 {
 // ReserveCommit is [Reserve] for a commit to metadata of the given size. It refuses metadata of more than twice
 // [MaxNewFile], because a commit needs the memory of two versions. That error is a 500: after a 4xx, the client would
 // delete the files of a commit that may have been applied before.
-func ReserveCommit(ctx context.Context, size int64) error {
-	if limit := 2 * MaxNewFile(ctx); size > limit && reservationOf(ctx) != nil {
+//
+// The sizes for different IDs add up, because a transaction may keep the metadata of all its tables. A caller that keeps
+// one table at a time passes an empty ID.
+func ReserveCommit(ctx context.Context, id string, size int64) error {
+	r := reservationOf(ctx)
+	if r == nil {
+		return nil
+	}
+	size = r.addCommit(id, size)
+	if limit := 2 * MaxNewFile(ctx); size > limit {
 		return &runtime.Error{
 			Status: http.StatusInternalServerError, NotApplied: true,
 			Message: fmt.Sprintf("Cannot commit to metadata of more than %d MiB; increase the server's limits.work", limit>>20),
 		}
 	}
 	return Reserve(ctx, size)
+}
+
+// addCommit records the size of one table or view, and returns the size of all that the request commits to.
+func (r *reservation) addCommit(id string, size int64) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.commitSizes == nil {
+		r.commitSizes = map[string]int64{}
+	}
+	r.committed += size - r.commitSizes[id]
+	r.commitSizes[id] = size
+	return r.committed
 }
 
 // ReserveDecompression reserves bytes for a compressed file and its decoder, until release is called. The error is that of

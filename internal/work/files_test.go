@@ -73,7 +73,12 @@ func TestMemoryOfFilesAndValues(t *testing.T) {
 
 func TestLargestCommit(t *testing.T) {
 	t.Parallel()
-	commit := func(r *http.Request) error { return work.ReserveCommit(r.Context(), 300*megabyte) }
+	commit := func(r *http.Request) (err error) {
+		for _, table := range []string{"a", "b", "c", "a", "b", "c"} { // a transaction that runs twice
+			err = errors.Join(err, work.ReserveCommit(r.Context(), table, 100*megabyte))
+		}
+		return err
+	}
 	if got := statusOf(work.NewLimit(work.DefaultLimit), "", commit); got != 500 {
 		t.Errorf("with the default limit: %d", got)
 	}

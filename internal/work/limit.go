@@ -143,7 +143,10 @@ type reservation struct {
 	mu                            sync.Mutex
 	body, decoded, plan, metadata int64
 	oversized                     int64
-	released                      bool
+	// committed is the sum of commitSizes.
+	committed   int64
+	commitSizes map[string]int64
+	released    bool
 }
 
 // grow increases held, the request's part of pool, to size.
