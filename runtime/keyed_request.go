@@ -155,7 +155,7 @@ func (k *keyedRequest) try() (holder *store.Record, err error) {
 	if k.turn, ok = k.awaitTurn(); !ok {
 		return nil, unavailableError("client-disconnected", "The request was not executed", nil)
 	}
-	defer k.turn.leave()
+	defer k.endTurn()
 	if k.g.transactional != nil {
 		return k.tryTransactional()
 	}

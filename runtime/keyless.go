@@ -54,7 +54,7 @@ func (x *exchange) runBuffered(ctx context.Context) *attempt {
 		if x.turn, ok = x.awaitTurn(); !ok {
 			return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
 		}
-		defer x.turn.leave()
+		defer x.endTurn()
 		return x.runInTransaction(ctx)
 	}
 	return x.runHandler(ctx, x.handler)

@@ -152,7 +152,7 @@ func (x *exchange) judgeStatus(status int) (isSuccess bool, err error) {
 	}
 	if x.g.store != nil && x.r.Header.Get(x.state.op.KeyHeader) != "" && !isInTransaction(x.r.Context()) {
 		turn, _ := takeTurn(x.r.Context(), x.g.callers.refusedLane) // if the client has left, the store is not read
-		defer turn.leave()
+		defer turn.leaveRefused()
 	}
 	if isSuccess, err = x.judgeRefusal(statusError(status)); ruleOf(err) == "" {
 		return isSuccess, nil

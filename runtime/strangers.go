@@ -119,12 +119,15 @@ const (
 	maxTurn = time.Second
 	// maxHandlerTurn ends the turn of a request whose authentication or handler is slow.
 	maxHandlerTurn = 20 * time.Millisecond
+	// refusedPause is the pause after the turn of a refused caller, as a multiple of that turn.
+	refusedPause = 4
 )
 
 // turn is the right of a caller who is not accepted to use the store. A nil turn limits nothing.
 type turn struct {
 	end   func()
 	timer *time.Timer
+	start time.Time
 }
 
 // awaitTurn waits until the request may use the store. It returns false if the client has left.
@@ -155,14 +158,30 @@ func takeTurn(ctx context.Context, lanes ...chan struct{}) (_ *turn, ok bool) {
 			return nil, false
 		}
 	}
-	t.timer = time.AfterFunc(maxTurn, t.end)
+	t.start, t.timer = time.Now(), time.AfterFunc(maxTurn, t.end)
 	return t, true
+}
+
+// endTurn ends the turn of a request that may have run its handler.
+func (x *exchange) endTurn() {
+	if x.turn != nil && x.g.callers.refused.has(x.callerID()) {
+		x.turn.leaveRefused()
+	} else {
+		x.turn.leave()
+	}
 }
 
 // endAfter changes how long the turn may still last.
 func (t *turn) endAfter(d time.Duration) {
 	if t != nil {
 		t.timer.Reset(d)
+	}
+}
+
+// leaveRefused ends the turn of a refused caller after a pause, so that the store is free most of the time.
+func (t *turn) leaveRefused() {
+	if t != nil {
+		t.timer.Reset(min(refusedPause*time.Since(t.start), maxTurn))
 	}
 }
 
