@@ -143,6 +143,13 @@ var limits = []*limit{
 		},
 	},
 	{
+		reason: "the right is revoked during a slow login; with the proxy's key the late commit is checked again and does not run, without a key it runs",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.fault.name == "slow-login-before" && c.event.name == "right-revoked"
+		},
+	},
+	{
 		reason: "a store that ignores NoTakeover overwrites the evidence of a lost attempt, so a request that must not run twice does not run again",
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
