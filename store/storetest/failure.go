@@ -136,6 +136,7 @@ var stallTests = []test{
 		for _, withDeadline := range []bool{true, false} {
 			claim := newClaim()
 			t.acquire(claim)
+			t.addExpiredRecords(1) // otherwise PurgeExpired only reads, and a stall need not block reads
 			resume := t.stall()
 			for _, c := range writeCalls(claim) {
 				ctx, cancel := context.WithCancel(t.ctx)
