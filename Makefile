@@ -18,7 +18,7 @@ MODULE := github.com/onceberg/onceberg
 HELP := Everyday: demo install build test lint generate; \
 	Code: fmt vet check report tidy deps vuln; \
 	Tests of the library: test-full corpus drivers routers fuzz compat test-install; \
-	Catalog server: demo-server test-server conform attacks chaos alerts test-minio test-clouds; \
+	Catalog server: demo-server test-server conform attacks chaos oceanbase alerts test-minio test-clouds; \
 	Tests with engines and Java: interop differential conform-java; \
 	Measurements: bench bench-handlers weight; \
 	Main and releases: pin dist
@@ -223,6 +223,12 @@ CHAOS ?= 20s
 chaos: deps ## test while servers, network and database fail for CHAOS (20s) in each mode
 	@scripts/minio
 	CHAOS=$(CHAOS) go test -v -count=1 -timeout 6h ./cmd/server/tests/chaos
+
+.PHONY: oceanbase
+oceanbase: deps ## the store's suite and both conformance suites on one node of OceanBase's engine; needs Linux and pip
+	@scripts/download -deps -test ./store/bunstore ./cmd/server ./cmd/server/tests/deployments
+	scripts/oceanbase go test -v -p 1 -parallel 2 -count=1 -timeout 2h ./store/bunstore ./cmd/server/tests/deployments \
+		-run '^Test(Store|Transactional)$$/mysql|^TestDeployments$$/^mariadb,_transactional$$|^TestCatalog$$/mariadb'
 
 .PHONY: conform
 conform: ## the conformance suite against cmd/server in all deployments, and against servers with faults
