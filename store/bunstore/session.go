@@ -23,6 +23,9 @@ type session struct {
 }
 
 const (
+	// readSession returns the schema of the table as an identifier, and the user and the role as literals.
+	readSession = `SELECT CAST(CAST(relnamespace AS regnamespace) AS TEXT), quote_literal(session_user), quote_literal(current_setting('role'))
+		FROM pg_class WHERE oid = CAST('` + table + `' AS regclass)`
 	// leaveSession restores the role that session.enter has replaced. Deferred triggers need it at the commit.
 	leaveSession = `CASE WHEN session_user <> current_setting('onceberg.user')
 		THEN set_config('session_authorization', current_setting('onceberg.user'), true) END,
@@ -50,9 +53,7 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 	name, byKey, checked, durably, quickly := table, `idempotency_key = ?key`, `TRUE`, "", ""
 	switch s.dialect {
 	case sqldialect.Postgres:
-		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: `SELECT CAST(CAST(relnamespace AS regnamespace) AS TEXT),
-			quote_literal(session_user), quote_literal(current_setting('role')) FROM pg_class WHERE oid = CAST('` + table + `' AS regclass)`,
-		}, &schema, &user, &role)
+		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: readSession}, &schema, &user, &role)
 		enter = fmt.Sprintf(enterSession, user, role)
 		durably, quickly = ` RETURNING `+raiseSync, ` RETURNING set_config('synchronous_commit', 'off', true)`
 		if s.pool.UsesPgx {
