@@ -99,8 +99,8 @@ type Config struct {
 	// a second dropTable could drop a new table of the same name. The client then gets "commit
 	// state unknown". It is called only if the lost attempt may have been applied, and neither
 	// Reconcile nor a read can tell. If it is nil, commitcheck.MayRunAgain decides for Iceberg's
-	// operations. Without Reconcile, other operations do not run again behind Protect, or if they have
-	// Operation.CheckKey. A handler that runs again sees TakenOver.
+	// operations. Other operations do not run again, except in code that earlier releases have
+	// generated; see Operation.Rule. A handler that runs again sees TakenOver.
 	RefuseRerun func(ctx context.Context, req *Request) bool
 	// Replay returns the response body that belongs to a summary; see Summarize. It may contain
 	// a newer state and new credentials. It can set headers with SetHeader. If it fails, the

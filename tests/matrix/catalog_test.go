@@ -63,6 +63,7 @@ var (
 	alreadyExists  = refuse(409, "AlreadyExistsException")
 	notFound       = map[kind]reply{
 		tables: refuse(404, "NoSuchTableException"), views: refuse(404, "NoSuchViewException"), namespaces: refuse(404, "NoSuchNamespaceException"),
+		indexes: refuse(404, "NoSuchIndexException"),
 	}
 )
 
@@ -94,6 +95,10 @@ var routes = map[string]*route{
 	"replaceView":       {"POST", inNamespace + "/views/{name}", views, (*catalog).update},
 	"dropView":          {"DELETE", inNamespace + "/views/{name}", views, (*catalog).drop},
 	"renameView":        {"POST", "/v1/{prefix}/views/rename", views, (*catalog).rename},
+	"createIndex":       {"POST", inNamespace + "/indexes", indexes, (*catalog).create},
+	"loadIndex":         {"GET", inNamespace + "/indexes/{name}", indexes, (*catalog).load},
+	"updateIndex":       {"POST", inNamespace + "/indexes/{name}", indexes, (*catalog).update},
+	"dropIndex":         {"DELETE", inNamespace + "/indexes/{name}", indexes, (*catalog).drop},
 }
 
 func fromJSON[T any](text []byte) (value T) {
@@ -110,7 +115,7 @@ func (c *catalog) newObject(k kind) *object {
 		properties: map[string]string{}, schemas: []json.RawMessage{[]byte(emptySchema)},
 	}
 	switch k {
-	case views:
+	case views, indexes:
 		o.versions = []json.RawMessage{[]byte(viewVersion(1, "SELECT 0"))}
 	case namespaces:
 		o.properties["location"] = warehouse
@@ -128,7 +133,7 @@ func (c *catalog) load(in call) reply {
 		return notFound[in.route.kind]
 	case o.kind == namespaces:
 		return success(fmt.Sprintf(`"namespace":[%q],"properties":%s`, in.name, toJSON(o.properties)))
-	case o.kind == views:
+	case o.kind == views, o.kind == indexes:
 		return success(o.members())
 	default:
 		return success(o.members() + credentials)

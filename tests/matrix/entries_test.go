@@ -72,6 +72,7 @@ type entry struct {
 	// The client or the proxy stands between the engine and the network. The control connects directly.
 	client  *client.Options
 	isProxy bool
+	spec    *ownSpec // nil for Iceberg's spec
 }
 
 var entries = []*entry{
@@ -109,6 +110,7 @@ type deployment struct {
 
 func (e *entry) deploy(t *testing.T, s *setup, b backend) *deployment {
 	d := &deployment{server: newServer(t, s, b, e.server), url: "https://" + catalogHost}
+	d.spec = e.spec
 	d.transport = inProcess{d.server, d.server}
 	if b.hasTLS {
 		base := http.DefaultTransport.(*http.Transport).Clone()
@@ -124,7 +126,7 @@ func (e *entry) deploy(t *testing.T, s *setup, b backend) *deployment {
 		d.url = "http://localhost"
 	case e.client != nil:
 		options := d.withSteadyPauses(*e.client)
-		options.Operations, options.Base = generated.Operations, d.transport
+		options.Operations, options.Base = e.spec.operationsOr(generated.Operations), d.transport
 		d.transport = must(client.NewTransport(options))
 	}
 	return d
@@ -133,5 +135,5 @@ func (e *entry) deploy(t *testing.T, s *setup, b backend) *deployment {
 // deployControl has no TLS, because an engine opens a new connection after each fault.
 func (e *entry) deployControl(t *testing.T, s *setup, b backend) *deployment {
 	b.hasTLS = false
-	return (&entry{server: e.control}).deploy(t, s, b)
+	return (&entry{server: e.control, spec: e.spec}).deploy(t, s, b)
 }

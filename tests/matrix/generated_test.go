@@ -69,8 +69,12 @@ func (n *node) api() generated.API {
 }
 
 func (n *node) invoke(ctx context.Context, operation, name string, body []byte) (string, error) {
-	token, key := runtime.RequestHeader(ctx, "Authorization"), runtime.RequestHeader(ctx, "Idempotency-Key")
-	result := n.world.Load().handle(ctx, n, call{routes[operation], name, token, body}, key)
+	return n.call(ctx, call{routes[operation], name, runtime.RequestHeader(ctx, "Authorization"), body})
+}
+
+// call returns the body of a success, or the error that a team's function would return.
+func (n *node) call(ctx context.Context, in call) (string, error) {
+	result := n.world.Load().handle(ctx, n, in, runtime.RequestHeader(ctx, "Idempotency-Key"))
 	switch {
 	case result.status == 0:
 		return "", ctx.Err()

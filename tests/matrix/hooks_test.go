@@ -49,7 +49,8 @@ func (h hooks) reconcile(ctx context.Context, req *runtime.Request) (runtime.Rec
 	w := h.world.Load()
 	w.count(reconciliations)
 	parse := commitcheck.ParseUpdateTable
-	switch req.Operation.ID {
+	id := strings.TrimSuffix(req.Operation.ID, renamedSuffix)
+	switch id {
 	case "updateTable":
 	case "commitTransaction":
 		parse = commitcheck.ParseTransaction
@@ -72,7 +73,7 @@ func (h hooks) reconcile(ctx context.Context, req *runtime.Request) (runtime.Rec
 		return runtime.ReconcileNotApplied, nil, nil
 	case !found.InEffect:
 		return runtime.ReconcileUnknown, nil, nil
-	case req.Operation.ID == "commitTransaction":
+	case id == "commitTransaction":
 		return runtime.ReconcileApplied, nil, nil
 	}
 	result := success(w.objects[subject].members())

@@ -25,6 +25,8 @@ const (
 	tables     kind = "tables"
 	views      kind = "views"
 	namespaces kind = "namespaces"
+	// indexes are not in Iceberg's spec. They have versions like views, and their metadata also has the UUID of a table.
+	indexes kind = "indexes"
 )
 
 // object is a table, a view or a namespace.
@@ -105,12 +107,13 @@ func (o *object) members() string {
 func (o *object) metadata() string {
 	raw := func(_ int, text json.RawMessage) string { return string(text) }
 	common := fmt.Sprintf(`"location":"%s%s","properties":%s,"schemas":%s`, warehouse, o.uuid, toJSON(o.properties), list(o.schemas, raw))
-	if o.kind == views {
+	if o.kind == views || o.kind == indexes {
+		uuidName := map[kind]string{views: `"view-uuid"`, indexes: `"table-uuid":"of-all-indexes","index-uuid"`}[o.kind]
 		log := list(o.versions, func(i int, _ json.RawMessage) string {
 			return fmt.Sprintf(`{"version-id":%d,"timestamp-ms":%d}`, i+1, o.times[i])
 		})
-		return fmt.Sprintf(`{"format-version":1,"view-uuid":"%s",%s,"current-version-id":%d,"versions":%s,"version-log":%s}`,
-			o.uuid, common, len(o.versions), list(o.versions, raw), log)
+		return fmt.Sprintf(`{"format-version":1,%s:"%s",%s,"current-version-id":%d,"versions":%s,"version-log":%s}`,
+			uuidName, o.uuid, common, len(o.versions), list(o.versions, raw), log)
 	}
 	if o.main != 0 {
 		common += fmt.Sprintf(`,"current-snapshot-id":%d,"refs":{"main":{"type":"branch","snapshot-id":%[1]d}}`, o.main)

@@ -95,17 +95,17 @@ func onHTTP(a adoption) builder {
 	return func(n *node) (h http.Handler) {
 		n.adoption = a
 		if a == generatedHandlers || a == protectedHandlers {
-			h = generated.Handler(n.api(), n.guard)
+			h = n.generatedHandler()
 		} else {
 			mux := http.NewServeMux()
-			for _, rt := range routes {
+			for pattern, rt := range n.spec.routes() {
 				serve := func(w http.ResponseWriter, r *http.Request) { n.serve(w, r, rt, r.PathValue) }
-				mux.Handle(rt.method+" "+rt.path, n.withLogin(onGroup, http.HandlerFunc(serve)))
+				mux.Handle(pattern, n.withLogin(onGroup, http.HandlerFunc(serve)))
 			}
 			h = mux
 		}
 		if a == middleware || a == protect {
-			h = runtime.Middleware(n.guard, generated.Operations)(h)
+			h = runtime.Middleware(n.guard, n.spec.operationsOr(generated.Operations))(h)
 		}
 		h = n.withLogin(onRouter, h)
 		if n.backend.isStock {
@@ -115,7 +115,7 @@ func onHTTP(a adoption) builder {
 			h = must(gzhttp.NewWrapper(gzhttp.MinSize(1), gzhttp.CompressionLevel(gzip.HuffmanOnly)))(h)
 		}
 		if a == protect || a == protectFirst || a == protectedHandlers {
-			h = runtime.Protect(h, n.guard)
+			h = runtime.Protect(h, n.guard, n.spec.operationsOr(nil)...)
 		}
 		return h
 	}
@@ -149,7 +149,7 @@ func onEcho4(a adoption) builder {
 		e := echo4.New()
 		e.Logger.SetOutput(io.Discard)
 		if a == protectFirst {
-			echov4.Protect(e, n.guard)
+			echov4.Protect(e, n.guard, n.spec.operationsOr(nil)...)
 		}
 		if n.backend.compresses {
 			e.Use(middleware4.GzipWithConfig(middleware4.GzipConfig{Level: gzip.HuffmanOnly}))
@@ -160,21 +160,26 @@ func onEcho4(a adoption) builder {
 		e.Pre(login(beforeRouter))
 		e.Use(login(onRouter))
 		if a == generatedHandlers {
-			generated.Register(e, n.api(), n.guard)
+			n.register(e)
 			return e
 		}
-		group := e.Group("/v1", login(onGroup))
+		group := e.Group(n.spec.base(), login(onGroup))
 		if a == protectGroup {
-			group.Use(echov4.Middleware(n.guard, runtime.IcebergOperations()))
+			group.Use(echov4.Middleware(n.guard, n.spec.operationsOr(runtime.IcebergOperations())))
 		}
-		for _, rt := range routes {
-			group.Add(rt.method, colonPath(rt.path), func(c echo4.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) })
+		for _, rt := range n.spec.routes() {
+			serve := func(c echo4.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) }
+			if rt == routes["getConfig"] && n.spec.base() != "/v1" {
+				e.GET(rt.path, serve)
+			} else {
+				group.Add(rt.method, colonPath(rt.path), serve)
+			}
 		}
 		switch a {
 		case protect, protectGroup:
-			echov4.Protect(e, n.guard)
+			echov4.Protect(e, n.guard, n.spec.operationsOr(nil)...)
 		case middleware:
-			e.Use(echov4.Middleware(n.guard, generated.Operations))
+			e.Use(echov4.Middleware(n.guard, n.spec.operationsOr(generated.Operations)))
 		}
 		return e
 	}
@@ -198,7 +203,7 @@ func onEcho5(a adoption) builder {
 		e := echo5.New()
 		e.Logger = noLog
 		if a == protectFirst {
-			echov5.Protect(e, n.guard)
+			echov5.Protect(e, n.guard, n.spec.operationsOr(nil)...)
 		}
 		if n.backend.compresses {
 			e.Use(middleware5.GzipWithConfig(middleware5.GzipConfig{Level: gzip.HuffmanOnly}))
@@ -208,18 +213,23 @@ func onEcho5(a adoption) builder {
 		}
 		e.Pre(login(beforeRouter))
 		e.Use(login(onRouter))
-		group := e.Group("/v1", login(onGroup))
+		group := e.Group(n.spec.base(), login(onGroup))
 		if a == protectGroup {
-			group.Use(echov5.Middleware(n.guard, runtime.IcebergOperations()))
+			group.Use(echov5.Middleware(n.guard, n.spec.operationsOr(runtime.IcebergOperations())))
 		}
-		for _, rt := range routes {
-			group.Add(rt.method, colonPath(rt.path), func(c *echo5.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) })
+		for _, rt := range n.spec.routes() {
+			serve := func(c *echo5.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) }
+			if rt == routes["getConfig"] && n.spec.base() != "/v1" {
+				e.GET(rt.path, serve)
+			} else {
+				group.Add(rt.method, colonPath(rt.path), serve)
+			}
 		}
 		switch a {
 		case protect, protectGroup:
-			echov5.Protect(e, n.guard)
+			echov5.Protect(e, n.guard, n.spec.operationsOr(nil)...)
 		case middleware:
-			e.Use(echov5.Middleware(n.guard, generated.Operations))
+			e.Use(echov5.Middleware(n.guard, n.spec.operationsOr(generated.Operations)))
 		}
 		return e
 	}

@@ -22,6 +22,7 @@ type server struct {
 	setup   *setup
 	backend backend
 	build   builder
+	spec    *ownSpec // nil for Iceberg's spec
 	*database
 	world atomic.Pointer[world]
 

@@ -3,6 +3,8 @@ package matrix
 import (
 	"context"
 	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -55,13 +57,18 @@ func (n *node) newGuard() *runtime.Guard {
 	case n.setup.hasSmallestStore:
 		records = smallestStore{records, func() { n.world.Load().count(unaskedTakeovers) }}
 	}
+	if n.spec != nil && n.spec.hasConsistentReads {
+		cfg.ConsistentReads = true
+	}
 	h := hooks{n.server}
 	if n.setup.authorizes {
 		cfg.Authorize = h.authorize
 	}
 	if n.setup.hasHooks {
 		cfg.Reconcile, cfg.Replay, cfg.Durable, cfg.Observer, cfg.MaxRequestBodyOf = h.reconcile, h.replay, h, h, h.maxRequestBody
-		cfg.ReadOnly = []*runtime.Operation{find(generated.Operations, func(op *runtime.Operation) bool { return op.ID == "planTableScan" })}
+		cfg.ReadOnly = slices.DeleteFunc(slices.Clone(n.spec.operationsOr(generated.Operations)), func(op *runtime.Operation) bool {
+			return strings.TrimSuffix(op.ID, renamedSuffix) != "planTableScan"
+		})
 	}
 	return must(runtime.NewGuard(records, cfg))
 }

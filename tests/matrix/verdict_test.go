@@ -60,7 +60,7 @@ func (d *deployment) run(s scenario) result {
 	w := newWorld(s)
 	d.world.Store(w)
 	d.cells++
-	client := writer{w, d, fmt.Sprint("/v1/p", d.cells)}
+	client := writer{w, d, fmt.Sprint(d.spec.base(), "/p", d.cells)}
 	if d.cells == 1 || d.backend.hasTLS { // it also opens the connection that the mutation uses
 		d.hasKeys = bytes.Contains(client.call("GET", "/v1/config", "").body, []byte("idempotency-key-lifetime"))
 	}

@@ -1,0 +1,166 @@
+package matrix
+
+import (
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/spec"
+)
+
+// This file runs the matrix on specs that differ from today's.
+
+// v2Share is the part of the matrix's selection that also runs below /v2.
+const v2Share = 0.025
+
+// knowsSpec reports whether a team can give its own operations to an entry point.
+func knowsSpec(e *entry) bool { return !e.isProxy }
+
+// TestRenamedAndMovedToV2 runs each selected cell on Iceberg's spec, and on a copy whose operations have other IDs and
+// are below /v2. The responses, the numbers of runs and reads, and the harm must be equal.
+func TestRenamedAndMovedToV2(t *testing.T) {
+	if *runAll || *onlyCells != "" {
+		t.Skip("the flags select cells of TestMatrix")
+	}
+	v1 := newSpec(t, "/v1", string(spec.Document()), generator.Config{Also: []string{"createView"}})
+	v2 := newSpec(t, "/v2", movedToV2(), generator.Config{Also: []string{"createView" + renamedSuffix}})
+	rows, _ := selectRows(nil, v2Share*selectedShare())
+	var cells atomic.Int64
+	t.Cleanup(func() { t.Logf("%d cells have run below /v1 and /v2", cells.Load()) })
+	for _, r := range slices.DeleteFunc(rows, func(r row) bool { return !knowsSpec(r.entry) }) {
+		t.Run(r.String(), func(t *testing.T) {
+			t.Parallel()
+			want, got := r.results(t, v1), r.results(t, v2)
+			for i, s := range r.scenarios {
+				cells.Add(1)
+				if got[i].isSuccess != want[i].isSuccess || got[i].harm != want[i].harm || !reflect.DeepEqual(got[i].trace, want[i].trace) {
+					t.Errorf("%v:\n/v1 %v %+v\n/v2 %v %+v", s, want[i].harm, want[i].trace, got[i].harm, got[i].trace)
+				}
+			}
+		})
+	}
+}
+
+// results runs the scenarios of a row on a spec.
+func (r row) results(t *testing.T, s *ownSpec) (results []result) {
+	synctest.Test(t, func(t *testing.T) {
+		d := s.with(r.entry).deploy(t, r.setup, r.backend)
+		for _, scenario := range r.scenarios {
+			scenario.fault = withoutRace(scenario.fault)
+			results = append(results, d.run(scenario))
+		}
+	})
+	return results
+}
+
+// withoutRace returns a fault whose handler ends shortly after its deadline. Otherwise the handler and http.TimeoutHandler
+// would respond at the same instant, and two runs of a cell could differ.
+func withoutRace(f *fault) *fault {
+	if !strings.HasPrefix(f.name, "deadline-") {
+		return f
+	}
+	later := *f
+	later.inHandler = func(ctx context.Context, a attempt) reply {
+		defer sleep(time.Millisecond)
+		return f.inHandler(ctx, a)
+	}
+	return &later
+}
+
+// newOperations are mutations of a kind of object that Iceberg's spec does not have.
+var newOperations = []*operation{
+	{name: "create-index", route: routes["createIndex"], body: createView, creates: true},
+	{name: "update-index", route: routes["updateIndex"], body: replaceView},
+	{name: "drop-index", route: routes["dropIndex"], body: fixed("")},
+}
+
+const (
+	indexPaths = `paths:
+  /v1/{prefix}/namespaces/{namespace}/indexes:
+    parameters: [$ref: '#/components/parameters/prefix', $ref: '#/components/parameters/namespace']
+    post: {operationId: createIndex, parameters: &key [$ref: '#/components/parameters/idempotency-key'], responses: &index {'200': {description: ok,
+      content: {application/json: {schema: {properties: {metadata-location: {type: string}, metadata: {properties: {index-uuid: {type: string}}}}}}}}},
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/CreateViewRequest'}}}}}
+  /v1/{prefix}/namespaces/{namespace}/indexes/{index}:
+    parameters: [$ref: '#/components/parameters/prefix', $ref: '#/components/parameters/namespace', {name: index, in: path, required: true, schema: {type: string}}]
+    get: {operationId: loadIndex, responses: *index}
+    post: {operationId: updateIndex, parameters: *key, responses: *index,
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/CommitViewRequest'}}}}}
+    delete: {operationId: dropIndex, parameters: *key, responses: {'204': {description: ok}}}
+`
+	// newOperationsShare is the part of the scenarios with newOperations that runs on each spec.
+	newOperationsShare = 0.5
+)
+
+// TestNewOperations checks that a request with a key is never applied twice, and shows no data without the right. No
+// limit of the matrix excuses such a cell: these operations may get "state unknown" instead.
+func TestNewOperations(t *testing.T) {
+	if *runAll || *onlyCells != "" {
+		t.Skip("the flags select cells of TestMatrix")
+	}
+	text := strings.Replace(string(spec.Document()), "\npaths:\n", "\n"+indexPaths, 1)
+	withoutLoad := generator.Config{Only: strings.Fields("getConfig listNamespaces createIndex updateIndex dropIndex")}
+	withLoad := generator.Config{Only: append(slices.Clone(withoutLoad.Only), "loadIndex")}
+	derived := newSpec(t, "/v1", text, withLoad)
+	specs := map[string]*ownSpec{
+		"derived":       derived,
+		"consistent":    {version: "/v1", operations: derived.operations, hasConsistentReads: true},
+		"unimplemented": {version: "/v1", operations: derived.operations, unimplemented: routes["loadIndex"]},
+		"no-uuid":       newSpec(t, "/v1", strings.Replace(text, "index-uuid", "table-uuid", 1), withLoad),
+		"no-rule":       newSpec(t, "/v1", text, withoutLoad),
+	}
+	var cells atomic.Int64
+	t.Cleanup(func() { t.Logf("%d cells have run", cells.Load()) })
+	for i, name := range slices.Sorted(maps.Keys(specs)) {
+		for _, op := range specs[name].operations {
+			if op.Idempotent && (op.Rule.Effect == "unknown") != (name == "no-rule") {
+				t.Fatalf("%s: %s has the rule %+v", name, op.ID, op.Rule)
+			}
+		}
+		for _, r := range rowsOfNewOperations(specs[name], i) {
+			t.Run(name+"/"+r.String(), func(t *testing.T) {
+				t.Parallel()
+				for i, got := range r.results(t, specs[name]) {
+					cells.Add(1)
+					c := cell{entry: r.entry, setup: r.setup, backend: r.backend, scenario: r.scenarios[i], ours: got}
+					if !got.hasKey || got.harm != 0 || c.fault == noFault && c.event == noEvent && !got.isSuccess {
+						t.Errorf("%v: key %t, success %t, harm %v, responses %v %v", c, got.hasKey, got.isSuccess, got.harm, got.serverResponses, got.defects)
+					}
+				}
+			})
+		}
+	}
+}
+
+// rowsOfNewOperations deals the scenarios of Java, which sends keys, to the servers with a guard. Each round starts
+// with other scenarios.
+func rowsOfNewOperations(own *ownSpec, round int) (rows []row) {
+	for _, s := range setups {
+		rows = append(rows, family{has: func(e *entry) bool { return !e.isBesideEngine() }}.rows(s)...)
+	}
+	var all []scenario
+	for _, op := range newOperations {
+		for _, f := range faults {
+			for _, ev := range events {
+				s := scenario{op, engines[0], f, ev}
+				if (f.only == nil || f.only(op)) && ev.fits(op, f) && !ev.onNetwork && !(own.hasConsistentReads && s.readsLag()) {
+					all = append(all, s)
+				}
+			}
+		}
+	}
+	all = shuffled(all)
+	count := int(newOperationsShare * selectedShare() * float64(len(all)))
+	for n := round * count; n < (round+1)*count; n++ {
+		r := &rows[(n+n/len(all))%len(rows)]
+		r.scenarios = append(r.scenarios, all[n%len(all)])
+	}
+	return slices.DeleteFunc(rows, func(r row) bool { return len(r.scenarios) == 0 })
+}

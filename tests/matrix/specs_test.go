@@ -1,0 +1,154 @@
+package matrix
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/spec"
+)
+
+// ownSpec is a team's version of Iceberg's spec, after the generator has analysed it.
+type ownSpec struct {
+	version    string
+	operations []*runtime.Operation
+	// unimplemented is a route that the spec has, and the server lacks. It is optional.
+	unimplemented *route
+	// hasConsistentReads sets Config.ConsistentReads, with which a derived rule allows a second run.
+	hasConsistentReads bool
+}
+
+// renamedSuffix ends each operationId of the spec below /v2.
+const renamedSuffix = "Renamed"
+
+// movedToV2 returns Iceberg's spec with other IDs for all operations, and with all paths of the catalog below /v2.
+// Clients still read the configuration from /v1/config.
+func movedToV2() string {
+	text := regexp.MustCompile(`operationId: \w+`).ReplaceAllString(string(spec.Document()), "${0}"+renamedSuffix)
+	return strings.ReplaceAll(text, "/v1/{prefix}", "/v2/{prefix}")
+}
+
+// newSpec returns the operations that the generator writes for a spec. The tests of the generator check the Go code for them.
+func newSpec(t *testing.T, version, text string, config generator.Config) *ownSpec {
+	t.Helper()
+	config.Spec = "spec.yaml"
+	a, err := generator.Analyze([]byte(text), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &ownSpec{version: version}
+	for _, planned := range a.Plan.Operations {
+		op := &runtime.Operation{
+			ID: planned.ID, Method: planned.Method, Path: planned.Path, Status: planned.Status,
+			Idempotent: planned.Idempotent, StateUnknown: planned.StateUnknown, Headers: planned.Headers,
+		}
+		if op.Idempotent {
+			rule := planned.Rule
+			op.KeyHeader = a.Plan.KeyHeader
+			op.Rule = &runtime.Rule{Effect: cmp.Or(rule.Effect, "unknown"), Name: rule.Name, Load: rule.Load, UUID: rule.UUID, Returns: rule.Returns}
+		}
+		for _, secret := range planned.Secrets {
+			op.Secrets = append(op.Secrets, runtime.Secret(secret))
+		}
+		s.operations = append(s.operations, op)
+	}
+	return s
+}
+
+// with returns an entry point whose server has this spec.
+func (s *ownSpec) with(e *entry) *entry {
+	changed := *e
+	changed.spec = s
+	return &changed
+}
+
+// The following methods describe Iceberg's own spec if s is nil.
+
+// base returns the start of the catalog's paths.
+func (s *ownSpec) base() string {
+	if s == nil {
+		return "/v1"
+	}
+	return s.version
+}
+
+// operationsOr returns the operations of the spec, or else those that a team with Iceberg's spec passes.
+func (s *ownSpec) operationsOr(usual []*runtime.Operation) []*runtime.Operation {
+	if s == nil {
+		return usual
+	}
+	return s.operations
+}
+
+// listNamespaces shows the guard whether the handlers still accept the caller of an operation without a rule.
+var listNamespaces = &route{"GET", "/v1/{prefix}/namespaces", namespaces, func(*catalog, call) reply { return success(`"namespaces":[["n"]]`) }}
+
+// routes returns the routes of the server by their paths, such as "GET /v1/config".
+func (s *ownSpec) routes() map[string]*route {
+	served, all := map[string]*route{}, slices.Collect(maps.Values(routes))
+	if s != nil {
+		all = append(all, listNamespaces)
+	}
+	for _, rt := range all {
+		if s == nil || rt != s.unimplemented {
+			served[rt.method+" "+strings.Replace(rt.path, "/v1/{prefix}", s.base()+"/{prefix}", 1)] = rt
+		}
+	}
+	return served
+}
+
+var parameter = regexp.MustCompile(`\{[\w-]+\}`)
+
+func (n *node) generatedHandler() http.Handler {
+	if n.spec == nil {
+		return generated.Handler(n.api(), n.guard)
+	}
+	return codec.NewRouter(n.generatedRoutes())
+}
+
+func (n *node) register(e *echo.Echo) {
+	if n.spec == nil {
+		generated.Register(e, n.api(), n.guard)
+	} else {
+		echov4.Register(e, n.generatedRoutes())
+	}
+}
+
+// generatedRoutes returns the routes that generated code has for the node's spec. Its handlers pass JSON through.
+func (n *node) generatedRoutes() []codec.Route {
+	served := map[string]*route{}
+	for pattern, rt := range n.spec.routes() {
+		served[parameter.ReplaceAllString(pattern, "{}")] = rt
+	}
+	table := codec.NewRouteTable(n.spec.operations)
+	for _, op := range n.spec.operations {
+		rt, names := served[parameter.ReplaceAllString(op.Endpoint(), "{}")], parameter.FindAllString(op.Path, -1)
+		table.Add(op, n.guard, func(w http.ResponseWriter, r *http.Request) error {
+			switch {
+			case rt == routes["getConfig"]:
+				success(`"idempotency-key-lifetime":"` + runtime.FormatDuration(n.guard.Lifetime()) + `"`).write(w)
+				return nil
+			case rt == nil:
+				return runtime.NotImplemented(op)
+			}
+			in := call{rt, runtime.RawPathValue(r.Context(), strings.Trim(names[len(names)-1], "{}")), r.Header.Get("Authorization"), must(runtime.ReadBody(r))}
+			body, err := n.call(r.Context(), in)
+			if err == nil {
+				reply{status: op.Status, body: body}.write(w)
+			}
+			return err
+		})
+	}
+	return table.Routes()
+}
