@@ -160,6 +160,17 @@ func TestGeneratedCodeHasTheRules(t *testing.T) {
 	}
 }
 
+// Clients send keys only if the configuration has their lifetime.
+func TestConfigIsRecognizedByItsPath(t *testing.T) {
+	t.Parallel()
+	_, files, err := generator.Render(catalogSpec("paths:", "paths:\n  /v1/config: {get: {operationId: settings, returns(Named)}}"), catalogConfig(t, ""))
+	if err != nil || !slices.ContainsFunc(files, func(f emit.File) bool {
+		return strings.Contains(string(f.Text), "codec.WithConfigDefaults(api.Settings,")
+	}) {
+		t.Errorf("the handler of GET /v1/config gets no defaults; error %v", err)
+	}
+}
+
 func TestInvalidRules(t *testing.T) {
 	t.Parallel()
 	for rule, want := range map[string]string{

@@ -3,6 +3,7 @@ package emit
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"unicode"
@@ -131,9 +132,9 @@ func (o operation) ResultType() string {
 	return "*" + o.Results[0]
 }
 
-// IsConfig reports whether the operation may be Iceberg's GET /v1/config.
+// IsConfig reports whether the operation may be Iceberg's GET /v1/config, under any ID or base path.
 func (o operation) IsConfig() bool {
-	return o.ID == "getConfig" && strings.HasPrefix(o.ResultType(), "*")
+	return (o.ID == "getConfig" || o.Method == http.MethodGet && o.Path == "/v1/config") && strings.HasPrefix(o.ResultType(), "*")
 }
 
 // StructTag returns the struct tag of the operation's field in API. The tag lists the media types of the success
