@@ -131,9 +131,10 @@ func (n *node) generatedRoutes() []codec.Route {
 	for pattern, rt := range n.spec.routes() {
 		served[parameter.ReplaceAllString(pattern, "{}")] = rt
 	}
-	table := codec.NewRouteTable(n.spec.operations)
+	table, isImplemented := codec.NewRouteTable(n.spec.operations), map[*runtime.Operation]bool{}
 	for _, op := range n.spec.operations {
 		rt, names := served[parameter.ReplaceAllString(op.Endpoint(), "{}")], parameter.FindAllString(op.Path, -1)
+		isImplemented[op] = rt != nil
 		table.Add(op, n.guard, func(w http.ResponseWriter, r *http.Request) error {
 			switch {
 			case rt == routes["getConfig"]:
@@ -150,5 +151,7 @@ func (n *node) generatedRoutes() []codec.Route {
 			return err
 		})
 	}
+	// This call of the generated code tells Protect which operations have a function.
+	codec.WithConfigDefaults[struct{}, struct{}](nil, codec.Endpoints(n.spec.operations, isImplemented), n.guard)
 	return table.Routes()
 }
