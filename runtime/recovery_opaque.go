@@ -63,5 +63,7 @@ func (o opaqueRecovery) checkReplay(k *keyedRequest, outcome *store.Outcome) rep
 	}
 	facts := o.replayFacts(k, outcome, noteOf(outcome), found)
 	facts.IsOpaque, facts.ListsNamespaces = true, o.listsNamespaces
+	facts.HandlerMayAuthenticate = !o.isEarlierCode() && !o.state.op.needsPrincipal() &&
+		len(o.credentials()) > 0 && Principal(o.r.Context()) == "" && found.principal == ""
 	return replayCheck{Verdict: verdict.OnReplay(facts), read: found}
 }

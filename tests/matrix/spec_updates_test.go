@@ -112,7 +112,8 @@ func TestNewOperations(t *testing.T) {
 	specs := map[string]*ownSpec{
 		"derived":       derived,
 		"consistent":    {version: "/v1", operations: derived.operations, hasConsistentReads: true},
-		"unimplemented": {version: "/v1", operations: derived.operations, unimplemented: routes["loadIndex"]},
+		"unimplemented": {version: "/v1", operations: derived.operations, unimplemented: []*route{routes["loadIndex"]}},
+		"without-reads": {version: "/v1", operations: derived.operations, unimplemented: []*route{routes["loadIndex"], listNamespaces}},
 		"no-uuid":       newSpec(t, "/v1", strings.Replace(text, "index-uuid", "table-uuid", 1), withLoad),
 		"no-rule":       newSpec(t, "/v1", text, withoutLoad),
 	}

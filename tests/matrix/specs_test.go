@@ -23,8 +23,8 @@ import (
 type ownSpec struct {
 	version    string
 	operations []*runtime.Operation
-	// unimplemented is a route that the spec has, and the server lacks. It is optional.
-	unimplemented *route
+	// unimplemented has the routes that the spec has, and the server lacks.
+	unimplemented []*route
 	// hasConsistentReads sets Config.ConsistentReads, with which a derived rule allows a second run.
 	hasConsistentReads bool
 }
@@ -101,7 +101,7 @@ func (s *ownSpec) routes() map[string]*route {
 		all = append(all, listNamespaces)
 	}
 	for _, rt := range all {
-		if s == nil || rt != s.unimplemented {
+		if s == nil || !slices.Contains(s.unimplemented, rt) {
 			served[rt.method+" "+strings.Replace(rt.path, "/v1/{prefix}", s.base()+"/{prefix}", 1)] = rt
 		}
 	}

@@ -22,6 +22,9 @@ type ReplayFacts struct {
 
 	// IsOpaque is true for an operation that Iceberg's spec does not have.
 	IsOpaque bool
+	// HandlerMayAuthenticate is true for such an operation of a catalog if the retry has credentials, but no
+	// middleware has named its principal. The check of the credentials may then be in the handler.
+	HandlerMayAuthenticate bool
 	// IsCommit is true for a commit to tables or to a view. Clients delete its files after a 4xx.
 	IsCommit bool
 	// IsDelete is true if the method is DELETE, as for a drop.
@@ -130,6 +133,13 @@ func OnReplay(f ReplayFacts) Verdict {
 	// No read shows the right to an operation without a rule. So the caller must at least have access to the catalog.
 	case f.IsOpaque && f.Read == ReadDenied && f.Caller == FirstCaller:
 		return f.withhold()
+
+	// The token may have been revoked, and neither a middleware nor a read shows that the server still accepts it.
+	case f.HandlerMayAuthenticate && f.HasData && f.Read == ReadUnsupported && f.Caller == FirstCaller:
+		return Verdict{
+			Action: StateUnknown, Rule: "caller-unchecked",
+			Message: "This request was executed before; its replay needs a server that calls WithPrincipal or implements listNamespaces",
+		}
 
 	// The caller has sent the first request, and the server has not refused it since.
 	case f.Caller == FirstCaller:

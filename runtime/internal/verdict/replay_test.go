@@ -25,6 +25,7 @@ func anyReplay(c *chooser) (s replaySituation) {
 	s.Caller = pick(c, OtherCredentials, NoCredentials, OtherPrincipal, FirstCaller)
 	s.LacksRequiredAuth = s.Caller != OtherCredentials && c.either()
 
+	s.HandlerMayAuthenticate = s.IsOpaque && c.either()
 	s.ReadsObject = !s.IsOpaque && c.either()
 	switch s.Read = pick(c, allReads...); s.Read {
 	case ReadUnsupported:
@@ -44,8 +45,9 @@ func anyReplay(c *chooser) (s replaySituation) {
 }
 
 // isAccepted reports whether a read has shown that the server accepts the credentials of the retry.
+// For an operation without a rule, Read is already the list of namespaces.
 func (s replaySituation) isAccepted() bool {
-	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces
+	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque
 }
 
 // hasRight reports whether the facts prove that the sender of the retry may see the stored response.
@@ -69,7 +71,7 @@ func TestOnReplay(t *testing.T) {
 			isBroken: func(s situation, v Verdict) bool { return replays(v) && !s.hasRight() },
 			exceptions: map[string]func(situation) bool{
 				"without reads, the guard can check only that the credentials are those of the first request": func(s situation) bool {
-					return s.Caller == FirstCaller && s.Read == ReadUnsupported
+					return s.Caller == FirstCaller && s.Read == ReadUnsupported && !(s.HandlerMayAuthenticate && s.HasData)
 				},
 				"a 403 for the list of namespaces shows that the caller is authenticated, and many principals may not list them": func(s situation) bool {
 					return s.Read == ReadDenied && s.ReadStatus == 403 && !s.ReadsObject && (s.Caller == FirstCaller || !s.HasData && !s.IsOpaque)
