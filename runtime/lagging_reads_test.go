@@ -87,8 +87,10 @@ func TestUnchangedObjectAllowsOverwriteOnlyWithConsistentReads(t *testing.T) {
 	for _, c := range []struct{ path, body, object string }{
 		{tablePath, `{"updates":[{"action":"set-properties","updates":{"a":"1"}}]}`, tableOf("u", 1, "")},
 		{"/v1/namespaces/n/properties", `{"updates":{"a":"1"}}`, `{"namespace":["n"],"properties":{}}`},
-		{"/v1/namespaces/n/views/v", `{"updates":[{"action":"set-properties","updates":{"a":"1"}}]}`,
-			`{"metadata-location":"m.json","metadata":{"format-version":1,"view-uuid":"u"}}`},
+		{
+			"/v1/namespaces/n/views/v", `{"updates":[{"action":"set-properties","updates":{"a":"1"}}]}`,
+			`{"metadata-location":"m.json","metadata":{"format-version":1,"view-uuid":"u"}}`,
+		},
 		{"/v1/namespaces/n/register", `{"name":"t","metadata-location":"new.json","overwrite":true}`, tableOf("u", 1, "")},
 	} {
 		for _, isConsistent := range []bool{false, true} {
