@@ -33,13 +33,18 @@ func countOf(t *testing.T, s *sqlstore.Store, query string) (n int) {
 }
 
 // abandonCommits starts commits and gives each up when it waits, until the store refuses to send more of them.
-func abandonCommits(t *testing.T, s *sqlstore.Store, most int, countWaiting func() int) {
+// Each transaction ends with the statement change, unless that is empty.
+func abandonCommits(t *testing.T, s *sqlstore.Store, change string, countWaiting func() int) {
+	const most = 1
 	for waiting := countWaiting(); waiting <= most; waiting = countWaiting() {
 		ctx, cancel := context.WithCancel(t.Context())
 		result := make(chan error, 1)
 		go func() {
 			result <- s.RunInTransaction(ctx, func(ctx context.Context) error {
 				_, err := sqlstore.DB(ctx, nil).ExecContext(ctx, "INSERT INTO events VALUES (1)")
+				if err == nil && change != "" {
+					_, err = sqlstore.DB(ctx, nil).ExecContext(ctx, change)
+				}
 				return err
 			})
 		}()
@@ -60,6 +65,7 @@ func TestAbandonedCommitsCount(t *testing.T) {
 	}
 	server := testdb.NewPostgres(t)
 	teamPool := databases[0]
+	teamPool.name = "team"
 	teamPool.connect = func(_ testing.TB, dsn string) *sql.DB {
 		db, _ := sql.Open("pg", dsn+"&read_timeout=5s") // only this timeout ends its calls
 		return db
@@ -68,23 +74,30 @@ func TestAbandonedCommitsCount(t *testing.T) {
 		admin, s *sqlstore.Store
 		isOwn    bool
 	}
+	// PostgreSQL hides the sessions of a user from a role that lacks the rights of this user.
+	withRole := databases[0]
+	withRole.name = "role"
 	var nodes []node
-	for i, d := range []database{databases[0], driverNamed("OpenDB-pgx"), driverNamed("pgbouncer"), teamPool} {
+	for _, d := range []database{databases[0], driverNamed("OpenDB-pgx"), driverNamed("pgbouncer"), withRole, teamPool} {
 		dsn := server.Database(t)
 		admin := open(t, dsn)
 		mustMigrate(t, admin)
 		mustExec(t, admin.Base(), "CREATE TABLE events (n INT)")
-		if d.name == "pgbouncer" {
+		switch d.name {
+		case "pgbouncer":
 			dsn = testdb.PgBouncer(t, dsn)
+		case withRole.name:
+			mustExec(t, admin.Base(), "CREATE ROLE application; GRANT ALL ON ALL TABLES IN SCHEMA public TO application")
+			dsn += "&role=application"
 		}
-		nodes = append(nodes, node{admin, d.open(t, dsn), i < 3})
+		nodes = append(nodes, node{admin, d.open(t, dsn), d.name != teamPool.name})
 	}
 	requireStandby(t, nodes[0].admin, "absent")
 	defer requireStandby(t, nodes[0].admin, "")
 	concurrently(len(nodes), func(i int) {
 		n := nodes[i]
 		n.s.Base().SetMaxOpenConns(2)
-		abandonCommits(t, n.s, 1, func() int {
+		abandonCommits(t, n.s, "", func() int {
 			return countOf(t, n.admin, "pg_stat_activity WHERE datname = current_database() AND wait_event = 'SyncRep'")
 		})
 		first, err := n.s.Base().Conn(t.Context())
@@ -123,7 +136,8 @@ func TestAbandonedCommitsOnMySQL(t *testing.T) {
 	mustExec(t, s.Base(), "CREATE TABLE events (n INT)")
 	mustExec(t, admin.Base(), "SET GLOBAL rpl_semi_sync_master_enabled = ON")
 	defer server.Kill(t) // it could not drop the database
-	abandonCommits(t, s, 1, func() int { return countOf(t, admin, "information_schema.processlist WHERE info = 'COMMIT'") })
+	// The session of a handler that has selected its tenant is in another database than the store.
+	abandonCommits(t, s, "USE mysql", func() int { return countOf(t, admin, "information_schema.processlist WHERE info = 'COMMIT'") })
 }
 
 // One write confirms all older records, so that their replays need neither a write nor the standby.

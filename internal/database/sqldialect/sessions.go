@@ -16,14 +16,17 @@ var ErrNoStandby = errors.New("commits wait for a synchronous standby of the dat
 // These queries count the running statements of the user whose age in seconds is between two values. They also
 // return the highest age of those that wait for a standby, or NULL.
 const (
-	// Without track_activities, PostgreSQL shows only the waits, and no age.
+	// Without track_activities, PostgreSQL shows only the waits, and no age. It shows nothing about the sessions of a user
+	// to a role that lacks the rights of this user. So the subquery, which runs first, ends the role for this statement.
 	runningOnPostgres = `SELECT count(*), max(coalesce(age, %[2]f)) FILTER (WHERE wait_event = 'SyncRep')
 		FROM pg_stat_activity, date_part('epoch', clock_timestamp() - query_start) AS age
-		WHERE datname = current_database() AND usename = session_user AND pid <> pg_backend_pid() AND CASE state
+		WHERE (SELECT set_config('role', 'none', true)) IS NOT NULL
+		AND datname = current_database() AND usename = session_user AND pid <> pg_backend_pid() AND CASE state
 		WHEN 'active' THEN age BETWEEN %[1]f AND %[2]f
 		WHEN 'disabled' THEN wait_event = 'SyncRep' OR wait_event_type = 'Lock' END`
+	// The sessions may be in any database, because a handler can select its tenant with USE.
 	runningOnMySQL = `SELECT count(*), max(CASE WHEN state LIKE '%%semi-sync%%' THEN time END) FROM information_schema.processlist
-		WHERE db = DATABASE() AND command = 'Query' AND id <> CONNECTION_ID() AND time BETWEEN %f - 1 AND %f LIMIT 1`
+		WHERE command = 'Query' AND id <> CONNECTION_ID() AND time BETWEEN %f - 1 AND %f LIMIT 1`
 )
 
 // CountRunning returns the number of statements that have been running for minAge to maxAge in other sessions.
