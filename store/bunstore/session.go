@@ -18,22 +18,31 @@ import (
 type session struct {
 	placeholders []string // pairs of a name and its SQL; see statements.go
 	texts        sync.Map // the statements without placeholders, by their original text
-	// enter changes to the store's role until the end of a transaction of PostgreSQL.
+	// enter changes to the store's role and search path until the end of a transaction of PostgreSQL.
 	enter string
 }
 
 const (
-	// readSession returns the schema of the table as an identifier, and the user and the role as literals.
-	readSession = `SELECT CAST(CAST(relnamespace AS regnamespace) AS TEXT), quote_literal(session_user), quote_literal(current_setting('role'))
+	// readSession returns the schema of the table as an identifier, and the user, the role and the search path as literals.
+	readSession = `SELECT CAST(CAST(relnamespace AS regnamespace) AS TEXT), quote_literal(session_user),
+		quote_literal(current_setting('role')), quote_literal(current_setting('search_path'))
 		FROM pg_class WHERE oid = CAST('` + table + `' AS regclass)`
-	// leaveSession restores the role that session.enter has replaced. Deferred triggers need it at the commit.
+	// leaveSession restores the settings that session.enter has replaced. Deferred triggers need them at the commit.
 	leaveSession = `CASE WHEN session_user <> current_setting('onceberg.user')
 		THEN set_config('session_authorization', current_setting('onceberg.user'), true) END,
-		set_config('role', current_setting('onceberg.role'), true)`
+		set_config('role', current_setting('onceberg.role'), true), set_config('search_path', current_setting('onceberg.path'), true)`
 	// enterSession is the format of session.enter. The handler's statement_timeout does not apply to a commit either.
+	// With the handler's search path, a function or an operator of its tenant could run with the role of the store.
 	enterSession = `SET LOCAL statement_timeout = '29s';
 		SELECT set_config('onceberg.user', session_user, true), set_config('onceberg.role', current_setting('role'), true),
-		CASE WHEN session_user <> %[1]s THEN set_config('session_authorization', %[1]s, true) END, set_config('role', %[2]s, true);`
+		set_config('onceberg.path', current_setting('search_path'), true), ` + failIfMadeReadOnly + `,
+		CASE WHEN session_user <> %[1]s THEN set_config('session_authorization', %[1]s, true) END, set_config('role', %[2]s, true),
+		set_config('search_path', %[3]s, true);`
+	// failIfMadeReadOnly raises a permanent error if only the handler has made the transaction read-only. The record
+	// would fail anyway, but with the temporary error of a server that has become a standby.
+	failIfMadeReadOnly = `CAST(CASE WHEN current_setting('transaction_read_only') = 'on'
+		AND current_setting('default_transaction_read_only') = 'off' AND NOT pg_is_in_recovery()
+		THEN 'the handler has turned transaction_read_only on; list its operation in Config.ReadOnly' END AS INT)`
 
 	// planEachTime is a true condition that looks expensive until its argument is known. So PostgreSQL keeps no plan
 	// for the prepared statement. A plan from a time when the table was empty would scan all rows.
@@ -48,13 +57,13 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 	if known := s.firstSession.Load(); known != nil {
 		return known, nil
 	}
-	var schema, user, role, enter string
+	var schema, user, role, path, enter string
 	var err error
 	name, byKey, checked, durably, quickly := table, `idempotency_key = ?key`, `TRUE`, "", ""
 	switch s.dialect {
 	case sqldialect.Postgres:
-		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: readSession}, &schema, &user, &role)
-		enter = fmt.Sprintf(enterSession, user, role)
+		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: readSession}, &schema, &user, &role, &path)
+		enter = fmt.Sprintf(enterSession, user, role, path)
 		durably, quickly = ` RETURNING `+raiseSync, ` RETURNING set_config('synchronous_commit', 'off', true)`
 		if s.pool.UsesPgx {
 			byKey += planEachTime

@@ -196,8 +196,8 @@ func TestHandlerChangesSettingsOnPostgres(t *testing.T) {
 				_, err := sqlstore.DB(ctx, nil).ExecContext(ctx, "SET TRANSACTION READ ONLY")
 				return err
 			})
-			if err == nil || !strings.Contains(err.Error(), "transaction_read_only") {
-				t.Errorf("the error does not name the setting: %v", err)
+			if !errors.Is(err, store.ErrRefused) || !strings.Contains(err.Error(), "transaction_read_only") {
+				t.Errorf("the error is not permanent, or does not name the setting: %v", err)
 			}
 		})
 	}
