@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"compress/flate"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -111,39 +110,6 @@ func appendHeader(out []byte, metadata map[string][]byte, sync []byte) []byte {
 
 func appendBytes(out, value []byte) []byte {
 	return append(binary.AppendVarint(out, int64(len(value))), value...)
-}
-
-// maxDigits is the maximum number of digits of a decimal in the table spec.
-const maxDigits = 38
-
-// checkDecimals returns an error for decimals with too many digits, because each value would take milliseconds.
-func checkDecimals(schema []byte) error {
-	if !bytes.Contains(schema, []byte("decimal")) && !bytes.ContainsRune(schema, '\\') {
-		return nil
-	}
-	var decoded any
-	if err := json.Unmarshal(schema, &decoded); err != nil {
-		return errBroken
-	}
-	if hasLongDecimal(decoded) {
-		return fmt.Errorf("the schema has a decimal of more than %d digits", maxDigits)
-	}
-	return nil
-}
-
-func hasLongDecimal(schema any) bool {
-	switch schema := schema.(type) {
-	case []any:
-		return slices.ContainsFunc(schema, hasLongDecimal)
-	case map[string]any:
-		for member, value := range schema {
-			digits, _ := value.(float64)
-			if (member == "precision" || member == "scale") && digits > maxDigits || hasLongDecimal(value) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // newCodec returns the codec with a name, or nil for files without compression.

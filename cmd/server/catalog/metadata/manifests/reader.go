@@ -141,11 +141,11 @@ func (r *Reader) readHeader() map[string][]byte {
 		r.fail(&LimitError{maxHeaderJSON, "bytes in its schema or partition spec"})
 		return nil
 	}
-	r.fail(checkDecimals(metadata["avro.schema"]))
+	metadata["avro.schema"] = withASCIINames(metadata["avro.schema"])
+	r.fail(checkSchema(metadata["avro.schema"]))
 	r.codecName = string(metadata["avro.codec"])
 	r.resetCodec()
 	metadata["avro.codec"] = []byte("null")
-	metadata["avro.schema"] = withASCIINames(metadata["avro.schema"])
 	return metadata
 }
 
