@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/uptrace/bun"
@@ -81,7 +82,17 @@ func createTables(ctx context.Context, db bun.IDB) error {
 
 func (s *server) exec(ctx context.Context, statement string, args ...any) error {
 	_, err := s.conn(ctx).ExecContext(ctx, statement, args...)
-	return err
+	return timeoutAs503(ctx, err)
+}
+
+// timeoutAs503 converts the error of a statement whose request has run out of time, for example behind
+// large registrations. The guard rolls the request back, so the client can retry.
+func timeoutAs503(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() == nil {
+		return err
+	}
+	const message = "The catalog is busy; nothing was changed"
+	return &runtime.Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, NotApplied: true, Cause: err}
 }
 
 // selectLocked begins a query. In a transaction, the query locks its rows until the request ends.
@@ -100,7 +111,7 @@ func (s *server) findNamespace(ctx context.Context, name string) (*namespaceRow,
 	row := &namespaceRow{Name: name}
 	if checkName(name) == nil {
 		if err := s.selectLocked(ctx).Model(row).WherePK().Scan(ctx); !errors.Is(err, sql.ErrNoRows) {
-			return row, err
+			return row, timeoutAs503(ctx, err)
 		}
 	}
 	return nil, runtime.Errorf(http.StatusNotFound, "NoSuchNamespaceException", "Namespace does not exist: %s", withDots(name))

@@ -46,7 +46,7 @@ func (s *server) findFile(ctx context.Context, e entry) (location string, err er
 		err = s.selectLocked(ctx).TableExpr("?", e.kind.sqlTable()).Column("metadata_location").
 			Where("namespace = ? AND name = ?", e.namespace, e.name).Scan(ctx, &location)
 		if !errors.Is(err, sql.ErrNoRows) {
-			return location, err
+			return location, timeoutAs503(ctx, err)
 		}
 	}
 	return "", runtime.Errorf(http.StatusNotFound, "NoSuch"+string(e.kind)+"Exception", "%s does not exist: %s", e.kind, e)

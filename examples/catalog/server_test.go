@@ -1,11 +1,15 @@
 package main
 
 import (
+	"context"
+	"errors"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/runtime"
 
 	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
 )
@@ -51,5 +55,18 @@ func TestStagedTable(t *testing.T) {
 	}
 	if err := s.tableExists(ctx, catalog.TableExistsInput{Namespace: "sales", Table: "orders"}); !isNotFound(err) {
 		t.Errorf("a staged table must not exist: %v", err)
+	}
+}
+
+// TestTimeout checks that a client may retry a request that has run out of time.
+func TestTimeout(t *testing.T) {
+	s := newTestServer(t, "")
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	_, lookup := s.findNamespace(ctx, "sales")
+	for _, err := range []error{lookup, s.drop(ctx, entry{kindTable, "sales", "orders"}), s.exec(ctx, "SELECT 1")} {
+		if e, ok := errors.AsType[*runtime.Error](err); !ok || e.Status != http.StatusServiceUnavailable {
+			t.Errorf("got %v, want a 503", err)
+		}
 	}
 }
