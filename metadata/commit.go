@@ -46,7 +46,7 @@ func (t *Transaction) Apply(ctx context.Context, commit *Commit, current *Table)
 	var base *tables.Table
 	if current != nil {
 		base = current.engine
-		if err := work.ReserveCommit(ctx, "", int64(len(current.text))); err != nil {
+		if err := work.ReserveCommit(ctx, "", base.CopySize()); err != nil {
 			return nil, err
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // A handler returns the errors unchanged. They have these statuses:
 //
 //   - 503 if the storage fails, a stored file is missing, or the server is busy,
-//   - 500 if the storage denies access, or a stored file is damaged or too large,
+//   - 500 if the storage denies access, or a stored file is damaged, too large or in a location that open refuses,
 //   - 404 or 400 if a file to register is missing or unusable.
 type Reader struct {
 	open   func(ctx context.Context, location string) (fs.File, error)
@@ -156,7 +156,7 @@ func (r *Reader) load(ctx context.Context, slot fileSlot, expectsNotFound bool) 
 
 func readStored(ctx context.Context, slot fileSlot, file fs.File) (stored storedFile, err error) {
 	if err := ctx.Err(); err != nil {
-		return stored, err
+		return stored, storage.ReadError(slot.location, err)
 	}
 	text, err := storage.Read(ctx, slot.location, file, compression.MaxSize)
 	switch {

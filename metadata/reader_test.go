@@ -3,10 +3,15 @@ package metadata_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/fstest"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
@@ -37,4 +42,59 @@ func TestStorageFailures(t *testing.T) {
 			}
 		}
 	}
+}
+
+// An operator can remove the folder of a stored table from the allowed ones. After a 400, a client would delete its files.
+func TestRefusedLocation(t *testing.T) {
+	t.Parallel()
+	reader := metadata.NewReader(func(context.Context, string) (fs.File, error) {
+		return nil, runtime.Errorf(400, "", "A location must be below /w")
+	})
+	_, err := reader.LoadTableForCommit(t.Context(), "/other/file")
+	if got, ok := errors.AsType[*runtime.Error](err); !ok || got.Status != 500 || got.Type != "InternalServerException" ||
+		!strings.Contains(got.Message, "must be below /w") {
+		t.Errorf("a commit: got %+v", err)
+	}
+	if got := status(reader.ParseTable(t.Context(), "/other/file")); got != 400 {
+		t.Errorf("a registration: got %d", got)
+	}
+}
+
+func TestLoadAfterDeadline(t *testing.T) {
+	t.Parallel()
+	reader := metadata.NewReader(func(_ context.Context, name string) (fs.File, error) { return fstest.MapFS{name: {}}.Open(name) })
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if got := status(reader.LoadTableForCommit(ctx, "file")); got != 503 {
+		t.Errorf("got %d", got)
+	}
+}
+
+// A short property needs much more memory than its text, in a cache and in each commit.
+func TestManyShortProperties(t *testing.T) {
+	t.Parallel()
+	const count = 10_000
+	request := []byte(`{"name": "t", ` + schema + `, "properties": {"p": ""`)
+	for i := range count {
+		request = fmt.Appendf(request, `,"%d":""`, i)
+	}
+	created := must(metadata.CreateTable(append(request, "}}"...), "/w/t"))
+	table := must(metadata.LoadTable("file", created.Content()))
+	if size := min(created.Size(), table.Size()); size < 100*count {
+		t.Errorf("the estimate is %d bytes", size)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		statuses, end := make(chan int, 3), make(chan struct{})
+		defer close(end)
+		server := metadata.LimitRequests(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			statuses <- status(appendSnapshot(1).Apply(r.Context(), table))
+			<-end
+		}), 4<<20) // has room for two such commits
+		for _, want := range []int{200, 200, 503} {
+			go server.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", nil))
+			if got := <-statuses; got != want {
+				t.Errorf("got %d, want %d", got, want)
+			}
+		}
+	})
 }

@@ -24,6 +24,14 @@ func (c content) text() []byte {
 	return c.view.Metadata
 }
 
+// copySize returns the bytes that a commit reserves for the next version.
+func (c content) copySize() int64 {
+	if c.table != nil {
+		return c.table.CopySize()
+	}
+	return int64(len(c.view.Metadata))
+}
+
 func (c content) size() int64 {
 	if c.table != nil {
 		return c.table.Size()

@@ -54,7 +54,7 @@ func (c *Catalog) baseOfCommit(ctx context.Context, e *database.Entry) (content,
 	if err != nil {
 		return content{}, err
 	}
-	return base, work.ReserveCommit(ctx, e.ID, int64(len(base.text())))
+	return base, work.ReserveCommit(ctx, e.ID, base.copySize())
 }
 
 // cacheKeyOf returns the key of an entry's metadata file. It looks at a local file, which costs little, so that the catalog

@@ -118,10 +118,10 @@ func (c *Cache[S, K, V]) runRead(ctx context.Context, key K, p *pendingRead[V], 
 
 // Put adds a value, unless it is larger than the whole cache.
 func (c *Cache[S, K, V]) Put(key K, value V) {
+	size := itemOverhead + c.sizeOf(value) // before the lock, because sizeOf may parse the value
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.removeLocked(key.Slot())
-	size := itemOverhead + c.sizeOf(value)
 	if size > c.limit {
 		return
 	}

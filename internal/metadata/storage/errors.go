@@ -93,6 +93,9 @@ func isClassified(err error) bool {
 // StoredFileError returns the error for a file that the catalog has chosen to read. It is never the client's fault, and a
 // 400 would make the client delete the files of a commit that may have been applied before.
 func StoredFileError(location string, err error) error {
+	if refusal, ok := errors.AsType[*runtime.Error](err); ok && refusal.Status < http.StatusInternalServerError {
+		return fault.New(fault.Denied, "Cannot read file: %s: %s", location, refusal.Message) // from the function that opens files
+	}
 	if fault.Is(err, fault.Invalid) {
 		return fault.Wrap(fmt.Errorf("read %s: %w", location, err), fault.Denied, "%v", err)
 	}

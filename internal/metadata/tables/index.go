@@ -39,6 +39,20 @@ func (t *Table) content() (*content, error) {
 	return i.content, i.err
 }
 
+// indexSize estimates the bytes of the parsed content. A short property needs ten times the memory of its text.
+func (t *Table) indexSize() int64 {
+	const memberSize, itemSize = 128, 48
+	c, err := t.content()
+	if err != nil {
+		return 0
+	}
+	size := memberSize * int64(c.Object.Len()+c.Properties.Len()+c.refs.Len())
+	for _, list := range c.lists() {
+		size += itemSize * int64(list.Len())
+	}
+	return size
+}
+
 // readTable returns a state that the caller may change.
 func readTable(t *Table) (*state, error) {
 	shared, err := t.content()
@@ -62,6 +76,7 @@ func (c content) newState() *state {
 type list interface {
 	Elements(yield func(*rawjson.Value) bool)
 	Freeze()
+	Len() int
 }
 
 // lists returns all lists by the names of their members.

@@ -41,10 +41,13 @@ func newIndexedTable(metadataLocation string, text []byte) *Table {
 	return &Table{MetadataLocation: metadataLocation, Metadata: text, index: &index{text: text}}
 }
 
-// Size returns an estimate of the table's memory in bytes. It never changes.
+// Size returns an estimate of the table's memory in bytes. It never changes, because it parses the text first.
 func (t *Table) Size() int64 {
-	return int64(cap(t.Metadata) + len(t.Metadata)/4 + len(t.MetadataLocation) + 4096)
+	return int64(cap(t.Metadata)+len(t.MetadataLocation)+4096) + max(int64(len(t.Metadata)/4), t.indexSize())
 }
+
+// CopySize returns the bytes that a commit reserves for its copy of the table.
+func (t *Table) CopySize() int64 { return max(int64(len(t.Metadata)), t.indexSize()) }
 
 // Identity returns the UUID and the location of the table.
 func (t *Table) Identity() (*metadata.Identity, error) {
