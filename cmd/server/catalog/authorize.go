@@ -45,7 +45,9 @@ type Access struct {
 	Kind string
 	// Namespace has the levels of the namespace. It is empty for the root.
 	Namespace []string
-	// Name is the name of the table or view. It is empty for a namespace.
+	// Name is the name of the table or view. It is empty for a namespace. For the files that
+	// several purged tables have left in one folder, it has a star in place of the differences
+	// between their names, as in "tmp_*". Allow that only if you allow all such names.
 	Name string
 }
 

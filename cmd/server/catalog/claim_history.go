@@ -116,8 +116,9 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id i
 	others := slices.DeleteFunc(above, func(o database.Claim) bool {
 		return o.State != database.Dropped || !slices.Equal(o.Namespace, id.namespace) || o.Kind != e.Kind || held.index(o.Location) < 0
 	})
-	// A job that creates and drops the same table each day would add a claim each day.
-	repeated := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Name != id.name })
+	// A job that creates and drops the same table each day would add a claim each day. But a purge leaves the files of an earlier
+	// table that was dropped without a purge, so that table keeps its claim.
+	repeated := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Name != id.name || purges && o.UUID != "" })
 	owner := database.Claim{
 		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.namespace, Name: id.name, UUID: e.UUID, ReviewAt: c.nextReview(),
 	}

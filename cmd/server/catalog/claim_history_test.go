@@ -89,6 +89,23 @@ func TestDeletionsInReusedFolder(t *testing.T) {
 	}
 }
 
+// The files of a dropped table stay protected after the purge of a later table with the same name and folder.
+func TestPurgeKeepsClaimOfPredecessor(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite").withoutCredentials()
+	table := newTable("t", inFolder(c.config.Warehouse+"/t"))
+	kept := c.expect(200, "", "owner", "/owner/tables", table).metadataLocation()
+	c.drop("owner", "/owner/tables/t")
+	purged := c.expect(200, "", "owner", "/owner/tables", table).metadataLocation()
+	c.drop("owner", "/owner/tables/t?purgeRequested=true")
+	c.finishPurges()
+	if c.exists(purged) {
+		t.Error("the purge has kept its own file")
+	}
+	c.expect(403, "", "stranger", "/stranger/register", registration("t", kept))
+	c.expect(200, "", "owner", "/owner/register", registration("t", kept))
+}
+
 func (c tenants) exists(file string) bool {
 	_, err := c.bucket.Open(file)
 	return err == nil
