@@ -22,7 +22,7 @@ import (
 func TestReadmeGeneratedServer(t *testing.T) {
 	t.Parallel()
 	spec, blocks := readmeBlocks(t, "How it works", 1)[0], readmeBlocks(t, "Generate a server", 4)
-	commands, functions, curl, replay := blocks[0], blocks[1], blocks[2], blocks[3]
+	commands, function, curl, replay := blocks[0], blocks[1], blocks[2], blocks[3]
 	folder, data := testproc.StableDir(t), t.TempDir()
 
 	// Package install tests "make install". Here gen runs in the checkout, and only "go generate" leaves generated code.
@@ -31,10 +31,8 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	execute(t, "..", "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
 	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
 	checkExcerpt(t, spec, readFile(t, folder, "rest-catalog-open-api.yaml"))
-	for function := range strings.SplitSeq(functions, omission) {
-		if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
-			t.Fatalf("namespaces.go lacks:\n%s", function)
-		}
+	if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
+		t.Fatalf("namespaces.go lacks:\n%s", function)
 	}
 	writeFile(t, folder, "hooks.go", readFile(t, "testdata", "starter_hooks.go"))
 	binary := testproc.Build(t, folder, ".")

@@ -179,7 +179,7 @@ func (f ReplayFacts) replay(rule string) Verdict {
 
 	// The request must not run again, although its response is lost.
 	case f.IsOmitted:
-		return Verdict{Action: NotReplayable, Rule: "body-not-stored", Message: "the response was too large to be stored"}
+		return Verdict{Action: NotReplayable, Rule: "body-not-stored", Message: "the response was too large to be stored, or had secrets"}
 	}
 	return Verdict{Action: Replay, Rule: rule}
 }
