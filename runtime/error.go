@@ -133,7 +133,9 @@ const statusAuthenticationTimeout = 419
 // generated Register and Handler, it applies Config.ErrorBody.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	state, e := requestStateOf(r.Context()), toError(err)
-	logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), state, e)
+	if _, isLogged := errors.AsType[loggedCause](e.Cause); !isLogged {
+		logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), state, e)
+	}
 	writeError(w, r, state.operation(), e)
 }
 

@@ -26,8 +26,16 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	x, e := g.newExchange(nil, r, newState(op)), toError(err)
 	x.isCounted = requestStateOf(r.Context()) != nil // the guard serves this request, and counts it at its end
 	x.report(ruleOf(err), e.Status, e, errorLevel(r.Context(), e))
+	if e.Cause != nil {
+		e.Cause = loggedCause{e.Cause}
+	}
 	return e
 }
+
+// loggedCause is the cause of an error that Refuse has logged, so that WriteError does not log it again.
+type loggedCause struct{ error }
+
+func (c loggedCause) Unwrap() error { return c.error }
 
 // refuse is like Refuse, for a caller that reports the result when it sends it.
 func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
