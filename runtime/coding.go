@@ -44,6 +44,9 @@ func newDecoder(coding string, body []byte) (io.ReadCloser, error) {
 	case "", "identity":
 		return io.NopCloser(bytes.NewReader(body)), nil
 	case "gzip", "x-gzip":
+		if bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) { // Echo's Decompress unpacks a request, and leaves its header
+			return io.NopCloser(bytes.NewReader(body)), nil
+		}
 		return gzip.NewReader(bytes.NewReader(body))
 	case "deflate":
 		if reader, err := zlib.NewReader(bytes.NewReader(body)); err == nil {

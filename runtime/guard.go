@@ -211,6 +211,9 @@ func (x *exchange) serve() (err error) {
 	state.position = g.locate(x.r, state, state.hasRule())
 	if g.store != nil && op.Idempotent && !state.position.isBeforeAuthentication() {
 		g.served.markReached(state.endpoint, state.position.layer)
+		if !state.position.isProtected {
+			g.served.markReached(state.endpoint, withoutProtect)
+		}
 	}
 	x.recovery = newRecovery(x)
 	x.r = x.r.WithContext(context.WithValue(withRequestHeader(x.r), requestStateKey{}, state))

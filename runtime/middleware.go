@@ -83,6 +83,9 @@ type wrappedHandler struct {
 
 func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g := h.g
+	if read := entry.ReadOf(r.Context()); read != nil && read.Layer == int(h.layer) {
+		read.HasReachedGuard.Store(true) // also if this layer does not serve the read, because a later refusal counts
+	}
 	route, pathValues := h.routes.find(r.Method, escapedPath(r))
 	switch {
 	case route == nil || g.isWrapping(r, route.op):

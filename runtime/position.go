@@ -35,6 +35,8 @@ const (
 	inMiddleware              // Middleware, after the authentication of an existing server
 	inRouter                  // the middleware that the Protect of an adapter adds to its router
 	inProtect                 // Protect, around a whole server
+	// withoutProtect stands for any inner layer in servedOperations, if a request has reached it without a sign of Protect.
+	withoutProtect
 )
 
 // wrapsServer reports whether the handler is an existing server, with its own routing, errors and content codings.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
@@ -84,6 +85,8 @@ type protection struct {
 	// A guard knows that the team has made a Middleware, but not which routes have it. If a mutation succeeds
 	// without passing the expected layer, the next outer layer takes over.
 	missesInner, missesRouterLayer atomic.Bool
+	// partlyGuarded has the operations of which only some routes have the inner layer.
+	partlyGuarded sync.Map
 }
 
 func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -99,7 +102,8 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
 		point := entry.Of(r.Context())
 		point.IsProtected = true
-		if status := p.g.serveOuterLayer(w, r, route.op, p.server); isSuccess(status) && !point.IsClaimed() && route.op.Idempotent {
+		status := p.g.serveOuterLayer(w, r, route.op, p.server)
+		if isSuccess(status) && !point.IsClaimed() && !isPage(status, w.Header()) {
 			p.noteMissingLayer(route, point)
 		}
 	}
@@ -123,7 +127,8 @@ func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
 
 // hasInner reports whether the team's Middleware or a generated handler does the work for an operation.
 func (p *protection) hasInner(route *endpoint) bool {
-	return p.g.served.hasInner(*route) && (!p.missesInner.Load() || p.g.served.wasReached(*route, inHandler, inMiddleware))
+	_, isPartlyGuarded := p.partlyGuarded.Load(route.op)
+	return p.g.served.hasInner(*route) && !isPartlyGuarded && (!p.missesInner.Load() || p.g.served.wasReached(*route, inHandler, inMiddleware))
 }
 
 // routerLayer returns the middleware that an adapter adds to its router. It leaves a mutation to a later layer,
@@ -138,12 +143,18 @@ func (p *protection) routerLayer(operations []*Operation) func(http.Handler) htt
 
 // noteMissingLayer handles a mutation that has succeeded without the guard.
 func (p *protection) noteMissingLayer(route *endpoint, point *entry.Point) {
-	if p.g.store == nil || p.g.served.wasReached(*route, inHandler, inMiddleware, inRouter) {
-		return
-	}
 	misses := &p.missesInner
 	if p.hasRouterLayer && point.Inner.Load() == nil {
 		misses = &p.missesRouterLayer
+	}
+	switch served := &p.g.served; {
+	case p.g.store == nil, served.wasReached(*route, withoutProtect):
+		return // a middleware may have replaced the context, and two layers would then wait for the same key
+	case served.wasReached(*route, inHandler, inMiddleware, inRouter):
+		if misses != &p.missesInner {
+			return
+		}
+		p.partlyGuarded.Store(route.op, true)
 	}
 	if !misses.Swap(true) {
 		p.g.cfg.Logger.Warn("a mutation has not passed the guard after the authentication, so its key was ignored; "+

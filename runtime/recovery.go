@@ -91,9 +91,15 @@ type reading struct {
 
 // refusesCaller reports whether the response asks for a login.
 func (r reading) refusesCaller() bool {
-	isLoginPage := r.status == http.StatusOK && r.object == nil && strings.HasPrefix(r.header.Get("Content-Type"), "text/html")
-	return isLoginPage || isUnauthenticated(r.status) && (r.result == verdict.ReadDenied || r.status == http.StatusProxyAuthRequired) ||
+	return r.isLoginPage() || isUnauthenticated(r.status) && (r.result == verdict.ReadDenied || r.status == http.StatusProxyAuthRequired) ||
 		isOneOf(r.status, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect)
+}
+
+func (r reading) isLoginPage() bool { return r.object == nil && isPage(r.status, r.header) }
+
+// isPage reports whether a response is a web page, which some servers send in place of a 401.
+func isPage(status int, header http.Header) bool {
+	return status == http.StatusOK && strings.HasPrefix(header.Get("Content-Type"), "text/html")
 }
 
 // finding is the result of looking for an attempt whose outcome is unknown.

@@ -102,7 +102,7 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 		return found
 	}
 	for target := range r.targetsOf(inner, point) {
-		mark := &entry.Read{EndsAtGuard: purpose == forAuthentication}
+		mark := &entry.Read{EndsAtGuard: purpose == forAuthentication, Layer: int(r.state.position.layer)}
 		next := r.readAt(target, mark, purpose, path)
 		if last, isRefused := r.afterUselessRefusal(found, next, mark, point.Request); isRefused {
 			return last
@@ -247,6 +247,9 @@ func (g *Guard) sendRead(server http.Handler, r *http.Request) reading {
 		found := reading{result: verdict.ReadFailed}
 		if hasTimedOut := a.status == 0 && time.Since(start) > lateAfter; err == nil && !hasTimedOut {
 			found = a.toReading()
+		}
+		if err != nil {
+			entry.ReadOf(ctx).HasError.Store(true)
 		}
 		found.principal = principal.name()
 		if isCounted {

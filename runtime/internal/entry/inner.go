@@ -17,10 +17,12 @@ type Chain struct {
 type Read struct {
 	// EndsAtGuard is true if the read only checks the authentication, and must not reach its handler.
 	EndsAtGuard bool
+	// Layer is the layer of the guard that has sent the read.
+	Layer int
 	// HasReachedGuard is true once the read has passed all middlewares before the guard.
 	HasReachedGuard atomic.Bool
-	// HasError is true if the read has skipped these middlewares, and its handler has returned an error. One of
-	// them may turn that error into another response.
+	// HasError is true if the read has skipped these middlewares, and its handler has returned an error or panicked.
+	// One of them may turn that error into another response, or prepare a value that the handler needs.
 	HasError atomic.Bool
 }
 

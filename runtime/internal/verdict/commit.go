@@ -108,7 +108,7 @@ func AfterCommit(f CommitFacts) Verdict {
 		return Verdict{Action: Keep, Rule: "commit-without-files"}
 
 	// The server has refused this caller. Anybody who can read the table can write a commit that the table seems to have.
-	case s.Presence == InEffect && !s.OtherSucceeded && (f.Status == http.StatusUnauthorized || f.Status == http.StatusForbidden || f.Status == 419):
+	case s.Presence == InEffect && !s.OtherSucceeded && refusesCaller(f.Status):
 		return Verdict{Action: StateUnknown, Rule: "refused-retry", Message: messageMayBeApplied}
 
 	// The commit was applied, by this run or by an earlier one. After an error the client would delete live files.
@@ -190,6 +190,15 @@ func AfterCommit(f CommitFacts) Verdict {
 	// Neither the tables nor this node show an earlier run. Without this rule, a client without keys would
 	// never learn that its table is missing or that it lacks a right.
 	return Verdict{Action: Keep, Rule: "no-sign-of-commit"}
+}
+
+// refusesCaller reports whether a status refuses the caller, or redirects it to a login.
+func refusesCaller(status int) bool {
+	switch status {
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired, 419, http.StatusFound, http.StatusSeeOther:
+		return true
+	}
+	return false
 }
 
 const (
