@@ -35,6 +35,8 @@ type exchange struct {
 	turn         *turn         // set while a caller who is not accepted uses the store
 	hasReadFirst bool          // the server has accepted a request of the guard before the caller's own
 	deniedReads  int
+	// withheldLimit is the true value of state.maxBody if admitUnchecked has lowered it, and otherwise zero.
+	withheldLimit int64
 
 	sentCredentials []string // see credentials
 	hasCredentials  bool

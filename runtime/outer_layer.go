@@ -150,10 +150,6 @@ func (x *exchange) judgeStatus(status int) (isSuccess bool, err error) {
 	if isRedirect(status) { // to a login
 		status = http.StatusUnauthorized
 	}
-	if x.g.store != nil && x.r.Header.Get(x.state.op.KeyHeader) != "" && !isInTransaction(x.r.Context()) {
-		turn, _ := takeTurn(x.r.Context(), x.g.callers.refusedLane) // if the client has left, the store is not read
-		defer turn.leaveRefused()
-	}
 	if isSuccess, err = x.judgeRefusal(statusError(status)); ruleOf(err) == "" {
 		return isSuccess, nil
 	}
@@ -186,6 +182,10 @@ func (x *exchange) judgeRefusal(refusal error) (isSuccess bool, err error) {
 		case !hasKey && earlier.mayBeApplied:
 			return false, refusedRetryError(refusal)
 		}
+	}
+	if x.g.store != nil && hasKey && !isInTransaction(x.r.Context()) {
+		turn, _ := takeTurn(x.r.Context(), x.g.callers.refusedLane) // if the client has left, the store is not read
+		defer turn.leaveRefused()
 	}
 	return false, x.g.refuse(x.r, x.state.op, refusal)
 }

@@ -36,11 +36,9 @@ func (x *exchange) screenLargeRequest() (done bool, err error) {
 		x.noteAccepted()
 		return false, nil
 	case x.recovery.traits().needsRequestBody:
-		return x.tryWithoutBody()
+		return x.tryWithoutBody(found)
 	case found.refusesCaller():
-		x.noteRefused()
-		x.copyChallenge(found)
-		return true, x.g.refuse(x.r, x.state.op, ruled("large-request-denied", statusError(http.StatusUnauthorized)))
+		return true, x.denyLargeRequest(found)
 	case x.recovery.traits().hasPlainSuccess && x.r.ContentLength != 0: // Iceberg's operation has no body
 		x.state.maxBody = min(x.state.maxBody, maxUnscreened)
 	}
@@ -77,27 +75,36 @@ func (x *exchange) probeFirst() reading {
 	if isSigned(x.entryRequest()) && x.state.position.isBeforeAuthentication() { // the signature is not valid for a read
 		return reading{}
 	}
+	if x.g.callers.hasPublicReads.Load() { // the read would succeed for a stranger too
+		return reading{}
+	}
 	return x.recovery.probe()
 }
 
 var errBodyWithheld = errors.New("the guard checks the caller before it passes on a large body, and then sends this request again")
 
+// denyLargeRequest returns the error for a large request whose caller the server has refused in a read.
+func (x *exchange) denyLargeRequest(probe reading) error {
+	x.noteRefused()
+	x.copyChallenge(probe)
+	return x.g.refuse(x.r, x.state.op, ruled("large-request-denied", statusError(http.StatusUnauthorized)))
+}
+
 // tryWithoutBody gives the server the request with a body that fails, for a caller whom no read has shown as accepted.
-// The handler cannot change anything without the body. If the server tries to read it, it has accepted the caller.
+// The handler cannot change anything without the body. If the server tries to read it, the request continues.
 // Otherwise its response does not depend on the body, and the caller gets it.
-func (x *exchange) tryWithoutBody() (done bool, err error) {
-	a, body := &attempt{header: x.w.Header().Clone()}, &watchedBody{Reader: failingReader{errBodyWithheld}}
-	r := x.r.WithContext(withOwnRequest(context.WithValue(x.r.Context(), attemptKey{}, a)))
-	r.Body = body
-	x.hasReadFirst = true
-	err = callHandler(x.handler, a, r)
-	x.state.bodyRead, x.state.body, x.state.bodyErr = false, nil, nil // a generated handler has read the failing body
+func (x *exchange) tryWithoutBody(probe reading) (done bool, err error) {
+	a := x.runWithoutBody(withOwnRequest(x.r.Context()))
+	if !a.request.wasRead.Load() && (isRedirect(a.status) || isClientError(a.status) || isPage(a.status, a.header) && probe.isLoginPage()) {
+		// The team's log and rate limit may ignore the guard's requests, and must count each refusal that a caller gets.
+		a = x.runWithoutBody(x.r.Context())
+	}
+	x.hasReadFirst = !probe.refusesCaller()
 	switch {
-	case body.wasRead.Load():
-		return false, nil
-	case err != nil:
-		return true, err
-	case a.status == 0 || isSuccess(a.status): // the handler ignores its body; the response still needs a record
+	// A handler may have failed only because it had no transaction.
+	case a.request.wasRead.Load(), a.status >= http.StatusInternalServerError && probe.result != verdict.ReadFailed:
+		return x.admitUnchecked(probe)
+	case a.status == 0 || isSuccess(a.status) && !probe.isLoginPage(): // the handler ignores its body; the response still needs a record
 		x.handler = func(w http.ResponseWriter, _ *http.Request) error { a.copyTo(w); return nil }
 		return false, nil
 	}
@@ -106,6 +113,31 @@ func (x *exchange) tryWithoutBody() (done bool, err error) {
 		return true, err
 	}
 	return true, x.sendResponse(a)
+}
+
+// runWithoutBody calls the handler with a body that fails.
+func (x *exchange) runWithoutBody(ctx context.Context) *attempt {
+	a := &attempt{header: x.w.Header().Clone(), request: &watchedBody{Reader: failingReader{errBodyWithheld}}}
+	r := x.r.WithContext(context.WithValue(ctx, attemptKey{}, a))
+	r.Body = a.request
+	if err := callHandler(x.handler, a, r); err != nil {
+		x.fail(ctx, a, err)
+	}
+	x.state.bodyRead, x.state.body, x.state.bodyErr = false, nil, nil // a generated handler has read the failing body
+	return a
+}
+
+// admitUnchecked continues with a large request whose caller the server has neither accepted nor refused. Some
+// servers read the body before they authenticate, so the guard unpacks little of it until the server has responded.
+func (x *exchange) admitUnchecked(probe reading) (done bool, err error) {
+	if size := x.r.ContentLength; probe.refusesCaller() && (size < 0 || size > maxAnonymousBody) {
+		return true, x.denyLargeRequest(probe)
+	}
+	if contentCoding(x.r.Header) != "" {
+		_, _ = x.state.readBody(x.r) // a later call returns the error
+		x.withheldLimit, x.state.maxBody = x.state.maxBody, min(x.state.maxBody, maxUnscreened)
+	}
+	return false, nil
 }
 
 // watchedBody records whether the server has started to read a request body.
@@ -140,6 +172,9 @@ func (x *exchange) runScreened(h Handler, a *attempt, r *http.Request) error {
 func (x *exchange) screen(ctx context.Context, a *attempt) {
 	switch status := a.status; {
 	case a.request == nil, a.rule != "", x.g.store == nil:
+	case x.isLoginPage(ctx, a):
+		x.noteRefused()
+		a.succeeded, a.isForeign, a.isFromStranger = false, true, true
 	case isSuccess(status), isOneOf(status, http.StatusConflict, http.StatusUnprocessableEntity):
 		x.noteAccepted()
 	case status >= http.StatusInternalServerError, isTimeout(status), a.timedOut:
@@ -152,6 +187,15 @@ func (x *exchange) screen(ctx context.Context, a *attempt) {
 	case status == http.StatusForbidden && x.callerID() != 0 && !x.isAccepted(): // a server without credentials forbids only the request
 		x.noteRefused()
 	}
+	if x.withheldLimit > 0 && !a.isForeign {
+		x.state.maxBody = x.withheldLimit
+	}
+}
+
+// isLoginPage reports whether a 200 is the page that the server also sends for a read of this caller.
+func (x *exchange) isLoginPage(ctx context.Context, a *attempt) bool {
+	return isPage(a.status, a.header) && !a.request.wasRead.Load() && x.mayPrecedeAuthentication() && !isInTransaction(ctx) &&
+		x.recovery.probe().isLoginPage()
 }
 
 // screenRefusal is screen for a status that a handler, a middleware or the router may have sent.
@@ -170,7 +214,7 @@ func (x *exchange) screenRefusal(ctx context.Context, a *attempt) {
 	a.isForeign = !hasReadBody && errorType == "" || isRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge
 	if !isAccepted && x.isRefusalOfCaller(ctx, a, strings.HasPrefix(errorType, "NoSuch")) {
 		x.noteRefused()
-		a.isForeign, a.isFromStranger = true, !hasReadBody
+		a.isForeign, a.isFromStranger = true, !hasReadBody || x.withheldLimit > 0
 	}
 }
 
@@ -187,7 +231,11 @@ func (x *exchange) isRefusalOfCaller(ctx context.Context, a *attempt, namesMissi
 // forgiveUsedToken replaces a 401 if the guard's own read has used up the caller's token. The retry has a new
 // token, and no read precedes it.
 func (x *exchange) forgiveUsedToken(ctx context.Context, a *attempt) {
-	if !x.hasReadFirst || x.state.takenOver || isInTransaction(ctx) || !isUnauthenticated(x.recovery.probe().status) {
+	if !x.hasReadFirst || x.state.takenOver || isInTransaction(ctx) {
+		return
+	}
+	if found := x.recovery.probe(); !isUnauthenticated(found.status) {
+		x.g.callers.hasPublicReads.CompareAndSwap(false, found.result == verdict.ReadFound)
 		return
 	}
 	setNow(&x.g.callers.lastUsedToken)

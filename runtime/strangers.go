@@ -79,6 +79,9 @@ type callers struct {
 	// when a read of the guard has last used up a token.
 	lastRefusal, lastUsedToken atomic.Pointer[time.Time]
 
+	// hasPublicReads is true if the server has allowed the read of a caller whose mutation got a 401. A read then shows nothing.
+	hasPublicReads atomic.Bool
+
 	// Each lane has room for one request. Refused callers need both, so that only one of them at a time is
 	// ahead of a caller with a new token.
 	unknownLane, refusedLane chan struct{}
