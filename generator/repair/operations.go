@@ -28,18 +28,6 @@ func (r *repairer) convertHeaderParameters() {
 	})
 }
 
-// addBodySchemas gives each JSON request body without a schema the empty schema, which becomes raw JSON. Its Go type
-// would otherwise be any.
-func (r *repairer) addBodySchemas() {
-	for _, op := range r.Operations() {
-		for mediaType, media := range r.Resolve(op.Get("requestBody")).Get("content").Members() {
-			if base, _, _ := strings.Cut(strings.ToLower(mediaType), ";"); strings.HasSuffix(strings.TrimSpace(base), "json") && !media.Has("schema") {
-				media.Set("schema", document.NewObject())
-			}
-		}
-	}
-}
-
 // addTextTypes adds "type: string" to the schemas of plain-text bodies, and to those of parameters and headers that
 // have several types or none.
 func (r *repairer) addTextTypes() {

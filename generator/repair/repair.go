@@ -53,7 +53,6 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		r.removeRequiredUnions,
 		r.removeUnusedKeywords,
 		r.addImpliedTypes,
-		ifIdiomatic(r.addBodySchemas),
 		r.convertNullable,
 		r.convertHeaderParameters,
 		r.removeDefaultErrors,

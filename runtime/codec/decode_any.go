@@ -3,12 +3,13 @@ package codec
 import (
 	"bytes"
 	"encoding/json"
+	"math"
 	"strconv"
 	"strings"
 )
 
 // unmarshalAny is like json.Unmarshal, but a number that a float64 would round becomes a json.Number. Other numbers
-// remain float64, because existing functions expect that type. With models of version 1, a body without a schema is an any.
+// remain float64, because existing functions expect that type. A JSON body without a schema is an any.
 func unmarshalAny(text []byte, dest *any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -29,7 +30,10 @@ func withExactFloats(value any) any {
 			value[i] = withExactFloats(element)
 		}
 	case json.Number:
-		if f, err := value.Float64(); err == nil && significantDigits(string(value)) == significantDigits(strconv.FormatFloat(f, 'e', -1, 64)) {
+		f, err := value.Float64()
+		// A larger integer can print with the same digits, although int64(f) has another value.
+		isLargeInteger := math.Abs(f) > 1<<53 && !strings.ContainsAny(string(value), ".eE")
+		if err == nil && !isLargeInteger && significantDigits(string(value)) == significantDigits(strconv.FormatFloat(f, 'e', -1, 64)) {
 			return f
 		}
 	}
