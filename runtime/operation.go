@@ -1,6 +1,10 @@
 package runtime
 
-import "net/http"
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
 
 // Operation describes an operation of the spec. Generated code has a table of them,
 // which must not be changed.
@@ -32,6 +36,9 @@ type Operation struct {
 	Headers []string
 	// Secrets are the fields of success responses that must not be stored.
 	Secrets []Secret
+	// StoredFields are names of members, in any case, in which the guard does not look for further secrets such as
+	// signed URLs. They have no effect on Secrets.
+	StoredFields []string
 	// FilterResponse returns a JSON response body without the properties that the spec marks as
 	// writeOnly. It is nil if the responses have no such properties.
 	FilterResponse func(status int, body []byte) []byte
@@ -104,6 +111,11 @@ func (op *Operation) filter(status int, body []byte) []byte {
 		return body
 	}
 	return op.FilterResponse(status, body)
+}
+
+// isStoredField reports whether StoredFields has a name.
+func (op *Operation) isStoredField(name string) bool {
+	return slices.ContainsFunc(op.StoredFields, func(stored string) bool { return strings.EqualFold(stored, name) })
 }
 
 // Secret is a field of a response body that must not be stored.

@@ -26,6 +26,15 @@ func (p partialRecovery) traits() traits {
 // lossFacts never calls a creation safe to repeat. A missing object proves nothing, because a rival may have dropped it.
 func (p partialRecovery) lossFacts(k *keyedRequest) verdict.LossFacts { return p.opaque().lossFacts(k) }
 
+// collectEvidence sends no read that could prove nothing. A creation may leave an existing object unchanged, and
+// add its own object under another name.
+func (p partialRecovery) collectEvidence(k *keyedRequest) string {
+	if p.rule.Effect == iceberg.Create || p.rule.Kind == iceberg.Other && p.rule.UUID == "" {
+		return ""
+	}
+	return p.ruleRecovery.collectEvidence(k)
+}
+
 // findLostAttempt accepts an unchanged object as proof only if reads cannot lag. An old copy of a dropped object would
 // let the retry drop a new object of the same name.
 func (p partialRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) finding {
@@ -38,6 +47,9 @@ func (p partialRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) f
 
 func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCheck {
 	check := p.ruleRecovery.checkReplay(k, o)
+	if check.Action == verdict.NotReplayable { // without new secrets from the load, the caller gets the same as without a rule
+		return p.opaque().checkReplay(k, o)
+	}
 	uuid := noteOf(o).uuid
 	loadsSameData := p.rule.ReturnsObject() && uuid != "" && uuid == p.uuidOf(check.read.object)
 	if loadsSameData || !isOneOf(check.Action, verdict.Replay, verdict.Rebuild) {

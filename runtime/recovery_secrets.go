@@ -19,8 +19,10 @@ const maxStoredMetadata = 32 << 10
 
 // allSecrets returns the secrets that the spec declares for the operation, and the other secrets in body.
 func (r reader) allSecrets(body []byte) []Secret {
-	isIceberg := r.state.op.CheckKey == nil // only other specs describe their keys
-	return slices.Concat(r.state.op.Secrets, undeclaredSecrets(body, isIceberg))
+	op := r.state.op
+	isIceberg := op.CheckKey == nil // only other specs describe their keys
+	isStored := func(s Secret) bool { return slices.ContainsFunc(s.path(), op.isStoredField) }
+	return slices.Concat(op.Secrets, slices.DeleteFunc(undeclaredSecrets(body, isIceberg), isStored))
 }
 
 func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Secret, omit bool) {
@@ -34,9 +36,9 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 		return nil, true
 	}
 	secrets = r.allSecrets(body)
-	// Metadata without some of its values is wrong. So a replay loads it, or stages the table again.
-	if hasSecretInMetadata(body, secrets) {
-		if canLoad || r.rule.IsStaged(r.decodedBody) {
+	// Metadata or a scan plan without some of its values is wrong. So a replay loads it, or runs the handler again.
+	if hasSecret(body, slices.DeleteFunc(slices.Clone(secrets), r.isBesideData)) {
+		if canLoad || r.isHarmless() {
 			return nil, true
 		}
 		note.hasReducedMetadata = r.rule.ReturnsObject() // the record keeps the members that a load may lack
@@ -44,8 +46,12 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 	return secrets, false
 }
 
-// canLoad reports whether a replay can load a response from the catalog.
+// canLoad reports whether a replay can load a response from the catalog. A partial rule does not rely on its
+// load, which the server may lack.
 func (r *ruleRecovery) canLoad(response jsonObject) bool {
+	if r.rule.IsPartial() {
+		return false
+	}
 	for name := range response {
 		if !slices.Contains(loadedMembers, name) && !isCredentialsName(name) && !slices.Contains(r.state.op.Secrets, Secret{Pointer: "/" + name}) {
 			return false
@@ -78,9 +84,13 @@ func (r *ruleRecovery) hasCredentials(response jsonObject) bool {
 	return hasSecret(text, slices.DeleteFunc(r.allSecrets(text), isProperty))
 }
 
-// hasSecretInMetadata reports whether the metadata in a body has one of secrets.
-func hasSecretInMetadata(body []byte, secrets []Secret) bool {
-	return hasSecret(body, slices.DeleteFunc(slices.Clone(secrets), func(s Secret) bool { return !strings.HasPrefix(s.Pointer, "/metadata/") }))
+// isBesideData reports whether a response still has its whole metadata or scan plan without a secret.
+func (r *ruleRecovery) isBesideData(s Secret) bool {
+	member := s.path()[0]
+	if r.rule.Effect == iceberg.Plan {
+		return isCredentialsName(member) || member == "config"
+	}
+	return member != "metadata" && member != "metadata-location"
 }
 
 // hasSecret reports whether a body has one of secrets.

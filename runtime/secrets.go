@@ -16,6 +16,15 @@ var (
 	unescapeSegment = strings.NewReplacer("~1", "/", "~0", "~")
 )
 
+// path returns the segments of the pointer, without their escapes. There is at least one.
+func (s Secret) path() []string {
+	path := strings.Split(strings.TrimPrefix(s.Pointer, "/"), "/")
+	for i, segment := range path {
+		path[i] = unescapeSegment.Replace(segment)
+	}
+	return path
+}
+
 // removeSecrets returns a JSON body without the fields in secrets. It returns false if the body is no
 // JSON, or if the pointers do not describe a value of its kind. Such a body must not be stored.
 func removeSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
@@ -27,11 +36,7 @@ func removeSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 	}
 	removed := false
 	for _, secret := range secrets {
-		path := strings.Split(strings.TrimPrefix(secret.Pointer, "/"), "/")
-		for i, segment := range path {
-			path[i] = unescapeSegment.Replace(segment)
-		}
-		removed = removeSecret(value, path, secret.Entries) || removed
+		removed = removeSecret(value, secret.path(), secret.Entries) || removed
 	}
 	if !removed {
 		return body, true

@@ -182,3 +182,33 @@ func TestSecretSettings(t *testing.T) {
 		}
 	})
 }
+
+func TestStoredFields(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const kept = `"files":{"s3.token":"a"},"upload":"https://w/a?sig=x"}`
+		server := newServer(t, respondWith(200, `{"download":"https://w/a?sig=x",`+kept))
+		op := &runtime.Operation{
+			ID: "share", Method: http.MethodPost, Path: "/share", Idempotent: true, KeyHeader: keyHeader,
+			Rule: &runtime.Rule{Effect: "unknown"}, StoredFields: []string{"Upload", "files"},
+		}
+		server.http = server.guard.Handler(op, op.Path, server.handle)
+		r := request{path: op.Path, key: newKey()}
+		server.send(r)
+		server.send(r).wantReplay(200, "{"+kept)
+	})
+}
+
+// The guard of this server cannot read, and the client asks for no credentials.
+func TestPlanIsNeverReplayedWithoutItsFiles(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const body = `{"file-scan-tasks":[{"data-file":{"file-path":"https://w/a?X-Amz-Signature=x"}}]}`
+		server := newServer(t, respondWith(200, body))
+		op := &runtime.Operation{ID: "fetchScanTasks", Method: http.MethodPost, Path: loadTable.Path + "/tasks", Idempotent: true, KeyHeader: keyHeader}
+		server.http = server.guard.Handler(op, "/v1/namespaces/{namespace}/tables/{table}/tasks", server.handle)
+		r := request{path: tablePath + "/tasks", key: newKey()}
+		server.send(r).want(200, body)
+		server.send(r).want(200, body)
+	})
+}
