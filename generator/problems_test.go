@@ -113,3 +113,14 @@ func TestErrorsInOtherFiles(t *testing.T) {
 	expectErrors(t, spec, c, "loop.yaml:1:7: circular $ref", `a.yaml:2:11: $ref "none.yaml": open `, "a.yaml:3:11: $ref to a URL is not supported",
 		`a.yaml:4:11: $ref "#/none" refers to a missing`, "broken.yaml:2: invalid YAML", "is not a regular file", `a.yaml:7:11: "text" is not a type`)
 }
+
+func TestStoredFieldsKeepAResponseThatIsNoJSON(t *testing.T) {
+	t.Parallel()
+	const spec = `openapi: 3.1.0
+paths: {/a: {post: {operationId: send, responses: {200: {description: d, content: {application/xml: {schema: {properties: {token: {}}}}}}}}}}`
+	c := defaultConfig()
+	c.Also = []string{"send"}
+	expectCode(t, spec, c, `"/token"`, "the response in application/xml is not stored, so its retry gets a 500")
+	c.StoredFields = []string{"token"}
+	expectCode(t, spec, c, `StoredFields: []string{"token"}}`)
+}

@@ -126,7 +126,7 @@ func newDiffCommand(c *config) *cobra.Command {
 		Long: "diff lists the operations that gain or lose the key, then each Go symbol that is added,\n" +
 			"removed, or changes its type or value, and then the changes of the spec. It marks those\n" +
 			"that may break clients or servers. It ignores descriptions and examples.\n" +
-			"Of the configuration it uses overlays, header, models, go-names, only, raw, optional, also and except.",
+			"Of the configuration it uses overlays, rules, header, models, go-names, only, raw, optional, also and except.",
 		Example: "  gen diff rest-catalog-1.10.yaml rest-catalog-1.11.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, files []string) error {

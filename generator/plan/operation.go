@@ -32,7 +32,8 @@ type Operation struct {
 	// not idempotent.
 	FinalStatuses, ReleasedStatuses []string
 	// StateUnknown is true if the spec declares the status 500, 502 or 504. Iceberg's spec
-	// does so for commits, and they mean "the state of the commit is unknown".
+	// does so for commits, and they mean "the state of the commit is unknown". It is also true for a
+	// keyed commit that only its rule shows.
 	StateUnknown bool
 	// OAuthErrors is true if error responses have the form of RFC 6749.
 	OAuthErrors bool
@@ -43,6 +44,9 @@ type Operation struct {
 	Headers []string
 	// Secrets are the fields of success responses that must not be stored.
 	Secrets []Secret
+	// StoredFields is Options.StoredFields for an operation with a key. It is empty for Iceberg's operations, so that a
+	// name such as "config" for a team's own operation cannot put the credentials of tables into records.
+	StoredFields []string
 	// Rule tells the guard what the operation does.
 	Rule Rule
 	// Status is the default status of success responses: the lowest declared one.

@@ -16,6 +16,7 @@ func (b *builder) warnAboutRequiredSecrets(p *Plan) {
 			b.warn(at.To("responses"), "the response has too many places for secrets, so a replay omits each value at depth %d that may contain one; "+
 				"list the names that are no secrets under stored-fields", level)
 		}
+		b.warnAboutUnstoredBody(op)
 		var required []string
 		for _, secret := range op.Secrets {
 			if op.Idempotent && !secret.Entries && b.index.isRequired(b.successSchemas(at), document.Pointer(secret.Pointer).Tokens()) {
@@ -25,6 +26,24 @@ func (b *builder) warnAboutRequiredSecrets(p *Plan) {
 		if len(required) > 0 {
 			b.warn(at.To("responses"), "a replay omits %s, which the spec requires, because secrets are not stored; "+
 				"if a property is no secret, list its name under stored-fields", strings.Join(required, ", "))
+		}
+	}
+}
+
+// warnAboutUnstoredBody warns if a keyed operation has secrets, and a success from which the guard cannot remove them.
+func (b *builder) warnAboutUnstoredBody(op Operation) {
+	if !op.Idempotent || len(op.Secrets) == 0 {
+		return
+	}
+	at := operationPointer(op).To("responses")
+	for status, response := range b.read.Lookup(at).Members() {
+		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
+			isText := b.read.Resolve(media.Get("schema")).Get("type").Str() == "string"
+			if strings.HasPrefix(status, "2") && (!IsJSON(mediaType) || isText) {
+				b.warn(at, "the response in %s is not stored, so its retry gets a 500, because the guard cannot remove a secret from it; "+
+					"if a property is no secret, list its name under stored-fields", mediaType)
+				return
+			}
 		}
 	}
 }

@@ -27,6 +27,9 @@ type Rule struct {
 	// Source is "iceberg" for an operation that is recognised by its method and path, "derived" for a rule that follows
 	// from the shape of the spec, and "stated" for an entry of Options.Rules.
 	Source string `json:"source,omitempty"`
+	// IsByID is true if only its operationId shows that the operation is Iceberg's, because its path has further segments
+	// after the prefix. The generated code then has no rule, and the guard recognises the ID itself.
+	IsByID bool `json:"by_id,omitempty"`
 }
 
 const (
@@ -73,12 +76,26 @@ func (b *builder) setRules(p *Plan) error {
 				problems = append(problems, fmt.Errorf("rules: %s: %w", op.ID, err))
 			}
 		}
-		if p.Operations[i].Rule = rule; rule.Effect == "" && op.Idempotent && b.isIceberg {
+		if b.setRule(&p.Operations[i], rule); rule.Effect == "" && op.Idempotent && b.isIceberg {
 			b.warn(operationPointer(op), "%s has no rule, because %s; so it gets \"state unknown\" after a failure, and only its first caller "+
 				"gets a replay; state its rule under rules, or accept this with \"%[1]s: {effect: unknown}\"", op.ID, reason)
 		}
 	}
 	return errors.Join(problems...)
+}
+
+// setRule sets the rule of an operation, and the fields that follow from it.
+func (b *builder) setRule(op *Operation, rule Rule) {
+	if op.Rule = rule; !op.Idempotent {
+		return
+	}
+	// The guard sends no 4xx for an applied commit only if the operation has StateUnknown.
+	if slices.Contains([]string{iceberg.Commit.String(), iceberg.Replace.String(), iceberg.Update.String()}, rule.Effect) {
+		op.StateUnknown = true
+	}
+	if rule.Source != sourceIceberg {
+		op.StoredFields = b.opts.StoredFields
+	}
 }
 
 func operationPointer(op Operation) document.Pointer {

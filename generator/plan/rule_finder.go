@@ -29,6 +29,9 @@ func (f ruleFinder) find(op Operation) (Rule, error) {
 	if !f.isIceberg || !op.Mutates() { // the guard could not even tell a missing object of another API from a missing route
 		return Rule{}, errors.New("it is no mutation of a catalog")
 	}
+	if standard := iceberg.Identify(op.ID, op.Method, op.Path); standard.IsKnown() {
+		return Rule{Effect: standard.Effect.String(), Source: sourceIceberg, IsByID: true}, nil
+	}
 	rule, err := f.derive(op)
 	if err != nil {
 		return Rule{}, err

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -38,6 +39,18 @@ func (b *builder) findSecrets(op document.Pointer) []Secret {
 	return found
 }
 
+// unnamedSecrets returns the secret of a response that is a secret string, or a list or map of such strings.
+func (x *secretIndex) unnamedSecrets(schema *document.Node) []Secret {
+	leaf, pointer := schema, ""
+	for i := 0; i < maxDepth && (leaf.Has("items") || isMap(leaf)); i++ {
+		leaf, pointer = x.spec.Resolve(cmp.Or(leaf.Get("items"), leaf.Get("additionalProperties"))), pointer+"/*"
+	}
+	if leaf.Get("type").Str() != "string" || !x.describesCredentials(schema, maxDepth) {
+		return nil
+	}
+	return []Secret{{Pointer: pointer}}
+}
+
 // otherStoredSchemas returns the schemas of an operation's redirects, and of its successes that are no JSON. The guard
 // cannot remove a secret from a form or from XML, so it stores no such body if its schema has a secret.
 func (b *builder) otherStoredSchemas(op document.Pointer) []*document.Node {
@@ -71,6 +84,7 @@ type secretPart struct {
 func (x *secretIndex) search(schemas []*document.Node, level, budget int) (found []Secret, ok bool) {
 	s := secretSearch{secretIndex: x, level: level, budget: budget, depths: map[secretPart]int{}}
 	for _, schema := range schemas {
+		s.found = append(s.found, x.unnamedSecrets(schema)...)
 		if x.addSchema(schema); x.hasSecret[schema] {
 			s.visit("", schema, nil)
 		}

@@ -132,6 +132,8 @@ func TestSecretsFollowTheSpec(t *testing.T) {
 		{asJSON, "{properties: {pin: {type: string, format: password}}}", "/pin"},
 		{asJSON, "{type: array, items: " + credential + "}", "/*/config"},
 		{asJSON, credential, "/config"},
+		{asJSON, "{type: array, items: {type: string, format: password}}", "/*"},
+		{plan.TextType, "{type: string, format: password}", ""},
 		{plan.FormType, "{properties: {access_token: {type: string}}}", "/access_token"},
 	} {
 		var options plan.Options

@@ -1,0 +1,35 @@
+package generator_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator"
+)
+
+// The spec of this test declares no status 500, which shows the commits of Iceberg's own spec.
+func TestFieldsThatFollowFromTheRule(t *testing.T) {
+	t.Parallel()
+	a, err := generator.Analyze(catalogSpec(), catalogConfig(t, "stored-fields: [metadata]"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for id, want := range map[string]struct{ isCommit, hasStoredFields bool }{
+		"commit": {true, false}, "makeTable": {false, false}, "updateIndex": {true, true}, "dropIndex": {false, true}, "createJob": {false, true},
+	} {
+		if op, _ := a.Plan.Find(id); op.StateUnknown != want.isCommit || len(op.StoredFields) > 0 != want.hasStoredFields {
+			t.Errorf("%s: StateUnknown is %t, and StoredFields is %q", id, op.StateUnknown, op.StoredFields)
+		}
+	}
+}
+
+// A derived rule would take away the checks of a commit that the guard has for this ID.
+func TestIcebergIDWithSegmentsAfterThePrefix(t *testing.T) {
+	t.Parallel()
+	spec := catalogSpec("/{prefix}/namespaces", "/{prefix}/main/namespaces", "operationId: commit", "operationId: updateTable",
+		"components:\n  schemas:", "components:\n  schemas:\n    IcebergErrorResponse: {type: object}")
+	code := generateCode(t, spec, catalogConfig(t, "only: [updateTable, getTable]"))
+	if !strings.Contains(code, `{ID: "updateTable"`) || strings.Contains(code, "runtime.Rule{") {
+		t.Errorf("want updateTable without a rule in\n%s", code)
+	}
+}
