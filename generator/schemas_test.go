@@ -163,14 +163,3 @@ components: {schemas: {Pet: {properties: {token: {type: string}}}, Problem: {typ
 		`api.yaml:6:25: the operationId "store" has the same Go name as that of PUT /pets/{pet-id}`, "call this operation deletePetsByPetId")
 	expectErrors(t, strings.Replace(spec, "put:", "query:", 1), defaultConfig(), "api.yaml:5:12: query is new in OpenAPI 3.2")
 }
-
-// The functions of teams expect this type, so it must stay with both versions of the models.
-func TestBodyWithoutSchemaIsAny(t *testing.T) {
-	t.Parallel()
-	const spec = "openapi: 3.1.0\npaths: {/a: {post: {operationId: send, requestBody: {required: true, content: {application/json: {}}}}}}"
-	for _, models := range []int{1, 2} {
-		c := defaultConfig()
-		c.Models = models
-		expectCode(t, spec, c, "Body any")
-	}
-}

@@ -274,13 +274,14 @@ func TestSettingsForJavaClient(t *testing.T) {
 	}
 }
 
-func TestBodyWithoutSchemaIsRawJSON(t *testing.T) {
+// The functions of teams expect this type, also with models of version 2.
+func TestBodyWithoutSchemaIsAny(t *testing.T) {
 	t.Parallel()
 	out := t.TempDir()
 	r := gen("openapi: 3.1.0\ninfo: {title: T, version: '1'}\npaths:\n  /a: {post: {operationId: a, requestBody: {required: true, "+
 		"content: {application/json: {}}}, responses: {'204': {description: d}}}}\n", "--spec", "-", "--out", out, "--models", "2")
 	code, err := os.ReadFile(filepath.Join(out, "models.gen.go"))
-	if err != nil || !bytes.Contains(code, []byte("type AJSONBody = json.RawMessage")) {
+	if err != nil || !bytes.Contains(code, []byte("type AJSONBody any")) {
 		t.Errorf("%+v, %v\n%s", r, err, code)
 	}
 }
