@@ -36,7 +36,7 @@ type Operation struct {
 	Headers []string
 	// Secrets are the fields of success responses that must not be stored.
 	Secrets []Secret
-	// StoredFields are names of members, in any case, in which the guard does not look for further secrets such as
+	// StoredFields are names of members and headers, in any case, in which the guard does not look for further secrets such as
 	// signed URLs. They have no effect on Secrets.
 	StoredFields []string
 	// FilterResponse returns a JSON response body without the properties that the spec marks as

@@ -26,7 +26,8 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	o := &store.Outcome{Status: a.status, Header: http.Header{}, Kind: store.KindOmitted}
 	for name, values := range a.header {
 		isReplayed := slices.Contains(replayedHeaders, name) || slices.Contains(k.state.op.Headers, http.CanonicalHeaderKey(name))
-		if isReplayed && !slices.ContainsFunc(values, func(value string) bool { return secretname.IsSignedURL([]byte(value)) }) {
+		isSigned := func(value string) bool { return secretname.IsSignedURL([]byte(value)) }
+		if isReplayed && (!slices.ContainsFunc(values, isSigned) || k.state.op.isStoredField(name)) {
 			o.Header[name] = slices.Clone(values)
 		}
 	}

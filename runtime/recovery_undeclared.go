@@ -1,7 +1,7 @@
 package runtime
 
 import (
-	"bytes"
+	"strconv"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/jsonread"
@@ -29,13 +29,9 @@ func undeclaredSecrets(body []byte, isIceberg bool) []Secret {
 type secretScan struct {
 	json      jsonread.Reader
 	isIceberg bool
-	path      [][]byte // the names that lead to the current value
+	path      [][]byte // the names and indexes that lead to the current value
 	found     []Secret
-	isFound   map[string]bool // by pointer, because all elements of an array share their pointers
 }
-
-// anyElement stands for the index of an element in secretScan.path.
-var anyElement = []byte("*")
 
 // value reads the next value.
 func (s *secretScan) value() {
@@ -46,8 +42,9 @@ func (s *secretScan) value() {
 			s.child(s.json.Name(), isSettings)
 		}
 	case '[':
-		for more := s.json.Open(']'); more; more = s.json.More(']') {
-			s.child(anyElement, false)
+		index := make([]byte, 0, 8) // the other elements may be ordinary data
+		for i, more := int64(0), s.json.Open(']'); more; i, more = i+1, s.json.More(']') {
+			s.child(strconv.AppendInt(index, i, 10), false)
 		}
 	case '"':
 		if secretname.IsSignedURL(s.json.Text()) {
@@ -74,7 +71,7 @@ func (s *secretScan) child(name []byte, isSetting bool) {
 func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	next := s.json // a copy has its own position
 	isText := next.Peek() == '"'
-	if isSetting || isText && isSettingName(name) {
+	if isSetting && !isOneOf(next.Peek(), 't', 'f') || isText && secretname.IsSetting(name) {
 		return secretname.Matches(string(name)) || isText && secretname.InURL(string(next.Text()))
 	}
 	if s.isIceberg && isText && len(s.path) == 1 && string(name) == "config" { // its settings cannot be told apart
@@ -89,18 +86,7 @@ func (s *secretScan) add() {
 	for _, name := range s.path {
 		pointer.WriteString("/" + escapeSegment.Replace(string(name)))
 	}
-	if s.isFound == nil {
-		s.isFound = map[string]bool{}
-	}
-	if !s.isFound[pointer.String()] {
-		s.isFound[pointer.String()] = true
-		s.found = append(s.found, Secret{Pointer: pointer.String()})
-	}
-}
-
-// isSettingName reports whether a name has the form of s3.endpoint. Paths and addresses have dots too.
-func isSettingName(name []byte) bool {
-	return bytes.IndexByte(name, '.') > 0 && !bytes.ContainsAny(name, "/:@ ")
+	s.found = append(s.found, Secret{Pointer: pointer.String()})
 }
 
 // isCredentialsName reports whether a member has a name such as storage-credentials.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/secretname"
@@ -51,7 +52,10 @@ func canLocate(secrets []Secret, body any) bool {
 	case string:
 		return false
 	case []any:
-		return slices.ContainsFunc(secrets, func(s Secret) bool { return strings.HasPrefix(s.Pointer, "/*") })
+		return slices.ContainsFunc(secrets, func(s Secret) bool {
+			_, err := strconv.Atoi(s.path()[0])
+			return err == nil || strings.HasPrefix(s.Pointer, "/*")
+		})
 	}
 	return true
 }
@@ -73,13 +77,23 @@ func removeSecret(value any, path []string, entries bool) (removed bool) {
 			removed = removeFromChild(child, path[1:], entries, func() { delete(value, name) }) || removed
 		}
 	case []any:
-		for i, child := range value {
-			if path[0] == "*" {
-				removed = removeFromChild(child, path[1:], entries, func() { value[i] = nil }) || removed
-			}
+		elements := elementsAt(value, path[0])
+		for i, child := range elements {
+			removed = removeFromChild(child, path[1:], entries, func() { elements[i] = nil }) || removed
 		}
 	}
 	return removed
+}
+
+// elementsAt returns the part of an array that a segment of a pointer matches.
+func elementsAt(array []any, segment string) []any {
+	if segment == "*" {
+		return array
+	}
+	if i, err := strconv.Atoi(segment); err == nil && i >= 0 && i < len(array) {
+		return array[i : i+1]
+	}
+	return nil
 }
 
 // removeFromChild is removeSecret for a member or an element that matches a segment of the path. rest has

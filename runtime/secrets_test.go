@@ -64,6 +64,10 @@ func TestRemoveSecrets(t *testing.T) {
 		{"undeclared property", nil, `{"f":{"properties":{"password":"x","url":"jdbc://u:p@h","o":"y"}}}`, `{"f":{"properties":{"o":"y"}}}`},
 		{"undeclared credentials", nil, `{"t":{"kms-credentials":[{"k":"x"}],"n":1}}`, `{"t":{"n":1}}`},
 		{"undeclared signed URL", nil, `{"m":{"s3://b/a":"https://b/a?e=1\u0026X-Amz-Signature=x","b":"https://b/b?e=1"}}`, `{"m":{"b":"https://b/b?e=1"}}`},
+		{"one signed element", nil, `[{"href":"https://b/a?page=2"},{"href":"https://b/a?sig=x"}]`, `[{"href":"https://b/a?page=2"},{}]`},
+		{"setting of another library", nil, `{"o":{"kafka.sasl.password":"x","adls.sas-token.a":"x"}}`, `{"o":{}}`},
+		{"files, hosts and partitions", nil, `{"tokenizer.json":"a","session.example.com":"b","partitions.token=1":"c"}`, `{"tokenizer.json":"a","session.example.com":"b","partitions.token=1":"c"}`},
+		{"property that is a flag", nil, `{"properties":{"private":true}}`, `{"properties":{"private":true}}`},
 		{"body is a signed URL", nil, `https://b/a?sv=1&sig=x`, ``},
 		{"names that are no settings", nil, `{"next-page-token":"x","s3://b/session.csv":"y","a.sessions":1}`, `{"next-page-token":"x","s3://b/session.csv":"y","a.sessions":1}`},
 		{"body is a string", field("/token"), `"token x"`, ``},
@@ -187,15 +191,20 @@ func TestStoredFields(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const kept = `"files":{"s3.token":"a"},"upload":"https://w/a?sig=x"}`
-		server := newServer(t, respondWith(200, `{"download":"https://w/a?sig=x",`+kept))
+		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			w.Header().Set("Location", "https://w/a?sig=x")
+			return respondWith(200, `{"download":"https://w/a?sig=x",`+kept)(w, r)
+		})
 		op := &runtime.Operation{
 			ID: "share", Method: http.MethodPost, Path: "/share", Idempotent: true, KeyHeader: keyHeader,
-			Rule: &runtime.Rule{Effect: "unknown"}, StoredFields: []string{"Upload", "files"},
+			Rule: &runtime.Rule{Effect: "unknown"}, StoredFields: []string{"Upload", "files", "Location"},
 		}
 		server.http = server.guard.Handler(op, op.Path, server.handle)
 		r := request{path: op.Path, key: newKey()}
 		server.send(r)
-		server.send(r).wantReplay(200, "{"+kept)
+		if location := server.send(r).wantReplay(200, "{"+kept).Header().Get("Location"); location != "https://w/a?sig=x" {
+			t.Errorf("the replay has the location %q", location)
+		}
 	})
 }
 

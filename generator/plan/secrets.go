@@ -81,7 +81,7 @@ func containsFold(names []string, name string) bool {
 // response. A misspelled name would cause the secret to be stored.
 func (b *builder) checkSecretFields() error {
 	for i, name := range slices.Concat(b.opts.SecretFields, b.opts.StoredFields) {
-		if b.index.properties[name] {
+		if b.index.properties[name] || i >= len(b.opts.SecretFields) && name == "Location" { // the guard stores it also if it is undeclared
 			continue
 		}
 		key := "secret-fields"

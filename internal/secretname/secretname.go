@@ -52,6 +52,14 @@ func Matches(name string) bool {
 	return false
 }
 
+// settingName matches the settings of Iceberg's and Hadoop's libraries, and other names that end like a secret.
+var settingName = regexp.MustCompile(`(?i)^(s3a?|gcs|gcp|adls|azure|aws|oss|ecs|hf|fs|hadoop|client|rest|header|jdbc)\.[\w.-]+$|` +
+	`^[\w.-]+\.[\w-]*(token|secret|password|passwd|passphrase|credentials?|key|ur[il])$`)
+
+// IsSetting reports whether a name is that of a setting which may have a secret, even outside a map of settings.
+// A dot is not enough: tokenizer.json is a file, and session.example.com is a host.
+func IsSetting(name []byte) bool { return bytes.IndexByte(name, '.') > 0 && settingName.Match(name) }
+
 // url.Parse cannot find these parts in JDBC URLs. A user without a password is no secret: in
 // abfss://container@account, it is the container.
 var (
