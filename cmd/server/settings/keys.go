@@ -204,11 +204,7 @@ func (s *Settings) idempotencyKeys() []Key {
 			boolValue{&i.LifetimeInDefaults},
 			"whether the defaults of GET /v1/config also contain the lifetime of keys",
 		},
-		{
-			"idempotency.grace", "PT5M",
-			durationValue{&i.Grace, time.Second, 366 * day},
-			"how long a record is kept after the lifetime of its key",
-		},
+		{"idempotency.grace", "PT5M", durationValue{&i.Grace, time.Second, 366 * day}, "how long a record is kept after the lifetime of its key"},
 		{
 			"idempotency.store-type", StoreSQL,
 			choiceValue{&i.StoreType, []string{StoreMemory, StoreSQL}},

@@ -50,7 +50,7 @@ func read(ctx context.Context, file io.Reader, size, limit int64) ([]byte, error
 	}
 	in := bufio.NewReaderSize(io.LimitReader(file, limit+1), compression.HeaderSize)
 	start, err := in.Peek(compression.HeaderSize)
-	if err != nil && err != io.EOF { //nolint:errorlint // a wrapped io.EOF is a broken connection
+	if err != nil && err != io.EOF { // a wrapped io.EOF is a broken connection
 		return nil, err
 	}
 	if decoder := compression.DecoderMemory(start); decoder > 0 {
