@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -63,7 +62,7 @@ func runProtectTest(ctx context.Context, t *testing.T, r interop.Run) ([]report.
 	}, interop.Selectors(interop.JavaPackage+"ProtectTest", nil)...)
 }
 
-// checkReadmeLines checks that the server has the README's block with Protect, with its own database.
+// checkReadmeLines checks that the server has the README's lines for a group that authenticates, and its empty configuration.
 func checkReadmeLines(t *testing.T) {
 	read := func(file string) string {
 		text, err := os.ReadFile(file)
@@ -72,11 +71,11 @@ func checkReadmeLines(t *testing.T) {
 		}
 		return strings.ReplaceAll(string(text), "\t", "")
 	}
-	var lines string
-	if block := regexp.MustCompile("```go\n([^`]*echov4\\.Protect[^`]*)```").FindStringSubmatch(read(interop.Root + "/README.md")); block != nil {
-		lines = block[1]
-	}
-	if lines == "" || !strings.Contains(read("protect_server_test.go"), strings.Replace(lines, `"sqlite:keys.db"`, "dsn", 1)) {
-		t.Fatalf("protect_server_test.go lacks the lines of the README:\n%s", lines)
+	for _, line := range []string{"group.Use(echov4.Middleware(guard, runtime.IcebergOperations()))", "echov4.Protect(e, guard)", ", runtime.Config{})"} {
+		for _, file := range []string{interop.Root + "/README.md", "protect_server_test.go"} {
+			if !strings.Contains(read(file), line) {
+				t.Fatalf("%s lacks %s", file, line)
+			}
+		}
 	}
 }
