@@ -89,7 +89,7 @@ func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	read, renamed, err := document.LoadWithOverlays(c.Spec, spec, c.Overlays)
 	if err == nil && !allowMissing {
-		err = document.Join(read.UnmatchedTargets)
+		err = read.UnmatchedTargets
 	}
 	if err != nil {
 		return nil, err

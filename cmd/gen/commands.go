@@ -172,7 +172,7 @@ func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Conf
 		return specs, err
 	}
 	// The overlays must fit the new spec. They may have been changed for it, and then need not fit the old spec.
-	if err := document.Join(specs[1].Read.UnmatchedTargets); err != nil {
+	if err := specs[1].Read.UnmatchedTargets; err != nil {
 		return specs, err
 	}
 	for _, id := range settings.Only {

@@ -149,7 +149,7 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 		nodes = append(nodes, d.Lookup(Pointer(match.Path.Pointer())))
 	}
 	if len(nodes) == 0 {
-		d.UnmatchedTargets = append(d.UnmatchedTargets, query.errorf("%q matches nothing in %s", query.Text, d.File))
+		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, query.errorf("%q matches nothing in %s", query.Text, d.File))
 	}
 	return nodes, nil
 }

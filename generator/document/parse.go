@@ -24,8 +24,8 @@ type Document struct {
 	File   string // name of the file, for messages
 	SHA256 string // digest of the file, in hexadecimal
 	Root   *Node
-	// UnmatchedTargets has an error for each target of an overlay that matches nothing.
-	UnmatchedTargets []*Error
+	// UnmatchedTargets joins an error for each target of an overlay that matches nothing. It is nil if all match.
+	UnmatchedTargets error
 }
 
 // Parse reads a single file in YAML or JSON. It refuses duplicate keys, and values that JSON cannot express.
