@@ -65,7 +65,7 @@ func hashRequest(r *http.Request, state *requestState, version string) (store.Ha
 	}
 	canonical, ok := []byte(nil), false
 	if len(body) > 0 && isJSON(r.Header) {
-		canonical, ok = jsoncodec.AppendCanonical(make([]byte, 0, len(body)), body)
+		canonical, ok = jsoncodec.AppendCanonical(make([]byte, 0, min(len(body), 4<<10)), body)
 	}
 	if ok {
 		h.addBytes("JSON", canonical)
