@@ -254,11 +254,11 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 	}
 	var err error
 	text, dest := withoutMembers(d.Since(start), start, d.otherCase), v.Addr().Interface()
-	switch dest := dest.(type) {
-	case json.Unmarshaler:
-		err = dest.UnmarshalJSON(text)
-	case *any:
-		err = unmarshalAny(text, dest)
+	switch unmarshaler, ok := dest.(json.Unmarshaler); {
+	case ok:
+		err = unmarshaler.UnmarshalJSON(text)
+	case v.Kind() == reflect.Interface && v.Type().NumMethod() == 0: // generated code gives any a name of its own
+		err = unmarshalAny(text, v.Addr().Convert(reflect.TypeFor[*any]()).Interface().(*any))
 	default:
 		err = json.Unmarshal(text, dest)
 	}

@@ -11,7 +11,8 @@ import (
 
 func TestAnyKeepsAllDigits(t *testing.T) {
 	t.Parallel()
-	var got any
+	type body any // as in generated code
+	var got body
 	if err := codec.Unmarshal([]byte(`{"id":9007199254740993,"snapshot":1152921504606847000,"list":[0,-1.50,1E3,0.1,1e400,1e-400,0.12345678901234567890]}`), &got); err != nil {
 		t.Fatal(err)
 	}
