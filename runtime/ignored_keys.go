@@ -36,7 +36,7 @@ func (g *Guard) warnOfIgnoredKeys(server http.Handler) http.Handler {
 			return
 		}
 		// The authentication may have refused the request before it reached a generated handler.
-		if route, _ := newRoutes(g.served.list()).find(method, path); route == nil && !g.hasIgnoredKey.Swap(true) {
+		if route, _ := g.served.routes().find(method, path); route == nil && !g.hasIgnoredKey.Swap(true) {
 			// The log omits the path, because the path of an unknown route may contain a secret.
 			g.cfg.Logger.Warn("Idempotency-Key ignored on a route that the guard does not know, so a retry runs again; "+
 				"declare the route with its key in your spec or an overlay, generate a package, and register it or pass its Operations to Protect (logged once)",

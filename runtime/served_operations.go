@@ -13,6 +13,7 @@ type servedOperations struct {
 	mu         sync.RWMutex
 	operations []*Operation
 	generated  map[*Operation]endpoint // by the counterpart in IcebergOperations
+	table      routeTable              // of operations; nil until routes needs it
 
 	// These maps have the operations by endpoint.route.
 	inMiddleware map[string]bool
@@ -84,7 +85,7 @@ func (s *servedOperations) add(e endpoint, l layer) {
 	if slices.Contains(s.operations, e.op) {
 		return
 	}
-	s.operations = append(s.operations, e.op)
+	s.operations, s.table = append(s.operations, e.op), nil
 	if isStandard(e.op) || !e.op.Idempotent {
 		return
 	}
@@ -104,6 +105,16 @@ func (s *servedOperations) list() []*Operation {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return slices.Clone(s.operations)
+}
+
+// routes returns the routes of all operations. It keeps them, because each refused request with a key needs them.
+func (s *servedOperations) routes() routeTable {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.table == nil {
+		s.table = newRoutes(s.operations)
+	}
+	return s.table
 }
 
 // prefer replaces an element of IcebergOperations by the server's generated operation, whose spec
