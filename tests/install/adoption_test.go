@@ -60,7 +60,7 @@ func TestAdoption(t *testing.T) {
 		"net/http and generated package": {
 			routes: `router := http.NewServeMux(); router.HandleFunc("POST /v1/namespaces", count)
 				authenticate := func(next http.Handler) http.Handler { return next }`,
-			handler: "router; _ = handler", flags: "--generate",
+			handler: "authenticate(router); _ = handler", flags: "--generate",
 		},
 		"Echo 4 and old dialect of bun": {
 			modules: "github.com/labstack/echo/v4@v4.13.4 " + bun + "@v1.2.18",
