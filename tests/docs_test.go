@@ -24,7 +24,8 @@ var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
 // that of the upgrade page.
 func TestDocumentedCode(t *testing.T) {
 	t.Parallel()
-	source, count := strings.ReplaceAll(goSource(t), "\t", ""), 0
+	// TestReadme compiles the code of the README, so other pages may repeat it.
+	source, count := strings.ReplaceAll(goSource(t)+repositoryFiles(t)["README.md"], "\t", ""), 0
 	for page, text := range currentPages(t) {
 		for _, block := range codeBlock.FindAllStringSubmatch(text, -1) {
 			if isFollowedByTest(page) || !strings.EqualFold(block[1], "go") {
