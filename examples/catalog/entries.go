@@ -101,7 +101,7 @@ func (s *server) entryNames(ctx context.Context, k kind, namespace string) (name
 		return nil, err
 	}
 	err = s.conn(ctx).NewRaw("SELECT name FROM ? WHERE namespace = ?", k.sqlTable(), namespace).Scan(ctx, &names)
-	return names, err
+	return names, timeoutAs503(ctx, err)
 }
 
 func (s *server) list(ctx context.Context, k kind, namespace string, token *string, size *int64) (*catalog.ListTablesResponse, error) {

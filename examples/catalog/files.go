@@ -30,12 +30,12 @@ func openWarehouse(folders []string) (*warehouse, error) {
 	w := &warehouse{}
 	for _, folder := range folders {
 		absolute, err := filepath.Abs(folder)
-		if err := cmp.Or(err, os.MkdirAll(absolute, 0o777)); err != nil {
+		if err != nil {
 			return nil, err
 		}
 		w.folders = append(w.folders, absolute)
 	}
-	return w, nil
+	return w, os.MkdirAll(w.folders[0], 0o777)
 }
 
 // root returns the location of the folder for new tables and views.
@@ -75,6 +75,15 @@ func (w *warehouse) access(location string, use func(root *os.Root, name string)
 	return use(root, name)
 }
 
+// change is access for a write. It creates the folder if it is missing, and converts errors to responses.
+func (w *warehouse) change(location string, use func(root *os.Root, name string) error) error {
+	folder, _, err := w.locate(location)
+	if err == nil {
+		err = cmp.Or(os.MkdirAll(folder, 0o777), w.access(location, use))
+	}
+	return metadata.WriteError(location, err)
+}
+
 // open opens a file for the server's metadata.Reader.
 func (w *warehouse) open(_ context.Context, location string) (file fs.File, err error) {
 	err = w.access(location, func(root *os.Root, name string) error {
@@ -86,9 +95,9 @@ func (w *warehouse) open(_ context.Context, location string) (file fs.File, err 
 
 // createFolders creates the folders in which clients write the files of a table. The umask decides which users can write there.
 func (w *warehouse) createFolders(location string) error {
-	return metadata.WriteError(location, w.access(location, func(root *os.Root, name string) error {
+	return w.change(location, func(root *os.Root, name string) error {
 		return cmp.Or(root.MkdirAll(name+"/metadata", 0o777), root.MkdirAll(name+"/data", 0o777))
-	}))
+	})
 }
 
 // write writes a new metadata file. If the request's transaction is rolled back, the file is deleted.
@@ -97,7 +106,7 @@ func (w *warehouse) write(ctx context.Context, file *metadata.File) error {
 		return err
 	}
 	location := file.FileLocation() // the function for the rollback must not keep the metadata in memory
-	return metadata.WriteError(location, w.access(location, func(root *os.Root, name string) error {
+	return w.change(location, func(root *os.Root, name string) error {
 		if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil { // a property can name another folder
 			return err
 		}
@@ -109,7 +118,7 @@ func (w *warehouse) write(ctx context.Context, file *metadata.File) error {
 		_, err = out.Write(file.Content())
 		// After a power failure, the database must not name a file that is missing or empty.
 		return errors.Join(err, out.Sync(), out.Close(), syncFolders(root, name))
-	}))
+	})
 }
 
 // syncFolders writes the folders above a file to the disk.

@@ -47,7 +47,7 @@ func (s *server) newNamespace(ctx context.Context, request catalog.CreateNamespa
 func (s *server) insertNamespace(ctx context.Context, row *namespaceRow) error {
 	result, err := s.conn(ctx).NewInsert().Model(row).Ignore().Exec(ctx)
 	if err != nil {
-		return err
+		return timeoutAs503(ctx, err)
 	}
 	if rows, _ := result.RowsAffected(); rows == 0 {
 		return alreadyExists("Namespace already exists: %s", withDots(row.Name))
@@ -78,7 +78,7 @@ func (s *server) childNamespaces(ctx context.Context, parent string) (names []st
 		prefix = parent + separator
 	}
 	err = s.conn(ctx).NewSelect().Table("namespaces").Column("name").Where("substr(name, 1, length(?0)) = ?0", prefix).Scan(ctx, &names)
-	return slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name[len(prefix):], separator) }), err
+	return slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name[len(prefix):], separator) }), timeoutAs503(ctx, err)
 }
 
 func (s *server) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMetadataInput) (*catalog.GetNamespaceResponse, error) {
@@ -122,7 +122,7 @@ func (s *server) updateProperties(ctx context.Context, in catalog.UpdateProperti
 	_, err = s.conn(ctx).NewUpdate().Model(row).WherePK().Exec(ctx)
 	return &catalog.UpdateNamespacePropertiesResponse{
 		Updated: slices.Sorted(maps.Keys(updates)), Removed: removed, Missing: nullable.NewNullableWithValue(missing),
-	}, err
+	}, timeoutAs503(ctx, err)
 }
 
 func (row *namespaceRow) setProperties(properties map[string]string) error {
@@ -150,8 +150,7 @@ func (s *server) dropNamespace(ctx context.Context, in catalog.DropNamespaceInpu
 	if len(children) > 0 {
 		return runtime.Errorf(http.StatusConflict, "NamespaceNotEmptyException", "Namespace is not empty: %s", withDots(in.Namespace))
 	}
-	_, err = s.conn(ctx).NewDelete().Model(&namespaceRow{Name: in.Namespace}).WherePK().Exec(ctx)
-	return err
+	return s.exec(ctx, "DELETE FROM namespaces WHERE name = ?", in.Namespace)
 }
 
 // valueOf returns the value of an optional field, or the zero value if the field is missing.

@@ -64,7 +64,9 @@ func TestTimeout(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	_, lookup := s.findNamespace(ctx, "sales")
-	for _, err := range []error{lookup, s.drop(ctx, entry{kindTable, "sales", "orders"}), s.exec(ctx, "SELECT 1")} {
+	_, listing := s.childNamespaces(ctx, "")
+	creation := s.insertNamespace(ctx, &namespaceRow{Name: "sales"})
+	for _, err := range []error{lookup, listing, creation, s.drop(ctx, entry{kindTable, "sales", "orders"}), s.exec(ctx, "SELECT 1")} {
 		if e, ok := errors.AsType[*runtime.Error](err); !ok || e.Status != http.StatusServiceUnavailable {
 			t.Errorf("got %v, want a 503", err)
 		}

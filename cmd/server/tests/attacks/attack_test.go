@@ -33,6 +33,8 @@ type attack struct {
 	starter string
 	// settings contains additional arguments of the server.
 	settings []string
+	// locations has additional folders for tables.
+	locations []string
 	// rights makes the server require tokens. The principal owner has all rights, and the principal
 	// stranger has no rights.
 	rights bool

@@ -48,11 +48,14 @@ func startServer(t *testing.T, a attack) *server {
 		writeFile(t, rules, `rules: [{principal: owner, actions: ["*"], namespace: "**"}, `+a.rules+`]`)
 		args = append(args, "--auth.type=tokens", "--auth.tokens-file", tokens, "--auth.rules-file", rules)
 	}
-	binary := a.starter
+	binary, flag, separator := a.starter, "-locations", ":"
 	if binary == "" {
-		binary = buildServer(t)
+		binary, flag, separator = buildServer(t), "--catalog.locations", ","
 	} else {
 		args = []string{"-listen", "127.0.0.1:0", "-folder", folder}
+	}
+	if len(a.locations) > 0 {
+		args = append(args, flag, strings.Join(a.locations, separator))
 	}
 	// With Expect: 100-continue, a client sends the body only if the server reads it.
 	transport := &http.Transport{ExpectContinueTimeout: timeout}

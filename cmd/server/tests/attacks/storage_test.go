@@ -144,6 +144,19 @@ func checkUmask(s *server) {
 	}
 }
 
+// TestMissingLocations starts both catalogs with a folder that is missing, and with one that they cannot create.
+func TestMissingLocations(t *testing.T) {
+	root := t.TempDir()
+	writeFile(t, root+"/file", "")
+	folders := []string{root + "/missing/folder", root + "/file/folder"}
+	onBothCatalogs(t, map[string]attack{"create": {locations: folders, memory: 100 << 20, cpu: 10 * time.Second, send: func(s *server) {
+		for i, status := range []int{200, 400} {
+			s.want(404, s.do("POST", registerPath, registration(folders[i]+"/none.metadata.json")))
+			s.want(status, s.do("POST", tablesPath, fmt.Sprintf(`{"name":"t%d","location":%q,%s}`, i, folders[i]+"/t", schemaField)))
+		}
+	}}})
+}
+
 func checkProbes(s *server) {
 	s.want(200, s.do("GET", "/healthz", ""))
 	s.want(200, s.do("GET", "/readyz", ""))
