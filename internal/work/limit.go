@@ -199,10 +199,12 @@ func (r *reservation) end() {
 	}
 }
 
+const busyMessage = "The server is busy with other large requests (limits.work); this attempt has changed nothing"
+
 // BusyError returns the 503 for a request that does not fit the limit.
 func BusyError() error {
 	return &runtime.Error{
 		Status: http.StatusServiceUnavailable, RetryAfter: time.Second, NotApplied: true,
-		Message: "The server is busy with other large requests (limits.work); this attempt has changed nothing",
+		Message: busyMessage,
 	}
 }

@@ -136,6 +136,12 @@ func (a authorizer) Allows(ctx context.Context, principal string, access catalog
 	return a.rules.get().allows(principal, Groups(ctx), access), nil
 }
 
+// AllowsAll implements catalog.PatternAuthorizer. Rules only grant rights, and only a star in a rule matches a star in a name.
+// So a rule that matches a pattern matches all its names.
+func (a authorizer) AllowsAll(ctx context.Context, principal string, access catalog.Access) (bool, error) {
+	return a.Allows(ctx, principal, access)
+}
+
 // Authenticate is middleware that requires a valid bearer token and stores its principal
 // in the context.
 func (a *Auth) Authenticate(next echo.HandlerFunc) echo.HandlerFunc {

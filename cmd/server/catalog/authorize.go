@@ -45,9 +45,7 @@ type Access struct {
 	Kind string
 	// Namespace has the levels of the namespace. It is empty for the root.
 	Namespace []string
-	// Name is the name of the table or view. It is empty for a namespace. For the files that
-	// several purged tables have left in one folder, it has a star in place of the differences
-	// between their names, as in "tmp_*". Allow that only if you allow all such names.
+	// Name is the name of the table or view. It is empty for a namespace.
 	Name string
 }
 
@@ -84,6 +82,16 @@ type Authorizer interface {
 	// An error refuses the request. The client receives a *runtime.Error, or a 403
 	// without the text of any other error.
 	Allows(ctx context.Context, principal string, access Access) (bool, error)
+}
+
+// PatternAuthorizer is an Authorizer that can decide for many names at once. The catalog can then merge its claims for
+// the files that purged tables have left in a shared folder. With another Authorizer, it keeps the name of each such
+// table, and requests for that folder get slower with each of them.
+type PatternAuthorizer interface {
+	Authorizer
+	// AllowsAll is like Allows, but each star in access.Name stands for any text, as in "tmp_*". It reports whether the
+	// principal may perform the access on all these names.
+	AllowsAll(ctx context.Context, principal string, access Access) (bool, error)
 }
 
 // Authorize returns the hook for runtime.Config.Authorize. The hook calls the authorizer

@@ -29,6 +29,9 @@ const (
 	maxEarlier, maxEarlierWithCredentials = 8, 64
 	// maxPurged is the number of claims that the purged tables of a namespace have on one folder.
 	maxPurged = 8
+	// ofMergedClaim is the Principal of a claim that stands for several purged tables. A star in the name does not show that,
+	// because a table can have any name.
+	ofMergedClaim = "*"
 )
 
 func (c *Catalog) nextReview() int64 { return c.config.Now().Add(reviewDelay).UnixMilli() }
@@ -118,7 +121,7 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id i
 	})
 	// A job that creates and drops the same table each day would add a claim each day. But a purge leaves the files of an earlier
 	// table that was dropped without a purge, so that table keeps its claim.
-	repeated := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Name != id.name || purges && o.UUID != "" })
+	repeated := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return !hasName(o, id.name) || purges && o.UUID != "" })
 	owner := database.Claim{
 		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.namespace, Name: id.name, UUID: e.UUID, ReviewAt: c.nextReview(),
 	}
@@ -129,8 +132,8 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id i
 		return err
 	}
 	for _, f := range held {
-		purged := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Location != f.Location || o.UUID != "" || o.Name == id.name })
-		if err := mergeOldestClaims(ctx, tx, purged); err != nil {
+		purged := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Location != f.Location || o.UUID != "" || hasName(o, id.name) })
+		if err := c.mergeOldestClaims(ctx, tx, purged); err != nil {
 			return err
 		}
 	}
@@ -140,15 +143,20 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id i
 	return c.putClaims(ctx, tx, owner, held.stored(), held, nil)
 }
 
+// hasName reports whether a claim belongs to a single table or view with a name.
+func hasName(claim database.Claim, name string) bool {
+	return claim.Name == name && claim.Principal != ofMergedClaim
+}
+
 // mergeOldestClaims makes room for one more claim of a purged table on a folder. A purge leaves the files in a shared folder, so
-// these claims would never end. The merged claim has a name such as "tmp_*", which a rule matches only if it matches all their names.
-func mergeOldestClaims(ctx context.Context, tx *database.Tx, purged []database.Claim) error {
-	if len(purged) < maxPurged {
+// these claims would never end. The merged claim has a name such as "tmp_*", and only a PatternAuthorizer can decide for it.
+func (c *Catalog) mergeOldestClaims(ctx context.Context, tx *database.Tx, purged []database.Claim) error {
+	if _, knowsPatterns := c.authorizer.(PatternAuthorizer); len(purged) < maxPurged || c.authorizer != nil && !knowsPatterns {
 		return nil
 	}
 	oldest := purged[:len(purged)-maxPurged+2]
 	merged := oldest[0]
-	merged.ID, merged.OwnerID, merged.Principal = "", uuid.NewString(), "" // a new row, because a concurrent request may replace one of the old rows
+	merged.ID, merged.OwnerID, merged.Principal = "", uuid.NewString(), ofMergedClaim // a concurrent request may replace an old row
 	for _, claim := range oldest[1:] {
 		merged.Name, merged.ReviewAt = commonPattern(merged.Name, claim.Name), max(merged.ReviewAt, claim.ReviewAt)
 	}

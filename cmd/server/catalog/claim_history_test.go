@@ -230,20 +230,31 @@ func TestCostOfHistory(t *testing.T) {
 // The files of purged tables in a shared folder still need the rights on all their names.
 func TestRightsOnPurgedTables(t *testing.T) {
 	t.Parallel()
-	c := newTenants(t, "sqlite")
-	// The name of each principal is the pattern of its rule.
-	c.handler, c.catalog = newHandler(t, c.config, runtime.ModeTwoPhase, newRecords(t, nil, runtime.ModeTwoPhase), &authorizer{
-		allow: func(who string, a catalog.Access) (bool, error) {
-			return a.AnyName() || regexp.MustCompile(who).MatchString(a.Name), nil
-		},
-	})
-	shared := withProperty("write.data.path", c.config.Warehouse+"/shared")
-	c.expect(200, "write", "^tmp_", "/owner/tables", newTable("tmp_stays", shared))
-	c.put(c.config.Warehouse + "/shared/1")
-	for _, name := range strings.Fields("secret a b c d e f g h i j k l m n o p q r s") {
-		c.expect(200, "write", "^tmp_", "/owner/tables", newTable("tmp_"+name, shared))
-		c.drop("^tmp_", "/owner/tables/tmp_"+name+"?purgeRequested=true")
+	// The name of each principal is the pattern of its rule. After "!", it is the pattern of the names that are denied.
+	byName := &authorizer{allow: func(who string, a catalog.Access) (bool, error) {
+		pattern, denies := strings.CutPrefix(who, "!")
+		return a.AnyName() || regexp.MustCompile(pattern).MatchString(a.Name) != denies, nil
+	}}
+	for name, first := range map[string]catalog.Authorizer{"names": byName, "patterns": patternAuthorizer{byName}} {
+		t.Run(name, func(t *testing.T) {
+			c := newTenants(t, "sqlite")
+			use := func(a catalog.Authorizer) {
+				c.handler, c.catalog = newHandler(t, c.config, runtime.ModeTwoPhase, newRecords(t, nil, runtime.ModeTwoPhase), a)
+			}
+			use(first)
+			shared := withProperty("write.data.path", c.config.Warehouse+"/shared")
+			c.expect(200, "write", "^tmp_", "/owner/tables", newTable("tmp_stays", shared))
+			c.put(c.config.Warehouse + "/shared/1")
+			for _, name := range strings.Fields("secret a b c d e f g h i j k l m n o p q r s") {
+				c.expect(200, "write", "^tmp_", "/owner/tables", newTable("tmp_"+name, shared))
+				c.drop("^tmp_", "/owner/tables/tmp_"+name+"?purgeRequested=true")
+			}
+			c.expect(200, "write", "^tmp_", "/owner/tables/tmp_stays", "")
+			c.expect(200, "", "^tmp_(stays|[a-s])$", "/owner/tables/tmp_stays", "")
+
+			use(byName) // it does not know patterns, but another node may have merged the claims
+			c.expect(200, "", "!^tmp_secret$", "/owner/tables/tmp_stays", "")
+			c.expect(403, "", "!^tmp_secret$", "/owner/tables", newTable("tmp_*", shared))
+		})
 	}
-	c.expect(200, "write", "^tmp_", "/owner/tables/tmp_stays", "")
-	c.expect(200, "", "^tmp_(stays|[a-s])$", "/owner/tables/tmp_stays", "")
 }

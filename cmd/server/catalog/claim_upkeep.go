@@ -83,7 +83,9 @@ func (c *Catalog) readAndCheckFolders(ctx context.Context, lag database.Lag) err
 	if err != nil && !fault.Is(err, fault.Denied) {
 		return err
 	}
-	_, failed := c.checkClaims(ctx, database.Unchecked)
+	_, failed := c.checkClaims(ctx, func(claim database.Claim) bool {
+		return claim.State == database.Unchecked || c.config.Credentials != nil && needsCheck(claim)
+	})
 	return cmp.Or(failed, err)
 }
 
@@ -173,7 +175,8 @@ func (c *Catalog) findFolders(ctx context.Context, e *database.Entry, read bool)
 		return &entryFolders{entry: e, current: held}, err
 	}
 	var file metadataFile
-	stored, err := c.readContent(ctx, e.Kind, e.MetadataLocation)
+	stored, release, err := c.readInBackground(ctx, e.Kind, e.MetadataLocation)
+	defer release()
 	if err == nil {
 		file, err = stored.metadataFile()
 	}

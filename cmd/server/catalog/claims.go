@@ -151,7 +151,8 @@ func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *
 		if err != nil {
 			return err
 		}
-		p.replaced, p.formerIDs = append(p.replaced, claims...), append(p.formerIDs, dropped.OwnerID)
+		held := folderList(claims).held() // a node of release 0.4 also keeps the refused claims of a table that it drops
+		p.replaced, p.formerIDs = append(p.replaced, held...), append(p.formerIDs, dropped.OwnerID)
 	}
 	return nil
 }
@@ -247,7 +248,7 @@ func (c *Catalog) storeClaims(ctx context.Context, tx *database.Tx, p *claimPlan
 			return err
 		}
 	}
-	owner := database.Claim{OwnerID: next.ID, Kind: p.file.kind, State: database.Current, Version: next.Version}
+	owner := database.Claim{OwnerID: next.ID, Kind: p.file.kind, State: database.Current, Version: next.Version, Check: c.checkOf(p)}
 	if err := c.putClaims(ctx, tx, owner, claimsExcept(stored, refused), p.current, slices.Concat(p.held, p.unchecked)); err != nil {
 		return err
 	}
@@ -270,8 +271,20 @@ func (c *Catalog) storeStagedClaims(ctx context.Context, tx *database.Tx, p *cla
 	}
 	return c.putClaims(ctx, tx, database.Claim{
 		OwnerID: uuid.NewString(), Kind: database.Table, State: database.Staged, Namespace: p.id.namespace, Name: p.id.name,
-		Principal: principalID(ctx), ReviewAt: c.nextReview(),
+		Principal: principalID(ctx), ReviewAt: c.nextReview(), Check: c.checkOf(p),
 	}, nil, p.current, nil)
+}
+
+// checkOf returns the check of the new claims of a plan. A plan can rest on a claim that a node of release 0.4 has just written.
+// Its own claims are then checked together with that claim.
+func (c *Catalog) checkOf(p *claimPlan) database.Check {
+	switch {
+	case c.config.Credentials == nil:
+		return database.CheckSkipped
+	case slices.ContainsFunc(slices.Concat(p.held.stored(), p.replaced, p.seen), needsCheck):
+		return database.CheckUnknown
+	}
+	return database.CheckPassed
 }
 
 // putClaims makes the stored claims of an owner equal to its current and held folders. The claims get their other fields from owner.
@@ -288,7 +301,7 @@ func (c *Catalog) putClaims(ctx context.Context, tx *database.Tx, owner database
 		}
 		claim.Path, claim.Location, claim.Purpose = f.Path, f.Location, f.Purpose
 		if j := stored.index(f.Location); j >= 0 {
-			claim.ID = stored[j].ID
+			claim.ID, claim.Check = stored[j].ID, keptCheck(stored[j], owner.Check)
 		}
 		if !isCurrent {
 			if claim.State = database.Earlier; !isEffective(f) {
@@ -311,6 +324,14 @@ func (c *Catalog) putClaims(ctx context.Context, tx *database.Tx, owner database
 	return nil
 }
 
+// keptCheck returns the check of a stored claim that is written again. A request does not check a folder that its table has already.
+func keptCheck(stored database.Claim, ofRequest database.Check) database.Check {
+	if isEffective(stored) && isFromProperty(stored) {
+		return stored.Check
+	}
+	return ofRequest
+}
+
 // deservesClaim returns false for an earlier metadata file. It also returns false for a folder that would keep everybody out of the
 // warehouse, unless it is a current location.
 func (c *Catalog) deservesClaim(claim database.Claim) bool {
@@ -321,5 +342,5 @@ func (c *Catalog) deservesClaim(claim database.Claim) bool {
 }
 
 func isOwnedBy(claim database.Claim, id identifier) bool {
-	return claim.Name == id.name && slices.Equal(claim.Namespace, id.namespace)
+	return hasName(claim, id.name) && slices.Equal(claim.Namespace, id.namespace)
 }

@@ -105,7 +105,8 @@ func (c *Catalog) deleteMetadataFile(ctx context.Context, location string) error
 // the file is missing, an earlier attempt has deleted everything.
 func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 	metadataLocation := d.Location
-	file, err := c.readContent(ctx, database.Table, metadataLocation)
+	file, release, err := c.readInBackground(ctx, database.Table, metadataLocation)
+	defer release()
 	if fault.Is(err, fault.NotFound) {
 		return nil
 	}

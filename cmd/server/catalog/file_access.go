@@ -28,7 +28,20 @@ func (c *Catalog) allows(ctx context.Context, access Access) (bool, error) {
 	if c.authorizer == nil {
 		return true, nil
 	}
-	allowed, err := c.authorizer.Allows(ctx, runtime.Principal(ctx), access)
+	return decision(c.authorizer.Allows(ctx, runtime.Principal(ctx), access))
+}
+
+// allowsAll is allows for the pattern of a merged claim. If the authorizer knows no patterns, the result is false: it could
+// allow the text "tmp_*" although it denies one of the names.
+func (c *Catalog) allowsAll(ctx context.Context, access Access) (bool, error) {
+	if patterns, ok := c.authorizer.(PatternAuthorizer); ok {
+		return decision(patterns.AllowsAll(ctx, runtime.Principal(ctx), access))
+	}
+	return c.authorizer == nil, nil
+}
+
+// decision converts the result of an authorizer to that of allows.
+func decision(allowed bool, err error) (bool, error) {
 	if response, ok := errors.AsType[*runtime.Error](err); ok && !isClientError(response) {
 		return false, err
 	}
@@ -37,9 +50,13 @@ func (c *Catalog) allows(ctx context.Context, access Access) (bool, error) {
 
 // accessTo returns the principal's access to the files of a table or view.
 func (c *Catalog) accessTo(ctx context.Context, kind database.Kind, id identifier) (fileAccess, error) {
+	return greatestAccess(ctx, c.allows, kind, id)
+}
+
+func greatestAccess(ctx context.Context, allows func(context.Context, Access) (bool, error), kind database.Kind, id identifier) (fileAccess, error) {
 	access := noAccess
 	for _, action := range []Action{ActionRead, ActionWrite} {
-		if allowed, err := c.allows(ctx, Access{action, string(kind), id.namespace, id.name}); !allowed {
+		if allowed, err := allows(ctx, Access{action, string(kind), id.namespace, id.name}); !allowed {
 			return access, err
 		}
 		access++
@@ -56,6 +73,9 @@ func (c *Catalog) accessToRoot(ctx context.Context) (fileAccess, error) {
 func (c *Catalog) accessToClaim(ctx context.Context, claim database.Claim) (fileAccess, error) {
 	if claim.Name == "" {
 		return c.accessToRoot(ctx)
+	}
+	if claim.Principal == ofMergedClaim {
+		return greatestAccess(ctx, c.allowsAll, claim.Kind, identifier{claim.Namespace, claim.Name})
 	}
 	if claim.Principal == principalID(ctx) { // the right to create a table includes its first files
 		if allowed, err := c.allows(ctx, Access{ActionCreate, kindTable, claim.Namespace, claim.Name}); allowed || err != nil {

@@ -83,6 +83,16 @@ func isEffective(claim database.Claim) bool {
 	return keepsOthersOut(claim) && claim.State != database.Released
 }
 
+// isFromProperty reports whether a folder comes from a property such as write.data.path, or from the log of metadata files.
+func isFromProperty(claim database.Claim) bool {
+	return claim.Purpose == database.ForData || claim.Purpose == database.ForMetadata
+}
+
+// needsCheck reports whether a claim is effective, although it is not certain that its owner may use the folder.
+func needsCheck(claim database.Claim) bool {
+	return isEffective(claim) && isFromProperty(claim) && claim.Check != database.CheckPassed
+}
+
 // keepsOthersOut reports whether a claim can keep a new table or view out of its folder.
 func keepsOthersOut(claim database.Claim) bool {
 	return claim.State != database.Unchecked && claim.State != database.Refused
@@ -208,7 +218,7 @@ func (c *Catalog) knownFolders(ctx context.Context, r *database.Reader, e *datab
 func (c *Catalog) addUncheckedFolders(known folderList, file metadataFile) folderList {
 	count := len(known)
 	for _, f := range c.foldersOf(file) {
-		if f.Purpose == database.ForData || f.Purpose == database.ForMetadata {
+		if isFromProperty(f) {
 			known = c.addFolder(known, f.Location, f.Purpose)
 		}
 	}

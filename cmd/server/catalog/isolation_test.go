@@ -69,13 +69,20 @@ func newTenants(t *testing.T, databaseKind string) tenants {
 
 // start returns another node on the same database.
 func (c tenants) start() tenants {
-	c.handler, c.catalog = newHandler(c.t, c.config, runtime.ModeTransactional, newRecords(c.t, c.config.DB, runtime.ModeTransactional), &authorizer{
+	c.handler, c.catalog = newHandler(c.t, c.config, runtime.ModeTransactional, newRecords(c.t, c.config.DB, runtime.ModeTransactional), patternAuthorizer{&authorizer{
 		allow: func(who string, a catalog.Access) (bool, error) {
 			return who == "admin" || len(a.Namespace) > 0 && a.Namespace[0] == who ||
 				who == "reader" && a.Action == catalog.ActionRead || who == "creator" && a.Action == catalog.ActionCreate, nil
 		},
-	})
+	}})
 	return c
+}
+
+// patternAuthorizer treats a pattern like a name, as the rules of the server do.
+type patternAuthorizer struct{ catalog.Authorizer }
+
+func (p patternAuthorizer) AllowsAll(ctx context.Context, principal string, access catalog.Access) (bool, error) {
+	return p.Allows(ctx, principal, access)
 }
 
 // after returns a node whose clock is ahead.

@@ -30,6 +30,12 @@ func (c *Catalog) readContent(ctx context.Context, kind database.Kind, location 
 	return content{table: tables.NewTable(location, text)}, nil
 }
 
+// readInBackground is readContent for work outside of a request. It waits until the file fits the limit for work. Call release
+// when the content is no longer used, also after an error.
+func (c *Catalog) readInBackground(ctx context.Context, kind database.Kind, location string) (_ content, release func(), _ error) {
+	return work.Hold(ctx, func(ctx context.Context) (content, error) { return c.readContent(ctx, kind, location) })
+}
+
 // readTable reads a metadata file of a table without the cache.
 func (c *Catalog) readTable(ctx context.Context, location string) (*tables.Table, error) {
 	file, err := c.readContent(ctx, database.Table, location)

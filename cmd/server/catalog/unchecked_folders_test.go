@@ -8,6 +8,15 @@ import (
 
 // A write.data.path of an earlier release is claimed only if nothing shows another owner. The other tables keep their credentials.
 func TestUncheckedFolders(t *testing.T) {
+	for name, upgrade := range map[string]func(c tenants){
+		"from a release without claims":     func(c tenants) { c.forget("iceberg_claims") },
+		"from a server without credentials": func(tenants) {},
+	} {
+		t.Run(name, func(t *testing.T) { testUncheckedFolders(t, upgrade) })
+	}
+}
+
+func testUncheckedFolders(t *testing.T, upgrade func(c tenants)) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, before := c.config.Warehouse, c.withoutCredentials()
 		create := func(who, name, folder string, files ...string) {
@@ -36,15 +45,14 @@ func TestUncheckedFolders(t *testing.T) {
 		create("stranger", "empty", "/empty")
 		create("stranger", "without_files", "/used")
 		create("stranger", "with_files", "/used", "/1")
-		c.forget("iceberg_claims")
+		upgrade(c)
 
-		for round := range 3 { // a commit, a second start and the manual's statement for a new check must change nothing
+		for round := range 3 { // a commit, a second start and a node of 0.4 must change nothing
 			if round == 2 {
-				_, err := c.config.DB.ExecContext(t.Context(),
-					"UPDATE iceberg_claims SET state = 'unchecked' WHERE purpose IN ('data', 'metadata') AND state IN ('current', 'earlier')")
-				c.check(err)
+				c.updateClaims("state = 'current' WHERE state = 'refused'") // that node does this if it stores a commit
+			} else {
+				c.check(c.catalog.RecordFolders(t.Context()))
 			}
-			c.check(c.catalog.RecordFolders(t.Context()))
 			c.expect(200, "write", "owner", "/owner/tables/pay", "")
 			for name := range refused {
 				c.expect(200, "", "stranger", "/stranger/tables/"+name, "")
@@ -79,5 +87,53 @@ func TestUncheckedFolders(t *testing.T) {
 		c.expect(200, "write", "stranger", "/stranger/tables/raw", "")
 		c.drop("stranger", "/stranger/tables/above_live")
 		c.expect(200, "write", "owner", "/owner/tables/pay", "")
+	})
+}
+
+func (c tenants) updateClaims(change string) {
+	c.t.Helper()
+	_, err := c.config.DB.ExecContext(c.t.Context(), "UPDATE iceberg_claims SET "+change)
+	c.check(err)
+}
+
+// A table that was created under release 0.4 keeps its folders, unless they have a table of another namespace or an unknown table.
+func TestClaimsOfRelease04(t *testing.T) {
+	onAllTenants(t, func(t *testing.T, c tenants) {
+		w, trusting := c.config.Warehouse, c.withoutCredentials()
+		dataIn := func(folder string) string { return withProperty("write.data.path", w+folder) }
+		for _, name := range []string{"a", "b"} {
+			c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(w+"/shared/"+name), dataIn("/shared")))
+			c.put(w + "/shared/uncommitted")
+		}
+		c.expect(200, "write", "owner", "/owner/tables", newTable("pay", inFolder(w+"/gold/pay")))
+		c.put(w + "/archive/leavers/metadata/1.metadata.json")
+		for _, name := range []string{"gold", "archive"} {
+			trusting.expect(200, "", "stranger", "/stranger/tables", newTable(name, dataIn("/"+name)))
+		}
+		dropped := trusting.expect(200, "", "stranger", "/stranger/tables", newTable("dropped", dataIn("/gold"))).metadataLocation()
+		trusting.drop("stranger", "/stranger/tables/dropped")
+		c.updateClaims("check_result = ''")
+		c.expect(200, "", "owner", "/owner/tables/pay", "")
+
+		listed, err := trusting.catalog.CheckFolders(t.Context()) // "server migrate" issues no credentials
+		if c.check(err); len(listed) != 3 {
+			t.Errorf("the list is %+v", listed)
+		}
+		c.expect(200, "write", "owner", "/owner/tables/pay", "")
+		if got := c.expect(200, "write", "owner", "/owner/tables/b", "").prefixes(w); got != "/shared /shared/b" {
+			t.Errorf("b has credentials for %s", got)
+		}
+		c.expect(200, "", "stranger", "/stranger/tables/archive", "")
+		c.expect(403, "", "stranger", "/stranger/register", registration("dropped", dropped))
+		if n := c.countClaims("purpose = 'data' AND check_result = ''"); n != 0 {
+			t.Errorf("%d claims would be checked again", n)
+		}
+
+		// A node of 0.4 keeps a refused claim if it drops the table.
+		file := c.expect(200, "", "stranger", "/stranger/tables/gold", "").metadataLocation()
+		c.updateClaims("state = 'current', check_result = 'passed' WHERE state = 'refused'")
+		c.drop("stranger", "/stranger/tables/gold")
+		c.updateClaims("check_result = 'refused' WHERE state = 'dropped' AND purpose = 'data'")
+		c.expect(403, "", "stranger", "/stranger/register", registration("gold", file))
 	})
 }

@@ -22,6 +22,9 @@ const (
 	gzipWindow             = 32 << 10
 )
 
+// ErrTooLarge is the error of [Decompress] for a file that exceeds the limit.
+var ErrTooLarge = errors.New("the file is too large")
+
 var gzipMagic, zstdMagic = []byte{0x1f, 0x8b}, []byte{0x28, 0xb5, 0x2f, 0xfd}
 
 // Compress returns the content of the file at a location. It compresses the text for names such as "t.gz.metadata.json".
@@ -53,7 +56,7 @@ func DecoderMemory(start []byte) int64 {
 	return 0
 }
 
-// Decompress returns the text of a file. It returns an error if the compressed content and the text together have more than
+// Decompress returns the text of a file. It returns ErrTooLarge if the compressed content and the text together have more than
 // limit bytes. It calls reserve with the size of the text before it allocates the text, and returns the error of reserve unchanged.
 //
 // Decompress decodes the content twice. The first pass only counts, so a file that is too large needs no memory.
@@ -70,7 +73,7 @@ func Decompress(content []byte, limit int64, reserve func(size int64) error) ([]
 	case err != nil:
 		return nil, err
 	case int64(len(content))+size > limit:
-		return nil, fmt.Errorf("it needs more than %d MiB for decompression", limit>>20)
+		return nil, ErrTooLarge
 	}
 	if err := reserve(size); err != nil {
 		return nil, err

@@ -44,7 +44,7 @@ func Read(ctx context.Context, location string, file fs.File, limit int64) ([]by
 }
 
 func read(ctx context.Context, file io.Reader, size, limit int64) ([]byte, error) {
-	tooLarge := Refusal(fmt.Sprintf("it is larger than %d MiB", limit>>20))
+	tooLarge := limitRefusal(limit, "it is larger than %d MiB", limit>>20)
 	if size > limit {
 		return nil, tooLarge
 	}
@@ -77,14 +77,24 @@ func Unpack(ctx context.Context, content []byte, limit int64) ([]byte, error) {
 	text, err := compression.Decompress(content, limit, func(size int64) error { return work.Reserve(ctx, size) })
 	if _, isBusy := errors.AsType[*runtime.Error](err); isBusy {
 		return nil, err
+	} else if errors.Is(err, compression.ErrTooLarge) {
+		return nil, limitRefusal(limit, "it needs more than %d MiB for decompression", limit>>20)
 	} else if err != nil {
 		return nil, Refusal("unreadable: decompress: " + err.Error())
 	}
 	entries := parsedEntries(text)
 	if entries*entrySize > limit {
-		return nil, Refusal(fmt.Sprintf("it has more than %d list elements and object members", limit/entrySize))
+		return nil, limitRefusal(limit, "it has more than %d list elements and object members", limit/entrySize)
 	}
 	return text, work.Reserve(ctx, max(int64(len(text)), entries*entrySize))
+}
+
+// limitRefusal returns the error for a file that exceeds a limit. It names the setting if a higher value can help.
+func limitRefusal(limit int64, format string, count int64) Refusal {
+	if limit < compression.MaxSize {
+		format += "; to allow more, increase the server's limits.work"
+	}
+	return Refusal(fmt.Sprintf(format, count))
 }
 
 // parsedEntries returns the number of members and elements that the parser of metadata holds at the same time. It splits

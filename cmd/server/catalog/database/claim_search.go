@@ -102,9 +102,17 @@ func (r *Reader) NamespaceClaims(ctx context.Context) ([]Claim, error) {
 	return r.selectClaims(ctx, 0, "c.kind = ?", NamespaceKind)
 }
 
-// ClaimsInStates returns the claims that have one of the states. It reads the whole table.
-func (r *Reader) ClaimsInStates(ctx context.Context, states ...ClaimState) ([]Claim, error) {
-	return r.selectClaims(ctx, 0, "c.state IN (?)", bun.List(states))
+// ClaimsWithoutCheck returns the claims on the folders in properties that have not passed a check. It reads the whole table.
+func (r *Reader) ClaimsWithoutCheck(ctx context.Context) ([]Claim, error) {
+	return r.selectClaims(ctx, 0, "c.purpose IN (?, ?) AND c.check_result <> ?", ForData, ForMetadata, CheckPassed)
+}
+
+// OldestClaimID returns the smallest ID of all claims, or an empty text. IDs increase with time, also those of entries.
+func (r *Reader) OldestClaimID(ctx context.Context) (id string, err error) {
+	if err := r.db.NewRaw("SELECT COALESCE(MIN(id), '') FROM iceberg_claims LIMIT 1").Scan(ctx, &id); err != nil {
+		return "", r.wrapError("read the oldest claim", err)
+	}
+	return id, nil
 }
 
 // selectClaims returns up to limit claims, sorted by ID. A limit of 0 means all.

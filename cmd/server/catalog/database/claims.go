@@ -48,6 +48,21 @@ const (
 	ForFile Purpose = "file"
 )
 
+// Check tells whether a server has made sure that the owner of a claim may use the folder. Only the folders in properties need
+// it, because all releases have checked locations.
+type Check string
+
+// The values of Check.
+const (
+	// CheckUnknown means that release 0.4 has written the claim. That release has checked new folders, but has trusted those of
+	// earlier releases.
+	CheckUnknown Check = ""
+	// CheckSkipped means that no check has passed, for example because the server issued no credentials.
+	CheckSkipped Check = "skipped"
+	// CheckPassed means that the owner may use the folder.
+	CheckPassed Check = "passed"
+)
+
 // Claim records that a folder belongs to a table, view or namespace.
 type Claim struct {
 	ID string
@@ -56,6 +71,7 @@ type Claim struct {
 	Kind    Kind
 	State   ClaimState
 	Purpose Purpose
+	Check   Check
 	// Path is the folder, from files.Store.Resolve. Location is the same folder as the metadata spells it.
 	Path, Location string
 	// Namespace and Name are the owner's name today, or its last name. They are empty if a node that knows no claims has
@@ -64,7 +80,7 @@ type Claim struct {
 	Name      string
 	// UUID is the UUID of a dropped table or view. It is empty if the table is purged.
 	UUID string
-	// Principal identifies the principal that has staged a table.
+	// Principal identifies the principal that has staged a table. If the claim stands for several purged tables, it is a star.
 	Principal string
 	// Version is the version of the entry whose metadata the claims reflect. It is 0 if the metadata was not read.
 	Version int64
@@ -93,6 +109,9 @@ type claimRow struct {
 	Principal []byte     `bun:"principal"`
 	Version   int64      `bun:"version"`
 	ReviewAt  int64      `bun:"review_at"`
+	// CheckResult is a Check, or repeats the states Unchecked and Refused. A node of release 0.4 replaces these states in State
+	// when it changes the owner, but does not know this column.
+	CheckResult string `bun:"check_result"`
 
 	// The name of a live owner comes from its own row, so a rename changes no claim.
 	LiveNamespace string `bun:"live_namespace,scanonly"`
@@ -103,11 +122,15 @@ func newClaimRow(c Claim) *claimRow {
 	if c.IsLive() {
 		c.Namespace, c.Name = nil, ""
 	}
+	result := string(c.Check)
+	if c.State == Unchecked || c.State == Refused {
+		result = string(c.State)
+	}
 	return &claimRow{
 		ID: c.ID, OwnerID: c.OwnerID, Kind: c.Kind, State: c.State, Purpose: c.Purpose,
 		PathKey: []byte(pathKey(c.Path)), Path: []byte(c.Path), Location: []byte(c.Location),
 		Namespace: []byte(EncodeNamespace(c.Namespace)), Name: []byte(c.Name), UUID: []byte(c.UUID), Principal: []byte(c.Principal),
-		Version: c.Version, ReviewAt: c.ReviewAt,
+		Version: c.Version, ReviewAt: c.ReviewAt, CheckResult: result,
 	}
 }
 
@@ -115,7 +138,10 @@ func (row *claimRow) claim() Claim {
 	c := Claim{
 		ID: row.ID, OwnerID: strings.ReplaceAll(row.OwnerID, archiveMark, "-"), Kind: row.Kind, State: row.State, Purpose: row.Purpose,
 		Path: string(row.Path), Location: string(row.Location), Name: cmp.Or(row.LiveName, string(row.Name)),
-		UUID: string(row.UUID), Principal: string(row.Principal), Version: row.Version, ReviewAt: row.ReviewAt,
+		UUID: string(row.UUID), Principal: string(row.Principal), Version: row.Version, ReviewAt: row.ReviewAt, Check: Check(row.CheckResult),
+	}
+	if state := ClaimState(row.CheckResult); state == Unchecked || state == Refused {
+		c.State, c.Check = state, CheckSkipped
 	}
 	if namespace := cmp.Or(row.LiveNamespace, string(row.Namespace)); namespace != "" {
 		c.Namespace = strings.Split(namespace, separator)

@@ -58,3 +58,17 @@ func TestColumnsOfLaterRelease(t *testing.T) {
 		})
 	}
 }
+
+// MySQL commits a change of a table before the migration is recorded. After a crash in between, the migration runs again.
+func TestInterruptedMigration(t *testing.T) {
+	t.Parallel()
+	db := open(t, dsns["mariadb"](t))
+	for range 2 {
+		if err := database.Migrate(t.Context(), db); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := db.Exec("DELETE FROM iceberg_catalog_migrations WHERE name = '0004'"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -33,7 +33,8 @@ type Backend struct {
 }
 
 // Open opens the catalog and its database. It creates or updates the tables in SQLite. In
-// other databases, "server migrate" must have created them.
+// other databases, "server migrate" must have created them. Purges and other work in the
+// background count against the limit that work.WithLimit has put into ctx.
 func Open(ctx context.Context, s *settings.Settings, t *telemetry.Telemetry, now func() time.Time, log *slog.Logger) (_ *Backend, err error) {
 	if err := checkLocationSchemes(s); err != nil {
 		return nil, err

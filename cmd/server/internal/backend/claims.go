@@ -7,6 +7,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 // ReleaseClaim opens the catalog for one call of [catalog.Catalog.ReleaseClaim].
@@ -20,6 +21,7 @@ func CheckFolders(ctx context.Context, s *settings.Settings, log *slog.Logger) (
 	if s.Storage.Vending.Role == "" {
 		return nil, nil
 	}
+	ctx = work.WithLimit(ctx, work.NewLimit(s.MaxWork))
 	return withCatalog(ctx, s, log, func(c *catalog.Catalog) ([]catalog.RefusedFolder, error) { return c.CheckFolders(ctx) })
 }
 

@@ -39,6 +39,7 @@ type Node struct {
 	auth            *auth.Auth
 	certificate     *certificate
 	backend         *backend.Backend
+	limit           *work.Limit
 	guard           *runtime.Guard
 	records         *backend.Records
 	telemetry       *telemetry.Telemetry
@@ -70,7 +71,8 @@ func New(ctx context.Context, s *settings.Settings, version string, timing Timin
 	if n.telemetry, err = telemetry.New(ctx, s, version, log); err != nil {
 		return n, err
 	}
-	if n.backend, err = backend.Open(ctx, s, n.telemetry, timing.Now, log); err != nil {
+	n.limit = work.NewLimit(s.MaxWork)
+	if n.backend, err = backend.Open(work.WithLimit(ctx, n.limit), s, n.telemetry, timing.Now, log); err != nil {
 		return n, err
 	}
 	if n.records, err = backend.OpenRecords(ctx, s, n.backend, n.telemetry, log); err != nil {
@@ -152,7 +154,6 @@ func newHandler(s *settings.Settings, n *Node) (http.Handler, error) {
 	e := middleware.NewRouter(n.log)
 	n.health.addRoutes(e)
 	e.GET("/metrics", echo.WrapHandler(n.telemetry.MetricsHandler()))
-	limit := work.NewLimit(s.MaxWork)
 	for _, route := range generated.Routes(n.api(s), n.guard) {
 		id := route.Operation.ID
 		layers := []echo.MiddlewareFunc{n.health.trackRequests}
@@ -160,7 +161,7 @@ func newHandler(s *settings.Settings, n *Node) (http.Handler, error) {
 			layers = append(layers, n.auditRequests(route.Operation, route.Path))
 		}
 		layers = append(layers, metrics.Measure(id), middleware.RefuseWebPages(s), n.authenticate(route.Operation))
-		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(limit.Handler(route.Handler, s.Limits.MaxBody(id))), layers...)
+		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(n.limit.Handler(route.Handler, s.Limits.MaxBody(id))), layers...)
 	}
 	if !s.CompressResponses {
 		return e, nil

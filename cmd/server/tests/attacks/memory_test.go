@@ -57,7 +57,7 @@ func TestLargeFiles(t *testing.T) {
 			s.wantError(400, message, s.do("POST", registerPath, registration(file)))
 		}}
 	}
-	const tooLarge = "more than 128 MiB"
+	const tooLarge = "more than 128 MiB for decompression; to allow more, increase the server's limits.work"
 	onBothCatalogs(t, map[string]attack{
 		"gzip of 500 MiB":     register(strings.Repeat(gzipMiB, 500), tooLarge),
 		"gzip of 6 GiB":       register(strings.Repeat(gzipMiB, 6<<10), tooLarge),
@@ -72,7 +72,7 @@ func TestLargeFiles(t *testing.T) {
 				s.t.Fatal(err)
 			}
 			s.wantError(500, "larger than 512 MiB", s.do("GET", tablesPath+"/t", ""))
-			s.wantError(400, "larger than 128 MiB", s.do("POST", registerPath, registration(file)))
+			s.wantError(400, "larger than 128 MiB; to allow more, increase the server's limits.work", s.do("POST", registerPath, registration(file)))
 		}},
 	})
 }

@@ -24,66 +24,93 @@ import (
 
 // Release 865bd0a has accepted any write.data.path. After the upgrade, such a path neither gives a team the files of another team,
 // nor takes that team's credentials away. "server migrate" lists these paths.
+// The same holds if release 86d6441 has run in between, and has trusted them.
 func TestOldDataPaths(t *testing.T) {
 	t.Parallel()
-	old := baselines[slices.IndexFunc(baselines, func(r release) bool { return r.commit == "865bd0a" })]
 	minio := testminio.Start(t)
 	for _, kind := range []string{"sqlite", "postgres"} {
-		t.Run(kind, func(t *testing.T) {
-			l := newTeamLake(t, minio, kind)
-			w := l.warehouse
-			l.migrate(old)
-			oldNode := l.start(old)
-			for _, team := range []string{"sales", "hr"} {
-				l.send(team, "POST", "", `{"namespace":["`+team+`"]}`)
-			}
-			live, dropped, own := w+"/gold/pay/data/1", w+"/archive/leavers/data/1", w+"/own/1"
-			for name, folder := range map[string]string{"pay": "/gold/pay", "leavers": "/archive/leavers"} {
-				l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":%q,"location":%q,%s}`, name, w+folder, schema))
-			}
-			l.send("hr", "DELETE", "/hr/tables/leavers", "")
-			for _, name := range []string{"gold", "archive", "own"} {
-				l.send("sales", "POST", "/sales/tables", fmt.Sprintf(`{"name":%q,"properties":{"write.data.path":%q},%s}`, name, w+"/"+name, schema))
-			}
-			for _, file := range []string{live, dropped, own} {
-				bucket, key := testminio.Split(file)
-				_, err := minio.Client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("rows")})
-				check(t, err)
-			}
-			l.send("sales", "POST", "/sales/tables/own", fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-statistics","snapshot-id":1,`+
-				`"statistics":{"snapshot-id":1,"statistics-path":%q,"file-size-in-bytes":4,"file-footer-size-in-bytes":1,"blob-metadata":[]}}]}`, own))
-			expectAccess := func(when string, hasOwn bool) {
-				t.Helper()
-				got := []bool{l.reaches("hr", "pay", live), l.reaches("sales", "gold", live), l.reaches("sales", "archive", dropped), l.reaches("sales", "own", own)}
-				if want := []bool{true, false, false, hasOwn}; !slices.Equal(got, want) {
-					t.Errorf("%s: the access is %v, not %v", when, got, want)
-				}
-			}
-			expectListed := func() {
-				t.Helper()
-				if out := l.migrate(current); strings.Count(out, "no credentials for") != 2 ||
-					!strings.Contains(out, w+`/gold" of "sales.gold"`) || !strings.Contains(out, w+`/archive" of "sales.archive"`) {
-					t.Errorf("server migrate prints:\n%s", out)
-				}
-			}
-			expectAccess("before the upgrade", false)
-
-			if kind == "sqlite" { // the server migrates it at its start
-				check(t, oldNode.Stop(syscall.SIGTERM))
-			} else {
-				expectListed()
-				expectAccess("on the old node", false)
-			}
-			l.start(current)
-			expectAccess("after the upgrade", true)
-			for _, name := range []string{"gold", "archive", "own"} {
-				l.send("sales", "POST", "/sales/tables/"+name, `{"requirements":[],"updates":[{"action":"set-properties","updates":{"a":"b"}}]}`)
-			}
-			expectAccess("after a commit", true)
-			expectListed()
-			expectAccess("after another check", true)
-		})
+		t.Run(kind, func(t *testing.T) { testOldDataPaths(t, newTeamLake(t, minio, kind), kind, false) })
+		t.Run(kind+" through 86d6441", func(t *testing.T) { testOldDataPaths(t, newTeamLake(t, minio, kind), kind, true) })
 	}
+}
+
+func releaseOf(commit string) release {
+	return baselines[slices.IndexFunc(baselines, func(r release) bool { return r.commit == commit })]
+}
+
+func testOldDataPaths(t *testing.T, l *teamLake, kind string, hasTrusted bool) {
+	old := releaseOf("865bd0a")
+	w := l.warehouse
+	l.migrate(old)
+	oldNode := l.start(old)
+	for _, team := range []string{"sales", "hr"} {
+		l.send(team, "POST", "", `{"namespace":["`+team+`"]}`)
+	}
+	live, dropped, own := w+"/gold/pay/data/1", w+"/archive/leavers/data/1", w+"/own/1"
+	for name, folder := range map[string]string{"pay": "/gold/pay", "leavers": "/archive/leavers"} {
+		l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":%q,"location":%q,%s}`, name, w+folder, schema))
+	}
+	l.send("hr", "DELETE", "/hr/tables/leavers", "")
+	for _, name := range []string{"gold", "archive", "own"} {
+		l.send("sales", "POST", "/sales/tables", fmt.Sprintf(`{"name":%q,"properties":{"write.data.path":%q},%s}`, name, w+"/"+name, schema))
+	}
+	for _, file := range []string{live, dropped, own} {
+		l.put(file)
+	}
+	l.send("sales", "POST", "/sales/tables/own", fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-statistics","snapshot-id":1,`+
+		`"statistics":{"snapshot-id":1,"statistics-path":%q,"file-size-in-bytes":4,"file-footer-size-in-bytes":1,"blob-metadata":[]}}]}`, own))
+	expectAccess := func(when string, hasOwn bool) {
+		t.Helper()
+		got := []bool{l.reaches("hr", "pay", live), l.reaches("sales", "gold", live), l.reaches("sales", "archive", dropped), l.reaches("sales", "own", own)}
+		if want := []bool{true, false, false, hasOwn}; !slices.Equal(got, want) {
+			t.Errorf("%s: the access is %v, not %v", when, got, want)
+		}
+	}
+	expectListed := func() {
+		t.Helper()
+		if out := l.migrate(current); strings.Count(out, "no credentials for") != 2 ||
+			!strings.Contains(out, w+`/gold" of "sales.gold"`) || !strings.Contains(out, w+`/archive" of "sales.archive"`) {
+			t.Errorf("server migrate prints:\n%s", out)
+		}
+	}
+	expectAccess("before the upgrade", false)
+	if hasTrusted {
+		check(t, oldNode.Stop(syscall.SIGTERM))
+		l.migrate(releaseOf("86d6441"))
+		oldNode = l.start(releaseOf("86d6441"))
+		if !l.reaches("sales", "archive", dropped) {
+			t.Fatal("86d6441 has not trusted the path")
+		}
+		l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":"new","properties":{"write.data.path":%q},%s}`, w+"/new", schema))
+		l.put(w + "/new/1")
+	}
+	oldURL := l.url
+
+	if kind == "sqlite" { // the server migrates it at its start
+		check(t, oldNode.Stop(syscall.SIGTERM))
+	} else if expectListed(); !hasTrusted {
+		expectAccess("on the old node", false)
+	}
+	l.start(current)
+	expectAccess("after the upgrade", true)
+	if hasTrusted && !l.reaches("hr", "new", w+"/new/1") {
+		t.Error("a table of 86d6441 has lost its data path")
+	}
+	commit := func(node *teamLake, update string) {
+		for _, name := range []string{"gold", "archive", "own"} {
+			node.send("sales", "POST", "/sales/tables/"+name, `{"requirements":[],"updates":[`+strings.ReplaceAll(update, "NAME", name)+`]}`)
+		}
+	}
+	if hasTrusted && kind != "sqlite" { // after a move, the old node stores all claims of a table again
+		beside := *l
+		beside.url = oldURL
+		commit(&beside, `{"action":"set-location","location":"`+w+`/sales/NAME"}`)
+		expectAccess("after a commit on the old node", true)
+	}
+	commit(l, `{"action":"set-properties","updates":{"a":"b"}}`)
+	expectAccess("after a commit", true)
+	expectListed()
+	expectAccess("after another check", true)
 }
 
 // teamLake is a catalog on MinIO with credentials. The principals sales and hr may do everything in the namespace with their name.
@@ -118,6 +145,12 @@ func (l *teamLake) migrate(r release) string { return testproc.Output(l.t, l.com
 func (l *teamLake) start(r release) (process *testproc.Process) {
 	l.url, process = testproc.Serve(l.t, l.command(r))
 	return process
+}
+
+func (l *teamLake) put(file string) {
+	bucket, key := testminio.Split(file)
+	_, err := l.minio.Client.PutObject(l.t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("rows")})
+	check(l.t, err)
 }
 
 // send sends a request below /v1/namespaces, which must succeed, and returns the body of the response.

@@ -17,6 +17,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 const (
@@ -28,6 +29,8 @@ const (
 	maxManifestPaths = 128 << 20
 	// maxPath is the length of the longest location in bytes. No storage has a file with a longer one.
 	maxPath = 8 << 10
+	// largeFileWork is the reservation for a large manifest or manifest list. By default, no request reserves more.
+	largeFileWork = work.DefaultLimit / 4
 )
 
 // Table calls remove with all files of a dropped table, in several batches. It never removes a folder, because another
@@ -85,11 +88,11 @@ func pathMember(object rawjson.Value, name string) string {
 }
 
 // snapshotManifests returns the manifests of a snapshot. In format version 1, it may name them instead of a manifest list.
-func snapshotManifests(id int64, snapshot rawjson.Value, files iceio.IO) (found []iceberg.ManifestFile, _ error) {
+func snapshotManifests(ctx context.Context, id int64, snapshot rawjson.Value, files iceio.IO) (found []iceberg.ManifestFile, _ error) {
 	embedded := rawjson.Member(snapshot, "manifests")
 	if list := pathMember(snapshot, "manifest-list"); list != "" {
 		limits := manifests.Limits{Size: manifests.MaxSize, Records: maxManifests, Retained: true}
-		err := decode(files, list, limits, func(plain io.Reader) (err error) {
+		err := decode(ctx, files, list, limits, func(plain io.Reader) (err error) {
 			found, err = iceberg.ReadManifestList(plain)
 			return err
 		})
@@ -105,8 +108,18 @@ func snapshotManifests(id int64, snapshot rawjson.Value, files iceio.IO) (found 
 	return found, err
 }
 
-// decode calls parse with the decompressed content of an Avro file, which it reads block by block.
-func decode(files iceio.IO, location string, limits manifests.Limits, parse func(plain io.Reader) error) error {
+// decode calls parse with the decompressed content of an Avro file, which it reads block by block. If the file needs much memory,
+// decode waits for room in the limit for work, and may call parse again.
+func decode(ctx context.Context, files iceio.IO, location string, limits manifests.Limits, parse func(plain io.Reader) error) error {
+	_, release, err := work.Hold(ctx, func(ctx context.Context) (struct{}, error) {
+		limits.BeforeLarge = func() error { return work.Reserve(ctx, largeFileWork) }
+		return struct{}{}, decodeOnce(files, location, limits, parse)
+	})
+	release()
+	return err
+}
+
+func decodeOnce(files iceio.IO, location string, limits manifests.Limits, parse func(plain io.Reader) error) error {
 	file, err := files.Open(location)
 	if err != nil {
 		return err
@@ -132,7 +145,7 @@ func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO) (found [
 			return nil, nil, err
 		}
 		lists = append(lists, pathMember(snapshot.Text, "manifest-list"))
-		some, err := snapshotManifests(snapshot.ID, snapshot.Text, files)
+		some, err := snapshotManifests(ctx, snapshot.ID, snapshot.Text, files)
 		if isUnreadable(err) {
 			continue
 		}
@@ -204,7 +217,7 @@ func (f *fileRemover) removeCollected() {
 // as long as the snapshot does.
 func (f *fileRemover) addListedFiles(ctx context.Context, manifest iceberg.ManifestFile, files iceio.IO) error {
 	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
-	err := decode(files, manifest.FilePath(), limits, func(plain io.Reader) error {
+	err := decode(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) error {
 		entries, err := iceberg.NewManifestReader(manifest, plain)
 		if err != nil {
 			return err
