@@ -117,8 +117,10 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 	return found
 }
 
-// afterUselessRefusal returns the result of a read whose refusal next says nothing about the caller's own request.
-// earlier is the result from the previous target.
+// afterUselessRefusal handles a read that was refused for a reason other than the caller's rights. For example, a
+// rate limit has stopped it, or the caller's signature is valid only for the caller's own request. Such a refusal must
+// not count as a denied read, so this function returns the result to use in its place, and isRefused is true.
+// next is the result of the latest read, and earlier is the result of the same read at the previous target.
 func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, caller *http.Request) (_ reading, isRefused bool) {
 	switch {
 	case r.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// This file remembers which credentials the server has accepted, and limits the use of the store by all others.
-// The memory decides only what a request may cost. It never grants a right.
+// If the guard runs before the authentication, anybody can make it write to the store. So this file remembers which
+// credentials the server has accepted, and lets all other callers use the store only one at a time. What it remembers
+// decides only how much work the guard does for a request. It never grants a right.
 
 // callerID is a hash of the credentials of a request. Zero means that it has none.
 type callerID uint64
@@ -33,11 +34,11 @@ func (x *exchange) callerID() callerID {
 const (
 	// callerMemory is how long the guard remembers a fact about a caller.
 	callerMemory = 5 * time.Minute
-	// maxCallers is the size of one generation of a callerSet.
+	// maxCallers is the number of callers in each of the two maps of a callerSet.
 	maxCallers = 1 << 13
 )
 
-// callerSet has the callers that were added recently.
+// callerSet has the callers that were added within callerMemory. It forgets the oldest ones earlier if there are too many.
 type callerSet struct {
 	mu           sync.Mutex
 	newer, older map[callerID]time.Time // older is dropped when newer is full
@@ -79,11 +80,13 @@ type callers struct {
 	// when a read of the guard has last used up a token.
 	lastRefusal, lastUsedToken atomic.Pointer[time.Time]
 
-	// hasPublicReads is true if the server has allowed the read of a caller whose mutation got a 401. A read then shows nothing.
+	// hasPublicReads is true if the server has allowed the read of a caller whose mutation got a 401.
+	// Anybody may read on such a server, so a successful read does not show that it accepts a caller.
 	hasPublicReads atomic.Bool
 
-	// Each lane has room for one request. Refused callers need both, so that only one of them at a time is
-	// ahead of a caller with a new token.
+	// A lane is a lock that one request holds during its turn. A caller whom the server has not seen yet needs only
+	// unknownLane. A caller whom it has refused must get refusedLane first. So a flood of refused requests waits
+	// there, and a valid caller with a new token has at most one of them ahead of it.
 	unknownLane, refusedLane chan struct{}
 }
 
@@ -104,7 +107,7 @@ func (x *exchange) isAccepted() bool {
 
 func (x *exchange) noteAccepted() {
 	x.g.callers.accepted.add(x.callerID())
-	if x.callerID() != 0 { // otherwise the server knows its callers by something else, such as their address
+	if x.callerID() != 0 { // all callers without credentials share the ID 0, so one success must not clear the others
 		x.g.callers.refused.remove(x.callerID())
 	}
 }
@@ -118,15 +121,17 @@ const (
 	// lanesOpenFor is how long unknown callers take turns after a refusal. A server that authenticates before
 	// the guard has no such refusals, so its requests never wait.
 	lanesOpenFor = time.Minute
-	// maxTurn ends the turn of a request whose store or client is slow.
+	// maxTurn is the longest turn. After it, the next caller may begin, even if a slow store or client still delays this one.
 	maxTurn = time.Second
-	// maxHandlerTurn ends the turn of a request whose authentication or handler is slow.
+	// maxHandlerTurn is how long a turn continues while the authentication and the handler run, which may be slow.
 	maxHandlerTurn = 20 * time.Millisecond
-	// refusedPause is the pause after the turn of a refused caller, as a multiple of that turn.
+	// refusedPause is how long the lanes stay closed after the turn of a refused caller, as a multiple of that
+	// turn's duration. With 4, refused callers get at most a fifth of the store's time.
 	refusedPause = 4
 )
 
-// turn is the right of a caller who is not accepted to use the store. A nil turn limits nothing.
+// turn is the time in which one caller that the server has not accepted may use the store, while other such
+// callers wait. A request that need not wait has a nil turn, whose methods do nothing.
 type turn struct {
 	end   func()
 	timer *time.Timer
@@ -165,7 +170,7 @@ func takeTurn(ctx context.Context, lanes ...chan struct{}) (_ *turn, ok bool) {
 	return t, true
 }
 
-// endTurn ends the turn of a request that may have run its handler.
+// endTurn lets the next caller begin. If the server has refused this caller, the next one must wait for a pause first.
 func (x *exchange) endTurn() {
 	if x.turn != nil && x.g.callers.refused.has(x.callerID()) {
 		x.turn.leaveRefused()

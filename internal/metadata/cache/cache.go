@@ -43,14 +43,16 @@ type item[K, V any] struct {
 	size  int64
 }
 
-// pendingRead has the reads of a key whose result concurrent requests share. If a read seems stalled, another one starts. The
-// first success is the result, because the stalled read may only be slow.
+// pendingRead lets concurrent requests for one key wait for the same read. If that read has not ended after maxSharedWait,
+// it may be stuck, so one of the waiting requests starts another. The older read continues, because it may only be slow.
+// The waiting requests get the value of the first read that succeeds. They get an error only if all reads have failed.
 type pendingRead[V any] struct {
 	// started is the start of the latest read, and running is the number of reads that have not ended.
 	started time.Time
 	running int
 	done    chan struct{}
-	// These are set before done is closed. shared is false if the last read has ended with the context of its request.
+	// The next fields are set before done is closed. shared is false if the last read has panicked, or has failed after its
+	// own request ended. That failure says nothing about the file, so the waiting requests try again.
 	value  V
 	err    error
 	shared bool
