@@ -271,9 +271,9 @@ func TestReadOnlyDatabase(t *testing.T) {
 // A node stays ready while requests wait for a lock and use all connections of its pool.
 func TestReadyWithSaturatedPool(t *testing.T) {
 	t.Parallel()
-	const poolSize = 4
+	const poolSize = 4                                        // for requests; heartbeats and probes have two more
 	dsn := testdb.Postgres(t).Database(t) + "&lock_timeout=0" // the requests must wait until the test ends its lock
-	args := []string{"--idempotency.enabled", "--catalog.dsn", dsn, "--catalog.max-pool-size", fmt.Sprint(poolSize)}
+	args := []string{"--idempotency.enabled", "--catalog.dsn", dsn, "--catalog.max-pool-size", fmt.Sprint(poolSize + 2)}
 	if code, _, stderr := run(t, append([]string{"migrate"}, args...)...); code != exitOK {
 		t.Fatal(stderr)
 	}

@@ -131,15 +131,17 @@ func TestCloseLeavesForeignDatabaseOpen(t *testing.T) {
 	})
 }
 
+// The connections for heartbeats and probes count against the size of a pool, unless it is very small.
 func TestPoolSize(t *testing.T) {
 	onServers(t, func(t *testing.T, d database) {
-		for set, want := range map[int]int{0: 10, 3: 3} {
-			s, err := sqlstore.Open(t.Context(), d.newDSN(t), sqlstore.Options{MaxPoolSize: set})
+		dsn := d.newDSN(t)
+		for set, want := range map[int]int{0: 8, 4: 2, 3: 2, 1: 1} {
+			s, err := sqlstore.Open(t.Context(), dsn, sqlstore.Options{MaxPoolSize: set})
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got := s.Base().Stats().MaxOpenConnections; got != want {
-				t.Errorf("%s: MaxPoolSize %d opens at most %d connections, want %d", d.name, set, got, want)
+				t.Errorf("%s: MaxPoolSize %d opens at most %d connections for requests, want %d", d.name, set, got, want)
 			}
 			s.Close()
 		}

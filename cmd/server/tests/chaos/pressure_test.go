@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	poolSize   = 6
+	poolSize   = 6 // for requests; heartbeats and probes have two more
 	hotTable   = "hot.t"
 	hotWriters = 64
 	uploadTime = 200 * time.Millisecond
@@ -57,7 +57,7 @@ func TestPressure(t *testing.T) {
 	})
 	primary, standby := testdb.NewPostgres(t), testdb.NewPostgres(t)
 	standby.Follow(t, primary)
-	c := newCluster(t, transactional, primary, storage.Flag(), "--catalog.locations", p.bucket, "--catalog.max-pool-size", fmt.Sprint(poolSize))
+	c := newCluster(t, transactional, primary, storage.Flag(), "--catalog.locations", p.bucket, "--catalog.max-pool-size", fmt.Sprint(poolSize+2))
 	c.standby, c.pressure = standby, p
 	t.Cleanup(func() { primary.Kill(t) }) // as a standby, it could not drop the database
 	runChaos(t, c, seed, max(duration, 30*time.Second)).requireNoViolations(t)

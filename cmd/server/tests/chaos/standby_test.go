@@ -18,10 +18,10 @@ import (
 
 // TestAbsentStandby sends mutations while the synchronous standby is away. The nodes give up each commit after a few
 // seconds, but its session continues to wait in the database. A node must not have more sessions than its pool allows,
-// besides those for heartbeats and probes. It is not ready until the standby returns.
+// including those for heartbeats and probes. It is not ready until the standby returns.
 func TestAbsentStandby(t *testing.T) {
 	t.Parallel()
-	const pool, readTimeout = 3, 3 * time.Second
+	const pool, readTimeout = 5, 3 * time.Second
 	primary, standby := testdb.NewPostgres(t), testdb.NewPostgres(t)
 	standby.Follow(t, primary)
 	dsn := primary.Database(t)
@@ -55,7 +55,7 @@ func TestAbsentStandby(t *testing.T) {
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer stopLoad()
-	for range 4 * pool {
+	for range 2 * pool {
 		clients.Go(func() {
 			for ; load.Err() == nil; wait.For(load, 100*time.Millisecond) {
 				if got := create(load); got.success() {
@@ -71,7 +71,7 @@ func TestAbsentStandby(t *testing.T) {
 		}
 	}
 	// The process of a closed connection needs a moment to end, but one that waits for the standby stays.
-	testkit.Wait(t, "at most the sessions of the pool", func() bool { return countSessions("true") <= pool+2 })
+	testkit.Wait(t, "at most the sessions of the pool", func() bool { return countSessions("true") <= pool })
 	stopLoad()
 	clients.Wait()
 
