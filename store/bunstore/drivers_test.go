@@ -14,7 +14,9 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	_ "github.com/lib/pq"
 	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/mysqldialect"
 	"github.com/uptrace/bun/dialect/pgdialect"
+	"github.com/uptrace/bun/schema"
 
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
@@ -76,7 +78,11 @@ func (d database) open(tb testing.TB, dsn string) *sqlstore.Store {
 	if d.connect == nil {
 		return open(tb, dsn)
 	}
-	db := bun.NewDB(d.connect(tb, dsn), pgdialect.New())
+	var dialect schema.Dialect = pgdialect.New()
+	if !strings.HasPrefix(dsn, "postgres") {
+		dialect = mysqldialect.New()
+	}
+	db := bun.NewDB(d.connect(tb, dsn), dialect)
 	tb.Cleanup(func() { db.Close() })
 	s, err := sqlstore.New(db, sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {

@@ -25,10 +25,14 @@ type confirmations struct {
 	started   atomic.Int64  // the number of the last write
 	confirmed atomic.Int64  // the number of the last successful write
 	horizon   atomic.Int64  // all transactions of PostgreSQL below this ID are durable
+	known     knownRecords  // replaces horizon on MySQL, whose rows do not show their transaction
 }
 
 // covers reports whether an earlier write has confirmed the transaction that wrote a row.
 func (c *confirmations) covers(r *row) bool {
+	if r.Horizon == 0 {
+		return c.known.has(r)
+	}
 	horizon := c.horizon.Load()
 	// The IDs in rows wrap around, so they can be compared only with a recent horizon.
 	return horizon > 0 && horizon <= r.Horizon && r.Horizon-horizon < 1<<30 && int32(horizon-r.Writer) > 0
@@ -66,7 +70,7 @@ func (s *Store) confirm(ctx context.Context, r *row) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.durableTimeout)
 	defer cancel()
-	if wrote, err := s.awaitConfirmation(ctx, r); wrote || err != nil {
+	if isConfirmed, err := s.awaitConfirmation(ctx, r); isConfirmed || err != nil {
 		return err
 	}
 	// The write was for another record, and a failover may have lost this one before it.
@@ -78,8 +82,8 @@ func (s *Store) confirm(ctx context.Context, r *row) error {
 }
 
 // awaitConfirmation waits for the success of a write that has begun after this call. If no other call has
-// made such a write, it writes the record of r itself.
-func (s *Store) awaitConfirmation(ctx context.Context, r *row) (wrote bool, err error) {
+// made such a write, it writes the record of r itself. isConfirmed is false if the write may not have seen r.
+func (s *Store) awaitConfirmation(ctx context.Context, r *row) (isConfirmed bool, err error) {
 	c := &s.confirmations
 	earlier := c.started.Load()
 	select {
@@ -91,6 +95,13 @@ func (s *Store) awaitConfirmation(ctx context.Context, r *row) (wrote bool, err 
 	if c.confirmed.Load() > earlier {
 		return false, nil
 	}
+	if c.covers(r) {
+		return true, nil
+	}
+	neighbours, err := s.findNeighbours(ctx, r.Key)
+	if err != nil {
+		return false, err
+	}
 	number := c.started.Add(1)
 	changed, err := s.changeDurably(ctx, s.statements.confirm, &arguments{Key: r.Key, Owner: r.Owner, Horizon: r.Horizon})
 	if err != nil || !changed {
@@ -98,6 +109,7 @@ func (s *Store) awaitConfirmation(ctx context.Context, r *row) (wrote bool, err 
 	}
 	c.confirmed.Store(number)
 	c.horizon.Store(r.Horizon)
+	c.known.add(neighbours...)
 	return true, nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -77,14 +78,14 @@ func (h *heartbeats) start() (stop func()) {
 	done := make(chan struct{})
 	first := time.AfterFunc(heartbeatPeriod, func() {
 		defer close(done)
-		var checks sync.WaitGroup
-		defer checks.Wait()
-		checks.Go(func() { repeat(ctx, func() { h.cancelLostAttempts(ctx) }) })
+		var background sync.WaitGroup
+		defer background.Wait()
+		background.Go(func() { repeat(ctx, func() { h.cancelLostAttempts(ctx) }) })
 		repeat(ctx, func() {
 			if !h.hasSlowAttempt() {
 				return
 			}
-			if err := h.send(ctx); err != nil && ctx.Err() == nil {
+			if err := h.send(ctx, &background); err != nil && ctx.Err() == nil {
 				h.s.logger.DebugContext(ctx, "a heartbeat has failed", "error", err)
 			}
 		})
@@ -129,8 +130,9 @@ func (h *heartbeats) hasSlowAttempt() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(h.attempts())), (*reservation).isSlow)
 }
 
-// send writes one heartbeat for all attempts.
-func (h *heartbeats) send(ctx context.Context) error {
+// send writes one heartbeat for all attempts. The caller must wait for background later. send does not wait itself, because
+// some drivers end a cancelled call only at its deadline, and the next heartbeat is due earlier.
+func (h *heartbeats) send(ctx context.Context, background *sync.WaitGroup) error {
 	ctx, cancel := context.WithTimeout(ctx, h.s.sendTimeout)
 	defer cancel()
 	write := func(ctx context.Context, conn sqlpool.Conn) error {
@@ -142,14 +144,17 @@ func (h *heartbeats) send(ctx context.Context) error {
 	if h.s.dialect != sqldialect.SQLite {
 		// A firewall may have forgotten the connection, or a pooler may have no free session. A second heartbeat on the pool
 		// helps in the first case, and keeps its place in the pooler's queue in the second. It ends with ctx.
-		backup := time.AfterFunc(heartbeatPeriod, func() { repeat(ctx, func() { _ = write(ctx, h.s.writer) }) })
-		defer backup.Stop()
+		background.Go(func() {
+			if wait.For(ctx, heartbeatPeriod) == nil {
+				repeat(ctx, func() { _ = write(ctx, h.s.writer) })
+			}
+		})
 	}
 	return sqldialect.Retry(ctx, h.s.isRetryable, func() error { return h.conn.use(ctx, write) })
 }
 
-// cancelLostAttempts stops handlers whose results can no longer be committed. It uses the pool,
-// because safety does not depend on it.
+// cancelLostAttempts stops handlers whose results can no longer be committed. Otherwise such a handler would run beside
+// its retry, and its row locks would block that retry. It uses the pool, because the data does not depend on it.
 func (h *heartbeats) cancelLostAttempts(ctx context.Context) {
 	for r, cancel := range h.attempts() {
 		if cancel != nil && r.isSlow() && errors.Is(r.checkHeld(ctx), store.ErrLeaseLost) {

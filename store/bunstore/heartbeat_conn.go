@@ -144,8 +144,9 @@ func (c *heartbeatConn) canLend(ctx context.Context) bool {
 	return true
 }
 
-// use calls send with the connection for heartbeats, or else with the pool. If the connection does not respond, use
-// calls send again with another one, and waits twice as long.
+// use calls send with the connection for heartbeats, or with the pool if there is no such connection. If send gets no
+// response within responseTimeout, use replaces the connection and calls send again. The timeout doubles each time, so
+// that a slow database still gets the heartbeat.
 func (c *heartbeatConn) use(ctx context.Context, send sendFunc) error {
 	select {
 	case c.sending <- struct{}{}:
@@ -166,7 +167,8 @@ func (c *heartbeatConn) use(ctx context.Context, send sendFunc) error {
 	}
 }
 
-// try calls send with the context limited. If a borrowed connection fails, try replaces it within ctx.
+// try calls send once. The context limited has the timeout for the connection for heartbeats. The longer ctx applies to
+// the waits for the pool: if there is no such connection, and when try replaces a borrowed connection that has failed.
 func (c *heartbeatConn) try(ctx, limited context.Context, send sendFunc) error {
 	if c.pool.Heartbeats != nil || c.isUnlimited() {
 		err := c.pool.WithPriority(func() error { return send(limited, cmp.Or(c.pool.Heartbeats, c.pool.DB.DB)) })

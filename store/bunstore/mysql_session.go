@@ -2,6 +2,7 @@ package bunstore
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,48 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
+
+const (
+	// failIf starts a condition that is true, or that overflows if the expression after it is true.
+	failIf = `0 < 18446744073709551615 + `
+	// isClockStopped is true after SET timestamp, which stops NOW and UTC_TIMESTAMP, but not SYSDATE. It is also true for a slow
+	// statement, so the store does not check again after it has reset the clock. SYSDATE cannot be the store's clock,
+	// because it has the session's time zone, in which an hour can occur twice.
+	isClockStopped = `(?trusts_clock = FALSE AND TIMESTAMPDIFF(SECOND, NOW(6), SYSDATE(6)) <> 0)`
+	// checkMySQL fails if the clock is wrong, or if a statement outside of a transaction might not be committed.
+	checkMySQL = failIf + `(@@autocommit = 0 OR @@completion_type <> 'NO_CHAIN' OR ` + isClockStopped + `)`
+)
+
+// commitEachStatement ends the transaction that a handler's settings have left open, and resets these settings.
+var commitEachStatement = []string{"SET completion_type = 0, autocommit = 1", "COMMIT"}
+
+// readMySQLSession returns the database of the store as an identifier, and sets the statements of ses.
+func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *session) (database string, err error) {
+	// read returns "" for NULL, and if the server does not know the expression. Their names differ between its versions.
+	read := func(expression string) string {
+		var value sql.NullString
+		_, failure := s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: "SELECT " + expression + " LIMIT 1"}, &value)
+		if failure != nil && (ctx.Err() != nil || s.dialect.IsUnavailable(failure)) {
+			err = failure
+		}
+		return value.String
+	}
+	quote := func(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+	if _, err := s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: "SELECT DATABASE() LIMIT 1"}, &database); err != nil {
+		return "", err
+	}
+	ses.restore = []string{"SET timestamp = DEFAULT"}
+	switch role := read("CURRENT_ROLE()"); {
+	case strings.HasPrefix(role, "`"): // MySQL returns a list of identifiers, and MariaDB a name
+		ses.restore = append(ses.restore, "SET ROLE "+role)
+	case role != "" && role != "NONE":
+		ses.restore = append(ses.restore, "SET ROLE "+quote(role))
+	}
+	if read("@@transaction_read_only + 0") == "0" || read("@@tx_read_only + 0") == "0" {
+		ses.allowWrites = []string{"SET SESSION TRANSACTION READ WRITE"}
+	}
+	return quote(database), err
+}
 
 // checkMySQLSession returns an error if the connections of a MySQL pool would lose or change records.
 // That can only happen to a pool that OpenDB has not opened.

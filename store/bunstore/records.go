@@ -144,6 +144,9 @@ func (s *Store) changeReservation(ctx context.Context, use useConn, operation, s
 			changed, err = s.change(ctx, conn, st, a)
 			return err
 		})
+		if changed && a.Status != 0 {
+			s.noteDurable(a.Key, a.Owner)
+		}
 		if err != nil || changed {
 			return err
 		}
@@ -213,8 +216,12 @@ func (s *Store) purge(ctx context.Context, limit int) (found, deleted int, err e
 	}
 	slices.Sort(keys) // all nodes lock in the same order
 	err = sqldialect.Retry(ctx, s.isRetryable, func() error {
+		if err := s.admit(ctx, s.writer, purgeSQL); err != nil {
+			return err
+		}
 		return s.send(ctx, s.writer, purgeSQL, &arguments{}, func(conn sqlpool.Conn, st sqlpool.Statement) (err error) {
-			deleted, err = rowsAffected(conn.ExecContext(ctx, s.pool.DB.QueryGen().FormatQuery(st.Text, bun.List(keys))))
+			st.Args["keys"] = bun.List(keys)
+			deleted, err = rowsAffected(s.pool.ExecText(ctx, conn, s.pool.Format(st))) // the drivers have no common form for a list
 			return err
 		})
 	})

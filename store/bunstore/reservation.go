@@ -3,6 +3,7 @@ package bunstore
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
@@ -32,6 +33,8 @@ type reservation struct {
 	monitored bool
 	// epoch counts the probes for unconfirmed commits; see probeCommit.
 	epoch int
+	// isRepaired is true if repair has prepared the running transaction for the record.
+	isRepaired bool
 }
 
 func (s *Store) newReservation(ctx context.Context, claim store.Claim) *reservation {
@@ -81,7 +84,9 @@ func (r *reservation) meet(ctx context.Context, old *row, record *store.Record) 
 		return r.s.replace(ctx, r, releaseRow+"?quickly", old)
 	}
 	// The lost attempt may have been applied. Its row stays, so that later attempts know about it.
-	if err := r.s.heartbeats.send(ctx); err != nil { // created_at does not show that this attempt is new
+	var background sync.WaitGroup
+	defer background.Wait()
+	if err := r.s.heartbeats.send(ctx, &background); err != nil { // created_at does not show that this attempt is new
 		return err
 	}
 	r.lost = record
@@ -100,10 +105,15 @@ func (r *reservation) checkHeld(ctx context.Context) error {
 // finalChange returns the change that stores the outcome in the transaction of the mutation.
 func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error) {
 	a, err := r.finalRow(outcome)
+	a.TrustsClock = r.isRepaired
 	ses := r.s.firstSession.Load() // the reservation has read it
 	change := sqlpool.Change{Statement: r.s.bind(ses, r.s.statements.commit, a), ErrNoRow: store.ErrLeaseLost}
 	if r.s.dialect == sqldialect.Postgres {
-		change.Returning, change.Enter, change.Leave = failIfInserted+", "+raiseSync, ses.enter, leaveSession
+		change.Returning, change.Enter, change.Leave = failIfInserted+", "+raiseSync, replaceTimeout, leaveSession
+		if !r.isRepaired {
+			change.Enter += checkWritable
+		}
+		change.Enter += ses.enter
 	}
 	return change, err
 }

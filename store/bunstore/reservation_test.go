@@ -92,6 +92,28 @@ func TestSilentNodeLosesKey(t *testing.T) {
 	})
 }
 
+// A handler that has lost its key is cancelled. Otherwise its row locks would block the retry until its deadline.
+func TestLostAttemptIsCancelled(t *testing.T) {
+	t.Parallel()
+	s, dsn := databases[0].openMigrated(t)
+	createAccounts(t, s)
+	other, claim := open(t, dsn), newClaim()
+	other.SetSkew(2 * longTimeout) // the heartbeat is overdue
+	s.StopHeartbeats()
+	_, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+		if err := deposit(ctx, sqlstore.DB(ctx, nil), "a"); err != nil {
+			t.Error(err)
+		}
+		if rec, err := other.Transact(t.Context(), newAttempt(claim), depositMutation); rec != nil || err != nil {
+			t.Errorf("the retry: record %+v, error %v", rec, err)
+		}
+		return store.Outcome{}, store.Abort, ctx.Err()
+	})
+	if !errors.Is(err, store.ErrLeaseLost) || balance(t, other, "a") != 1 {
+		t.Errorf("error %v, balance %d", err, balance(t, other, "a"))
+	}
+}
+
 // If the context ends during COMMIT, nothing is undone.
 func TestCancelDuringCommit(t *testing.T) {
 	onEachOf(t, postgresDrivers()[:3], func(t *testing.T, d database) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -20,36 +21,36 @@ type session struct {
 	texts        sync.Map // the statements without placeholders, by their original text
 	// enter changes to the store's role and search path until the end of a transaction of PostgreSQL.
 	enter string
+	// restore has the statements that reset the clock and the role of a MySQL session. They do not end a transaction.
+	restore []string
+	// allowWrites resets a read-only default that a handler has left in the session. It leaves an administrator's default.
+	allowWrites []string
 }
 
 const (
 	// readSession returns the schema of the table as an identifier, and the user, the role and the search path as literals.
 	readSession = `SELECT CAST(CAST(relnamespace AS regnamespace) AS TEXT), quote_literal(session_user),
-		quote_literal(current_setting('role')), quote_literal(current_setting('search_path'))
-		FROM pg_class WHERE oid = CAST('` + table + `' AS regclass)`
+		quote_literal(current_setting('role')), quote_literal(current_setting('search_path')),
+		current_setting('default_transaction_read_only') = 'on' FROM pg_class WHERE oid = CAST('` + table + `' AS regclass)`
 	// leaveSession restores the settings that session.enter has replaced. Deferred triggers need them at the commit.
 	leaveSession = `CASE WHEN session_user <> current_setting('onceberg.user')
 		THEN set_config('session_authorization', current_setting('onceberg.user'), true) END,
 		set_config('role', current_setting('onceberg.role'), true), set_config('search_path', current_setting('onceberg.path'), true)`
-	// enterSession is the format of session.enter. The handler's statement_timeout does not apply to a commit either.
-	// With the handler's search path, a function or an operator of its tenant could run with the role of the store.
-	enterSession = `SET LOCAL statement_timeout = '29s';
-		SELECT set_config('onceberg.user', session_user, true), set_config('onceberg.role', current_setting('role'), true),
-		set_config('onceberg.path', current_setting('search_path'), true), ` + failIfMadeReadOnly + `,
+	// enterSession is the format of session.enter. With the handler's search path, a function or an operator of its tenant
+	// could run with the role of the store.
+	enterSession = `SELECT set_config('onceberg.user', session_user, true), set_config('onceberg.role', current_setting('role'), true),
+		set_config('onceberg.path', current_setting('search_path'), true),
 		CASE WHEN session_user <> %[1]s THEN set_config('session_authorization', %[1]s, true) END, set_config('role', %[2]s, true),
 		set_config('search_path', %[3]s, true);`
-	// failIfMadeReadOnly raises a permanent error if only the handler has made the transaction read-only. The record
-	// would fail anyway, but with the temporary error of a server that has become a standby.
-	failIfMadeReadOnly = `CAST(CASE WHEN current_setting('transaction_read_only') = 'on'
-		AND current_setting('default_transaction_read_only') = 'off' AND NOT pg_is_in_recovery()
-		THEN 'the handler has turned transaction_read_only on; list its operation in Config.ReadOnly' END AS INT)`
+	// replaceTimeout keeps the handler's statement_timeout away from the record, as it does not apply to a commit either.
+	replaceTimeout = `SET LOCAL statement_timeout = '29s';`
+	// allowWritesOnPostgres is session.allowWrites.
+	allowWritesOnPostgres = `SELECT pg_catalog.set_config(name, 'off', false) FROM pg_catalog.pg_settings
+		WHERE name = 'default_transaction_read_only' AND source = 'session'`
 
 	// planEachTime is a true condition that looks expensive until its argument is known. So PostgreSQL keeps no plan
 	// for the prepared statement. A plan from a time when the table was empty would scan all rows.
 	planEachTime = ` AND (?true OR (SELECT count(*) FROM generate_series(1, 100000)) > 0)`
-
-	// checkMySQL overflows if a statement outside of a transaction might not be committed.
-	checkMySQL = `18446744073709551615 + (@@autocommit = 0 OR @@completion_type <> 'NO_CHAIN') > 0`
 )
 
 // session returns the settings of the store. The first successful call reads them from conn.
@@ -57,31 +58,34 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 	if known := s.firstSession.Load(); known != nil {
 		return known, nil
 	}
-	var schema, user, role, path, enter string
+	ses := new(session)
+	var schema string
 	var err error
 	name, byKey, checked, durably, quickly := table, `idempotency_key = ?key`, `TRUE`, "", ""
 	switch s.dialect {
 	case sqldialect.Postgres:
-		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: readSession}, &schema, &user, &role, &path)
-		enter = fmt.Sprintf(enterSession, user, role, path)
+		var user, role, path string
+		var isReadOnly bool
+		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: readSession}, &schema, &user, &role, &path, &isReadOnly)
+		if ses.enter = fmt.Sprintf(enterSession, user, role, path); !isReadOnly {
+			ses.allowWrites = []string{allowWritesOnPostgres}
+		}
 		durably, quickly = ` RETURNING `+raiseSync, ` RETURNING set_config('synchronous_commit', 'off', true)`
 		if s.pool.UsesPgx {
 			byKey += planEachTime
 		}
 	case sqldialect.MySQL:
-		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: "SELECT CONCAT('`', REPLACE(DATABASE(), '`', '``'), '`') LIMIT 1"}, &schema)
+		schema, err = s.readMySQLSession(ctx, conn, ses)
 		byKey, checked = byKey+` AND `+checkMySQL, checkMySQL
 	}
 	if err != nil {
 		return nil, err
 	}
-	if schema != "" && !strings.Contains(schema, "?") { // a question mark would become an argument
-		name = schema + "." + table
+	if schema != "" {
+		name = strings.ReplaceAll(schema, "?", sqlpool.EscapedQuestionMark) + "." + table
 	}
-	s.firstSession.CompareAndSwap(nil, &session{
-		placeholders: []string{"?table", name, "?by_key", byKey, "?checked", checked, "?durably", durably, "?quickly", quickly},
-		enter:        enter,
-	})
+	ses.placeholders = []string{"?table", name, "?by_key", byKey, "?checked", checked, "?durably", durably, "?quickly", quickly}
+	s.firstSession.CompareAndSwap(nil, ses)
 	return s.firstSession.Load(), nil
 }
 
@@ -89,7 +93,7 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 func (s *Store) bind(ses *session, text string, a *arguments) sqlpool.Statement {
 	replaced, ok := ses.texts.Load(text)
 	if !ok {
-		replaced, _ = ses.texts.LoadOrStore(text, strings.ReplaceAll(strings.NewReplacer(ses.placeholders...).Replace(text), "?now", s.now))
+		replaced, _ = ses.texts.LoadOrStore(text, strings.NewReplacer(ses.placeholders...).Replace(strings.ReplaceAll(text, "?now", s.now)))
 	}
 	return sqlpool.Statement{Text: replaced.(string), Args: a.named(s.pool)}
 }
@@ -101,9 +105,8 @@ func (s *Store) send(ctx context.Context, conn sqlpool.Conn, text string, a *arg
 	if err != nil {
 		return err
 	}
-	st := s.bind(ses, text, a)
-	err = run(conn, st)
-	if !s.dialect.IsDenied(err) && !s.dialect.IsOutOfRange(err) {
+	err = run(conn, s.bind(ses, text, a))
+	if !s.dialect.IsDenied(err) && !s.dialect.IsOutOfRange(err) && !s.dialect.IsReadOnlyTransaction(err) {
 		return err
 	}
 	single, ok := conn.(*sql.Conn)
@@ -114,35 +117,55 @@ func (s *Store) send(ctx context.Context, conn sqlpool.Conn, text string, a *arg
 		defer single.Close()
 	}
 	if s.dialect == sqldialect.MySQL {
-		for _, repair := range []string{"SET completion_type = 0, autocommit = 1", "COMMIT"} {
-			if _, err := single.ExecContext(ctx, repair); err != nil {
-				return err
-			}
+		if err := s.execAll(ctx, single, slices.Concat(commitEachStatement, ses.restore, ses.allowWrites)...); err != nil {
+			return err
 		}
-		return run(single, st)
+		repaired := *a
+		repaired.TrustsClock = true
+		return run(single, s.bind(ses, text, &repaired))
+	}
+	if err := s.execAll(ctx, single, ses.allowWrites...); err != nil {
+		return err
 	}
 	tx, err := single.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = tx.Rollback() }()
-	if _, err := tx.ExecContext(ctx, ses.enter); err != nil {
+	if _, err := tx.ExecContext(ctx, replaceTimeout+ses.enter); err != nil {
 		return err
 	}
-	if err := run(tx, st); err != nil {
+	if err := run(tx, s.bind(ses, text, a)); err != nil {
 		return err
 	}
 	return tx.Commit()
 }
 
+// execAll runs statements without arguments until one of them fails.
+func (s *Store) execAll(ctx context.Context, conn sqlpool.Conn, statements ...string) error {
+	for _, statement := range statements {
+		if _, err := s.pool.ExecText(ctx, conn, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// admit returns sqldialect.ErrNoStandby if a change would join abandoned changes that wait for the standby.
+// On MySQL, each change waits for the standby.
+func (s *Store) admit(ctx context.Context, conn sqlpool.Conn, text string) error {
+	if s.dialect != sqldialect.MySQL && !strings.Contains(text, "?durably") {
+		return nil
+	}
+	if lent, isLent := conn.(*sql.Conn); isLent {
+		return s.pool.AdmitOn(ctx, lent)
+	}
+	return s.pool.Admit(ctx)
+}
+
 // change runs a statement and reports whether it has changed a row.
 func (s *Store) change(ctx context.Context, conn sqlpool.Conn, text string, a *arguments) (changed bool, err error) {
-	if lent, isLent := conn.(*sql.Conn); isLent && strings.Contains(text, "?durably") {
-		err = s.pool.AdmitOn(ctx, lent)
-	} else if strings.Contains(text, "?durably") {
-		err = s.pool.Admit(ctx)
-	}
-	if err != nil {
+	if err := s.admit(ctx, conn, text); err != nil {
 		return false, err
 	}
 	err = s.send(ctx, conn, text, a, func(conn sqlpool.Conn, st sqlpool.Statement) (err error) {

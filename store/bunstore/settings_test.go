@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
 
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
@@ -176,6 +179,8 @@ func TestHandlerChangesSettingsOnPostgres(t *testing.T) {
 				"SET LOCAL ROLE " + tenant, "SET LOCAL search_path = " + tenant, "SET LOCAL SESSION AUTHORIZATION " + tenant,
 				"SET LOCAL client_encoding = SJIS", "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ",
 				"SET LOCAL " + strings.Join(hostilePostgres, "; SET LOCAL "),
+				"SET LOCAL statement_timeout = '1h'; SET LOCAL lock_timeout = 1; SET LOCAL idle_in_transaction_session_timeout = '1h'; " +
+					"SET LOCAL idle_session_timeout = '1h'; SET LOCAL lc_messages = 'POSIX'",
 			}
 			if d.name != "pgbouncer" {
 				changes = append(changes, "SET ROLE "+tenant+"; SET search_path = "+tenant)
@@ -192,40 +197,181 @@ func TestHandlerChangesSettingsOnPostgres(t *testing.T) {
 			if n, err := admin.Base().NewSelect().TableExpr(tenant + ".events").Count(t.Context()); int(n) != len(changes) {
 				t.Errorf("%d events, want %d; error %v", n, len(changes), err)
 			}
-			err := transact(t.Context(), s, true, func(ctx context.Context) error {
-				_, err := sqlstore.DB(ctx, nil).ExecContext(ctx, "SET TRANSACTION READ ONLY")
-				return err
-			})
-			if !errors.Is(err, store.ErrRefused) || !strings.Contains(err.Error(), "transaction_read_only") {
-				t.Errorf("the error is not permanent, or does not name the setting: %v", err)
+			// The deferred trigger also checks the settings at the commit of a transaction that has become read-only.
+			becomeReadOnly := execute("SET LOCAL ROLE "+tenant,
+				"INSERT INTO "+tenant+".events VALUES (concat(session_user, current_user, current_schema))", "SET TRANSACTION READ ONLY")
+			if d.name == "pq" || d.name == "pgx" { // a team's pool of one connection has none for the reservation
+				err := transact(t.Context(), s, true, becomeReadOnly)
+				if !errors.Is(err, store.ErrRefused) || !strings.Contains(err.Error(), "transaction_read_only") {
+					t.Errorf("the error is not permanent, or does not name the setting: %v", err)
+				}
+				s.Base().SetMaxOpenConns(2)
 			}
+			checkRoundTrip(t, s, becomeReadOnly)
 		})
 	}
 }
 
-// On MySQL, each change stays in the session.
-func TestHandlerChangesSettingsOnMySQL(t *testing.T) {
-	t.Parallel()
-	other, dsn := databases[1].openMigrated(t)
-	changes := []string{"USE information_schema", "SET NAMES gbk"}
-	for _, setting := range hostileMySQL {
-		changes = append(changes, "SET "+setting)
-	}
-	for i, change := range changes {
-		s := open(t, dsn)
-		s.Base().SetMaxOpenConns(1)
-		checkRoundTrip(t, s, func(ctx context.Context) error {
-			tx, err := sqlstore.Tx(ctx)
-			if err == nil {
-				_, err = tx.ExecContext(ctx, change)
+// execute returns a handler that runs statements in its transaction.
+func execute(statements ...string) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for _, statement := range statements {
+			if _, err := sqlstore.DB(ctx, nil).ExecContext(ctx, statement); err != nil {
+				return err
 			}
-			return err
-		})
-		s.Close()
-		if n, err := other.Base().NewSelect().Table("iceberg_idempotency_key_meta").Where("http_status = 200").Count(t.Context()); int(n) != 4*(i+1) {
-			t.Fatalf("%s: %d records were committed, want %d; error %v", change, n, 4*(i+1), err)
 		}
+		return nil
 	}
+}
+
+// teamMySQL returns MySQL with a pool that the team has opened.
+func teamMySQL() database {
+	d := databases[1]
+	d.name = "team-mysql"
+	d.connect = func(tb testing.TB, dsn string) *sql.DB {
+		db, err := sql.Open("mysql", dsn)
+		if err != nil {
+			tb.Fatal(err)
+		}
+		return db
+	}
+	return d
+}
+
+// On MySQL, each change stays in the session. The user has its rights on the records only through a role.
+func TestHandlerChangesSettingsOnMySQL(t *testing.T) {
+	onEachOf(t, []database{databases[1], teamMySQL()}, func(t *testing.T, d database) {
+		admin, dsn := d.openMigrated(t)
+		config, _ := mysql.ParseDSN(dsn)
+		config.User, config.Passwd = "u"+config.DBName, "p"
+		for _, statement := range []string{
+			"CREATE ROLE %[1]s_role", "GRANT ALL ON %[2]s.* TO %[1]s_role", "CREATE USER %[1]s@'127.0.0.1' IDENTIFIED BY 'p'",
+			"GRANT %[1]s_role TO %[1]s@'127.0.0.1'", "SET DEFAULT ROLE %[1]s_role FOR %[1]s@'127.0.0.1'",
+		} {
+			mustExec(t, admin.Base(), strings.NewReplacer("%[1]s", config.User, "%[2]s", config.DBName).Replace(statement))
+		}
+		changes := []string{
+			"USE information_schema", "SET NAMES gbk", "SET ROLE NONE", "SET timestamp = 1", "SET timestamp = 2100000000",
+			"SET innodb_lock_wait_timeout = 0", "SET SESSION TRANSACTION READ ONLY",
+		}
+		for _, setting := range hostileMySQL {
+			changes = append(changes, "SET "+setting)
+		}
+		for i, change := range changes {
+			s := d.open(t, config.FormatDSN())
+			s.Base().SetMaxOpenConns(1)
+			checkRoundTrip(t, s, func(ctx context.Context) error {
+				tx, err := sqlstore.Tx(ctx)
+				if err == nil {
+					_, err = tx.ExecContext(ctx, change)
+				}
+				return err
+			})
+			s.Base().Close()
+			const isRecent = "http_status = 200 AND finalized_at BETWEEN created_at - 1000 AND created_at + 3600000"
+			if n := countOf(t, admin, "iceberg_idempotency_key_meta WHERE "+isRecent); n != 4*(i+1) {
+				t.Fatalf("%s: %d records were committed with the right time, want %d", change, n, 4*(i+1))
+			}
+		}
+	})
+}
+
+// A handler that makes its transaction read-only runs once and succeeds, with and without a key.
+func TestReadOnlyHandler(t *testing.T) {
+	const read, write = "SELECT * FROM account", "UPDATE account SET balance = balance + 1 WHERE name = 'a'"
+	onPostgres := [][]string{
+		{"SET TRANSACTION READ ONLY", read}, {read, "SET LOCAL transaction_read_only = on"}, {write, "SET TRANSACTION READ ONLY"},
+		{"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE, READ ONLY, DEFERRABLE", read}, {"SET default_transaction_read_only = on", read},
+	}
+	onMySQL := [][]string{{"START TRANSACTION READ ONLY", read}, {"SET SESSION TRANSACTION READ ONLY", read}}
+	drivers := []database{databases[0], driverNamed("pq"), driverNamed("pgx"), driverNamed("OpenDB-pgx"), driverNamed("pgbouncer"), databases[1], teamMySQL()}
+	onEachOf(t, drivers, func(t *testing.T, d database) {
+		admin, dsn := d.openMigrated(t)
+		createAccounts(t, admin)
+		s, handlers, deposits := d.open(t, dsn), onPostgres, 2
+		switch d.name {
+		case "mysql", "team-mysql":
+			handlers, deposits = onMySQL, 0
+		case "pgbouncer": // a setting of the session would reach its other clients
+			handlers = handlers[:len(handlers)-1]
+		}
+		for _, statements := range handlers {
+			runs := 0
+			handler := func(ctx context.Context) error {
+				runs++
+				return execute(statements...)(ctx)
+			}
+			if err := transact(t.Context(), s, false, handler); err != nil {
+				t.Errorf("%q without a key: %v", statements, err)
+			}
+			checkRoundTrip(t, s, handler) // one commit and one rejection
+			if runs != 3 {
+				t.Errorf("%q: %d runs, want 3", statements, runs)
+			}
+		}
+		if n := balance(t, admin, "a"); n != deposits {
+			t.Errorf("%d deposits, want %d", n, deposits)
+		}
+	})
+}
+
+// A transaction that becomes read-only after a change is committed before its record. If the record is then lost, the
+// retry learns of the attempt, and nothing is undone.
+func TestReadOnlyAfterChangeLosesRecord(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[0].openMigrated(t)
+	createAccounts(t, s)
+	mustExec(t, s.Base(), "ALTER TABLE iceberg_idempotency_key_meta ADD CHECK (http_status IS NULL)")
+	claim := newClaim()
+	claim.NoTakeover = true
+	_, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+		sqlstore.OnRollback(ctx, func() { t.Error("a committed change was undone") })
+		return successOutcome(), store.Commit, errors.Join(deposit(ctx, sqlstore.DB(ctx, nil), "a"), execute("SET TRANSACTION READ ONLY")(ctx))
+	})
+	if !errors.Is(err, store.ErrUnknownOutcome) {
+		t.Errorf("the first attempt: %v", err)
+	}
+	s.SetSkew(2 * longTimeout)
+	if rec, err := s.Transact(t.Context(), newAttempt(claim), depositMutation); err != nil || rec == nil || !rec.LeaseExpired || balance(t, s, "a") != 1 {
+		t.Errorf("the retry: record %+v, error %v, balance %d", rec, err, balance(t, s, "a"))
+	}
+}
+
+// The store does not override a read-only default that an administrator has set.
+func TestReadOnlyDatabaseIsNamed(t *testing.T) {
+	t.Parallel()
+	admin, dsn := databases[0].openMigrated(t)
+	address, _ := url.Parse(dsn)
+	mustExec(t, admin.Base(), "ALTER DATABASE "+address.Path[1:]+" SET default_transaction_read_only = on")
+	_, err := open(t, dsn).Transact(t.Context(), newClaim(), emptyMutation)
+	if err == nil || !strings.Contains(err.Error(), "transaction_read_only") || rowsOfStore(t, admin) != 0 {
+		t.Errorf("error %v, %d records", err, rowsOfStore(t, admin))
+	}
+}
+
+// The store finds its table in a schema whose name looks like the arguments of a statement.
+func TestQuestionMarkInSchema(t *testing.T) {
+	onEachOf(t, []database{databases[0], driverNamed("pgx"), databases[1]}, func(t *testing.T, d database) {
+		const suffix = `?key?now\?0?`
+		dsn, leave := d.newDSN(t), "SET LOCAL search_path = public"
+		admin := open(t, dsn).Base().DB
+		if d.name == "mysql" {
+			config, _ := mysql.ParseDSN(dsn)
+			config.DBName += suffix
+			dsn, leave = config.FormatDSN(), "USE information_schema"
+			mustExec(t, admin, "CREATE DATABASE `"+config.DBName+"`")
+		} else {
+			dsn += "&search_path=" + url.QueryEscape(`"`+suffix+`"`)
+			mustExec(t, admin, `CREATE SCHEMA "`+suffix+`"`)
+		}
+		s := d.open(t, dsn)
+		mustMigrate(t, s)
+		checkRoundTrip(t, s, execute(leave))
+		s.SetSkew(3 * time.Hour)
+		if n, err := s.PurgeExpired(t.Context(), 10); n != 4 || err != nil {
+			t.Errorf("%d records were purged, error %v", n, err)
+		}
+	})
 }
 
 // PostgreSQL would keep the plans that it has made for the empty table.

@@ -2,12 +2,17 @@ package bunstore_test
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
@@ -96,7 +101,9 @@ func TestAbandonedCommitsCount(t *testing.T) {
 	defer requireStandby(t, nodes[0].admin, "")
 	concurrently(len(nodes), func(i int) {
 		n := nodes[i]
-		n.s.Base().SetMaxOpenConns(2)
+		if n.s.Base().SetMaxOpenConns(2); !n.isOwn {
+			n.s.Base().SetMaxOpenConns(3) // it always keeps two connections for other work
+		}
 		abandonCommits(t, n.s, "", func() int {
 			return countOf(t, n.admin, "pg_stat_activity WHERE datname = current_database() AND wait_event = 'SyncRep'")
 		})
@@ -107,6 +114,7 @@ func TestAbandonedCommitsCount(t *testing.T) {
 		}
 		defer first.Close()
 		if !n.isOwn {
+			waitForBusy(t, n.s, 2)
 			return
 		}
 		if err := n.s.Base().PingContext(t.Context()); !errors.Is(err, sqldialect.ErrNoConnection) {
@@ -122,7 +130,46 @@ func TestAbandonedCommitsCount(t *testing.T) {
 		if err := n.s.CheckMigrations(t.Context()); err != nil {
 			t.Error(err)
 		}
+		waitForBusy(t, n.s, 0)
 	}
+}
+
+// waitForBusy waits until a given number of the places in a pool are taken, by connections or by abandoned statements.
+func waitForBusy(t *testing.T, s *sqlstore.Store, want int) {
+	testkit.Wait(t, fmt.Sprint(want, " taken places in the pool"), func() bool { return s.Base().Stats().InUse == want })
+}
+
+// If the database refuses the connection for probes, the pool itself shows that an abandoned statement has ended.
+func TestRecountWithoutProbes(t *testing.T) {
+	t.Parallel()
+	admin, dsn := databases[0].openMigrated(t)
+	user := "u" + strings.ToLower(rand.Text())
+	mustExec(t, admin.Base(), "CREATE ROLE "+user+" LOGIN PASSWORD 'p'")
+	db := openDB(t, dsn, sqlstore.Options{User: user, Password: "p"})
+	pool, _ := sqlpool.Of(db)
+	first, errFirst := db.Conn(t.Context())
+	second, errSecond := db.Conn(t.Context())
+	if err := errors.Join(errFirst, errSecond); err != nil {
+		t.Fatal(err)
+	}
+	mustExec(t, admin.Base(), "ALTER ROLE "+user+" CONNECTION LIMIT 1")
+	ctx, cancel := context.WithCancel(t.Context())
+	sleeping := "pg_stat_activity WHERE usename = '" + user + "' AND wait_event = 'PgSleep'"
+	concurrently(2, func(i int) {
+		if i == 0 {
+			first.ExecContext(ctx, "SELECT pg_sleep(3600)")
+			return
+		}
+		defer cancel()
+		testkit.Wait(t, "the statement", func() bool { return countOf(t, admin, sleeping) == 1 })
+	})
+	first.Close()
+	second.Close()
+	if err := pool.Admit(t.Context()); err != nil || !pool.HasAbandoned() {
+		t.Errorf("the running statement is not counted; error %v", err)
+	}
+	mustExec(t, admin.Base(), "SELECT pg_terminate_backend(pid) FROM "+sleeping)
+	testkit.Wait(t, "the recount", func() bool { return pool.Admit(t.Context()) == nil && !pool.HasAbandoned() })
 }
 
 func TestAbandonedCommitsOnMySQL(t *testing.T) {
@@ -131,13 +178,52 @@ func TestAbandonedCommitsOnMySQL(t *testing.T) {
 	server.Stop(t)
 	server.Start(t, "--log-bin=log", "--server-id=1", "--rpl-semi-sync-master-timeout=3600000")
 	dsn := server.Database(t)
-	admin, s := open(t, dsn), open(t, dsn+"?readTimeout=3s")
-	mustMigrate(t, s)
-	mustExec(t, s.Base(), "CREATE TABLE events (n INT)")
+	admin := open(t, dsn)
+	mustMigrate(t, admin)
+	mustExec(t, admin.Base(), "CREATE TABLE events (n INT)")
+	own, team := open(t, dsn+"?readTimeout=3s"), teamMySQL().open(t, dsn+"?readTimeout=3s")
+	team.Base().SetMaxOpenConns(3)
+	mustMigrate(t, own)
+	mustMigrate(t, team)
 	mustExec(t, admin.Base(), "SET GLOBAL rpl_semi_sync_master_enabled = ON")
 	defer server.Kill(t) // it could not drop the database
-	// The session of a handler that has selected its tenant is in another database than the store.
-	abandonCommits(t, s, "USE mysql", func() int { return countOf(t, admin, "information_schema.processlist WHERE info = 'COMMIT'") })
+	for earlier, s := range []*sqlstore.Store{own, team} {
+		// The session of a handler that has selected its tenant is in another database than the store.
+		abandonCommits(t, s, "USE mysql", func() int { return countOf(t, admin, "information_schema.processlist WHERE info = 'COMMIT'") - earlier })
+		waitForBusy(t, s, 1)
+	}
+	mustExec(t, admin.Base(), "SET GLOBAL rpl_semi_sync_master_enabled = OFF")
+	waitForBusy(t, own, 0)
+	waitForBusy(t, team, 0)
+}
+
+// On MySQL, a node replays its own records without a write. For the records of another node, one write confirms many.
+func TestReplaysShareConfirmationOnMySQL(t *testing.T) {
+	t.Parallel()
+	s, dsn := databases[1].openMigrated(t)
+	claims := make([]store.Claim, 20)
+	for i := range claims {
+		claims[i] = newClaim()
+		var err error
+		if c := claims[i]; i%2 == 0 {
+			_, err = s.Transact(t.Context(), c, emptyMutation)
+		} else {
+			err = errors.Join(reserve(t.Context(), s, c), s.Finalize(t.Context(), c.Key, c.Token, successOutcome(), c.Retain))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for wantWrites, node := range []*sqlstore.Store{s, open(t, dsn)} {
+		for _, claim := range slices.Concat(claims[10:], claims) {
+			if rec, err := node.Transact(t.Context(), retryOf(claim), emptyMutation); err != nil || rec == nil || !rec.Final() {
+				t.Fatalf("the replay: %+v, %v", rec, err)
+			}
+		}
+		if writes := countOf(t, s, "iceberg_idempotency_key_meta WHERE attempt > 1"); writes != wantWrites {
+			t.Errorf("%d records were written again, want %d", writes, wantWrites)
+		}
+	}
 }
 
 // One write confirms all older records, so that their replays need neither a write nor the standby.

@@ -53,6 +53,8 @@ const (
 		audit_info = ?audit, owner = ?new_owner, expires_at = ` + expiry + ` WHERE lease_expires_at = ?old_lease_end AND ` + ownReservation + `?durably`
 	// restoreRow gives a reservation back to the lost attempt.
 	restoreRow = `UPDATE ?table SET owner = ?new_owner, lease_expires_at = ?now, audit_info = ?audit WHERE ` + ownReservation + `?durably`
+	// markTwoPhase notes that an attempt can be applied without its record.
+	markTwoPhase = `UPDATE ?table SET attempt = attempt + 1 WHERE ` + ownReservation + `?durably`
 	// markRow replaces the marker of a reservation.
 	markRow = `UPDATE ?table SET audit_info = ?audit WHERE ` + ownReservation + `?durably`
 	// renewRow extends the retention by the same time as the lease, and never shortens it.
@@ -70,7 +72,7 @@ const (
 	// even if expires_at was edited. PostgreSQL searches the index only if the clock is in a subquery.
 	purgeable        = `expires_at <= (SELECT ?now) AND (http_status IS NOT NULL OR lease_expires_at <= ?now) AND ?checked`
 	purgeableKeysSQL = `SELECT idempotency_key FROM ?table WHERE ` + purgeable + ` ORDER BY expires_at LIMIT ?limit`
-	purgeSQL         = `DELETE FROM ?table WHERE idempotency_key IN (?) AND ` + purgeable + `?quickly`
+	purgeSQL         = `DELETE FROM ?table WHERE idempotency_key IN (?keys) AND ` + purgeable + `?quickly`
 
 	// setOutcome makes a reservation final. setOutcomeOfTransact also replaces its marker.
 	setOutcome = `http_status = ?status, response_headers = ?header, response_encoding = ?encoding,
@@ -91,6 +93,8 @@ type statements struct {
 	heartbeat                string
 	// barrier and confirm are empty if the database shows only durable changes; see durable.go.
 	barrier, confirm string
+	// neighbours finds the final records next to a key, which confirm covers too. Only MySQL needs it.
+	neighbours string
 }
 
 var statementsByDialect = map[*sqldialect.Dialect]*statements{
@@ -101,11 +105,14 @@ var statementsByDialect = map[*sqldialect.Dialect]*statements{
 		begin:     insertShortRow,
 		finalize:  updateSQL(setOutcome+expiry, isOwn) + ` AND ?checked?durably`,
 		reject:    updateSQL(setOutcomeOfTransact+expiry, hasMarker) + ` AND ?checked?durably`,
-		commit:    updateSQL(setOutcomeOfTransact+expiry, hasMarker),
+		commit:    updateSQL(setOutcomeOfTransact+expiry, hasMarker) + ` AND ` + failIf + isClockStopped,
 		heartbeat: insertShortRow + ` ON DUPLICATE KEY UPDATE ` + renewHeartbeat,
 		barrier:   insertShortRow + ` ON DUPLICATE KEY UPDATE ` + renewHeartbeat,
 		// The column attempt has no meaning in a final record.
 		confirm: `UPDATE ?table SET attempt = attempt % 1000000 + 1 WHERE ?by_key AND owner = ?owner AND http_status IS NOT NULL`,
+		neighbours: `(SELECT idempotency_key, owner, finalized_at FROM ?table WHERE idempotency_key < ?key ORDER BY idempotency_key DESC LIMIT ?limit)
+			UNION ALL (SELECT idempotency_key, owner, finalized_at FROM ?table WHERE idempotency_key >= ?key ORDER BY idempotency_key LIMIT ?limit)
+			LIMIT 1000`,
 	},
 	sqldialect.SQLite: {
 		find:      findSQL("FALSE, 0, 0"),

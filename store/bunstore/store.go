@@ -152,7 +152,7 @@ func (s *Store) wrapError(ctx context.Context, operation string, err error) erro
 	case s.dialect.IsMissingTable(err):
 		err = fmt.Errorf("%w: %w", ErrNotMigrated, err)
 	case s.dialect.IsReadOnlyTransaction(err):
-		err = fmt.Errorf("the database is read-only, or a handler has turned transaction_read_only on: %w", err)
+		err = fmt.Errorf("the database is read-only, or transaction_read_only is on by default: %w", err)
 	case s.dialect.IsTooLarge(err):
 		err = fmt.Errorf("the server's max_allowed_packet is too small for this record: %w", err)
 	}

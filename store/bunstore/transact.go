@@ -53,6 +53,7 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 	)
 	result, err := sqltx.Run(held, r.s.pool, sqltx.Work{
 		Do: func(ctx context.Context) error {
+			r.isRepaired = false
 			if runs++; runs > 1 {
 				if err := r.checkHeld(ctx); err != nil {
 					return err
@@ -65,9 +66,13 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 		},
 		Start:   r.s.lockSQLite,
 		Finish:  func() (sqlpool.Change, error) { return r.finalChange(outcome) },
+		Repair:  r.repair,
 		Resolve: r.resolveCommit,
 	})
 	mayBeFinal = result != sqltx.RolledBack
+	if result == sqltx.Committed {
+		r.s.noteDurable(r.claim.Key, string(r.claim.Token))
+	}
 	switch {
 	case !mayBeFinal && errors.Is(context.Cause(held), store.ErrLeaseLost):
 		return nil, r.s.wrapError(ctx, "transact", store.ErrLeaseLost)

@@ -200,12 +200,20 @@ func (d *Dialect) IsDuplicateKey(err error) bool { return d.code(err) == "1062" 
 // IsOutOfRange reports whether an addition of MySQL has overflowed.
 func (d *Dialect) IsOutOfRange(err error) bool { return d.code(err) == "1690" }
 
-// IsDenied reports whether the current role of a PostgreSQL session lacks a right.
-func (d *Dialect) IsDenied(err error) bool { return d.code(err) == "42501" }
+// IsDenied reports whether the current role of a session lacks a right.
+func (d *Dialect) IsDenied(err error) bool {
+	return slices.Contains([]string{"42501", "1044", "1142", "1143"}, d.code(err))
+}
+
+// ErrReadOnlyTransaction means that a change was not sent, because its transaction is read-only.
+var ErrReadOnlyTransaction = errors.New("the transaction is read-only")
+
+// IsTooLateToSet reports whether PostgreSQL has refused to change the mode of a running transaction.
+func (d *Dialect) IsTooLateToSet(err error) bool { return d.code(err) == "25001" }
 
 // IsReadOnlyTransaction reports whether a change was refused because its transaction is read-only.
 func (d *Dialect) IsReadOnlyTransaction(err error) bool {
-	return d.code(err) == "25006" || d.code(err) == "1792"
+	return d.code(err) == "25006" || d.code(err) == "1792" || errors.Is(err, ErrReadOnlyTransaction)
 }
 
 // IsMissingTable reports whether a statement used a table that does not exist.
@@ -306,7 +314,7 @@ func (d *Dialect) IsDivisionByZero(err error) bool { return d.code(err) == "2201
 func (d *Dialect) IsRefused(err error) bool {
 	code := d.code(err)
 	switch code {
-	case "55P03", "25006", "25P02":
+	case "55P03", "25001", "25006", "25P02":
 		return true
 	case "57014": // a cancel request has the same code, and can arrive during the commit
 		return strings.Contains(err.Error(), "statement timeout")

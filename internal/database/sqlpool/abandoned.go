@@ -1,6 +1,7 @@
 package sqlpool
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -17,7 +18,8 @@ import (
 // A statement continues in the database after its client has given up and closed the connection. While
 // a synchronous standby is away, a commit continues for ever, and keeps its session. So a pool counts its
 // abandoned statements until the database shows that they have ended. It sends no further writes while
-// one of them waits for the standby, and it opens no connections in their place.
+// one of them waits for the standby, and it opens no connections in their place. On PostgreSQL, the connector of
+// our own pool refuses these connections. Other pools do not get the broken connections back; see Keep.
 
 const (
 	recountPeriod  = 100 * time.Millisecond
@@ -28,6 +30,9 @@ const (
 	standbyOutage = 5 * time.Second
 	// connectPatience is the time for which a new connection waits for the end of an abandoned statement.
 	connectPatience = 300 * time.Millisecond
+	// spareConnections is the number of connections that a team's pool always has left: one for heartbeats, and one for
+	// recounts and reads.
+	spareConnections = 2
 )
 
 // abandoned has the statements that a pool has given up, and that may still run.
@@ -40,6 +45,8 @@ type abandoned struct {
 	recounted   time.Time
 	recounting  chan struct{} // is closed at the end of the running recount; nil without one
 	open        int           // the connections that report their statements
+	kept        []*sql.Conn   // broken connections that take the places of the statements in the pool
+	isWatched   bool          // a timer repeats the recount while kept has connections
 }
 
 // add counts a statement that has started at a given time, and was given up now.
@@ -59,7 +66,9 @@ func (a *abandoned) ages() (minAge, maxAge time.Duration) {
 
 // recount forgets the statements that have ended. Behind a pooler, a client does not know its session. So
 // recount looks for the sessions of its user whose statement began at a fitting time.
-func (a *abandoned) recount(ctx context.Context, d *sqldialect.Dialect, db *sql.DB) {
+// It uses the connection for probes. If there is none, or the database refuses it, recount uses the pool db.
+func (s *shared) recount(ctx context.Context, d *sqldialect.Dialect, db *sql.DB) {
+	a := &s.abandoned
 	a.mu.Lock()
 	if running := a.recounting; running != nil || a.count == 0 || time.Since(a.recounted) < recountPeriod {
 		if a.mu.Unlock(); running != nil {
@@ -77,7 +86,10 @@ func (a *abandoned) recount(ctx context.Context, d *sqldialect.Dialect, db *sql.
 
 	ctx, cancel := context.WithTimeout(ctx, recountTimeout)
 	defer cancel()
-	running, standbyWait, err := d.CountRunning(ctx, db, minAge, maxAge)
+	running, standbyWait, err := d.CountRunning(ctx, cmp.Or(s.Probes, db), minAge, maxAge)
+	if s.Probes != nil && d.IsOutOfConnections(err) {
+		running, standbyWait, err = d.CountRunning(ctx, db, minAge, maxAge)
+	}
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -90,9 +102,10 @@ func (a *abandoned) recount(ctx context.Context, d *sqldialect.Dialect, db *sql.
 }
 
 // await calls isDone under the lock until it returns true, or until patience has passed.
-func (a *abandoned) await(ctx context.Context, d *sqldialect.Dialect, db *sql.DB, patience time.Duration, isDone func() bool) bool {
+func (s *shared) await(ctx context.Context, d *sqldialect.Dialect, db *sql.DB, patience time.Duration, isDone func() bool) bool {
+	a := &s.abandoned
 	for deadline := time.Now().Add(patience); ; {
-		a.recount(ctx, d, db)
+		s.recount(ctx, d, db)
 		a.mu.Lock()
 		done := isDone()
 		a.mu.Unlock()
@@ -102,20 +115,65 @@ func (a *abandoned) await(ctx context.Context, d *sqldialect.Dialect, db *sql.DB
 	}
 }
 
-// NoteError counts a statement as abandoned if its error shows that the driver has stopped waiting for it.
-// conn is nil for the statements of a transaction.
-func (p *Pool) NoteError(conn Conn, started time.Time, err error) {
-	if err == nil || p.Dialect == sqldialect.SQLite || p.connsReport() && conn != Conn(p.Heartbeats) {
-		return
-	}
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
-		p.Dialect.IsConnectionLost(err) {
-		p.abandoned.add(started)
-	}
+// keepers has each *sql.DB with kept connections, so that several stores on one pool cannot take its spare connections.
+var keepers sync.Map
+
+// Keep counts a statement as abandoned if its error shows that the driver has stopped waiting for it. If Keep returns
+// true, the caller must not close the broken connection. The pool keeps it until the statement has ended, because
+// database/sql would replace a closed connection at once.
+func (p *Pool) Keep(conn *sql.Conn, started time.Time, err error) bool {
+	return p.needsCount() && p.count(conn, started, err)
 }
 
-// connsReport reports whether the connections of the pool implement reportingConn.
-func (p *Pool) connsReport() bool { return p.IsOwn && p.Dialect == sqldialect.Postgres }
+// needsCount is false for SQLite, which has no sessions, and for a pool whose connections implement reportingConn.
+func (p *Pool) needsCount() bool {
+	return p.Dialect == sqldialect.MySQL || p.Dialect == sqldialect.Postgres && !p.IsOwn
+}
+
+// count implements Keep. conn is nil if it cannot be kept.
+func (p *Pool) count(conn *sql.Conn, started time.Time, err error) (isKept bool) {
+	hasTimedOut := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	if err == nil || p.Dialect == sqldialect.SQLite || !hasTimedOut && !p.Dialect.IsConnectionLost(err) {
+		return false
+	}
+	a, room := &p.abandoned, p.DB.Stats().MaxOpenConnections
+	if !p.IsOwn {
+		room -= spareConnections
+	}
+	a.add(started)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if conn == nil || len(a.kept) >= room || errors.Is(err, driver.ErrBadConn) { // after this error, database/sql has closed conn
+		return false
+	}
+	if keeper, _ := keepers.LoadOrStore(p.DB.DB, a); keeper != a {
+		return false
+	}
+	if a.kept = append(a.kept, conn); !a.isWatched {
+		a.isWatched = true
+		time.AfterFunc(recountPeriod, p.freeKept)
+	}
+	return true
+}
+
+// freeKept closes one kept connection for each statement that has ended. It repeats itself until none is left. That
+// is also the case after the pool was closed, because recount then forgets all statements.
+func (p *Pool) freeKept() {
+	p.recount(context.Background(), p.Dialect, p.DB.DB)
+	a := &p.abandoned
+	a.mu.Lock()
+	ended := a.kept[:max(len(a.kept)-a.count, 0)]
+	a.kept = a.kept[len(ended):]
+	if a.isWatched = len(a.kept) > 0; a.isWatched {
+		time.AfterFunc(recountPeriod, p.freeKept)
+	} else {
+		keepers.Delete(p.DB.DB)
+	}
+	a.mu.Unlock()
+	for _, conn := range ended {
+		Discard(conn)
+	}
+}
 
 // HasAbandoned reports whether an abandoned statement may still run.
 func (p *Pool) HasAbandoned() bool {
@@ -147,11 +205,7 @@ func (p *Pool) AdmitOn(ctx context.Context, conn *sql.Conn) error {
 func (p *Pool) CheckStandby(ctx context.Context) error { return p.checkStandby(ctx, 0, standbyOutage) }
 
 func (p *Pool) checkStandby(ctx context.Context, patience, harmlessWait time.Duration) error {
-	a, db := &p.abandoned, p.Probes
-	if db == nil {
-		db = p.DB.DB
-	}
-	if !p.HasAbandoned() || a.await(ctx, p.Dialect, db, patience, func() bool { return a.standbyWait <= harmlessWait }) {
+	if !p.HasAbandoned() || p.await(ctx, p.Dialect, p.DB.DB, patience, func() bool { return p.abandoned.standbyWait <= harmlessWait }) {
 		return nil
 	}
 	return errors.Join(sqldialect.ErrNoStandby, ctx.Err())
@@ -192,7 +246,7 @@ func (c *ownConnector) takeSlot(ctx context.Context) error {
 	taken := take()
 	a.mu.Unlock()
 	switch {
-	case taken || a.await(ctx, c.dialect, c.Probes, connectPatience, take):
+	case taken || c.await(ctx, c.dialect, c.db, connectPatience, take):
 		return nil
 	case isEmpty || ctx.Err() != nil:
 		return errors.Join(errPoolIsUsedUp, ctx.Err())

@@ -80,12 +80,15 @@ func (p *Pool) Commit(ctx context.Context, changes ...Change) error {
 	if err := p.Admit(ctx); err != nil {
 		return err
 	}
+	c, err := p.newCall(ctx, p.DB.DB, st)
+	if err != nil {
+		return err
+	}
 	conn, err := p.DB.DB.Conn(ctx)
 	if err != nil {
 		return fmt.Errorf("%w: %w", sqldialect.ErrNoConnection, err)
 	}
-	defer conn.Close()
-	result, err := p.Exec(ctx, conn, st)
+	result, err := p.execAndClose(ctx, conn, c)
 	if err != nil {
 		return p.commitError(err, last)
 	}

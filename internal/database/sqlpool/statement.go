@@ -3,6 +3,8 @@ package sqlpool
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// Statement is a constant SQL text with arguments such as ?name.
+// Statement is a constant SQL text with arguments such as ?name. Any other question mark must follow a backslash.
 type Statement struct {
 	Text string
 	Args Args
@@ -34,17 +36,26 @@ type template struct {
 	forDriver string
 }
 
-var namedArgument = regexp.MustCompile(`\?\w+`)
+var namedArgument = regexp.MustCompile(`\\\?|\?\w+`)
+
+// EscapedQuestionMark stands for a question mark that is no argument, such as one in the name of a schema.
+const EscapedQuestionMark = `\?`
 
 func (p *Pool) newTemplate(st Statement) *template {
 	t := new(template)
 	t.forBun = namedArgument.ReplaceAllStringFunc(st.Text, func(argument string) string {
+		if argument == EscapedQuestionMark {
+			return argument
+		}
 		if !slices.Contains(t.names, argument[1:]) {
 			t.names = append(t.names, argument[1:])
 		}
 		return fmt.Sprintf("?%d", slices.Index(t.names, argument[1:]))
 	})
 	t.forDriver = namedArgument.ReplaceAllStringFunc(st.Text, func(argument string) string {
+		if argument == EscapedQuestionMark {
+			return "?"
+		}
 		number := slices.Index(t.names, argument[1:]) + 1
 		if p.Dialect == sqldialect.SQLite {
 			return fmt.Sprintf("?%d", number)
@@ -140,9 +151,37 @@ func (p *Pool) Exec(ctx context.Context, conn Conn, st Statement) (sql.Result, e
 	case c.prepared != nil:
 		return c.prepared.ExecContext(ctx, c.args...)
 	}
+	return p.ExecText(ctx, conn, c.text, c.args...)
+}
+
+// ExecText runs a statement in the form of the driver. It counts the statement if the driver abandons it.
+func (p *Pool) ExecText(ctx context.Context, conn Conn, text string, args ...any) (result sql.Result, err error) {
+	if conn != Conn(p.DB.DB) || !p.needsCount() {
+		started := time.Now()
+		if result, err = conn.ExecContext(ctx, text, args...); p.needsCount() || conn == Conn(p.Heartbeats) {
+			p.count(nil, started, err)
+		}
+		return result, err
+	}
+	for range 3 { // database/sql also sends a statement three times if it has not reached the server
+		var single *sql.Conn
+		if single, err = p.DB.DB.Conn(ctx); err != nil {
+			return nil, err
+		}
+		if result, err = p.execAndClose(ctx, single, call{text: text, args: args}); !errors.Is(err, driver.ErrBadConn) {
+			break
+		}
+	}
+	return result, err
+}
+
+// execAndClose runs a statement, and then gives its connection back to the pool.
+func (p *Pool) execAndClose(ctx context.Context, conn *sql.Conn, c call) (sql.Result, error) {
 	started := time.Now()
 	result, err := conn.ExecContext(ctx, c.text, c.args...)
-	p.NoteError(conn, started, err)
+	if !p.Keep(conn, started, err) {
+		conn.Close()
+	}
 	return result, err
 }
 

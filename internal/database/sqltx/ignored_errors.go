@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"regexp"
 
 	"github.com/uptrace/bun"
 
@@ -66,6 +67,7 @@ func (t *Tx) checkIntact() (err error) {
 	switch {
 	case t.marked:
 		_, err = t.tx.Tx.ExecContext(t.ctx, "RELEASE "+savepoint)
+		t.marked = false
 		if err == nil || t.ctx.Err() != nil || d.IsUnavailable(err) {
 			return err
 		}
@@ -104,8 +106,15 @@ func (h failureHook) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context
 	return ctx
 }
 
+// startsReadOnly matches the only statement that makes the running transaction of MySQL read-only. No variable shows
+// its effect, and the driver would report the next change as a lost connection.
+var startsReadOnly = regexp.MustCompile(`(?is)^\s*START\s+TRANSACTION\b.*\bREAD\s+ONLY\b`)
+
 // AfterQuery implements bun.QueryHook.
 func (h failureHook) AfterQuery(_ context.Context, event *bun.QueryEvent) {
+	if h.t.pool.Dialect == sqldialect.MySQL && event.Err == nil && startsReadOnly.MatchString(event.Query) {
+		h.t.readOnly.Store(true)
+	}
 	if err := event.Err; err != nil && !errors.Is(err, sql.ErrNoRows) && event.Query != "BEGIN" && h.t.isEndedBy(err) {
 		h.t.Fail(err)
 	}

@@ -53,6 +53,10 @@ type Work struct {
 	Start func(ctx context.Context, tx *sql.Tx) error
 	// Finish returns the last change of the transaction. It is optional.
 	Finish func() (sqlpool.Change, error)
+	// Repair is called once if the change of Finish has failed in the open transaction tx. If Repair removes the cause
+	// and returns no error, Finish is called again. hasCommitted is true if Repair may have committed changes of Do.
+	// Repair is optional.
+	Repair func(ctx context.Context, tx *sql.Tx, cause error) (hasCommitted bool, err error)
 	// Resolve finds out the result of a commit that was not confirmed. The change of Finish may still
 	// be on its way to the database. Resolve is optional.
 	Resolve func(ctx context.Context) (Result, error)
@@ -108,7 +112,7 @@ func (t *Tx) run() error {
 	case err != nil:
 		return t.workError(err)
 	}
-	err = t.commit(begun)
+	err = t.commitOrRepair(begun)
 	t.mayRepeat = d.IsTransient(err) || d.IsConnectionLost(err) || d.IsUnprepared(err)
 	switch {
 	case t.result != RolledBack:
@@ -132,6 +136,22 @@ func (t *Tx) workError(err error) error {
 	return err
 }
 
+// commitOrRepair commits. If the last change fails, it calls Work.Repair and commits again.
+func (t *Tx) commitOrRepair(begun bool) error {
+	err := t.commit(begun)
+	if t.result != RolledBack || t.work.Repair == nil || t.tx.Tx == nil || t.deferred != nil || errors.Is(err, sqlpool.ErrUnconfirmed) {
+		return err
+	}
+	hasCommitted, err := t.work.Repair(t.ctx, t.tx.Tx, err)
+	if err == nil {
+		err = t.commit(true)
+	}
+	if hasCommitted && t.result == RolledBack {
+		t.result = Unknown
+	}
+	return err
+}
+
 func (t *Tx) commit(begun bool) error {
 	changes := t.deferred
 	if t.work.Finish != nil {
@@ -147,8 +167,8 @@ func (t *Tx) commit(begun bool) error {
 		return nil
 	case !begun:
 		err := t.send(func() error { return t.pool.Commit(t.ctx, changes...) })
-		// An earlier handler may have left its role on the connection. Only a transaction can replace the role.
-		if t.result != RolledBack || !t.pool.Dialect.IsDenied(err) || t.beginAtEnd() != nil {
+		// An earlier handler may have left its role or a read-only default on the connection. Only a transaction can replace them.
+		if d := t.pool.Dialect; t.result != RolledBack || !d.IsDenied(err) && !d.IsReadOnlyTransaction(err) || t.beginAtEnd() != nil {
 			return err
 		}
 	case t.openRows:
@@ -156,8 +176,16 @@ func (t *Tx) commit(begun bool) error {
 	case t.pool.InlineCommit && len(changes) == 1:
 		return t.send(func() error { return t.pool.CommitInline(t.ctx, t.tx.Tx, changes[0]) })
 	}
+	return t.applyAndCommit(changes)
+}
+
+// applyAndCommit ends a transaction that has begun.
+func (t *Tx) applyAndCommit(changes []sqlpool.Change) error {
 	if err := t.checkIntact(); err != nil {
 		return err
+	}
+	if len(changes) > 0 && t.readOnly.Swap(false) {
+		return sqldialect.ErrReadOnlyTransaction
 	}
 	for _, change := range changes {
 		if err := t.pool.Apply(t.ctx, t.tx.Tx, change); err != nil {
@@ -166,9 +194,11 @@ func (t *Tx) commit(begun bool) error {
 	}
 	return t.send(func() error {
 		t.refuseCommits(t.conn, false)
+		t.committing.Lock()
+		defer t.committing.Unlock()
 		started := time.Now()
 		err := t.tx.Commit()
-		t.pool.NoteError(nil, started, err)
+		t.isKept = t.pool.Keep(t.conn.Conn, started, err)
 		if err != nil && !t.pool.Dialect.IsRolledBack(err) {
 			return fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, err)
 		}

@@ -33,6 +33,11 @@ type Tx struct {
 	// failure is the error of a statement that has ended the transaction. Nothing is committed then,
 	// even if Work.Do ignores the error.
 	failure atomic.Pointer[error]
+	// readOnly is true if Work.Do has begun a read-only transaction on MySQL.
+	readOnly atomic.Bool
+
+	committing sync.Mutex // is locked during COMMIT, and protects isKept
+	isKept     bool       // the pool closes the connection; see sqlpool.Pool.Keep
 
 	mu       sync.Mutex
 	conn     bun.Conn
@@ -125,8 +130,12 @@ func (t *Tx) tryBegin() error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.ctx))
 	abort := func() {
 		cancel()
-		t.refuseCommits(conn, false)
-		conn.Close()
+		t.committing.Lock()
+		defer t.committing.Unlock()
+		if !t.isKept {
+			t.refuseCommits(conn, false)
+			conn.Close()
+		}
 	}
 	stop := context.AfterFunc(t.ctx, cancel)
 	t.pool.Yield()
@@ -222,7 +231,7 @@ func (t *Tx) close() {
 		t.discard = t.discard || err != nil && !errors.Is(err, sql.ErrTxDone)
 	}
 	// SQLite's driver ends the transaction itself, and a database in memory ends with its connection.
-	if t.stopWatch() && t.discard && t.pool.Dialect != sqldialect.SQLite {
+	if t.stopWatch() && t.discard && !t.isKept && t.pool.Dialect != sqldialect.SQLite {
 		sqlpool.Discard(t.conn.Conn)
 	}
 	t.abort()

@@ -1,0 +1,77 @@
+package bunstore
+
+import (
+	"context"
+	"database/sql"
+	"sync"
+
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+)
+
+const (
+	// maxKnownRecords is the size of each of the two generations of knownRecords. Both take about 3 MB together.
+	maxKnownRecords = 8192
+	// neighbourCount is the number of records on each side of a key that its confirmation covers. Keys are in the
+	// order of their time, so these are the requests that the same outage has made retry.
+	neighbourCount = 128
+)
+
+// recordID identifies a final record. finalizedAt is zero if this node has committed the record itself.
+type recordID struct {
+	key, owner  string
+	finalizedAt int64
+}
+
+// knownRecords has the latest records that are certainly durable, so that their replays need no write.
+type knownRecords struct {
+	mu           sync.Mutex
+	newer, older map[recordID]bool
+}
+
+func (k *knownRecords) add(records ...recordID) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, id := range records {
+		if k.newer == nil || len(k.newer) >= maxKnownRecords {
+			k.newer, k.older = map[recordID]bool{}, k.newer
+		}
+		k.newer[id] = true
+	}
+}
+
+func (k *knownRecords) has(r *row) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	has := func(finalizedAt int64) bool {
+		id := recordID{r.Key, r.Owner, finalizedAt}
+		return k.newer[id] || k.older[id]
+	}
+	return has(0) || r.FinalizedAt != nil && has(*r.FinalizedAt)
+}
+
+// noteDurable remembers a record whose commit the database has confirmed to this node.
+func (s *Store) noteDurable(key, owner string) {
+	if s.statements.neighbours != "" {
+		s.confirmations.known.add(recordID{key: key, owner: owner})
+	}
+}
+
+// findNeighbours returns the final records next to a key. They are visible now, so the next confirmed write proves them durable.
+func (s *Store) findNeighbours(ctx context.Context, key string) (found []recordID, err error) {
+	if s.statements.neighbours == "" {
+		return nil, nil
+	}
+	a := &arguments{Key: key, Limit: neighbourCount}
+	err = s.send(ctx, s.writer, s.statements.neighbours, a, func(conn sqlpool.Conn, st sqlpool.Statement) error {
+		return s.pool.Query(ctx, conn, st, func(rows *sql.Rows) error {
+			var id recordID
+			var finalizedAt sql.NullInt64
+			err := rows.Scan(&id.key, &id.owner, &finalizedAt)
+			if id.finalizedAt = finalizedAt.Int64; id.finalizedAt != 0 {
+				found = append(found, id)
+			}
+			return err
+		})
+	})
+	return found, err
+}
