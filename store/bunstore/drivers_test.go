@@ -105,13 +105,32 @@ func TestDrivers(t *testing.T) {
 			runStatements(t, s)
 			checkFailedStatements(t, s)
 			if *allDriverTests {
-				if d.name != "pgbouncer" { // it does not pass search_path on
-					d.newDSN = newSchemas(t, d.newDSN(t))
-				}
+				d.newDSN = d.cheapDSNs(t)
 				storetest.Run(t, d.instance)
 				storetest.RunTransactional(t, d.instance)
 			}
 		})
+	}
+}
+
+// cheapDSNs returns a replacement for newDSN that does not create a database for each test of a suite.
+func (d database) cheapDSNs(t *testing.T) func(testing.TB) string {
+	if d.name != "pgbouncer" {
+		return newSchemas(t, d.newDSN(t))
+	}
+	// PgBouncer does not pass search_path on. So a test gets the emptied database of an earlier test, if one has ended.
+	free := make(chan string, 100)
+	return func(tb testing.TB) (dsn string) {
+		select {
+		case dsn = <-free:
+			admin := open(tb, dsn)
+			defer admin.Close()
+			mustExec(tb, admin.Base(), "DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+		default:
+			dsn = d.newDSN(t)
+		}
+		tb.Cleanup(func() { free <- dsn })
+		return dsn
 	}
 }
 

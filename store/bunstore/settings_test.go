@@ -133,9 +133,7 @@ func TestHostileDefaults(t *testing.T) {
 			runStatements(t, s)
 			checkRoundTrip(t, s, func(ctx context.Context) error { return deposit(ctx, sqlstore.DB(ctx, nil), "a") })
 			if *allDriverTests {
-				if name != "pgbouncer" {
-					d.newDSN = newSchemas(t, d.newDSN(t))
-				}
+				d.newDSN = d.cheapDSNs(t)
 				runSuite(t, d)
 			}
 		})

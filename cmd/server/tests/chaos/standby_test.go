@@ -66,8 +66,8 @@ func TestAbsentStandby(t *testing.T) {
 	}
 	testkit.Wait(t, "an abandoned commit", func() bool { return countSessions("wait_event = 'SyncRep'") > 0 && !isReady() })
 	for end := time.Now().Add(3 * readTimeout); time.Now().Before(end); wait.For(load, 200*time.Millisecond) {
-		if waiting := countSessions("wait_event = 'SyncRep'"); waiting > pool {
-			t.Fatalf("%d sessions of the node wait for the standby; its pool has %d", waiting, pool)
+		if waiting := countSessions("wait_event = 'SyncRep'"); waiting > pool-2 {
+			t.Fatalf("%d sessions of the node wait for the standby; its pool has %d for requests", waiting, pool-2)
 		}
 	}
 	// The process of a closed connection needs a moment to end, but one that waits for the standby stays.
