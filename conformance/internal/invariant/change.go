@@ -1,0 +1,142 @@
+package invariant
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// step is a Change with parsed updates.
+type step struct {
+	before, after *Document
+	updates       []object
+}
+
+func newStep(c Change) *step {
+	if c.Before == nil || c.After == nil {
+		return nil
+	}
+	return &step{c.Before, c.After, asObject(rest.DecodeJSON(c.Request)).list("updates")}
+}
+
+// sent returns the updates with one of the actions.
+func (s *step) sent(actions ...string) []object {
+	return slices.DeleteFunc(slices.Clone(s.updates), func(update object) bool { return !slices.Contains(actions, update.text("action")) })
+}
+
+// names reports whether an update with one of the actions has the value in a member: as the member itself, as an element
+// of it, as a key of it, or as its snapshot-id.
+func (s *step) names(value string, actions ...string) bool {
+	for _, update := range s.sent(actions...) {
+		for _, member := range update {
+			list, _ := member.([]any)
+			if asText(member) == value || asObject(member).has(value) || asObject(member).text("snapshot-id") == value ||
+				slices.ContainsFunc(list, func(element any) bool { return asText(element) == value }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isNew reports whether the step has added the item with an ID.
+func (s *step) isNew(c collection, id string) bool { return s.before.find(c, id) == nil }
+
+// checkKept reports a member that has changed, although no update has one of the actions.
+func (f *findings) checkKept(s *step, level runner.Level, source, member string, actions ...string) {
+	if was, is := s.before.text(member), s.after.text(member); was != "" && was != is && len(s.sent(actions...)) == 0 {
+		f.addf(level, source, member, "has changed from %.200q to %.200q, but no update changes it", was, is)
+	}
+}
+
+// checkItems checks that an ID keeps its meaning, and that only an update adds an item.
+func (f *findings) checkItems(s *step, level runner.Level, c collection) {
+	if !s.before.has(c.member) {
+		return // format 1 may omit the list
+	}
+	for i, item := range s.after.list(c.member) {
+		id := item.text(c.id)
+		old := s.before.find(c, id)
+		if old == nil {
+			if isUnsorted := c == orders && id == "0"; len(s.sent(c.add)) == 0 && !isUnsorted {
+				f.addf(runner.Should, c.source, at(c.member, i), "is new, but no update adds it")
+			}
+			continue
+		}
+		var defaults []string
+		if old.number("sequence-number") == 0 && item.number("sequence-number") == 0 {
+			defaults = []string{"sequence-number"} // an upgrade may write the default of format 1
+		}
+		if difference := rest.JSONDifference("", old.without(defaults...), item.without(defaults...)); difference != "" && !s.names(id, c.remove) {
+			f.addf(level, c.source, at(c.member, i), "keeps the %s %s, but has changed at %s", c.id, id, difference)
+		}
+	}
+}
+
+// checkProperties reports a property that the step has removed without an update. The value of a server's own property may change.
+func (f *findings) checkProperties(s *step, source string) {
+	for _, key := range slices.Sorted(maps.Keys(s.before.child("properties"))) {
+		if !s.after.child("properties").has(key) && !s.names(key, "remove-properties") {
+			f.addf(runner.Quality, source, "properties/"+pointerEscaper.Replace(key), "is gone, but no update removes it")
+		}
+	}
+}
+
+// hasChanged reports whether the updates of the step have changed the object. A server may compute some members for each
+// response, so only the IDs and the properties that the updates name count.
+func (s *step) hasChanged() bool {
+	if len(s.updates) == 0 {
+		return false
+	}
+	for _, member := range []string{"format-version", "location", "current-schema-id", "default-spec-id", "default-sort-order-id", "current-version-id"} {
+		if s.before.text(member) != s.after.text(member) {
+			return true
+		}
+	}
+	for _, c := range append([]collection{schemas, specs, orders, snapshots, versions}, statisticsFiles...) {
+		if len(s.sent(c.add, c.remove)) > 0 && len(s.before.list(c.member)) != len(s.after.list(c.member)) {
+			return true
+		}
+	}
+	was, is := s.before.child("properties"), s.after.child("properties")
+	for _, key := range slices.Concat(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
+		if was.text(key) != is.text(key) && s.names(key, "set-properties", "remove-properties") {
+			return true
+		}
+	}
+	return !equal(s.before.child("refs").without(), s.after.child("refs").without())
+}
+
+// checkNewFile checks that a change has its own file. Clients notice a change by the location of the file.
+func (f *findings) checkNewFile(s *step, source string) {
+	if s.after.file != "" && s.after.file == s.before.file && s.hasChanged() {
+		*f = append(*f, Violation{runner.Should, source, "/metadata-location", "is the same as before the change, but each change has a new file"})
+	}
+}
+
+// afterLastRemoved returns the entries of a log that follow its last entry for an item that the document lacks.
+func afterLastRemoved(log []object, d *Document, c collection) []object {
+	for i, entry := range slices.Backward(log) {
+		if d.find(c, entry.text(c.id)) == nil {
+			return log[i+1:]
+		}
+	}
+	return log
+}
+
+func isSameEntry(a, b object) bool { return equal(a.without(), b.without()) }
+
+func hasEntry(log []object, entry object) bool {
+	return slices.ContainsFunc(log, func(other object) bool { return isSameEntry(entry, other) })
+}
+
+// splitLog returns the number of the old log's last entries with which the new log begins, and the entries that follow them.
+func splitLog(old, log []object) (kept int, added []object) {
+	kept = min(len(old), len(log))
+	for !slices.EqualFunc(old[len(old)-kept:], log[:kept], isSameEntry) {
+		kept--
+	}
+	return kept, log[kept:]
+}

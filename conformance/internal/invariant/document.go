@@ -1,0 +1,196 @@
+package invariant
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// Document is the metadata of a table or view, with the location of its file.
+type Document struct {
+	file string // "" for a staged table
+	object
+}
+
+// Parse reads a response with the members "metadata" and "metadata-location". It returns nil for other responses.
+func Parse(response []byte) *Document {
+	body := asObject(rest.DecodeJSON(response))
+	if body.child("metadata") == nil {
+		return nil
+	}
+	return &Document{body.text("metadata-location"), body.child("metadata")}
+}
+
+func (d *Document) isView() bool { return d.has("view-uuid") || d.has("versions") }
+
+func (d *Document) format() int64 { return d.number("format-version") }
+
+// currentSnapshot returns the ID of the current snapshot, or "". Java writes -1 for a table without one.
+func (d *Document) currentSnapshot() string {
+	if id := d.text("current-snapshot-id"); id != "-1" {
+		return id
+	}
+	return ""
+}
+
+// limit returns the value of a property that limits a history, or 0.
+func (d *Document) limit(property string) int {
+	n, _ := strconv.Atoi(d.child("properties").text(property))
+	return max(0, n)
+}
+
+// object is a JSON object from a server that may be faulty. A null member counts as missing, and a member of a wrong
+// type as empty. The suite's check of the OpenAPI schemas reports wrong types.
+type object map[string]any
+
+func asObject(value any) object {
+	o, _ := value.(map[string]any)
+	return o
+}
+
+// asText returns a string or a number as text.
+func asText(value any) string {
+	if number, ok := value.(json.Number); ok {
+		return number.String()
+	}
+	text, _ := value.(string)
+	return text
+}
+
+func (o object) has(member string) bool { return o[member] != nil }
+
+func (o object) child(member string) object { return asObject(o[member]) }
+
+func (o object) text(member string) string { return asText(o[member]) }
+
+func (o object) number(member string) int64 {
+	n, _ := strconv.ParseInt(o.text(member), 10, 64)
+	return n
+}
+
+func (o object) time() int64 { return o.number("timestamp-ms") }
+
+func (o object) list(member string) (objects []object) {
+	values, _ := o[member].([]any)
+	for _, value := range values {
+		objects = append(objects, asObject(value))
+	}
+	return objects
+}
+
+// without returns the JSON object without some members, in the form that rest.JSONDifference compares.
+func (o object) without(members ...string) map[string]any {
+	kept := map[string]any{}
+	for name, value := range o {
+		if list, isList := value.([]any); !slices.Contains(members, name) && (!isList || len(list) > 0) {
+			kept[name] = value
+		}
+	}
+	return kept
+}
+
+func equal(a, b any) bool { return rest.JSONDifference("", a, b) == "" }
+
+// collection is a list in the metadata whose items have IDs.
+type collection struct {
+	member, id, source string
+	// add and remove are the actions of the updates that add and remove items.
+	add, remove string
+}
+
+var (
+	schemas   = collection{"schemas", "schema-id", schemaEvolution, "add-schema", "remove-schemas"}
+	specs     = collection{"partition-specs", "spec-id", partitioning, "add-spec", "remove-partition-specs"}
+	orders    = collection{"sort-orders", "order-id", sorting, "add-sort-order", ""}
+	snapshots = collection{"snapshots", "snapshot-id", snapshotFields, "add-snapshot", "remove-snapshots"}
+	keys      = collection{"encryption-keys", "key-id", tableFields, "add-encryption-key", "remove-encryption-key"}
+	versions  = collection{"versions", "version-id", viewVersions, "add-view-version", ""}
+
+	viewSchemas = collection{"schemas", "schema-id", viewMetadata, "add-schema", ""}
+
+	statisticsFiles = []collection{
+		{"statistics", "snapshot-id", statistics, "set-statistics", "remove-statistics"},
+		{"partition-statistics", "snapshot-id", statistics, "set-partition-statistics", "remove-partition-statistics"},
+	}
+)
+
+// find returns the item with an ID, or nil.
+func (d *Document) find(c collection, id string) object {
+	items, _ := d.object[c.member].([]any)
+	for _, item := range items {
+		if asObject(item).text(c.id) == id {
+			return asObject(item)
+		}
+	}
+	return nil
+}
+
+func at(member string, index int) string { return fmt.Sprint(member, "/", index) }
+
+// pointerEscaper escapes a name for a JSON pointer.
+var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
+
+// require reports the members that an object lacks. The path is empty or ends with a slash.
+func (f *findings) require(level runner.Level, source, path string, o object, members string) {
+	for member := range strings.FieldsSeq(members) {
+		if !o.has(member) {
+			f.addf(level, source, path+member, "is required, but missing")
+		}
+	}
+}
+
+func (f *findings) checkUniqueIDs(level runner.Level, d *Document, c collection) {
+	seen := map[string]bool{}
+	for i, item := range d.list(c.member) {
+		if id := item.text(c.id); seen[id] {
+			f.addf(level, c.source, at(c.member, i), "repeats the %s %q", c.id, id)
+		}
+		seen[item.text(c.id)] = true
+	}
+}
+
+// checkExists reports an ID that no item of a collection has.
+func (f *findings) checkExists(source, path, id string, d *Document, c collection) {
+	if id != "" && d.find(c, id) == nil {
+		f.addf(runner.Must, source, path, "is %s, but %s has no such item", id, c.member)
+	}
+}
+
+// columnIDs returns the IDs in a schema or type at any depth, including those of elements, keys and values.
+func columnIDs(dataType object) (ids []int64) {
+	for _, field := range dataType.list("fields") {
+		ids = append(append(ids, field.number("id")), columnIDs(field.child("type"))...)
+	}
+	for _, part := range []string{"element", "key", "value"} {
+		if dataType.has(part + "-id") {
+			ids = append(append(ids, dataType.number(part+"-id")), columnIDs(dataType.child(part))...)
+		}
+	}
+	return ids
+}
+
+func (f *findings) checkUniqueColumns(d *Document) {
+	for i, schema := range d.list(schemas.member) {
+		ids := slices.Sorted(slices.Values(columnIDs(schema)))
+		if len(slices.Compact(slices.Clone(ids))) < len(ids) {
+			f.addf(runner.Must, nestedTypes, at(schemas.member, i), "gives one ID to several columns: %v", ids)
+		}
+	}
+}
+
+// checkUnit reports a time of the server that cannot be in milliseconds since 1970. The limits, the years 2001 and
+// 2286, need no clock. The server may have copied a time that a client has chosen for an item.
+func (f *findings) checkUnit(source, path string, time int64, items []object) {
+	if (time < 1e12 || time > 1e13) && !hasTime(items, time) {
+		f.addf(runner.Must, source, path, "is %d, which is not a recent time in milliseconds", time)
+	}
+}
+
+func hasTime(items []object, time int64) bool {
+	return slices.ContainsFunc(items, func(item object) bool { return item.time() == time })
+}

@@ -1,0 +1,109 @@
+// Package invariant checks the metadata of tables and views against Iceberg's table spec and view spec.
+//
+// Its functions are pure: they read no clock and send no request. They share no code with our servers. A rule has the
+// level Quality if Iceberg's libraries follow it, but neither spec states or implies it.
+package invariant
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// Sections of the specs, in the form of runner.Description.Source.
+const (
+	tableMetadata   = "Iceberg table spec, Table Metadata"
+	tableFields     = "Iceberg table spec, Table Metadata Fields"
+	nestedTypes     = "Iceberg table spec, Nested Types"
+	schemaEvolution = "Iceberg table spec, Schema Evolution"
+	partitioning    = "Iceberg table spec, Partitioning"
+	sorting         = "Iceberg table spec, Sorting"
+	snapshotFields  = "Iceberg table spec, Snapshots"
+	references      = "Iceberg table spec, Snapshot References"
+	statistics      = "Iceberg table spec, Table Statistics"
+	upgradedLineage = "Iceberg table spec, Row Lineage for Upgraded Tables"
+	formatChanges   = "Iceberg table spec, Version 2"
+	viewMetadata    = "Iceberg view spec, View Metadata"
+	viewVersions    = "Iceberg view spec, Versions"
+	representations = "Iceberg view spec, Representations"
+	versionLog      = "Iceberg view spec, Version log"
+)
+
+// Violation is a rule that metadata breaks.
+type Violation struct {
+	Level runner.Level
+	// Source is the section of the spec, such as "Iceberg view spec, Version log".
+	Source string
+	// Pointer is a JSON pointer into the response, such as "/metadata/snapshot-log/2".
+	Pointer string
+	// Text continues a sentence that begins with the pointer.
+	Text string
+}
+
+func (v Violation) String() string { return fmt.Sprintf("%s %s (%s)", v.Pointer, v.Text, v.Source) }
+
+// findings collects violations.
+type findings []Violation
+
+// addf adds a violation at a path below the member "metadata".
+func (f *findings) addf(level runner.Level, source, path, format string, args ...any) {
+	*f = append(*f, Violation{level, source, "/metadata/" + path, fmt.Sprintf(format, args...)})
+}
+
+func (f *findings) worstFirst() []Violation {
+	slices.SortStableFunc(*f, func(a, b Violation) int { return b.Level.Rank() - a.Level.Rank() })
+	return *f
+}
+
+// Check returns the rules that one document breaks, with the highest level first. A table must have been loaded with all
+// of its snapshots. A nil document breaks no rule.
+func Check(d *Document) []Violation {
+	var f findings
+	switch {
+	case d == nil:
+	case d.isView():
+		f.checkView(d)
+	default:
+		f.checkTable(d)
+	}
+	return f.worstFirst()
+}
+
+// Change is one step of a table or view. No other client may have changed the object between the two documents.
+type Change struct {
+	Before, After *Document
+	// Request is the JSON of the one commit that the server has accepted, with its member "updates". It is nil if the
+	// object must be as before, such as after a refused commit.
+	Request []byte
+}
+
+// CheckChange returns the rules that a step breaks, with the highest level first. It does not repeat Check, and it
+// does not check that each update has taken effect. A change with a nil document breaks no rule.
+func CheckChange(c Change) []Violation {
+	var f findings
+	switch s := newStep(c); {
+	case s == nil:
+	case s.before.isView():
+		f.checkViewChange(s)
+	default:
+		f.checkTableChange(s)
+	}
+	return f.worstFirst()
+}
+
+// CheckClock returns the times that a step has copied from older metadata, although they must be the time of the step.
+//
+// A correct server can repeat a time if two commits fall into one tick of its clock. So the result counts only if the
+// caller has paused between the two documents, for longer than a tick and the skew between the server's nodes.
+func CheckClock(c Change) []Violation {
+	var f findings
+	switch s := newStep(c); {
+	case s == nil:
+	case s.before.isView():
+		f.checkViewClock(s)
+	default:
+		f.checkTableClock(s)
+	}
+	return f.worstFirst()
+}

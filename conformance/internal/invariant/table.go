@@ -1,0 +1,164 @@
+package invariant
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+func (f *findings) checkTable(d *Document) {
+	f.checkMembersOfFormat(d)
+	f.checkDeprecatedMembers(d)
+	for _, c := range []collection{schemas, specs, orders, snapshots, keys} {
+		f.checkUniqueIDs(runner.Must, d, c)
+	}
+	f.checkUniqueColumns(d)
+	f.checkCurrentIDs(d)
+	f.checkLayouts(d)
+	f.checkCounters(d)
+	f.checkRefs(d)
+	f.checkLogs(d)
+	for _, c := range statisticsFiles {
+		f.checkUniqueIDs(runner.Should, d, c)
+	}
+}
+
+func (f *findings) checkMembersOfFormat(d *Document) {
+	required, ofSnapshots := "format-version last-updated-ms last-column-id", "snapshot-id timestamp-ms"
+	if d.format() <= 3 {
+		required += " location"
+	}
+	if d.format() >= 2 {
+		required += " table-uuid last-sequence-number schemas current-schema-id partition-specs default-spec-id last-partition-id" +
+			" sort-orders default-sort-order-id"
+	}
+	if d.format() >= 3 {
+		required += " next-row-id"
+	}
+	f.require(runner.Must, tableFields, "", d.object, required)
+	// An upgraded table keeps snapshots that lack the members of its new format.
+	for i, snapshot := range d.list(snapshots.member) {
+		f.require(runner.Must, snapshotFields, at(snapshots.member, i)+"/", snapshot, ofSnapshots)
+	}
+	if d.format() == 1 && d.has("last-sequence-number") {
+		level := runner.Should
+		if d.number("last-sequence-number") == 0 {
+			level = runner.Quality // the REST spec allows the member in a response, and readers assume this value
+		}
+		f.addf(level, formatChanges, "last-sequence-number", "should be omitted in format 1")
+	}
+}
+
+// checkDeprecatedMembers checks the copies of the current schema and spec, which readers of format 1 use.
+func (f *findings) checkDeprecatedMembers(d *Document) {
+	if d.format() != 1 {
+		for _, member := range []string{"schema", "partition-spec"} {
+			if d.has(member) {
+				f.addf(runner.Should, formatChanges, member, "should be omitted in format %d", d.format())
+			}
+		}
+		return
+	}
+	// The table spec requires them in the file. The REST spec does not list them for a response.
+	f.require(runner.Should, tableFields, "", d.object, "schema partition-spec")
+	if schema := d.find(schemas, d.text("current-schema-id")); schema != nil && d.has("schema") && !equal(schema["fields"], d.child("schema")["fields"]) {
+		f.addf(runner.Must, tableFields, "schema", "differs from the current schema")
+	}
+	if spec := d.find(specs, d.text("default-spec-id")); spec != nil && d.has("partition-spec") && !areEquivalent(spec.list("fields"), d.list("partition-spec")) {
+		f.addf(runner.Must, tableFields, "partition-spec", "differs from the fields of the default spec")
+	}
+}
+
+// areEquivalent reports whether the fields of two partition specs are equivalent. Their IDs do not matter.
+func areEquivalent(a, b []object) bool { return slices.EqualFunc(a, b, isEquivalentField) }
+
+func isEquivalentField(a, b object) bool {
+	return a.text("name") == b.text("name") && hasSameValues(a, b)
+}
+
+func hasSameValues(a, b object) bool {
+	return a.text("source-id") == b.text("source-id") && equal(a["source-ids"], b["source-ids"]) && a.text("transform") == b.text("transform")
+}
+
+// currentIDs contains the members that select an item of a collection.
+var currentIDs = []struct {
+	member string
+	collection
+}{{"current-schema-id", schemas}, {"default-spec-id", specs}, {"default-sort-order-id", orders}}
+
+func (f *findings) checkCurrentIDs(d *Document) {
+	for _, current := range currentIDs {
+		id := d.text(current.member)
+		if isUnsorted := current.collection == orders && id == "0"; d.has(current.collection.member) && !isUnsorted {
+			f.checkExists(tableFields, current.member, id, d, current.collection)
+		}
+	}
+	f.checkExists(tableFields, "current-snapshot-id", d.currentSnapshot(), d, snapshots)
+}
+
+// checkLayouts checks the partition specs and sort orders.
+func (f *findings) checkLayouts(d *Document) {
+	for i, order := range d.list(orders.member) {
+		if (order.text(orders.id) == "0") != (len(order.list("fields")) == 0) {
+			f.addf(runner.Must, sorting, at(orders.member, i), "has the ID %s and %d fields, but the ID 0 means unsorted", order.text(orders.id), len(order.list("fields")))
+		}
+	}
+	schema := d.find(schemas, d.text("current-schema-id"))
+	for _, current := range currentIDs[1:] {
+		for _, field := range d.find(current.collection, d.text(current.member)).list("fields") {
+			if schema != nil && field.has("source-id") && field.text("transform") != "void" && !slices.Contains(columnIDs(schema), field.number("source-id")) {
+				f.addf(runner.Must, current.source, current.member, "uses the column %s, which the current schema lacks", field.text("source-id"))
+			}
+		}
+	}
+	for i, spec := range d.list(specs.member) {
+		seen := map[string]bool{}
+		for _, field := range spec.list("fields") {
+			if id := field.text("field-id"); id != "" && seen[id] {
+				f.addf(runner.Must, partitioning, at(specs.member, i), "gives the ID %s to several fields", id)
+			}
+			seen[field.text("field-id")] = true
+		}
+	}
+}
+
+// checkCounters checks that each counter covers the values in use. Otherwise the next writer would assign one again.
+func (f *findings) checkCounters(d *Document) {
+	used := map[string][]int64{"last-column-id": columnIDs(d.child("schema"))}
+	for _, schema := range d.list(schemas.member) {
+		used["last-column-id"] = append(used["last-column-id"], columnIDs(schema)...)
+	}
+	for _, spec := range d.list(specs.member) {
+		for _, field := range spec.list("fields") {
+			used["last-partition-id"] = append(used["last-partition-id"], field.number("field-id"))
+		}
+	}
+	for _, snapshot := range d.list(snapshots.member) {
+		used["last-sequence-number"] = append(used["last-sequence-number"], snapshot.number("sequence-number"))
+		if snapshot.has("first-row-id") {
+			used["next-row-id"] = append(used["next-row-id"], snapshot.number("first-row-id")+snapshot.number("added-rows"))
+		}
+	}
+	for _, counter := range slices.Sorted(maps.Keys(used)) {
+		if values := used[counter]; d.has(counter) && len(values) > 0 && d.number(counter) < slices.Max(values) {
+			f.addf(runner.Must, tableFields, counter, "is %d, but the values in use need at least %d", d.number(counter), slices.Max(values))
+		}
+	}
+}
+
+func (f *findings) checkRefs(d *Document) {
+	refs := d.child("refs")
+	for _, name := range slices.Sorted(maps.Keys(refs)) {
+		ref, path := refs.child(name), "refs/"+pointerEscaper.Replace(name)
+		f.require(runner.Must, references, path+"/", ref, "snapshot-id type")
+		f.checkExists(references, path+"/snapshot-id", ref.text("snapshot-id"), d, snapshots)
+		if ref.text("type") == "tag" && (ref.has("min-snapshots-to-keep") || ref.has("max-snapshot-age-ms")) {
+			f.addf(runner.Must, references, path, "is a tag, but has the retention of a branch")
+		}
+	}
+	if main := refs.child("main"); main != nil && (main.text("type") != "branch" || main.text("snapshot-id") != d.currentSnapshot()) {
+		f.addf(runner.Must, tableFields, "refs/main", "is a %s at the snapshot %s, but must be a branch at current-snapshot-id %q",
+			main.text("type"), main.text("snapshot-id"), d.currentSnapshot())
+	}
+}

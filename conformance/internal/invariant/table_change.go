@@ -1,0 +1,176 @@
+package invariant
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// counters contains the members that never decrease, with the action that raises each.
+var counters = [][2]string{
+	{"format-version", "upgrade-format-version"},
+	{"last-column-id", schemas.add},
+	{"last-partition-id", specs.add},
+	{"last-sequence-number", snapshots.add},
+	{"next-row-id", snapshots.add},
+}
+
+func (f *findings) checkTableChange(s *step) {
+	f.checkKept(s, runner.Must, tableFields, "table-uuid", "assign-uuid")
+	for _, counter := range counters {
+		member, action := counter[0], counter[1]
+		if was, is := s.before.number(member), s.after.number(member); is < was {
+			f.addf(runner.Must, tableFields, member, "has decreased from %d to %d", was, is)
+		} else {
+			f.checkKept(s, runner.Should, tableFields, member, action, "upgrade-format-version")
+		}
+	}
+	if s.before.format() < 3 && s.after.number("next-row-id") != 0 && len(s.sent(snapshots.add)) == 0 {
+		f.addf(runner.Should, upgradedLineage, "next-row-id", "is %d after the upgrade; want 0", s.after.number("next-row-id"))
+	}
+	f.checkKept(s, runner.Should, tableFields, "location", "set-location")
+	f.checkKept(s, runner.Should, tableFields, "current-schema-id", "set-current-schema")
+	f.checkKept(s, runner.Should, tableFields, "default-spec-id", "set-default-spec")
+	f.checkKept(s, runner.Should, tableFields, "default-sort-order-id", "set-default-sort-order")
+	for _, c := range []collection{schemas, specs, orders, snapshots, keys} {
+		f.checkItems(s, runner.Should, c)
+		f.checkRemovedItems(s, c)
+	}
+	f.checkNewSpecs(s)
+	f.checkNewDuplicates(s)
+	f.checkNewSnapshots(s)
+	f.checkRefChanges(s)
+	f.checkStatisticsChanges(s)
+	f.checkProperties(s, tableFields)
+	f.checkNewFile(s, tableMetadata)
+	f.checkUpdateTime(s)
+	f.checkSnapshotLogChange(s)
+	f.checkMetadataLogChange(s)
+}
+
+// checkRemovedItems reports the items that are gone without an update. A server may expire snapshots on its own. The files
+// of the remaining snapshots can refer to each schema, spec, sort order and key.
+func (f *findings) checkRemovedItems(s *step, c collection) {
+	level := runner.Should
+	if c == snapshots || len(s.after.list(snapshots.member)) == 0 {
+		level = runner.Quality
+	}
+	for _, item := range s.before.list(c.member) {
+		if id := item.text(c.id); s.after.find(c, id) == nil && !s.names(id, c.remove) && (c != orders || id != "0") {
+			f.addf(level, c.source, c.member, "no longer has the %s %s, but no update removes it", c.id, id)
+		}
+	}
+}
+
+// checkNewSpecs checks that a new partition spec reuses IDs. The rules address writers, so they only imply that a server,
+// which assigns the IDs, follows them.
+func (f *findings) checkNewSpecs(s *step) {
+	for i, spec := range s.after.list(specs.member) {
+		if !s.isNew(specs, spec.text(specs.id)) {
+			continue
+		}
+		for _, old := range s.before.list(specs.member) {
+			if s.after.find(specs, old.text(specs.id)) == nil {
+				continue
+			}
+			if areEquivalent(old.list("fields"), spec.list("fields")) {
+				f.addf(runner.Should, partitioning, at(specs.member, i), "is new, but equivalent to the spec %s", old.text(specs.id))
+			} else if s.before.format() >= 2 {
+				f.checkPartitionIDs(at(specs.member, i), spec, old)
+			}
+		}
+	}
+}
+
+func (f *findings) checkPartitionIDs(path string, spec, old object) {
+	for i, field := range spec.list("fields") {
+		for _, other := range old.list("fields") {
+			isSameID := field.text("field-id") == other.text("field-id")
+			// Format 1 drops a field by giving it the transform void.
+			isDropped := field.text("transform") == "void" || other.text("transform") == "void"
+			if !isDropped && (isSameID && !hasSameValues(field, other) || !isSameID && isEquivalentField(field, other)) {
+				f.addf(runner.Should, partitioning, at(path+"/fields", i), "is %s, but the spec %s has %s: equal fields, and only these, share an ID",
+					rest.EncodeJSON(field), old.text(specs.id), rest.EncodeJSON(other))
+			}
+		}
+	}
+}
+
+// checkNewDuplicates reports a new schema or sort order that equals an old one.
+func (f *findings) checkNewDuplicates(s *step) {
+	for _, c := range []collection{schemas, orders} {
+		for i, item := range s.after.list(c.member) {
+			isEqual := func(old object) bool {
+				return s.after.find(c, old.text(c.id)) != nil && equal(old.without(c.id), item.without(c.id))
+			}
+			if s.isNew(c, item.text(c.id)) && slices.ContainsFunc(s.before.list(c.member), isEqual) {
+				f.addf(runner.Quality, c.source, at(c.member, i), "has a new ID, but equals an earlier item")
+			}
+		}
+	}
+}
+
+// checkNewSnapshots checks that the server stores each snapshot as it was sent. It may add entries to the summary.
+func (f *findings) checkNewSnapshots(s *step) {
+	members := []string{"parent-snapshot-id", "timestamp-ms", "manifest-list", "schema-id"}
+	if s.before.format() >= 2 {
+		members = append(members, "sequence-number")
+	}
+	if s.before.format() >= 3 {
+		members = append(members, "first-row-id", "added-rows", "key-id")
+	}
+	for i, stored := range s.after.list(snapshots.member) {
+		for _, update := range s.sent(snapshots.add) {
+			sent, id := update.child("snapshot"), stored.text(snapshots.id)
+			if sent.text(snapshots.id) != id || !s.isNew(snapshots, id) {
+				continue
+			}
+			f.checkStored(at(snapshots.member, i), sent, stored, members)
+			f.checkStored(at(snapshots.member, i)+"/summary", sent.child("summary"), stored.child("summary"), slices.Sorted(maps.Keys(sent.child("summary"))))
+		}
+	}
+}
+
+func (f *findings) checkStored(path string, sent, stored object, members []string) {
+	for _, member := range members {
+		isDefault := member == "sequence-number" && sent.number(member) == stored.number(member)
+		if sent.has(member) && sent.text(member) != stored.text(member) && !isDefault {
+			f.addf(runner.Should, snapshotFields, path+"/"+pointerEscaper.Replace(member), "is %.200q, but the commit has %.200q", stored.text(member), sent.text(member))
+		}
+	}
+}
+
+// checkRefChanges checks that only the branches and tags change that the updates name, or whose snapshots they remove.
+func (f *findings) checkRefChanges(s *step) {
+	mayChange := func(name, snapshot string) bool {
+		return s.names(name, "set-snapshot-ref", "remove-snapshot-ref") || snapshot != "" && s.names(snapshot, snapshots.remove)
+	}
+	if was, is := s.before.currentSnapshot(), s.after.currentSnapshot(); was != is && !mayChange("main", was) {
+		f.addf(runner.Should, tableFields, "current-snapshot-id", "has changed from %q to %q, but no update changes main", was, is)
+	}
+	was, is := s.before.child("refs"), s.after.child("refs")
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))))) {
+		isImplicit := name == "main" && (!was.has(name) || !is.has(name))
+		if !equal(was[name], is[name]) && !isImplicit && !mayChange(name, was.child(name).text("snapshot-id")) {
+			f.addf(runner.Should, references, "refs/"+pointerEscaper.Replace(name), "has changed from %s to %s, but no update changes it",
+				rest.EncodeJSON(was[name]), rest.EncodeJSON(is[name]))
+		}
+	}
+}
+
+func (f *findings) checkStatisticsChanges(s *step) {
+	for _, c := range statisticsFiles {
+		for _, old := range s.before.list(c.member) {
+			id := old.text(c.id)
+			switch file := s.after.find(c, id); {
+			case s.names(id, c.add, c.remove):
+			case s.after.find(snapshots, id) != nil && (file == nil || !equal(old.without(), file.without())):
+				f.addf(runner.Should, c.source, c.member, "has lost or changed the file of the snapshot %s, but no update changes it", id)
+			case file != nil && s.after.find(snapshots, id) == nil && s.names(id, snapshots.remove):
+				f.addf(runner.Quality, c.source, c.member, "keeps the file of the removed snapshot %s", id)
+			}
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package invariant
+
+import (
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+const (
+	// maxSkew is the difference between two clocks, in milliseconds, that Iceberg's libraries accept. They cannot load a
+	// table whose times run backwards by more.
+	maxSkew = 60_000
+	// metadataLogLimit is the property with which Iceberg's libraries limit the metadata log. The spec does not name it.
+	metadataLogLimit = "write.metadata.previous-versions-max"
+)
+
+func (d *Document) updated() int64 { return d.number("last-updated-ms") }
+
+// checkLogs checks the times and logs of one table.
+func (f *findings) checkLogs(d *Document) {
+	if d.has("last-updated-ms") {
+		f.checkUnit(tableFields, "last-updated-ms", d.updated(), d.list(snapshots.member))
+	}
+	for _, member := range []string{"snapshot-log", "metadata-log"} {
+		next := d.updated()
+		for i, entry := range slices.Backward(d.list(member)) {
+			if entry.time()-maxSkew > next {
+				f.addf(runner.Should, tableFields, at(member, i), "has the time %d, but the next change has the earlier time %d", entry.time(), next)
+			}
+			next = entry.time()
+		}
+	}
+	log := d.list("snapshot-log")
+	for i, entry := range log {
+		if d.find(snapshots, entry.text(snapshots.id)) == nil {
+			f.addf(runner.Should, tableFields, at("snapshot-log", i), "has the snapshot %q, which the table lacks", entry.text(snapshots.id))
+		}
+	}
+	if n := len(log) - 1; n >= 0 && d.currentSnapshot() != "" && log[n].text(snapshots.id) != d.currentSnapshot() {
+		f.addf(runner.Should, tableFields, at("snapshot-log", n), "ends the log with the snapshot %q, but %s is current", log[n].text(snapshots.id), d.currentSnapshot())
+	}
+	seen := map[string]bool{d.file: true}
+	for i, entry := range d.list("metadata-log") {
+		if file := entry.text("metadata-file"); seen[file] {
+			f.addf(runner.Should, tableFields, at("metadata-log", i), "has the file %.200q, which is the current file or is in an earlier entry", file)
+		}
+		seen[entry.text("metadata-file")] = true
+	}
+}
+
+// checkUpdateTime checks the changes of last-updated-ms that no clock explains.
+func (f *findings) checkUpdateTime(s *step) {
+	was, is := s.before.updated(), s.after.updated()
+	switch {
+	case is < was-maxSkew:
+		f.addf(runner.Should, tableFields, "last-updated-ms", "has gone back from %d to %d", was, is)
+	case is != was && s.after.file != "" && s.after.file == s.before.file:
+		f.addf(runner.Should, tableFields, "last-updated-ms", "has changed from %d to %d, but the metadata file is the same", was, is)
+	}
+}
+
+func (f *findings) checkTableClock(s *step) {
+	if !s.hasChanged() {
+		return
+	}
+	isOld := func(time int64) bool {
+		return time == s.before.updated() || hasTime(slices.Concat(s.before.list(snapshots.member), s.before.list("snapshot-log"), s.before.list("metadata-log")), time)
+	}
+	// Some servers copy the time of a new snapshot. That is close enough, unless the snapshot is older than the last change.
+	if is := s.after.updated(); isOld(is) || is < s.before.updated() && hasTime(s.after.list(snapshots.member), is) {
+		f.addf(runner.Should, tableFields, "last-updated-ms", "is the earlier time %d, not the time of the change; before, it was %d", is, s.before.updated())
+	}
+	log, current := s.after.list("snapshot-log"), s.after.currentSnapshot()
+	if n := len(log) - 1; n >= 0 && current != "" && current != s.before.currentSnapshot() && !s.isNew(snapshots, current) && isOld(log[n].time()) {
+		f.addf(runner.Should, tableFields, at("snapshot-log", n)+"/timestamp-ms", "is the earlier time %d, not the time at which the snapshot %s became current", log[n].time(), current)
+	}
+}
+
+// checkSnapshotLogChange checks that time travel finds the snapshot that was current at each time. The log is optional.
+func (f *findings) checkSnapshotLogChange(s *step) {
+	old, log, current := s.before.list("snapshot-log"), s.after.list("snapshot-log"), s.after.currentSnapshot()
+	if len(old) == 0 && !s.after.has("snapshot-log") || current == "" && len(log) == 0 {
+		return
+	}
+	due := afterLastRemoved(old, s.after, snapshots)
+	kept, added := splitLog(due, log)
+	if len(log) > 1 && hasEntry(old, log[0]) && !hasEntry(due, log[0]) {
+		f.addf(runner.Should, tableFields, "snapshot-log/0", "stays, although a later entry is for an expired snapshot, so the log has a gap")
+		return
+	}
+	if kept < len(due) {
+		f.addf(runner.Should, tableFields, "snapshot-log", "has lost or changed entries: it begins with %d of the %d entries that must stay", kept, len(due))
+		return
+	}
+	if len(added) == 0 && current != "" && current != s.before.currentSnapshot() {
+		f.addf(runner.Should, tableFields, "snapshot-log", "has no new entry, although the snapshot %s has become current", current)
+	}
+	f.checkNewSnapshotEntries(s, kept, added)
+}
+
+func (f *findings) checkNewSnapshotEntries(s *step, first int, added []object) {
+	moves := slices.DeleteFunc(s.sent("set-snapshot-ref"), func(update object) bool { return update.text("ref-name") != "main" })
+	for i, entry := range added {
+		id, path := entry.text(snapshots.id), at("snapshot-log", first+i)
+		switch {
+		case i >= len(moves):
+			f.addf(runner.Should, tableFields, path, "is a new entry for the snapshot %q, but no update of main explains it", id)
+		case id != s.after.currentSnapshot() && s.isNew(snapshots, id):
+			f.addf(runner.Should, tableFields, path, "has the snapshot %q, which was never current in a metadata file", id)
+		case s.isNew(snapshots, id) && entry.time() == s.after.find(snapshots, id).time():
+			// The spec asks for last-updated-ms, but Java writes the time of a new snapshot.
+		case entry.time() < min(s.before.updated(), s.after.updated()):
+			f.addf(runner.Should, tableFields, path+"/timestamp-ms", "is %d, which is before the previous change; want last-updated-ms, %d", entry.time(), s.after.updated())
+		}
+	}
+}
+
+// checkMetadataLogChange checks that the log gains the previous file, and loses only its oldest entries. The log is optional.
+func (f *findings) checkMetadataLogChange(s *step) {
+	old, log := s.before.list("metadata-log"), s.after.list("metadata-log")
+	if s.before.file == "" || s.after.file == "" || len(old) == 0 && !s.after.has("metadata-log") {
+		return
+	}
+	switch {
+	case s.before.file != s.after.file && len(s.updates) > 0:
+		f.checkNewMetadataLog(s, old, log)
+	case s.before.file == s.after.file && !slices.EqualFunc(old, log, isSameEntry):
+		f.addf(runner.Should, tableFields, "metadata-log", "has changed, but the metadata file is the same")
+	}
+}
+
+func (f *findings) checkNewMetadataLog(s *step, old, log []object) {
+	kept, added := splitLog(old, log)
+	limit := s.after.limit(metadataLogLimit)
+	// Without the property, a server may have a limit of its own. Its log then keeps its size.
+	due := len(old)
+	if limit > 0 {
+		due = min(limit, len(old)+1)
+	}
+	switch {
+	case len(added) == 0 || added[0].text("metadata-file") != s.before.file || hasEntry(old, added[len(added)-1]):
+		f.addf(runner.Should, tableFields, "metadata-log", "should consist of the newest earlier entries and an entry for the previous file %.200q", s.before.file)
+	case added[0].time() != s.before.updated():
+		f.addf(runner.Should, tableFields, at("metadata-log", kept)+"/timestamp-ms", "is %d, but its file has the last-updated-ms %d", added[0].time(), s.before.updated())
+	case len(log) < due:
+		f.addf(runner.Should, tableFields, "metadata-log", "has lost entries: it has %d; want at least %d", len(log), due)
+	case limit > 0 && len(log) > limit:
+		f.addf(runner.Quality, tableFields, "metadata-log", "has %d entries, but %s is %d", len(log), metadataLogLimit, limit)
+	}
+}

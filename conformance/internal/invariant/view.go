@@ -1,0 +1,110 @@
+package invariant
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+const (
+	versionLimit = "version.history.num-entries"
+	// usualVersionLimit is the default of Iceberg's libraries. The spec has no default.
+	usualVersionLimit = 10
+)
+
+func (d *Document) currentVersion() string { return d.text("current-version-id") }
+
+func (f *findings) checkView(d *Document) {
+	f.require(runner.Must, viewMetadata, "", d.object, "view-uuid format-version location schemas current-version-id versions version-log")
+	if d.has("format-version") && d.format() != 1 {
+		f.addf(runner.Must, viewMetadata, "format-version", "is %s; want 1", d.text("format-version"))
+	}
+	f.checkUniqueIDs(runner.Must, d, viewSchemas)
+	f.checkUniqueIDs(runner.Must, d, versions)
+	f.checkUniqueColumns(d)
+	f.checkExists(viewMetadata, "current-version-id", d.currentVersion(), d, versions)
+	for i, version := range d.list(versions.member) {
+		path := at(versions.member, i) + "/"
+		f.require(runner.Must, viewVersions, path, version, "version-id schema-id timestamp-ms summary representations default-namespace")
+		f.checkExists(viewVersions, path+"schema-id", version.text("schema-id"), d, viewSchemas)
+		seen := map[string]bool{}
+		for _, r := range version.list("representations") {
+			dialect := strings.ToLower(r.text("dialect"))
+			if r.text("type") == "sql" && seen[dialect] {
+				f.addf(runner.Must, representations, path+"representations", "has several queries in the dialect %.200q", dialect)
+			}
+			seen[dialect] = seen[dialect] || r.text("type") == "sql"
+		}
+	}
+	log := d.list("version-log")
+	if len(log) == 0 || log[len(log)-1].text(versions.id) != d.currentVersion() {
+		f.addf(runner.Must, viewMetadata, "version-log", "does not end with an entry for the current version %s", d.currentVersion())
+	}
+	for i, entry := range log {
+		// The entry may be for a removed version, whose time a client has chosen.
+		if version := d.find(versions, entry.text(versions.id)); version != nil {
+			f.checkUnit(versionLog, at("version-log", i)+"/timestamp-ms", entry.time(), []object{version})
+		}
+	}
+}
+
+func (f *findings) checkViewChange(s *step) {
+	f.checkKept(s, runner.Must, viewMetadata, "view-uuid")
+	f.checkKept(s, runner.Should, viewMetadata, "location", "set-location")
+	f.checkKept(s, runner.Should, viewMetadata, "current-version-id", "set-current-view-version")
+	f.checkItems(s, runner.Must, versions)
+	f.checkItems(s, runner.Should, viewSchemas)
+	f.checkProperties(s, viewMetadata)
+	f.checkNewFile(s, "Iceberg view spec, Metadata Location")
+	f.checkRetainedVersions(s)
+	f.checkVersionLogChange(s)
+}
+
+// checkRetainedVersions checks the limit of the history. A server may keep the versions of the commit beyond the limit.
+func (f *findings) checkRetainedVersions(s *step) {
+	count, limit := len(s.after.list(versions.member)), s.after.limit(versionLimit)
+	level := runner.Should
+	if limit == 0 {
+		level = runner.Quality
+	}
+	for _, old := range s.before.list(versions.member) {
+		if id := old.text(versions.id); s.after.find(versions, id) == nil && count < cmp.Or(limit, usualVersionLimit) {
+			f.addf(level, viewMetadata, versions.member, "has lost the version %s, although it has only %d versions", id, count)
+		}
+	}
+	added := len(s.sent(versions.add))
+	if s.isNew(versions, s.after.currentVersion()) && limit > 0 && count > max(limit, added) {
+		f.addf(runner.Should, viewMetadata, versions.member, "has %d versions, but %s is %d", count, versionLimit, limit)
+	}
+}
+
+func (f *findings) checkVersionLogChange(s *step) {
+	old, log := s.before.list("version-log"), s.after.list("version-log")
+	kept, added := splitLog(old, log)
+	moves := len(s.sent("set-current-view-version"))
+	if s.before.currentVersion() == s.after.currentVersion() && moves == 1 {
+		moves = 0
+	}
+	// A server may also apply the limit of the versions to the log.
+	due := min(len(afterLastRemoved(old, s.after, versions)), cmp.Or(s.after.limit(versionLimit), usualVersionLimit)-len(added))
+	if kept < due || kept == 0 && len(added) > moves {
+		f.addf(runner.Must, versionLog, "version-log", "has lost or changed entries: it begins with %d of its %d earlier entries, and has %d others", kept, len(old), len(added))
+	} else if len(added) > moves {
+		f.addf(runner.Should, versionLog, at("version-log", len(log)-1), "is a new entry, but no change of current-version-id explains it")
+	}
+}
+
+func (f *findings) checkViewClock(s *step) {
+	log, current := s.after.list("version-log"), s.after.currentVersion()
+	if len(log) == 0 || current == s.before.currentVersion() {
+		return
+	}
+	// For a new version, Java writes the time that the client has chosen for it.
+	last := log[len(log)-1]
+	isClientTime := s.isNew(versions, current) && last.time() == s.after.find(versions, current).time()
+	if !isClientTime && hasTime(slices.Concat(s.before.list(versions.member), s.before.list("version-log")), last.time()) {
+		f.addf(runner.Must, versionLog, at("version-log", len(log)-1)+"/timestamp-ms", "is the earlier time %d, not the time at which the version %s became current", last.time(), current)
+	}
+}
