@@ -290,6 +290,7 @@ func TestReadOnlyHandler(t *testing.T) {
 		switch d.name {
 		case "mysql", "team-mysql":
 			handlers, deposits = onMySQL, 0
+			s.Base().SetMaxOpenConns(1) // so each request gets the session that the last handler has changed
 		case "pgbouncer": // a setting of the session would reach its other clients
 			handlers = handlers[:len(handlers)-1]
 		}
