@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -94,7 +95,7 @@ func (o *object) appendRequest(n int64) rest.Request {
 
 // newTableWithSnapshots creates a table whose main branch has the snapshots 1 to n.
 func (r *caseRun) newTableWithSnapshots(n int64) *object {
-	o := r.newTableInFormat(defaultFormat)
+	o := r.newTableInFormat(cmp.Or(r.format, defaultFormat))
 	for i := range n {
 		o.update(r.prepare(o.appendRequest(i + 1)))
 	}
@@ -140,8 +141,11 @@ func defineCommits(k rest.Kind, commits ...[]commitCase) (cases []definition) {
 		if c.isInvalid() || strings.HasPrefix(c.source, tableSpec) {
 			level = should
 		}
-		cases = append(cases, newCase(commitOperation(k)+"/"+cmp.Or(c.id, c.covers), cmp.Or(c.level, level), c.source, c.title,
-			func(r *caseRun) { c.run(r, c.prepare(r, k)) }).covering(c.covers))
+		d := newCase(commitOperation(k)+"/"+cmp.Or(c.id, c.covers), cmp.Or(c.level, level), c.source, c.title,
+			func(r *caseRun) { c.run(r, c.prepare(r, k)) }).covering(c.covers)
+		// Cases without a type of update or requirement test the protocol, unless they have snapshots.
+		d.inAllFormats = k == rest.Tables && c.format == 0 && !c.isInvalid() && d.Level != quality && (c.covers != "" || c.snapshots > 0)
+		cases = append(cases, d)
 	}
 	return cases
 }
@@ -155,9 +159,8 @@ func (c commitCase) prepare(r *caseRun, k rest.Kind) (o *object) {
 	default:
 		o = r.newObject(k)
 	}
-	usesColumns := strings.Contains(c.before+c.updates, `"fields"`)
-	if usesColumns && k == rest.Tables && findMismatch("", parse(`{"fields":[`+columns+`]}`), o.metadata["current-schema"]) != "" {
-		r.skipf("the case needs the column IDs 1 to 3, but the server assigns others")
+	if k == rest.Tables && strings.Contains(c.before+c.updates, `"fields"`) {
+		r.requireColumnIDs(o)
 	}
 	switch q := o.commitRequest("", c.before); {
 	case c.before == "":
@@ -169,8 +172,20 @@ func (c commitCase) prepare(r *caseRun, k rest.Kind) (o *object) {
 	return o
 }
 
+func (r *caseRun) requireColumnIDs(o *object) {
+	if findMismatch("", parse(`{"fields":[`+columns+`]}`), o.metadata["current-schema"]) != "" {
+		r.skipf("the case needs the column IDs 1 to 3, but the server assigns others")
+	}
+}
+
+// lastSequenceNumber matches a member of patterns that format 1 lacks.
+var lastSequenceNumber = regexp.MustCompile(`,"last-sequence-number":\d+`)
+
 func (c commitCase) run(r *caseRun, o *object) {
 	q, want, gone := o.commitRequest(c.requirements, c.updates), o.expand(c.want), o.expand(c.gone)
+	if r.format == 1 {
+		want = lastSequenceNumber.ReplaceAllString(want, "")
+	}
 	contains := func(pattern string) bool { return findMismatch("", parse(pattern), o.metadata) == "" }
 	switch {
 	case c.isInvalid():
@@ -179,10 +194,8 @@ func (c commitCase) run(r *caseRun, o *object) {
 		r.refuse(q, *c.refusal, o)
 	case gone != "" && !contains(gone):
 		r.skipf("the case needs metadata with %s, which the server does not keep", gone)
-	case c.feature == "" && strings.Contains(c.updates, "add-snapshot"):
-		r.expectApplied(o, r.commitSnapshot(q), want)
 	default:
-		r.expectApplied(o, r.tryFeature(c.feature, q), want)
+		r.expectApplied(o, r.sendValid(c.feature, q), want)
 		if gone != "" && contains(gone) {
 			r.failf("the commit succeeds, but the metadata still has %s", gone)
 		}

@@ -110,6 +110,11 @@ func (r *caseRun) missingOperations() []string {
 	return r.routes.missing
 }
 
+// refusesWholly reports whether a response has the error type that the spec shows for an operation that the server lacks.
+func refusesWholly(got rest.Response) bool {
+	return cmp.Or(got.Field("error", "type"), got.Field("type")) == "UnsupportedOperationException"
+}
+
 func (p *routeProbe) probe(s *runner.Session) {
 	send := func(q rest.Request) rest.Response {
 		got := s.Send(q, rest.SendOptions{})
@@ -134,6 +139,7 @@ func (p *routeProbe) probe(s *runner.Session) {
 			q.Body = members{}
 		}
 		if got := send(q); got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented ||
+			got.Status == http.StatusNotAcceptable && !slices.Contains(mayBeUnsupported, op.ID) && refusesWholly(got) ||
 			isDistinct && op.Method != http.MethodHead && isLikeUnknownPath(got) {
 			p.missing, p.calls = append(p.missing, op.ID), append(p.calls, s.Calls[len(s.Calls)-1])
 		}

@@ -128,11 +128,15 @@ func createTableCases() (cases []definition) {
 		if strings.HasPrefix(c.source, tableSpec) {
 			level = should
 		}
-		cases = append(cases, newCase("createTable/"+c.id, level, c.source, c.title, c.run))
+		d := newCase("createTable/"+c.id, level, c.source, c.title, c.run)
+		// Without properties, the server chooses the format.
+		d.inAllFormats = c.format == 0 && c.want != "" && c.id != "no-properties"
+		cases = append(cases, d)
 	}
 	for format := 1; format <= 3; format++ {
 		cases = append(cases, newCase(fmt.Sprint("createTable/format-", format), should, metadataSource,
-			fmt.Sprintf("a table in format %d has the required members", format), func(r *caseRun) { r.testRequiredMembers(format) }))
+			fmt.Sprintf("a table in format %d has the required members", format),
+			func(r *caseRun) { r.expectRequiredMembers(r.load(r.newTableInFormat(format)), format) }))
 	}
 	return append(cases,
 		newCase("createTable/field-ids", should, partitioningSource, "partitions, order and identifiers keep their columns under new IDs", testFieldIDs),
@@ -172,7 +176,7 @@ func formatMember(format int) string {
 // so the case is skipped if the server refuses or ignores it.
 func (r *caseRun) newTableInFormat(format int) *object {
 	o := r.newName(rest.Tables)
-	if format == defaultFormat {
+	if format == defaultFormat || format == r.format {
 		r.create(o)
 	} else {
 		o.update(r.tryFeature(fmt.Sprint("format ", format), o.createRequest(formatMember(format))))
@@ -183,7 +187,7 @@ func (r *caseRun) newTableInFormat(format int) *object {
 	return o
 }
 
-func (r *caseRun) testRequiredMembers(format int) {
+func (r *caseRun) expectRequiredMembers(metadata members, format int) {
 	required := "table-uuid location last-updated-ms last-column-id"
 	if format >= 2 {
 		required += " last-sequence-number schemas current-schema-id partition-specs default-spec-id last-partition-id sort-orders default-sort-order-id"
@@ -191,7 +195,6 @@ func (r *caseRun) testRequiredMembers(format int) {
 	if format >= 3 {
 		required += " next-row-id"
 	}
-	metadata := r.load(r.newTableInFormat(format))
 	for name := range strings.FieldsSeq(required) {
 		if metadata[name] == nil {
 			r.failf("/metadata/%s is missing, but format %d requires it", name, format)

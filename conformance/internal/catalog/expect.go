@@ -21,6 +21,8 @@ type caseRun struct {
 	minorProblem error
 	// contenders is the number of requests that the server has processed in each race.
 	contenders []int
+	// format is the format version of all new tables, or 0 if the case chooses it.
+	format int
 }
 
 // end sets the result of the case, unless the case has ended before or err is nil.
@@ -46,11 +48,27 @@ func (r *caseRun) supports(operation string) bool { return r.RequireAdvertised(o
 // mayBeUnsupported contains the operations for which the spec declares 406.
 var mayBeUnsupported = []string{"createNamespace", "updateProperties", "planTableScan", "renameTable", "renameView"}
 
+// coreOperations contains the operations without which a catalog is of no use. All others are optional.
+var coreOperations = []string{
+	"getConfig", "listNamespaces", "loadNamespaceMetadata", "listTables", "createTable", "loadTable", "updateTable", "dropTable",
+}
+
+// skipUnsupported skips the case if the server states that it does not support a valid use of an optional operation.
+func (r *caseRun) skipUnsupported(q rest.Request, got rest.Response) {
+	if id := q.Operation().ID; isUnsupported(got) && !slices.Contains(coreOperations, id) {
+		r.skipf("the server does not support this use of %s (%d)", id, got.Status)
+	}
+}
+
+func isUnsupported(got rest.Response) bool {
+	return got.Status == http.StatusNotAcceptable || got.Status == http.StatusNotImplemented
+}
+
 // send sends a request. It ends the case if the server lacks the operation, or if the response allows no judgment.
 func (r *caseRun) send(q rest.Request) rest.Response {
 	op := q.Operation()
 	r.end(r.RequireAdvertised(op.ID))
-	got := r.Send(q, rest.SendOptions{})
+	got := r.Send(r.inFormat(q), rest.SendOptions{})
 	switch {
 	case got.Status == http.StatusNotAcceptable && slices.Contains(mayBeUnsupported, op.ID):
 		r.skipf("the server does not support this use of %s (406)", op.ID)
@@ -74,7 +92,7 @@ func (r *caseRun) skipMissing(operation string) {
 // prepare sends a request that is not under test. If it fails, the case is inconclusive.
 func (r *caseRun) prepare(q rest.Request) rest.Response {
 	got := r.send(q)
-	if !got.OK() {
+	if r.skipUnsupported(q, got); !got.OK() {
 		r.end(fmt.Errorf("the case needs %s, which fails: %v", q.Operation().ID, got))
 	}
 	return got
@@ -84,7 +102,7 @@ func (r *caseRun) prepare(q rest.Request) rest.Response {
 func (r *caseRun) succeed(q rest.Request) rest.Response { return r.expectSuccess(q, r.send(q)) }
 
 func (r *caseRun) expectSuccess(q rest.Request, got rest.Response) rest.Response {
-	if got.Status == http.StatusForbidden {
+	if r.skipUnsupported(q, got); got.Status == http.StatusForbidden {
 		r.end(fmt.Errorf("the principal may not call %s: %v", q.Operation().ID, got))
 	} else if !got.OK() {
 		r.end(runner.RefusedRequest.Failf("%s fails: %v", q.Operation().ID, got).With(q.Operation().ID))
@@ -104,6 +122,14 @@ func (r *caseRun) tryFeature(feature string, q rest.Request) rest.Response {
 		r.end(runner.FailAt(quality, "the server need not support %s, but should then respond with 4xx: %v", feature, got))
 	}
 	return r.expectSuccess(q, got)
+}
+
+// sendValid is like tryFeature, but allows for a server that reads the manifest lists of new snapshots.
+func (r *caseRun) sendValid(feature string, q rest.Request) rest.Response {
+	if feature == "" && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")) {
+		return r.commitSnapshot(q)
+	}
+	return r.tryFeature(feature, q)
 }
 
 // refusal is an error response that the spec documents.
@@ -143,6 +169,8 @@ func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
 	}
 	errorType := cmp.Or(got.Field("error", "type"), got.Field("type"))
 	switch {
+	case got.Status == http.StatusNotImplemented && change == "" && !slices.Contains(coreOperations, operation):
+		r.skipUnsupported(q, got)
 	case got.Status == http.StatusForbidden:
 		r.skipf("the server responds with 403, which it may do before any other check")
 	case change != "":
@@ -181,16 +209,20 @@ func (r *caseRun) expectNoChange(got rest.Response, change string) {
 	}
 }
 
-// expectContent fails the case unless a JSON value contains the pattern. The label names the value in the finding.
-func (r *caseRun) expectContent(label string, value any, pattern string) {
+// expectContent fails the case unless a JSON value contains the pattern, which is JSON text or a value for findMismatch.
+// The label names the value in the finding.
+func (r *caseRun) expectContent(label string, value, pattern any) {
 	r.expectPattern(runner.WrongData, label, value, pattern)
 }
 
-func (r *caseRun) expectPattern(harm runner.Harm, label string, value any, pattern string) {
+func (r *caseRun) expectPattern(harm runner.Harm, label string, value, pattern any) {
 	if r.Err != nil || pattern == "" {
 		return
 	}
-	if d := findMismatch("", parse(pattern), value); d != "" {
+	if text, isText := pattern.(string); isText {
+		pattern = parse(text)
+	}
+	if d := findMismatch("", pattern, value); d != "" {
 		r.end(harm.Failf("%s: %s", label, d).With(strings.Fields(d)[0]))
 	}
 }

@@ -61,6 +61,22 @@ func asInt(value any) int64 {
 	return n
 }
 
+// sameSpelling removes the differences between two spellings of a type: the space in decimal(9, 2), and default parameters.
+var sameSpelling = strings.NewReplacer("(OGC:CRS84)", "", "(OGC:CRS84, spherical)", "", "(OGC:CRS84,spherical)", "", ", ", ",")
+
+// Parts of patterns that JSON text cannot express.
+type (
+	// exactList matches a list with these elements in this order, and no others. A missing list counts as empty.
+	exactList []any
+	// exactSet is like exactList, but in any order.
+	exactSet []any
+	// ifPresent matches the value, or a missing member.
+	ifPresent struct{ value any }
+)
+
+// MarshalJSON shows the value in findings.
+func (p ifPresent) MarshalJSON() ([]byte, error) { return json.Marshal(p.value) }
+
 // findMismatch describes the first part of a pattern that a JSON value lacks, or returns "". The value can have more
 // members and more elements, in any order. In the pattern, null means that the member is missing or null.
 func findMismatch(pointer string, pattern, value any) string {
@@ -71,6 +87,24 @@ func findMismatch(pointer string, pattern, value any) string {
 				return d
 			}
 		}
+	case ifPresent:
+		if value != nil {
+			return findMismatch(pointer, want.value, value)
+		}
+	case exactSet:
+		if len(want) != len(asList(value)) {
+			return fmt.Sprintf("%s has %d elements; want %s", pointer, len(asList(value)), show(append([]any{}, want...)))
+		}
+		return findMismatch(pointer, []any(want), value)
+	case exactList:
+		if len(want) != len(asList(value)) {
+			return fmt.Sprintf("%s is %s; want %s", pointer, show(value), show(want))
+		}
+		for i, element := range want {
+			if d := findMismatch(fmt.Sprint(pointer, "/", i), element, asList(value)[i]); d != "" {
+				return d
+			}
+		}
 	case []any:
 		for _, element := range want {
 			if !slices.ContainsFunc(asList(value), func(v any) bool { return findMismatch("", element, v) == "" }) {
@@ -78,8 +112,7 @@ func findMismatch(pointer string, pattern, value any) string {
 			}
 		}
 	default:
-		// Servers write the type decimal(9,2) with or without a space.
-		if strings.ReplaceAll(encode(value), ", ", ",") != strings.ReplaceAll(encode(want), ", ", ",") {
+		if sameSpelling.Replace(encode(value)) != sameSpelling.Replace(encode(want)) {
 			return fmt.Sprintf("%s is %s; want %s", pointer, show(value), show(want))
 		}
 	}

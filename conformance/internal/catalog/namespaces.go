@@ -153,7 +153,7 @@ func (r *caseRun) loadProperties(namespace string) members {
 	return asObject(bodyOf(r.prepare(get(rest.NamespacePath(namespace))))["properties"])
 }
 
-func (r *caseRun) expectProperties(namespace, pattern string) {
+func (r *caseRun) expectProperties(namespace string, pattern any) {
 	r.expectContent("the properties of the loaded namespace", r.loadProperties(namespace), pattern)
 }
 

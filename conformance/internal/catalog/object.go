@@ -27,6 +27,7 @@ type object struct {
 	// first and metadata are the metadata in the first and in the last response that update has read.
 	first, metadata members
 	file            string // the last metadata-location
+	response        []byte // the last body that update has read
 }
 
 func get(path string) rest.Request { return rest.Request{Method: http.MethodGet, Path: path} }
@@ -103,9 +104,9 @@ func (o *object) registerRequest(file string) rest.Request {
 
 // commitBody returns a commit. The arguments are elements of JSON arrays, with the variables of expand.
 func (o *object) commitBody(requirements, updates string) members {
-	return members{
-		"identifier": o.identifier(), "requirements": parse(o.expand("[" + requirements + "]")), "updates": parse(o.expand("[" + updates + "]")),
-	}
+	parsed := parse(o.expand("[" + updates + "]"))
+	o.adaptSnapshots(asList(parsed))
+	return members{"identifier": o.identifier(), "requirements": parse(o.expand("[" + requirements + "]")), "updates": parsed}
 }
 
 func (o *object) commitRequest(requirements, updates string) rest.Request {
@@ -152,7 +153,7 @@ func (o *object) update(got rest.Response) members {
 	if o.first == nil {
 		o.first = m
 	}
-	o.metadata, o.file = m, got.Field("metadata-location")
+	o.metadata, o.file, o.response = m, got.Field("metadata-location"), got.Body
 	return m
 }
 
@@ -181,16 +182,17 @@ func (r *caseRun) newObject(k rest.Kind) *object { return r.create(r.newName(k))
 func (r *caseRun) load(o *object) members { return o.update(r.succeed(get(o.path()))) }
 
 // expectStored fails the case unless the object exists, and its metadata contains the pattern.
-func (r *caseRun) expectStored(o *object, pattern string) {
+func (r *caseRun) expectStored(o *object, pattern any) {
 	got := r.send(get(o.path()))
 	if got.Status == http.StatusNotFound {
 		r.lostf("the %s %q is gone: %v", o.kind, o.name, got)
 	}
 	r.expectPattern(runner.LostData, "the metadata of the loaded "+string(o.kind), o.update(r.expectSuccess(get(o.path()), got)), pattern)
+	r.expectFormat(o)
 }
 
 // expectApplied fails the case unless both the response and the stored metadata contain the pattern.
-func (r *caseRun) expectApplied(o *object, got rest.Response, pattern string) {
+func (r *caseRun) expectApplied(o *object, got rest.Response, pattern any) {
 	returned := o.update(got)
 	r.expectStored(o, pattern) // first, because this failure is worse
 	r.expectContent("the metadata in the response", returned, pattern)

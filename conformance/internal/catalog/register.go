@@ -25,6 +25,7 @@ func (r *caseRun) register(k rest.Kind) registration {
 		g.source = r.create(g.source.sibling(k, "kept"))
 		g.response = r.send(g.target.registerRequest(g.source.file))
 	}
+	r.skipUnsupported(g.target.registerRequest(g.source.file), g.response)
 	if k == rest.Views && g.response.Refused() { // dropView may delete the file
 		r.skipf("the server accepts neither the file of a dropped view nor the file of an existing view")
 	}
@@ -99,6 +100,12 @@ var fileCases = []definition{
 	newCase("dropTable/purge", must, "", "a drop with purge removes the table, or is refused", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		r.tryFeature("purges", withQuery(o.dropRequest(), rest.Purge))
+		r.expectAbsent(o.path(), "after its drop")
+	}),
+	// OpenAPI allows only true and false.
+	newCase("dropTable/capital-false", quality, "", "purgeRequested=False is accepted, as PyIceberg sends it", func(r *caseRun) {
+		o := r.newObject(rest.Tables)
+		r.succeed(withQuery(o.dropRequest(), "purgeRequested=False"))
 		r.expectAbsent(o.path(), "after its drop")
 	}),
 	newCase("unregisterTable/unregister", must, "", "the response has the last commit, and later commits fail", func(r *caseRun) {

@@ -25,11 +25,22 @@ var loadSpec = sync.OnceValues(func() (*speccheck.Spec, error) { return specchec
 // responseLog collects the violations of the spec's schemas during a run.
 type responseLog struct {
 	mu         sync.Mutex
-	operations map[string]*operationLog // by operationId
+	operations map[string]*operationLog // by operationId, or by the kind of object for invariants
 }
 
 // operationLog contains an example for each violation of an operation, by the text of the violation.
-type operationLog struct{ serious, minor map[string]example }
+type operationLog struct {
+	serious, minor map[string]example
+	places         map[string]bool // of the invariants that have an example
+}
+
+// entry returns the log with a name, which it creates if necessary. The caller holds the lock.
+func (l *responseLog) entry(name string) *operationLog {
+	if l.operations[name] == nil {
+		l.operations[name] = &operationLog{map[string]example{}, map[string]example{}, map[string]bool{}}
+	}
+	return l.operations[name]
+}
 
 // example is a call whose response violates a schema at a place.
 type example struct {
@@ -44,19 +55,18 @@ func (l *responseLog) check(call rest.Call) {
 	if err != nil || op == nil || got.Err != nil || got.IsThrottled() { // a gateway has its own format
 		return
 	}
+	l.checkInvariants(call)
 	violations := declared.CheckResponse(op.ID, got.Status, got.Header, got.Body)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.operations[op.ID] == nil {
-		l.operations[op.ID] = &operationLog{map[string]example{}, map[string]example{}}
-	}
+	log := l.entry(op.ID)
 	for _, v := range violations {
-		examples := l.operations[op.ID].serious
+		examples := log.serious
 		switch v.Severity {
 		case speccheck.Tolerated:
 			continue
 		case speccheck.Minor:
-			examples = l.operations[op.ID].minor
+			examples = log.minor
 		}
 		examples[rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue)] = example{call, v.Place}
 	}
@@ -66,15 +76,15 @@ func schemaCases() (cases []definition) {
 	for _, op := range generated.Operations {
 		if Untested[op.ID] == "" {
 			cases = append(cases, newCase(op.ID+"/"+SchemaCase, must, "", "all responses match the spec's schemas",
-				func(r *caseRun) { r.testSchema(op.ID) }))
+				func(r *caseRun) { r.reportLog(must, op.ID, op.ID) }))
 		}
 	}
-	return cases
+	return append(cases, invariantCases()...)
 }
 
-// testSchema reports the violations of an operation. To get responses, it runs the cases of the operation that were
-// not selected.
-func (r *caseRun) testSchema(operation string) {
+// reportLog reports the violations in the log with a name. To get responses, it runs the cases of the operation that
+// were not selected, but not their many copies and variants.
+func (r *caseRun) reportLog(level runner.Level, operation, name string) {
 	if _, err := loadSpec(); err != nil {
 		r.end(err)
 		return
@@ -84,17 +94,17 @@ func (r *caseRun) testSchema(operation string) {
 		return
 	}
 	for i, d := range definitions() {
-		if _, started := r.started.Load(d.Description); d.Operation == operation && !started && r.Ctx.Err() == nil {
+		if _, started := r.started.Load(d.Description); d.Operation == operation && !started && !d.isDerived && r.Ctx.Err() == nil {
 			r.WithChild(strconv.Itoa(i), func(child *runner.Session) { _ = d.runIn(child, r.sharedState) })
 		}
 	}
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()
-	switch log := r.log.operations[operation]; {
+	switch log := r.log.operations[name]; {
 	case log == nil:
 		r.skipf("the run has no response of the operation")
 	case len(log.serious) > 0:
-		r.reportViolations(must, log.serious)
+		r.reportViolations(level, log.serious)
 	case len(log.minor) > 0:
 		r.reportViolations(quality, log.minor)
 	}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -13,6 +14,7 @@ var stagedCases = []definition{
 	newCase("createTable/staged", must, "", "a staged table has metadata, but does not exist", func(r *caseRun) {
 		o := r.newName(rest.Tables)
 		r.expectContent("the metadata in the response", o.update(r.succeed(o.stageRequest())), hasColumns)
+		r.expectFormat(o)
 		r.expectAbsent(o.path(), "although it is only staged")
 	}),
 	// A server may also find the conflict only at the commit.
@@ -40,6 +42,19 @@ var stagedCases = []definition{
 	newCase("updateTable/staged-snapshot", must, "", "one commit creates a staged table and its first snapshot", func(r *caseRun) {
 		o := r.stage(r.newTableWithSnapshots(1).sibling(rest.Tables, "two"))
 		r.expectApplied(o, r.succeed(o.stagedCommit(appendSnapshot(1))), isAtSnapshot(1))
+	}),
+	newCase("updateTable/staged-layout", must, "", "a staged table keeps its partitions and its order, and accepts later commits", func(r *caseRun) {
+		o := r.newName(rest.Tables)
+		staging := o.createRequest(fullTable + `,"stage-create":true`)
+		o.update(r.prepare(staging))
+		q := o.stagedCommit("")
+		for _, update := range asList(asObject(q.Body)["updates"]) {
+			if part := selectedParts[fmt.Sprint(asObject(update)["action"])]; o.metadata[part[1]] != nil {
+				asObject(update)[part[0]] = o.metadata[part[1]]
+			}
+		}
+		r.expectCreated(o, staging, r.succeed(q))
+		r.commit("", o, appendSnapshot(1))
 	}),
 }
 

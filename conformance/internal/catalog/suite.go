@@ -15,6 +15,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/conformance/internal/sequence"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/spec"
 )
 
 // Documents in the sources of cases. A source without one of them is a part of the REST spec.
@@ -40,6 +41,10 @@ var Untested = map[string]string{
 type definition struct {
 	runner.Description
 	run func(*caseRun)
+	// inAllFormats is true if the case also runs for tables in formats 1 and 3.
+	inAllFormats bool
+	// isDerived is true for the copy of a case in another format, and for the variants of a request.
+	isDerived bool
 }
 
 // newCase returns the case with the name OPERATION/CASE. The source is a part of the operation such as "response 404",
@@ -54,7 +59,7 @@ func newCase(name string, level runner.Level, source, title string, run func(*ca
 	case !strings.HasPrefix(source, tableSpec) && !strings.HasPrefix(source, viewSpec):
 		source = restSpec + source
 	}
-	return definition{runner.Description{Operation: operation, ID: id, Title: title, Level: level, Source: source}, run}
+	return definition{Description: runner.Description{Operation: operation, ID: id, Title: title, Level: level, Source: source}, run: run}
 }
 
 // definitions returns all cases except the schema cases, in the order of the spec's operations.
@@ -66,7 +71,12 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 		requirementCases(), updateCases(), transactionCases, scanCases,
 		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, repeatCases,
 		reuseCases(rest.Tables), reuseCases(rest.Views), neighbourCases, evolutionCases(),
+		decoyCases, upgradeCases(), columnCases(),
 	)
+	for _, d := range slices.Concat(inOtherFormats(all), variantCases(spec.Document())) {
+		d.isDerived = true
+		all = append(all, d)
+	}
 	for _, op := range generated.Operations {
 		for _, d := range all {
 			if d.Operation == op.ID {
@@ -89,6 +99,7 @@ func Descriptions() []runner.Description {
 // sharedState is the state that the cases of one run share.
 type sharedState struct {
 	started sync.Map // the runner.Description of each case that has started
+	formats sync.Map // each format version that the server is known to support
 	log     responseLog
 	routes  routeProbe
 }
@@ -99,7 +110,7 @@ func Cases() []runner.Case {
 	shared := &sharedState{log: responseLog{operations: map[string]*operationLog{}}}
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
-			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: d.ID == SchemaCase,
+			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: d.ID == SchemaCase || d.ID == invariantCase,
 			Alone: d.Operation == "listNamespaces" && d.ID == "long-list", // other cases would move entries between its pages
 			Run:   func(s *runner.Session) error { return d.runIn(s, shared) },
 		})

@@ -72,7 +72,7 @@ func setNumbered(n int) string {
 }
 
 func (r *caseRun) newTablePair() (a, b *object) {
-	a = r.newTableInFormat(defaultFormat)
+	a = r.newTableWithSnapshots(0)
 	return a, r.create(a.sibling(rest.Tables, "two"))
 }
 

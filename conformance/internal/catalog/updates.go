@@ -8,9 +8,13 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
+func tableUpdates() []commitCase {
+	return slices.Concat(commonUpdates(must), schemaUpdates, layoutUpdates, snapshotUpdates, statisticsUpdates, formatUpdates)
+}
+
 func updateCases() []definition {
 	cases := slices.Concat(
-		defineCommits(rest.Tables, commonUpdates(must), schemaUpdates, layoutUpdates, snapshotUpdates, statisticsUpdates, formatUpdates),
+		defineCommits(rest.Tables, tableUpdates()),
 		defineCommits(rest.Views, commonUpdates(should), viewUpdates))
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		operation := commitOperation(k)

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptrace"
 	"path"
@@ -70,9 +71,10 @@ func (s *Client) WithOwnConnections() *Client {
 type Request struct {
 	Method, Path, Query string // the path without /v1 and the prefix
 	Body                any
-	NoPrefix            bool   // the operation has no prefix in its path
-	IfNoneMatch         string // an ETag; optional
-	UnitSeparator       bool   // keep %1F between the levels of a namespace, even if the server advertises another separator
+	NoPrefix            bool        // the operation has no prefix in its path
+	IfNoneMatch         string      // an ETag; optional
+	Header              http.Header // further headers; optional
+	UnitSeparator       bool        // keep %1F between the levels of a namespace, even if the server advertises another separator
 }
 
 // IsRead reports whether the method is GET or HEAD.
@@ -223,6 +225,7 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, t
 	for name, values := range s.Target.Header {
 		httpRequest.Header[http.CanonicalHeaderKey(name)] = values
 	}
+	maps.Copy(httpRequest.Header, r.Header)
 	httpRequest.Header.Set("Accept", "application/json")
 	if r.Body != nil {
 		httpRequest.Header.Set("Content-Type", "application/json")

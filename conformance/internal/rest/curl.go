@@ -142,6 +142,9 @@ func (c Call) curl() string {
 	for _, key := range c.Options.Keys {
 		words = append(words, "-H", timeOfKey.ReplaceAllLiteralString(quote(generated.KeyHeader+": "+key), `'`+generated.KeyHeader+`: '"$KEY_TIME"'-7`))
 	}
+	for _, name := range slices.Sorted(maps.Keys(q.Header)) {
+		words = append(words, "-H", quote(name+": "+q.Header.Get(name)))
+	}
 	if q.Body != nil {
 		body := quote(s.MaskCredentials(MaskSettings(string(q.EncodedBody()))))
 		words = append(words, "-H 'Content-Type: application/json' -d", timestampMember.ReplaceAllLiteralString(body, `"timestamp-ms":'"$NOW"'`))

@@ -44,11 +44,16 @@ func runCatalog(t *testing.T, url string, options conformance.Options) *conforma
 	return report
 }
 
-// failingCases returns the names of the cases that must find the fault.
-func (f catalogFault) failingCases() (names []string) {
+var formatPrefix = regexp.MustCompile(`/v[13]-`)
+
+// failingCases returns the names of the cases that must find the fault. The copy of a case in another format must
+// find the same faults, but runs only for the first of them, unless the fault names it.
+func (f catalogFault) failingCases(covered []string) (names []string) {
 	pattern := regexp.MustCompile("^(" + f.fails + ")$")
 	for _, c := range conformance.CatalogCases() {
-		if name := c.Operation + "/" + c.ID; pattern.MatchString(name) {
+		name := c.Operation + "/" + c.ID
+		original := formatPrefix.ReplaceAllString(name, "/")
+		if pattern.MatchString(original) && (name == original || !slices.Contains(covered, name)) || pattern.MatchString(name) && !pattern.MatchString(original) {
 			names = append(names, name)
 		}
 	}
@@ -64,7 +69,7 @@ func TestCatalogFaults(t *testing.T) {
 		covered = append(covered, fault.fails)
 	}
 	for _, fault := range catalogFaults() {
-		only := fault.failingCases()
+		only := fault.failingCases(covered)
 		covered = append(covered, only...)
 		t.Run(fault.name, func(t *testing.T) {
 			if len(only) == 0 {

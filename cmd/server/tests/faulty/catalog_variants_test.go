@@ -1,0 +1,91 @@
+package faulty
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+// variantFaults concern valid requests that are unusual: omitted members, limits of types, other formats and similar names.
+var variantFaults = []catalogFault{
+	// The suite names the objects of its variants variant1, variant2 and so on.
+	{"fails on each variant", `.*/(omit-.*|values(-.*)?|(v\d-)?all-(types|transforms|defaults))`, failOnVariants},
+	{"needs the schema ID of a snapshot", ".*/omit-.*add-snapshot-snapshot.schema-id", containing(`"add-snapshot"`, when(lacksSchemaID, respond(400)))},
+	{"needs the deprecated snapshot ID of statistics", ".*/omit-set-statistics-snapshot-id", containing(`"set-statistics","statistics"`, respond(422))},
+	{"knows only appends", "updateTable/values-add-snapshot", rewrite(`"operation":"\w+"`, `"operation":"append"`)},
+	{"removes snapshots by floating-point IDs", ".*/values-remove-snapshots", rewrite(`("snapshot-ids":\[\d{15})\d`, "${1}0")},
+	{"stores no characters of four bytes", "createNamespace/values|.*/values-set-properties", rewrite("🧊", "?")},
+	{"knows only the usual units", "reportMetrics/values-scan", containing(`"unit":"conform`, respond(400))},
+	{"refuses a commit without updates", "updateTable/values", containing(`"updates":\[\]`, respond(400))},
+	{"accepts only one access mechanism", "loadTable/values", when(func(c *call) bool {
+		return strings.Contains(c.Header.Get("X-Iceberg-Access-Delegation"), ",")
+	}, respond(400))},
+	{"refuses decimals without a scale", "(createTable|updateTable)/all-types", containing(`decimal\(38,0\)`, respond(400))},
+	{"has no void transform", "createTable/all-transforms", rewrite(`"void"`, `"identity"`)},
+	{"loses default values that are zero", "createTable/all-defaults", rewrite(`,"write-default":0`, "")},
+	{"refuses purgeRequested=False", ".*/capital-false", when(func(c *call) bool { return strings.HasSuffix(c.URL.RawQuery, "False") }, respond(400))},
+
+	{"ignores upgrades", `.*/upgrade-\d-to-\d.*`, ignore("upgrade-format-version")},
+	{"loses the tags in an upgrade", `.*/upgrade-1-to-2`, containing(`"upgrade-format-version"`, rewrite(`\]\}$`, `,{"action":"remove-snapshot-ref","ref-name":"v1"}]}`))},
+	{"refuses an upgrade to the current format", `.*/upgrade-to-same`, containing(`"upgrade-format-version"`, respond(400))},
+	{"creates staged tables in format 2", `.*/v1-(assert-create-met|staged-snapshot)`, rewrite(`"format-version":1`, `"format-version":2`)},
+	{"loses the order of a staged table", `.*/staged-layout`, containing("assert-create", rewrite(`"desc"`, `"asc"`))},
+
+	{"has a last column ID below its columns", "loadTable/invariants", rewriteResponse(`"last-column-id":3`, `"last-column-id":2`)},
+	{"has a view without its current version", "loadView/invariants", rewriteResponse(`"current-version-id":1`, `"current-version-id":9`)},
+	{"lets _ in a namespace match any character", "(list|drop).*/similar-parents", on("list.*|dropNamespace", editRequest(func(c *call) {
+		c.URL.Path, c.URL.RawQuery = strings.Replace(c.URL.Path, "a_b", "axb", 1), strings.Replace(c.URL.RawQuery, "a_b", "axb", 1)
+	}))},
+}
+
+// failOnVariants responds with 500 to the request under test, for each object of a variant.
+func failOnVariants(c *call) *response {
+	request := c.URL.RequestURI() + c.text
+	switch {
+	case c.operation == "createTable" || c.operation == "createView":
+		// Other cases prepare their variants with the usual request.
+		if !strings.Contains(request, "variant") || isUsualCreation(c) {
+			return nil
+		}
+	case c.operation == "updateProperties":
+		if c.text == `{"removals":["conform.old"],"updates":{"conform.new":"1"}}` {
+			return nil
+		}
+	case strings.HasPrefix(c.operation, "list"):
+		if query := c.URL.Query(); query.Get("pageSize") == "2" && query.Has("pageToken") {
+			return nil
+		}
+	case !strings.Contains(request, "variant"):
+		return nil
+	}
+	return respond(500)(c)
+}
+
+func isUsualCreation(c *call) bool {
+	schema := object(c.body["schema"])
+	return len(list(schema["fields"])) == 3 && schema["schema-id"] != nil
+}
+
+func lacksSchemaID(c *call) bool {
+	return object(object(list(c.body["updates"])[0])["snapshot"])["schema-id"] == nil
+}
+
+// A server that states that it lacks an optional operation fails no case of that operation.
+func TestRefusedOperationsAreSkipped(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	for status, b := range map[int]behaviour{
+		406: func(*call) *response { return errorResponse(406, "UnsupportedOperationException", "Not supported") },
+		// This server checks the request first, so only a valid request shows that it lacks the operation.
+		501: when(func(c *call) bool { return len(c.body) > 0 }, respond(501)),
+	} {
+		url := startCatalog(t, catalog, on("createView|commitTransaction|registerTable", b))
+		only := []string{"createView/create", "createView/missing-namespace", "loadView/load", "commitTransaction/two-tables", "registerTable/*"}
+		for _, r := range runCatalog(t, url, conformance.Options{Only: only, Keep: true}).Results {
+			if r.Status != conformance.Skipped && r.Case != "schema" {
+				t.Errorf("with %d, %s/%s: %s: %s", status, r.Operation, r.Case, r.Status, r.Finding)
+			}
+		}
+	}
+}

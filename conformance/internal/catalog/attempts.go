@@ -1,0 +1,134 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// trial is one of several valid inputs that a case tests.
+type trial[T any] struct {
+	input T
+	// name is for findings and baselines.
+	name string
+	// refusable is true if a server may refuse the input.
+	refusable bool
+}
+
+// attempt is the result of a part of a case.
+type attempt struct {
+	runner.Result
+	err   error
+	calls []rest.Call
+}
+
+// try runs a part of the case, and returns its problem instead of ending the case.
+func (r *caseRun) try(part func()) attempt {
+	earlier := slices.Clone(r.Calls)
+	part()
+	a := attempt{Result: runner.NewResult(should, r.Err), err: r.Err, calls: r.Calls}
+	r.Err, r.Calls = nil, earlier
+	return a
+}
+
+// endWith ends the case with the requests of an attempt, so that the report repeats only these.
+func (r *caseRun) endWith(a attempt, err error) {
+	r.Calls = a.calls
+	r.end(err)
+}
+
+// isRefusal reports whether the server has responded with 4xx, or has stated that it lacks a feature.
+func (a attempt) isRefusal() bool {
+	isClientError := func(symptom string) bool { return strings.HasPrefix(symptom, "4") || symptom == "501" }
+	return a.Status == runner.Skipped || a.Harm == runner.RefusedRequest && slices.ContainsFunc(a.Symptoms, isClientError)
+}
+
+// testGroups tests each group of inputs with one call of test, to save requests. If a group has a problem, it calls
+// test without inputs to make sure that they are the cause, and then with each input alone. Only these results count.
+func testGroups[T any](r *caseRun, groups [][]trial[T], test func(inputs []T)) {
+	if r.Err != nil {
+		return
+	}
+	run := func(trials ...trial[T]) attempt {
+		var inputs []T
+		for _, t := range trials {
+			inputs = append(inputs, t.input)
+		}
+		return r.try(func() { test(inputs) })
+	}
+	var results trialResults
+	hasControl := false
+	for _, group := range groups {
+		together := run(group...)
+		if together.err == nil {
+			results.passed += len(group)
+			continue
+		}
+		if !hasControl {
+			if control := run(); control.err != nil {
+				r.endWith(control, control.err)
+				return
+			}
+			hasControl = true
+		}
+		for _, t := range group {
+			alone := together
+			if len(group) > 1 {
+				alone = run(t)
+			}
+			results.add(t.name, t.refusable, alone)
+		}
+	}
+	results.conclude(r)
+}
+
+// trialResults collects the results of single inputs.
+type trialResults struct {
+	passed          int
+	refused, failed []string // the names of inputs
+	// worst is the failure with the highest level and the worst harm. It is the first one in failed.
+	worst, inconclusive attempt
+}
+
+func (t *trialResults) add(name string, refusable bool, a attempt) {
+	if refusable && a.Harm == runner.RefusedRequest {
+		a.Level = quality // the server may refuse the input, but should then respond with 4xx
+	}
+	switch {
+	case a.err == nil:
+		t.passed++
+	case a.Status == runner.Skipped, refusable && a.isRefusal():
+		t.refused = append(t.refused, name)
+	case a.Status != runner.Fail:
+		t.inconclusive = a
+	case a.Level.Rank() > t.worst.Level.Rank(), a.Level == t.worst.Level && a.Harm.Rank() > t.worst.Harm.Rank():
+		t.worst, t.failed = a, slices.Insert(t.failed, 0, name)
+	default:
+		t.failed = append(t.failed, name)
+	}
+}
+
+func (t *trialResults) conclude(r *caseRun) {
+	refused := rest.Truncate(strings.Join(t.refused, ", "), maxValue)
+	switch {
+	case t.inconclusive.err != nil && t.worst.Level != should:
+		r.endWith(t.inconclusive, t.inconclusive.err)
+	case t.failed != nil:
+		finding := fmt.Sprintf("%s: %s", t.failed[0], t.worst.Finding)
+		if len(t.failed) > 1 {
+			finding += ". Also wrong: " + rest.Truncate(strings.Join(t.failed[1:], ", "), maxValue)
+		}
+		outcome := t.worst.Harm.Failf("%s", finding).With(t.failed...)
+		if t.worst.Level == quality {
+			outcome.At(quality)
+		}
+		r.endWith(t.worst, outcome)
+	case t.passed == 0:
+		r.skipf("the server does not support %s", refused)
+	case t.refused != nil:
+		r.end(runner.Passf("the server does not support %s, which the spec allows", refused))
+	}
+}

@@ -1,0 +1,83 @@
+package catalog
+
+import (
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// similarEndings are the ends of names that a server confuses if it compares names with SQL's LIKE, by their
+// beginning, or without regard to case.
+var similarEndings = []string{"a_b", "axb", "a_b2", "a", "A_B", "a%"}
+
+var decoyCases = []definition{
+	newCase("listNamespaces/similar-parents", must, "", "the list has no children of a namespace with a similar name", func(r *caseRun) {
+		parents := r.newSimilarNamespaces()
+		var children []string
+		for i, parent := range parents {
+			children = append(children, r.newChild(parent, "n"+string(rune('a'+i))))
+		}
+		for i, parent := range parents {
+			r.expectOnly(listChildren(parent), children[i])
+		}
+	}),
+	newCase("listTables/similar-parents", must, "", "the list has no tables of a namespace with a similar name",
+		func(r *caseRun) { r.testSimilarParents(rest.Tables) }),
+	newCase("listViews/similar-parents", must, "", "the list has no views of a namespace with a similar name",
+		func(r *caseRun) { r.testSimilarParents(rest.Views) }),
+	newCase("dropNamespace/similar-parents", must, "", "a drop is not affected by namespaces with similar names, and spares them", func(r *caseRun) {
+		names := r.newSimilarNamespaces()
+		o := r.create(&object{kind: rest.Tables, namespace: names[1], name: "one"})
+		for i, name := range names {
+			if r.succeed(get(rest.NamespacePath(name))); i != 1 {
+				r.succeed(rest.DeleteRequest(rest.NamespacePath(name)))
+				r.expectAbsent(rest.NamespacePath(name), "after its drop")
+			}
+		}
+		r.expectStored(o, o.identity())
+	}),
+}
+
+// newSimilarNamespaces creates namespaces with similarEndings, and returns the names that the server accepts.
+func (r *caseRun) newSimilarNamespaces() (names []string) {
+	start := r.NewNamespaceName()
+	for i, ending := range similarEndings {
+		name := start + ending
+		if i < 2 { // these names are ordinary
+			r.prepare(rest.CreateNamespaceRequest(r.TrackNamespace(name), nil))
+		} else if r.Err != nil || !r.tryNamespace(name) {
+			continue
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+// tryNamespace creates a namespace with an unusual name, and reports whether the server has accepted it.
+func (r *caseRun) tryNamespace(name string) bool {
+	if r.try(func() { r.requireAddressable("such names", get(rest.NamespacePath(name))) }).Status != runner.Pass {
+		return false
+	}
+	return r.send(rest.CreateNamespaceRequest(r.TrackNamespace(name), nil)).OK()
+}
+
+func (r *caseRun) testSimilarParents(k rest.Kind) {
+	var objects []*object
+	for i, namespace := range r.newSimilarNamespaces() {
+		o := &object{kind: k, namespace: namespace, name: "n" + string(rune('a'+i))}
+		if i < 2 {
+			r.create(o)
+		} else if !r.send(o.createRequest("")).OK() { // the name may be unfit for a folder
+			continue
+		}
+		objects = append(objects, o)
+	}
+	for _, o := range objects {
+		r.expectOnly(o.listRequest(), o.fullName())
+	}
+}
+
+// expectOnly fails the case unless a list has only one name, both with and without pages.
+func (r *caseRun) expectOnly(list rest.Request, name string) {
+	r.expectNames("the list", r.listAll(list), name)
+	r.expectPages(addQuery(list, "pageSize=1&pageToken="), name)
+}

@@ -1,0 +1,184 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// This file computes from a request what the server must return afterwards, so that a variant needs no expectation of its own.
+
+var (
+	// assignedIDs are the members for which a server may choose another value than the client.
+	assignedIDs = []string{"schema-id", "spec-id", "order-id", "version-id"}
+	// columnIDs are the members that a server may also change when it creates a table or view.
+	columnIDs = []string{"id", "element-id", "key-id", "value-id", "source-id", "field-id"}
+)
+
+// echo returns the pattern for a value that was stored unchanged, apart from the ignored members.
+func echo(value any, ignored ...string) any {
+	if list, ok := value.([]any); ok {
+		pattern := exactList{}
+		for _, element := range list {
+			pattern = append(pattern, echo(element, ignored...))
+		}
+		return pattern
+	}
+	if asObject(value) == nil {
+		return value
+	}
+	pattern := members{}
+	for name, child := range asObject(value) {
+		switch {
+		case slices.Contains(ignored, name):
+		case name == "identifier-field-ids" && slices.Contains(ignored, "id"):
+			pattern[name] = slices.Repeat(exactList{members{}}, len(asList(child))) // only their number is known
+		case name == "parent-snapshot-id", name == "doc" && child == "": // a server may keep no history
+			pattern[name] = ifPresent{child}
+		default:
+			pattern[name] = echo(child, ignored...)
+		}
+	}
+	return pattern
+}
+
+// ownProperties returns the properties that the suite has invented. A server may interpret and remove others.
+func ownProperties(properties any) members {
+	own := members{}
+	for key, value := range asObject(properties) {
+		if strings.HasPrefix(key, "conform.") {
+			own[key] = value
+		}
+	}
+	return own
+}
+
+// changedProperties returns the pattern for properties after a change.
+func changedProperties(before, updates, removals any) members {
+	pattern := ownProperties(before)
+	maps.Copy(pattern, ownProperties(updates))
+	for _, key := range asStrings(removals) {
+		pattern[key] = nil
+	}
+	return pattern
+}
+
+// creationEffect returns the pattern for the metadata of a table or view after the request that creates it.
+func creationEffect(body members) members {
+	pattern := members{"properties": ownProperties(body["properties"])}
+	for sent, stored := range map[string]string{
+		"schema": "current-schema", "partition-spec": "default-spec", "write-order": "default-sort-order", "view-version": "current-version",
+	} {
+		if body[sent] != nil {
+			pattern[stored] = echo(body[sent], slices.Concat(assignedIDs, columnIDs, []string{"timestamp-ms"})...)
+		}
+	}
+	return pattern
+}
+
+// selectedParts contains, for each update that adds a part, its member and the part's name in object.metadata. Their
+// commits must also select the new part.
+var selectedParts = map[string][2]string{
+	"add-schema": {"schema", "current-schema"}, "add-spec": {"spec", "default-spec"},
+	"add-sort-order": {"sort-order", "default-sort-order"}, "add-view-version": {"view-version", "current-version"},
+}
+
+// addedElements contains, for each update that adds an element to a list of the metadata, its member and the list.
+var addedElements = map[string][2]string{
+	"add-snapshot": {"snapshot", "snapshots"}, "set-statistics": {"statistics", "statistics"},
+	"set-partition-statistics": {"partition-statistics", "partition-statistics"}, "add-encryption-key": {"encryption-key", "encryption-keys"},
+}
+
+// removedElements contains, for each update that removes elements from a list of the metadata, its member with the
+// IDs, the list, and the member with the ID of an element.
+var removedElements = map[string][3]string{
+	"remove-snapshots":            {"snapshot-ids", "snapshots", "snapshot-id"},
+	"remove-schemas":              {"schema-ids", "schemas", "schema-id"},
+	"remove-partition-specs":      {"spec-ids", "partition-specs", "spec-id"},
+	"remove-statistics":           {"snapshot-id", "statistics", "snapshot-id"},
+	"remove-partition-statistics": {"snapshot-id", "partition-statistics", "snapshot-id"},
+	"remove-encryption-key":       {"key-id", "encryption-keys", "key-id"},
+}
+
+// commitEffect returns the pattern for metadata after a commit.
+func commitEffect(before, commit members) members {
+	pattern := members{"properties": ownProperties(before["properties"])}
+	refs := members{}
+	for _, element := range asList(commit["updates"]) {
+		update := asObject(element)
+		action := fmt.Sprint(update["action"])
+		if names, ok := selectedParts[action]; ok {
+			pattern[names[1]] = echo(update[names[0]], append([]string{"timestamp-ms"}, assignedIDs...)...)
+		}
+		if names, ok := addedElements[action]; ok {
+			pattern[names[1]] = []any{echo(update[names[0]])}
+		}
+		if names, ok := removedElements[action]; ok {
+			pattern[names[1]] = remainingElements(asList(before[names[1]]), names[2], update[names[0]])
+		}
+		switch name := fmt.Sprint(update["ref-name"]); action {
+		case "add-snapshot":
+			addSnapshotEffect(pattern, asObject(update["snapshot"]))
+		case "upgrade-format-version":
+			pattern["format-version"] = update["format-version"]
+		case "set-properties", "remove-properties":
+			pattern["properties"] = changedProperties(pattern["properties"], update["updates"], update["removals"])
+		case "remove-snapshot-ref":
+			refs[name] = nil
+		case "set-snapshot-ref":
+			if name == "main" { // a server without branches may omit refs
+				pattern["current-snapshot-id"] = update["snapshot-id"]
+			} else {
+				refs[name] = echo(update, "action", "ref-name")
+			}
+		}
+	}
+	pattern["refs"] = refs
+	return pattern
+}
+
+func addSnapshotEffect(pattern, snapshot members) {
+	stored := asObject(asList(pattern["snapshots"])[0])
+	if asInt(snapshot["sequence-number"]) > 0 {
+		pattern["last-sequence-number"] = snapshot["sequence-number"]
+	} else {
+		delete(stored, "sequence-number") // format 1 does not store it
+	}
+	if snapshot["first-row-id"] != nil {
+		pattern["next-row-id"] = asInt(snapshot["first-row-id"]) + asInt(snapshot["added-rows"])
+	}
+}
+
+// remainingElements returns the pattern for a list without the elements that have the ID, or one of a list of IDs.
+func remainingElements(list []any, idMember string, ids any) (pattern exactSet) {
+	for _, element := range list {
+		id := asObject(element)[idMember]
+		isID := func(other any) bool { return encode(other) == encode(id) }
+		if !isID(ids) && !slices.ContainsFunc(asList(ids), isID) {
+			pattern = append(pattern, members{idMember: id})
+		}
+	}
+	return pattern
+}
+
+// expectCommitted fails the case unless each update of a successful commit is in effect.
+func (r *caseRun) expectCommitted(o *object, q rest.Request, got rest.Response) {
+	before, exists := o.response, o.file != ""
+	if r.expectApplied(o, got, commitEffect(o.metadata, asObject(q.Body))); exists {
+		r.expectValidChange(before, q, got)
+	}
+}
+
+// expectCreated fails the case unless a new table or view has everything that its request has stated.
+func (r *caseRun) expectCreated(o *object, q rest.Request, got rest.Response) {
+	r.expectApplied(o, got, creationEffect(asObject(q.Body)))
+}
+
+// commit sends a valid commit and checks its effect. The feature is as for tryFeature.
+func (r *caseRun) commit(feature string, o *object, updates ...string) {
+	q := o.commitRequest("", join(updates...))
+	r.expectCommitted(o, q, r.sendValid(feature, q))
+}

@@ -1,0 +1,177 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// formatDependent contains the further cases that depend on the format version, besides the valid commits and creations.
+var formatDependent = strings.Fields(`createTable/field-ids createTable/nested-layout createTable/nested-identifier createTable/staged
+	updateTable/assert-create-met updateTable/staged-snapshot updateTable/staged-layout updateTable/expire-tagged loadTable/snapshots-refs
+	commitTransaction/two-namespaces registerTable/register registerTable/commit-afterwards renameTable/commit-afterwards`)
+
+// inOtherFormats returns a copy for format 1 and a copy for format 3 of each case that depends on the format version.
+func inOtherFormats(all []definition) (cases []definition) {
+	for _, format := range []int{1, 3} {
+		for _, d := range all {
+			if !d.inAllFormats && !slices.Contains(formatDependent, d.Operation+"/"+d.ID) {
+				continue
+			}
+			run := d.run
+			d.ID, d.Title = fmt.Sprintf("v%d-%s", format, d.ID), fmt.Sprintf("in format %d: %s", format, d.Title)
+			d.run = func(r *caseRun) {
+				r.useFormat(format)
+				run(r)
+			}
+			cases = append(cases, d)
+		}
+	}
+	return cases
+}
+
+// useFormat makes the case create its tables in a format, unless the format is 0. It skips the case if the server lacks the format.
+func (r *caseRun) useFormat(format int) {
+	if format == 0 || format == defaultFormat {
+		return
+	}
+	if _, isKnown := r.formats.Load(format); !isKnown {
+		var o *object
+		switch probe := r.try(func() { o = r.newTableInFormat(format) }); {
+		case probe.Level == quality:
+			r.skipf("the server does not support format %d; see createTable/format-%[1]d", format)
+		case probe.err != nil:
+			r.endWith(probe, probe.err)
+		case o.metadata["current-schema"] == nil || o.metadata["default-spec"] == nil:
+			r.skipf("the case needs the lists of schemas and partition specs, which are optional in format 1")
+		default:
+			r.formats.Store(format, true)
+		}
+	}
+	r.format = format
+}
+
+// inFormat makes a request for a new table ask for the format of the case. It returns other requests unchanged.
+func (r *caseRun) inFormat(q rest.Request) rest.Request {
+	if properties := asObject(asObject(q.Body)["properties"]); r.format != 0 && properties["format-version"] != nil {
+		properties["format-version"] = fmt.Sprint(r.format)
+	}
+	return q
+}
+
+// expectFormat fails the case if a table lacks the format of the case, which the server is known to support.
+func (r *caseRun) expectFormat(o *object) {
+	if r.format != 0 && o.kind == rest.Tables {
+		r.expectContent("the metadata of the table", o.metadata, members{"format-version": r.format})
+	}
+}
+
+// adaptSnapshots gives new snapshots the members that the format of the table requires, and removes those that it lacks.
+func (o *object) adaptSnapshots(updates []any) {
+	const rows = 10
+	format, nextRow := asInt(o.metadata["format-version"]), asInt(o.metadata["next-row-id"])
+	for _, update := range updates {
+		if upgrade := asObject(update)["format-version"]; upgrade != nil {
+			format = asInt(upgrade)
+		}
+		switch snapshot := asObject(asObject(update)["snapshot"]); {
+		case snapshot == nil:
+		case format == 1 && asInt(snapshot["sequence-number"]) > 0:
+			delete(snapshot, "sequence-number")
+		case format >= 3 && snapshot["first-row-id"] == nil:
+			snapshot["first-row-id"], snapshot["added-rows"] = parse(fmt.Sprint(nextRow)), parse(fmt.Sprint(rows))
+			nextRow += rows
+		}
+	}
+}
+
+func upgradeTo(format int) string {
+	return fmt.Sprintf(`{"action":"upgrade-format-version","format-version":%d}`, format)
+}
+
+const upgradeSource = "schema UpgradeFormatVersionUpdate"
+
+func upgradeCases() (cases []definition) {
+	for _, formats := range [][2]int{{1, 2}, {2, 3}, {1, 3}} {
+		from, to := formats[0], formats[1]
+		name, title := fmt.Sprintf("updateTable/upgrade-%d-to-%d", from, to), fmt.Sprintf("an upgrade from format %d to %d", from, to)
+		cases = append(cases,
+			newCase(name, should, upgradeSource, title+" keeps the history, and later commits work",
+				func(r *caseRun) { r.testUpgrade(from, to) }).covering("upgrade-format-version"),
+			newCase(name+"-with-append", should, upgradeSource, title+" and an append work in one commit", func(r *caseRun) {
+				r.tryUpgrade(r.newTableInFormat(from), to)
+				o := r.newTableInFormat(from)
+				o.update(r.prepare(o.appendRequest(1)))
+				r.commit("", o, upgradeTo(to), o.nextAppend(2))
+			}).covering("upgrade-format-version"))
+	}
+	same := newCase("updateTable/upgrade-to-same", should, upgradeSource, "an upgrade to the current format is accepted", func(r *caseRun) {
+		o := r.newObject(rest.Tables)
+		r.commit("", o, upgradeTo(int(asInt(o.metadata["format-version"]))), setProperty)
+	})
+	same.inAllFormats = true
+	return append(cases, same)
+}
+
+// tryUpgrade upgrades a table without snapshots. It skips the case if the server refuses format 3.
+func (r *caseRun) tryUpgrade(o *object, format int) {
+	if format > defaultFormat {
+		r.commit(fmt.Sprint("upgrades to format ", format), o, upgradeTo(format))
+	}
+}
+
+// nextAppend returns the updates that add a snapshot after the snapshot id-1, with the next sequence number of the table.
+func (o *object) nextAppend(id int64) string {
+	return join(addSnapshot(id, id-1, asInt(o.metadata["last-sequence-number"])+1), setMain(id))
+}
+
+// keptByUpgrade contains the members of metadata that an upgrade must not change.
+var keptByUpgrade = strings.Fields(`table-uuid location last-column-id schemas current-schema-id partition-specs default-spec-id
+	last-partition-id sort-orders default-sort-order-id snapshots current-snapshot-id snapshot-log refs statistics last-sequence-number`)
+
+func (r *caseRun) testUpgrade(from, to int) {
+	r.tryUpgrade(r.newTableInFormat(from), to)
+	o := r.newTableInFormat(from)
+	r.requireColumnIDs(o)
+	for _, updates := range []string{appendSnapshot(1), join(evolveSchema, evolveSpec, evolveOrder), appendSnapshot(2)} {
+		o.update(r.prepare(o.commitRequest("", updates)))
+	}
+	r.send(o.commitRequest("", setRef("v1", "tag", 2))) // tags and statistics are optional
+	r.send(o.commitRequest("", setStatistics))
+	kept, before := members{}, r.load(o)
+	for _, name := range keptByUpgrade {
+		if before[name] != nil {
+			kept[name] = withoutDefaults(before[name])
+		}
+	}
+	r.commit("", o, upgradeTo(to))
+	r.expectStored(o, kept)
+	r.expectRequiredMembers(o.metadata, to)
+	r.commit("", o, o.nextAppend(3))
+	r.commit("", o, `{"action":"add-spec","spec":{"spec-id":2,"fields":[{"field-id":1001,"source-id":2,"name":"text","transform":"identity"}]}}`, useLastSpec)
+	r.commit("", o, o.nextAppend(4))
+	r.commit("", o, removeFirst)
+}
+
+// withoutDefaults returns a pattern for a JSON value, in which the members that only some formats have may be missing.
+func withoutDefaults(value any) any {
+	if list, ok := value.([]any); ok {
+		var pattern []any
+		for _, element := range list {
+			pattern = append(pattern, withoutDefaults(element))
+		}
+		return pattern
+	}
+	if asObject(value) == nil {
+		return value
+	}
+	pattern := members{}
+	for name, child := range asObject(value) {
+		if child != nil && (name != "sequence-number" || asInt(child) != 0) {
+			pattern[name] = withoutDefaults(child)
+		}
+	}
+	return pattern
+}

@@ -1,0 +1,252 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// samples returns the requests that get variants. Of several samples with the same operation, ID and type of update, only
+// the first one counts. So the samples with many optional members come first, and the other commit cases follow.
+func samples() []sample {
+	return slices.Concat(
+		namespaceSamples, creationSamples(), objectSamples(rest.Tables), objectSamples(rest.Views), readerSamples,
+		commitSamples(rest.Tables, fullTableCommits()), commitSamples(rest.Views, fullViewCommits),
+		commitSamples(rest.Tables, slices.Concat(tableUpdates(), refRequirements())), commitSamples(rest.Views, commonUpdates(should)))
+}
+
+const (
+	fullColumn = `{"id":4,"name":"added","type":"date","required":false,"doc":"a comment"}`
+	fullSchema = `{"type":"struct","schema-id":1,"identifier-field-ids":[1],"fields":[` + columns + `,` + fullColumn + `]}`
+	addFull    = `{"action":"add-schema","last-column-id":4,"schema":` + fullSchema + `}`
+	addBranch  = `{"action":"set-snapshot-ref","ref-name":"audit",` + retention + `}`
+	addTag     = `{"action":"set-snapshot-ref","ref-name":"v1","type":"tag","snapshot-id":1,"max-ref-age-ms":86400000}`
+)
+
+func fullTableCommits() []commitCase {
+	fullStatistics := strings.NewReplacer(`"fields":[1]`, `"fields":[1],"properties":{"ndv":"1"}`, `:100,`, `:8589934592,`).Replace(setStatistics)
+	// PyIceberg sends the sequence number 0 in format 1.
+	inFormat1 := join(strings.Replace(addSnapshot(2, 1, 0), `"summary"`, `"sequence-number":0,"summary"`, 1), setMain(2))
+	return []commitCase{
+		{covers: "add-schema", updates: join(addFull, useLastSchema)},
+		{covers: "add-spec", updates: evolveSpec},
+		{id: "v1-add-spec", covers: "add-spec", format: 1, updates: evolveSpec},
+		{covers: "add-sort-order", updates: evolveOrder},
+		{covers: "add-snapshot", snapshots: 1, updates: appendSnapshot(2)},
+		{id: "v1-add-snapshot", covers: "add-snapshot", format: 1, snapshots: 1, updates: inFormat1},
+		{id: "v3-add-snapshot", covers: "add-snapshot", format: 3, snapshots: 1, updates: appendSnapshot(2)},
+		{covers: "set-snapshot-ref", feature: "branches with retention settings", snapshots: 1, updates: addBranch},
+		{id: "tag", covers: "set-snapshot-ref", feature: "tags with retention settings", snapshots: 1, updates: addTag},
+		{covers: "set-statistics", feature: "statistics", snapshots: 1, updates: fullStatistics},
+		{
+			covers: "add-encryption-key", feature: "encryption keys", format: 3, before: addKey,
+			updates: strings.Replace(addKey, `"key-id":"k"`, `"key-id":"inner","encrypted-by-id":"k","properties":{"conform":"1"}`, 1),
+		},
+		{
+			covers: "assert-ref-snapshot-id", feature: otherRefs, snapshots: 1, before: setRef("v1", "tag", 1),
+			requirements: `{"type":"assert-ref-snapshot-id","ref":"v1","snapshot-id":1}`, updates: setProperty,
+		},
+		{covers: "remove-properties", before: setProperty, updates: `{"action":"remove-properties","removals":["conform.new"]}`},
+		{requirements: assertUUID(rest.Tables, "${table-uuid}"), updates: setProperty},
+	}
+}
+
+var fullViewCommits = []commitCase{
+	{covers: "add-view-version", updates: replaceVersion(-1, sparkSQL)},
+	{covers: "add-schema", updates: strings.Replace(replaceVersion(-1, sparkSQL), addSchema(columns, newColumn), addFull, 1)},
+	{covers: "remove-properties", before: setProperty, updates: `{"action":"remove-properties","removals":["conform.new"]}`},
+	{requirements: assertUUID(rest.Views, "${view-uuid}"), updates: setProperty},
+}
+
+// commitSamples converts commits to samples. Of the commits of other cases, which have a title, it takes the valid ones.
+func commitSamples(k rest.Kind, commits []commitCase) (converted []sample) {
+	for _, c := range commits {
+		s := sample{
+			id: c.id, covers: c.covers, kind: k, format: c.format, feature: c.feature, check: (*caseRun).expectCommitted,
+			request: func(o *object) rest.Request { return o.commitRequest(c.requirements, c.updates) },
+			setUp: func(r *caseRun, o *object) {
+				if createTarget(r, o); k == rest.Tables && strings.Contains(c.updates, `"fields"`) {
+					r.requireColumnIDs(o)
+				}
+			},
+		}
+		if c.title != "" {
+			if s.id = ""; c.isInvalid() || c.refusal != nil {
+				continue
+			}
+		}
+		for n := range c.snapshots {
+			s.before = append(s.before, appendSnapshot(n+1))
+		}
+		if c.before != "" {
+			s.before = append(s.before, c.before)
+		}
+		converted = append(converted, s)
+	}
+	return converted
+}
+
+func createTarget(r *caseRun, o *object) { r.create(o) }
+
+// ownNamespace returns the name of a namespace that belongs only to o.
+func (o *object) ownNamespace() string { return o.namespace + "_" + o.name }
+
+var namespaceSamples = []sample{
+	{
+		kind: rest.Tables, feature: namespaceProperties,
+		setUp: func(r *caseRun, o *object) { r.TrackNamespace(o.ownNamespace()) },
+		request: func(o *object) rest.Request {
+			return rest.CreateNamespaceRequest(o.ownNamespace(), map[string]string{"conform.old": "1"})
+		},
+		check: func(r *caseRun, o *object, q rest.Request, got rest.Response) {
+			want := ownProperties(asObject(q.Body)["properties"])
+			if want["conform.old"] != nil && asObject(bodyOf(got)["properties"])["conform.old"] == nil {
+				r.skipf("the server does not store %s", namespaceProperties)
+			}
+			r.expectProperties(o.ownNamespace(), want)
+		},
+	},
+	{
+		kind:  rest.Tables,
+		setUp: func(r *caseRun, o *object) { o.namespace = r.newNamespaceWithProperties() },
+		request: func(o *object) rest.Request {
+			return propertiesRequest(o.namespace, `{"removals":["conform.old"],"updates":{"conform.new":"1"}}`)
+		},
+		check: func(r *caseRun, o *object, q rest.Request, _ rest.Response) {
+			body := asObject(q.Body)
+			r.expectProperties(o.namespace, changedProperties(members{"conform.old": "1", "conform.kept": "1"}, body["updates"], body["removals"]))
+		},
+	},
+	{
+		kind: rest.Tables,
+		setUp: func(r *caseRun, o *object) {
+			o.namespace = r.newNamespace()
+			r.newChild(o.namespace, "a")
+			r.newChild(o.namespace, "b")
+		},
+		request: func(o *object) rest.Request { return addQuery(listChildren(o.namespace), "pageSize=2&pageToken=") },
+		check: func(r *caseRun, o *object, q rest.Request, _ rest.Response) {
+			r.expectPages(q, o.namespace+".a", o.namespace+".b")
+		},
+	},
+}
+
+// expectPages fails the case unless the pages of a list have the names. The request may ask for the first page.
+func (r *caseRun) expectPages(list rest.Request, want ...string) {
+	parameters := strings.Split(list.Query, "&")
+	first := ""
+	if i := slices.Index(parameters, "pageToken="); i >= 0 {
+		first, parameters = "pageToken=", slices.Delete(parameters, i, i+1)
+	}
+	r.expectNames("the sum of the pages", slices.Concat(r.listPages(withQuery(list, strings.Join(parameters, "&")), first)...), want...)
+}
+
+// fullTable contains the members of a request for a table with partitions and a sort order.
+var fullTable = `"schema":` + strings.Replace(fullSchema, `"schema-id":1`, `"schema-id":0`, 1) +
+	`,"partition-spec":` + partitionSpec(0, 1, "bucket[16]") + `,"write-order":` + sortOrder(2)
+
+func creationSamples() []sample {
+	all := []sample{
+		{kind: rest.Tables, request: func(o *object) rest.Request { return o.createRequest(fullTable) }, check: (*caseRun).expectCreated},
+		{
+			kind: rest.Views, check: (*caseRun).expectCreated,
+			request: func(o *object) rest.Request {
+				return o.createRequest(o.expand(schemaMember(join(columns, fullColumn)) + `,"view-version":` + viewVersion(1, 0, sparkSQL)))
+			},
+		},
+		{
+			id: "staged", kind: rest.Tables, omissionsOnly: true,
+			request: func(o *object) rest.Request { return o.createRequest(fullTable + `,"stage-create":true`) },
+			check: func(r *caseRun, o *object, q rest.Request, got rest.Response) {
+				r.expectContent("the metadata in the response", o.update(got), creationEffect(asObject(q.Body)))
+			},
+		},
+	}
+	for _, action := range []string{"add-schema", "add-spec"} {
+		all = append(all, sample{
+			id: fmt.Sprint("staged-", action), covers: action, kind: rest.Tables, omissionsOnly: true, check: (*caseRun).expectCommitted,
+			setUp: func(r *caseRun, o *object) { r.stage(o) }, request: func(o *object) rest.Request { return o.stagedCommit("") },
+		})
+	}
+	return all
+}
+
+// objectSamples returns the samples that are the same for tables and views.
+func objectSamples(k rest.Kind) []sample {
+	return []sample{
+		{
+			kind: k, setUp: createTarget, request: func(o *object) rest.Request { return get(o.path()) },
+			check: func(r *caseRun, o *object, _ rest.Request, got rest.Response) {
+				want := o.identity()
+				r.expectContent("the metadata", o.update(got), want)
+			},
+		},
+		{
+			kind: k, setUp: createTarget, request: (*object).dropRequest,
+			check: func(r *caseRun, o *object, _ rest.Request, _ rest.Response) {
+				r.expectAbsent(o.path(), "after its drop")
+			},
+		},
+		{
+			kind: k,
+			setUp: func(r *caseRun, o *object) {
+				o.namespace = r.newNamespace()
+				r.create(r.create(o).sibling(k, "two"))
+			},
+			request: func(o *object) rest.Request { return withQuery(o.listRequest(), "pageSize=2&pageToken=") },
+			check: func(r *caseRun, o *object, q rest.Request, _ rest.Response) {
+				r.expectPages(q, o.fullName(), o.namespace+".two")
+			},
+		},
+		{
+			kind: k,
+			setUp: func(r *caseRun, o *object) {
+				source := r.newRegistrable(k)
+				o.namespace, o.metadata, o.file = source.namespace, source.metadata, source.file
+			},
+			request: func(o *object) rest.Request { return o.registerRequest(o.file) },
+			check:   func(r *caseRun, o *object, _ rest.Request, got rest.Response) { r.expectApplied(o, got, o.identity()) },
+		},
+	}
+}
+
+const (
+	textFilter = `{"type":"and","left":{"type":"eq","term":"text","value":"a"},"right":{"type":"not-null","term":"text"}}`
+	fullPlan   = `{"select":["id"],"filter":` + textFilter + `,"case-sensitive":true,"use-snapshot-schema":false,"stats-fields":["id"]}`
+)
+
+// readerSamples are the samples of transactions, plans, credentials and metrics.
+var readerSamples = []sample{
+	{
+		kind: rest.Tables, setUp: createTarget,
+		request: func(o *object) rest.Request {
+			return transaction(o.commitBody(assertUUID(rest.Tables, "${table-uuid}"), setProperty))
+		},
+		check: func(r *caseRun, o *object, q rest.Request, _ rest.Response) {
+			for _, change := range asList(asObject(q.Body)["table-changes"]) {
+				r.expectStored(o, commitEffect(o.metadata, asObject(change)))
+			}
+		},
+	},
+	{
+		kind: rest.Tables, feature: "plans for a table without snapshots", setUp: createTarget,
+		request: func(o *object) rest.Request { return post(o.path()+"/plan", parse(fullPlan)) },
+		check:   func(r *caseRun, _ *object, _ rest.Request, got rest.Response) { r.expectEmptyPlan(got) },
+	},
+	{
+		kind: rest.Tables, feature: "credentials for this storage", setUp: createTarget,
+		request: func(o *object) rest.Request { return get(o.path() + "/credentials") },
+	},
+	metricsSample("scan", strings.Replace(scanReport, `"filter":true`, `"filter":`+textFilter, 1)),
+	metricsSample("commit", commitReport),
+}
+
+func metricsSample(id, report string) sample {
+	report = strings.Replace(report, `"metrics"`, `"metadata":{"engine-name":"conform"},"metrics"`, 1)
+	return sample{
+		id: id, kind: rest.Tables, setUp: createTarget,
+		request: func(o *object) rest.Request { return post(o.path()+"/metrics", parse(report)) },
+	}
+}

@@ -1,0 +1,172 @@
+package catalog
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/variant"
+)
+
+// sample is a valid request, from which package variant derives further ones.
+type sample struct {
+	// id distinguishes the cases of several samples of one operation. Optional.
+	id string
+	// covers is the type of update or requirement whose members vary. If it is "", the other members and the parameters vary.
+	covers string
+	kind   rest.Kind
+	// format is the format version that the table needs. Optional.
+	format int
+	// feature is as for tryFeature. A server that accepts the sample has the feature, and must accept the variants.
+	feature string
+	// omissionsOnly is true if another sample varies the values of the same members.
+	omissionsOnly bool
+
+	// setUp prepares the request. The object has an unused name in an existing namespace. Optional.
+	setUp func(r *caseRun, o *object)
+	// before contains the updates of each further commit that prepares the request. Optional.
+	before []string
+	// request must have the same structure for each object, also for one without metadata.
+	request func(o *object) rest.Request
+	// check states the expectations after a successful request, which may be a variant. Optional.
+	check func(r *caseRun, o *object, q rest.Request, got rest.Response)
+}
+
+// variantCases returns the cases for the variants that a spec gives for the samples. Each member that can be omitted
+// has a case, and the other variants of a sample share one.
+func variantCases(document []byte) (cases []definition) {
+	declared, err := variant.Load(document)
+	if err != nil {
+		panic(err) // the spec is embedded
+	}
+	seen := map[string]bool{}
+	for _, s := range samples() {
+		q := s.request(s.placeholder())
+		operation, subject := q.Operation().ID, cmp.Or(s.id, s.covers)
+		if seen[operation+"/"+subject] {
+			continue
+		}
+		seen[operation+"/"+subject] = true
+		name := func(parts ...string) string {
+			return operation + "/" + strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "-")
+		}
+		var values []variant.Variant
+		for _, v := range declared.Derive(variant.Sample{Operation: operation, Format: cmp.Or(s.format, defaultFormat), Request: partsOf(q)}) {
+			switch {
+			case v.Subtype != s.covers:
+			case v.Omits():
+				cases = append(cases, newCase(name("omit", subject, v.Member), must, "", fmt.Sprintf("the optional %s can be omitted", v.Place),
+					func(r *caseRun) { s.test(r, []variant.Variant{v}) }).covering(s.covers))
+			case !s.omissionsOnly:
+				values = append(values, v)
+			}
+		}
+		if len(values) > 0 {
+			cases = append(cases, newCase(name("values", subject), should, "", "other valid values work for "+memberNames(values),
+				func(r *caseRun) { s.test(r, values) }).covering(s.covers))
+		}
+	}
+	return cases
+}
+
+func memberNames(variants []variant.Variant) string {
+	var names []string
+	for _, v := range variants {
+		names = append(names, v.Member)
+	}
+	return strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
+}
+
+// placeholder returns an object for which the request of the sample has its final structure.
+func (s sample) placeholder() *object {
+	staged := `{"format-version":%d,"last-column-id":3,"schemas":[{"type":"struct","schema-id":0,"fields":[` + columns + `]}]}`
+	return &object{kind: s.kind, namespace: "n", name: "n", metadata: asObject(parse(fmt.Sprintf(staged, cmp.Or(s.format, defaultFormat))))}
+}
+
+// test sends variants of the sample, each to a new table or view.
+func (s sample) test(r *caseRun, variants []variant.Variant) {
+	var groups [][]trial[variant.Variant]
+	for _, group := range variant.Combine(variants) {
+		var trials []trial[variant.Variant]
+		for _, v := range group {
+			trials = append(trials, trial[variant.Variant]{v, v.Member + " " + cmp.Or(v.Label, "omitted"), v.Refusable})
+		}
+		groups = append(groups, trials)
+	}
+	r.useFormat(s.format)
+	next := r.nameSupply(s.kind)
+	testGroups(r, groups, func(changes []variant.Variant) { s.send(r, next(len(changes) > 0), changes) })
+}
+
+// nameSupply returns a function that gives unused names in one new namespace. The name tells the reader of a report
+// whether the object is for a variant, or for the unchanged sample.
+func (r *caseRun) nameSupply(k rest.Kind) func(isVariant bool) *object {
+	first, n := r.newName(k), 0
+	return func(isVariant bool) *object {
+		if n++; isVariant {
+			return first.sibling(k, fmt.Sprint("variant", n))
+		}
+		return first.sibling(k, fmt.Sprint("sample", n))
+	}
+}
+
+// send prepares an object, sends the sample with the changes, and checks the effect.
+func (s sample) send(r *caseRun, o *object, changes []variant.Variant) {
+	feature := s.feature
+	if len(changes) > 0 {
+		feature = "" // testGroups tries the sample before it counts a refusal
+	}
+	if s.setUp != nil {
+		s.setUp(r, o)
+	}
+	for _, updates := range s.before {
+		q := o.commitRequest("", updates)
+		for _, v := range changes {
+			v.Relink(q.Body)
+		}
+		o.update(r.sendValid(feature, q))
+	}
+	q := s.request(o)
+	parts := partsOf(q)
+	for _, v := range changes {
+		v.Apply(parts)
+	}
+	q = withParts(q, parts)
+	if got := r.sendValid(feature, q); s.check != nil && r.Err == nil {
+		s.check(r, o, q, got)
+	}
+}
+
+// partsOf returns a copy of a request in the form of variant.Sample.Request.
+func partsOf(q rest.Request) members {
+	query := members{}
+	parameters, _ := url.ParseQuery(q.Query) // the samples have valid queries
+	for name := range parameters {
+		query[name] = parameters.Get(name)
+	}
+	return members{variant.Body: rest.DecodeJSON(q.EncodedBody()), variant.Query: query, variant.Header: members{}}
+}
+
+// withParts is the inverse of partsOf.
+func withParts(q rest.Request, parts members) rest.Request {
+	text := func(value any) string {
+		if list, ok := value.([]any); ok {
+			return strings.Join(asStrings(list), ",")
+		}
+		return fmt.Sprint(value)
+	}
+	q.Body, q.Query, q.Header = parts[variant.Body], "", http.Header{}
+	query := asObject(parts[variant.Query])
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		q = addQuery(q, name+"="+strings.ReplaceAll(rest.EscapeName(text(query[name])), "%2C", ","))
+	}
+	for name, value := range asObject(parts[variant.Header]) {
+		q.Header.Set(name, text(value))
+	}
+	return q
+}

@@ -1,0 +1,186 @@
+package variant
+
+import (
+	"encoding/json"
+	"math"
+	"slices"
+	"strings"
+)
+
+// rule limits the variants of members, because the schemas allow more than the text of the specifications.
+type rule struct {
+	// places are values of Variant.Place, separated by spaces. OPERATION:PLACE applies only to that operation.
+	places string
+	reason string
+
+	// neededFrom is the first format version in which the member must be present. In earlier ones, it keeps its value. Optional.
+	neededFrom int
+	// fixed means that the member keeps the value of the sample, and notAdded that a sample without it does not get it.
+	fixed, notAdded bool
+	// only replaces the values that the schema gives, and more adds to them.
+	only, more []value
+	// invalid contains the labels of values that are not sent, and refusable of those that a server may refuse. "*" means all.
+	invalid, refusable string
+	// links contains the names of the members that refer to the same thing, and so must change together.
+	links string
+}
+
+func (r rule) isNeeded(format int) bool { return r.neededFrom > 0 && format >= r.neededFrom }
+
+func hasLabel(labels, label string) bool {
+	return labels == "*" || slices.Contains(strings.Fields(labels), label)
+}
+
+func findRule(operation, place string) rule {
+	for _, name := range []string{operation + ":" + place, place} {
+		if i := slices.IndexFunc(rules, func(r rule) bool { return slices.Contains(strings.Fields(r.places), name) }); i >= 0 {
+			return rules[i]
+		}
+	}
+	return rule{}
+}
+
+func parse(text string) (value any) {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	if err := decoder.Decode(&value); err != nil {
+		panic(err) // the text is a constant of this file
+	}
+	return value
+}
+
+var rules = []rule{
+	// Members that identify an object, or that select what the request does.
+	{
+		places: "TableIdentifier.name TableIdentifier.namespace TableIdentifier.namespace[] CreateNamespaceRequest.namespace " +
+			"CreateNamespaceRequest.namespace[] CreateTableRequest.name CreateViewRequest.name RegisterTableRequest.name RegisterViewRequest.name",
+		fixed: true, reason: "a server may refuse unusual names, which the cases name-* test",
+	},
+	{places: "query.parent", neededFrom: 1, fixed: true, reason: "it selects the list"},
+	{places: "commitTransaction:CommitTableRequest.identifier", neededFrom: 1, reason: "each change of a transaction must name its table"},
+	{places: "CommitTransactionRequest.table-changes", refusable: "empty", reason: "the spec does not define a transaction without changes"},
+	{
+		places: "CreateTableRequest.location CreateViewRequest.location SetLocationUpdate.location RegisterTableRequest.metadata-location " +
+			"RegisterViewRequest.metadata-location Snapshot.manifest-list StatisticsFile.statistics-path PartitionStatisticsFile.statistics-path",
+		fixed: true, reason: "a location must be in the server's storage",
+	},
+	{places: "CreateTableRequest.stage-create", fixed: true, reason: "true creates no table; staged tables have their own samples"},
+	{places: "RegisterTableRequest.overwrite", refusable: "true", reason: "a server need not overwrite tables"},
+	{places: "query.purgeRequested", refusable: "true", reason: "a server need not purge tables"},
+	{places: "header.Idempotency-Key", fixed: true, reason: "the catalog suite sends no keys"},
+	{places: "header.If-None-Match", only: []value{{"unknown", `"conform"`}, {"weak", `W/"conform"`}}, reason: "HTTP defines the form of an ETag"},
+	{places: "header.X-Iceberg-Access-Delegation", invalid: "empty", reason: "a header without a value requests no mechanism"},
+	{places: "query.pageToken query.planId", fixed: true, reason: "only the server can issue a value"},
+	{
+		places: "query.referenced-by", only: []value{{"views", "conform\x1fouter,conform\x1finner"}}, refusable: "*",
+		reason: "the value is a list of views, which a server may look up",
+	},
+	{places: "ReportMetricsRequest.report-type SQLViewRepresentation.type", fixed: true, reason: "it selects the schema of the object"},
+
+	// Members that must match the state of the table or view.
+	{
+		places: "AssignUUIDUpdate.uuid AssertTableUUID.uuid AssertViewUUID.uuid AssertCurrentSchemaId.current-schema-id " +
+			"AssertLastAssignedFieldId.last-assigned-field-id AssertLastAssignedPartitionId.last-assigned-partition-id " +
+			"AssertDefaultSpecId.default-spec-id AssertDefaultSortOrderId.default-sort-order-id UpgradeFormatVersionUpdate.format-version " +
+			"SetCurrentSchemaUpdate.schema-id SetDefaultSpecUpdate.spec-id SetDefaultSortOrderUpdate.sort-order-id " +
+			"SetCurrentViewVersionUpdate.view-version-id RemoveSchemasUpdate.schema-ids[] RemovePartitionSpecsUpdate.spec-ids[] " +
+			"Snapshot.schema-id ViewVersion.schema-id Schema.identifier-field-ids[] PartitionField.source-id SortField.source-id " +
+			"BlobMetadata.fields[] BlobMetadata.sequence-number EncryptedKey.encrypted-by-id " +
+			"PlanTableScanRequest.select[] PlanTableScanRequest.stats-fields[] " +
+			"PlanTableScanRequest.snapshot-id PlanTableScanRequest.start-snapshot-id PlanTableScanRequest.end-snapshot-id",
+		fixed: true, reason: "it refers to something that must exist",
+	},
+	{
+		places: "Snapshot.snapshot-id Snapshot.parent-snapshot-id SnapshotReference.snapshot-id AssertRefSnapshotId.snapshot-id " +
+			"RemoveSnapshotsUpdate.snapshot-ids[] StatisticsFile.snapshot-id RemoveStatisticsUpdate.snapshot-id " +
+			"PartitionStatisticsFile.snapshot-id RemovePartitionStatisticsUpdate.snapshot-id",
+		links: "snapshot-id parent-snapshot-id snapshot-ids", notAdded: true, more: []value{{"negative", number(-beyondFloat)}}, refusable: "zero negative",
+		reason: "a snapshot ID is any long, but the table spec recommends positive ones",
+	},
+	{places: "SetStatisticsUpdate.snapshot-id BlobMetadata.snapshot-id", fixed: true, reason: "it changes with the snapshot ID of the statistics file"},
+	{
+		places: "SetSnapshotRefUpdate.ref-name RemoveSnapshotRefUpdate.ref-name AssertRefSnapshotId.ref", links: "ref-name ref",
+		reason: "requirements and updates name the same ref",
+	},
+	{places: "RemoveEncryptionKeyUpdate.key-id", links: "key-id", reason: "the key must exist"},
+	{
+		places: "RemovePropertiesUpdate.removals[] UpdateNamespacePropertiesRequest.removals[]", links: "removals updates",
+		only: []value{{"unicode", entries[0].key}, {"punctuation", entries[2].key}}, reason: "the property must exist, and servers reserve some keys",
+	},
+	{
+		places: "Snapshot.timestamp-ms ViewVersion.timestamp-ms", fixed: true,
+		reason: "the logs must be in the order of time, and Iceberg's library refuses times that are far apart",
+	},
+
+	// Schemas, partition specs and sort orders.
+	{
+		places: "Schema.schema-id PartitionSpec.spec-id SortOrder.order-id ViewVersion.version-id", only: []value{{"unused", number(42)}}, refusable: "*",
+		reason: "the server assigns the ID, and may insist on the next one",
+	},
+	{
+		places: "StructField.id", only: []value{{"max", number(math.MaxInt32 - 200)}}, refusable: "*", links: "id last-column-id",
+		reason: "the table spec reserves the 200 highest IDs, and a server may insist on the next one",
+	},
+	{
+		places: "AddSchemaUpdate.last-column-id ListType.element-id MapType.key-id MapType.value-id PartitionField.field-id", fixed: true,
+		reason: "it follows from the IDs that the table has assigned",
+	},
+	{
+		places: "StructField.type PartitionField.transform SortField.transform StructField.initial-default StructField.write-default", fixed: true,
+		reason: "the table spec lists the valid values for each type of column, which the cases types-*, transforms-* and defaults-* send",
+	},
+	{places: "updateTable:StructField.required", fixed: true, reason: "a new required column needs a default value"},
+	{places: "StructType.fields", invalid: "empty", reason: "partitions, sort orders and identifiers need their columns"},
+	{places: "SortOrder.fields", invalid: "empty", reason: "only the order with the ID 0 is unsorted"},
+
+	// Snapshots and refs.
+	{
+		places: "Snapshot.sequence-number", neededFrom: 2, notAdded: true, only: []value{{"large", number(beyondFloat)}}, refusable: "*",
+		reason: "formats 2 and 3 require a number above the last one, and a server may insist on the next one",
+	},
+	{places: "Snapshot.first-row-id", neededFrom: 3, fixed: true, reason: "format 3 requires the next row ID of the table"},
+	{places: "Snapshot.added-rows", neededFrom: 3, notAdded: true, invalid: "max", reason: "only format 3 has it, and adds it to the next row ID"},
+	{places: "SnapshotReference.type", fixed: true, reason: "a tag lacks members of a branch, so each type has its own sample"},
+	{places: "SnapshotReference.max-ref-age-ms", invalid: "zero", more: []value{{"one", number(1)}}, reason: "it must be positive"},
+	{
+		places: "SnapshotReference.max-snapshot-age-ms SnapshotReference.min-snapshots-to-keep", notAdded: true, invalid: "zero",
+		more: []value{{"one", number(1)}}, reason: "it must be positive, and only a branch has it",
+	},
+	{places: "StatisticsFile.file-size-in-bytes", invalid: "zero", reason: "a file is larger than its footer"},
+	{
+		places: "StatisticsFile.file-footer-size-in-bytes PartitionStatisticsFile.file-size-in-bytes", only: []value{{"large", number(1 << 32)}},
+		reason: "a footer is smaller than its file, and neither is empty",
+	},
+
+	// Views.
+	{places: "ViewVersion.representations", invalid: "empty", reason: "a version needs a definition"},
+	{places: "replaceView:SQLViewRepresentation.dialect", refusable: "*", reason: "a server may keep a view from losing a dialect"},
+	{places: "ViewVersion.default-catalog", invalid: "empty", reason: "the view spec expresses no catalog by a missing member"},
+	{
+		places: "SQLViewRepresentation.sql", reason: "it must be a SELECT statement",
+		only: []value{{"unicode", "select '" + unicodeText + "' -- \"a\" \\\n\t"}, {"long", "select '" + strings.Repeat("x", 5000) + "'"}},
+	},
+
+	// Scans.
+	{
+		places: "ScanReport.filter PlanTableScanRequest.filter", only: filters, refusable: "reference",
+		reason: "a predicate must fit the columns, and the form with references is newer than the released servers",
+	},
+	{
+		places: "ComparisonPredicate.term ComparisonPredicate.value ComparisonPredicate.left ComparisonPredicate.right UnaryPredicate.term " +
+			"UnaryPredicate.child", neededFrom: 1, fixed: true, reason: "a predicate needs its operands in exactly one of the two forms",
+	},
+	{places: "planTableScan:UnaryPredicate.type", invalid: "is-nan not-nan", reason: "only floating-point columns can be NaN"},
+	{places: "PlanTableScanRequest.select PlanTableScanRequest.min-rows-requested", refusable: "empty zero", reason: "the spec does not define a scan for nothing"},
+}
+
+// filters are predicates for a table with the columns id and text.
+var filters = []value{
+	{"true", true},
+	{"false", false},
+	{"deprecated-true", parse(`{"type":"true"}`)},
+	{"deprecated-false", parse(`{"type":"false"}`)},
+	{"set", parse(`{"type":"not","child":{"type":"in","term":"id","values":[1,9007199254740993]}}`)},
+	{"transform", parse(`{"type":"eq","term":{"type":"transform","transform":"bucket[16]","term":"id"},"value":1}`)},
+	{"reference", parse(`{"type":"eq","left":{"type":"reference","name":"id"},"right":1}`)},
+}

@@ -1,0 +1,110 @@
+package variant
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// value is a value to send. Its label is a part of findings and baselines, so it has no digits.
+type value struct {
+	label string
+	json  any
+}
+
+const (
+	// beyondFloat is the smallest integer that changes if a server reads it as a floating-point number.
+	beyondFloat = 1<<53 + 1
+	// unicodeText has characters of two, three and four bytes.
+	unicodeText = "grün 雪 🧊"
+)
+
+func number(n int64) json.Number { return json.Number(strconv.FormatInt(n, 10)) }
+
+// boundaries returns the values of an enum, or else the boundary values of a type.
+func (s *Spec) boundaries(of schema, isOptional bool) (values []value) {
+	if of.keywords["const"] != nil {
+		return nil
+	}
+	if enum := asList(of.keywords["enum"]); enum != nil {
+		for _, element := range enum {
+			values = append(values, value{fmt.Sprint(element), element})
+		}
+		return values
+	}
+	switch of.keywords["type"] {
+	case "boolean":
+		return []value{{"false", false}, {"true", true}}
+	case "integer":
+		return integerBoundaries(of)
+	case "string":
+		return stringBoundaries(of, isOptional)
+	case "array":
+		return []value{{"empty", []any{}}}
+	case "object":
+		if of.keywords["additionalProperties"] != nil && len(of.required) == 0 {
+			return []value{{"empty", object{}}}
+		}
+	}
+	return nil
+}
+
+// integerBoundaries has no negative numbers, because nearly all integers of the spec are IDs, counts or sizes.
+func integerBoundaries(of schema) []value {
+	lowest, highest := value{"zero", number(0)}, value{"max", number(math.MaxInt32)}
+	if of.keywords["format"] == "int64" {
+		highest.json = number(math.MaxInt64)
+	}
+	if n, ok := of.keywords["minimum"].(int); ok {
+		lowest = value{"min", number(int64(n))}
+	}
+	if n, ok := of.keywords["maximum"].(int); ok {
+		highest.json = number(int64(n))
+	} else if of.keywords["format"] == "int64" {
+		return []value{highest, {"large", number(beyondFloat)}, lowest}
+	}
+	return []value{highest, lowest}
+}
+
+// stringBoundaries has no empty text for a required member, because such members are names, keys and paths.
+func stringBoundaries(of schema, isOptional bool) []value {
+	switch {
+	case of.keywords["format"] == "byte":
+		return []value{{"padded", "+/8A/w=="}}
+	case of.keywords["format"] != nil, of.keywords["pattern"] != nil:
+		return nil
+	}
+	values := []value{{"unknown", "conform_unknown"}, {"unicode", unicodeText}, {"punctuation", `Conform.a-b/c d'e%"`}}
+	if isOptional {
+		values = append(values, value{"empty", ""})
+	}
+	return values
+}
+
+// selections returns lists of the values of an enum: each value alone, and all together.
+func selections(items schema) (values []value) {
+	enum := asList(items.keywords["enum"])
+	for _, element := range enum {
+		values = append(values, value{fmt.Sprint(element), []any{element}})
+	}
+	if len(enum) > 1 {
+		values = append(values, value{"all", slices.Clone(enum)})
+	}
+	return values
+}
+
+// entry is a further entry for a map of strings.
+type entry struct{ label, key, text string }
+
+// entries have keys that begin with "conform.", because servers reserve some other keys.
+var entries = []entry{
+	{"unicode-entry", "conform." + unicodeText, unicodeText},
+	{"empty-entry", "conform.empty", ""},
+	{"escaped-entry", "conform.Mixed/Case key", " \"a\"\\\n\t'%_ "},
+	{"number-entry", "conform.number", "007"},
+	{"null-entry", "conform.null", "null"},
+	{"long-entry", "conform.text", strings.Repeat("x", 256)},
+}
