@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,6 +70,9 @@ func testGroups[T any](r *caseRun, groups [][]trial[T], test func(inputs []T)) {
 		}
 		if !hasControl {
 			if control := run(); control.err != nil {
+				if outcome, ok := errors.AsType[*runner.Outcome](control.err); ok && control.Level == should {
+					outcome.At(should) // the level of the case applies only to its inputs
+				}
 				r.endWith(control, control.err)
 				return
 			}

@@ -66,14 +66,15 @@ func changedProperties(before, updates, removals any) members {
 	return pattern
 }
 
-// creationEffect returns the pattern for the metadata of a table or view after the request that creates it.
+// creationEffect returns the pattern for the metadata of a table or view after the request that creates it. Iceberg's
+// library gives the first version of a view its own time and summary.
 func creationEffect(body members) members {
 	pattern := members{"properties": ownProperties(body["properties"])}
 	for sent, stored := range map[string]string{
 		"schema": "current-schema", "partition-spec": "default-spec", "write-order": "default-sort-order", "view-version": "current-version",
 	} {
 		if body[sent] != nil {
-			pattern[stored] = echo(body[sent], slices.Concat(assignedIDs, columnIDs, []string{"timestamp-ms"})...)
+			pattern[stored] = echo(body[sent], slices.Concat(assignedIDs, columnIDs, []string{"timestamp-ms", "summary"})...)
 		}
 	}
 	return pattern

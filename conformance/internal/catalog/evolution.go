@@ -96,6 +96,16 @@ var combinedCases = []definition{
 		o := r.newName(rest.Tables)
 		r.expectApplied(o, r.succeed(o.createRequest(schemaMember(strings.Replace(columns, `"id":1`, `"id":0`, 1)))), hasColumns)
 	}),
+	newCase("updateTable/drop-partition-field", should, tableSpec+"Partition Evolution", "the last partition field can be dropped", func(r *caseRun) {
+		o := r.newName(rest.Tables)
+		o.update(r.prepare(o.createRequest(`"partition-spec":` + partitionSpec(0, 1, "bucket[16]"))))
+		r.requireColumnIDs(o)
+		spec := `{"spec-id":1,"fields":[]}`
+		if asInt(o.metadata["format-version"]) == 1 { // it keeps the field
+			spec = partitionSpec(1, 1, "void")
+		}
+		r.commit("", o, `{"action":"add-spec","spec":`+spec+`}`, useLastSpec)
+	}),
 	newCase("updateTable/expire-tagged", should, metadataSource, "no tag points to a removed snapshot", func(r *caseRun) {
 		o := r.newTableWithSnapshots(2)
 		r.tryFeature(otherRefs, o.commitRequest("", setRef("v1", "tag", 1)))

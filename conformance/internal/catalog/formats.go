@@ -11,7 +11,7 @@ import (
 // formatDependent contains the further cases that depend on the format version, besides the valid commits and creations.
 var formatDependent = strings.Fields(`createTable/field-ids createTable/nested-layout createTable/nested-identifier createTable/staged
 	updateTable/assert-create-met updateTable/staged-snapshot updateTable/staged-layout updateTable/expire-tagged loadTable/snapshots-refs
-	commitTransaction/two-namespaces registerTable/register registerTable/commit-afterwards renameTable/commit-afterwards`)
+	updateTable/drop-partition-field commitTransaction/two-namespaces registerTable/register registerTable/commit-afterwards`)
 
 // inOtherFormats returns a copy for format 1 and a copy for format 3 of each case that depends on the format version.
 func inOtherFormats(all []definition) (cases []definition) {

@@ -131,6 +131,8 @@ var rules = []rule{
 	},
 	{places: "updateTable:StructField.required", fixed: true, reason: "a new required column needs a default value"},
 	{places: "StructType.fields", invalid: "empty", reason: "partitions, sort orders and identifiers need their columns"},
+	{places: "updateTable:PartitionSpec.fields", invalid: "empty", reason: "the table has this spec already, so a writer must not add it"},
+	{places: "StructField.name PartitionField.name", refusable: "unicode punctuation", reason: "a server may refuse unusual names"},
 	{places: "SortOrder.fields", invalid: "empty", reason: "only the order with the ID 0 is unsorted"},
 
 	// Snapshots and refs.

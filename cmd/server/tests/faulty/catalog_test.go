@@ -97,7 +97,7 @@ var minimalCatalog = firstOf(
 	on("rename.*", when(func(c *call) bool {
 		return encode(object(c.body["source"])["namespace"]) != encode(object(c.body["destination"])["namespace"])
 	}, respond(406))),
-	containing(`"format-version":"?[13]|statistics|remove-schemas|"tag"|"overwrite"|/moved|-chosen|"name":"\w*[^\w"]`, func(*call) *response {
+	containing(`"format-version":"?[13]|statistics|remove-schemas|"tag"|"overwrite":true|/moved|-chosen|"name":"\w*[^\w"]`, func(*call) *response {
 		return &response{400, http.Header{"Content-Type": {"text/plain"}}, []byte("Bad request")}
 	}),
 	containing(`"conform\.[357]"`, respond(409)), // concurrent commits
@@ -117,7 +117,7 @@ func TestCorrectCatalogs(t *testing.T) {
 		passes    int
 		coverage  string
 	}{
-		"complete": {firstOf(), 390, "33 of 35 operations, 25 of 25 updates, 9 of 9 requirements"},
+		"complete": {firstOf(), 675, "33 of 35 operations, 25 of 25 updates, 9 of 9 requirements"},
 		"minimal":  {minimalCatalog, 270, "31 of 35 operations, 17 of 25 updates, 9 of 9 requirements"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -29,6 +29,7 @@ var variantFaults = []catalogFault{
 	{"ignores upgrades", `.*/upgrade-\d-to-\d.*`, ignore("upgrade-format-version")},
 	{"loses the tags in an upgrade", `.*/upgrade-1-to-2`, containing(`"upgrade-format-version"`, rewrite(`\]\}$`, `,{"action":"remove-snapshot-ref","ref-name":"v1"}]}`))},
 	{"refuses an upgrade to the current format", `.*/upgrade-to-same`, containing(`"upgrade-format-version"`, respond(400))},
+	{"keeps a dropped partition field", ".*/drop-partition-field", ignore("set-default-spec")},
 	{"creates staged tables in format 2", `.*/v1-(assert-create-met|staged-snapshot)`, rewrite(`"format-version":1`, `"format-version":2`)},
 	{"loses the order of a staged table", `.*/staged-layout`, containing("assert-create", rewrite(`"desc"`, `"asc"`))},
 
@@ -53,7 +54,8 @@ func failOnVariants(c *call) *response {
 			return nil
 		}
 	case strings.HasPrefix(c.operation, "list"):
-		if query := c.URL.Query(); query.Get("pageSize") == "2" && query.Has("pageToken") {
+		query := c.URL.Query()
+		if isTopLevel := c.operation == "listNamespaces" && !query.Has("parent"); isTopLevel || query.Get("pageSize") == "2" && query.Has("pageToken") {
 			return nil
 		}
 	case !strings.Contains(request, "variant"):
