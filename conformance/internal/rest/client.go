@@ -96,17 +96,25 @@ func (r Request) EncodedBody() []byte {
 
 var pathParameter = regexp.MustCompile(`\{[^/]+\}`)
 
+// pathPatterns contains the pattern of path.Match for each of generated.Operations.
+var pathPatterns = func() (patterns []string) {
+	for _, op := range generated.Operations {
+		patterns = append(patterns, pathParameter.ReplaceAllString(op.Path, "*"))
+	}
+	return patterns
+}()
+
 // Operation returns the operation of the specification that the request calls, or nil.
 func (r Request) Operation() *runtime.Operation {
 	prefix := "/v1/{prefix}"
 	if r.NoPrefix {
 		prefix = "/v1"
 	}
-	for _, op := range generated.Operations {
+	for i, op := range generated.Operations {
 		if op.Method != r.Method || strings.Count(op.Path, "/") != strings.Count(prefix+r.Path, "/") {
 			continue
 		}
-		if matched, _ := path.Match(pathParameter.ReplaceAllString(op.Path, "*"), prefix+r.Path); matched {
+		if matched, _ := path.Match(pathPatterns[i], prefix+r.Path); matched {
 			return op
 		}
 	}

@@ -8,8 +8,17 @@ import (
 	"time"
 )
 
+// Dot stands for a dot within one level of a namespace. It looks like a dot in a report.
+const Dot = "\u2024"
+
 // SplitNamespace splits the name of a namespace at each dot.
-func SplitNamespace(namespace string) []string { return strings.Split(namespace, ".") }
+func SplitNamespace(namespace string) []string {
+	levels := strings.Split(namespace, ".")
+	for i, level := range levels {
+		levels[i] = strings.ReplaceAll(level, Dot, ".")
+	}
+	return levels
+}
 
 // EscapeName escapes a name for a path. The result has no plus sign, which some servers decode as a space.
 func EscapeName(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }

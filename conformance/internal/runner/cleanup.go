@@ -21,6 +21,9 @@ const (
 	busyDrops      = 3                // retries of a drop after a 503, which Send does not repeat
 )
 
+// unsupported contains the statuses with which a server refuses an operation for any input.
+var unsupported = []int{http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotAcceptable, http.StatusNotImplemented}
+
 // CleanUp removes the namespaces of the case and their files. It describes each object that it
 // could not remove.
 func (r *Session) CleanUp() (leftovers []string) {
@@ -61,19 +64,30 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 			leftovers = append(leftovers, other.removeNamespaces(other.existing(r.namespaces))...)
 		}
 	}
-	if !r.tablesDropped || len(leftovers) > 0 {
+	switch {
+	case !r.tablesDropped:
 		return leftovers
+	case len(leftovers) > 0:
+		return append(leftovers, "files of dropped tables, because their clean-up needs a working server")
 	}
-	// The files of dropped tables can only be deleted after registering the tables again.
+	return r.removeDroppedFiles(c)
+}
+
+// removeDroppedFiles deletes the files of dropped tables with the session c. That is possible only after registering the tables again.
+func (r *Session) removeDroppedFiles(c *Session) (leftovers []string) {
 	if r.RequireAdvertised("registerTable") != nil {
 		return []string{"files of dropped tables, because the server does not advertise registerTable"}
 	}
 	namespace := c.NewNamespaceName()
 	c.Send(rest.CreateNamespaceRequest(namespace, nil), rest.SendOptions{})
 	for i, id := range slices.Sorted(maps.Keys(r.metadataFiles)) {
-		c.Send(rest.RegisterRequest(rest.Tables, namespace, fmt.Sprintf("dropped%d", i), r.metadataFiles[id]), rest.SendOptions{})
+		// Other refusals mean that the file is gone, because its table was purged.
+		got := c.Send(rest.RegisterRequest(rest.Tables, namespace, fmt.Sprintf("dropped%d", i), r.metadataFiles[id]), rest.SendOptions{})
+		if got.Err != nil || got.IsThrottled() || slices.Contains(unsupported, got.Status) {
+			leftovers = []string{fmt.Sprintf("files of dropped tables, because registerTable gets the status %d", got.Status)}
+		}
 	}
-	return c.removeNamespaces([]string{namespace})
+	return append(leftovers, c.removeNamespaces([]string{namespace})...)
 }
 
 // existing returns the namespaces that the server can load.
@@ -110,22 +124,28 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 		}
 		return got
 	}
+	var kept []string
 	for _, name := range r.listNames(rest.Tables.Path(namespace)) {
 		path := rest.Tables.Path(namespace) + "/" + rest.EscapeName(name)
-		got := remove(path, rest.Purge)
 		// A purge can also fail with 500, because the snapshots of the suites have no files.
-		if !got.OK() && got.Status != http.StatusConflict && remove(path, "").OK() {
+		switch got := remove(path, rest.Purge); {
+		case got.OK():
+		case got.Status != http.StatusConflict && remove(path, "").OK():
 			r.orphans = append(r.orphans, fmt.Sprintf("files of table %s.%s, which was dropped without purge: %v", namespace, name, got))
+		default:
+			kept = append(kept, fmt.Sprintf("table %s.%s: %v", namespace, name, got))
 		}
 	}
 	for _, name := range r.listNames(rest.Views.Path(namespace)) {
-		remove(rest.Views.Path(namespace)+"/"+rest.EscapeName(name), "")
+		if got := remove(rest.Views.Path(namespace)+"/"+rest.EscapeName(name), ""); !got.OK() {
+			kept = append(kept, fmt.Sprintf("view %s.%s: %v", namespace, name, got))
+		}
 	}
 	load := rest.Request{Method: http.MethodGet, Path: rest.NamespacePath(namespace)}
 	if got := remove(load.Path, ""); !got.OK() && !r.isAbsent(load) {
-		leftovers = append(leftovers, fmt.Sprintf("namespace %s: %v", namespace, got))
+		return []string{fmt.Sprintf("namespace %s: %v", namespace, got)}
 	}
-	return leftovers
+	return kept // some servers drop a namespace without its content
 }
 
 // listNames returns the names of the tables or views at a path, or nil if the request fails.

@@ -21,6 +21,10 @@ type change struct {
 	conflict string
 	// optional is true if the server may refuse the request although it has accepted the same action before.
 	optional bool
+	// names contains the objects that the request may create.
+	names []resource
+	// isCommit is true if the request changes only the metadata of existing objects.
+	isCommit bool
 	// apply changes the model after a success.
 	apply func(rest.Response)
 }
@@ -36,18 +40,35 @@ var actions = map[string]action{
 	"rename": rename, "move": rename, "drop": drop, "purge": purge, "register": register, "commit-missing": commitMissing,
 
 	"set-property": commitTo(setProperty, rest.Tables, rest.Views), "remove-property": commitTo(removeProperty, rest.Tables, rest.Views),
-	"replace-view": commitTo(replaceView, rest.Views), "earlier-version": commitTo(useEarlierVersion, rest.Views),
+	"replace-view": onView(replaceView), "replace-with-used-id": onView(replaceWithUsedID), "replace-with-high-id": onView(replaceWithHighID),
+	"replace-query": onView(replaceQuery), "add-version": onView(addUnusedVersion), "earlier-version": onView(useEarlierVersion),
+	"limit-versions": onView(limitHistory("version.history.num-entries")),
+
+	"upgrade": onTable(upgrade), "limit-log": onTable(limitHistory("write.metadata.previous-versions-max")),
+	"add-snapshot": onTable(addStagedSnapshot), "append-twice": onTable(appendTwice), "late-append": onTable(lateAppend),
+	"rollback-and-append": onTable(rollbackAndAppend),
 
 	"append": onTable(appendToMain), "append-to-branch": onTable(appendToBranch), "stale-append": onTable(staleAppend),
 	"append-and-expire": onTable(appendAndExpire), "expire": onTable(expire),
 	"tag": onTable(moveRef("tag", "v1", "v2")), "rollback": onTable(moveRef("branch", "main")), "remove-ref": onTable(removeRef),
 	"set-statistics": onTable(setStatistics("statistics")), "set-partition-statistics": onTable(setStatistics("partition-statistics")),
+	"replace-statistics": onTable(replaceStatistics("statistics")), "replace-partition-statistics": onTable(replaceStatistics("partition-statistics")),
 	"remove-statistics": onTable(removeStatistics("statistics")), "remove-partition-statistics": onTable(removeStatistics("partition-statistics")),
 
 	"add-column": onTable(addColumn), "rename-column": onTable(renameColumn), "drop-column": onTable(dropColumn),
-	"earlier-schema": onTable(useEarlierSchema), "partition": onTable(partition), "sort": onTable(sortRows),
+	"earlier-schema": onTable(useEarlierSchema), "repeat-schema": onTable(repeatSchema), "remove-schema": onTable(removeSchema),
+	"partition": onTable(partition), "earlier-spec": onTable(useEarlierSpec), "repeat-spec": onTable(repeatSpec), "remove-spec": onTable(removeSpec),
+	"sort": onTable(sortRows), "earlier-order": onTable(useEarlierOrder),
 
 	"transaction": transaction, "failing-transaction": failingTransaction, "double-change": doubleChange,
+}
+
+// optionalActions need features that a server may lack. All other actions are due from the start. A server without
+// create-table makes the case inconclusive.
+var optionalActions = []string{
+	"create-table", "set-namespace-property", "remove-namespace-property", "purge", "append-to-branch", "tag", "remove-schema", "remove-spec",
+	"set-statistics", "remove-statistics", "set-partition-statistics", "remove-partition-statistics", "limit-log",
+	"replace-statistics", "replace-partition-statistics",
 }
 
 func post(path string, body members) rest.Request {
@@ -56,12 +77,12 @@ func post(path string, body members) rest.Request {
 
 func createNamespace(e *execution, s step) *change {
 	n := s.object.namespace
-	if n == childNamespace && e.properties[0] == nil {
+	if parent, isNested := parents[n]; isNested && e.properties[parent] == nil {
 		return nil // a server may create the parent, or refuse
 	}
 	c := &change{
-		request: rest.CreateNamespaceRequest(e.namespace(n), nil), subject: namespaceLabel(n),
-		apply: func(rest.Response) { e.properties[n] = facts{} },
+		request: rest.CreateNamespaceRequest(e.namespace(n), nil), subject: e.namespaceLabel(n),
+		apply: func(rest.Response) { e.properties[n], e.ignored[n] = facts{}, false },
 	}
 	if e.properties[n] != nil {
 		c.conflict = "the namespace exists"
@@ -75,8 +96,8 @@ func dropNamespace(e *execution, s step) *change {
 		return nil // the spec does not say whether a namespace with only namespaces is empty
 	}
 	c := &change{
-		request: rest.DeleteRequest(rest.NamespacePath(e.namespace(n))), subject: namespaceLabel(n),
-		optional: e.hasDropped, // a server may keep dropped tables for some time
+		request: rest.DeleteRequest(rest.NamespacePath(e.namespace(n))), subject: e.namespaceLabel(n),
+		optional: e.hasDropped[n], // a server may keep dropped tables for some time
 		apply:    func(rest.Response) { delete(e.properties, n) },
 	}
 	for name := range e.entries {
@@ -104,7 +125,7 @@ func (e *execution) changeNamespace(s step, body members, value string) *change 
 	if e.properties[n] == nil {
 		return nil
 	}
-	return &change{request: post(rest.NamespacePath(e.namespace(n))+"/properties", body), subject: namespaceLabel(n), apply: func(got rest.Response) {
+	return &change{request: post(rest.NamespacePath(e.namespace(n))+"/properties", body), subject: e.namespaceLabel(n), apply: func(got rest.Response) {
 		// A server need not store properties, if its response does not list them.
 		if value == "" || bytes.Contains(got.Body, []byte(propertyName(s))) {
 			e.properties[n]["properties/"+propertyName(s)] = value
@@ -115,18 +136,21 @@ func (e *execution) changeNamespace(s step, body members, value string) *change 
 // occupy returns the change of a request that gives a name to an entry.
 func (e *execution) occupy(n name, k rest.Kind, q rest.Request, newEntry func(rest.Response) *entry) *change {
 	_, isStaged := e.staged[n] // a server may reserve the name
-	c := &change{request: q, optional: isStaged, apply: func(got rest.Response) { e.entries[n] = newEntry(got) }}
+	c := &change{request: q, optional: isStaged, names: []resource{{n, k}}, apply: func(got rest.Response) { e.entries[n] = newEntry(got) }}
 	if e.entries[n] != nil {
-		c.conflict = "the name " + n.String() + " is in use"
+		c.conflict = "the name " + e.label(n) + " is in use"
 	} else if e.properties[n.namespace] == nil {
-		c.conflict = "the namespace of " + n.String() + " does not exist"
+		c.conflict = "the namespace of " + e.label(n) + " does not exist"
 	}
-	e.watch(n, k)
 	return c
 }
 
 func (e *execution) createRequest(k rest.Kind, s step) rest.Request {
-	body := members{"name": s.object.name, "schema": firstSchema(e.nestedColumns).asSchema(0), "properties": members{propertyName(s): strconv.Itoa(s.id)}}
+	properties := members{propertyName(s): strconv.Itoa(s.id)}
+	if k == rest.Tables && e.format != 0 {
+		properties["format-version"] = strconv.Itoa(e.format)
+	}
+	body := members{"name": s.object.name, "schema": firstSchema(e.nestedColumns).asSchema(0), "properties": properties}
 	if k == rest.Views {
 		body["view-version"] = rest.ViewVersion(1, "sales", fmt.Sprint("select ", s.id))
 	} else {
@@ -161,8 +185,10 @@ func create(k rest.Kind) action {
 
 // stage also stages the names of existing objects. The server may find this conflict now or at the commit.
 func stage(e *execution, s step) *change {
-	e.watch(s.object, rest.Tables)
-	return &change{request: e.createRequest(rest.Tables, s), optional: true, apply: func(got rest.Response) { e.staged[s.object] = got }}
+	return &change{
+		request: e.createRequest(rest.Tables, s), optional: true, names: []resource{{s.object, rest.Tables}},
+		apply: func(got rest.Response) { e.staged[s.object] = got },
+	}
 }
 
 func commitStaged(e *execution, s step) *change {
@@ -173,12 +199,16 @@ func commitStaged(e *execution, s step) *change {
 	body, _ := rest.DecodeJSON(staged.Body).(members)
 	metadata, _ := body["metadata"].(members)
 	q := post(e.path(s.object, rest.Tables), members{"requirements": []members{{"type": "assert-create"}}, "updates": rest.CreationUpdates(metadata)})
-	return e.occupy(s.object, rest.Tables, q, func(rest.Response) *entry {
+	c := e.occupy(s.object, rest.Tables, q, func(rest.Response) *entry {
 		delete(e.staged, s.object)
 		t := e.newEntry(rest.Tables, staged)
 		maps.Copy(t.facts, propertyFacts(t.Metadata.Properties))
 		return t
 	})
+	// The commit is due only directly after its stage, because a later step can take or free the name. It names the format.
+	last := e.sent[len(e.sent)-1]
+	c.optional = last.action != "stage" || last.object != s.object || parseLoaded(staged).Metadata.Format != formats[0]
+	return c
 }
 
 func rename(e *execution, s step) *change {
@@ -189,9 +219,10 @@ func rename(e *execution, s step) *change {
 	q := post("/"+string(t.kind)+"s/rename", members{"source": e.identifier(s.object), "destination": e.identifier(s.target)})
 	c := e.occupy(s.target, t.kind, q, func(rest.Response) *entry {
 		delete(e.entries, s.object)
+		t.history.request = []byte(`{"updates":[{"action":"set-location"}]}`) // a server may derive the location from the name
 		return t
 	})
-	c.subject, c.optional = fmt.Sprint(s.object, " to ", s.target), c.optional || s.action == "move"
+	c.subject, c.optional = e.label(s.object)+" to "+e.label(s.target), c.optional || s.action == "move"
 	return c
 }
 
@@ -200,9 +231,9 @@ func drop(e *execution, s step) *change {
 	if t == nil {
 		return nil
 	}
-	return &change{request: t.kind.DropRequest(e.namespace(s.object.namespace), s.object.name), apply: func(rest.Response) {
+	return &change{request: t.kind.DropRequest(e.namespace(s.object.namespace), rest.EscapeName(s.object.name)), apply: func(rest.Response) {
 		delete(e.entries, s.object)
-		if e.hasDropped = true; t.kind == rest.Tables && s.action == "drop" {
+		if e.hasDropped[s.object.namespace] = true; t.kind == rest.Tables && s.action == "drop" {
 			e.dropped = t
 		}
 	}}
@@ -225,7 +256,7 @@ func register(e *execution, s step) *change {
 	}
 	q := rest.RegisterRequest(rest.Tables, e.namespace(s.object.namespace), s.object.name, t.File)
 	c := e.occupy(s.object, rest.Tables, q, func(rest.Response) *entry {
-		e.dropped = nil
+		e.dropped, t.history = nil, history{}
 		return t
 	})
 	c.optional = true // another table may use its location now
@@ -238,6 +269,8 @@ func (e *execution) commitBody(n name, c *commit) members {
 
 func onTable(build commitFunc) action { return commitTo(build, rest.Tables) }
 
+func onView(build commitFunc) action { return commitTo(build, rest.Views) }
+
 func commitTo(build commitFunc, kinds ...rest.Kind) action {
 	return func(e *execution, s step) *change {
 		t := e.entries[s.object]
@@ -248,9 +281,13 @@ func commitTo(build commitFunc, kinds ...rest.Kind) action {
 		if c == nil {
 			return nil
 		}
+		q := post(e.path(s.object, t.kind), e.commitBody(s.object, c))
 		return &change{
-			request: post(e.path(s.object, t.kind), e.commitBody(s.object, c)), conflict: c.conflict, optional: c.optional,
-			apply: func(rest.Response) { c.apply(t.facts) },
+			request: q, conflict: c.conflict, optional: c.optional, isCommit: true,
+			apply: func(rest.Response) {
+				c.apply(t.facts)
+				t.history.request = q.EncodedBody()
+			},
 		}
 	}
 }
@@ -274,11 +311,15 @@ func (e *execution) newTransaction(s step, second *commit) *change {
 	}
 	changes := []members{e.commitBody(s.object, first), e.commitBody(s.target, second)}
 	return &change{
-		request: post("/transactions/commit", members{"table-changes": changes}), subject: fmt.Sprint(s.object, " and ", s.target),
-		conflict: second.conflict, optional: second.optional,
+		request: post("/transactions/commit", members{"table-changes": changes}), subject: e.label(s.object) + " and " + e.label(s.target),
+		conflict: second.conflict, optional: second.optional, isCommit: true,
 		apply: func(rest.Response) {
 			first.apply(a.facts)
 			second.apply(b.facts)
+			a.history.request, b.history.request = rest.EncodeJSON(changes[0]), rest.EncodeJSON(changes[1])
+			if a == b {
+				a.history.document = nil // the server may have written one file or two
+			}
 		},
 	}
 }
@@ -292,7 +333,7 @@ func transaction(e *execution, s step) *change {
 
 func failingTransaction(e *execution, s step) *change {
 	c := setProperty(nil, s)
-	c.requirements, c.conflict = []members{assertRef("main", strconv.Itoa(2*maxDraws))}, "its last requirement is not met"
+	c.requirements, c.conflict = []members{assertRef("main", strconv.Itoa(secondID))}, "its last requirement is not met"
 	return e.newTransaction(s, c)
 }
 

@@ -1,6 +1,7 @@
 package sequence
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -19,11 +20,13 @@ type resource struct {
 	kind rest.Kind
 }
 
-func (r resource) String() string { return fmt.Sprint("the ", r.kind, " ", r.name) }
+func (e *execution) describe(r resource) string {
+	return fmt.Sprint("the ", r.kind, " ", e.label(r.name))
+}
 
 // watch makes all later checks read a name.
-func (e *execution) watch(n name, k rest.Kind) {
-	if r := (resource{n, k}); !slices.Contains(e.watched, r) && e.supports(get(e.path(n, k))) {
+func (e *execution) watch(r resource) {
+	if !slices.Contains(e.watched, r) && e.supports(get(e.path(r.name, r.kind))) {
 		e.watched = append(e.watched, r)
 	}
 }
@@ -34,23 +37,33 @@ func (e *execution) exists(r resource) bool {
 
 func get(path string) rest.Request { return rest.Request{Method: http.MethodGet, Path: path} }
 
-// checkCatalog compares all objects, namespaces and lists with the model.
-func (e *execution) checkCatalog(last step) {
-	e.checkEntries()
+// fullCheckShare is the inverse of the share of commits after which the whole catalog is read.
+const fullCheckShare = 4
+
+// checkCatalog compares all objects, namespaces and lists with the model. After most commits it reads only the existing
+// objects of the sequence, because a commit changes no name.
+func (e *execution) checkCatalog(last step, c *change) {
+	if c.isCommit && last.id%fullCheckShare != 0 && e.alike == nil {
+		e.checkEntries(false)
+		return
+	}
+	e.checkEntries(true)
 	for _, r := range e.watched {
 		q := get(e.path(r.name, r.kind))
 		if !e.exists(r) && e.load(q).OK() {
-			e.reportf(runner.Should, runner.WrongData, "exists", "%v can be loaded, but must not exist", r)
+			e.reportf(runner.Should, runner.WrongData, "exists", "%s can be loaded, but must not exist", e.describe(r))
 		}
 		// A server without this operation can respond with 404, so --all is not enough.
 		if q.Method = http.MethodHead; r.name == last.object && e.reader.Advertises(q.Operation()) {
 			if got := e.send(e.reader, q); got.OK() && !e.exists(r) || got.Status == http.StatusNotFound && e.exists(r) {
-				e.reportf(runner.Should, runner.WrongData, "head", "HEAD of %v gets %d, unlike GET", r, got.Status)
+				e.reportf(runner.Should, runner.WrongData, "head", "HEAD of %s gets %d, unlike GET", e.describe(r), got.Status)
 			}
 		}
 	}
-	for n := range e.namespaces {
-		e.checkNamespace(n)
+	for n := range namespaceSuffixes {
+		if !e.ignored[n] {
+			e.checkNamespace(n)
+		}
 	}
 }
 
@@ -79,15 +92,16 @@ func (e *execution) expectReadable(label string, got rest.Response) bool {
 	return got.OK()
 }
 
-func (e *execution) checkEntries() {
+func (e *execution) checkEntries(withDecoys bool) {
 	for _, r := range e.watched {
-		if !e.exists(r) {
+		if !e.exists(r) || !withDecoys && e.isDecoy(r.name) {
 			continue
 		}
-		if got := e.load(get(e.path(r.name, r.kind))); e.expectReadable(r.String(), got) {
-			t := e.entries[r.name]
+		got, t := e.load(get(e.path(r.name, r.kind))), e.entries[r.name]
+		if e.expectReadable(e.describe(r), got) && (t.history.request != nil || !bytes.Equal(t.history.body, got.Body)) {
 			t.loaded = parseLoaded(got)
-			e.compare(t, t.loaded, r.String(), runner.LostData)
+			e.compare(t, t.loaded, e.describe(r), runner.LostData)
+			e.checkHistory(&t.history, got.Body, e.describe(r))
 		}
 	}
 }
@@ -111,9 +125,6 @@ func (e *execution) compare(t *entry, got loaded, label string, harm runner.Harm
 		})
 	}
 	e.compareFacts(t.facts, found, label, harm)
-	if text := got.Metadata.contradiction(); text != "" {
-		e.reportf(runner.Should, runner.WrongData, "invalid", "%s is invalid: %s", label, text)
-	}
 }
 
 func (e *execution) compareFacts(want, found facts, label string, harm runner.Harm) {
@@ -146,10 +157,10 @@ func (e *execution) readNamespace(q rest.Request) (body namespaceResponse, got r
 }
 
 func (e *execution) checkNamespace(n int) {
-	label, path := "the namespace "+namespaceLabel(n), rest.NamespacePath(e.namespace(n))
+	label, path := "the namespace "+e.namespaceLabel(n), rest.NamespacePath(e.namespace(n))
 	body, got := e.readNamespace(get(path))
 	if e.properties[n] == nil {
-		if got.OK() && (n != childNamespace || e.works["create-namespace in a nested namespace"]) {
+		if got.OK() && (n != childNamespace && n != decoyChild || e.works["create-namespace in a nested namespace"]) {
 			e.reportf(runner.Should, runner.WrongData, "exists", "%s can be loaded, but must not exist", label)
 		}
 		return
@@ -160,22 +171,33 @@ func (e *execution) checkNamespace(n int) {
 		var want []string
 		for name, t := range e.entries {
 			if name.namespace == n && t.kind == k {
-				want = append(want, e.namespace(n)+"."+name.name)
+				want = append(want, e.fullName(n)+"."+name.name)
 			}
 		}
 		if slices.ContainsFunc(e.watched, func(r resource) bool { return r.kind == k }) {
 			e.checkList(get(k.Path(e.namespace(n))), fmt.Sprintf("the %ss in %s", k, label), want)
 		}
 	}
-	if n == 0 && e.works["create-namespace in a nested namespace"] {
+	e.checkChildren(n, label, path)
+}
+
+func (e *execution) checkChildren(n int, label, path string) {
+	if _, isNested := parents[n]; !isNested && e.works["create-namespace in a nested namespace"] {
 		var want []string
-		if e.properties[childNamespace] != nil {
-			want = append(want, e.namespace(childNamespace))
+		for child, parent := range parents {
+			if parent == n && e.properties[child] != nil {
+				want = append(want, e.fullName(child))
+			}
 		}
 		q := get("/namespaces")
 		q.Query = "parent=" + strings.TrimPrefix(path, "/namespaces/")
 		e.checkList(q, "the namespaces in "+label, want)
 	}
+}
+
+// fullName returns the name of a namespace as checkList writes it.
+func (e *execution) fullName(n int) string {
+	return strings.Join(rest.SplitNamespace(e.namespace(n)), ".")
 }
 
 // checkList compares a list with full names. Other cases report lists that fail or have pages.

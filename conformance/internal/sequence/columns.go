@@ -113,8 +113,8 @@ func evolve(t *entry, s step, modify func(within *dataType) bool) *commit {
 	return &commit{
 		requirements: []members{{"type": "assert-last-assigned-field-id", "last-assigned-field-id": m.LastColumn}},
 		updates: []members{
-			{"action": "add-schema", "schema": schema.asSchema(len(m.Schemas)), "last-column-id": last},
-			{"action": "set-current-schema", "schema-id": -1},
+			{"action": "add-schema", "schema": schema.asSchema(m.nextSchemaID()), "last-column-id": last},
+			{"action": "set-current-schema", "schema-id": lastAdded},
 		},
 		apply: func(f facts) {
 			f.setColumns(schema)
@@ -159,46 +159,38 @@ func dropColumn(t *entry, s step) *commit {
 	return c
 }
 
-func useEarlierSchema(t *entry, s step) *commit {
+// withEarlierSchema returns the commit for a schema that is not current, or nil if the table has none.
+func withEarlierSchema(t *entry, s step, build func(*dataType) *commit) *commit {
 	earlier := slices.DeleteFunc(slices.Clone(t.Metadata.Schemas), func(d *dataType) bool { return d == nil || d.SchemaID == t.Metadata.SchemaID })
 	if len(earlier) == 0 {
 		return nil
 	}
 	slices.SortFunc(earlier, func(a, b *dataType) int { return a.SchemaID - b.SchemaID })
-	schema := pick(s, earlier...)
-	return &commit{
-		updates: []members{{"action": "set-current-schema", "schema-id": schema.SchemaID}}, optional: true,
-		apply: func(f facts) { f.setColumns(schema) },
-	}
+	return build(pick(s, earlier...))
 }
 
-// layoutField returns a field for a partition spec or sort order that no earlier step has used, and its fact.
-func layoutField(t *entry, s step) (field members, fact string) {
-	source, transform := t.facts["column-ids/"+pick(s, "id", "s.a")], fmt.Sprintf("bucket[%d]", s.id)
-	return members{"source-id": json.Number(source), "transform": transform}, transform + " of column " + source
+func useEarlierSchema(t *entry, s step) *commit {
+	return withEarlierSchema(t, s, func(schema *dataType) *commit {
+		return &commit{
+			updates: []members{{"action": "set-current-schema", "schema-id": schema.SchemaID}}, optional: true,
+			apply: func(f facts) { f.setColumns(schema) },
+		}
+	})
 }
 
-func partition(t *entry, s step) *commit {
-	field, fact := layoutField(t, s)
-	field["name"], field["field-id"] = fmt.Sprint("p", s.id), max(1000, t.Metadata.LastPartition+1)
-	return &commit{
-		updates: []members{
-			{"action": "add-spec", "spec": members{"spec-id": len(t.Metadata.Specs), "fields": []members{field}}},
-			{"action": "set-default-spec", "spec-id": -1},
-		},
-		optional: t.Metadata.Format == 1, // it cannot drop a partition field
-		apply:    func(f facts) { f["default-spec"] = fact },
-	}
+// repeatSchema adds a schema that the table has. Its highest ID can be below last-column-id, which must stay.
+func repeatSchema(t *entry, s step) *commit {
+	return withEarlierSchema(t, s, func(schema *dataType) *commit {
+		return &commit{updates: []members{{"action": "add-schema", "schema": schema.asSchema(t.Metadata.nextSchemaID())}}, optional: true, apply: func(facts) {}}
+	})
 }
 
-func sortRows(t *entry, s step) *commit {
-	field, fact := layoutField(t, s)
-	field["direction"], field["null-order"] = "asc", "nulls-first"
-	return &commit{
-		updates: []members{
-			{"action": "add-sort-order", "sort-order": members{"order-id": t.Metadata.OrderID + 1, "fields": []members{field}}},
-			{"action": "set-default-sort-order", "sort-order-id": -1},
-		},
-		apply: func(f facts) { f["default-sort-order"] = fact },
-	}
+// removeSchema may be refused for a table with snapshots, because they could use the schema.
+func removeSchema(t *entry, s step) *commit {
+	return withEarlierSchema(t, s, func(schema *dataType) *commit {
+		return &commit{
+			updates:  []members{{"action": "remove-schemas", "schema-ids": []int{schema.SchemaID}}},
+			optional: len(t.Metadata.Snapshots) > 0, apply: func(facts) {},
+		}
+	})
 }

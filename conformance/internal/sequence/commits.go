@@ -7,8 +7,15 @@ import (
 	"slices"
 	"strconv"
 	"time"
+)
 
-	"github.com/onceberg/onceberg/conformance/internal/rest"
+const (
+	// lastAdded is the ID with which an update refers to the item that its commit has added last.
+	lastAdded = -1
+	// secondID is added to the ID of a step for a second value. No sequence has that many steps.
+	secondID = 1000
+	// writerDelay is the age of a slow writer's snapshot in milliseconds. Iceberg's libraries accept up to a minute.
+	writerDelay = 5000
 )
 
 // commit is a change of one table or view.
@@ -77,26 +84,71 @@ func (c *commit) then(next *commit) *commit {
 	}
 }
 
-func appendTo(t *entry, s step, branch string) *commit {
-	m, id, sequence := &t.Metadata, strconv.Itoa(s.id), int64(0)
+// addSnapshot returns the commit of a snapshot without a ref, and the metadata from which a further snapshot of the same
+// commit is built. The time derives from the server's, because the clock of the suite may differ.
+func addSnapshot(m metadata, number int, parent string) (*commit, metadata) {
+	id := strconv.Itoa(number)
+	m.Updated = cmp.Or(m.Updated, time.Now().UnixMilli()) + 1
 	snapshot := members{
-		"snapshot-id": s.id, "timestamp-ms": cmp.Or(m.Updated, time.Now().UnixMilli()) + 1, "schema-id": m.SchemaID,
+		"snapshot-id": number, "timestamp-ms": m.Updated, "schema-id": m.SchemaID,
 		"manifest-list": fmt.Sprintf("%s/metadata/snap-%s.avro", m.Location, id), "summary": members{"operation": "append"},
 	}
-	if parent := cmp.Or(t.facts.head(branch), t.facts.head("main")); parent != "" {
+	if parent != "" {
 		snapshot["parent-snapshot-id"] = json.Number(parent)
 	}
 	if m.Format >= 2 {
-		sequence = m.Sequence + 1
-		snapshot["sequence-number"] = sequence
+		m.Sequence++
+		snapshot["sequence-number"] = m.Sequence
 	}
 	if m.Format >= 3 {
-		snapshot["first-row-id"], snapshot["added-rows"] = m.NextRow, 0
+		snapshot["first-row-id"], snapshot["added-rows"] = m.NextRow, number
+		m.NextRow += int64(number)
 	}
-	add := &commit{updates: []members{{"action": "add-snapshot", "snapshot": snapshot}}, apply: func(f facts) {
-		f["snapshots/"+id], f["last-sequence-number"] = fmt.Sprint("sequence number ", sequence), fmt.Sprint(sequence)
-	}}
-	return add.then(setRef(t, branch, "branch", id))
+	return &commit{updates: []members{{"action": "add-snapshot", "snapshot": snapshot}}, apply: func(f facts) {
+		f["snapshots/"+id], f["last-sequence-number"] = fmt.Sprint("sequence number ", m.Sequence), fmt.Sprint(m.Sequence)
+	}}, m
+}
+
+func appendTo(t *entry, s step, branch string) *commit {
+	add, _ := addSnapshot(t.Metadata, s.id, cmp.Or(t.facts.head(branch), t.facts.head("main")))
+	return add.then(setRef(t, branch, "branch", strconv.Itoa(s.id)))
+}
+
+// addStagedSnapshot adds a snapshot that no branch refers to.
+func addStagedSnapshot(t *entry, s step) *commit {
+	add, _ := addSnapshot(t.Metadata, s.id, t.facts.head("main"))
+	return add
+}
+
+// thenAppend adds an append to a commit that has moved main to the parent.
+func thenAppend(first *commit, t *entry, m metadata, id int, parent string) *commit {
+	add, _ := addSnapshot(m, id, parent)
+	second := add.then(setRef(t, "main", "branch", strconv.Itoa(id)))
+	second.requirements = nil // the first commit has the same
+	return first.then(second)
+}
+
+// appendTwice is the commit of a client's transaction with two appends. Its first snapshot is never current.
+func appendTwice(t *entry, s step) *commit {
+	add, next := addSnapshot(t.Metadata, s.id, t.facts.head("main"))
+	return thenAppend(add.then(setRef(t, "main", "branch", strconv.Itoa(s.id))), t, next, s.id+secondID, strconv.Itoa(s.id))
+}
+
+func rollbackAndAppend(t *entry, s step) *commit {
+	others := slices.DeleteFunc(t.facts.under("snapshots"), func(id string) bool { return id == t.facts.head("main") })
+	if len(others) == 0 {
+		return nil
+	}
+	return thenAppend(setRef(t, "main", "branch", pick(s, others...)), t, t.Metadata, s.id, pick(s, others...))
+}
+
+// lateAppend adds a snapshot that its writer has created before the table's last change.
+func lateAppend(t *entry, s step) *commit {
+	earlier := *t
+	earlier.Metadata.Updated -= writerDelay
+	c := appendToMain(&earlier, s)
+	c.optional = true // a server may demand growing times
+	return c
 }
 
 func appendToMain(t *entry, s step) *commit { return appendTo(t, s, "main") }
@@ -165,38 +217,38 @@ func setStatistics(group string) commitFunc {
 	}
 }
 
+// replaceStatistics sets the statistics of a snapshot that has some.
+func replaceStatistics(group string) commitFunc {
+	return func(t *entry, s step) *commit {
+		if len(t.facts.under(group)) == 0 {
+			return nil
+		}
+		s.choice %= len(t.facts.under(group))
+		return setStatistics(group)(t, s)
+	}
+}
+
 func removeStatistics(group string) commitFunc {
 	return func(t *entry, s step) *commit {
 		return removeOne(s, group, t.facts.under(group), func(id string) members { return members{"action": "remove-" + group, "snapshot-id": json.Number(id)} })
 	}
 }
 
-func replaceView(v *entry, s step) *commit {
-	schema, sql := structOf(1, fmt.Sprint(addedPrefix, s.id)), fmt.Sprint("select ", s.id)
-	version := rest.ViewVersion(s.id+1, "sales", sql)
-	version["schema-id"] = -1
-	return &commit{
-		updates: []members{
-			{"action": "add-schema", "schema": schema.asSchema(len(v.Metadata.Schemas)), "last-column-id": 1},
-			{"action": "add-view-version", "view-version": version},
-			{"action": "set-current-view-version", "view-version-id": -1},
-		},
-		apply: func(f facts) {
-			f.setColumns(schema)
-			f["sql"] = sql
-		},
+// limitHistory returns the step that sets a property to a limit that the sequence has passed.
+func limitHistory(property string) commitFunc {
+	return func(*entry, step) *commit {
+		return &commit{updates: []members{{"action": "set-properties", "updates": members{property: "3"}}}, apply: func(facts) {}}
 	}
 }
 
-func useEarlierVersion(v *entry, s step) *commit {
-	earlier := slices.DeleteFunc(slices.Clone(v.Metadata.Versions), func(version viewVersion) bool { return version.ID == v.Metadata.VersionID })
-	if len(earlier) == 0 {
+// upgrade raises the format by one version. A server may refuse format 3.
+func upgrade(t *entry, _ step) *commit {
+	format := t.Metadata.Format + 1
+	if format > slices.Max(formats) {
 		return nil
 	}
-	slices.SortFunc(earlier, func(a, b viewVersion) int { return a.ID - b.ID })
-	version := pick(s, earlier...)
-	return &commit{updates: []members{{"action": "set-current-view-version", "view-version-id": version.ID}}, apply: func(f facts) {
-		f.setColumns(v.Metadata.schema(version.SchemaID))
-		f["sql"] = version.sql()
-	}}
+	return &commit{
+		updates: []members{{"action": "upgrade-format-version", "format-version": format}}, optional: format > 2,
+		apply: func(f facts) { f["format-version"] = strconv.Itoa(format) },
+	}
 }

@@ -1,29 +1,32 @@
 package sequence
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/conformance/internal/invariant"
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/wait"
 )
-
-// conflictShare is the inverse of the share of conflicting steps that are sent. They leave the state as it is.
-const conflictShare = 3
 
 // execution is one run of a sequence, in its own namespaces.
 type execution struct {
 	*search
+	variant
 	model
 	session    *runner.Session
-	root       string // the first namespace
-	hasDropped bool
+	root       string                   // the beginning of the names of its namespaces
+	ignored    map[int]bool             // the namespaces that no check reads
+	hasDropped map[int]bool             // the namespaces in which a step has dropped an object
 	watched    []resource               // the tables and views that a step has named
 	cached     map[string]rest.Response // by path, for conditional reads
 	sent       []step
+	suspects   [][]step // for confirmStaleTime
 
 	// problem is the first violation of the spec, or else the first problem of the level Quality.
 	problem *problem
@@ -42,24 +45,35 @@ type problem struct {
 	calls         []rest.Call
 }
 
-// execute sends the steps that fit the model, at most stepsPerSequence.
-func (s *search) execute(steps []step) *execution {
+// replay sends those of the steps that fit the model.
+func (s *search) replay(steps []step) *execution {
+	return s.execute(func(e *execution) {
+		for _, step := range steps {
+			e.runStep(step)
+		}
+	})
+}
+
+// execute calls play with a new execution, and removes its namespaces afterwards.
+func (s *search) execute(play func(*execution)) *execution {
 	e := &execution{
-		search: s, cached: map[string]rest.Response{},
+		search: s, variant: s.variant, cached: map[string]rest.Response{}, ignored: map[int]bool{}, hasDropped: map[int]bool{},
 		model: model{properties: map[int]facts{0: {}}, entries: map[name]*entry{}, staged: map[name]rest.Response{}},
 	}
 	s.runs++
 	s.parent.WithChild(fmt.Sprintf("%d_%d", s.number, s.runs), func(session *runner.Session) {
-		e.session, e.root = session, session.CreateNamespace(nil)
-		for n := 1; n < s.namespaces; n++ {
-			session.TrackNamespace(e.namespace(n))
-		}
-		for _, step := range steps {
-			if e.hasEnded() || len(e.sent) == stepsPerSequence {
-				break
+		e.session, e.root = session, session.NewNamespaceName()
+		for n := range namespaceSuffixes {
+			if e.ignored[n] = n >= s.namespaces; n > 0 && !e.ignored[n] || e.alike != nil && n != siblingNamespace {
+				session.TrackNamespace(e.namespace(n))
 			}
-			e.runStep(step)
 		}
+		if q := rest.CreateNamespaceRequest(e.namespace(0), nil); e.alike == nil {
+			session.SendOrSetError(q)
+		} else if got := e.send(e.writer, q); !got.OK() || !e.send(e.reader, get(rest.NamespacePath(e.namespace(0)))).OK() {
+			e.refusals["names with "+e.alike.own], e.ended = got, true // other cases test unusual names
+		}
+		play(e)
 		e.err, e.calls = session.Conclude(nil), session.Calls
 		if e.problem != nil {
 			e.err = cmp.Or(e.err, session.Doubt())
@@ -92,59 +106,146 @@ func (e *execution) supports(q rest.Request) bool {
 	return e.session.RequireAdvertised(q.Operation().ID) == nil
 }
 
-func (e *execution) runStep(s step) {
-	feature := s.action
-	c := actions[s.action](e, s)
-	if c == nil || !e.supports(c.request) || c.conflict != "" && s.choice>>16%conflictShare != 0 {
-		return
+// prepare returns the change of a step, or nil if the step does not fit the model or the server lacks its operation.
+func (e *execution) prepare(s step) *change {
+	if e.hasEnded() {
+		return nil
 	}
-	if strings.HasSuffix(c.request.Operation().ID, "View") && feature != "create-view" {
+	if c := actions[s.action](e, s); c != nil && e.supports(c.request) {
+		return c
+	}
+	return nil
+}
+
+// feature returns the name of the ability that a step needs, and whether each server with the operation must have it.
+func (e *execution) feature(s step, c *change) (feature string, isRequired bool) {
+	op := c.request.Operation()
+	feature, isRequired = s.action, !slices.Contains(optionalActions, s.action) && e.writer.Advertises(op)
+	if strings.HasSuffix(op.ID, "View") && feature != "create-view" {
 		feature += " of a view"
 	}
-	if s.object.namespace == childNamespace {
-		feature += " in a nested namespace"
+	if s.object.namespace == childNamespace || s.object.namespace == decoyChild {
+		feature, isRequired = feature+" in a nested namespace", false
+	}
+	return feature, isRequired
+}
+
+// sendChange sends the request of a change. It repeats the request after a refusal that says nothing about the step.
+func (e *execution) sendChange(s step, c *change) rest.Response {
+	if s.isPaused && !e.skipsPauses {
+		e.session.Err = cmp.Or(e.session.Err, wait.For(e.session.Ctx, clockPause))
 	}
 	got := e.send(e.writer, c.request)
 	if c.conflict == "" && got.Field("error", "type") == "CommitFailedException" {
 		got = e.send(e.writer, c.request) // the spec lets a server demand a retry
 	}
-	s.text = fmt.Sprintf("%s %s (%d)", s.action, cmp.Or(c.subject, s.object.String()), got.Status)
+	if c.conflict == "" && got.Refused() && e.format != 0 && c.request.Operation().ID == "createTable" && !e.works[e.formatName()] {
+		return e.createWithoutFormat(s, got)
+	}
+	if got.OK() && c.request.Operation().ID == "createTable" {
+		e.works[e.formatName()] = true
+	}
+	return got
+}
+
+// createWithoutFormat repeats a refused creation in the server's default format. If that helps, the sequence continues in that format.
+func (e *execution) createWithoutFormat(s step, refusal rest.Response) rest.Response {
+	feature, format := e.formatName(), e.format
+	e.format = 0
+	got := e.send(e.writer, e.createRequest(rest.Tables, s))
+	if got.OK() {
+		e.refusals[feature] = refusal
+	} else {
+		e.format = format
+	}
+	return got
+}
+
+func (e *execution) formatName() string { return fmt.Sprint("tables in format ", e.format) }
+
+func (e *execution) runStep(s step) {
+	c := e.prepare(s)
+	if c == nil {
+		return
+	}
+	for _, r := range c.names {
+		e.watch(r)
+	}
+	got := e.sendChange(s, c)
+	subject := cmp.Or(c.subject, e.label(s.object))
+	if c.request.Operation().ID == "createTable" && e.format != 0 && e.format != formats[0] {
+		subject += fmt.Sprint(" in format ", e.format)
+	}
+	s.text = fmt.Sprintf("%s %s (%d)", s.action, subject, got.Status)
 	e.sent = append(e.sent, s)
+	feature, isRequired := e.feature(s, c)
 	switch {
 	case got.OK() && c.conflict != "":
-		e.checkEntries() // an overwritten object is the worse problem
+		e.checkEntries(true) // an overwritten object is the worse problem
 		e.reportf(runner.Should, runner.WrongData, s.action, "the last step succeeds, although %s", c.conflict)
 	case got.OK():
 		e.works[feature] = true
 		c.apply(got)
 	case c.conflict == "":
-		e.judgeRefusal(s, feature, c, got)
+		e.refusals[feature] = got
+		e.judgeRefusal(s, c, got, isRequired || e.works[feature])
 	}
-	e.checkCatalog(s)
-	if t := e.entries[s.object]; t != nil && got.OK() && s.action != "stage" && got.Field("metadata-location") != "" {
-		e.compare(t, parseLoaded(got), "the response for "+s.object.String(), runner.WrongData)
+	e.checkCatalog(s, c)
+	if got.OK() && bytes.Contains(got.Body, []byte(`"metadata"`)) {
+		e.checkResponse(s, got)
 	}
 }
 
-// judgeRefusal judges the refusal of a valid request. Other cases test whether the server has a feature at all, so a refusal
-// counts here only if the feature has worked before.
-func (e *execution) judgeRefusal(s step, feature string, c *change, got rest.Response) {
-	e.refusals[feature] = got
+// checkResponse checks the metadata in the response to a step, unless the load after the step has had the same body.
+func (e *execution) checkResponse(s step, got rest.Response) {
+	label, t := "the response for "+e.label(s.object), e.entries[s.object]
+	if t != nil && bytes.Equal(t.history.body, got.Body) {
+		return
+	}
+	if t != nil && s.action != "stage" && got.Field("metadata-location") != "" {
+		e.compare(t, parseLoaded(got), label, runner.WrongData)
+	}
+	e.reportViolations(label, invariant.Check(invariant.Parse(got.Body)))
+}
+
+// judgeRefusal judges the refusal of a valid request. A step is due if the spec requires its feature, or if the server has
+// accepted the feature before.
+func (e *execution) judgeRefusal(s step, c *change, got rest.Response, isDue bool) {
+	if e.isDecoy(s.object) || e.alike != nil && c.request.Method == http.MethodPost && len(c.names) > 0 {
+		// A server may refuse a name. If it takes two names for one, the refused name can then be loaded.
+		isDue = false
+		e.watched = slices.DeleteFunc(e.watched, func(r resource) bool { return slices.Contains(c.names, r) && !e.exists(r) })
+	}
 	isLawful := got.MissesManifest() || slices.Contains([]int{http.StatusForbidden, http.StatusNotAcceptable, http.StatusNotImplemented}, got.Status)
-	switch isDue := e.works[feature] && !c.optional; {
-	case isLawful, got.Refused() && !isDue:
-	case isDue && (got.Status == http.StatusNotFound || got.Status == http.StatusConflict):
+	switch {
+	case isLawful:
+	case isDue && !c.optional:
 		e.reportf(runner.Should, runner.RefusedRequest, s.action, "the last step is valid and has no conflict, but gets %v", got)
-	default:
+	case !got.Refused():
 		e.reportf(runner.Quality, runner.RefusedRequest, s.action, "the last step is valid, but gets %v", got)
-		e.ended = e.ended || !got.Refused() // after a 5xx, the state is unknown
+		e.ended = true // after a 5xx, the state is unknown
 	}
 }
 
-func (e *execution) namespace(n int) string { return e.root + namespaceSuffixes[n] }
+// suffix returns the end of a namespace's name.
+func (e *execution) suffix(n int) string {
+	switch {
+	case e.alike == nil:
+		return namespaceSuffixes[n]
+	case n >= decoyNamespace:
+		return e.alike.other + namespaceSuffixes[n]
+	}
+	return e.alike.own + namespaceSuffixes[n]
+}
+
+func (e *execution) namespace(n int) string { return e.root + e.suffix(n) }
+
+func (e *execution) namespaceLabel(n int) string { return "ns" + e.suffix(n) }
+
+func (e *execution) label(n name) string { return e.namespaceLabel(n.namespace) + "." + n.name }
 
 func (e *execution) path(n name, k rest.Kind) string {
-	return k.Path(e.namespace(n.namespace)) + "/" + n.name
+	return k.Path(e.namespace(n.namespace)) + "/" + rest.EscapeName(n.name)
 }
 
 func (e *execution) identifier(n name) members {

@@ -1,10 +1,8 @@
 package sequence
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -39,7 +37,6 @@ type metadata struct {
 	Current             json.Number              `json:"current-snapshot-id"`
 	Snapshots           []snapshotEntry          `json:"snapshots"`
 	Refs                map[string]snapshotEntry `json:"refs"`
-	Log                 []snapshotEntry          `json:"snapshot-log"`
 	Statistics          []snapshotEntry          `json:"statistics"`
 	PartitionStatistics []snapshotEntry          `json:"partition-statistics"`
 
@@ -53,16 +50,6 @@ type snapshotEntry struct {
 	Sequence int64       `json:"sequence-number"`
 	Type     string      `json:"type"`
 	Path     string      `json:"statistics-path"`
-}
-
-// layout is a partition spec or a sort order.
-type layout struct {
-	SpecID  int `json:"spec-id"`
-	OrderID int `json:"order-id"`
-	Fields  []struct {
-		Source    int    `json:"source-id"`
-		Transform string `json:"transform"`
-	} `json:"fields"`
 }
 
 type viewVersion struct {
@@ -95,6 +82,15 @@ func (m *metadata) schema(id int) *dataType {
 	return m.OnlySchema
 }
 
+func (m *metadata) nextSchemaID() (id int) {
+	for _, s := range m.Schemas {
+		if s != nil {
+			id = max(id, s.SchemaID)
+		}
+	}
+	return id + 1
+}
+
 // facts returns the facts that the model also has. Two entries for one ID are joined, so they differ from the model.
 func (m *metadata) facts() facts {
 	f := propertyFacts(m.Properties)
@@ -109,10 +105,8 @@ func (m *metadata) facts() facts {
 	}
 	addLayout := func(key string, layouts []layout, id int) {
 		for _, l := range layouts {
-			for _, field := range l.Fields {
-				if cmp.Or(l.SpecID, l.OrderID) == id {
-					f[key] += fmt.Sprintf("%s of column %d", field.Transform, field.Source)
-				}
+			if l.id() == id {
+				f[key] += l.fact()
 			}
 		}
 	}
@@ -133,24 +127,4 @@ func (m *metadata) facts() facts {
 		}
 	}
 	return f
-}
-
-// contradiction describes a rule of the table spec that the metadata breaks in itself, or returns "".
-func (m *metadata) contradiction() (text string) {
-	seen := map[int]bool{}
-	m.schema(m.SchemaID).walk("", func(path string, c *column) {
-		if seen[c.ID] || m.TableUUID != "" && c.ID > m.LastColumn {
-			text = fmt.Sprintf("the ID %d of the column %s is not unique, or is above last-column-id", c.ID, path)
-		}
-		seen[c.ID] = true
-	})
-	for i, entry := range m.Log {
-		if !slices.ContainsFunc(m.Snapshots, func(s snapshotEntry) bool { return s.ID == entry.ID }) {
-			return fmt.Sprintf("snapshot-log has the removed snapshot %s", entry.ID)
-		}
-		if i == len(m.Log)-1 && entry.ID != m.Current {
-			return fmt.Sprintf("snapshot-log ends with the snapshot %s, but %s is current", entry.ID, m.Current)
-		}
-	}
-	return text
 }

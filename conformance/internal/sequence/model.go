@@ -17,19 +17,25 @@ type members = map[string]any
 var objectNames = []string{"t", "t_1", "tx1"}
 
 // namespaceSuffixes distinguish the namespaces of a sequence: the second has the first as a prefix, and the third is its child.
-var namespaceSuffixes = []string{"", "x", ".child"}
+// The last two are decoys, whose names begin differently.
+var namespaceSuffixes = []string{"", "x", ".child", "", ".decoy"}
 
-const childNamespace = 2
+// Indexes of namespaceSuffixes.
+const (
+	siblingNamespace = 1 + iota
+	childNamespace
+	decoyNamespace
+	decoyChild
+)
+
+// parents contains the parent of each nested namespace.
+var parents = map[int]int{childNamespace: 0, decoyChild: decoyNamespace}
 
 // name is the name of a table or view.
 type name struct {
 	namespace int // an index of namespaceSuffixes
 	name      string
 }
-
-func (n name) String() string { return namespaceLabel(n.namespace) + "." + n.name }
-
-func namespaceLabel(namespace int) string { return "ns" + namespaceSuffixes[namespace] }
 
 // model is the state that the acknowledged steps must have produced.
 type model struct {
@@ -46,6 +52,7 @@ type entry struct {
 	expired []string // the keys of the snapshots that the server has removed on its own
 	// loaded is the last response that has matched the facts. Steps build their requests from it, as a client does.
 	loaded
+	history history
 }
 
 // facts describes an object by keys such as "refs/main". An empty value equals a missing key.

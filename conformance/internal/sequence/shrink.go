@@ -15,7 +15,7 @@ func (s *search) shrink(p *problem) *problem {
 	for size := max(1, len(p.steps)/2); size > 0; {
 		before := p
 		for steps := range shorterSequences(p.steps, size) {
-			e := s.execute(steps)
+			e := s.replay(steps)
 			if budget -= 1 + len(e.sent); e.err != nil || budget < 0 {
 				return p
 			}
@@ -33,7 +33,8 @@ func (s *search) shrink(p *problem) *problem {
 
 // simplerActions contains replacements that can make other steps needless.
 var simplerActions = map[string]string{
-	"append-to-branch": "append", "append-and-expire": "append", "commit-staged": "create-table", "register": "create-table",
+	"append-to-branch": "append", "append-twice": "append", "late-append": "append", "rollback-and-append": "append",
+	"append-and-expire": "append", "commit-staged": "create-table", "register": "create-table",
 }
 
 // shorterSequences yields the sequences that lack size neighbouring steps, or have a simpler step.

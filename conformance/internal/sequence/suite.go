@@ -5,6 +5,7 @@
 package sequence
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -15,52 +16,76 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-const (
-	sequencesPerCase = 3
-	stepsPerSequence = 30
-	maxDraws         = 40 * stepsPerSequence // most random steps do not fit the state
-)
+// formats contains the format version of the tables in each sequence of a case. The format that all servers have comes
+// first, so the later sequences know the features of the server.
+var formats = []int{2, 1, 3}
 
 // profile is a case: it selects the actions and names of its sequences.
 type profile struct {
 	id, title, source string
-	// actions contains names of the map actions. A repeated name is chosen more often. The case needs the first one.
-	actions           string
+	// actions contains decks of names from the map actions, with semicolons between the decks. See playProfile.
+	actions string
+	// needs is the action without which the case proves nothing.
+	needs             string
 	namespaces, names int
 	nestedColumns     bool
+	// decoyKind is the kind of the decoy beside each sequence. Without it, each sequence has the decoys of a resemblance.
+	decoyKind rest.Kind
 }
 
 const restSpec = "rest-catalog-open-api.yaml, "
 
 var profiles = []profile{
 	{
-		id: "names", title: "renames, drops and staged tables", source: restSpec + "operation renameTable", namespaces: 1, names: 3,
-		actions: "create-table create-table create-view rename rename rename drop purge register stage commit-staged commit-staged " +
-			"set-property append commit-missing",
+		id: "names", title: "renames, drops and staged tables", source: restSpec + "operation renameTable",
+		needs: "create-table", namespaces: 1, names: 3, decoyKind: rest.Tables,
+		actions: "create-table create-table create-table create-table! create-view create-view! rename rename rename rename rename! drop drop " +
+			"purge register register! stage stage commit-staged commit-staged! set-property append commit-missing!; " +
+			"drop; rename; create-table create-table create-table",
 	},
 	{
-		id: "namespaces", title: "changes of namespaces and moves", source: restSpec + "operation dropNamespace", namespaces: 3, names: 2,
-		actions: "create-table create-view move move move drop drop purge create-namespace create-namespace drop-namespace " +
-			"set-namespace-property remove-namespace-property set-property",
+		id: "namespaces", title: "changes of namespaces and moves", source: restSpec + "operation dropNamespace",
+		needs: "create-table", namespaces: 3, names: 2, decoyKind: rest.Tables,
+		actions: "create-table create-table create-table! create-view move move move move! drop drop purge create-namespace create-namespace " +
+			"create-namespace! drop-namespace drop-namespace! set-namespace-property remove-namespace-property set-property",
 	},
 	{
-		id: "snapshots", title: "changes of branches, tags and statistics", source: restSpec + "schema TableMetadata", namespaces: 1, names: 1,
-		actions: "append append create-table append-to-branch append-and-expire stale-append tag remove-ref remove-ref rollback expire expire " +
-			"set-statistics set-statistics set-statistics remove-statistics set-partition-statistics set-partition-statistics " +
-			"remove-partition-statistics set-property add-column",
+		id: "snapshots", title: "changes of branches, tags and statistics", source: restSpec + "schema TableMetadata",
+		needs: "append", namespaces: 1, names: 1, decoyKind: rest.Tables,
+		actions: "create-table; append append append append-to-branch append-to-branch append-and-expire stale-append! stale-append! tag tag " +
+			"remove-ref remove-ref rollback expire expire set-statistics set-statistics replace-statistics remove-statistics " +
+			"set-partition-statistics set-partition-statistics replace-partition-statistics remove-partition-statistics set-property add-column; " +
+			"upgrade; append tag",
 	},
 	{
-		id: "schemas", title: "changes of nested columns and partitions", source: "Iceberg table spec, Schema Evolution", namespaces: 1, names: 2,
-		actions: "add-column add-column create-table rename-column drop-column earlier-schema partition sort append rename", nestedColumns: true,
+		id: "schemas", title: "changes of nested columns and partitions", source: "Iceberg table spec, Schema Evolution",
+		needs: "add-column", namespaces: 1, names: 1, nestedColumns: true, decoyKind: rest.Tables,
+		actions: "create-table; add-column add-column add-column add-column rename-column drop-column earlier-schema repeat-schema remove-schema " +
+			"partition partition partition earlier-spec repeat-spec remove-spec sort sort earlier-order append; upgrade; add-column partition",
 	},
 	{
-		id: "transactions", title: "transactions", source: restSpec + "operation commitTransaction", namespaces: 1, names: 3,
-		actions: "transaction transaction transaction double-change double-change failing-transaction create-table create-table " +
-			"rename drop append tag set-statistics remove-property",
+		id: "transactions", title: "transactions", source: restSpec + "operation commitTransaction",
+		needs: "transaction", namespaces: 1, names: 3, decoyKind: rest.Tables,
+		actions: "create-table create-table append; transaction transaction transaction transaction double-change double-change " +
+			"failing-transaction! failing-transaction! create-table rename drop append tag set-statistics remove-property",
 	},
 	{
-		id: "views", title: "changes of views", source: restSpec + "operation replaceView", namespaces: 1, names: 2,
-		actions: "create-view create-view replace-view replace-view earlier-version set-property remove-property rename drop",
+		id: "views", title: "changes of views", source: restSpec + "operation replaceView",
+		needs: "create-view", namespaces: 1, names: 2, decoyKind: rest.Views,
+		actions: "create-view; replace-view replace-with-used-id replace-with-high-id replace-query add-version earlier-version earlier-version " +
+			"set-property remove-property rename; limit-versions; replace-view earlier-version replace-query; create-view drop",
+	},
+	{
+		id: "logs", title: "commits, rollbacks and upgrades of a staged table", source: "Iceberg table spec, Table Metadata Fields",
+		needs: "append", namespaces: 1, names: 1, decoyKind: rest.Tables,
+		actions: "stage; commit-staged; create-table; append append append append-twice late-append add-snapshot append-to-branch " +
+			"rollback rollback rollback-and-append set-property; expire expire append-and-expire limit-log; append rollback; " +
+			"upgrade; append rollback; upgrade; append expire",
+	},
+	{
+		id: "similar-names", title: "changes beside similar names", source: restSpec + "operation dropNamespace",
+		needs: "create-table", namespaces: 1, names: 2,
+		actions: "set-property set-namespace-property; rename; rename",
 	},
 }
 
@@ -79,10 +104,17 @@ func Descriptions() (all []runner.Description) {
 func Cases() (cases []runner.Case) {
 	for i, d := range Descriptions() {
 		cases = append(cases, runner.Case{Operation: d.Operation, ID: d.ID, Level: d.Level, Run: func(s *runner.Session) error {
-			return newSearch(s, i).run(s.Client, s.Client, sequencesPerCase)
+			return newSearch(s, i).run(s.Client, s.Client, max(len(formats), len(profiles[i].resemblances())))
 		}})
 	}
 	return cases
+}
+
+func (p profile) resemblances() []resemblance {
+	if p.decoyKind != "" {
+		return nil
+	}
+	return resemblances
 }
 
 // CheckNodes runs a sequence of each profile. Each sequence sends its steps to another node, and its reads to the next one.
@@ -103,6 +135,12 @@ func CheckNodes(s *runner.Session, nodes []*rest.Client) error {
 	return minor
 }
 
+// variant distinguishes the sequences of one profile.
+type variant struct {
+	format int          // of new tables; 0 leaves the choice to the server
+	alike  *resemblance // optional
+}
+
 // search runs the sequences of one profile.
 type search struct {
 	profile
@@ -113,13 +151,19 @@ type search struct {
 	// works contains the features that the server has accepted at least once, and refusals the others.
 	works    map[string]bool
 	refusals map[string]rest.Response
+
+	variant // of the current sequence
+	// advancesTime contains the actions that have set a new time after a pause.
+	advancesTime map[string]bool
+	// skipsPauses is true after a pause has proved a fault. The shorter sequences then need none.
+	skipsPauses bool
 }
 
 // newSearch returns a search with the profiles in turn for growing numbers.
 func newSearch(session *runner.Session, number int) *search {
 	return &search{
 		profile: profiles[number%len(profiles)], number: number, parent: session, random: rand.New(rand.NewPCG(session.Options.Seed, uint64(number))),
-		works: map[string]bool{}, refusals: map[string]rest.Response{},
+		works: map[string]bool{}, refusals: map[string]rest.Response{}, advancesTime: map[string]bool{},
 	}
 }
 
@@ -129,12 +173,19 @@ func (s *search) run(writer, reader *rest.Client, sequences int) error {
 		return err
 	}
 	var minor *execution
-	for range sequences {
+	for i := range sequences {
+		if s.format = formats[i%len(formats)]; s.resemblances() != nil {
+			s.format, s.alike = 0, &resemblances[i]
+		}
 		// Behind a balancer, each new pair of connections is a chance to reach two nodes.
 		s.writer, s.reader = writer.WithOwnConnections(), reader.WithOwnConnections()
 		defer s.writer.Transport.CloseIdleConnections()
 		defer s.reader.Transport.CloseIdleConnections()
-		switch e := s.execute(s.randomSteps()); {
+		e := s.execute((*execution).playProfile)
+		if e.err == nil && !e.ended {
+			e.problem = cmp.Or(s.confirmStaleTime(e.suspects), e.problem)
+		}
+		switch {
 		case e.err != nil:
 			s.parent.Calls = e.calls
 			return e.err
@@ -146,6 +197,7 @@ func (s *search) run(writer, reader *rest.Client, sequences int) error {
 		}
 	}
 	if minor != nil {
+		s.variant = minor.variant
 		return s.report(minor.problem)
 	}
 	return s.describeRefusals()
@@ -167,33 +219,11 @@ func (s *search) describeRefusals() error {
 	if got, refused := s.refusals["create-table"]; refused {
 		return fmt.Errorf("the case needs createTable, which fails: %v", got)
 	}
-	if main := strings.Fields(s.actions)[0]; !s.works[main] {
-		return runner.Skipf("the case needs the step %s, which the server lacks or refuses", main)
+	if !s.works[s.needs] {
+		return runner.Skipf("the case needs the step %s, which the server lacks or refuses", s.needs)
 	}
 	if len(s.refusals) > 0 {
 		return runner.Passf("the server refuses these steps: %s", strings.Join(slices.Sorted(maps.Keys(s.refusals)), ", "))
 	}
 	return nil
 }
-
-// step is a random operation. Its request depends on the state of the model, so it stays valid if earlier steps are removed.
-type step struct {
-	action         string
-	object, target name
-	id             int    // unique in the sequence; it is a part of new values
-	choice         int    // selects among the branches, columns and so on
-	text           string // for the report, after the step was sent
-}
-
-func (s *search) randomSteps() []step {
-	choices := strings.Fields(s.actions)
-	randomName := func() name { return name{s.random.IntN(s.namespaces), objectNames[s.random.IntN(s.names)]} }
-	steps := make([]step, maxDraws)
-	for i := range steps {
-		steps[i] = step{action: choices[s.random.IntN(len(choices))], object: randomName(), target: randomName(), id: i + 1, choice: s.random.IntN(1 << 30)}
-	}
-	return steps
-}
-
-// pick returns the option that the step selects. There must be at least one option.
-func pick[T any](s step, options ...T) T { return options[s.choice%len(options)] }

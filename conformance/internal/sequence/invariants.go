@@ -1,0 +1,67 @@
+package sequence
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/invariant"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// clockPause is longer than a tick of a clock that counts whole seconds.
+const clockPause = 1100 * time.Millisecond
+
+// history contains what the check of an entry's next response needs.
+type history struct {
+	body     []byte
+	document *invariant.Document // nil if the next response cannot be compared with the last one
+	request  []byte              // the commit that the server has accepted since then, or nil
+}
+
+// checkHistory checks a response to a load, and the change since the previous one.
+func (e *execution) checkHistory(h *history, body []byte, label string) {
+	if h.request == nil && bytes.Equal(h.body, body) {
+		return
+	}
+	change := invariant.Change{Before: h.document, After: invariant.Parse(body), Request: h.request}
+	*h = history{body: body, document: change.After}
+	e.reportViolations(label, slices.Concat(invariant.Check(change.After), invariant.CheckChange(change)))
+	last := e.sent[len(e.sent)-1]
+	if stale := invariant.CheckClock(change); last.isPaused {
+		e.reportViolations(label, stale)
+	} else if len(stale) > 0 {
+		e.suspects = append(e.suspects, slices.Clone(e.sent))
+	}
+}
+
+func (e *execution) reportViolations(label string, violations []invariant.Violation) {
+	for _, v := range violations {
+		harm := runner.WrongData
+		if v.Level == runner.Quality {
+			harm = runner.WrongDetail
+		}
+		// The symptom has no index, because a shorter sequence has other indexes.
+		member, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer, "/metadata")[1:], "/")
+		e.reportf(v.Level, harm, member, "in %s, %v", label, v)
+	}
+}
+
+// confirmStaleTime repeats the sequences whose last step has left an old time, with a pause before that step. A correct
+// server leaves an old time only if it is faster than its clock. The result is nil if each pause has helped.
+func (s *search) confirmStaleTime(suspects [][]step) *problem {
+	for _, steps := range suspects {
+		last := &steps[len(steps)-1]
+		if s.advancesTime[last.action] {
+			continue
+		}
+		last.isPaused = true
+		if e := s.replay(steps); e.err == nil && e.problem != nil && e.problem.level != runner.Quality {
+			s.skipsPauses = true
+			return e.problem
+		}
+		s.advancesTime[last.action] = true
+	}
+	return nil
+}

@@ -1,0 +1,136 @@
+package sequence
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+)
+
+// layout is a partition spec or a sort order.
+type layout struct {
+	SpecID  int           `json:"spec-id"`
+	OrderID int           `json:"order-id"`
+	Fields  []layoutField `json:"fields"`
+}
+
+type layoutField struct {
+	Source    int    `json:"source-id"`
+	Transform string `json:"transform"`
+	ID        int    `json:"field-id,omitempty"`
+	Name      string `json:"name,omitempty"`
+	Direction string `json:"direction,omitempty"`
+	NullOrder string `json:"null-order,omitempty"`
+}
+
+func (l layout) id() int { return cmp.Or(l.SpecID, l.OrderID) }
+
+func (l layout) fact() (text string) {
+	for _, f := range l.Fields {
+		text += fmt.Sprintf("%s of column %d as %s%s %d; ", f.Transform, f.Source, f.Name, f.Direction, f.ID)
+	}
+	return text
+}
+
+// otherLayouts returns the layouts in the order of their IDs, except the one with an ID.
+func otherLayouts(all []layout, id int) []layout {
+	others := slices.DeleteFunc(slices.Clone(all), func(l layout) bool { return l.id() == id })
+	slices.SortFunc(others, func(a, b layout) int { return a.id() - b.id() })
+	return others
+}
+
+func nextLayoutID(all []layout) (id int) {
+	for _, l := range all {
+		id = max(id, l.id())
+	}
+	return id + 1
+}
+
+// newLayoutField returns a field that no earlier step has used.
+func newLayoutField(t *entry, s step) layoutField {
+	source, _ := strconv.Atoi(t.facts["column-ids/"+pick(s, "id", "s.a")])
+	return layoutField{Source: source, Transform: fmt.Sprintf("bucket[%d]", s.id)}
+}
+
+func addSpec(t *entry, fields []layoutField) members {
+	return members{"action": "add-spec", "spec": members{"spec-id": nextLayoutID(t.Metadata.Specs), "fields": append([]layoutField{}, fields...)}}
+}
+
+// partition replaces the fields of the default spec. In format 1 it adds a field, because that format cannot drop one.
+func partition(t *entry, s step) *commit {
+	var spec layout
+	field := newLayoutField(t, s)
+	field.Name, field.ID = fmt.Sprint("p", s.id), max(1000, t.Metadata.LastPartition+1)
+	for _, old := range t.Metadata.Specs {
+		if t.Metadata.Format == 1 && len(old.Fields) > len(spec.Fields) {
+			spec = old
+		}
+	}
+	spec.Fields = append(slices.Clone(spec.Fields), field)
+	return &commit{
+		updates: []members{addSpec(t, spec.Fields), {"action": "set-default-spec", "spec-id": lastAdded}},
+		// The IDs of format 1 have no gaps, but a removed spec leaves one. A server may also refuse two buckets of one column.
+		optional: t.Metadata.Format == 1 && field.ID != 1000,
+		apply:    func(f facts) { f["default-spec"] = spec.fact() },
+	}
+}
+
+// withEarlierSpec returns the commit for a spec that is not the default, or nil if the table has none.
+func withEarlierSpec(t *entry, s step, build func(layout) *commit) *commit {
+	others := otherLayouts(t.Metadata.Specs, t.Metadata.SpecID)
+	if len(others) == 0 {
+		return nil
+	}
+	return build(pick(s, others...))
+}
+
+func useEarlierSpec(t *entry, s step) *commit {
+	return withEarlierSpec(t, s, func(spec layout) *commit {
+		return &commit{
+			updates: []members{{"action": "set-default-spec", "spec-id": spec.SpecID}}, optional: t.Metadata.Format == 1,
+			apply: func(f facts) { f["default-spec"] = spec.fact() },
+		}
+	})
+}
+
+// repeatSpec adds a spec that the table has. The server must refuse it, or reuse its ID.
+func repeatSpec(t *entry, s step) *commit {
+	return withEarlierSpec(t, s, func(spec layout) *commit {
+		return &commit{updates: []members{addSpec(t, spec.Fields)}, optional: true, apply: func(facts) {}}
+	})
+}
+
+// removeSpec may be refused for a table with snapshots, because their manifests could use the spec.
+func removeSpec(t *entry, s step) *commit {
+	return withEarlierSpec(t, s, func(spec layout) *commit {
+		return &commit{
+			updates:  []members{{"action": "remove-partition-specs", "spec-ids": []int{spec.SpecID}}},
+			optional: len(t.Metadata.Snapshots) > 0, apply: func(facts) {},
+		}
+	})
+}
+
+func sortRows(t *entry, s step) *commit {
+	field := newLayoutField(t, s)
+	field.Direction, field.NullOrder = []string{"asc", "desc"}[s.id%2], "nulls-first"
+	order := layout{OrderID: nextLayoutID(t.Metadata.Orders), Fields: []layoutField{field}}
+	return &commit{
+		updates: []members{
+			{"action": "add-sort-order", "sort-order": members{"order-id": order.OrderID, "fields": order.Fields}},
+			{"action": "set-default-sort-order", "sort-order-id": lastAdded},
+		},
+		apply: func(f facts) { f["default-sort-order"] = order.fact() },
+	}
+}
+
+func useEarlierOrder(t *entry, s step) *commit {
+	others := otherLayouts(t.Metadata.Orders, t.Metadata.OrderID)
+	if len(others) == 0 {
+		return nil
+	}
+	order := pick(s, others...)
+	return &commit{
+		updates: []members{{"action": "set-default-sort-order", "sort-order-id": order.OrderID}},
+		apply:   func(f facts) { f["default-sort-order"] = order.fact() },
+	}
+}
