@@ -37,7 +37,10 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 		return nil, err
 	}
 	b := Baseline{}
-	cases := slices.Concat(keys.NewSuite().Cases(), catalog.Cases(), new(cluster.Suite).Cases())
+	exists := map[string]bool{}
+	for _, c := range slices.Concat(keys.NewSuite().Cases(), catalog.Cases(), new(cluster.Suite).Cases()) {
+		exists[c.Name()] = true
+	}
 	lines := bufio.NewScanner(strings.NewReader(decoded))
 	for n := 1; lines.Scan(); n++ {
 		text, _, _ := strings.Cut(lines.Text(), "#")
@@ -49,7 +52,10 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 			return nil, fmt.Errorf("line %d must be 'fail OPERATION/CASE [LEVEL HARM SYMPTOM...]', 'inconclusive OPERATION/CASE' or 'pass OPERATION/CASE': %q",
 				n, lines.Text())
 		}
-		if !slices.ContainsFunc(cases, func(c runner.Case) bool { return c.Name() == fields[1] }) {
+		if !exists[fields[1]] && Status(fields[0]) == Pass {
+			continue // another release has written the file
+		}
+		if !exists[fields[1]] {
 			return nil, fmt.Errorf("line %d: there is no case %q", n, fields[1])
 		}
 		b[fields[1]], b[strings.Join(fields[1:], " ")] = Status(fields[0]), Status(fields[0])
@@ -72,14 +78,19 @@ func (r *Report) WriteBaseline(w io.Writer) error {
 }
 
 // Update replaces the entries of the cases that the run has judged. It keeps the entries of cases that were not selected,
-// were throttled, or were skipped in an incomplete run.
+// were throttled, or were skipped in an incomplete run. It also keeps the known problems of races, which can be absent by chance.
 func (b Baseline) Update(r *Report) {
 	for _, result := range r.Results {
 		if !r.hasJudged(result) {
 			continue
 		}
 		name := result.name()
-		maps.DeleteFunc(b, func(key string, _ Status) bool { return key == name || strings.HasPrefix(key, name+" ") })
+		if isRace(result.Case) && b.keepsRace(result) {
+			continue
+		}
+		if !isRace(result.Case) || b[name] != Fail {
+			maps.DeleteFunc(b, func(key string, _ Status) bool { return key == name || strings.HasPrefix(key, name+" ") })
+		}
 		if result.Status != Skipped {
 			b[name] = result.Status
 		}
@@ -87,6 +98,20 @@ func (b Baseline) Update(r *Report) {
 			b[strings.Join(append([]string{name, string(result.Level), string(result.Harm)}, result.Symptoms...), " ")] = Fail
 		}
 	}
+}
+
+// keepsRace reports whether the entries of a race describe a problem that is at least as bad as the result.
+func (b Baseline) keepsRace(r Result) bool {
+	if r.Status == Fail {
+		return b[r.name()] == Fail && b.covers(r)
+	}
+	return b[r.name()] == Fail || b[r.name()] == Inconclusive
+}
+
+// covers reports whether the entries of a failed case accept this failure.
+func (b Baseline) covers(r Result) bool {
+	failures := b.failures(r.name())
+	return failures == nil || slices.ContainsFunc(failures, func(f knownFailure) bool { return f.covers(r) })
 }
 
 // hasJudged reports whether a result describes the server, and not the circumstances of the run.
@@ -116,6 +141,9 @@ type knownFailure struct {
 
 func (b Baseline) failures(name string) (all []knownFailure) {
 	for key := range b {
+		if !strings.HasPrefix(key, name) {
+			continue
+		}
 		if fields := strings.Fields(key); len(fields) >= 3 && fields[0] == name {
 			all = append(all, knownFailure{runner.Level(fields[1]), runner.Harm(fields[2]), fields[3:]})
 		}
@@ -132,28 +160,49 @@ func (f knownFailure) covers(r Result) bool {
 
 // Apply sets Result.Known for the problems that the baseline contains, so that they do not fail the run. A failure is
 // new if it has a higher level, a worse harm or other symptoms, or if the case was inconclusive. Apply sets
-// Result.LostFeature for cases that no longer pass, and adds the problems that are gone to Report.Fixed.
+// Result.LostFeature for cases that no longer pass, and adds the problems that are gone to Report.Fixed. A race that
+// passes is never listed as fixed, because it can pass by chance. A nil baseline changes nothing.
 func (b Baseline) Apply(r *Report) {
-	for i := range r.Results {
-		result := &r.Results[i]
+	if b == nil {
+		return
+	}
+	r.HasBaseline = true
+	// A file without passed cases lists only the problems, so a missing case need not be new.
+	listsAllCases := slices.Contains(slices.Collect(maps.Values(b)), Pass)
+	for i, result := range r.Results {
 		switch known := b[result.name()]; {
-		case known == "" || !r.hasJudged(*result):
-		case known == Pass:
-			result.markLostFeature()
-		case result.Status == Pass:
-			r.Fixed = append(r.Fixed, result.name())
-		case !result.counts():
-		case result.Status == Inconclusive:
-			// A server that has sent a wrong status may now close the connection.
-			result.Known = b.failures(result.name()) == nil || runner.DependsOnTiming(result.Case)
-		case result.Status == known:
-			failures := b.failures(result.name())
-			result.Known = failures == nil || slices.ContainsFunc(failures, func(f knownFailure) bool { return f.covers(*result) })
-			if !result.Known {
-				result.Finding += " (the baseline has another failure of this case)"
+		case !r.hasJudged(result), result.Known:
+		case known == "":
+			if listsAllCases && result.FailsRun() {
+				r.Results[i].Finding = strings.TrimSuffix(result.Finding, newCaseNote) + newCaseNote
 			}
+		case known != Pass && result.Status == Pass && !isRace(result.Case):
+			r.Fixed = append(r.Fixed, result.name())
+		default:
+			r.Results[i] = b.judge(result)
 		}
 	}
+}
+
+// newCaseNote ends the finding of a failed case that the baseline's release did not have, or did not run.
+const newCaseNote = " (the baseline does not have this case)"
+
+// judge returns the result with Known and LostFeature set.
+func (b Baseline) judge(result Result) Result {
+	switch known := b[result.name()]; {
+	case known == "" || !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient):
+	case known == Pass:
+		result.markLostFeature()
+	case !result.counts():
+	case result.Status == Inconclusive:
+		// A server that has sent a wrong status may now close the connection.
+		result.Known = b.failures(result.name()) == nil || runner.DependsOnTiming(result.Case)
+	case result.Status == known:
+		if result.Known = b.covers(result); !result.Known {
+			result.Finding += " (the baseline has another failure of this case)"
+		}
+	}
+	return result
 }
 
 // markLostFeature marks a case that has passed in the baseline, if its new result alone would not fail the run.

@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// WriteText writes the report as text. It begins with the root causes and ends with a table of the
-// results.
+// WriteText writes the report as text. It begins with the problems that keep the run from passing, and names them again
+// in its last lines. Known problems and quality findings get one line each, unless Options.Only has selected the cases.
 func (r *Report) WriteText(w io.Writer) error { return r.content().WriteText(w) }
 
 // WriteHTML writes the report as a single HTML page without external files.
@@ -23,8 +23,8 @@ func (r *Report) WriteHTML(w io.Writer) error { return r.content().WriteHTML(w) 
 // is in the output of the test.
 func (r *Report) WriteJUnit(w io.Writer) error { return r.content().WriteJUnit(w) }
 
-// WriteMarkdown writes a summary of the report as Markdown: the grades, the root causes, and the
-// failures that the baseline does not contain.
+// WriteMarkdown writes a summary of the report as Markdown: the grades, the problems that keep the run from
+// passing, and then one line for each other problem.
 func (r *Report) WriteMarkdown(w io.Writer) error { return r.content().WriteMarkdown(w) }
 
 // WriteAnnotations writes the root causes and failures as annotations for GitHub Actions.
@@ -48,18 +48,21 @@ func (r *Report) content() *render.Report {
 	c := &render.Report{
 		Title: "Idempotency-Key conformance", Server: r.Server, Advertised: r.describeAdvertised(),
 		Started: r.Started, Duration: r.Duration, Conclusion: r.Conclusion(), ExitCode: r.ExitCode(),
-		Summary: render.Summary(r.Summary()), Causes: r.Causes(), Cases: convert(r.Cases, Case.description),
+		Summary: render.Summary(r.Summary()), Cases: convert(r.Cases, Case.description),
 		Leftovers: r.Leftovers, Fixed: r.Fixed, Interrupted: r.Interrupted, Unreachable: r.Unreachable, Untested: r.Untested,
+		HasBaseline: r.HasBaseline, IsSelection: len(r.Only) > 0, Hint: r.hint(),
 	}
 	switch r.Suite {
 	case ClusterSuite:
 		c.Title, c.OwnCases, c.Advertised = "Iceberg REST cluster conformance", true, "Nodes: "+strings.Join(r.Nodes, ", ")
 	case CatalogSuite:
 		c.Title, c.OwnCases = "Iceberg REST catalog conformance", true
+	default:
+		c.Causes = r.Causes()
 	}
 	for _, g := range r.Grades() {
 		c.Grades = append(c.Grades, render.Grade{
-			Name: g.Name, Status: string(g.Status), Line: g.String(), Fail: g.Fail, Total: g.Total, Coverage: g.Coverage,
+			Name: g.Name, Status: string(g.Status), Line: g.format(r.knownNote(g)), Fail: g.Fail, Total: g.Total, Coverage: g.Coverage,
 		})
 	}
 	for _, n := range r.Notes() {
@@ -84,6 +87,7 @@ func (r Result) content() render.Result {
 			Exchanges: convert(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
 		},
 		Operation: r.Operation, Case: r.Case, Symbol: r.Symbol(), Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),
+		IsNewCase: strings.HasSuffix(r.Finding, newCaseNote), IsUnsteady: strings.HasPrefix(r.Finding, unsteadyNote),
 	}
 }
 

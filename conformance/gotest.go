@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance/internal/render"
@@ -21,32 +22,45 @@ func Test(t *testing.T, target Target, options ...Options) {
 // logSubtests logs each result in a subtest, which it fails or skips if necessary.
 func (r *Report) logSubtests(t *testing.T) {
 	t.Helper()
-	for _, group := range r.content().Groups() {
+	content := r.content()
+	detailed := content.Detailed()
+	for _, group := range content.Groups() {
 		t.Run(group.ID, func(t *testing.T) {
 			for _, result := range group.Results {
-				t.Run(result.Case, func(t *testing.T) { logResult(t, result) })
+				t.Run(result.Case, func(t *testing.T) { logResult(t, result, detailed[result.Name()]) })
 			}
 		})
 	}
 	for _, text := range r.Leftovers {
 		t.Logf("not removed: %s", render.Plain(text))
 	}
-	for _, grade := range r.Grades() {
-		t.Log(grade)
+	for _, name := range r.Fixed {
+		t.Logf("fixed, so remove it from the baseline: %s", name)
+	}
+	t.Log(content.Totals())
+	for _, grade := range content.Grades {
+		t.Log(grade.Line)
+	}
+	for _, line := range content.BlockingCases() {
+		t.Log(line)
 	}
 	if r.ExitCode() == ExitInconclusive && !t.Failed() {
 		t.Errorf("%s %+v %s", r.Conclusion(), r.Summary(), render.Plain(r.Unreachable))
 	}
 }
 
-func logResult(t *testing.T, r render.Result) {
+func logResult(t *testing.T, r render.Result, isDetailed bool) {
 	t.Helper()
-	switch finding := render.Plain(r.Finding); {
-	case r.FailsRun, r.PreventsPass:
-		t.Errorf("%s (%s): %s\n%s", r.Status, r.Level, finding, r.Details())
+	text := fmt.Sprintf("%s (%s): %s", r.Status, r.Label(), render.Plain(r.Finding))
+	if isDetailed {
+		text += "\n" + r.Details()
+	}
+	switch {
+	case r.Blocks():
+		t.Error(text)
 	case r.Status == runner.Skipped:
-		t.Skip(finding)
-	case finding != "":
-		t.Logf("%s (%s): %s", r.Status, r.Level, finding)
+		t.Skip(render.Plain(r.Finding))
+	case r.Finding != "":
+		t.Log(text)
 	}
 }

@@ -48,6 +48,9 @@ type Options struct {
 	LifetimeWait time.Duration
 	// Baseline contains known problems, which do not fail the run. Optional.
 	Baseline Baseline
+	// RepeatRaces runs each case that depends on the timing five times, and reports its worst result. Set it for a run
+	// that writes a baseline, so that the baseline has the races that fail only sometimes.
+	RepeatRaces bool
 	// OnResult is called after each case, by one goroutine at a time.
 	OnResult func(r Result, done, total int)
 	// Strict makes Quality cases count like all others: their failures fail the run.

@@ -87,6 +87,8 @@ type Report struct {
 	// Nodes contains the URLs of the nodes that RunCluster has tested, and Restarts the number of its restarts.
 	Nodes    []string `json:"nodes,omitempty"`
 	Restarts int      `json:"restarts,omitempty"`
+	// HasBaseline is true if Baseline.Apply has judged the results. The text report is then shorter.
+	HasBaseline bool `json:"-"`
 }
 
 // Operation is an operation of the specification.
@@ -113,7 +115,8 @@ type Result struct {
 	// Finding describes the problem, or the reason for skipping the case. It can also contain
 	// a remark about a case that passes.
 	Finding string `json:"finding,omitempty"`
-	// Known is true if the baseline contains the problem.
+	// Known is true if the baseline contains the problem. It is also true for a race that is worse than in the
+	// baseline, but not in each repetition.
 	Known bool `json:"known,omitempty"`
 	// Exchanges are the requests of a case that fails or is inconclusive.
 	Exchanges []Exchange    `json:"exchanges,omitempty"`
@@ -157,7 +160,7 @@ type Exchange struct {
 	// Status is 0 without a response.
 	Status     int    `json:"status"`
 	RetryAfter string `json:"retry_after,omitempty"`
-	// Body is the beginning of the response body.
+	// Body is the response body. Of a long body, it has the members that the finding names, or else the beginning.
 	Body  string `json:"body,omitempty"`
 	Error string `json:"error,omitempty"`
 }
@@ -270,7 +273,9 @@ func (r *Report) caseOf(result Result) Case {
 // Symbol returns the character for the result in a table.
 func (r Result) Symbol() string {
 	switch {
-	case r.LostFeature, r.Status == Fail && r.counts():
+	case r.Known:
+		return "k"
+	case r.FailsRun():
 		return "✗"
 	case r.Status == Fail:
 		return "!"

@@ -50,35 +50,53 @@ func (r *Report) run(ctx context.Context, target Target, options Options, cases 
 	if err := errors.Join(target.validate(), options.validate(cases)); err != nil {
 		return err
 	}
-	started := time.Now()
 	client, err := connect(ctx, target, options)
 	if err != nil {
 		return err
 	}
 	defer client.Transport.CloseIdleConnections()
+	r.runWith(ctx, client, options, cases)
+	return nil
+}
+
+// runWith is run for a connected client and valid options.
+func (r *Report) runWith(ctx context.Context, client *rest.Client, options Options, cases []runner.Case) {
+	started := time.Now()
 	r.Server, r.Started, r.Lifetime, r.Only = client.URL, started.UTC(), client.Config.LifetimeText(), options.Only
 	r.Seed, r.Untested = options.Seed, r.untestedEndpoints(client.Config.Endpoints)
 	for _, op := range generated.Operations {
 		r.Operations = append(r.Operations, Operation{ID: op.ID, Method: op.Method, Path: op.Path, Advertised: client.Advertises(op)})
 	}
+	runCases := func(cases []runner.Case, onResult func(int, Result)) (isComplete bool) {
+		leftovers, err := runner.Run(ctx, client, options.forRunner(), cases, func(i int, got runner.Result) {
+			onResult(i, Result{
+				Operation: cases[i].Operation, Case: cases[i].ID, Level: Level(got.Level), Status: Status(got.Status),
+				Finding: got.Finding, Exchanges: convert(got.Exchanges, newExchange), Duration: got.Duration,
+				Commands: got.Commands, Harm: Harm(got.Harm), Symptoms: got.Symptoms, Strict: options.Strict,
+			})
+		})
+		r.Leftovers = slices.Compact(slices.Sorted(slices.Values(append(r.Leftovers, leftovers...))))
+		if err != nil {
+			r.Unreachable = err.Error()
+		}
+		r.Interrupted = ctx.Err() != nil
+		return !r.Interrupted && r.Unreachable == ""
+	}
 	cases = slices.DeleteFunc(cases, func(c runner.Case) bool { return !options.selects(c) })
 	r.Results = make([]Result, len(cases))
 	done := 0
-	r.Leftovers, err = runner.Run(ctx, client, options.forRunner(), cases, func(i int, got runner.Result) {
-		r.Results[i] = Result{
-			Operation: cases[i].Operation, Case: cases[i].ID, Level: Level(got.Level), Status: Status(got.Status),
-			Finding: got.Finding, Exchanges: convert(got.Exchanges, newExchange), Duration: got.Duration,
-			Commands: got.Commands, Harm: Harm(got.Harm), Symptoms: got.Symptoms, Strict: options.Strict,
-		}
+	isComplete := runCases(cases, func(i int, result Result) {
+		r.Results[i] = result
 		done++
-		options.OnResult(r.Results[i], done, len(cases))
+		options.OnResult(options.Baseline.judge(result), done, len(cases))
 	})
-	if err != nil {
-		r.Unreachable = err.Error()
+	if isComplete && options.RepeatRaces {
+		r.findRareFailures(cases, runCases)
+	} else if isComplete {
+		r.confirmRaces(options.Baseline, cases, runCases)
 	}
-	r.Interrupted, r.Duration = ctx.Err() != nil, time.Since(started)
+	r.Duration = time.Since(started)
 	options.Baseline.Apply(r)
-	return nil
 }
 
 // connect gets the tokens and the configuration of the server.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
-	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // Summary contains the number of results of each kind.
@@ -114,11 +113,14 @@ func (r *Report) grade(name, meaning string, includes func(Result) bool) Grade {
 }
 
 // String formats the grade as a single line.
-func (g Grade) String() string {
+func (g Grade) String() string { return g.format("") }
+
+// format returns the grade as a line. The note follows the number of failures.
+func (g Grade) format(note string) string {
 	text := "inconclusive"
 	switch g.Status {
 	case Fail:
-		text = fmt.Sprintf("no, %d of %d cases fail", g.Fail, g.Total)
+		text = fmt.Sprintf("no, %d of %d must and should cases fail%s", g.Fail, g.Total, note)
 	case Pass:
 		text = "yes, " + g.Meaning
 	}
@@ -128,11 +130,29 @@ func (g Grade) String() string {
 	return g.Name + ": " + text
 }
 
+// knownNote explains why a grade counts more failures than the totals of the run do.
+func (r *Report) knownNote(g Grade) string {
+	if g.Fail > 0 && r.Summary().Known > 0 {
+		return ", including known failures"
+	}
+	return ""
+}
+
+// hint returns advice if the server refuses to create the objects that the cases need.
+func (r *Report) hint() string {
+	if slices.ContainsFunc(r.Results, func(result Result) bool { return result.preventsPass() && refusesCreation.MatchString(result.Finding) }) {
+		return "The server refuses to create objects that the cases need" + parentHint + "."
+	}
+	return ""
+}
+
 const parentHint = ". If the server allows tables only below certain namespaces, use --parent-namespace; if it needs a location, use --base-location"
 
 var refusesTables = regexp.MustCompile(`/(tables|views) failed: 4\d[^4]`)
 
 // Causes returns the root causes of many failed or inconclusive cases, each as a sentence.
+// For the catalog and cluster suites, it returns the findings that several cases have in common. These need not be
+// the most important faults, so only the JSON report contains them.
 func (r *Report) Causes() (causes []string) {
 	if r.Suite == CatalogSuite || r.Suite == ClusterSuite {
 		return r.catalogCauses()
@@ -173,9 +193,6 @@ func (r *Report) Causes() (causes []string) {
 
 // hasRootCause reports whether Causes explains the result.
 func (r *Report) hasRootCause(result Result) bool {
-	if r.Suite == CatalogSuite || r.Suite == ClusterSuite {
-		return result.Status == Inconclusive && len(r.namesByFinding()[runner.MaskNamespaces(result.Finding)]) >= minCasesOfCause
-	}
 	return slices.ContainsFunc(r.Operations, func(op Operation) bool {
 		return op.ID == result.Operation &&
 			(op.IgnoresKey && result.Status == Fail || op.Problem != "" && result.Status == Inconclusive)

@@ -40,13 +40,13 @@ func (s *ciSettings) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&s.annotations, "annotations", false, "write annotations for GitHub Actions to standard error")
 }
 
-// readBaseline reads the file of --baseline. The baseline is empty without this flag, and before --write-baseline creates the file.
+// readBaseline reads the file of --baseline. The baseline is nil without this flag, and empty before --write-baseline creates the file.
 func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
 	switch {
 	case s.writeBaseline && s.baseline == "":
 		return nil, errors.New("--write-baseline needs --baseline")
 	case s.baseline == "":
-		return conformance.Baseline{}, nil
+		return nil, nil //nolint:nilnil // no baseline
 	}
 	if info, err := os.Stat(s.baseline); s.writeBaseline && err == nil && !info.Mode().IsRegular() {
 		s.isStream = true

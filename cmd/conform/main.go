@@ -169,7 +169,7 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 	if err != nil {
 		return 0, err
 	}
-	if !s.ci.writeBaseline {
+	if s.options.RepeatRaces = s.ci.writeBaseline; !s.ci.writeBaseline {
 		s.options.Baseline = baseline
 	}
 	s.options.OnResult = newProgress(stderr, isTerminal(stderr))

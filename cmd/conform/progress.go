@@ -12,6 +12,9 @@ import (
 // progressInterval is the minimum time between two progress messages in a log.
 const progressInterval = 10 * time.Second
 
+// progressParts limits the messages in a log: each part of the cases gets at most one, and the last part none.
+const progressParts = 5
+
 // isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
 	file, ok := w.(*os.File)
@@ -25,7 +28,7 @@ func isTerminal(w io.Writer) bool {
 // newProgress returns a function for Options.OnResult. On a terminal, it rewrites one line after each case, and erases it
 // at the end. Otherwise it writes a new line from time to time.
 func newProgress(w io.Writer, terminal bool) func(r conformance.Result, done, total int) {
-	started, next, failed := time.Now(), progressInterval, 0
+	started, next, failed, parts := time.Now(), progressInterval, 0, 0
 	return func(r conformance.Result, done, total int) {
 		if r.FailsRun() {
 			failed++
@@ -36,8 +39,8 @@ func newProgress(w io.Writer, terminal bool) func(r conformance.Result, done, to
 			fmt.Fprintf(w, "\r%*s\r", len(line), "")
 		case terminal:
 			fmt.Fprint(w, "\r"+line)
-		case passed >= next && done < total:
-			next = passed + progressInterval
+		case passed >= next && done < total && done*progressParts/total > parts:
+			next, parts = passed+progressInterval, done*progressParts/total
 			fmt.Fprintf(w, "%s, after %v\n", line, passed.Truncate(time.Second))
 		}
 	}

@@ -25,4 +25,7 @@
       <skipped message="the server does not advertise the operation"></skipped>
     </testcase>
   </testsuite>
+  <testsuite name="clean-up" tests="0" failures="0" errors="0" skipped="0" time="0.000">
+    <system-out>Not removed: namespace conform_x_1a: 500 Internal Server Error&#xA;</system-out>
+  </testsuite>
 </testsuites>

@@ -84,5 +84,5 @@ func (r *EngineReport) WriteJUnit(w io.Writer) error {
 	}
 	return writeJUnit(w, junitReport{
 		Name: "conform engine " + r.Command, Time: suite.Time, junitCounts: suite.junitCounts, Suites: []junitSuite{suite},
-	})
+	}, r.Leftovers)
 }

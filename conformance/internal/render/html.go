@@ -26,9 +26,14 @@ func writePage(w io.Writer, name string, data any) error {
 	return err
 }
 
-// Class returns the CSS class of the result.
+// Class returns the CSS class of the result. Each class has its own number in Summary.
 func (r Result) Class() string {
-	if r.Status == runner.Fail && r.Level == runner.Quality {
+	switch {
+	case r.Known:
+		return "known"
+	case r.FailsRun:
+		return "fail"
+	case r.Status == runner.Fail:
 		return "quality"
 	}
 	return string(r.Status)

@@ -27,8 +27,9 @@ type junitReport struct {
 type junitSuite struct {
 	Name string `xml:"name,attr"`
 	junitCounts
-	Time  string      `xml:"time,attr"`
-	Cases []junitCase `xml:"testcase"`
+	Time   string      `xml:"time,attr"`
+	Cases  []junitCase `xml:"testcase"`
+	Output string      `xml:"system-out,omitempty"`
 }
 
 type junitCase struct {
@@ -64,10 +65,17 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 		report.Skipped += suite.Skipped
 		report.Suites = append(report.Suites, suite)
 	}
-	return writeJUnit(w, report)
+	return writeJUnit(w, report, r.Leftovers)
 }
 
-func writeJUnit(w io.Writer, report junitReport) error {
+func writeJUnit(w io.Writer, report junitReport, leftovers []string) error {
+	if len(leftovers) > 0 { // a suite without tests keeps the totals equal to those of the other formats
+		suite := junitSuite{Name: "clean-up", Time: seconds(0)}
+		for _, text := range leftovers {
+			suite.Output += "Not removed: " + Plain(text) + "\n"
+		}
+		report.Suites = append(report.Suites, suite)
+	}
 	text, err := xml.MarshalIndent(report, "", "  ")
 	if err != nil {
 		return err
@@ -90,6 +98,8 @@ func newJUnitCase(r Result, counts *junitCounts) junitCase {
 	case r.Status == runner.Skipped:
 		counts.Skipped++
 		test.Skipped = &junitDetails{Message: Plain(r.Finding)}
+	case r.Known:
+		test.Output = "known from the baseline: " + Plain(r.Finding)
 	default:
 		test.Output = Plain(r.Finding)
 	}

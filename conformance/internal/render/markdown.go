@@ -6,71 +6,80 @@ import (
 	"strings"
 )
 
-// WriteMarkdown writes a summary of the report as Markdown: the grades, the root causes, and the
-// failures that the baseline does not contain.
+// maxMarkdownItems limits each list that does not change the exit code.
+const maxMarkdownItems = 20
+
+// WriteMarkdown writes a summary of the report as Markdown: the grades, the problems that keep the run from
+// passing, and then one line for each other problem.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var out strings.Builder
-	fmt.Fprintf(&out, "## %s\n\n**%s**\n\n| | result | failed cases | tested |\n|---|---|---|---|\n", r.Title, r.Conclusion)
+	fmt.Fprintf(&out, "## %s\n\n**%s**\n\n%s\n\n| | result | failed cases | tested |\n|---|---|---|---|\n", r.Title, r.Conclusion, r.Totals())
 	for _, g := range r.Grades {
 		fmt.Fprintf(&out, "| %s | %s | %d of %d | %s |\n", g.Name, g.Status, g.Fail, g.Total, g.Coverage)
 	}
-	section := func(title string, items []string) {
-		if len(items) > 0 {
+	writeSections(&out, section{"Root causes", r.RootCauses()})
+	title := ""
+	for i, group := range r.unexplainedProblems() {
+		result, next := group[0], "Inconclusive"
+		if result.FailsRun {
+			next = "Failures"
+		}
+		if next != title {
+			title = next
 			fmt.Fprintf(&out, "\n### %s\n\n", title)
 		}
-		for _, item := range items {
-			fmt.Fprintf(&out, "- %s\n", codeSpan(item))
-		}
-	}
-	section("Root causes", r.Causes)
-	for i, result := range r.unexplainedFailures() {
-		if i == 0 {
-			out.WriteString("\n### Failures\n\n")
-		}
-		fmt.Fprintf(&out, "- %s %s\n", codeSpan(fmt.Sprintf("%s (%s): %s", result.Name(), result.Label(), result.Finding)), result.Definition.Link())
-		if n := len(result.Commands); n > 0 && n <= maxTextCommands {
+		fmt.Fprintf(&out, "- %s %s\n", codeSpan(fmt.Sprintf("%s (%s): %s", joinNames(group), result.Label(), result.Finding)), result.Definition.Link())
+		if n := len(result.Commands); n > 0 && n <= maxTextCommands && i < maxDetailed {
 			fmt.Fprintf(&out, "\n%s\n", result.Script("      ")) // an indented code block, which no text can close
 		}
 	}
-	section("Advertised, but not tested", r.Untested)
-	section("Fixed", r.Fixed)
-	if known := r.Summary.Known; known > 0 {
-		fmt.Fprintf(&out, "\nKnown from the baseline: %d\n", known)
-	}
+	writeSections(&out, r.minorSections(maxMarkdownItems)...)
+	writeSections(&out, limited("Advertised, but not tested", r.Untested, maxMarkdownItems),
+		limited("Fixed", r.Fixed, maxMarkdownItems), limited("Not removed", r.Leftovers, maxMarkdownItems))
 	_, err := io.WriteString(w, out.String())
 	return err
+}
+
+func writeSections(out *strings.Builder, sections ...section) {
+	for _, s := range sections {
+		if len(s.items) > 0 {
+			fmt.Fprintf(out, "\n### %s\n\n", s.title)
+		}
+		for _, item := range s.items {
+			fmt.Fprintf(out, "- %s\n", codeSpan(item))
+		}
+	}
 }
 
 // maxAnnotations is the number of errors that GitHub shows for a step.
 const maxAnnotations = 10
 
-// WriteAnnotations writes the root causes and failures as annotations for GitHub Actions.
+// WriteAnnotations writes annotations for GitHub Actions: errors for the problems that keep the run from passing,
+// and a warning if the run could not remove all its objects.
 func (r *Report) WriteAnnotations(w io.Writer) error {
 	var lines []string
 	add := func(kind, title, text string) {
 		lines = append(lines, fmt.Sprintf("::%s title=%s::%s\n", kind, title, strings.ReplaceAll(Plain(text), "%", "%25")))
 	}
-	for _, cause := range r.Causes {
+	for _, cause := range r.RootCauses() {
 		kind := "error"
 		if r.ExitCode == 0 {
 			kind = "notice"
 		}
 		add(kind, "conform", cause)
 	}
-	for _, result := range r.unexplainedFailures() {
-		add("error", "conform "+result.Name(), result.Finding)
+	for _, group := range r.unexplainedProblems() {
+		add("error", "conform "+groupName(group), group[0].Finding)
 	}
-	_, err := io.WriteString(w, strings.Join(lines[:min(len(lines), maxAnnotations)], ""))
+	lines = lines[:min(len(lines), maxAnnotations)]
+	if len(r.Leftovers) > 0 {
+		add("warning", "conform", "Not removed: "+strings.Join(limited("", r.Leftovers, maxAnnotations).items, "; "))
+	}
+	_, err := io.WriteString(w, strings.Join(lines, ""))
 	return err
 }
 
-// unexplainedFailures returns the results that fail the run, except for those with a root cause that
-// Causes contains.
-func (r *Report) unexplainedFailures() (failures []Result) {
-	for _, result := range r.Problems() {
-		if result.FailsRun && !result.HasRootCause {
-			failures = append(failures, result)
-		}
-	}
-	return failures
+// unexplainedProblems returns the results that keep the run from passing and have no root cause, grouped by their finding.
+func (r *Report) unexplainedProblems() [][]Result {
+	return groupBy(filter(r.Problems(), func(result Result) bool { return result.Blocks() && !result.HasRootCause }), findingKey)
 }

@@ -5,7 +5,6 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,6 +35,11 @@ type Report struct {
 	Untested         []string
 	Interrupted      bool
 	Unreachable      string
+	HasBaseline      bool
+	// IsSelection is true if Options.Only has selected the cases. The text then shows all problems in full.
+	IsSelection bool
+	// Hint is advice for a run whose cases could not be prepared, or "".
+	Hint string
 }
 
 // Summary contains the number of results of each kind.
@@ -76,6 +80,10 @@ type Result struct {
 	Known, FailsRun, PreventsPass bool
 	// HasRootCause is true if Report.Causes explains the result.
 	HasRootCause bool
+	// IsNewCase is true if a baseline that lists the passed cases does not have this case.
+	IsNewCase bool
+	// IsUnsteady is true for a race that is worse than in the baseline, but not in each repetition.
+	IsUnsteady bool
 }
 
 // Name returns OPERATION/CASE.
@@ -117,13 +125,6 @@ func (r Result) Label() string {
 		label += ", known"
 	}
 	return label
-}
-
-// Problems returns the results with a problem: the worst harm first, and within a harm the highest level.
-func (r *Report) Problems() []Result {
-	problems := slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return !result.IsProblem() })
-	slices.SortStableFunc(problems, func(a, b Result) int { return cmp.Or(b.Harm.Rank()-a.Harm.Rank(), b.Level.Rank()-a.Level.Rank()) })
-	return problems
 }
 
 // citation returns the source of a case, with its sentence if it has one.

@@ -16,58 +16,140 @@ const (
 	lineWidth       = 100
 	maxTextRequests = 12 // per finding
 	maxTextCommands = 40
+	maxItems        = 100 // in a list
+	maxNotes        = 20
+	maxNames        = 30 // of cases in a sentence
+	// maxPassedLines limits the text of a run that passes with a baseline. With the program's messages about
+	// its progress and its files, the output has at most 40 lines.
+	maxPassedLines = 34
 )
 
-// WriteText writes the report as text. It begins with the root causes and ends with a table of the
-// results.
+// WriteText writes the report as text. It begins with the problems that keep the run from passing, and names them again
+// in its last lines. Other problems get one line each. With a baseline, it omits the cases that pass or are skipped.
 func (r *Report) WriteText(w io.Writer) error {
-	var out strings.Builder
-	writeWrapped(&out, "", r.Server)
-	writeWrapped(&out, "", r.Advertised)
-	out.WriteString("\n")
-	writeList(&out, "Root causes:", r.Causes)
-	problems, written := r.Problems(), map[runner.Description]bool{}
-	for _, p := range problems {
-		if !written[p.Definition] {
-			written[p.Definition] = true
-			r.writeFindings(&out, p.Definition, problems)
+	var start, end strings.Builder
+	writeWrapped(&start, "", r.Server)
+	writeWrapped(&start, "", r.Advertised)
+	start.WriteString("\n")
+	writeList(&start, "Root causes:", r.RootCauses())
+	r.writeProblems(&start)
+	if !r.HasBaseline {
+		r.writeOverview(&end)
+	}
+	r.writeVerdict(&end)
+	for limit := maxItems; ; limit-- {
+		text := start.String() + r.formatLists(limit) + end.String()
+		if !r.HasBaseline || r.ExitCode != 0 || r.IsSelection || limit == 1 || strings.Count(text, "\n") <= maxPassedLines {
+			_, err := io.WriteString(w, text)
+			return err
 		}
 	}
-	notes := r.Notes
-	for _, n := range notes {
-		writeWrapped(&out, "", fmt.Sprintf("%s: %s (%s)", n.Status, n.Finding, n.CaseNames()))
+}
+
+// writeProblems writes the problems that the text shows in full.
+func (r *Report) writeProblems(out *strings.Builder) {
+	problems := filter(r.Problems(), func(result Result) bool { return result.Blocks() || r.IsSelection })
+	groups := groupBy(problems, func(result Result) string { return fmt.Sprint(result.Blocks(), r.similarityKey(result)) })
+	for i, group := range groups {
+		r.writeFindings(out, group, i < maxDetailed || r.IsSelection)
+	}
+	if len(groups) > maxDetailed && !r.IsSelection {
+		fmt.Fprintf(out, "Only the first %d findings show their requests. --only OPERATION/CASE shows those of another.\n\n", maxDetailed)
+	}
+	if r.Hint != "" {
+		writeWrapped(out, "", r.Hint)
+		out.WriteString("\n")
+	}
+}
+
+// formatLists returns the lists that do not change the exit code, each with at most limit items of one line.
+func (r *Report) formatLists(limit int) string {
+	var sections []section
+	if !r.IsSelection {
+		sections = r.minorSections(limit)
+	}
+	var out strings.Builder
+	for _, s := range append(sections,
+		limited("Advertised, but not tested, because the suite has no cases:", r.Untested, limit),
+		limited("Known problems that are fixed. Remove them from the baseline:", r.Fixed, limit),
+		limited("Not removed:", r.Leftovers, limit),
+	) {
+		if len(s.items) > 0 {
+			out.WriteString(s.title + "\n")
+		}
+		for _, item := range s.items {
+			// The name before the colon stays complete, because the reader needs it to find the case or the object.
+			name, _, _ := strings.Cut(Plain(item), ": ")
+			out.WriteString("  " + shorten(item, max(lineWidth-2, len(name)+lineWidth/4)) + "\n")
+		}
+	}
+	if out.Len() > 0 {
+		out.WriteString("\n")
+	}
+	return out.String()
+}
+
+// writeOverview writes the notes, and a symbol for each result.
+func (r *Report) writeOverview(out *strings.Builder) {
+	var notes []string
+	for _, n := range r.Notes {
+		notes = append(notes, fmt.Sprintf("%s: %s (%s)", n.Status, n.Finding, n.CaseNames()))
+	}
+	for _, note := range limited("", notes, maxNotes).items {
+		writeWrapped(out, "", note)
 	}
 	if len(notes) > 0 {
 		out.WriteString("\n")
 	}
-	writeList(&out, "Advertised, but not tested, because the suite has no cases:", r.Untested)
-	writeList(&out, "Not removed:", r.Leftovers)
-	writeList(&out, "Known problems that are fixed. Remove them from the baseline:", r.Fixed)
 	if r.OwnCases {
-		r.writeRows(&out)
+		r.writeRows(out)
 	} else {
-		r.writeTable(&out)
+		r.writeTable(out)
 	}
-	out.WriteString("\n✓ pass   ✗ fail   ! fail (quality)   ? inconclusive   - skipped\n")
-	s := r.Summary
-	fmt.Fprintf(&out, "\n%d passed, %d failed, %d failed (quality), %d inconclusive, %d skipped, in %v\n",
-		s.Pass, s.Fail, s.Quality, s.Inconclusive, s.Skipped, r.RoundedDuration())
-	if s.Known > 0 {
-		fmt.Fprintf(&out, "Known from the baseline: %d\n", s.Known)
+	out.WriteString("\n✓ pass   ✗ fail   ! fail (quality)   ? inconclusive   - skipped\n\n")
+}
+
+// writeVerdict writes the totals, the grades, the cases that keep the run from passing, and the conclusion.
+func (r *Report) writeVerdict(out *strings.Builder) {
+	out.WriteString(r.Totals() + "\n")
+	if r.IsSelection && r.Summary.Known > 0 {
+		fmt.Fprintf(out, "Known from the baseline: %d\n", r.Summary.Known)
 	}
 	if r.Interrupted {
 		out.WriteString("The run was interrupted.\n")
 	}
 	if r.Unreachable != "" {
-		writeWrapped(&out, "", "The server became unreachable: "+r.Unreachable)
+		writeWrapped(out, "", "The server became unreachable: "+r.Unreachable)
 	}
 	out.WriteString("\n")
 	for _, g := range r.Grades {
-		writeWrapped(&out, "", g.Line)
+		writeWrapped(out, "", g.Line)
+	}
+	for _, line := range r.BlockingCases() {
+		writeWrapped(out, "", line)
 	}
 	out.WriteString(r.Conclusion + "\n")
-	_, err := io.WriteString(w, out.String())
-	return err
+}
+
+// BlockingCases returns lines with the names of the cases that keep the run from passing. The most important line is last.
+func (r *Report) BlockingCases() (lines []string) {
+	problems := r.Problems()
+	add := func(label string, keep func(Result) bool) {
+		if results := filter(problems, keep); len(results) > 0 {
+			lines = append(lines, label+joinNames(results))
+		}
+	}
+	add("Inconclusive: ", func(p Result) bool { return p.PreventsPass })
+	add("Failed, and not in the baseline (--write-baseline adds them): ", func(p Result) bool { return p.FailsRun && p.IsNewCase })
+	add("Failed: ", func(p Result) bool { return p.FailsRun && !p.IsNewCase })
+	return lines
+}
+
+func joinNames(results []Result) string {
+	if omitted := len(results) - maxNames; omitted > 0 {
+		return fmt.Sprintf("%s and %d more", joinNames(results[:maxNames]), omitted)
+	}
+	return strings.Join(names(results), ", ")
 }
 
 func writeList(out *strings.Builder, title string, texts []string) {
@@ -81,37 +163,36 @@ func writeList(out *strings.Builder, title string, texts []string) {
 	out.WriteString("\n")
 }
 
-// writeFindings writes the failed and inconclusive results of a case. It only counts the failures that
-// Causes explains. It writes the requests of the first result, because the others are similar.
-func (r *Report) writeFindings(out *strings.Builder, c runner.Description, problems []Result) {
-	var found, ignoring []Result
-	for _, result := range problems {
-		switch {
-		case result.Definition != c:
-		case !result.HasRootCause:
-			found = append(found, result)
-		case result.Status == runner.Fail:
-			ignoring = append(ignoring, result)
-		}
-	}
+// writeFindings writes similar results. It only counts the failures that Causes explains. If isDetailed is true, it also
+// writes the rule of the specification and the requests of the first result.
+func (r *Report) writeFindings(out *strings.Builder, group []Result, isDetailed bool) {
+	found := filter(group, func(result Result) bool { return !result.HasRootCause })
+	ignoring := filter(group, func(result Result) bool { return result.HasRootCause && result.Status == runner.Fail })
 	if len(found)+len(ignoring) == 0 {
 		return
 	}
+	c := group[0].Definition
 	writeWrapped(out, "", fmt.Sprintf("%s: %s", path.Join(c.Operation, c.ID), c.Title))
-	writeWrapped(out, "  ", citation(c))
-	writeWrapped(out, "  ", c.Link())
-	for i, result := range found {
+	if isDetailed {
+		writeWrapped(out, "  ", citation(c))
+		writeWrapped(out, "  ", c.Link())
+	}
+	for i, same := range groupBy(found, findingKey) {
+		result := same[0]
 		if !r.OwnCases {
 			result.Finding = result.Operation + ": " + result.Finding
 		}
 		writeWrapped(out, "  ", fmt.Sprintf("%s (%s): %s", strings.ToUpper(string(result.Status)), result.Label(), result.Finding))
-		if i == 0 {
+		if i == 0 && isDetailed {
 			writeRequests(out, result)
+		}
+		if len(same) > 1 {
+			writeWrapped(out, "  ", "The same finding: "+joinNames(same[1:]))
 		}
 	}
 	if len(ignoring) > 0 {
 		fmt.Fprintf(out, "  FAIL for the operations that ignore the key: %d\n", len(ignoring))
-		if len(found) == 0 {
+		if len(found) == 0 && isDetailed {
 			writeRequests(out, ignoring[0])
 		}
 	}
@@ -157,7 +238,7 @@ func shorten(text string, n int) string {
 
 // writeRows writes each operation with a symbol for each of its cases.
 func (r *Report) writeRows(out *strings.Builder) {
-	const symbolsPerLine = 40
+	const symbolsPerLine = 70
 	for _, group := range r.Groups() {
 		label := group.ID
 		for results := range slices.Chunk(group.Results, symbolsPerLine) {

@@ -41,7 +41,7 @@ type Exchange struct {
 	// Status is 0 without a response.
 	Status     int
 	RetryAfter string
-	// Body is the beginning of the response body.
+	// Body is the response body, or a part of it.
 	Body  string
 	Error string
 }
@@ -63,5 +63,5 @@ func (e Exchange) String() string {
 	if e.RetryAfter != "" {
 		text += ", Retry-After " + e.RetryAfter
 	}
-	return strings.TrimSpace(text + " " + e.Body)
+	return strings.TrimSpace(text + " " + Truncate(e.Body, maxExcerpt))
 }

@@ -256,7 +256,12 @@ func Excerpt(body []byte) string {
 	if value := DecodeJSON(body); value != nil {
 		body = EncodeJSON(deleteSecrets(value))
 	}
-	return Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(MaskSettings(string(body)), "?")), " "), maxExcerpt)
+	return oneLine(string(body), maxExcerpt)
+}
+
+// oneLine returns at most size bytes of a text as a single line, without secret settings.
+func oneLine(text string, size int) string {
+	return Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(MaskSettings(text), "?")), " "), size)
 }
 
 // Truncate returns at most size bytes of a text, and marks a shortened text.

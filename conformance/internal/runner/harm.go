@@ -68,5 +68,5 @@ func Transientf(format string, args ...any) error {
 
 // DependsOnTiming reports whether a case can have different symptoms in two runs on the same server.
 func DependsOnTiming(caseID string) bool {
-	return strings.HasPrefix(caseID, "race-") || slices.Contains([]string{"concurrent", "disconnect", "history"}, caseID)
+	return strings.Contains("-"+caseID, "-race-") || slices.Contains([]string{"concurrent", "disconnect", "history"}, caseID)
 }

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -95,4 +96,22 @@ func NewResult(level Level, err error) Result {
 		}
 	}
 	return r
+}
+
+// Compare returns a positive number if the result r is worse than the other one, and a negative number if it is better.
+func (r Result) Compare(other Result) int {
+	order := []Status{Skipped, Pass, Inconclusive, Fail}
+	counts := func(r Result) int { // a quality finding must not hide an inconclusive result
+		if r.Status == Inconclusive || r.Status == Fail && r.Level != Quality {
+			return 1
+		}
+		return 0
+	}
+	return cmp.Or(counts(r)-counts(other), slices.Index(order, r.Status)-slices.Index(order, other.Status),
+		r.Harm.Rank()-other.Harm.Rank(), r.Level.Rank()-other.Level.Rank())
+}
+
+// IsWorse reports whether the outcome a of a case with the level is worse than the outcome b.
+func IsWorse(level Level, a, b error) bool {
+	return NewResult(level, a).Compare(NewResult(level, b)) > 0
 }

@@ -108,9 +108,7 @@ func (r *Session) runCase(c Case, stop context.CancelCauseFunc) Result {
 	result := NewResult(c.Level, err)
 	result.Duration = time.Since(started)
 	if result.Status == Fail || result.Status == Inconclusive {
-		for _, call := range r.Calls[max(0, len(r.Calls)-maxExchanges):] {
-			result.Exchanges = append(result.Exchanges, call.Exchange())
-		}
+		result.Exchanges = rest.Exchanges(r.Calls[max(0, len(r.Calls)-maxExchanges):], result.Finding)
 		result.Commands = rest.Commands(r.Calls)
 	}
 	if result.Status == Fail && DependsOnTiming(c.ID) {

@@ -1,0 +1,142 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// maxDetailed is the number of findings whose requests a summary shows. The HTML and JSON reports have all requests.
+const maxDetailed = 10
+
+// Blocks reports whether the result keeps the run from passing.
+func (r Result) Blocks() bool { return r.FailsRun || r.PreventsPass }
+
+// rank returns the position of a problem's kind in a report.
+func (r Result) rank() int {
+	return slices.Index([]bool{r.FailsRun && !r.IsNewCase, r.FailsRun, r.PreventsPass, r.IsUnsteady, r.Known, true}, true)
+}
+
+// Problems returns the results with a problem. Those that keep the run from passing come first, then the known ones,
+// then the quality findings. Each part begins with the worst harm, and within a harm with the highest level.
+func (r *Report) Problems() []Result {
+	problems := filter(r.Results, Result.IsProblem)
+	slices.SortStableFunc(problems, func(a, b Result) int {
+		return cmp.Or(a.rank()-b.rank(), b.Harm.Rank()-a.Harm.Rank(), b.Level.Rank()-a.Level.Rank())
+	})
+	return problems
+}
+
+func filter(results []Result, keep func(Result) bool) []Result {
+	return slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return !keep(r) })
+}
+
+func names(results []Result) (all []string) {
+	for _, r := range results {
+		all = append(all, r.Name())
+	}
+	return all
+}
+
+// groupBy returns the results with the same key together, in the order of each group's first result.
+func groupBy(results []Result, key func(Result) string) (groups [][]Result) {
+	positions := map[string]int{}
+	for _, r := range results {
+		k := key(r)
+		if _, found := positions[k]; !found {
+			positions[k], groups = len(groups), append(groups, nil)
+		}
+		groups[positions[k]] = append(groups[positions[k]], r)
+	}
+	return groups
+}
+
+// findingKey is equal for results whose findings differ only in the names of the run's namespaces.
+func findingKey(r Result) string {
+	return fmt.Sprint(r.Status, r.Label(), runner.MaskNamespaces(r.Finding))
+}
+
+// similarityKey is equal for results that a report may show together: those with the same finding, or in a matrix
+// those of one case.
+func (r *Report) similarityKey(result Result) string {
+	if r.OwnCases {
+		return findingKey(result)
+	}
+	return result.Case
+}
+
+// groupName returns a text such as "createTable/etag and 3 more".
+func groupName(group []Result) string { return Note{Cases: names(group)}.CaseNames() }
+
+// Detailed returns the names of the results whose requests belong in a log. One fault can fail hundreds of cases,
+// so these are the first different findings that keep the run from passing. With Options.Only, they are all findings.
+func (r *Report) Detailed() map[string]bool {
+	detailed := map[string]bool{}
+	for i, group := range groupBy(r.Problems(), findingKey) {
+		if r.IsSelection || group[0].Blocks() && i < maxDetailed {
+			detailed[group[0].Name()] = true
+		}
+	}
+	return detailed
+}
+
+// RootCauses returns Causes, unless they explain only problems of the baseline.
+func (r *Report) RootCauses() []string {
+	explains := func(result Result) bool { return result.Blocks() && result.HasRootCause }
+	if r.HasBaseline && r.ExitCode != exitInconclusive && !slices.ContainsFunc(r.Results, explains) {
+		return nil
+	}
+	return r.Causes
+}
+
+// exitInconclusive is conformance.ExitInconclusive.
+const exitInconclusive = 2
+
+// section is a list with a title. Its length can be limited.
+type section struct {
+	title string
+	items []string
+}
+
+// limited returns a section with at most limit items. The last item then counts the omitted ones.
+func limited(title string, items []string, limit int) section {
+	if len(items) > limit {
+		rest := fmt.Sprintf("… and %d more; --html FILE shows all", len(items)-limit+1)
+		items = append(slices.Clone(items[:limit-1]), rest)
+	}
+	return section{title, items}
+}
+
+// minorSections returns an item for each problem that does not change the exit code. If a section would have more than
+// limit items, similar results share an item.
+func (r *Report) minorSections(limit int) (sections []section) {
+	minor := filter(r.Problems(), func(result Result) bool { return !result.Blocks() })
+	for _, kind := range []struct{ class, title string }{
+		{"known", "Known from the baseline"}, {"quality", "Failed (quality)"}, {"inconclusive", "Inconclusive (quality)"},
+	} {
+		results := filter(minor, func(result Result) bool { return result.Class() == kind.class })
+		var items []string
+		for _, group := range groupBy(results, func(result Result) string {
+			if len(results) > limit || result.HasRootCause {
+				return r.similarityKey(result)
+			}
+			return result.Name()
+		}) {
+			items = append(items, groupName(group)+": "+group[0].Finding)
+		}
+		sections = append(sections, limited(fmt.Sprintf("%s: %d", kind.title, len(results)), items, limit))
+	}
+	return sections
+}
+
+// Totals returns the number of results of each kind, as a line.
+func (r *Report) Totals() string {
+	s, known := r.Summary, ""
+	if s.Known > 0 {
+		known = fmt.Sprintf(" %d known,", s.Known)
+	}
+	return fmt.Sprintf("%d passed, %d failed, %d failed (quality), %d inconclusive,%s %d skipped, in %v",
+		s.Pass, s.Fail, s.Quality, s.Inconclusive, known, s.Skipped, r.RoundedDuration())
+}
