@@ -11,6 +11,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/cluster"
 	"github.com/onceberg/onceberg/conformance/internal/render"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // ClusterSuite is the value of Report.Suite for a report of RunCluster.
@@ -24,7 +25,7 @@ const (
 
 // Cluster describes the nodes of one catalog.
 type Cluster struct {
-	// Nodes contains the URL of each node. One node is enough to test restarts.
+	// Nodes contains the URL of each node, in any order. One node is enough to test restarts.
 	Nodes []string
 	// Restart kills the node with an index of Nodes, and starts it again. It need not wait until the node is ready. Optional.
 	Restart func(ctx context.Context, node int) error
@@ -62,6 +63,7 @@ func (r *Report) runCluster(ctx context.Context, target Target, c Cluster, optio
 	if err := errors.Join(c.validate(), options.validate(suite.Cases())); err != nil {
 		return err
 	}
+	var nodes []*rest.Client
 	for i, address := range c.Nodes {
 		target.URL = address
 		if err := target.validate(); err != nil {
@@ -75,12 +77,12 @@ func (r *Report) runCluster(ctx context.Context, target Target, c Cluster, optio
 		if slices.Contains(r.Nodes, client.CatalogURL) {
 			return fmt.Errorf("node %d has the URL of another node: %s", i+1, client.CatalogURL)
 		}
-		suite.Nodes, r.Nodes = append(suite.Nodes, client), append(r.Nodes, client.CatalogURL)
+		nodes, r.Nodes = append(nodes, client), append(r.Nodes, client.CatalogURL)
 	}
-	target.URL, options.Parallel = c.Nodes[0], 1 // a restart would disturb other cases
-	err := r.run(ctx, target, options, suite.Cases())
+	options.Parallel = 1 // a restart would disturb other cases
+	r.runWith(ctx, suite.SetNodes(nodes), options, suite.Cases())
 	r.Restarts = suite.Restarts
-	return err
+	return nil
 }
 
 // ClusterCases returns the cases of RunCluster in the order of the report.

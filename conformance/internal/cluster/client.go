@@ -73,7 +73,7 @@ func (c *client) nextNode() *rest.Client {
 func (c *client) work(active context.Context, plan *workload.Plan) {
 	for n := 0; (n < minSteps || active.Err() == nil) && c.session.Ctx.Err() == nil; n++ {
 		s := plan.Next()
-		if c.session.RequireAdvertised(s.Operation) != nil {
+		if c.session.RequireAdvertised(s.Operation) != nil || strings.HasSuffix(s.Operation, "View") && c.session.RequireAdvertised("loadView") != nil {
 			continue
 		}
 		m := c.build(s, fmt.Sprintf("c%d-%d", s.Client, s.Number))
@@ -139,7 +139,7 @@ func (c *client) send(m *mutation, disconnect bool) bool {
 			c.history.add(m.effects, start, true, calls...)
 			c.recent = append(c.recent, m)
 			return true
-		case got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented:
+		case got.IsUnsupported():
 			return false
 		case mayBeApplied && c.mayBeFromGateway(got):
 			serverErrors++

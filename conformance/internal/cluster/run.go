@@ -77,6 +77,11 @@ func (r *run) createSharedObjects() error {
 	for _, s := range steps {
 		m, start := r.newMutation(s, mark), r.history.now()
 		got := r.session.SendOrSetError(m.request)
+		if s.Operation == "createNamespace" && runner.NewResult("", r.session.Err).Status == runner.Skipped {
+			// The server has no properties of namespaces, but the tables need none.
+			r.session.Err, m.request = nil, rest.CreateNamespaceRequest(r.requests.Prefix+s.Object, nil)
+			got = r.session.SendOrSetError(m.request)
+		}
 		r.history.add(m.effects, start, true, rest.Call{Request: m.request, Options: rest.SendOptions{Via: r.session.Client}, Response: got})
 		r.marksNamespaces = r.marksNamespaces || got.Field("properties", workload.MarkProperty) == mark
 		r.requests.Warehouse = strings.TrimRight(got.Field("metadata", "location"), "/") + "_more"
@@ -97,8 +102,8 @@ func (r *run) runClients() error {
 	if r.Restart == nil {
 		return wait.For(ctx, r.Duration)
 	}
-	for i, end := 0, time.Now().Add(r.Duration); i < len(r.Nodes) || time.Now().Before(end); i++ {
-		if err := cmp.Or(wait.For(ctx, restartPause), r.restart(ctx, i%len(r.Nodes))); err != nil {
+	for i, end := 0, time.Now().Add(r.Duration); i < len(r.nodes) || time.Now().Before(end); i++ {
+		if err := cmp.Or(wait.For(ctx, restartPause), r.restart(ctx, i%len(r.nodes))); err != nil {
 			return err
 		}
 	}
@@ -108,12 +113,12 @@ func (r *run) runClients() error {
 // readAll reads each object on each node, because a restart can lose a change that an earlier read has seen.
 func (r *run) readAll() error {
 	paths := slices.Sorted(maps.Keys(r.history.events))
-	problems := make([]error, len(r.Nodes))
+	problems := make([]error, len(r.nodes))
 	var readers sync.WaitGroup
-	for i, node := range r.Nodes {
+	for i, node := range r.nodes {
 		readers.Go(func() {
 			for _, path := range paths {
-				if got := r.read(r.session.Send, node, path); !got.OK() && got.Status != http.StatusNotFound {
+				if got := r.read(r.session.Send, node, path); !got.OK() && got.Status != http.StatusNotFound && !got.IsUnsupported() {
 					problems[i] = fmt.Errorf("at the end, GET %s%s gets %v", node.URL, path, got)
 					return
 				}

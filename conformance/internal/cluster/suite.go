@@ -3,6 +3,8 @@ package cluster
 
 import (
 	"context"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/keys"
@@ -13,11 +15,13 @@ import (
 
 // Suite contains the nodes of one run. conformance.Cluster describes the fields. Its cases must not run in parallel.
 type Suite struct {
-	Nodes                    []*rest.Client
 	Restart                  func(ctx context.Context, node int) error
 	RestartTimeout, Duration time.Duration
 	// Restarts counts the completed restarts that were visible from outside.
 	Restarts int
+
+	nodes []*rest.Client // sorted by URL
+	given []*rest.Client // in the order that Restart expects
 }
 
 const (
@@ -48,7 +52,7 @@ func Descriptions() (all []runner.Description) {
 func (c *Suite) Cases() (cases []runner.Case) {
 	for _, d := range definitions {
 		cases = append(cases, runner.Case{Operation: runner.ServerWide, ID: d.id, Level: d.level, Run: func(s *runner.Session) error {
-			s.Client, s.Nodes = c.Nodes[0], c.Nodes
+			s.Client, s.Nodes = c.nodes[0], c.nodes
 			return d.run(c, s)
 		}})
 	}
@@ -57,28 +61,27 @@ func (c *Suite) Cases() (cases []runner.Case) {
 
 const oneNode = "the run has only one node"
 
-func (c *Suite) testReads(s *runner.Session) error {
-	if len(c.Nodes) == 1 {
+// testReads rotates the nodes, so that each node writes and reads each kind of sequence. It reports the worst result.
+func (c *Suite) testReads(s *runner.Session) (worst error) {
+	if len(c.nodes) == 1 {
 		return runner.SkipForOptions(oneNode)
 	}
-	return sequence.CheckNodes(s, c.Nodes)
+	for i := range c.nodes {
+		s.WithChild(strconv.Itoa(i), func(child *runner.Session) {
+			err := child.Conclude(sequence.CheckNodes(child, slices.Concat(c.nodes[i:], c.nodes[:i])))
+			if i == 0 || runner.IsWorse(runner.Should, err, worst) {
+				worst, s.Calls = err, child.Calls
+			}
+		})
+	}
+	return worst
 }
 
 func (c *Suite) testRetries(s *runner.Session) error {
-	if len(c.Nodes) == 1 {
+	if len(c.nodes) == 1 {
 		return runner.SkipForOptions(oneNode)
 	}
-	for i := range c.Nodes {
-		next := c.node(i + 1)
-		err := keys.CheckRetriesAfter(s, "on the node "+next.URL, func() error {
-			s.Client = next
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return keys.CheckRetriesOnOtherNodes(s)
 }
 
 func (c *Suite) testRestart(s *runner.Session) error {
@@ -86,22 +89,22 @@ func (c *Suite) testRestart(s *runner.Session) error {
 		return runner.SkipForOptions("the case needs --restart")
 	}
 	before := c.Restarts
-	err := keys.CheckRetriesAfter(s, "after a restart", func() error {
-		for i := range c.Nodes {
+	err := keys.CheckRetriesAfterRestart(s, func() error {
+		for i := range c.nodes {
 			if err := c.restart(s.Ctx, i); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	if unseen := len(c.Nodes) - (c.Restarts - before); err == nil && unseen > 0 {
-		return runner.Skipf("%d of %d nodes kept their connections and responded throughout; does --restart kill them?", unseen, len(c.Nodes))
+	if unseen := len(c.nodes) - (c.Restarts - before); err == nil && unseen > 0 {
+		return runner.Skipf("%d of %d nodes responded throughout; does --restart kill them?", unseen, len(c.nodes))
 	}
 	return err
 }
 
 // node returns the nodes in turn for growing numbers.
-func (c *Suite) node(i int) *rest.Client { return c.Nodes[i%len(c.Nodes)] }
+func (c *Suite) node(i int) *rest.Client { return c.nodes[i%len(c.nodes)] }
 
 // restart restarts a node and waits until it responds. It completes after an interrupt, so that no node stays down.
 func (c *Suite) restart(ctx context.Context, node int) error {
@@ -111,12 +114,13 @@ func (c *Suite) restart(ctx context.Context, node int) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.RestartTimeout)
 	defer cancel()
 	var err error
-	wasDown := c.Nodes[node].HasOutageDuring(ctx, func() { err = c.Restart(ctx, node) })
+	index := slices.Index(c.given, c.nodes[node])
+	wasDown := c.nodes[node].HasOutageDuring(ctx, func() { err = c.Restart(ctx, index) })
 	if err == nil {
-		err = c.Nodes[node].WaitUntilReady(ctx, c.RestartTimeout)
+		err = c.nodes[node].WaitUntilReady(ctx, c.RestartTimeout)
 	}
 	if err != nil {
-		return runner.Transientf("restarting node %d: %s", node+1, c.Nodes[node].MaskCredentials(err.Error()))
+		return runner.Transientf("restarting node %d: %s", index+1, c.nodes[node].MaskCredentials(err.Error()))
 	}
 	if wasDown {
 		c.Restarts++

@@ -3,6 +3,8 @@ package keys
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -10,38 +12,81 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// CheckRetriesAfter sends each mutation with a key and undoes its effect. Then it calls change, which can restart nodes
-// or replace the session's client. Afterwards the catalog must be unchanged, and the server must replay each retry.
-// The text when describes the change, such as "after a restart".
-func CheckRetriesAfter(session *runner.Session, when string, change func() error) error {
+// CheckRetriesOnOtherNodes sends each mutation with a key to each of the session's nodes, and undoes its effect.
+// All other nodes must then replay its retry.
+func CheckRetriesOnOtherNodes(session *runner.Session) error {
+	return checkRetries(session, func() error { return nil }, func(first, node *rest.Client) string {
+		if node == first {
+			return ""
+		}
+		return fmt.Sprintf("on the node %s after a first attempt on %s", node.URL, first.URL)
+	})
+}
+
+// CheckRetriesAfterRestart sends each mutation with a key to each of the session's nodes, and undoes its effect. After the
+// call of restart, the catalog must be unchanged, and each node must replay the retries of its own requests.
+func CheckRetriesAfterRestart(session *runner.Session, restart func() error) error {
+	return checkRetries(session, restart, func(first, node *rest.Client) string {
+		if node != first {
+			return ""
+		}
+		return "after a restart of " + node.URL
+	})
+}
+
+// checkRetries calls change between the first attempts and their retries. describe returns the circumstances of a retry
+// on a node, or "" to omit that retry. The result is the worst of all retries, so the order of the nodes does not change it.
+func checkRetries(session *runner.Session, change func() error, describe func(first, node *rest.Client) string) (worst error) {
 	if session.Client.Config.Lifetime == nil && !session.Options.All {
 		return runner.Skipf(noLifetime)
 	}
-	r := &caseRun{Session: session, probes: NewSuite().probes}
-	started := time.Now()
-	attempts, err := r.sendAndUndoAll()
-	if err != nil {
-		return err
+	r := &caseRun{Session: session}
+	var attempts []undoneAttempt
+	for _, node := range session.Nodes {
+		sent, err := r.sendAndUndoAll(node)
+		if err != nil {
+			return err
+		}
+		attempts = append(attempts, sent...)
 	}
 	if err := change(); err != nil {
 		return err
 	}
+	var calls []rest.Call
 	for _, f := range attempts {
-		r.Calls = f.calls
-		operation := f.request.Operation().ID
-		if now := f.readState(); now != f.after {
-			return runner.LostData.Failf("%s, acknowledged changes are missing. %s", when, describeChange(f.after, now))
+		for _, node := range session.Nodes {
+			when := describe(f.node, node)
+			if when == "" {
+				continue
+			}
+			r.Client, r.Calls = node, slices.Clone(f.calls)
+			err := r.checkUndoneRetry(f, when)
+			if runner.IsWorse(runner.Should, err, worst) {
+				worst, calls = err, r.Calls
+			}
+			if runner.NewResult("", err).Harm == runner.LostData {
+				break // the state that the other nodes should have is gone
+			}
 		}
-		got := r.Send(f.request, rest.WithKey(f.key))
-		if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 && time.Since(started) >= lifetime {
-			return errTooSlow
-		}
-		if err := cmp.Or(got.Err, checkUnchanged(f.mutation, f.after, "the retry of "+operation+" "+when, got)); err != nil {
-			return err
-		}
-		if got.Status != f.response.Status {
-			return runner.WrongStatus.Failf("the retry of %s %s gets %v; the first response was %v", operation, when, got, f.response).At(runner.Should)
-		}
+	}
+	r.Calls = calls
+	return worst
+}
+
+func (r *caseRun) checkUndoneRetry(f undoneAttempt, when string) error {
+	operation := f.request.Operation().ID
+	if now := f.readState(); now != f.after {
+		return runner.LostData.Failf("%s, acknowledged changes are missing. %s", when, describeChange(f.after, now))
+	}
+	got := r.Send(f.request, rest.WithKey(f.key))
+	if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 && time.Since(f.started) >= lifetime {
+		return errTooSlow
+	}
+	if err := cmp.Or(got.Err, checkUnchanged(f.mutation, f.after, "the retry of "+operation+" "+when, got)); err != nil {
+		return err
+	}
+	if got.Status != f.response.Status {
+		return runner.WrongStatus.Failf("the retry of %s %s gets %v; the first response was %v", operation, when, got, f.response).At(runner.Should)
 	}
 	return nil
 }
@@ -49,28 +94,40 @@ func CheckRetriesAfter(session *runner.Session, when string, change func() error
 // undoneAttempt is a first attempt whose effect was undone, with all requests for it.
 type undoneAttempt struct {
 	*firstAttempt
-	calls []rest.Call
+	node    *rest.Client
+	started time.Time
+	calls   []rest.Call
 }
 
-func (r *caseRun) sendAndUndoAll() (attempts []undoneAttempt, err error) {
+// sendAndUndoAll sends a first attempt of each mutation that works on a node, and undoes its effect.
+func (r *caseRun) sendAndUndoAll(node *rest.Client) (attempts []undoneAttempt, err error) {
+	r.Client, r.probes = node, NewSuite().probes
 	for _, op := range generated.Operations {
 		// The spec declares no key for createView.
-		if preparations[op.ID] == nil || op.ID == "createView" || r.RequireAdvertised(op.ID) != nil || r.probeOperation(op.ID).err != nil {
+		if preparations[op.ID] == nil || op.ID == "createView" || r.RequireAdvertised(op.ID) != nil {
 			continue
 		}
 		r.operation, r.Calls = op, nil
+		started := time.Now()
 		f, err := r.prepareAndSend()
-		if err != nil {
-			return nil, err
+		if err == nil && f.undo == nil {
+			continue
 		}
-		if f.undo != nil {
+		if err == nil {
 			f.undo()
 			f.after = f.readState()
-			attempts = append(attempts, undoneAttempt{f, r.Calls})
+		}
+		switch err = cmp.Or(r.Err, err); {
+		case err == nil:
+			attempts = append(attempts, undoneAttempt{f, node, started, r.Calls})
+		case runner.NewResult("", r.Err).Status == runner.Skipped, r.probeOperation(op.ID).err != nil:
+			r.Err = nil // the node lacks this operation, or one that prepares or undoes it
+		default:
+			return nil, err
 		}
 	}
 	if len(attempts) == 0 {
-		return nil, errors.New("no mutation works, even without a key")
+		return nil, errors.New("no mutation works on " + node.URL + ", even without a key")
 	}
-	return attempts, r.Err
+	return attempts, nil
 }

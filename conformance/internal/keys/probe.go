@@ -57,6 +57,9 @@ func (p *probe) sendWithoutKey(r *caseRun) {
 		p.err = r.Err
 	case !got.OK():
 		p.err = fmt.Errorf("the operation also fails without a key: %v", got)
+		if prepared.request.LacksFeature(got) {
+			p.err = runner.Skipf("the server does not support this use of %s (%d)", r.operation.ID, got.Status)
+		}
 		if got.Refused() && after != before {
 			p.calls = r.Calls
 			p.partialEffect = fmt.Sprintf("the request is refused, but changes the catalog: %v. %s", got, describeChange(before, after))
@@ -86,12 +89,15 @@ func (p *probe) retryWithKey(r *caseRun) {
 	after := prepared.readState()
 	switch {
 	case r.Err != nil || retry.Err != nil:
-	case prepared.state != nil:
-		p.ignoresKey = after != before
-	case prepared.otherResource != nil:
-		// The effect is not visible, but a server that ignores keys accepts all of them.
-		other := prepared.otherResource()
-		p.ignoresKey = r.Send(other.request, rest.WithKey(key)).OK() && r.Send(other.request, rest.WithKey("malformed")).OK()
+	case after != before:
+		p.ignoresKey = true
+	case retry.OK():
+		// A plan changes nothing in the catalog, so only a new ID shows a second execution.
+		id := retry.Field("plan-id")
+		p.ignoresKey = id != "" && id != first.Field("plan-id")
+	case retry.Refused() && !retry.IsCallerSpecific():
+		// The server has executed the retry if it refuses the request without a key in the same way.
+		p.ignoresKey = rest.Difference(retry, r.Send(prepared.request, compareWithoutKey)) == ""
 	}
 }
 

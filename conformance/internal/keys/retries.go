@@ -97,6 +97,8 @@ func (r *caseRun) harmOfRefusal() runner.Harm {
 // without a key. If that succeeds, the case replay fails, and all other cases are skipped.
 func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
 	switch plain := r.Send(q, compareWithoutKey); {
+	case q.LacksFeature(plain):
+		return runner.Skipf("the server does not support this use of %s (%d)", q.Operation().ID, plain.Status)
 	case !plain.OK():
 		return fmt.Errorf("the request fails with and without a key: %v", got)
 	case r.caseID == "replay":

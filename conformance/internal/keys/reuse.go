@@ -23,6 +23,8 @@ func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) erro
 	}
 	switch {
 	case got.Refused():
+	case got.IsUnsupported() && r.Send(other.request, compareWithoutKey).IsUnsupported():
+		return runner.Skipf("the server does not support %s (%d)", label, got.Status)
 	case !got.OK() && !r.Send(other.request, compareWithoutKey).OK():
 		return fmt.Errorf("%s fails, also without a key: %v", label, got)
 	default:

@@ -155,6 +155,9 @@ func testReadsIgnoreKeys(r *caseRun) error {
 	var wrong []string
 	for _, q := range reads {
 		plain := r.Send(q, rest.SendOptions{})
+		if plain.IsUnsupported() {
+			continue
+		}
 		if plain.Err != nil || plain.Status >= 500 {
 			return fmt.Errorf("%s %s: %v", q.Method, q.Path, plain)
 		}

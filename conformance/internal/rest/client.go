@@ -10,10 +10,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
-	"net/http/httptrace"
-	"path"
-	"regexp"
 	"strings"
 	"time"
 
@@ -94,31 +92,42 @@ func (r Request) EncodedBody() []byte {
 	return EncodeJSON(r.Body)
 }
 
-var pathParameter = regexp.MustCompile(`\{[^/]+\}`)
-
-// pathPatterns contains the pattern of path.Match for each of generated.Operations.
-var pathPatterns = func() (patterns []string) {
-	for _, op := range generated.Operations {
-		patterns = append(patterns, pathParameter.ReplaceAllString(op.Path, "*"))
-	}
-	return patterns
-}()
-
 // Operation returns the operation of the specification that the request calls, or nil.
 func (r Request) Operation() *runtime.Operation {
 	prefix := "/v1/{prefix}"
 	if r.NoPrefix {
 		prefix = "/v1"
 	}
-	for i, op := range generated.Operations {
-		if op.Method != r.Method || strings.Count(op.Path, "/") != strings.Count(prefix+r.Path, "/") {
-			continue
-		}
-		if matched, _ := path.Match(pathPatterns[i], prefix+r.Path); matched {
+	for _, op := range generated.Operations {
+		if op.Method == r.Method && matchesPath(op.Path, prefix+r.Path) {
 			return op
 		}
 	}
 	return nil
+}
+
+// matchesPath reports whether a path fits a template, whose parameters are whole segments in braces.
+func matchesPath(template, path string) bool {
+	if strings.Count(template, "/") != strings.Count(path, "/") {
+		return false
+	}
+	for want := range strings.SplitSeq(template, "/") {
+		var segment string
+		if segment, path, _ = strings.Cut(path, "/"); segment != want && !strings.HasPrefix(want, "{") {
+			return false
+		}
+	}
+	return true
+}
+
+// LacksFeature reports whether a response shows that the server lacks an optional feature of the request.
+// The spec names no status for a server without namespace properties, so any refusal of the body counts there.
+func (r Request) LacksFeature(got Response) bool {
+	if got.Err != nil || r.Path != "/namespaces" || got.Status != http.StatusBadRequest && got.Status != http.StatusUnprocessableEntity {
+		return got.IsUnsupported()
+	}
+	body, _ := DecodeJSON(r.EncodedBody()).(map[string]any)
+	return body["properties"] != nil
 }
 
 // SendOptions changes how a request is sent.
@@ -188,19 +197,20 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 		// connection of the pool can end the previous or the next request on it.
 		s = s.WithOwnConnections()
 		s.Transport.DisableKeepAlives = true
-		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { cancel() }})
+		s.Transport.ResponseHeaderTimeout = time.Nanosecond // begins only after the whole request is sent
 	}
 	httpRequest, err := s.newHTTPRequest(ctx, r, o, token)
 	if err != nil {
 		return Response{Err: err}
 	}
 	got := s.roundTrip(httpRequest)
+	network, _ := errors.AsType[net.Error](got.Err)
 	switch {
 	case got.Err == nil:
-	case o.Disconnect && errors.Is(ctx.Err(), context.Canceled):
-		got.Err = errors.New("the client disconnected")
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		got.Err = fmt.Errorf("no response within %v", s.timeout)
+	case o.Disconnect && network != nil && network.Timeout():
+		got.Err = errors.New("the client disconnected")
 	}
 	if got.Status >= http.StatusBadRequest { // an error may quote the request's headers
 		got.Body = []byte(s.MaskCredentials(string(got.Body)))
@@ -230,6 +240,9 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, t
 		return nil, err
 	}
 	httpRequest.ContentLength = int64(len(text))
+	if strings.HasPrefix(o.Note, ConcurrentNote) {
+		httpRequest.Header.Set("User-Agent", "conform ("+o.Note+")") // marks the requests of a race in the server's log
+	}
 	for name, values := range s.Target.Header {
 		httpRequest.Header[http.CanonicalHeaderKey(name)] = values
 	}

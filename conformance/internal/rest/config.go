@@ -71,7 +71,9 @@ func (s *Client) Advertises(op *runtime.Operation) bool {
 	if endpoints == nil {
 		endpoints = defaultEndpoints
 	}
-	return op.ID == "getConfig" || slices.ContainsFunc(endpoints, func(e string) bool { return strings.Join(strings.Fields(e), " ") == op.Endpoint() })
+	want := op.Endpoint()
+	return op.ID == "getConfig" || slices.Contains(endpoints, want) ||
+		slices.ContainsFunc(endpoints, func(e string) bool { return strings.Join(strings.Fields(e), " ") == want })
 }
 
 // ConfigRequest returns the request for the configuration.

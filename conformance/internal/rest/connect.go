@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -22,6 +23,16 @@ type unavailableError struct{ error }
 
 func (e unavailableError) Unwrap() error { return e.error }
 
+type dialerKey struct{}
+
+type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// WithDialer returns a context in which Connect returns a client that opens its connections with dial. A test can then
+// use a network in memory, and with it a fake clock.
+func WithDialer(ctx context.Context, dial dialer) context.Context {
+	return context.WithValue(ctx, dialerKey{}, dial)
+}
+
 // Connect gets the tokens and the configuration of the server. If the server is not ready, it repeats
 // the requests for Limits.WaitReady.
 func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
@@ -34,6 +45,7 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 		},
 		first: newPrincipal(target.Token, target.OAuth), second: newPrincipal(target.SecondToken, target.SecondOAuth),
 	}
+	s.Transport.DialContext, _ = ctx.Value(dialerKey{}).(dialer)
 	for deadline := time.Now().Add(o.WaitReady); ; {
 		err := s.connectOnce(ctx)
 		var unavailable unavailableError
@@ -111,7 +123,7 @@ func (s *Client) checkNamespaces(ctx context.Context) error {
 	}
 	for _, r := range reads {
 		got := s.read(ctx, r)
-		if !got.OK() && got.Status != http.StatusForbidden && s.Advertises(r.Operation()) {
+		if !got.OK() && got.Status != http.StatusForbidden && !got.IsUnsupported() && s.Advertises(r.Operation()) {
 			return s.connectError(r, got)
 		}
 	}
@@ -162,7 +174,7 @@ func (s *Client) WaitUntilReady(ctx context.Context, limit time.Duration) error 
 		got := s.Send(ctx, listNamespaces, SendOptions{})
 		// A gateway without a node responds with 404, and so does a server that has not yet added its routes.
 		lacksRoute := got.Status == http.StatusNotFound && s.Advertises(listNamespaces.Operation())
-		if got.Err == nil && got.Status < http.StatusInternalServerError && !lacksRoute {
+		if got.Err == nil && got.Status < http.StatusInternalServerError && !lacksRoute || got.IsUnsupported() {
 			return nil
 		}
 		if time.Now().After(deadline) || wait.For(ctx, MinPause) != nil {

@@ -98,7 +98,11 @@ func linkETags(calls []Call, lines []string) {
 
 // linkValues replaces each value that a response has at a path by a command that reads it from the saved response.
 func linkValues(calls []Call, lines []string, path []string) {
+	name := []byte(`"` + path[len(path)-1] + `"`)
 	for i, c := range calls {
+		if !bytes.Contains(c.Response.Body, name) { // much faster than decoding
+			continue
+		}
 		value := c.Response.Field(path...)
 		if !linkable.MatchString(value) || bytes.Contains(c.Request.EncodedBody(), []byte(value)) {
 			continue
@@ -122,6 +126,9 @@ var (
 
 // replaceQuoted replaces a value only within single quotes, so that a server cannot change the structure of a command.
 func replaceQuoted(line, value, replacement string) string {
+	if !strings.Contains(line, value) { // much faster than the pattern
+		return line
+	}
 	return shellWord.ReplaceAllStringFunc(line, func(word string) string {
 		if word[0] != '\'' {
 			return word

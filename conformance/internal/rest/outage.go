@@ -3,34 +3,37 @@ package rest
 import (
 	"context"
 	"net/http"
-	"net/http/httptrace"
-	"sync/atomic"
 	"time"
 )
 
 const outagePollPause = 10 * time.Millisecond
 
-// HasOutageDuring calls f, and reports whether the server has meanwhile closed a connection or failed to respond.
+// HasOutageDuring calls f, and reports whether the server was down meanwhile. A running server, a proxy and net/http can
+// all close a connection, so a failed request counts only if its repetition on a new connection fails too.
 func (s *Client) HasOutageDuring(ctx context.Context, f func()) bool {
 	watcher := s.WithOwnConnections()
 	defer watcher.Transport.CloseIdleConnections()
-	var reused atomic.Bool
-	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { reused.Store(c.Reused) }})
-	isUndisturbed := func() bool {
-		got := watcher.Send(traced, s.ConfigRequest(), SendOptions{})
-		return reused.Load() && (got.OK() || got.Status == http.StatusTooManyRequests)
+	responds := func() bool {
+		got := watcher.Send(ctx, s.ConfigRequest(), SendOptions{})
+		return got.OK() || got.Status == http.StatusTooManyRequests
 	}
-	isUndisturbed() // opens the connection
+	isDown := func() bool {
+		if responds() {
+			return false
+		}
+		watcher.Transport.CloseIdleConnections()
+		return !responds()
+	}
 	done := make(chan struct{})
 	defer func() { <-done }()
 	go func() {
 		defer close(done)
 		f()
 	}()
-	for isUndisturbed() {
+	for !isDown() {
 		select {
 		case <-done:
-			return !isUndisturbed()
+			return isDown()
 		case <-time.After(outagePollPause):
 		}
 	}

@@ -43,6 +43,15 @@ func (r Response) OK() bool { return r.Err == nil && r.Status >= 200 && r.Status
 // Refused reports whether the status is 4xx.
 func (r Response) Refused() bool { return r.Err == nil && r.Status >= 400 && r.Status < 500 }
 
+// IsUnsupported reports whether the server states that it lacks the operation, or this use of it.
+func (r Response) IsUnsupported() bool {
+	switch r.Status {
+	case http.StatusMethodNotAllowed, http.StatusNotAcceptable, http.StatusNotImplemented:
+		return r.Err == nil
+	}
+	return r.Refused() && r.Field("error", "type") == "UnsupportedOperationException"
+}
+
 // IsCallerSpecific reports whether the status depends on the token or the time of the request.
 func (r Response) IsCallerSpecific() bool {
 	switch r.Status {

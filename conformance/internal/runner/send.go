@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -91,7 +92,9 @@ func (r *Session) record(call rest.Call) {
 			UUID string `json:"table-uuid"`
 		} `json:"metadata"`
 	}
-	_ = json.Unmarshal(got.Body, &table) // other responses leave it empty
+	if bytes.Contains(got.Body, []byte(`"table-uuid"`)) {
+		_ = json.Unmarshal(got.Body, &table) // other responses leave it empty
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.Calls = append(r.Calls, call); len(r.Calls) > maxCalls {

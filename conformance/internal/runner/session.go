@@ -104,6 +104,8 @@ func (r *Session) setError(q rest.Request, got rest.Response) {
 	if op := q.Operation(); op != nil {
 		if err := r.RequireAdvertised(op.ID); err != nil {
 			r.Err = err
+		} else if q.LacksFeature(got) {
+			r.Err = Skipf("the case needs a use of %s that the server does not support (%d)", op.ID, got.Status)
 		}
 	}
 }

@@ -15,6 +15,9 @@ const RESTSpec = "https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/res
 //go:embed lines.txt
 var lines string
 
+// searchableLines has a line end before each line.
+var searchableLines = "\n" + lines
+
 // URL returns the address of a source such as "rest-catalog-open-api.yaml, schema PageToken", or "" for an unknown document.
 func URL(source string) string {
 	document, part, _ := strings.Cut(source, ", ")
@@ -30,10 +33,9 @@ func URL(source string) string {
 	case document != "rest-catalog-open-api.yaml":
 		return ""
 	}
-	for line := range strings.Lines(lines) {
-		if number, found := strings.CutPrefix(line, part+"="); found {
-			return RESTSpec + "#L" + strings.TrimSpace(number)
-		}
+	if _, rest, found := strings.Cut(searchableLines, "\n"+part+"="); found {
+		number, _, _ := strings.Cut(rest, "\n")
+		return RESTSpec + "#L" + strings.TrimSpace(number)
 	}
 	return RESTSpec
 }

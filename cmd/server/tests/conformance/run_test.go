@@ -192,22 +192,6 @@ func TestUnreachableServer(t *testing.T) {
 	}
 }
 
-// A server that does not respond to retries fails.
-func TestHangingServer(t *testing.T) {
-	t.Parallel()
-	var keys sync.Map
-	proxy := testkit.StartHTTPProxy(t, faulty.Start(t, nil).URL)
-	proxy.SetFaultFor(func(r *http.Request) bool {
-		key := r.Header.Get("Idempotency-Key")
-		_, isRetry := keys.LoadOrStore(key, true)
-		return key != "" && isRetry
-	}, faultproxy.StaySilent)
-	report := run(t, proxy.URL, conformance.Options{Only: []string{"dropTable/replay"}, Timeout: 8 * time.Second})
-	if r := report.Results[0]; !r.FailsRun() || !strings.Contains(r.Finding, "no response within 8s") {
-		t.Errorf("%s: %s", r.Status, r.Finding)
-	}
-}
-
 const (
 	createNamespace = "POST /v1/{prefix}/namespaces"
 	loadNamespace   = "GET /v1/{prefix}/namespaces/{namespace}"

@@ -2,12 +2,15 @@ package deployments
 
 import (
 	"context"
+	"net/http"
 	"os/exec"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -23,6 +26,7 @@ func TestCluster(t *testing.T) {
 			args := deployment{postgres, m, 3}.prepare(t, "--idempotency.lease", "PT3S")
 			cluster := conformance.Cluster{Duration: 5 * time.Second}
 			processes, backends := make([]*testproc.Process, 3), make([]atomic.Pointer[string], 3)
+			var failedPolls atomic.Int64
 			start := func(node int) {
 				url, process := testproc.Serve(t, exec.Command(buildServer(t), args...))
 				processes[node] = process
@@ -31,11 +35,20 @@ func TestCluster(t *testing.T) {
 			// A proxy keeps the URL of a node, because another test could take its port during a restart.
 			for node := range processes {
 				start(node)
-				cluster.Nodes = append(cluster.Nodes, route(t, func() string { return *backends[node].Load() }))
+				cluster.Nodes = append(cluster.Nodes, testkit.Intercept(t, "", func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+					if next.URL = *backends[node].Load(); next.Stream(w, r) != nil {
+						w.WriteHeader(http.StatusBadGateway)
+						if r.URL.Path == "/v1/config" {
+							failedPolls.Add(1)
+						}
+					}
+				}))
 			}
 			cluster.Restart = func(_ context.Context, node int) error {
+				before := failedPolls.Load()
 				backends[node].Store(new("")) // the proxy responds with 502
 				err := processes[node].Kill()
+				testkit.Wait(t, "the suite to notice the outage", func() bool { return failedPolls.Load() >= before+2 })
 				start(node)
 				return err
 			}

@@ -6,7 +6,9 @@ package deployments
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +21,12 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(testproc.Main(testdb.Main(m))) }
+func TestMain(m *testing.M) {
+	// The heaps of this process and of the servers are small, so their collectors would run very often.
+	debug.SetGCPercent(800)
+	os.Setenv("GOGC", "400")
+	goleak.VerifyTestMain(testproc.Main(testdb.Main(m)))
+}
 
 // deployment is a way to run cmd/server.
 type deployment struct {
@@ -148,9 +155,9 @@ func TestLifetime(t *testing.T) {
 	for _, m := range []mode{inMemory, transactional} {
 		t.Run(string(m), func(t *testing.T) {
 			t.Parallel()
-			// With the long grace, a retry that the machine delays still finds its record.
+			// With the long grace and lease, a request that the machine delays keeps its record, so no delay changes the result.
 			url := deployment{sqlite, m, 1}.start(t, "--idempotency.key-lifetime", "PT8S", "--idempotency.grace", "PT5M",
-				"--idempotency.cleanup-interval", "PT1S", "--idempotency.lease", "PT2S")
+				"--idempotency.cleanup-interval", "PT1S", "--idempotency.lease", "PT2M")
 			report := run(t, url, conformance.Options{Only: []string{"server/lifetime*"}, LifetimeWait: 8 * time.Second})
 			if report.Summary().Pass != 3 || report.Lifetime != "PT8S" {
 				t.Errorf("lifetime %s: %+v", report.Lifetime, report.Results)

@@ -55,22 +55,19 @@ func (d deployment) start(t *testing.T, args ...string) string {
 	var urls []string
 	for range d.servers {
 		url, _ := testproc.Serve(t, exec.Command(buildServer(t), args...))
-		urls = append(urls, specwatch.Proxy(t, url))
+		urls = append(urls, url)
 	}
-	if len(urls) == 1 {
-		return urls[0]
-	}
-	// Each request goes to the next server, so a retry reaches another server than the first attempt.
+	// With keep-alive, net/http could send a request with a key a second time. Other requests may share connections.
+	shared := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
+	t.Cleanup(shared.CloseIdleConnections)
+	withoutKey, withKey := specwatch.Transport(t, shared), specwatch.Transport(t, &http.Transport{DisableCompression: true, DisableKeepAlives: true})
 	var requests atomic.Int64
-	return route(t, func() string { return urls[int(requests.Add(1))%len(urls)] })
-}
-
-// route returns the URL of a gateway that calls choose for the server of each request.
-func route(t *testing.T, choose func() string) string {
-	t.Helper()
 	return testkit.Intercept(t, "", func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
-		if next.URL = choose(); next.Stream(w, r) != nil {
-			w.WriteHeader(http.StatusBadGateway)
+		// Each request goes to the next server, so a retry reaches another server than the first attempt.
+		next.URL, next.Transport = urls[int(requests.Add(1))%len(urls)], withoutKey
+		if r.Header["Idempotency-Key"] != nil {
+			next.Transport = withKey
 		}
+		next.ServeHTTP(w, r)
 	})
 }

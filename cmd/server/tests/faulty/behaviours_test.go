@@ -2,12 +2,10 @@ package faulty
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"maps"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,26 +36,13 @@ func objectPath(kind string, identifier any) string {
 	return fmt.Sprintf("/v1/namespaces/%s/%s/%s", strings.Join(levels, "%1F"), kind, url.PathEscape(fmt.Sprint(object(identifier)["name"])))
 }
 
-var runNamespace = regexp.MustCompile(`conform_\w+`)
-
-// inRace applies a behaviour to the requests that arrive while another request for their namespace is running. The first
-// request waits for a rival, so that a slow machine also has the race.
+// inRace applies a behaviour to the requests that the suite sends at the same time as others, except for the first of them.
+// It reads this from the User-Agent, so the speed of the machine does not matter. TestRacesOverlap checks that they overlap.
 func inRace(b behaviour) behaviour {
-	var running sync.Map
-	return func(c *call) *response {
-		namespace := runNamespace.FindString(c.URL.Path + c.text)
-		ctx, release := context.WithTimeout(c.Context(), 200*time.Millisecond)
-		defer release()
-		if first, isRival := running.LoadOrStore(namespace, release); isRival {
-			defer first.(context.CancelFunc)()
-			return b(c)
-		}
-		defer running.Delete(namespace)
-		a := c.forward()
-		<-ctx.Done()
-		return a
-	}
+	return when(func(c *call) bool { return isInRace(c) && !strings.HasSuffix(c.UserAgent(), " 1)") }, b)
 }
+
+func isInRace(c *call) bool { return strings.Contains(c.UserAgent(), "concurrent request") }
 
 // subject returns the path of the object that a call concerns, or "" for other calls.
 type subject func(*call) string

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
@@ -46,18 +45,23 @@ func TestCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGuard(newCatalog(t, t.TempDir()))
-			nodes := []*httptest.Server{httptest.NewServer(withBehaviour(test.faulty(g), test.behaviour)), httptest.NewServer(withBehaviour(g, firstOf()))}
+			var outages [2]outage
+			nodes := []*httptest.Server{
+				httptest.NewServer(withBehaviour(test.faulty(g), firstOf(outages[0].refuse, test.behaviour))),
+				httptest.NewServer(withBehaviour(g, outages[1].refuse)),
+			}
 			defer nodes[0].Close()
 			defer nodes[1].Close()
 			cluster := conformance.Cluster{Nodes: []string{nodes[0].URL, nodes[1].URL}, Duration: time.Millisecond}
 			if test.restart != nil {
 				cluster.Restart = func(_ context.Context, node int) error {
 					nodes[node].CloseClientConnections()
+					outages[node].begin()
 					test.restart(g)
 					return nil
 				}
 			}
-			var options conformance.Options
+			options := conformance.Options{Keep: true} // TestClusterCleansEachNode tests the clean-up
 			for id := range strings.FieldsSeq(test.only) {
 				options.Only = append(options.Only, "server/"+id)
 			}
@@ -77,28 +81,92 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// Neither a command that restarts nothing nor a missing command says anything about the server.
+// outage makes a node look down until the suite has noticed it.
+type outage struct{ polls atomic.Int64 }
+
+func (o *outage) begin() { o.polls.Store(2) }
+
+func (o *outage) refuse(c *call) *response {
+	if c.operation == "getConfig" && o.polls.Add(-1) >= 0 {
+		return respond(502)(c)
+	}
+	return nil
+}
+
+// A faulty node fails the run with the same harm, wherever it is in the list of nodes and whichever port it has.
+func TestClusterInEachOrder(t *testing.T) {
+	t.Parallel()
+	g := newGuard(newCatalog(t, t.TempDir()))
+	// The node has few operations, so that the runs are short.
+	small := on("getConfig", rewriteResponse(`"[A-Z]+ /v1/[^"]*(tables|views|transactions|register|properties)[^"]*"`, `"GET /v1/config"`))
+	withoutKeys := withBehaviour(withBehaviour(g.catalog, on("getConfig", rewriteResponse(lifetimeField, "unknown"))), small)
+	for name, test := range map[string]struct {
+		faulty http.Handler
+		only   string
+	}{
+		"no keys":           {withoutKeys, "server/retry-other-node"},
+		"records in memory": {nil, "server/retry-after-restart"},
+	} {
+		var faultyNode atomic.Int64
+		own, correct := newGuard(g.catalog), withBehaviour(g, small)
+		if test.faulty == nil {
+			test.faulty = withBehaviour(own, small)
+		}
+		var urls []string
+		for i := range int64(3) {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				map[bool]http.Handler{true: test.faulty, false: correct}[faultyNode.Load() == i].ServeHTTP(w, r)
+			}))
+			defer server.Close()
+			urls = append(urls, server.URL)
+		}
+		for node := range int64(3) {
+			faultyNode.Store(node)
+			for _, order := range [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+				cluster := conformance.Cluster{Nodes: []string{urls[order[0]], urls[order[1]], urls[order[2]]}}
+				cluster.Restart = func(_ context.Context, i int) error {
+					if cluster.Nodes[i] == urls[node] {
+						forgetRecords(own)
+					}
+					return nil
+				}
+				report, err := conformance.RunCluster(t.Context(), conformance.Target{Token: Token}, cluster, conformance.Options{Only: []string{test.only}, Keep: true})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if r := report.Results[0]; !r.FailsRun() || r.Harm != conformance.LostData || r.Level != conformance.Must {
+					t.Errorf("%s on node %d, order %v: %s (%s, %s): %s", name, node, order, r.Status, r.Level, r.Harm, r.Finding)
+				}
+			}
+		}
+	}
+}
+
+// Neither a command that only closes connections nor a missing command says anything about the server.
 func TestClusterWithoutRestart(t *testing.T) {
 	t.Parallel()
 	const name = "server/retry-after-restart"
 	g := newGuard(newCatalog(t, t.TempDir()))
-	for _, restart := range []func(context.Context, int) error{nil, func(context.Context, int) error { return nil }} {
-		cluster := conformance.Cluster{Nodes: []string{startCatalog(t, g, firstOf()), startCatalog(t, g, firstOf())}, Restart: restart}
-		options := conformance.Options{Only: []string{name}}
+	nodes := []*httptest.Server{httptest.NewServer(g), httptest.NewServer(g)}
+	defer nodes[0].Close()
+	defer nodes[1].Close()
+	closeConnections := func(_ context.Context, node int) error {
+		nodes[node].CloseClientConnections()
+		return nil
+	}
+	for _, restart := range []func(context.Context, int) error{nil, closeConnections} {
+		cluster := conformance.Cluster{Nodes: []string{nodes[0].URL, nodes[1].URL}, Restart: restart}
+		options := conformance.Options{Only: []string{name}, Keep: true}
 		if restart == nil {
 			options.Baseline = conformance.Baseline{name: conformance.Pass}
 		}
-		// net/http drops a connection if its writer is 50 ms late, and the suite would take this for a restart. The fake
-		// clock prevents that, because it stands still while a connection is open.
-		synctest.Test(t, func(t *testing.T) {
-			report, err := conformance.RunCluster(t.Context(), conformance.Target{Token: Token}, cluster, options)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if r := report.Results[0]; r.Status != conformance.Skipped || r.LostFeature || report.Restarts != 0 {
-				t.Errorf("%d restarts: %s: %s", report.Restarts, r.Status, r.Finding)
-			}
-		})
+		report, err := conformance.RunCluster(t.Context(), conformance.Target{Token: Token}, cluster, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := report.Results[0]; r.Status != conformance.Skipped || r.LostFeature || report.Restarts != 0 {
+			t.Errorf("%d restarts: %s: %s", report.Restarts, r.Status, r.Finding)
+		}
 	}
 }
 

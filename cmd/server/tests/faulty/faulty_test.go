@@ -2,12 +2,14 @@ package faulty
 
 import (
 	"bytes"
+	"context"
 	"flag"
 	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -20,6 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	slog.SetDefault(slog.New(slog.DiscardHandler)) // clients disconnect on purpose
+	debug.SetGCPercent(800)                        // the heap is small, so the collector would run very often
 	goleak.VerifyTestMain(m)
 }
 
@@ -29,17 +32,18 @@ var someOperations = []string{conformance.ServerWide, "createTable", "updateTabl
 
 func runSuite(t *testing.T, fault *Fault, only ...string) *conformance.Report {
 	t.Helper()
-	return runSuiteAt(t, Start(t, fault), fault, conformance.Options{Parallel: 8, Only: only})
+	return runSuiteAt(t.Context(), t, Start(t, fault), fault, conformance.Options{Parallel: 8, Only: only})
 }
 
-func runSuiteAt(t *testing.T, server Server, fault *Fault, options conformance.Options) *conformance.Report {
+func runSuiteAt(ctx context.Context, t *testing.T, server Server, fault *Fault, options conformance.Options) *conformance.Report {
 	t.Helper()
 	options.LifetimeWait = 5 * time.Second
+	options.Keep = fault.Golden == "" // the clean-up takes much time, and only a golden file checks its result here
 	if fault.Name == "stores a 503" { // no retry succeeds, so each case waits for the whole limit
 		options.RetryTimeout = 2 * time.Second
 	}
 	target := conformance.Target{URL: server.URL, Token: Token, SecondToken: OtherToken, ParentNamespace: fault.Parent}
-	report, err := conformance.Run(t.Context(), target, options)
+	report, err := conformance.Run(ctx, target, options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,7 @@ package faulty
 import (
 	"context"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,10 +22,12 @@ func runWithoutChance(t *testing.T, fault Fault) *conformance.Report {
 	if slices.Contains(fault.Fails, "lifetime-end") {
 		return runOnFakeClock(t, fault)
 	}
-	report := runSuite(t, fault.with(func(g *guard, server http.Handler) http.Handler {
+	var pending disconnects
+	server := Start(t, fault.with(func(g *guard, server http.Handler) http.Handler {
 		g.pause = context.Context.Err // only the cases below need a slow server
-		return withoutOverlapAfterDisconnect(server)
-	}), fault.selectedCases()...)
+		return pending.serveFirst(server)
+	}))
+	report := runSuiteAt(pending.watch(t.Context()), t, server, &fault, conformance.Options{Parallel: 8, Only: fault.selectedCases()})
 	for i, r := range report.Results {
 		if enforce := orders[r.Case]; enforce != nil && slices.Contains(fault.Fails, r.Case) && isDelayed(r.Operation) {
 			report.Results[i] = runInOrder(t, fault, r.Operation, r.Case, enforce())
@@ -37,18 +40,43 @@ func runWithoutChance(t *testing.T, fault Fault) *conformance.Report {
 // request has a connection of its own.
 func willDisconnect(r *http.Request) bool { return r.Close }
 
-// withoutOverlapAfterDisconnect lets a retry wait for the end of a disconnected request with its key. Otherwise that
+// disconnects counts the requests that the suite has sent before a disconnect, until the server has served them.
+type disconnects struct {
+	mu      sync.Mutex
+	pending int
+	served  chan struct{} // closed when pending falls to 0
+}
+
+// watch returns a context for the suite that counts such requests. The server itself could see the retry first.
+func (d *disconnects) watch(ctx context.Context) context.Context {
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaderField: func(name string, values []string) {
+		if name == "Connection" && slices.Contains(values, "close") {
+			d.add(1)
+		}
+	}})
+}
+
+// add changes the number of pending requests. It returns a channel that is closed when none is left, or nil if none is left now.
+func (d *disconnects) add(n int) <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.pending += n; d.pending > 0 && d.served == nil {
+		d.served = make(chan struct{})
+	} else if d.pending == 0 && d.served != nil {
+		close(d.served)
+		d.served = nil
+	}
+	return d.served
+}
+
+// serveFirst lets each request with a key wait for the end of the disconnected requests. Otherwise such a
 // request could end between two reads of the suite, and make the case inconclusive.
-func withoutOverlapAfterDisconnect(server http.Handler) http.Handler {
-	var ends sync.Map // a channel for each key
+func (d *disconnects) serveFirst(server http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		key := r.Header.Get("Idempotency-Key")
 		if willDisconnect(r) {
-			end := make(chan struct{})
-			ends.Store(key, end)
-			defer close(end)
-		} else if end, found := ends.Load(key); found {
-			<-end.(chan struct{})
+			defer d.add(-1)
+		} else if served := d.add(0); served != nil && r.Header.Get("Idempotency-Key") != "" {
+			<-served
 		}
 		server.ServeHTTP(w, r)
 	})
@@ -135,7 +163,7 @@ func runInOrder(t *testing.T, fault Fault, operation, id string, o order) confor
 			}
 		})
 	}))
-	return runSuiteAt(t, server, &fault, conformance.Options{
+	return runSuiteAt(t.Context(), t, server, &fault, conformance.Options{
 		Only: []string{operation + "/without-key", operation + "/" + id}, Parallel: 1,
 		OnResult: func(conformance.Result, int, int) { hasBegun.Store(true) },
 	}).Results[1]
@@ -159,7 +187,27 @@ func runOnFakeClock(t *testing.T, fault Fault) (report *conformance.Report) {
 				clock.Store(new(time.Now()))
 			}
 		}()
-		report = runSuiteAt(t, server, &fault, conformance.Options{Only: fault.selectedCases()})
+		report = runSuiteAt(t.Context(), t, server, &fault, conformance.Options{Only: fault.selectedCases()})
 	})
 	return report
+}
+
+// The server responds only when all requests of a race have arrived. Requests that are sent in turn would get no response.
+func TestRacesOverlap(t *testing.T) {
+	t.Parallel()
+	var arrivals atomic.Int64
+	complete := make(chan struct{})
+	server := startCatalog(t, newFullCatalog(t), when(isInRace, editRequest(func(c *call) {
+		if arrivals.Add(1) == conformance.DefaultDuplicates {
+			close(complete)
+		}
+		select {
+		case <-complete:
+		case <-c.Context().Done():
+		}
+	})))
+	expectPasses(t, conformance.RunCatalog, conformance.Target{URL: server}, "createNamespace/race-create")
+	if arrivals.Load() < conformance.DefaultDuplicates {
+		t.Errorf("the race has %d requests", arrivals.Load())
+	}
 }

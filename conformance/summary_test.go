@@ -1,0 +1,83 @@
+package conformance_test
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/generated"
+)
+
+// reportWithProblems returns a report in which most cases of the catalog suite fail, and its baseline.
+func reportWithProblems() (*conformance.Report, conformance.Baseline) {
+	r := &conformance.Report{Suite: conformance.CatalogSuite, Cases: conformance.CatalogCases()}
+	for _, op := range generated.Operations {
+		r.Operations = append(r.Operations, conformance.Operation{ID: op.ID})
+	}
+	for i, c := range r.Cases {
+		result := conformance.Result{Operation: c.Operation, Case: c.ID, Level: c.Level, Status: conformance.Pass}
+		if i%5 > 0 {
+			result.Status, result.Harm, result.Commands = conformance.Fail, conformance.WrongData, []string{"curl known"}
+			result.Finding = fmt.Sprint("finding ", i, strings.Repeat(" and more", 30))
+		}
+		r.Results, r.Leftovers = append(r.Results, result), append(r.Leftovers, fmt.Sprint("namespace left", i))
+	}
+	baseline := conformance.Baseline{}
+	baseline.Update(r)
+	return r, baseline
+}
+
+func TestShortTextWithBaseline(t *testing.T) {
+	t.Parallel()
+	r, baseline := reportWithProblems()
+	for i := range 40 { // fixed problems
+		r.Results[i].Status = conformance.Pass
+	}
+	baseline.Apply(r)
+	text, s := string(written(t, r.WriteText)), r.Summary()
+	if r.ExitCode() != conformance.ExitPass || strings.Count(text, "\n") > 34 || strings.Contains(text, "curl") {
+		t.Errorf("exit code %d:\n%s", r.ExitCode(), text)
+	}
+	for _, want := range []string{fmt.Sprint("Known from the baseline: ", s.Known), fmt.Sprint("Failed (quality): ", s.Quality), "--html", "fixed"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the text lacks %q:\n%s", want, text)
+		}
+	}
+	page := string(written(t, r.WriteHTML))
+	for class, want := range map[string]int{"known": s.Known, "quality": s.Quality, "fail": s.Fail} {
+		if got := strings.Count(page, `<a class="`+class+`"`); got != want {
+			t.Errorf("the page has %d symbols of the class %s, want %d", got, class, want)
+		}
+	}
+	for i, write := range []func(io.Writer) error{r.WriteText, r.WriteHTML, r.WriteMarkdown, r.WriteAnnotations, r.WriteJUnit, r.WriteJSON} {
+		if !strings.Contains(string(written(t, write)), "namespace left0") {
+			t.Errorf("format %d lacks the leftovers", i)
+		}
+	}
+}
+
+// A regression comes first and last, also if the baseline lacks other cases that fail. Equal findings appear once.
+func TestNewFailuresInText(t *testing.T) {
+	t.Parallel()
+	r, baseline := reportWithProblems()
+	last := &r.Results[(len(r.Results)-1)/5*5]
+	last.Level, last.Status, last.Harm, last.Finding, last.Commands = conformance.Must, conformance.Fail, conformance.WrongDetail, "regression", []string{"curl new"}
+	for i := range 200 {
+		r.Results = append(r.Results, conformance.Result{
+			Operation: "createTable", Case: fmt.Sprint("new-", i), Level: conformance.Must, Status: conformance.Fail, Harm: conformance.LostData, Finding: "one fault",
+		})
+	}
+	name := last.Operation + "/" + last.Case
+	baseline.Apply(r)
+	text := string(written(t, r.WriteText))
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	if !strings.HasPrefix(lines[len(lines)-2], "Failed: "+name) || strings.Index(text, "curl new") > strings.Index(text, "one fault") ||
+		strings.Count(text, "one fault") != 1 || strings.Contains(text, "curl known") || strings.Contains(text, "Root causes") || !strings.Contains(text, "--write-baseline") {
+		t.Error(text)
+	}
+	if r.Only = []string{"*"}; !strings.Contains(string(written(t, r.WriteText)), "curl known") {
+		t.Error("a selection lacks the commands of known failures")
+	}
+}
