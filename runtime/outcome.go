@@ -26,7 +26,7 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	o := &store.Outcome{Status: a.status, Header: http.Header{}, Kind: store.KindOmitted}
 	for name, values := range a.header {
 		isReplayed := slices.Contains(replayedHeaders, name) || slices.Contains(k.state.op.Headers, http.CanonicalHeaderKey(name))
-		isSigned := func(value string) bool { return secretname.IsSignedURL([]byte(value)) }
+		isSigned := func(value string) bool { return secretname.HasSignedURL([]byte(value)) }
 		if isReplayed && (!slices.ContainsFunc(values, isSigned) || k.state.op.isStoredField(name)) {
 			o.Header[name] = slices.Clone(values)
 		}
@@ -58,6 +58,8 @@ func (k *keyedRequest) bodyToStore(a *attempt, note *replayNote) (body []byte, o
 		if len(body) > 0 && len(secrets) > 0 {
 			body, ok = removeSecrets(body, secrets)
 		}
+	} else if ok { // the message of an error may quote a URL
+		body = secretname.WithoutSignatures(body)
 	}
 	if !ok || int64(len(body)) > k.g.cfg.MaxStoredBody {
 		k.observe(EventOmitted)

@@ -1,6 +1,8 @@
 package runtime
 
 import (
+	"bytes"
+	"encoding/json"
 	"strconv"
 	"strings"
 
@@ -15,7 +17,7 @@ import (
 // If isIceberg is true, it also returns the secrets in the members that Iceberg uses for settings and
 // credentials. In other APIs, members with these names have other meanings.
 func undeclaredSecrets(body []byte, isIceberg bool) []Secret {
-	if secretname.IsSignedURL(body) {
+	if bytes.ContainsAny(body, "?%") && !json.Valid(body) && secretname.HasSignedURL(body) { // text or XML has no member to remove
 		return []Secret{{Pointer: ""}}
 	}
 	s := secretScan{json: jsonread.NewLenient(body), isIceberg: isIceberg}
@@ -47,7 +49,7 @@ func (s *secretScan) value() {
 			s.child(strconv.AppendInt(index, i, 10), false)
 		}
 	case '"':
-		if secretname.IsSignedURL(s.json.Text()) {
+		if secretname.HasSignedURL(s.json.Text()) {
 			s.add()
 		}
 	default:

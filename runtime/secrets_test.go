@@ -69,6 +69,11 @@ func TestRemoveSecrets(t *testing.T) {
 		{"files, hosts and partitions", nil, `{"tokenizer.json":"a","session.example.com":"b","partitions.token=1":"c"}`, `{"tokenizer.json":"a","session.example.com":"b","partitions.token=1":"c"}`},
 		{"property that is a flag", nil, `{"properties":{"private":true}}`, `{"properties":{"private":true}}`},
 		{"body is a signed URL", nil, `https://b/a?sv=1&sig=x`, ``},
+		{"signed URL in a text", nil, "Your file:\nhttps://b/a?X-Amz-Signature=x\n", ``},
+		{"signed URL in XML", nil, `<r><url>https://b/a?sv=1&amp;sig=x</url></r>`, ``},
+		{"signed URL in a form", nil, `n=1&url=https%3A%2F%2Fb%2Fa%3Fsv%3D1%26sig%3Dx`, ``},
+		{"signed URL in a sentence", nil, `{"n":1,"note":"see https://b/a?sig=x today"}`, `{"n":1}`},
+		{"URL without a signature", nil, `["https://b/a?page=2&amp;design=x sig=1"]`, `["https://b/a?page=2&amp;design=x sig=1"]`},
 		{"names that are no settings", nil, `{"next-page-token":"x","s3://b/session.csv":"y","a.sessions":1}`, `{"next-page-token":"x","s3://b/session.csv":"y","a.sessions":1}`},
 		{"body is a string", field("/token"), `"token x"`, ``},
 		{"invalid JSON", field("/token"), `{"token":"x"`, ``},
@@ -110,6 +115,21 @@ func TestSignedLocationIsNotStored(t *testing.T) {
 			if got := server.record(r.key).Outcome.Header.Get("Location"); got != stored {
 				t.Errorf("stored %q, want %q", got, stored)
 			}
+		}
+	})
+}
+
+// A client needs the status and the type of a refusal, so the record keeps the body without its signatures.
+func TestSignatureInErrorIsNotStored(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		for _, body := range []string{
+			`{"error":{"message":"cannot read \"https://w/a?X-Amz-Security-Token=SECRET\u0026X-Amz-Signature=SECRET\"","code":409}}`,
+			`<Error><Resource>https://w/a?sig=SECRET&amp;sv=1</Resource></Error>`,
+		} {
+			server, r := newServer(t, respondWith(409, body)), request{key: newKey()}
+			server.send(r).want(409, body)
+			server.send(r).wantReplay(409, strings.ReplaceAll(body, "SECRET", "REMOVED"))
 		}
 	})
 }

@@ -74,10 +74,28 @@ func InURL(value string) bool {
 		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) }))
 }
 
-// signedURL matches the signatures of S3, Google Cloud Storage, Azure, and the stores that imitate them.
-var signedURL = regexp.MustCompile(`(?i)^[a-z][a-z0-9+.-]*://[^?\s]*\?(\S*&)?(sig|([\w-]+-)?(signature|security-token))=[^&]`)
+// signatureName matches the parameters that sign a URL for S3, Google Cloud Storage, Azure, and the stores that imitate
+// them. The separators match also with the escapes of XML, JSON and forms.
+const (
+	signatureName = `(?:sig|(?:[\w-]+-)?(?:signature|security-token))(?:=|%3D)`
+	separator     = `[&;]|\\u0026|%26`
+)
 
-// IsSignedURL reports whether a value is a URL with a signature. Such a URL gives access to its file.
-func IsSignedURL(value []byte) bool {
-	return bytes.IndexByte(value, '?') >= 0 && signedURL.Match(value)
+var (
+	signedURL = regexp.MustCompile(`(?i)(?:\?|%3F)(?:\S*(?:` + separator + `))?` + signatureName + `[^&]`)
+	signature = regexp.MustCompile(`(?i)((?:\?|%3F|` + separator + `)` + signatureName + `)(?:[^&\s"'<>\\]|\\/)+`)
+)
+
+// HasSignedURL reports whether a text contains a URL with a signature. Such a URL gives access to its file.
+func HasSignedURL(text []byte) bool {
+	hasQuery := bytes.IndexByte(text, '?') >= 0 || bytes.Contains(text, []byte("%3F")) || bytes.Contains(text, []byte("%3f"))
+	return hasQuery && signedURL.Match(text)
+}
+
+// WithoutSignatures returns a text in which the word REMOVED replaces the signatures of all URLs.
+func WithoutSignatures(text []byte) []byte {
+	if !HasSignedURL(text) {
+		return text
+	}
+	return signature.ReplaceAll(text, []byte("${1}REMOVED"))
 }
