@@ -192,10 +192,22 @@ func (x *exchange) screen(ctx context.Context, a *attempt) {
 	}
 }
 
-// isLoginPage reports whether a 200 is the page that the server also sends for a read of this caller.
+// isLoginPage reports whether a 200 is a web page that the server has sent in place of the handler's response. That is
+// so if the handler needs the unread body, or if a read of this caller gets a page too. In a transaction, that read may
+// wait in vain for the transaction's connection. The guard then rolls back, and replaces the page by an error.
 func (x *exchange) isLoginPage(ctx context.Context, a *attempt) bool {
-	return isPage(a.status, a.header) && !a.request.wasRead.Load() && x.mayPrecedeAuthentication() && !isInTransaction(ctx) &&
-		x.recovery.probe().isLoginPage()
+	if !isPage(a.status, a.header) || a.request.wasRead.Load() || !x.mayPrecedeAuthentication() {
+		return false
+	}
+	if x.recovery.traits().needsRequestBody {
+		return true
+	}
+	found := x.recovery.probe()
+	if found.result == verdict.ReadFailed && isInTransaction(ctx) && bytes.Contains(a.body.Bytes(), []byte("<")) {
+		x.fail(ctx, a, unavailableError("catalog-unreadable", "The response may be a login page; this attempt has changed nothing", nil))
+		return true
+	}
+	return found.refusesCaller()
 }
 
 // screenRefusal is screen for a status that a handler, a middleware or the router may have sent.

@@ -105,6 +105,34 @@ func TestLoginPageIsNotStored(t *testing.T) {
 	}
 }
 
+func TestLoginPageIsNotReplayedInTransactionalMode(t *testing.T) {
+	t.Parallel()
+	loginPage := func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.RemoteAddr == "logged-in" {
+				next.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", "text/html; charset=utf-8")
+			io.WriteString(w, "<form>")
+		})
+	}
+	for _, p := range positions {
+		synctest.Test(t, func(t *testing.T) {
+			server := p.build(newGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), loginPage, &stubCatalog{})
+			for request, status := range map[string]int{updateTable: 200, "DELETE " + tableURL: 204} {
+				key := newKey()
+				wantResponse(t, serve(server, newRequest(request, key, []byte(requestBody))), 200, "<form>", false)
+				retry := newRequest(request, key, []byte(requestBody))
+				retry.RemoteAddr = "logged-in"
+				if got := serve(server, retry); got.Code != status || got.Header().Get("Idempotency-Replayed") != "" {
+					t.Errorf("%s, %s: after the login, got %d %s", p.name, request, got.Code, got.Body)
+				}
+			}
+		})
+	}
+}
+
 // An access log or a rate limit that ignores the guard's requests must still see each attempt to guess a token.
 func TestLargeRequestOfStrangerIsNotMarked(t *testing.T) {
 	t.Parallel()
