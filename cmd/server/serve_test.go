@@ -84,9 +84,9 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, "--data-folder", folder)
+	// The server writes this response in several parts.
+	value := strings.Repeat("x", 200<<10)
 	p.createNamespace("a", "")
-	// The response must be larger than the buffers of the connection.
-	value := strings.Repeat("x", 15<<20)
 	table := `{"name":"t","schema":{"type":"struct","fields":[]},"properties":{"a":"` + value + `"}}`
 	if a := p.do(http.MethodPost, "/v1/namespaces/a/tables", table); a.status != http.StatusOK {
 		t.Fatalf("%d %.1000s", a.status, a.text)
@@ -101,7 +101,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 		if usual := node.DefaultTiming().WriteTimeout(shutdownTimeout); usual >= shutdownTimeout {
 			t.Errorf("the write timeout %v is not below the shutdown timeout %v", usual, shutdownTimeout)
 		}
-		return time.Second
+		return 10 * time.Millisecond
 	}
 	p = startWith(t, hasty, io.Discard, "--data-folder", folder)
 	conn, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://"))
@@ -109,10 +109,13 @@ func TestClientThatDoesNotRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	fmt.Fprint(conn, "GET /v1/namespaces/a/tables/t HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	// The server writes now, or its write has timed out already.
-	if _, err := conn.Read(make([]byte, 1)); err != nil && !errors.Is(err, io.EOF) {
-		t.Fatal(err)
+	// The responses fill the buffers of the connection, whatever their size. Only the write timeout then closes it.
+	conn.SetDeadline(time.Now().Add(testTimeout))
+	for err == nil {
+		_, err = fmt.Fprintf(conn, "GET /v1/namespaces/a/tables/t HTTP/1.1\r\nHost: localhost\r\nPadding: %.4000s\r\n\r\n", value)
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the server has not closed the connection")
 	}
 	if code := p.stop(); code != exitOK {
 		t.Errorf("exit code %d\n%s", code, p.stderr)
