@@ -30,6 +30,10 @@ type exchange struct {
 	outer     *entry.Point // shared with the outer layer; nil if the request has passed none
 	isCounted bool         // an event has ended the request
 
+	chain       *chain            // nil if the request has passed no outer layer
+	leftToChain []func(*chainEnd) // see afterChain
+	handlerErr  error             // the error or panic of an existing server's handler; see returnHandlerError
+
 	keyed        *keyedRequest // nil without a key
 	caller       *callerID     // see callerID
 	turn         *turn         // set while a caller who is not accepted uses the store
@@ -44,7 +48,11 @@ type exchange struct {
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
 	state.sentKeys = r.Header.Values(state.op.KeyHeader)
-	return &exchange{g: g, w: &responseWriter{ResponseWriter: w}, r: r, state: state, startedAt: time.Now(), outer: entry.Of(r.Context())}
+	x := &exchange{g: g, w: &responseWriter{ResponseWriter: w}, r: r, state: state, startedAt: time.Now(), outer: entry.Of(r.Context())}
+	if c := chainOf(r.Context()); c != nil && c.point == x.outer && c.guard == g {
+		x.chain = c
+	}
+	return x
 }
 
 // detachedContext returns a context with the values of the request. It continues when the client
@@ -104,6 +112,8 @@ type attempt struct {
 	succeeded bool
 	isSilent  bool // the handler has returned without a response
 	timedOut  bool
+	// followsSuccess is true for the failure of a middleware after the handler has succeeded.
+	followsSuccess bool
 	// isForeign is true if a middleware or the router may have sent the response, and isFromStranger if the server
 	// has refused the caller before its handler. request is the body that the server has got; see exchange.screen.
 	isForeign, isFromStranger bool
@@ -186,8 +196,9 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if err != nil {
 		x.fail(ctx, a, err)
 	}
+	x.handlerErr = a.state.cause
 	if elapsed := time.Since(start); x.state.position.wrapsServer() && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
-		a.mayRunFor = max(min(5*elapsed, x.g.cfg.ExecutionTimeout), time.Millisecond)
+		a.mayRunFor = x.g.overrunAfter(elapsed)
 	}
 	if x.mayBeSilence(a.status) && a.body.Len() == 0 && a.encode == nil {
 		a.status = 0
@@ -207,6 +218,11 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 		delete(a.header, "Content-Type")
 	}
 	return a
+}
+
+// overrunAfter returns how long a handler may still run, after a timeout middleware has waited for elapsed.
+func (g *Guard) overrunAfter(elapsed time.Duration) time.Duration {
+	return max(min(5*elapsed, g.cfg.ExecutionTimeout), time.Millisecond)
 }
 
 // callHandler calls a handler or a function of Config. A panic becomes an error.
@@ -290,6 +306,7 @@ func (x *exchange) sendResponse(a *attempt) error {
 	if x.passErrorOn(a) {
 		return nil
 	}
+	x.returnHandlerError(a)
 	parts := [][]byte{a.body.Bytes()}
 	if a.encode != nil {
 		body, err := a.encode()
@@ -319,6 +336,9 @@ func (x *exchange) sendError(err error) {
 	x.report(ruleOf(err), e.Status, e, errorLevel(x.r.Context(), e))
 	if x.w.started {
 		panic(http.ErrAbortHandler) // close the connection, so that the client notices
+	}
+	if x.handlerErr != nil {
+		x.returnHandlerError(x.failedAttempt(x.r.Context(), err))
 	}
 	writeError(x.w, x.r, x.state.op, e)
 }

@@ -107,7 +107,7 @@ func (a *attempt) classify(onlyAttempt bool) attemptResult {
 	switch {
 	case a.succeeded:
 		return resultFinal
-	case !onlyAttempt:
+	case !onlyAttempt, a.followsSuccess:
 		return resultUnknown
 	case a.isFinal():
 		return resultFinal

@@ -38,6 +38,7 @@ var gates = map[string][]string{
 	"serveOuterLayer":   {"protect.go"},
 	"correctRefusal":    {"screening.go"},
 	"hasInner":          {"protect.go"},
+	"hasMiddleware":     {"protect.go"},
 	"wasReached":        {"protect.go"},
 	"markReached":       {"guard.go"},
 	"servedOperations":  {"guard.go"},

@@ -31,6 +31,7 @@ type Guard struct {
 	hasCostlyReads atomic.Bool // see warnOfReads
 	seesReads      atomic.Bool // a GET request has reached the guard within the server
 	callers        callers
+	provenRoutes   callerSet // the routes that have Middleware, by routeIDOf
 	arrivals       arrivals
 	commits        recentCommits
 	calls          inFlightCalls
@@ -61,7 +62,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of the time in keys
 		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		closing:   make(chan struct{}),
-		callers:   callers{unknownLane: make(chan struct{}, 1), refusedLane: make(chan struct{}, 1)},
+		callers:   callers{unknownLane: make(chan struct{}, 1), refusedLane: make(chan struct{}, 1), markerLane: make(chan struct{}, 1)},
 	}
 	g.hasOwnTimeout = hasOwnTimeout
 	if g.durable = cfg.Durable; g.durable == nil {
@@ -187,6 +188,11 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) {
 	x := g.newExchange(w, r, state)
 	x.handler = h
+	defer func() {
+		for _, f := range x.leftToChain {
+			x.chain.atEnd(f)
+		}
+	}()
 	if err := x.serve(); err != nil {
 		x.sendError(err)
 	}
@@ -202,12 +208,14 @@ func (x *exchange) serve() (err error) {
 	hasKey := op.Idempotent && len(state.sentKeys) > 0 && g.store != nil
 	defer func() {
 		if value := recover(); value != nil {
-			if err = newPanicError(value); hasKey && !x.isCounted && !isAbort(err) { // the panic is not the handler's
+			err = newPanicError(value)
+			if x.handlerErr = err; hasKey && !x.isCounted && !isAbort(err) { // the panic is not the handler's
 				err = ruled("panic", err)
 			}
 		}
 	}()
 	markReachedGuard(x.r.Context())
+	x.chain.reach(state.position.layer)
 	state.position = g.locate(x.r, state, state.hasRule())
 	if g.store != nil && op.Idempotent && !state.position.isBeforeAuthentication() {
 		g.served.markReached(state.endpoint, state.position.layer)

@@ -25,11 +25,34 @@ func (x *exchange) passErrorOn(a *attempt) bool {
 	return true
 }
 
+// returnHandlerError gives the router the handler's error in addition to the failure a, which the guard is about to send.
+// Otherwise a middleware would commit the half of a change. The outer layer discards whatever is written for that error.
+func (x *exchange) returnHandlerError(a *attempt) {
+	if x.handlerErr == nil || a.succeeded || !x.state.position.wrapsServer() {
+		return
+	}
+	f := entry.FailureOf(x.r.Context())
+	body, err := decodeResponse(a.header, x.w.Header(), a.body.Bytes(), maxStoredBody)
+	if f == nil || err != nil || !x.holdResponse() {
+		return
+	}
+	own := &attempt{status: a.status, header: a.header.Clone()}
+	own.header.Del("Content-Encoding")
+	own.header.Del("Content-Length")
+	own.body.Write(body)
+	f.Err = x.handlerErr
+	x.afterChain(func(end *chainEnd) {
+		if end != nil && end.replacement == nil {
+			end.replacement = own
+		}
+	})
+}
+
 // amend judges, stores and sends the 4xx that a middleware has made of the handler's error.
 func (x *exchange) amend(w http.ResponseWriter, status int, header http.Header, body []byte) {
 	a := &attempt{status: status, header: header}
 	a.body.Write(body)
-	x.w = &responseWriter{ResponseWriter: w}
+	x.w, x.handlerErr = &responseWriter{ResponseWriter: w}, nil
 	if x.state.key == "" {
 		x.retractUnknownRun()
 	}

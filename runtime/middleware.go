@@ -42,6 +42,8 @@ type middleware struct {
 	routes routeTable
 	// isLeftToInner reports whether a later layer does the work for an operation. It is optional.
 	isLeftToInner func(*endpoint) bool
+	// isUnproven reports whether the key of a request may miss that later layer. It is optional.
+	isUnproven func(*http.Request, *endpoint) bool
 }
 
 func (g *Guard) newMiddleware(operations []*Operation, l layer) *middleware {
@@ -92,16 +94,45 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.next.ServeHTTP(w, r)
 	case h.isFiber:
 		g.sendError(w, r, route.op, fiberMiddlewareError())
+	case h.isUnproven != nil && h.isUnproven(r, route):
+		h.serveUnproven(w, r, route, pathValues)
 	case h.isLeftToInner != nil && h.isLeftToInner(route):
-		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() {
-			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
-		}
+		h.notePosition(r, route)
 		h.next.ServeHTTP(w, r)
 	case h.layer == inProtect || !g.endsHere(r):
+		h.guardFor(route, pathValues)(w, r, h.next, false)
+	}
+}
+
+// notePosition lets a later layer send its reads to the position of the router's layer.
+func (h *wrappedHandler) notePosition(r *http.Request, route *endpoint) {
+	if point := entry.Of(r.Context()); point != nil && route.op.isMutation() && h.layer == inRouter {
+		point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
+	}
+}
+
+// guardFor returns the function that does the work for a request in this layer.
+func (h *wrappedHandler) guardFor(route *endpoint, pathValues []pathValue) layerFunc {
+	return func(w http.ResponseWriter, r *http.Request, next http.Handler, mayHaveRun bool) {
+		g := h.g
 		e := g.served.prefer(*route)
-		state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op)}
+		state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), mayHaveRunUnguarded: mayHaveRun}
 		r, state.position = h.enter(g.withErrorForm(r, route.op))
-		g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, h.next)
+		g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, next)
+	}
+}
+
+func (h *wrappedHandler) serveUnproven(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue) {
+	mark := markGuarded
+	if h.isLeftToInner(route) {
+		mark = markPassedOn
+		h.notePosition(r, route)
+	}
+	switch k := h.g.newMarker(w, r, route.op, mark); {
+	case k.chain != nil:
+		h.g.serveUnproven(k, func() bool { return h.isUnproven(r, route) }, h.next, h.guardFor(route, pathValues))
+	default: // no outer layer would show the result, for example because a middleware has changed the path
+		h.guardFor(route, pathValues)(w, r, h.next, false)
 	}
 }
 
@@ -160,6 +191,9 @@ func withSupportedCodings(r *http.Request) *http.Request {
 // empty response for a success.
 func RecordError(ctx context.Context, err error) bool {
 	state := requestStateOf(ctx)
+	if c := chainOf(ctx); c != nil && state == nil && !IsGuardRequest(ctx) {
+		c.fail(err)
+	}
 	if state == nil || !state.position.wrapsServer() || !state.op.isMutation() {
 		return false
 	}

@@ -2,13 +2,16 @@ package runtime
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"hash/maphash"
 	"io"
 	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
@@ -32,7 +35,7 @@ func (g *Guard) wrapServer(server http.Handler) http.Handler {
 	})
 }
 
-// serveOuterLayer passes a mutation with an entry point to the server, and returns the status of the server's response.
+// serveOuterLayer passes a mutation with an entry point to the server, and returns the status of a response that has not passed the guard, or zero.
 func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler) (status int) {
 	point := entry.Of(r.Context())
 	if !op.Idempotent || point == nil {
@@ -41,18 +44,34 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	}
 	r, leave := g.arrive(r, op)
 	defer leave()
-	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, r: r, point: point, coding: w.Header()["Content-Encoding"]}
+	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, point: point, coding: w.Header()["Content-Encoding"], chain: chain{guard: g, point: point}}
+	outer.r = r.WithContext(context.WithValue(r.Context(), chainKey{}, &outer.chain))
 	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
 		finish := g.commits.start(routeID(r))
 		outer.leave = sync.OnceFunc(func() { finish(commitHistory{}) })
 		defer outer.leave()
 	}
-	server.ServeHTTP(outer, r)
+	hasReturned := false
+	defer func() {
+		if !hasReturned {
+			outer.chain.fail(errMiddlewarePanicked)
+			outer.chain.end(&attempt{status: http.StatusOK, header: http.Header{}})
+		}
+	}()
+	server.ServeHTTP(outer, outer.r)
+	hasReturned = true
+	isGuarded := point.IsClaimed()
+	outer.finish()
 	if a := outer.amended; a != nil {
 		(*point.Amend.Load())(w, a.status, a.header, a.body.Bytes())
 	}
+	if isGuarded {
+		return 0
+	}
 	return outer.status
 }
+
+var errMiddlewarePanicked = errors.New("a middleware has panicked")
 
 // routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.
 func routeID(r *http.Request) commitID { return commitID(maphash.String(commitSeed, r.URL.Path)) &^ 1 }
@@ -67,6 +86,10 @@ type refusalWriter struct {
 	coding []string // Content-Encoding before the server ran
 	leave  func()   // ends the request's count under its routeID; optional
 
+	chain    chain
+	response attempt // it has the body if isHeld is true
+	isHeld   bool
+
 	status   int
 	replaced bool
 	amended  *attempt // the response that a middleware has made of a handler's error
@@ -76,12 +99,41 @@ func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // Flush implements http.Flusher.
 func (w *refusalWriter) Flush() {
-	if w.amended == nil {
+	if w.start(http.StatusOK); w.amended == nil && !w.isHeld {
 		_ = http.NewResponseController(w.ResponseWriter).Flush()
 	}
 }
 
+// start begins the response, unless it has begun.
+func (w *refusalWriter) start(status int) {
+	if w.response.status == 0 && status >= http.StatusOK {
+		w.response.status, w.isHeld = status, w.chain.start(status)
+	}
+}
+
+// finish ends the chain, and sends a response that was held back.
+func (w *refusalWriter) finish() {
+	a, isUnsent := &w.response, w.isHeld || w.response.status == 0
+	a.header, a.status = w.Header(), cmp.Or(a.status, http.StatusOK)
+	if replacement := w.chain.end(a); replacement != nil && isUnsent {
+		w.discardResponse()
+		replacement.copyTo(w.ResponseWriter)
+	} else if w.isHeld {
+		w.isHeld = false
+		w.WriteHeader(a.status)
+		if a.body.Len() > 0 {
+			_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected
+		}
+	}
+}
+
 func (w *refusalWriter) WriteHeader(status int) {
+	if isSuccess(w.response.status) && status >= http.StatusBadRequest {
+		w.chain.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
+	}
+	if w.start(status); w.isHeld {
+		return
+	}
 	if w.replaced {
 		return
 	}
@@ -125,16 +177,16 @@ func (w *refusalWriter) correct(status int) {
 // headers stay, such as those for CORS.
 func (w *refusalWriter) discardResponse() {
 	w.replaced = true
-	maps.DeleteFunc(w.Header(), func(name string, _ []string) bool {
-		return strings.HasPrefix(name, "Content-") && name != "Content-Security-Policy" || isOneOf(name, "Www-Authenticate", "Location", "Retry-After")
-	})
+	maps.DeleteFunc(w.Header(), describesResponse)
 	if w.coding != nil {
 		w.Header()["Content-Encoding"] = w.coding
 	}
 }
 
 func (w *refusalWriter) Write(p []byte) (int, error) {
-	switch {
+	switch w.start(http.StatusOK); {
+	case w.isHeld:
+		return w.response.Write(p)
 	case w.amended != nil:
 		return w.amended.Write(p)
 	case w.replaced:

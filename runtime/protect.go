@@ -40,12 +40,13 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	served := g.served.list() // before middleware adds the operations
 	if pass, ok := server.(*entry.SecondPass); ok {
 		p.hasRouterLayer = true
-		pass.Inner, pass.Log = p.routerLayer(operations), g.cfg.Logger
+		pass.Inner, pass.Log = p.fallbackLayer(operations, inRouter), g.cfg.Logger
 	} else {
 		g.checkOutermost(operations, served)
 	}
 	if g.cfg.Authorize == nil {
 		p.outermost = g.middleware(operations, inProtect)(server)
+		p.beforeInner = p.fallbackLayer(operations, inProtect)(server)
 	}
 	p.routes = newRoutes(slices.Concat(operations, served, []*Operation{configOperation}))
 	return withSafeReads(g.warnOfIgnoredKeys(p), server)
@@ -79,7 +80,9 @@ type protection struct {
 	server http.Handler
 	routes routeTable
 	// outermost runs the guard before the server. It is nil if Config.Authorize forbids that.
-	outermost      http.Handler
+	outermost http.Handler
+	// beforeInner passes a request to the server while its route is unproven.
+	beforeInner    http.Handler
 	hasRouterLayer bool
 
 	// A guard knows that the team has made a Middleware, but not which routes have it. If a mutation succeeds
@@ -94,19 +97,35 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case route == nil || !route.op.isMutation() && !isConfig(route.op) || p.g.isWrapping(r, route.op):
 		p.server.ServeHTTP(w, r)
+	case !p.hasRouterLayer && routerOf(p.server, r) != nil && p.isUnproven(r, route):
+		p.serveOuterLayer(w, r, route, p.beforeInner)
 	case p.runsOutermost(r, route):
 		p.outermost.ServeHTTP(w, r)
 	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // these get no entry point
 		p.server.ServeHTTP(w, r)
 	default:
-		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
-		point := entry.Of(r.Context())
-		point.IsProtected = true
-		status := p.g.serveOuterLayer(w, r, route.op, p.server)
-		if isSuccess(status) && !point.IsClaimed() && !isPage(status, w.Header()) {
-			p.noteMissingLayer(route, point)
-		}
+		p.serveOuterLayer(w, r, route, p.server)
 	}
+}
+
+func (p *protection) serveOuterLayer(w http.ResponseWriter, r *http.Request, route *endpoint, next http.Handler) {
+	r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
+	point := entry.Of(r.Context())
+	point.IsProtected = true
+	if status := p.g.serveOuterLayer(w, r, route.op, next); isSuccess(status) && !isPage(status, w.Header()) {
+		p.noteMissingLayer(route, point)
+	}
+}
+
+// isUnproven reports whether a request has a key, and no earlier request has shown that its route has the team's Middleware.
+func (p *protection) isUnproven(r *http.Request, route *endpoint) bool {
+	g, op := p.g, route.op
+	if p.outermost == nil || g.store == nil || !op.Idempotent || op.needsPrincipal() || isOneOf(op.Method, http.MethodGet, http.MethodHead) ||
+		r.Header.Get(op.KeyHeader) == "" || !g.served.hasMiddleware(*route) {
+		return false
+	}
+	_, isProven := g.provenRoutes.addedAt(routeIDOf(r, op))
+	return !isProven && !g.served.wasReached(*route, withoutProtect)
 }
 
 // runsOutermost reports whether no layer within the server does the work for an operation.
@@ -131,10 +150,11 @@ func (p *protection) hasInner(route *endpoint) bool {
 	return p.g.served.hasInner(*route) && !isPartlyGuarded && (!p.missesInner.Load() || p.g.served.wasReached(*route, inHandler, inMiddleware))
 }
 
-// routerLayer returns the middleware that an adapter adds to its router. It leaves a mutation to a later layer,
-// such as Middleware on a group, but never with Config.Authorize: a route without that layer would be open.
-func (p *protection) routerLayer(operations []*Operation) func(http.Handler) http.Handler {
-	m := p.g.newMiddleware(operations, inRouter)
+// fallbackLayer returns the guard as a middleware for Protect, or for an adapter's router. It leaves a mutation to a later
+// layer, such as Middleware on a group, but never with Config.Authorize: a route without that layer would be open.
+func (p *protection) fallbackLayer(operations []*Operation, l layer) func(http.Handler) http.Handler {
+	m := p.g.newMiddleware(operations, l)
+	m.isUnproven = p.isUnproven
 	m.isLeftToInner = func(route *endpoint) bool {
 		return p.g.cfg.Authorize == nil && !isConfig(route.op) && p.hasInner(route)
 	}
@@ -157,7 +177,7 @@ func (p *protection) noteMissingLayer(route *endpoint, point *entry.Point) {
 		p.partlyGuarded.Store(route.op, true)
 	}
 	if !misses.Swap(true) {
-		p.g.cfg.Logger.Warn("a mutation has not passed the guard after the authentication, so its key was ignored; "+
+		p.g.cfg.Logger.Warn("a mutation has not passed the guard after the authentication; "+
 			"add Middleware to all routes, before you register them (logged once)", "operation", route.op.ID)
 	}
 }

@@ -22,7 +22,13 @@ func (r *ruleRecovery) isCheckedCommit() bool {
 func (r *ruleRecovery) runWithKey(run func() error) error {
 	if r.isCheckedCommit() && r.engine().DeletesAfterAnyError() {
 		finish := r.g.commits.start(r.commitID(r.state.body))
-		defer func() { finish(commitHistory{mayBeApplied: isSuccess(r.w.status), succeeded: isSuccess(r.w.status)}) }()
+		defer func() {
+			if isSuccess(r.w.status) {
+				r.finishAfterChain(finish)
+			} else {
+				finish(commitHistory{})
+			}
+		}()
 	}
 	return run()
 }
@@ -35,8 +41,19 @@ func (r *ruleRecovery) runWithoutKey(ctx context.Context) *attempt {
 	r.commit = r.commitID(r.state.body)
 	finish := r.g.commits.start(r.commit)
 	a := r.runBuffered(ctx)
-	finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown, succeeded: a.reportsSuccess()})
+	if a.reportsSuccess() {
+		r.finishAfterChain(finish)
+	} else {
+		finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown})
+	}
 	return r.correct(a, false)
+}
+
+// finishAfterChain remembers a commit as a success, unless a middleware fails after the handler.
+func (r *ruleRecovery) finishAfterChain(finish func(commitHistory)) {
+	r.afterChain(func(end *chainEnd) {
+		finish(commitHistory{mayBeApplied: true, succeeded: r.g.transactional != nil || end.confirms(http.StatusOK)})
+	})
 }
 
 func (r *ruleRecovery) refuseWithoutKey(refusal error) error {

@@ -51,6 +51,12 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	return s.inMiddleware[e.route] || op != nil && (op.needsPrincipal() || s.implemented[op.Endpoint()])
 }
 
+func (s *servedOperations) hasMiddleware(e endpoint) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.inMiddleware[e.route]
+}
+
 type reachedKey struct {
 	route string
 	layer layer

@@ -61,13 +61,18 @@ func (s *callerSet) remove(id callerID) {
 }
 
 func (s *callerSet) has(id callerID) bool {
+	at, ok := s.addedAt(id)
+	return ok && time.Since(at) < callerMemory
+}
+
+func (s *callerSet) addedAt(id callerID) (time.Time, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at, ok := s.newer[id]
 	if !ok {
 		at, ok = s.older[id]
 	}
-	return ok && time.Since(at) < callerMemory
+	return at, ok
 }
 
 // callers has the facts about the recent callers of a guard. The sets are separate, so that a flood of
@@ -88,6 +93,8 @@ type callers struct {
 	// unknownLane. A caller whom it has refused must get refusedLane first. So a flood of refused requests waits
 	// there, and a valid caller with a new token has at most one of them ahead of it.
 	unknownLane, refusedLane chan struct{}
+	// markerLane is for the requests on unproven routes; see unproven_routes.go.
+	markerLane chan struct{}
 }
 
 func setNow(at *atomic.Pointer[time.Time]) {

@@ -39,30 +39,36 @@ func (k *keyedRequest) tryReserve() (store.Reservation, error) {
 // runWithReservation runs the handler while this request holds the key.
 func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	lease := k.renewLeaseInBackground(k.claim.Lease)
-	defer lease.stop()
+	isKept := false
+	defer func() {
+		if !isKept {
+			lease.stop()
+		}
+	}()
 	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.key = k.claim.Key
 
-	reserved := k.claim.Audit
-	var a, stored *attempt
-	onlyAttempt := true // no earlier attempt can have been applied
+	res := result{onlyAttempt: true, reserved: k.claim.Audit}
 	if takenOver {
 		k.observe(EventTakenOver)
 		if !k.wasLost {
 			k.discardEvidence()
 		}
 	}
-	if takenOver || k.keyPredatesGuard() {
-		a, onlyAttempt = k.runAfterLostAttempt(ctx)
-		stored = a
+	if takenOver || k.mayHaveRunWithoutRecord() {
+		res.sent, res.onlyAttempt = k.runAfterLostAttempt(ctx)
+		res.stored = res.sent
 	} else {
-		a, stored = k.verify(ctx, k.runHandler(ctx, k.unlessAbandoned()))
+		res.sent, res.stored = k.verify(ctx, k.runHandler(ctx, k.unlessAbandoned()))
 	}
-	if lease.stop() {
-		return k.sendAfterLostLease(a)
+	if isKept = res.stored.succeeded && k.holdResponse(); isKept {
+		return k.sendAndStoreLater(res, lease)
 	}
-	return k.storeAndSend(a, stored, onlyAttempt, reserved)
+	if k.storeResult(res, nil, lease.stop()) {
+		return k.sendUnknownOutcome(res.sent)
+	}
+	return k.sendResponse(res.sent)
 }
 
 // verify checks an attempt right after its end. It returns the response to send, and the attempt to store
@@ -73,43 +79,48 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 	return sent, stored
 }
 
-// storeAndSend sends the response of a, after it has stored the result for retries. stored is
-// usually the same attempt. reserved is the evidence that the reservation has.
-func (k *keyedRequest) storeAndSend(a, stored *attempt, onlyAttempt bool, reserved string) error {
+// storeResult stores the result for retries, and reports whether another attempt may have been applied. If the outcome
+// of res.stored is not known yet, outcome is nil.
+func (k *keyedRequest) storeResult(res result, outcome *store.Outcome, hasLostLease bool) (isUnknown bool) {
 	key, token := k.claim.Key, k.claim.Token
-	var outcome *store.Outcome
 	var write func(context.Context) error
-	result := stored.classify(onlyAttempt)
-	switch result {
+	kind := res.stored.classify(res.onlyAttempt)
+	switch kind {
 	case resultFinal:
-		outcome = k.outcomeOf(stored)
+		if outcome == nil {
+			outcome = k.outcomeOf(res.stored)
+		}
 		write = func(ctx context.Context) error {
 			return k.g.store.Finalize(ctx, key, token, *outcome, k.claim.Retain)
 		}
 	case resultNotApplied:
 		write = func(ctx context.Context) error { return k.g.store.Release(ctx, key, token) }
 	case resultUnknown:
-		write = func(ctx context.Context) error { return k.endLease(ctx, reserved) }
+		write = func(ctx context.Context) error { return k.endLease(ctx, res.reserved) }
 	}
-	ctx, cancel := k.detachedContext(storeTimeout)
-	err := write(ctx)
-	cancel()
-	if errors.Is(err, store.ErrLeaseLost) {
-		return k.sendAfterLostLease(a)
+	err := store.ErrLeaseLost
+	if !hasLostLease {
+		ctx, cancel := k.detachedContext(storeTimeout)
+		err = write(ctx)
+		cancel()
 	}
-	if err != nil {
+	if isUnknown = errors.Is(err, store.ErrLeaseLost); isUnknown {
+		k.log().Warn("lease lost while the handler ran")
+		k.observe(EventLeaseLost)
+	} else if err != nil {
 		k.observe(EventStoreError)
 		k.retryWriteInBackground(write, outcome, err)
 	}
-	if !onlyAttempt && result == resultUnknown {
-		return k.sendUnknownOutcome(a)
+	if isUnknown || !res.onlyAttempt && kind == resultUnknown {
+		k.observe(EventUnknown)
+		return true
 	}
-	if result == resultUnknown && a.err == nil { // the handler has written its own failure, which sendResponse does not log
-		k.log().Warn("outcome unknown", slog.Int("status", a.status))
+	if kind == resultUnknown && res.sent.err == nil { // the handler has written its own failure, which sendResponse does not log
+		k.log().Warn("outcome unknown", slog.Int("status", res.sent.status))
 	}
-	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[result])
+	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[kind])
 	k.shareOutcome(outcome)
-	return k.sendResponse(a)
+	return false
 }
 
 // endLease lets a retry take the key over, as soon as the handler has probably ended.
@@ -128,12 +139,4 @@ func (k *keyedRequest) endLease(ctx context.Context, reserved string) error {
 		}
 	}
 	return k.g.store.Renew(ctx, claim.Key, claim.Token, k.mayRunFor)
-}
-
-// sendAfterLostLease sends the response of an attempt whose key was taken over while the handler
-// ran.
-func (k *keyedRequest) sendAfterLostLease(a *attempt) error {
-	k.log().Warn("lease lost while the handler ran")
-	k.observe(EventLeaseLost)
-	return k.sendUnknownOutcome(a)
 }

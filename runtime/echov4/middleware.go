@@ -63,5 +63,8 @@ func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.Handl
 		maps.Copy(response.Header(), header)
 		return failed
 	}
+	if failure.Err != nil {
+		return failure.Err
+	}
 	return err
 }

@@ -62,5 +62,8 @@ func serve(c *echo.Context, wrap func(http.Handler) http.Handler, next echo.Hand
 		maps.Copy(response.Header(), header)
 		return failed
 	}
+	if failure.Err != nil {
+		return failure.Err
+	}
 	return err
 }

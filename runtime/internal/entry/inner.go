@@ -47,6 +47,8 @@ type Failure struct {
 	Writer http.ResponseWriter
 	// IsPassedOn is true if the guard has kept that response.
 	IsPassedOn bool
+	// Err is set if the guard has sent another failure. The adapter returns it, so that a middleware can roll back.
+	Err error
 }
 
 type failureKey struct{}
