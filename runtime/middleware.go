@@ -128,12 +128,12 @@ func (h *wrappedHandler) serveUnproven(w http.ResponseWriter, r *http.Request, r
 		mark = markPassedOn
 		h.notePosition(r, route)
 	}
-	switch k := h.g.newMarker(w, r, route.op, mark); {
-	case k.chain != nil:
-		h.g.serveUnproven(k, func() bool { return h.isUnproven(r, route) }, h.next, h.guardFor(route, pathValues))
-	default: // no outer layer would show the result, for example because a middleware has changed the path
-		h.guardFor(route, pathValues)(w, r, h.next, false)
+	k, serve := h.g.newMarker(w, r, route.op, mark), h.guardFor(route, pathValues)
+	if k.chain == nil { // no outer layer would show the result, for example because a middleware has changed the path
+		serve(w, r, h.next, false)
+		return
 	}
+	h.g.serveUnproven(k, func() bool { return h.isUnproven(r, route) }, h.next, serve)
 }
 
 // enter returns the request with an entry point if this layer can be one, and the position of this layer.

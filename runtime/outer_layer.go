@@ -20,6 +20,7 @@ import (
 )
 
 // This file replaces the refusals of commits that do not reach the protocol, such as the 401 of an authentication.
+// It also holds a response back while the guard waits for the middlewares; see chain.
 
 // wrapServer returns the outer layer for a server in which the guard runs after the authentication.
 // The layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.

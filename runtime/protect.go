@@ -18,8 +18,8 @@ import (
 //	handler = runtime.Protect(handler, guard)
 //
 // Middleware applies each request with a key once, and GET /v1/config advertises keys. Generated handlers
-// need no Middleware. Protect only replaces the refusal of a commit that may have been applied, because
-// clients would delete its files.
+// need no Middleware. Protect replaces the refusal of a commit that may have been applied, because clients
+// would delete its files. It also lets the guard store a success only after your middlewares have returned.
 //
 // If server has neither for an operation, Protect does their work itself, before your authentication. Replays
 // then skip your middlewares, and the guard's reads count against your rate limits. Protect panics if that

@@ -145,7 +145,9 @@ func outcomeLabel(err error) string {
 // startSpan returns a child of the request's span. Its start time is elapsed before now. If the
 // request has no recorded span, the returned span has no effect.
 func (o *Observer) startSpan(ctx context.Context, name string, elapsed time.Duration, attributes ...attribute.KeyValue) trace.Span {
-	if !trace.SpanFromContext(ctx).IsRecording() {
+	// The guard stores a success after the middlewares have returned, so the request's span may have ended.
+	parent := trace.SpanFromContext(ctx)
+	if id := parent.SpanContext(); !parent.IsRecording() && (!id.IsSampled() || id.IsRemote()) {
 		return noop.Span{}
 	}
 	_, span := o.tracer.Start(ctx, name, trace.WithTimestamp(time.Now().Add(-elapsed)), trace.WithAttributes(attributes...))

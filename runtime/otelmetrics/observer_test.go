@@ -209,6 +209,18 @@ func TestSpans(t *testing.T) {
 	}
 }
 
+// The guard reports a success after the middleware that has started the request's span has returned.
+func TestSpanAfterEndOfRequest(t *testing.T) {
+	t.Parallel()
+	c := newTestObserver(t)
+	ctx, request := c.traces.Tracer("test").Start(t.Context(), "request")
+	request.End()
+	c.observer.Observe(ctx, &runtime.Operation{ID: "createThing"}, runtime.EventExecuted, time.Second)
+	if ended := c.spans.Ended(); len(ended) != 2 || !ended[1].Parent().Equal(request.SpanContext()) {
+		t.Errorf("got %d spans, want the request and its child", len(ended))
+	}
+}
+
 func TestWithoutProviders(t *testing.T) {
 	t.Parallel()
 	o, err := otelmetrics.New(metricnoop.NewMeterProvider(), nil)
