@@ -12,25 +12,24 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-func TestGoAPI(t *testing.T) {
-	t.Parallel()
-	forEachBaseline(t, testGoAPI)
-}
-
 // removedTestFolder matches the folders whose tests all have a build tag. Earlier releases had only a comment in these packages.
 var removedTestFolder = regexp.MustCompile(`(?m)^- package \S+/cmd/server/tests/(differential|storage|interop|interop/gocatalog): removed\n`)
 
-func testGoAPI(t *testing.T, baseline release) {
+func TestGoAPI(t *testing.T) {
+	t.Parallel()
 	apidiff := strings.TrimSpace(run(t, filepath.Join(current.source, "tools/release"), "env", "GOWORK=off", "go", "tool", "-n", "apidiff"))
 	for _, path := range []string{module, module + "/cmd/server"} {
-		before, after := filepath.Join(t.TempDir(), "before"), filepath.Join(t.TempDir(), "after")
-		run(t, baseline.source, apidiff, "-m", "-w", before, path)
+		after := filepath.Join(t.TempDir(), "after")
 		run(t, current.source, apidiff, "-m", "-w", after, path)
-		changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
-		changes = removedTestFolder.ReplaceAllString(changes, "")
-		if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
-			t.Errorf("%s has incompatible changes since %s:\n%s", path, baseline.commit, changes)
-		}
+		forEachBaseline(t, func(t *testing.T, baseline release) {
+			before := filepath.Join(t.TempDir(), "before")
+			run(t, baseline.source, apidiff, "-m", "-w", before, path)
+			changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
+			changes = removedTestFolder.ReplaceAllString(changes, "")
+			if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
+				t.Errorf("%s has incompatible changes since %s:\n%s", path, baseline.commit, changes)
+			}
+		})
 	}
 }
 
