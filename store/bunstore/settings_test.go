@@ -278,8 +278,11 @@ func TestHandlerChangesSettingsOnMySQL(t *testing.T) {
 func TestReadOnlyHandler(t *testing.T) {
 	const read, write = "SELECT * FROM account", "UPDATE account SET balance = balance + 1 WHERE name = 'a'"
 	onPostgres := [][]string{
-		{"SET TRANSACTION READ ONLY", read}, {read, "SET LOCAL transaction_read_only = on"}, {write, "SET TRANSACTION READ ONLY"},
-		{"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE, READ ONLY, DEFERRABLE", read}, {"SET default_transaction_read_only = on", read},
+		{"SET TRANSACTION READ ONLY", read},
+		{read, "SET LOCAL transaction_read_only = on"},
+		{write, "SET TRANSACTION READ ONLY"},
+		{"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE, READ ONLY, DEFERRABLE", read},
+		{"SET default_transaction_read_only = on", read},
 	}
 	onMySQL := [][]string{{"START TRANSACTION READ ONLY", read}, {"SET SESSION TRANSACTION READ ONLY", read}}
 	drivers := []database{databases[0], driverNamed("pq"), driverNamed("pgx"), driverNamed("OpenDB-pgx"), driverNamed("pgbouncer"), databases[1], teamMySQL()}
