@@ -80,12 +80,16 @@ func (r *Session) removeDroppedFiles(c *Session) (leftovers []string) {
 	}
 	namespace := c.NewNamespaceName()
 	c.Send(rest.CreateNamespaceRequest(namespace, nil), rest.SendOptions{})
+	refused := 0
 	for i, id := range slices.Sorted(maps.Keys(r.metadataFiles)) {
-		// Other refusals mean that the file is gone, because its table was purged.
 		got := c.Send(rest.RegisterRequest(rest.Tables, namespace, fmt.Sprintf("dropped%d", i), r.metadataFiles[id]), rest.SendOptions{})
 		if got.Err != nil || got.IsThrottled() || slices.Contains(unsupported, got.Status) {
-			leftovers = []string{fmt.Sprintf("files of dropped tables, because registerTable gets the status %d", got.Status)}
+			refused++
 		}
+	}
+	// The files of purged tables are gone, and a server may refuse each of them with any status.
+	if refused > 0 && refused == len(r.metadataFiles) {
+		leftovers = []string{"files of dropped tables, because the server refuses to register them"}
 	}
 	return append(leftovers, c.removeNamespaces([]string{namespace})...)
 }
