@@ -71,7 +71,7 @@ func testGroups[T any](r *caseRun, groups [][]trial[T], test func(inputs []T)) {
 		if !hasControl {
 			if control := run(); control.err != nil {
 				if outcome, ok := errors.AsType[*runner.Outcome](control.err); ok && control.Level == should {
-					outcome.At(should) // the level of the case applies only to its inputs
+					control.err = outcome.At(should) // the level of the case applies only to its inputs
 				}
 				r.endWith(control, control.err)
 				return
@@ -127,7 +127,7 @@ func (t *trialResults) conclude(r *caseRun) {
 		}
 		outcome := t.worst.Harm.Failf("%s", finding).With(t.failed...)
 		if t.worst.Level == quality {
-			outcome.At(quality)
+			outcome = outcome.At(quality)
 		}
 		r.endWith(t.worst, outcome)
 	case t.passed == 0:
