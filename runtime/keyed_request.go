@@ -240,11 +240,11 @@ func (k *keyedRequest) handleStoreError(err error) error {
 		return unavailableError("client-disconnected", "The request was not executed", nil)
 	case errors.Is(err, store.ErrFull):
 		k.observe(EventStoreError)
-		return unavailableError("store-full", "The store of idempotency records is full; the request was not executed", err)
+		return unavailableError("store-full", "The store of idempotency records is full; this attempt was not executed", err)
 	}
 	k.observe(EventStoreError)
 	if k.g.cfg.OnStoreError != StoreErrorBypass || k.wasHeld {
-		return unavailableError("store-unavailable", "The store of idempotency records does not respond; the request was not executed", err)
+		return unavailableError("store-unavailable", "The store of idempotency records does not respond; this attempt was not executed", err)
 	}
 	k.log().Warn("store does not respond; the request runs without idempotency", slog.Any("cause", err))
 	k.observe(EventBypassed)

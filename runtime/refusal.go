@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
@@ -46,13 +47,20 @@ func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
 		return refusal
 	}
 	key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
-	if err != nil || !g.mayBeApplied(r, op, key) {
+	if err != nil {
+		return refusal
+	}
+	cause := refusal
+	if mayBeApplied, err := g.mayBeApplied(r, op, key); err != nil {
+		// Without the record, an earlier attempt cannot be ruled out. The operator must see both faults in the log.
+		cause = fmt.Errorf("%w; and the record of the key cannot be read: %w", refusal, err)
+	} else if !mayBeApplied {
 		return refusal
 	}
 	if toError(refusal).Status == http.StatusTooManyRequests {
-		return unavailableError("throttled-retry", verdict.MessageThrottled, refusal) // the client tries again after both
+		return unavailableError("throttled-retry", verdict.MessageThrottled, cause) // the client tries again after both
 	}
-	return refusedRetryError(refusal)
+	return refusedRetryError(cause)
 }
 
 // refusedRetryError replaces the refusal of a commit that an earlier attempt may have applied.
@@ -62,18 +70,20 @@ func refusedRetryError(refusal error) error {
 
 // mayBeApplied reports whether an attempt with the key may have applied the request, or may still
 // apply it. It does not read the body, because the sender has no rights.
-func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) bool {
+func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
 	defer cancel()
 	hasDuplicate := g.hasDuplicate(r, op) // first, because a duplicate writes its record before it leaves
 	record, err := g.store.Load(ctx, key)
-	if err != nil {
-		return hasDuplicate || !errors.Is(err, store.ErrNotFound)
+	if errors.Is(err, store.ErrNotFound) {
+		return hasDuplicate, nil
+	} else if err != nil {
+		return false, err
 	}
 	if name := Principal(ctx); name != "" && !isOneOf(record.Binding.Principal, sha256.Sum256([]byte(name)), sha256.Sum256(nil)) {
-		return false
+		return false, nil
 	}
-	return hasSamePath(record.Binding, r, op) && (!record.Final() || !isClientError(record.Outcome.Status))
+	return hasSamePath(record.Binding, r, op) && (!record.Final() || !isClientError(record.Outcome.Status)), nil
 }
 
 // maxAnonymousBody is the size of the largest body of a refused request that the guard recognises as a repetition.

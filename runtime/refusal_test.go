@@ -37,7 +37,7 @@ func TestRefusedRetry(t *testing.T) {
 		} {
 			var refusal error
 			s := newTransactionalStore(t)
-			server := newServerWithStore(t, s, respondWith(test.status, `"private"`), func(cfg *runtime.Config) {
+			server := newOperator(t, s, respondWith(test.status, `"private"`), func(cfg *runtime.Config) {
 				cfg.Authorize = func(context.Context, *runtime.Request) error { return refusal }
 			})
 			test.first.key = newKey()
@@ -46,6 +46,9 @@ func TestRefusedRetry(t *testing.T) {
 			typ := map[int]string{403: "ForbiddenException", 500: runtime.TypeStateUnknown}[test.want]
 			if got := server.send(test.retry).wantType(typ); got.Code != test.want || strings.Contains(got.Body.String(), "private") {
 				t.Errorf("%s: got %d %s, want %d", name, got.Code, got.Body, test.want)
+			}
+			if log := server.lines.String(); test.loadErr != nil && !strings.Contains(log, test.loadErr.Error()) {
+				t.Errorf("%s: the log lacks the error of the store:\n%s", name, log)
 			}
 			server.wantRuns(1)
 		}

@@ -58,7 +58,7 @@ func TestRecordOutlivesManyKeys(t *testing.T) {
 			refused := 0
 			for range 300 {
 				a := send("bob", http.MethodDelete, "/ns/tables/none", "", newKey(t))
-				if a.status == 503 && a.header.Get("Retry-After") != "" && strings.Contains(a.text, "the request was not executed") {
+				if a.status == 503 && a.header.Get("Retry-After") != "" && strings.Contains(a.text, "this attempt was not executed") {
 					refused++
 				} else if a.status != 404 {
 					t.Fatalf("%d %v %s", a.status, a.header, a.text)
