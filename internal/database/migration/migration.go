@@ -81,7 +81,9 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 	if err != nil {
 		return err
 	}
-	retryable := func(err error) bool { return errors.Is(err, errApplied) || d.IsTransient(err) }
+	retryable := func(err error) bool {
+		return errors.Is(err, errApplied) || d.IsTransient(err) || d.IsLockNotAvailable(err)
+	}
 	return sqldialect.Retry(ctx, retryable, func() error {
 		applied, err := s.readApplied(ctx, db)
 		if err == nil {

@@ -194,6 +194,9 @@ func (d *Dialect) IsPermanent(err error) bool {
 // IsLockTimeout reports whether a statement of MySQL has not got a lock in time. MariaDB uses this error for NOWAIT too.
 func (d *Dialect) IsLockTimeout(err error) bool { return d.code(err) == "1205" }
 
+// IsLockNotAvailable reports whether a statement of PostgreSQL has exceeded its lock_timeout.
+func (d *Dialect) IsLockNotAvailable(err error) bool { return d.code(err) == "55P03" }
+
 // IsDuplicateKey reports whether an INSERT of MySQL has found a row with its key.
 func (d *Dialect) IsDuplicateKey(err error) bool { return d.code(err) == "1062" }
 

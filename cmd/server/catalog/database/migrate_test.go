@@ -72,3 +72,32 @@ func TestInterruptedMigration(t *testing.T) {
 		}
 	}
 }
+
+// A backup keeps a lock on each table that it has read. If a migration waited for that lock, all queries would wait behind it.
+func TestMigrationDuringBackup(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{"postgres": "lock timeout", "mariadb": "Lock wait timeout"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := open(t, dsns[name](t))
+			check := func(_ any, err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			check(nil, database.Migrate(t.Context(), db))
+			check(db.Exec("ALTER TABLE iceberg_claims DROP COLUMN check_result"))
+			check(db.Exec("DELETE FROM iceberg_catalog_migrations WHERE name = '0004'"))
+			backup, err := db.BeginTx(t.Context(), nil)
+			check(nil, err)
+			check(backup.Exec("SELECT id FROM iceberg_claims"))
+			if err := database.Migrate(t.Context(), db); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("error %v, want %q", err, want)
+			}
+			check(nil, backup.Rollback())
+			check(nil, database.Migrate(t.Context(), db))
+			check(db.Exec("SELECT check_result FROM iceberg_claims"))
+		})
+	}
+}
