@@ -99,6 +99,8 @@ func (l *Limit) DecodingHandler(next http.Handler) http.Handler {
 				isJSON:  strings.Contains(strings.ToLower(r.Header.Get("Content-Type")), "json"),
 				counter: EntryCounter{MaxElements: DefaultMaxElements, MaxMembers: DefaultMaxMembers},
 			}
+			// The guard refuses a length above its own limit without a read. Its error would then name that higher limit.
+			r.ContentLength = min(r.ContentLength, DefaultMaxBody+1)
 		}
 		next.ServeHTTP(w, r)
 	}), DefaultMaxBody)

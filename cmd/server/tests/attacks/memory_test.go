@@ -127,7 +127,7 @@ func TestInvalidCommits(t *testing.T) {
 	}
 	onBothCatalogs(t, map[string]attack{
 		"16 MiB":  commit(400, "more than 100000 elements", func() string { return strings.Repeat("{},", 16<<20/3-100) }),
-		"160 MiB": commit(413, "Request body is larger than", func() string { return strings.Repeat("{},", 160<<20/3) }),
+		"160 MiB": commit(413, "Request body is larger than 16777216 bytes", func() string { return strings.Repeat("{},", 160<<20/3) }),
 		"many short lists": commit(400, "BadRequestException", func() string {
 			return strings.Repeat(`{"action":"add-schema","schema":{"type":"struct","fields":[`+strings.Repeat("{},", 90_000)+`{}]}},`, 60)
 		}),
