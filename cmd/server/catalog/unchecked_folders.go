@@ -53,6 +53,9 @@ func (c *Catalog) checkClaims(ctx context.Context, selects func(database.Claim) 
 	// A table without files can get a shared folder only after another table has got it. So it has a second turn at the end.
 	for i, count := 0, len(queue); i < len(queue); i++ {
 		claim := queue[i]
+		if i%upkeepBatch == upkeepBatch-1 { // a node that checks many folders would otherwise seem to hang at its start
+			c.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(queue)))
+		}
 		reason, err := c.checkClaim(ctx, claim)
 		switch {
 		case fault.Is(err, fault.Denied):

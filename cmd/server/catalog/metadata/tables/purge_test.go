@@ -8,7 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
@@ -17,6 +20,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	"github.com/onceberg/onceberg/internal/work"
 )
 
 // diskTable is a table with manifests on the disk.
@@ -166,6 +170,34 @@ func TestPurge(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
+}
+
+// If the limit for work is full, a purge waits at a large manifest, and then finds the same files as without a limit.
+func TestPurgeWaitsAtLargeManifest(t *testing.T) {
+	t.Parallel()
+	l := newDiskTable(t, `{}`)
+	l.manifest(t, "m-added.avro", 1, iceberg.ManifestContentData,
+		entry(t, iceberg.EntryStatusADDED, iceberg.EntryContentData, 1, l.uri(strings.Repeat("x", 2<<20))),
+		entry(t, iceberg.EntryStatusADDED, iceberg.EntryContentData, 1, l.uri("data-2.parquet")))
+	want, err := purge(t.Context(), l.table, files.NewStore(nil).IO(t.Context()))
+	if err != nil || !slices.Contains(want, l.uri("data-2.parquet")) {
+		t.Fatal(want, err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx := work.WithLimit(t.Context(), work.NewLimit(4<<20))
+		hold := func() (release func()) {
+			_, release, _ = work.Hold(ctx, func(ctx context.Context) (bool, error) { return true, work.Reserve(ctx, 1<<20) })
+			return release
+		}
+		defer hold()() // like the table's metadata, which a purge holds until its end
+		const busy = 5 * time.Second
+		begin := time.Now()
+		time.AfterFunc(busy, hold())
+		got, err := purge(ctx, l.table, files.NewStore(nil).IO(ctx))
+		if waited := time.Since(begin); err != nil || waited != busy || !slices.Equal(got, want) {
+			t.Errorf("after %v, the purge has removed %q: %v", waited, got, err)
+		}
+	})
 }
 
 func TestPurgeWithoutGarbageCollection(t *testing.T) {
