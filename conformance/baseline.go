@@ -207,8 +207,7 @@ func (b Baseline) judge(result Result) Result {
 
 // markLostFeature marks a case that has passed in the baseline, if its new result alone would not fail the run.
 func (r *Result) markLostFeature() {
-	// The schema cases also see the responses of races.
-	isStable := !runner.DependsOnTiming(r.Case) && r.Case != catalog.SchemaCase
+	isStable := !runner.DependsOnTiming(r.Case) && !catalog.JudgesWholeRun(r.Case)
 	if !r.LostFeature && (r.Status == Skipped || r.Status == Fail && !r.counts() && isStable) {
 		r.LostFeature, r.Harm, r.Finding = true, cmp.Or(r.Harm, RefusedRequest), "the case passes in the baseline, but now: "+r.Finding
 	}

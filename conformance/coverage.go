@@ -110,7 +110,7 @@ func (r *Report) catalogCoverage() string {
 			continue
 		}
 		tested := r.Result(c.Operation, c.ID).hasRun()
-		operations.add(c.Operation, tested && c.ID != catalog.SchemaCase)
+		operations.add(c.Operation, tested && !catalog.JudgesWholeRun(c.ID))
 		if strings.HasPrefix(c.Covers, "assert-") {
 			requirements.add(c.Covers, tested)
 		} else if c.Covers != "" {

@@ -37,10 +37,10 @@ func (r *Report) repeat(cases []runner.Case, run caseRunner, selects func(Result
 	})
 }
 
-// findRareFailures repeats each race, and keeps its worst result. The schema cases see the responses of races.
+// findRareFailures repeats each race, and keeps its worst result. It also repeats the cases that see the responses of races.
 func (r *Report) findRareFailures(cases []runner.Case, run caseRunner) {
 	selects := func(result Result) bool {
-		return result.hasRun() && (isRace(result.Case) || result.Case == catalog.SchemaCase)
+		return result.hasRun() && (isRace(result.Case) || catalog.JudgesWholeRun(result.Case))
 	}
 	keepWorst := func(earlier *Result, next Result) {
 		if next.content().Compare(earlier.content().Result) > 0 {

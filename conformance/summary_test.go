@@ -81,3 +81,16 @@ func TestNewFailuresInText(t *testing.T) {
 		t.Error("a selection lacks the commands of known failures")
 	}
 }
+
+// Cases that see the responses of races can get a quality finding by chance. In other cases, it means a lost feature.
+func TestBaselineOfQualityFindings(t *testing.T) {
+	t.Parallel()
+	for id, want := range map[string]bool{"schema": false, "invariants": false, "load": true} {
+		result := conformance.Result{Operation: "loadTable", Case: id, Level: conformance.Quality, Status: conformance.Fail}
+		report := &conformance.Report{Suite: conformance.CatalogSuite, Results: []conformance.Result{result}}
+		conformance.Baseline{"loadTable/" + id: conformance.Pass}.Apply(report)
+		if got := report.Results[0].FailsRun(); got != want {
+			t.Errorf("loadTable/%s fails the run: %v; want %v", id, got, want)
+		}
+	}
+}

@@ -18,6 +18,9 @@ import (
 // thus fails one case, and not each case that loads a table.
 const SchemaCase = "schema"
 
+// JudgesWholeRun reports whether a case judges the responses of all other cases, and so also those of races.
+func JudgesWholeRun(caseID string) bool { return caseID == SchemaCase || caseID == invariantCase }
+
 const maxViolations = 8 // in a finding
 
 var loadSpec = sync.OnceValues(func() (*speccheck.Spec, error) { return speccheck.New(speccheck.AllowNullSnapshotID) })

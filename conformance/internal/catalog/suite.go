@@ -110,7 +110,7 @@ func Cases() []runner.Case {
 	shared := &sharedState{log: responseLog{operations: map[string]*operationLog{}}}
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
-			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: d.ID == SchemaCase || d.ID == invariantCase,
+			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: JudgesWholeRun(d.ID),
 			Alone: d.Operation == "listNamespaces" && d.ID == "long-list", // other cases would move entries between its pages
 			Run:   func(s *runner.Session) error { return d.runIn(s, shared) },
 		})
@@ -125,6 +125,10 @@ func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	d.run(r)
 	if r.minorProblem == nil && len(r.contenders) > 0 && slices.Max(r.contenders) < 2 {
 		r.end(runner.Transientf("the server throttles or forbids concurrent requests, so there was no race"))
+	}
+	// A remark, a skip or a quality finding must not hide a violation that the case has noted before.
+	if !runner.NewResult(d.Level, r.Err).IsSerious() && runner.NewResult(d.Level, r.minorProblem).IsSerious() {
+		r.Err = r.minorProblem
 	}
 	return cmp.Or(r.Err, r.minorProblem)
 }

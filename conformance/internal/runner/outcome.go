@@ -98,11 +98,16 @@ func NewResult(level Level, err error) Result {
 	return r
 }
 
+// IsSerious reports whether the result is inconclusive, or a failure above the level Quality.
+func (r Result) IsSerious() bool {
+	return r.Status == Inconclusive || r.Status == Fail && r.Level != Quality
+}
+
 // Compare returns a positive number if the result r is worse than the other one, and a negative number if it is better.
 func (r Result) Compare(other Result) int {
 	order := []Status{Skipped, Pass, Inconclusive, Fail}
 	counts := func(r Result) int { // a quality finding must not hide an inconclusive result
-		if r.Status == Inconclusive || r.Status == Fail && r.Level != Quality {
+		if r.IsSerious() {
 			return 1
 		}
 		return 0

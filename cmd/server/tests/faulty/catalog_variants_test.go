@@ -16,6 +16,9 @@ var variantFaults = []catalogFault{
 	{"knows only appends", "updateTable/values-add-snapshot", rewrite(`"operation":"\w+"`, `"operation":"append"`)},
 	{"removes snapshots by floating-point IDs", ".*/values-remove-snapshots", rewrite(`("snapshot-ids":\[\d{15})\d`, "${1}0")},
 	{"stores no characters of four bytes", "createNamespace/values|.*/values-set-properties", rewrite("🧊", "?")},
+	// The refusal is lawful, and its remark must not hide the fault.
+	{"moves a table in a commit, and refuses unused IDs", "updateTable/values-add-schema", on("updateTable",
+		firstOf(containing(`"schema-id":42`, respond(400)), rewriteResponse(`"location":"`, `"location":"moved-`)))},
 	{"knows only the usual units", "reportMetrics/values-scan", containing(`"unit":"conform`, respond(400))},
 	{"refuses a commit without updates", "updateTable/values", containing(`"updates":\[\]`, respond(400))},
 	{"accepts only one access mechanism", "loadTable/values", when(func(c *call) bool {
