@@ -131,11 +131,11 @@ func TestCloseLeavesForeignDatabaseOpen(t *testing.T) {
 	})
 }
 
-// The connections for heartbeats and probes count against the size of a pool, unless it is very small.
+// Handlers get all connections of MaxPoolSize. With fewer, those that wait for a second connection could block each other.
 func TestPoolSize(t *testing.T) {
 	onServers(t, func(t *testing.T, d database) {
 		dsn := d.newDSN(t)
-		for set, want := range map[int]int{0: 8, 4: 2, 3: 2, 1: 1} {
+		for set, want := range map[int]int{0: 10, 4: 4, 3: 3, 1: 1} {
 			s, err := sqlstore.Open(t.Context(), dsn, sqlstore.Options{MaxPoolSize: set})
 			if err != nil {
 				t.Fatal(err)

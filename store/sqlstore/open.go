@@ -131,15 +131,11 @@ func (e hiddenError) Error() string {
 
 func (e hiddenError) Unwrap() error { return e.cause }
 
-// requestConnections returns how many connections of a pool serve requests. Two others are for heartbeats and probes.
-// A very small pool gets these two in addition, because a migration or a handler may need two connections at once.
-func requestConnections(size int) int { return max(size-2, min(size, 2)) }
-
 // openPool opens the pool for a database server, with its connections for heartbeats and probes.
 // Connections are replaced after a while, so that they follow a database that moves to another machine.
 func openPool(d *sqldialect.Dialect, connector driver.Connector, size int, idleTime time.Duration, extras sqlpool.Extras) *sql.DB {
 	extras.Heartbeats, extras.Probes = withSize(sql.OpenDB(connector), 1), withSize(sql.OpenDB(connector), 1)
-	pool := withSize(sqlpool.Open(d, connector, extras), requestConnections(size))
+	pool := withSize(sqlpool.Open(d, connector, extras), size)
 	for _, db := range []*sql.DB{pool, extras.Heartbeats, extras.Probes} {
 		db.SetConnMaxLifetime(30 * time.Minute)
 		db.SetConnMaxIdleTime(idleTime)

@@ -18,9 +18,8 @@ var ErrNotMigrated = bunstore.ErrNotMigrated
 
 // Options configures [Open] and [OpenDB]. The zero value is a working configuration.
 type Options struct {
-	// MaxPoolSize is the maximum number of connections to a database server. Zero means 10. One of them is
-	// reserved for heartbeats, and one for [CheckMigrations]. A pool of 2 or 3 opens up to 4 connections, and a
-	// pool of 1 up to 3. On SQLite, MaxPoolSize is the number of connections for reads.
+	// MaxPoolSize is the maximum number of connections for requests. Zero means 10. Heartbeats and
+	// [CheckMigrations] each open one more when they need it. On SQLite, it is the number of connections for reads.
 	MaxPoolSize int
 
 	// User and Password replace the user and the password of the DSN, so that the DSN need not

@@ -61,7 +61,17 @@ func (r *Records) Close() error {
 }
 
 func sqlOptions(s settings.SQL, log *slog.Logger) sqlstore.Options {
-	return sqlstore.Options{MaxPoolSize: s.MaxPoolSize, User: s.User, Password: s.Password, Pgx: true, ShortTransactions: true, Logger: log}
+	return sqlstore.Options{MaxPoolSize: requestConnections(s), User: s.User, Password: s.Password, Pgx: true, ShortTransactions: true, Logger: log}
+}
+
+// requestConnections returns how many connections of max-pool-size serve requests. The store opens two more, for
+// heartbeats and probes. A very small pool gets these two in addition, because a migration needs two connections at once.
+func requestConnections(s settings.SQL) int {
+	// An empty DSN selects SQLite in the data folder.
+	if database, _ := sqlstore.DatabaseOf(s.DSN); database != "postgres" && database != "mysql" {
+		return s.MaxPoolSize
+	}
+	return max(s.MaxPoolSize-2, min(s.MaxPoolSize, 2))
 }
 
 // migrationOptions is sqlOptions for a migration, which holds a lock while it runs.
