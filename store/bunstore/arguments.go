@@ -31,7 +31,7 @@ type arguments struct {
 	Retain      int64
 	Limit       int64
 	Horizon     int64 // see row.Horizon
-	TrustsClock bool  // see isClockStopped
+	IsRepaired  bool  // the store has just reset the settings of the MySQL session
 }
 
 func (a *arguments) named(p *sqlpool.Pool) sqlpool.Args {
@@ -40,7 +40,7 @@ func (a *arguments) named(p *sqlpool.Pool) sqlpool.Args {
 		"owner": a.Owner, "new_owner": a.NewOwner, "attempt": a.Attempt, "old_lease_end": a.OldLeaseEnd, "lease": a.Lease,
 		"status": a.Status, "header": p.Text(a.Header), "encoding": a.Encoding, "payload": a.Payload, "audit": p.Text(a.Audit),
 		"marker": a.Marker, "retain": a.Retain, "limit": a.Limit, "horizon": a.Horizon, "true": true,
-		"trusts_clock": a.TrustsClock,
+		"is_repaired": a.IsRepaired,
 	}
 }
 

@@ -78,7 +78,7 @@ func RowOfNulls() *Row { return &Row{Key: "nulls"} }
 // PurgeableKeysSQL returns the query that finds the records to purge.
 func (s *Store) PurgeableKeysSQL() string {
 	ses, _ := s.session(context.Background(), s.writer)
-	return strings.NewReplacer("?limit", "?", "?trusts_clock", "FALSE").Replace(s.bind(ses, purgeableKeysSQL, &arguments{}).Text)
+	return strings.NewReplacer("?limit", "?", "?is_repaired", "FALSE").Replace(s.bind(ses, purgeableKeysSQL, &arguments{}).Text)
 }
 
 // StopHeartbeats makes all heartbeats fail, on a pool of sqlstore.OpenDB.

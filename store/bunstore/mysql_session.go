@@ -19,15 +19,17 @@ const (
 	// isClockStopped is true after SET timestamp, which stops NOW and UTC_TIMESTAMP, but not SYSDATE. It is also true for a slow
 	// statement, so the store does not check again after it has reset the clock. SYSDATE cannot be the store's clock,
 	// because it has the session's time zone, in which an hour can occur twice.
-	isClockStopped = `(?trusts_clock = FALSE AND TIMESTAMPDIFF(SECOND, NOW(6), SYSDATE(6)) <> 0)`
-	// checkMySQL fails if the clock is wrong, or if a statement outside of a transaction might not be committed.
-	checkMySQL = failIf + `(@@autocommit = 0 OR @@completion_type <> 'NO_CHAIN' OR ` + isClockStopped + `)`
+	isClockStopped = `(?is_repaired = FALSE AND TIMESTAMPDIFF(SECOND, NOW(6), SYSDATE(6)) <> 0)`
+	// mayNotCommit is true if a statement outside of a transaction might not be committed.
+	mayNotCommit = `@@autocommit = 0 OR @@completion_type <> 'NO_CHAIN'`
+	// isolateNextStatement keeps uncommitted changes away from the next statement, and leaves the session's isolation level.
+	isolateNextStatement = `SET TRANSACTION ISOLATION LEVEL REPEATABLE READ`
 )
 
 // commitEachStatement ends the transaction that a handler's settings have left open, and resets these settings.
 var commitEachStatement = []string{"SET completion_type = 0, autocommit = 1", "COMMIT"}
 
-// readMySQLSession returns the database of the store as an identifier, and sets the statements of ses.
+// readMySQLSession returns the database of the store as an identifier, and sets the statements and conditions of ses.
 func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *session) (database string, err error) {
 	// read returns "" for NULL, and if the server does not know the expression. Their names differ between its versions.
 	read := func(expression string) string {
@@ -51,6 +53,17 @@ func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *se
 	}
 	if read("@@transaction_read_only + 0") == "0" || read("@@tx_read_only + 0") == "0" {
 		ses.allowWrites = []string{"SET SESSION TRANSACTION READ WRITE"}
+	}
+	// A replica repeats a logged statement with the original timestamp. If it lags, the check would stop its replication.
+	if ses.stoppedClock = isClockStopped; read("@@binlog_format") == "STATEMENT" {
+		ses.stoppedClock = "FALSE"
+	}
+	ses.cleanRead = "TRUE"
+	for _, isolation := range []string{"@@transaction_isolation", "@@tx_isolation"} {
+		if read(isolation) != "" {
+			ses.cleanRead = failIf + `(?is_repaired = FALSE AND ` + isolation + ` = 'READ-UNCOMMITTED')`
+			break
+		}
 	}
 	return quote(database), err
 }

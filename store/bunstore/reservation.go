@@ -81,7 +81,7 @@ func (r *reservation) meet(ctx context.Context, old *row, record *store.Record) 
 		r.holder = record
 		return nil
 	case old.Attempt == 0:
-		return r.s.replace(ctx, r, releaseRow+"?quickly", old)
+		return r.s.replace(ctx, r, deleteLostRow, old)
 	}
 	// The lost attempt may have been applied. Its row stays, so that later attempts know about it.
 	var background sync.WaitGroup
@@ -105,7 +105,7 @@ func (r *reservation) checkHeld(ctx context.Context) error {
 // finalChange returns the change that stores the outcome in the transaction of the mutation.
 func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error) {
 	a, err := r.finalRow(outcome)
-	a.TrustsClock = r.isRepaired
+	a.IsRepaired = r.isRepaired
 	ses := r.s.firstSession.Load() // the reservation has read it
 	change := sqlpool.Change{Statement: r.s.bind(ses, r.s.statements.commit, a), ErrNoRow: store.ErrLeaseLost}
 	if r.s.dialect == sqldialect.Postgres {

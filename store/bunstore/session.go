@@ -25,6 +25,8 @@ type session struct {
 	restore []string
 	// allowWrites resets a read-only default that a handler has left in the session. It leaves an administrator's default.
 	allowWrites []string
+	// stoppedClock and cleanRead are the SQL of ?stopped_clock and ?clean_read.
+	stoppedClock, cleanRead string
 }
 
 const (
@@ -51,6 +53,10 @@ const (
 	// planEachTime is a true condition that looks expensive until its argument is known. So PostgreSQL keeps no plan
 	// for the prepared statement. A plan from a time when the table was empty would scan all rows.
 	planEachTime = ` AND (?true OR (SELECT count(*) FROM generate_series(1, 100000)) > 0)`
+	// lookupInIndex does not need planEachTime, which would halve the speed of replays. The planner expects 1000 rows from the
+	// series, which has one. Only the index spares it their sorting, so it chooses the index even for an empty table.
+	// With a plain comparison instead of ANY, it would know that there is nothing to sort.
+	lookupInIndex = `FROM %s, pg_catalog.generate_series(1, (SELECT 1)) WHERE idempotency_key = ANY (ARRAY[?key]) ORDER BY idempotency_key`
 )
 
 // session returns the settings of the store. The first successful call reads them from conn.
@@ -76,7 +82,8 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 		}
 	case sqldialect.MySQL:
 		schema, err = s.readMySQLSession(ctx, conn, ses)
-		byKey, checked = byKey+` AND `+checkMySQL, checkMySQL
+		checked = failIf + `(` + mayNotCommit + ` OR ` + ses.stoppedClock + `)`
+		byKey += ` AND ` + checked
 	}
 	if err != nil {
 		return nil, err
@@ -84,7 +91,14 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 	if schema != "" {
 		name = strings.ReplaceAll(schema, "?", sqlpool.EscapedQuestionMark) + "." + table
 	}
-	ses.placeholders = []string{"?table", name, "?by_key", byKey, "?checked", checked, "?durably", durably, "?quickly", quickly}
+	lookup := `FROM ` + name + ` WHERE ` + byKey
+	if s.pool.UsesPgx {
+		lookup = fmt.Sprintf(lookupInIndex, name)
+	}
+	ses.placeholders = []string{
+		"?table", name, "?by_key", byKey, "?lookup", lookup, "?checked", checked, "?durably", durably, "?quickly", quickly,
+		"?stopped_clock", ses.stoppedClock, "?clean_read", ses.cleanRead,
+	}
 	s.firstSession.CompareAndSwap(nil, ses)
 	return s.firstSession.Load(), nil
 }
@@ -117,11 +131,11 @@ func (s *Store) send(ctx context.Context, conn sqlpool.Conn, text string, a *arg
 		defer single.Close()
 	}
 	if s.dialect == sqldialect.MySQL {
-		if err := s.execAll(ctx, single, slices.Concat(commitEachStatement, ses.restore, ses.allowWrites)...); err != nil {
+		if err := s.execAll(ctx, single, slices.Concat(commitEachStatement, ses.restore, ses.allowWrites, []string{isolateNextStatement})...); err != nil {
 			return err
 		}
 		repaired := *a
-		repaired.TrustsClock = true
+		repaired.IsRepaired = true
 		return run(single, s.bind(ses, text, &repaired))
 	}
 	if err := s.execAll(ctx, single, ses.allowWrites...); err != nil {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -400,6 +401,79 @@ func TestNoScansAfterVacuumOfEmptyTable(t *testing.T) {
 	})
 	if scanned >= filler {
 		t.Errorf("%d rows were scanned", scanned)
+	}
+}
+
+// A session that reads uncommitted changes must not replay a record whose transaction can still be rolled back.
+func TestNoReplayOfUncommittedRecord(t *testing.T) {
+	t.Parallel()
+	admin, dsn := databases[1].openMigrated(t)
+	committed, running := newClaim(), newClaim()
+	if _, err := admin.Transact(t.Context(), committed, emptyMutation); err != nil {
+		t.Fatal(err)
+	}
+	mustReserve(t, admin, running)
+	tx, err := admin.Base().BeginTx(t.Context(), &sql.TxOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tx.Rollback()
+	mustExec(t, tx, `UPDATE iceberg_idempotency_key_meta SET http_status = 200, finalized_at = created_at, response_headers = '{}',
+		response_encoding = ?, response_summary = '{}', lease_expires_at = NULL WHERE idempotency_key = ?`, store.KindBody, running.Key)
+	s := teamMySQL().open(t, dsn+"?tx_isolation="+url.QueryEscape("'READ-UNCOMMITTED'"))
+	s.Base().SetMaxOpenConns(1)
+	for _, key := range []string{committed.Key, running.Key} { // the first confirmation also covers the neighbouring records
+		if rec, err := s.Load(t.Context(), key); err != nil || rec.Final() != (key == committed.Key) {
+			t.Errorf("committed: %t: record %+v, error %v", key == committed.Key, rec, err)
+		}
+	}
+	if n := countOf(t, s, "iceberg_idempotency_key_meta WHERE http_status = 200"); n != 2 {
+		t.Errorf("the session sees %d final records, so the store has changed its isolation level", n)
+	}
+}
+
+// A replica runs each logged statement with a timestamp in the past. That must not make a statement of the store fail.
+func TestStatementsCanBeReplicated(t *testing.T) {
+	t.Parallel()
+	admin, dsn := databases[1].openMigrated(t)
+	s := teamMySQL().open(t, dsn+"?binlog_format=STATEMENT&timestamp=1000")
+	checkRoundTrip(t, s, execute("SELECT 1"))
+	if n := countOf(t, admin, "iceberg_idempotency_key_meta WHERE finalized_at = 1000000"); n != 4 {
+		t.Errorf("%d of 4 records were written with the timestamp of the session", n)
+	}
+}
+
+// An attempt can seem lost, and then note that it commits before its record. A retry that has read the reservation
+// earlier must not delete it.
+func TestRetryRacesWithReadOnlyAfterChange(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[0].openMigrated(t)
+	createAccounts(t, s)
+	claim := newClaim()
+	claim.NoTakeover = true
+	mustReserve(t, s, claim)
+	mustExec(t, s.Base(), "UPDATE iceberg_idempotency_key_meta SET attempt = 0, lease_expires_at = 1")
+	note, err := s.Base().BeginTx(t.Context(), &sql.TxOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var retry sync.WaitGroup
+	defer retry.Wait()
+	defer note.Rollback()
+	mustExec(t, note, "UPDATE iceberg_idempotency_key_meta SET attempt = 1")
+	retry.Go(func() {
+		if rec, err := s.Transact(t.Context(), newAttempt(claim), depositMutation); err != nil || rec == nil || !rec.LeaseExpired {
+			t.Errorf("the retry: record %+v, error %v", rec, err)
+		}
+	})
+	testkit.Wait(t, "the retry's statement", func() bool {
+		return countOf(t, s, "pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'") > 0
+	})
+	if err := note.Commit(); err != nil {
+		t.Fatal(err)
+	}
+	if retry.Wait(); balance(t, s, "a") != 0 {
+		t.Error("the retry has run the handler again")
 	}
 }
 

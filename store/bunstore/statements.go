@@ -14,6 +14,12 @@ import (
 //	?checked  TRUE, or an error if a setting of the session would lose the change
 //	?durably  ends a change that must survive a crash
 //	?quickly  ends a change that need not wait for the disk or a standby
+//	?lookup   the FROM and WHERE clauses that read the row of ?key
+//
+// Only MySQL has these two:
+//
+//	?stopped_clock  a condition that is true if the session has stopped its clock
+//	?clean_read     TRUE, or an error if the session would read changes that are not committed
 
 // nowSQL is the time of the database in milliseconds since 1970. It does not depend on the time
 // zone of the session, and advances during a transaction.
@@ -53,8 +59,9 @@ const (
 		audit_info = ?audit, owner = ?new_owner, expires_at = ` + expiry + ` WHERE lease_expires_at = ?old_lease_end AND ` + ownReservation + `?durably`
 	// restoreRow gives a reservation back to the lost attempt.
 	restoreRow = `UPDATE ?table SET owner = ?new_owner, lease_expires_at = ?now, audit_info = ?audit WHERE ` + ownReservation + `?durably`
-	// markTwoPhase notes that an attempt can be applied without its record.
-	markTwoPhase = `UPDATE ?table SET attempt = attempt + 1 WHERE ` + ownReservation + `?durably`
+	// markTwoPhase notes that an attempt can be applied without its record. The new lease makes a takeOverRow fail
+	// whose caller has read the row earlier.
+	markTwoPhase = `UPDATE ?table SET attempt = attempt + 1, lease_expires_at = lease_expires_at + 1 WHERE ` + ownReservation + `?durably`
 	// markRow replaces the marker of a reservation.
 	markRow = `UPDATE ?table SET audit_info = ?audit WHERE ` + ownReservation + `?durably`
 	// renewRow extends the retention by the same time as the lease, and never shortens it.
@@ -67,6 +74,8 @@ const (
 
 	releaseRow       = `DELETE FROM ?table WHERE ` + ownReservation
 	deleteExpiredRow = `DELETE FROM ?table WHERE ?by_key AND expires_at <= ?now?quickly`
+	// deleteLostRow deletes the reservation of another call of Transact, unless markTwoPhase has changed it since it was read.
+	deleteLostRow = releaseRow + ` AND attempt = 0?quickly`
 
 	// purgeable selects the records that may be deleted. A running lease protects its record
 	// even if expires_at was edited. PostgreSQL searches the index only if the clock is in a subquery.
@@ -100,19 +109,20 @@ type statements struct {
 var statementsByDialect = map[*sqldialect.Dialect]*statements{
 	sqldialect.Postgres: postgresStatements(),
 	sqldialect.MySQL: {
-		find:      findSQL("TRUE, 0, 0"),
+		find:      findSQL("?clean_read, 0, 0"),
 		reserve:   insertRow + `?durably`,
 		begin:     insertShortRow,
 		finalize:  updateSQL(setOutcome+expiry, isOwn) + ` AND ?checked?durably`,
 		reject:    updateSQL(setOutcomeOfTransact+expiry, hasMarker) + ` AND ?checked?durably`,
-		commit:    updateSQL(setOutcomeOfTransact+expiry, hasMarker) + ` AND ` + failIf + isClockStopped,
+		commit:    updateSQL(setOutcomeOfTransact+expiry, hasMarker) + ` AND ` + failIf + `?stopped_clock`,
 		heartbeat: insertShortRow + ` ON DUPLICATE KEY UPDATE ` + renewHeartbeat,
 		barrier:   insertShortRow + ` ON DUPLICATE KEY UPDATE ` + renewHeartbeat,
 		// The column attempt has no meaning in a final record.
 		confirm: `UPDATE ?table SET attempt = attempt % 1000000 + 1 WHERE ?by_key AND owner = ?owner AND http_status IS NOT NULL`,
-		neighbours: `(SELECT idempotency_key, owner, finalized_at FROM ?table WHERE idempotency_key < ?key ORDER BY idempotency_key DESC LIMIT ?limit)
-			UNION ALL (SELECT idempotency_key, owner, finalized_at FROM ?table WHERE idempotency_key >= ?key ORDER BY idempotency_key LIMIT ?limit)
-			LIMIT 1000`,
+		neighbours: `(SELECT idempotency_key, owner, finalized_at FROM ?table WHERE idempotency_key < ?key AND ?clean_read
+			ORDER BY idempotency_key DESC LIMIT ?limit)
+			UNION ALL (SELECT idempotency_key, owner, finalized_at FROM ?table WHERE idempotency_key >= ?key AND ?clean_read
+			ORDER BY idempotency_key LIMIT ?limit) LIMIT 1000`,
 	},
 	sqldialect.SQLite: {
 		find:      findSQL("FALSE, 0, 0"),
@@ -129,7 +139,7 @@ var statementsByDialect = map[*sqldialect.Dialect]*statements{
 func findSQL(durability string) string {
 	return `SELECT idempotency_key, operation_binding, principal_hash, request_hash, owner,
 		attempt, lease_expires_at, http_status, response_headers, response_encoding, response_summary,
-		audit_info, created_at, finalized_at, expires_at, ?now, ` + durability + ` FROM ?table WHERE ?by_key LIMIT 1`
+		audit_info, created_at, finalized_at, expires_at, ?now, ` + durability + ` ?lookup LIMIT 1`
 }
 
 func updateSQL(assignments, condition string) string {
