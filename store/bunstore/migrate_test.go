@@ -172,6 +172,13 @@ func TestRestrictedUser(t *testing.T) {
 	testkit.Wait(t, "the connection", func() bool { return db.PingContext(t.Context()) == nil })
 	runStatements(t, s)
 
+	// A readiness check that has taken the only session must give it back to the requests.
+	db.SetMaxIdleConns(0)
+	testkit.Wait(t, "the end of the session", func() bool { return countOf(t, admin, "pg_stat_activity WHERE usename = '"+user+"'") == 0 })
+	db.SetMaxIdleConns(1)
+	testkit.Wait(t, "a readiness check", func() bool { return s.CheckMigrations(t.Context()) == nil })
+	testkit.Wait(t, "a connection for requests", func() bool { return db.PingContext(t.Context()) == nil })
+
 	leased := newClaim()
 	mustReserve(t, s, leased)
 	release := exhaust(t, db)

@@ -229,7 +229,24 @@ func (c *ownConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	} else {
 		c.freeSlot()
 	}
+	if c.dialect == sqldialect.Postgres && c.dialect.IsOutOfConnections(err) {
+		c.makeRoom()
+	}
 	return conn, err
+}
+
+// makeRoom closes the idle connections for heartbeats and probes if the pool has no connection. They may have taken
+// the last session that the database allows, and requests would then fail for as long as they keep it.
+func (c *ownConnector) makeRoom() {
+	c.abandoned.mu.Lock()
+	isEmpty := c.abandoned.open == 0
+	c.abandoned.mu.Unlock()
+	for _, db := range []*sql.DB{c.Heartbeats, c.Probes} {
+		if isEmpty && db != nil {
+			db.SetMaxIdleConns(0)
+			db.SetMaxIdleConns(1)
+		}
+	}
 }
 
 func (c *ownConnector) takeSlot(ctx context.Context) error {
