@@ -89,7 +89,13 @@ var (
 // HasSignedURL reports whether a text contains a URL with a signature. Such a URL gives access to its file.
 func HasSignedURL(text []byte) bool {
 	hasQuery := bytes.IndexByte(text, '?') >= 0 || bytes.Contains(text, []byte("%3F")) || bytes.Contains(text, []byte("%3f"))
-	return hasQuery && signedURL.Match(text)
+	return hasQuery && hasSignatureName(bytes.ToLower(text)) && signedURL.Match(text)
+}
+
+// hasSignatureName spares most texts the regular expression, which is slow for a long text such as the SQL of a view.
+func hasSignatureName(lower []byte) bool {
+	return slices.ContainsFunc([]string{"sig=", "sig%3d", "signature=", "signature%3d", "-token=", "-token%3d"},
+		func(name string) bool { return bytes.Contains(lower, []byte(name)) })
 }
 
 // WithoutSignatures returns a text in which the word REMOVED replaces the signatures of all URLs.
