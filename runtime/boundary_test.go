@@ -28,7 +28,7 @@ var icebergFiles = []string{
 var gates = map[string][]string{
 	"newRecovery": {"guard.go"},
 
-	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go"},
+	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go", "unproven_routes.go"},
 	"newEndpoint": {"guard.go", "middleware_routes.go"},
 	"hasRule":     {"guard.go"},
 	"escapedPath": {"guard.go", "ignored_keys.go", "middleware.go", "protect.go"},

@@ -62,7 +62,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of the time in keys
 		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		closing:   make(chan struct{}),
-		callers:   callers{unknownLane: make(chan struct{}, 1), refusedLane: make(chan struct{}, 1), markerLane: make(chan struct{}, 1)},
+		callers:   callers{unknownLane: make(chan struct{}, 1), refusedLane: make(chan struct{}, 1)},
 	}
 	g.hasOwnTimeout = hasOwnTimeout
 	if g.durable = cfg.Durable; g.durable == nil {

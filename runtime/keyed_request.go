@@ -106,7 +106,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	if done, err := k.checkStaleKey(); done {
 		return err
 	}
-	if k.g.transactional == nil && !k.mayHaveRunWithoutRecord() {
+	if k.g.transactional == nil && !k.keyPredatesGuard() {
 		k.claim.Audit = k.recovery.collectEvidence(k)
 	}
 	return k.runOrAwaitOtherNode()
@@ -288,11 +288,6 @@ func (k *keyedRequest) isKeyFresh() bool { return k.keyAge() <= k.claim.Retain }
 func (k *keyedRequest) keyPredatesGuard() bool {
 	createdAt, ok := keytime.Of(k.claim.Key)
 	return ok && k.g.cfg.Volatile && k.isKeyFresh() && createdAt.Before(k.g.createdAt)
-}
-
-// mayHaveRunWithoutRecord reports whether an earlier attempt may have been applied, even if the key has no record.
-func (k *keyedRequest) mayHaveRunWithoutRecord() bool {
-	return k.state.mayHaveRunUnguarded || k.keyPredatesGuard()
 }
 
 // waitDeadline returns when the request stops waiting for a concurrent duplicate.

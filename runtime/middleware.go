@@ -44,6 +44,8 @@ type middleware struct {
 	isLeftToInner func(*endpoint) bool
 	// isUnproven reports whether the key of a request may miss that later layer. It is optional.
 	isUnproven func(*http.Request, *endpoint) bool
+	// noteMissingLayer is called if such a request has succeeded without that layer.
+	noteMissingLayer func(*endpoint, *entry.Point)
 }
 
 func (g *Guard) newMiddleware(operations []*Operation, l layer) *middleware {
@@ -100,7 +102,7 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.notePosition(r, route)
 		h.next.ServeHTTP(w, r)
 	case h.layer == inProtect || !g.endsHere(r):
-		h.guardFor(route, pathValues)(w, r, h.next, false)
+		h.serveGuarded(w, r, route, pathValues, h.next)
 	}
 }
 
@@ -111,29 +113,13 @@ func (h *wrappedHandler) notePosition(r *http.Request, route *endpoint) {
 	}
 }
 
-// guardFor returns the function that does the work for a request in this layer.
-func (h *wrappedHandler) guardFor(route *endpoint, pathValues []pathValue) layerFunc {
-	return func(w http.ResponseWriter, r *http.Request, next http.Handler, mayHaveRun bool) {
-		g := h.g
-		e := g.served.prefer(*route)
-		state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), mayHaveRunUnguarded: mayHaveRun}
-		r, state.position = h.enter(g.withErrorForm(r, route.op))
-		g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, next)
-	}
-}
-
-func (h *wrappedHandler) serveUnproven(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue) {
-	mark := markGuarded
-	if h.isLeftToInner(route) {
-		mark = markPassedOn
-		h.notePosition(r, route)
-	}
-	k, serve := h.g.newMarker(w, r, route.op, mark), h.guardFor(route, pathValues)
-	if k.chain == nil { // no outer layer would show the result, for example because a middleware has changed the path
-		serve(w, r, h.next, false)
-		return
-	}
-	h.g.serveUnproven(k, func() bool { return h.isUnproven(r, route) }, h.next, serve)
+// serveGuarded does the work for a request in this layer, with next as its handler.
+func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue, next http.Handler) {
+	g := h.g
+	e := g.served.prefer(*route)
+	state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op)}
+	r, state.position = h.enter(g.withErrorForm(r, route.op))
+	g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, next)
 }
 
 // enter returns the request with an entry point if this layer can be one, and the position of this layer.

@@ -154,7 +154,7 @@ func (p *protection) hasInner(route *endpoint) bool {
 // layer, such as Middleware on a group, but never with Config.Authorize: a route without that layer would be open.
 func (p *protection) fallbackLayer(operations []*Operation, l layer) func(http.Handler) http.Handler {
 	m := p.g.newMiddleware(operations, l)
-	m.isUnproven = p.isUnproven
+	m.isUnproven, m.noteMissingLayer = p.isUnproven, p.noteMissingLayer
 	m.isLeftToInner = func(route *endpoint) bool {
 		return p.g.cfg.Authorize == nil && !isConfig(route.op) && p.hasInner(route)
 	}

@@ -66,8 +66,6 @@ type requestState struct {
 	sentKeys  []string // the values of Operation.KeyHeader, which a handler may remove from the request
 	key       string   // set if the handler runs under a key
 	takenOver bool
-	// mayHaveRunUnguarded is true if an earlier request with the key may have reached its handler without the guard.
-	mayHaveRunUnguarded bool
 
 	response responseState // set by the handler, and cleared before it runs again
 }

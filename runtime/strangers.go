@@ -93,8 +93,6 @@ type callers struct {
 	// unknownLane. A caller whom it has refused must get refusedLane first. So a flood of refused requests waits
 	// there, and a valid caller with a new token has at most one of them ahead of it.
 	unknownLane, refusedLane chan struct{}
-	// markerLane is for the requests on unproven routes; see unproven_routes.go.
-	markerLane chan struct{}
 }
 
 func setNow(at *atomic.Pointer[time.Time]) {

@@ -15,8 +15,8 @@ import (
 func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	ctx, cancel := k.executionContext()
 	defer cancel()
-	k.state.key, k.state.takenOver = k.claim.Key, k.wasLost || k.state.mayHaveRunUnguarded
-	if k.state.takenOver { // the lost attempt ran in two-phase mode, or without the guard
+	k.state.key, k.state.takenOver = k.claim.Key, k.wasLost
+	if k.wasLost { // the lost attempt ran in two-phase mode
 		if v := k.decideRerun(ctx, verdict.Evidence{}); v.Action != verdict.Run {
 			k.observe(EventUnknown)
 			return nil, verdictError(v, nil)

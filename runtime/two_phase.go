@@ -56,7 +56,7 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 			k.discardEvidence()
 		}
 	}
-	if takenOver || k.mayHaveRunWithoutRecord() {
+	if takenOver || k.keyPredatesGuard() {
 		res.sent, res.onlyAttempt = k.runAfterLostAttempt(ctx)
 		res.stored = res.sent
 	} else {

@@ -1,8 +1,9 @@
 package middleware
 
 import (
-	"io"
+	"context"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/runtime/echov5"
+	"github.com/onceberg/onceberg/store"
 )
 
 // In these servers, the routes below /v1 have Middleware, and those below /other/v1 lack it.
@@ -64,9 +66,7 @@ func TestFirstRequestWithoutMiddlewareIsAppliedOnce(t *testing.T) {
 			for i := range int32(2) {         // the node knows of the missing Middleware at the second key
 				key := newKey()
 				first := send(node, request, key)
-				for _, target := range []http.Handler{node, newNode(catalog)} {
-					wantResponse(t, send(target, request, key), first.Code, first.Body.String(), true)
-				}
+				wantResponse(t, send(node, request, key), first.Code, first.Body.String(), true)
 				if runs := catalog.mutations.Load() - 1; first.Code > 204 || runs != i+1 {
 					t.Errorf("%s: got %d, and %d keys have caused %d runs", request, first.Code, i+1, runs)
 				}
@@ -91,8 +91,8 @@ func TestDuplicateOfFirstRequestWithoutMiddlewareWaits(t *testing.T) {
 			<-proceed
 			catalog.ServeHTTP(w, r)
 		})
+		node := newNode(slow)
 		for range 2 {
-			node := newNode(slow)
 			go func() { statuses <- send(node, unguardedDrop, key).Code }()
 			synctest.Wait()
 		}
@@ -103,20 +103,57 @@ func TestDuplicateOfFirstRequestWithoutMiddlewareWaits(t *testing.T) {
 	})
 }
 
-// The first drop may have been applied, so the table that its retry finds may be a new one. A creation can run again.
-func TestFailedFirstRequestWithoutMiddleware(t *testing.T) {
+// A node that has noticed the missing Middleware replays the first success of another node.
+func TestFirstSuccessWithoutMiddlewareIsShared(t *testing.T) {
 	forEachPartlyGuarded(t, func(t *testing.T, newNode func(http.Handler) http.Handler) {
-		failing := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			io.Copy(io.Discard, r.Body)
-			w.WriteHeader(http.StatusBadGateway)
-		})
-		const creation = "POST /other/v1/namespaces"
-		catalog, dropKey, creationKey := &stubCatalog{}, newKey(), newKey()
-		send(newNode(failing), unguardedDrop, dropKey)
-		send(newNode(failing), creation, creationKey)
-		wantError(t, send(newNode(catalog), unguardedDrop, dropKey), 500, runtime.TypeStateUnknown)
-		if got := send(newNode(catalog), creation, creationKey); got.Code != 200 || catalog.mutations.Load() != 1 {
-			t.Errorf("the creation got %d after %d mutations", got.Code, catalog.mutations.Load())
-		}
+		catalog, key := &stubCatalog{}, newKey()
+		other := newNode(catalog)
+		send(other, unguardedDrop, newKey())
+		send(newNode(catalog), unguardedDrop, key)
+		wantResponse(t, send(other, unguardedDrop, key), 204, "", true)
 	})
+}
+
+// In these servers, all routes have Middleware after the authentication.
+var fullyGuarded = map[string]func(*runtime.Guard, middlewareFunc, http.Handler) http.Handler{
+	"http": positions[0].build,
+	"http, Protect twice": func(guard *runtime.Guard, check middlewareFunc, catalog http.Handler) http.Handler {
+		return runtime.Protect(positions[0].build(guard, check, catalog), guard)
+	},
+	"echo4": func(guard *runtime.Guard, check middlewareFunc, catalog http.Handler) http.Handler {
+		e := echo4.New()
+		e.Group("/v1", echo4.WrapMiddleware(check), echov4.Middleware(guard, runtime.IcebergOperations())).Any("/*", echo4.WrapHandler(catalog))
+		echov4.Protect(e, guard)
+		return e
+	},
+}
+
+// reservationCounter counts the calls of Reserve.
+type reservationCounter struct {
+	store.Store
+	calls atomic.Int32
+}
+
+func (s *reservationCounter) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
+	s.calls.Add(1)
+	return s.Store.Reserve(ctx, claim)
+}
+
+// The authentication refuses the first request of a node, or fails. That must cost no write, and must not harm the retry.
+func TestRequestThatEndsBeforeMiddlewareReservesNothing(t *testing.T) {
+	t.Parallel()
+	for name, build := range fullyGuarded {
+		for _, status := range []int{401, 500} {
+			synctest.Test(t, func(t *testing.T) {
+				records, key := &reservationCounter{Store: newRecords(t)}, newKey()
+				node := build(guardOn(t, records, runtime.Config{}), onlyAlice(status), &stubCatalog{})
+				if got := send(node, "DELETE "+tableURL, key); got.Code != status || records.calls.Load() != 0 {
+					t.Errorf("%s: got %d after %d reservations, want %d", name, got.Code, records.calls.Load(), status)
+				}
+				if got := send(node, "DELETE "+tableURL, key, "Authorization", "alice"); got.Code != 204 || records.calls.Load() != 1 {
+					t.Errorf("%s: the retry got %d %s after %d reservations", name, got.Code, got.Body, records.calls.Load())
+				}
+			})
+		}
+	}
 }
