@@ -121,6 +121,8 @@ type commitCase struct {
 	// format is the format version of the table, and snapshots the length of its main branch. Both are optional.
 	format    int
 	snapshots int64
+	// firstFormat is the oldest format that has the tested rule. Optional.
+	firstFormat int
 	// before contains the updates of a commit that prepares the case. Optional.
 	before string
 
@@ -143,8 +145,9 @@ func defineCommits(k rest.Kind, commits ...[]commitCase) (cases []definition) {
 		}
 		d := newCase(commitOperation(k)+"/"+cmp.Or(c.id, c.covers), cmp.Or(c.level, level), c.source, c.title,
 			func(r *caseRun) { c.run(r, c.prepare(r, k)) }).covering(c.covers)
-		// Cases without a type of update or requirement test the protocol, unless they have snapshots.
-		d.inAllFormats = k == rest.Tables && c.format == 0 && !c.isInvalid() && d.Level != quality && (c.covers != "" || c.snapshots > 0)
+		// Cases without a type of update or requirement test the protocol, unless they have snapshots or are invalid.
+		d.inAllFormats = k == rest.Tables && c.format == 0 && d.Level != quality && (c.covers != "" || c.snapshots > 0 || c.isInvalid())
+		d.firstFormat = c.firstFormat
 		cases = append(cases, d)
 	}
 	return cases

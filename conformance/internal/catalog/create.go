@@ -130,7 +130,7 @@ func createTableCases() (cases []definition) {
 		}
 		d := newCase("createTable/"+c.id, level, c.source, c.title, c.run)
 		// Without properties, the server chooses the format.
-		d.inAllFormats = c.format == 0 && c.want != "" && c.id != "no-properties"
+		d.inAllFormats = c.format == 0 && c.id != "no-properties"
 		cases = append(cases, d)
 	}
 	for format := 1; format <= 3; format++ {

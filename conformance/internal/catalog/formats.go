@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// formatDependent contains the further cases that depend on the format version, besides the valid commits and creations.
+// formatDependent contains the further cases that depend on the format version, besides the commits and creations.
 var formatDependent = strings.Fields(`createTable/field-ids createTable/nested-layout createTable/nested-identifier createTable/staged
 	updateTable/assert-create-met updateTable/staged-snapshot updateTable/staged-layout updateTable/expire-tagged loadTable/snapshots-refs
 	updateTable/drop-partition-field commitTransaction/two-namespaces registerTable/register registerTable/commit-afterwards`)
@@ -17,7 +17,7 @@ var formatDependent = strings.Fields(`createTable/field-ids createTable/nested-l
 func inOtherFormats(all []definition) (cases []definition) {
 	for _, format := range []int{1, 3} {
 		for _, d := range all {
-			if !d.inAllFormats && !slices.Contains(formatDependent, d.Operation+"/"+d.ID) {
+			if format < d.firstFormat || !d.inAllFormats && !slices.Contains(formatDependent, d.Operation+"/"+d.ID) {
 				continue
 			}
 			run := d.run

@@ -18,8 +18,12 @@ var loadCases = []definition{
 		o := r.newTableWithSnapshots(3)
 		r.send(o.commitRequest("", setRef("v1", "tag", 1))) // tags are optional
 		refs := asObject(r.load(o)["refs"])
+		file := o.file
 		metadata := o.update(r.succeed(o.snapshotsRequest("refs")))
 		r.expectContent("the metadata", metadata, isAtSnapshot(3))
+		if o.file != file {
+			r.notef(should, "metadata-location is %q, but %q without the parameter", o.file, file)
+		}
 		if refs["v1"] != nil {
 			r.expectContent("the metadata", metadata, `{"snapshots":[{"snapshot-id":1}]}`)
 		}

@@ -82,7 +82,7 @@ var snapshotUpdates = []commitCase{
 	},
 	{
 		id: "invalid-sequence-number", title: "a snapshot with a used sequence number is refused", source: tableSpec + "Sequence Numbers", snapshots: 2,
-		updates: join(addSnapshot(3, 2, 1), setMain(3)),
+		firstFormat: 2, updates: join(addSnapshot(3, 2, 2), setMain(3)),
 	},
 	{
 		id: "invalid-row-ids", title: "a snapshot with used row IDs is refused", source: tableSpec + "Row Lineage", format: 3,

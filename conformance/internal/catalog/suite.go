@@ -43,6 +43,8 @@ type definition struct {
 	run func(*caseRun)
 	// inAllFormats is true if the case also runs for tables in formats 1 and 3.
 	inAllFormats bool
+	// firstFormat is the oldest format that has the tested rule. Optional.
+	firstFormat int
 	// isDerived is true for the copy of a case in another format, and for the variants of a request.
 	isDerived bool
 }

@@ -142,6 +142,12 @@ var layoutUpdates = []commitCase{
 		want: `{"default-spec-id":${default-spec-id},"last-partition-id":1000,"partition-specs":[{"fields":[{"field-id":1000,"source-id":1}]}]}`,
 	},
 	{
+		id: "add-spec-reused-field", covers: "add-spec", title: "a partition field without an ID gets the ID of an equivalent field", source: partitioningSource,
+		firstFormat: 2, before: evolveSpec, updates: join(`{"action":"add-spec","spec":{"spec-id":2,"fields":[`+
+			`{"source-id":1,"name":"part","transform":"bucket[16]"},{"source-id":2,"name":"text","transform":"identity"}]}}`, useLastSpec),
+		want: `{"default-spec":{"fields":[{"field-id":1000,"source-id":1},{"source-id":2}]}}`,
+	},
+	{
 		covers: "set-default-spec", title: "-1 selects the spec that was added last", source: "schema SetDefaultSpecUpdate",
 		updates: evolveSpec, want: `{"default-spec":{"fields":[{"source-id":1,"transform":"bucket[16]"}]}}`,
 	},
