@@ -84,7 +84,7 @@ func (s *Store) confirm(ctx context.Context, r *row) error {
 // awaitConfirmation waits for the success of a write that has begun after this call. If no other call has
 // made such a write, it writes the record of r itself. isConfirmed is false if the write may not have seen r.
 func (s *Store) awaitConfirmation(ctx context.Context, r *row) (isConfirmed bool, err error) {
-	c := &s.confirmations
+	c := s.confirmations
 	earlier := c.started.Load()
 	select {
 	case c.turn <- struct{}{}:

@@ -43,7 +43,7 @@ type Store struct {
 	closed     atomic.Bool
 
 	firstSession  atomic.Pointer[session] // nil until it was read
-	confirmations confirmations
+	confirmations *confirmations
 
 	// resolveTimeout limits the time for finding out whether a commit was applied after its
 	// response was lost.
@@ -78,7 +78,7 @@ func New(db *bun.DB, options Options) (*Store, error) {
 		sendTimeout:      sendTimeout,
 		durableTimeout:   durableTimeout,
 	}
-	s.confirmations.turn = make(chan struct{}, 1)
+	s.confirmations = &confirmations{turn: make(chan struct{}, 1)}
 	s.heartbeats = newHeartbeats(s)
 	s.leases = &leases{conn: s.heartbeats.conn, ends: map[store.Token]*time.Timer{}}
 	return s, nil
