@@ -36,8 +36,9 @@ func (r *caseRun) lostf(format string, args ...any) { r.end(runner.LostData.Fail
 func (r *caseRun) skipf(format string, args ...any) { r.end(runner.Skipf(format, args...)) }
 
 // notef records a failure, but continues the case, which may find a worse failure.
+// It has no effect after the end of the case, because the case then sends no requests and sees only empty responses.
 func (r *caseRun) notef(level runner.Level, format string, args ...any) {
-	if level.Rank() > runner.NewResult("", r.minorProblem).Level.Rank() {
+	if r.Err == nil && level.Rank() > runner.NewResult("", r.minorProblem).Level.Rank() {
 		r.minorProblem = runner.WrongDetail.Failf(format, args...).At(level)
 	}
 }
