@@ -135,8 +135,8 @@ const (
 	refusedPause = 4
 )
 
-// turn is the time in which one caller that the server has not accepted may use the store, while other such
-// callers wait. A request that need not wait has a nil turn, whose methods do nothing.
+// turn is a request's permission to use the store before the server has accepted its caller. Other such
+// requests wait until the turn ends. A request that need not wait has a nil turn, whose methods do nothing.
 type turn struct {
 	end   func()
 	timer *time.Timer

@@ -158,7 +158,8 @@ func (r *run) read(send func(rest.Request, rest.SendOptions) rest.Response, node
 	return got
 }
 
-// mayBeFromGateway reports whether a response may be the 404 of a gateway whose node is down. It says nothing about an object.
+// mayBeFromGateway reports whether a response may be a 404 that a gateway sends while its node is down.
+// Such a response does not prove that the object is missing.
 func (r *run) mayBeFromGateway(got rest.Response) bool {
 	return r.isRestarting && got.Status == http.StatusNotFound && cmp.Or(got.Field("error", "type"), got.Field("type")) == ""
 }

@@ -19,8 +19,8 @@ func (r Result) rank() int {
 	return slices.Index([]bool{r.FailsRun && !r.IsNewCase, r.FailsRun, r.PreventsPass, r.IsUnsteady, r.Known, true}, true)
 }
 
-// Problems returns the results with a problem. Those that keep the run from passing come first, then the known ones,
-// then the quality findings. Each part begins with the worst harm, and within a harm with the highest level.
+// Problems returns the results with a problem. Problems that keep the run from passing come first, then known problems,
+// then quality findings. Each of these groups is sorted by harm and then by level, the worst first.
 func (r *Report) Problems() []Result {
 	problems := filter(r.Results, Result.IsProblem)
 	slices.SortStableFunc(problems, func(a, b Result) int {
@@ -58,8 +58,8 @@ func findingKey(r Result) string {
 	return fmt.Sprint(r.Status, r.Label(), runner.MaskNamespaces(r.Finding))
 }
 
-// similarityKey is equal for results that a report may show together: those with the same finding, or in a matrix
-// those of one case.
+// similarityKey is equal for results that a report may show together. These are results with the same finding,
+// or, in a report with a matrix, the results of the same case.
 func (r *Report) similarityKey(result Result) string {
 	if r.OwnCases {
 		return findingKey(result)
