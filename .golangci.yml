@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [corpus, interop, chaos]
+  build-tags: [corpus, interop, chaos, compat, install]
 
 linters:
   default: none
@@ -75,8 +75,8 @@ linters:
       # Commands print.
       - {path: '^(cmd|examples)/|example.*_test\.go', linters: [forbidigo], text: 'fmt\.Print'}
 
+# The Makefile enables the formatters.
 formatters:
-  enable: [gofumpt, goimports]
   settings:
     goimports: {local-prefixes: [github.com/onceberg/onceberg]}
   exclusions:

@@ -7,8 +7,13 @@ SHELL := /bin/bash
 # tool returns the path of a program of tools/go.mod. That module is not in the workspace.
 tool = GOWORK=off go tool -modfile=tools/go.mod -n $1
 LINT = $(shell $(call tool,golangci-lint))
+# If .golangci.yml enabled the formatters, "golangci-lint run" would format each file a second time.
+FORMAT = $(LINT) fmt --enable gofumpt,goimports
 # Property tests get the same inputs in each run. For new ones, add RAPID_SEED=0 GOFLAGS=-count=1.
 export RAPID_SEED ?= 1
+# Tests have small heaps, so by default they spend a quarter of their time collecting garbage.
+# The targets that measure memory or speed are not in this list.
+test test-full test-server corpus drivers conform compat test-install interop test-minio differential: export GOGC ?= 400
 FUZZTIME ?= 10s
 FUZZ    ?= .
 INTEROP ?= .
@@ -42,7 +47,7 @@ demo-server: ## the demo with the catalog server and iceberg-go; the first run c
 # with it, and the generator starts no goroutines. Don't add packages that use sync.Map or generic
 # atomics: the linker may use their copies of generic functions in the whole program, and the detector
 # then reports false races.
-NORACE := $(foreach p,modernc.org/libc/... modernc.org/sqlite/lib go.yaml.in/... $(MODULE)/generator/document,-gcflags=$p=-race=false)
+NORACE := $(foreach p,modernc.org/libc/... modernc.org/sqlite/lib go.yaml.in/... $(MODULE)/generator/document,-gcflags='$p=-race=false -dwarf=false')
 # The race detector needs cgo. The tests get the environment's own setting back, so that the go commands that they start
 # share the build cache. By default, each test binary would sleep for a second at its end.
 RACE    = CGO_ENABLED=1 $(TEST) -race $(NORACE) -exec 'env CGO_ENABLED=$(shell go env CGO_ENABLED) GORACE=atexit_sleep_ms=0'
@@ -165,11 +170,11 @@ vet: ## type-check and vet the code, and check the GitHub workflows
 
 .PHONY: fmt
 fmt: ## format the code
-	$(LINT) fmt
+	$(FORMAT)
 
 .PHONY: lint
 lint: ## check the format, and run the linters
-	$(LINT) fmt --diff
+	$(FORMAT) --diff
 	$(LINT) run --allow-parallel-runners
 	cd cmd/server && $(LINT) run --allow-parallel-runners
 	cd tests/routers && GOWORK=off $(LINT) run --allow-parallel-runners
