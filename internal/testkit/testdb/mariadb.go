@@ -23,8 +23,9 @@ var mariadb = &kind{
 		"mariadb-install-db": {"/usr/bin/mariadb-install-db", "/usr/local/mysql/scripts/mariadb-install-db"},
 		"mariadbd":           {"/usr/sbin/mariadbd", "/usr/libexec/mariadbd", "/usr/local/mysql/bin/mariadbd"},
 	},
-	initialize: initMariaDB,
-	command:    mariaDBCommand,
+	configure: configureMariaDB,
+	install:   installMariaDB,
+	command:   mariaDBCommand,
 	dsn: func(addr, database string) string {
 		return userName + ":" + password + "@tcp(" + addr + ")/" + database
 	},
@@ -45,8 +46,9 @@ var mariadb = &kind{
 		config.Addr = addr
 		return config.FormatDSN(), old, nil
 	},
-	open: func(dsn string) (*sql.DB, error) { return sql.Open("mysql", dsn) },
-	drop: "DROP DATABASE IF EXISTS %s",
+	open:   func(dsn string) (*sql.DB, error) { return sql.Open("mysql", dsn) },
+	create: func(_ *Server, name string) string { return "CREATE DATABASE " + name },
+	drop:   "DROP DATABASE IF EXISTS %s",
 }
 
 // createUserSQL runs at each start. It names the host, because otherwise an anonymous user of the
@@ -55,14 +57,15 @@ const createUserSQL = `CREATE USER IF NOT EXISTS '` + userName + `'@'127.0.0.1' 
 GRANT ALL ON *.* TO '` + userName + `'@'127.0.0.1' WITH GRANT OPTION;
 `
 
-func initMariaDB(ctx context.Context, s *Server) error {
+func configureMariaDB(s *Server) error {
 	file := filepath.Join(s.folder, "user.sql")
 	if err := os.WriteFile(file, []byte(createUserSQL), 0o600); err != nil {
 		return err
 	}
-	if err := s.chown(file); err != nil {
-		return err
-	}
+	return s.chown(file)
+}
+
+func installMariaDB(ctx context.Context, s *Server) error {
 	return s.run(ctx, "mariadb-install-db", "--no-defaults", "--datadir="+s.dataFolder(),
 		"--auth-root-authentication-method=normal", "--skip-test-db", "--innodb-log-file-size=48M")
 }

@@ -1,7 +1,6 @@
 package testdb
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"net/url"
@@ -29,7 +28,7 @@ func PgBouncer(tb testing.TB, dsn string) string {
 		users:    postgres.users,
 		programs: map[string][]string{"pgbouncer": {"/usr/sbin/pgbouncer"}},
 		stop:     syscall.SIGKILL, abort: syscall.SIGKILL,
-		initialize: func(_ context.Context, s *Server) error {
+		configure: func(s *Server) error {
 			secret, _ := target.User.Password()
 			return os.WriteFile(filepath.Join(s.folder, "users"), fmt.Appendf(nil, "%q %q\n", target.User.Username(), secret), 0o644)
 		},

@@ -2,17 +2,14 @@ package testdb
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/pbkdf2"
-	"crypto/sha256"
 	"database/sql"
-	"encoding/base64"
 	"errors"
-	"fmt"
 	"net"
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/uptrace/bun/driver/pgdriver"
@@ -31,8 +28,8 @@ var postgres = &kind{
 
 		"pg_basebackup": {"/usr/lib/postgresql/*/bin/pg_basebackup", "/usr/local/pgsql/bin/pg_basebackup"},
 	},
-	initialize: initPostgres,
-	command:    postgresCommand,
+	install: installPostgres,
+	command: postgresCommand,
 	dsn: func(addr, database string) string {
 		if database == "" {
 			database = "postgres"
@@ -72,46 +69,45 @@ var postgres = &kind{
 		// CREATE DATABASE and DROP DATABASE can take long on a busy machine.
 		return sql.OpenDB(pgdriver.NewConnector(pgdriver.WithTimeout(startTimeout), pgdriver.WithDSN(dsn))), nil
 	},
-	drop: "DROP DATABASE IF EXISTS %s WITH (FORCE)",
+	create: createOnPostgres,
+	drop:   "DROP DATABASE IF EXISTS %s WITH (FORCE)",
 }
 
-func initPostgres(ctx context.Context, s *Server) error {
-	// Logins are slow under the race detector, so tests have the fewest iterations that lib/pq accepts.
-	iterations := 1000
+func installPostgres(ctx context.Context, s *Server) error {
+	// A login with SCRAM is slow on purpose, so the user of the tests has MD5. Users that a test creates have SCRAM.
+	auth := "md5"
 	if s.durable {
-		iterations = 4096 // PostgreSQL's default
-	}
-	secret, err := scramVerifier(iterations)
-	if err != nil {
-		return err
+		auth = "scram-sha-256"
 	}
 	pwfile := filepath.Join(s.folder, "password")
-	if err := os.WriteFile(pwfile, []byte(secret), 0o600); err != nil {
+	if err := os.WriteFile(pwfile, []byte(password), 0o600); err != nil {
 		return err
 	}
 	if err := s.chown(pwfile); err != nil {
 		return err
 	}
 	return s.run(ctx, "initdb", "--pgdata="+s.dataFolder(), "--username="+userName, "--pwfile="+pwfile,
-		"--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync", "--no-instructions")
+		"--auth="+auth, "--encoding=UTF8", "--locale=C", "--no-sync", "--no-instructions")
 }
 
-// scramVerifier returns the password in PostgreSQL's stored form. Before version 16, no setting chooses the iterations.
-func scramVerifier(iterations int) (string, error) {
-	sign := func(key []byte, text string) []byte {
-		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(text))
-		return mac.Sum(nil)
+// createOnPostgres returns the statement that creates a database. Since version 15, PostgreSQL by default also writes
+// each page of a new database to its log, which is slower than a copy of the files.
+func createOnPostgres(s *Server, name string) string {
+	if s.external == "" {
+		version, _ := os.ReadFile(filepath.Join(s.dataFolder(), "PG_VERSION"))
+		if major, _ := strconv.Atoi(strings.TrimSpace(string(version))); major >= 15 {
+			return "CREATE DATABASE " + name + " STRATEGY FILE_COPY"
+		}
 	}
-	salt := []byte("salt of the test")
-	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
-	storedKey, encode := sha256.Sum256(sign(salted, "Client Key")), base64.StdEncoding.EncodeToString
-	return fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", iterations, encode(salt), encode(storedKey[:]), encode(sign(salted, "Server Key"))), err
+	return "CREATE DATABASE " + name
 }
 
 func postgresCommand(s *Server) (program string, args []string) {
 	_, port, _ := net.SplitHostPort(s.addr)
-	args = []string{"-D", s.dataFolder(), "-h", "127.0.0.1", "-p", port, "-k", s.folder, "-c", "max_connections=1000"}
+	args = []string{
+		"-D", s.dataFolder(), "-h", "127.0.0.1", "-p", port, "-k", s.folder,
+		"-c", "max_connections=1000", "-c", "password_encryption=scram-sha-256",
+	}
 	if !s.durable { // committed data survives the end of the process, but not a power failure
 		args = append(args, "-c", "fsync=off", "-c", "full_page_writes=off")
 	}

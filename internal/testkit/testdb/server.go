@@ -37,8 +37,10 @@ type kind struct {
 	stop     syscall.Signal      // ends the server without waiting for its sessions
 	abort    syscall.Signal      // ends all processes of the server immediately
 
-	// initialize creates the data folder.
-	initialize func(ctx context.Context, s *Server) error
+	// configure writes the files beside the data folder. It is optional.
+	configure func(s *Server) error
+	// install creates the data folder. It is nil for a server without data.
+	install func(ctx context.Context, s *Server) error
 	// command returns the program of the server and its arguments.
 	command func(s *Server) (program string, args []string)
 
@@ -50,7 +52,9 @@ type kind struct {
 	// setAddr replaces the address in a DSN and also returns the old address.
 	setAddr func(dsn, addr string) (changed, old string, err error)
 	open    func(dsn string) (*sql.DB, error)
-	drop    string // the format of the statement that drops a database
+	// create returns the statement that creates a database.
+	create func(s *Server, name string) string
+	drop   string // the format of the statement that drops a database
 }
 
 // Server is a database server. Tests can call its methods concurrently, except Stop, Kill and Start.
@@ -64,6 +68,8 @@ type Server struct {
 	addr       string
 	standby    *Server  // see Follow
 	flags      []string // see Start
+	// admin keeps the connections of exec. Only a shared server has it, because no test stops such a server.
+	admin *sql.DB
 
 	mu      sync.Mutex
 	process *testproc.Process // nil if the server is stopped
@@ -94,14 +100,21 @@ func newServer(tb testing.TB, k *kind, durable bool) (*Server, error) {
 }
 
 func (s *Server) initializeAndStart(tb testing.TB) error {
-	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
-	defer cancel()
 	if err := s.chown(s.folder); err != nil {
 		return err
 	}
-	if err := s.kind.initialize(ctx, s); err != nil {
-		return err
+	if s.kind.configure != nil {
+		if err := s.kind.configure(s); err != nil {
+			return err
+		}
 	}
+	if s.kind.install != nil {
+		if err := s.createDataFolder(); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	defer cancel()
 	var err error
 	for range 3 { // another process may take the port first
 		s.addr = "127.0.0.1:" + testkit.FreePort(tb)
@@ -131,7 +144,7 @@ func (s *Server) start(ctx context.Context) error {
 }
 
 func (s *Server) waitForResponse(ctx context.Context, p *testproc.Process) error {
-	db, err := s.kind.open(s.kind.dsn(s.addr, ""))
+	db, err := s.openAdmin()
 	if err != nil {
 		return err
 	}
@@ -204,7 +217,7 @@ func (s *Server) Start(tb testing.TB, flags ...string) {
 func (s *Server) Database(tb testing.TB) string {
 	tb.Helper()
 	name := "t_" + strings.ToLower(rand.Text()[:16])
-	if err := s.exec("CREATE DATABASE " + name); err != nil {
+	if err := s.exec(s.kind.create(s, name)); err != nil {
 		tb.Fatalf("testdb: %s: create a database: %v", s.kind.name, err)
 	}
 	tb.Cleanup(func() {
@@ -250,15 +263,22 @@ func (s *Server) stopped() bool {
 func (s *Server) exec(statement string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
-	dsn := s.external
-	if dsn == "" {
-		dsn = s.kind.dsn(s.addr, "")
+	db := s.admin
+	if db == nil {
+		var err error
+		if db, err = s.openAdmin(); err != nil {
+			return err
+		}
+		defer db.Close()
 	}
-	db, err := s.kind.open(dsn)
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	_, err = db.ExecContext(ctx, statement)
+	_, err := db.ExecContext(ctx, statement)
 	return err
+}
+
+// openAdmin opens a pool for statements outside of the databases of the tests.
+func (s *Server) openAdmin() (*sql.DB, error) {
+	if s.external != "" {
+		return s.kind.open(s.external)
+	}
+	return s.kind.open(s.kind.dsn(s.addr, ""))
 }

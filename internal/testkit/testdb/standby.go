@@ -35,7 +35,7 @@ func (s *Server) Follow(tb testing.TB, primary *Server) {
 			tb.Fatalf("testdb: %s: %v", statement, err)
 		}
 	}
-	db, err := primary.kind.open(primary.kind.dsn(primary.addr, ""))
+	db, err := primary.openAdmin()
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -109,9 +109,12 @@ func (s *shared) get(tb testing.TB) *Server {
 	s.once.Do(func() {
 		if dsn := os.Getenv(s.kind.variable); dsn != "" && !s.durable {
 			s.server = &Server{kind: s.kind, external: dsn}
+		} else if s.server, s.err = newServer(tb, s.kind, s.durable); s.err != nil {
 			return
 		}
-		s.server, s.err = newServer(tb, s.kind, s.durable)
+		if s.server.admin, s.err = s.server.openAdmin(); s.err == nil {
+			s.server.admin.SetMaxIdleConns(8) // parallel tests create and drop their databases at the same time
+		}
 	})
 	if s.err != nil {
 		tb.Fatal(s.err)
@@ -121,7 +124,13 @@ func (s *shared) get(tb testing.TB) *Server {
 
 func (s *shared) stop() error {
 	s.once.Do(func() { s.err = errors.New("testdb: the tests have ended") })
-	if s.server == nil || s.server.external != "" {
+	if s.server == nil {
+		return nil
+	}
+	if s.server.admin != nil {
+		s.server.admin.Close()
+	}
+	if s.server.external != "" {
 		return nil
 	}
 	return s.server.remove()
