@@ -13,8 +13,13 @@ import (
 // From stores the JSON of a variant in a union. Unless tag is empty, that member gets one of the values: the variant's own, or
 // else the first. If there are several values and the variant has a different one, From returns an error.
 func From[T any](union *json.RawMessage, value T, tag string, values ...string) error {
+	return encodeVariant(union, &value, tag, values)
+}
+
+// encodeVariant is From with a pointer to the value. Like decodeVariant, it is compiled only once.
+func encodeVariant(union *json.RawMessage, pointer any, tag string, values []string) error {
 	// Setting the field saves a pass over the text, which may have megabytes.
-	field, constant := tagField(reflect.ValueOf(&value).Elem(), tag)
+	field, constant := tagField(reflect.ValueOf(pointer).Elem(), tag)
 	if field.IsValid() {
 		if field.IsZero() && constant != "" {
 			field.SetString(jsoncodec.Unquote([]byte(constant)))
@@ -25,7 +30,7 @@ func From[T any](union *json.RawMessage, value T, tag string, values ...string) 
 		}
 		field.SetString(chosen)
 	}
-	text, err := jsoncodec.Marshal(&value)
+	text, err := jsoncodec.Marshal(pointer)
 	if err == nil && tag != "" && !field.IsValid() {
 		text, err = withTag(text, tag, values)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -29,31 +30,41 @@ type Variant struct {
 // As decodes the text of a union as the variant T. The text must fit one of the descriptions. A
 // variant has several descriptions if it is a union itself.
 func As[T any](union []byte, descriptions ...Variant) (value T, err error) {
+	err = decodeVariant(union, &value, descriptions)
+	return value, err
+}
+
+// decodeVariant is As with a pointer to the value. The compiler copies a generic function for each of the hundreds of
+// types in a large spec, so these functions leave their work to ordinary ones.
+func decodeVariant(union []byte, pointer any, descriptions []Variant) error {
+	value := reflect.ValueOf(pointer).Elem()
 	var mismatch *shapeError
 	for _, description := range descriptions {
 		if mismatch = description.match(union); mismatch == nil {
 			break
 		}
 	}
-	if mismatch != nil && !isUntagged[T](union, descriptions) {
-		return value, fmt.Errorf("%w than %T: %w", ErrOtherVariant, value, mismatch)
+	if mismatch != nil && !isUntagged(union, value.Type(), descriptions) {
+		return fmt.Errorf("%w than %T: %w", ErrOtherVariant, value.Interface(), mismatch)
 	}
-	err = Unmarshal(union, &value)
-	return value, err
+	if err := decode(union, nil, value); err != nil {
+		return err
+	}
+	return nil
 }
 
-// isUntagged reports whether a union was set to a T with an empty tag. An empty tag names no variant, so the text must be
-// exactly that of a T.
-func isUntagged[T any](union []byte, descriptions []Variant) bool {
+// isUntagged reports whether a union was set to a value of type t with an empty tag. An empty tag names no variant, so the text must be
+// exactly that of such a value.
+func isUntagged(union []byte, t reflect.Type, descriptions []Variant) bool {
 	hasEmptyTag := func(v Variant) bool {
 		r := jsonread.New(union)
 		return v.Tag != "" && r.Find(v.Tag) && r.Peek() == '"' && len(r.Text()) == 0
 	}
-	var value T
-	if !slices.ContainsFunc(descriptions, hasEmptyTag) || Unmarshal(union, &value) != nil {
+	value := reflect.New(t).Elem()
+	if !slices.ContainsFunc(descriptions, hasEmptyTag) || decode(union, nil, value) != nil {
 		return false
 	}
-	text, err := jsoncodec.Marshal(value)
+	text, err := jsoncodec.Marshal(value.Interface())
 	return err == nil && bytes.Equal(text, union)
 }
 
@@ -72,10 +83,14 @@ var ErrUnhandledVariant = errors.New("the visitor has no function for the varian
 // CallOrOther passes a variant to its function. If that is nil, it passes the name of the variant to other. If both are nil,
 // it returns an error with status 400, so that a part of a request is never ignored by accident.
 func CallOrOther[T any](function func(T) error, value T, other func(string) error, name string) error {
-	switch {
-	case function != nil:
+	if function != nil {
 		return function(value)
-	case other != nil:
+	}
+	return callOther(other, name)
+}
+
+func callOther(other func(string) error, name string) error {
+	if other != nil {
 		return other(name)
 	}
 	return badRequest(ErrUnhandledVariant, "This server does not support %s", name)
