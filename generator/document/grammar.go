@@ -183,7 +183,9 @@ func walkObjects(valueType string, p Pointer, n *Node, visit func(object string,
 		if isObject {
 			element = fieldType(valueType, name)
 		}
-		walkObjects(element, p.To(name), n.Fields[i].Value, visit)
+		if _, isNested := elementType(element); isNested || objects[element] != nil { // most fields are plain, and need no pointer
+			walkObjects(element, p.To(name), n.Fields[i].Value, visit)
+		}
 	}
 	for i, item := range slices.Clone(n.Items) {
 		walkObjects(element, p.Index(i), item, visit)
