@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -33,7 +34,7 @@ func buildServer(ctx context.Context, out io.Writer, folder string) (binary stri
 		action func() (string, error)
 	}{
 		{"Compile the generator", func() (string, error) {
-			return runCommand(ctx, root, "go", "build", "-o", gen, "./cmd/gen")
+			return build(ctx, root, gen, "./cmd/gen")
 		}},
 		{"Compare generated/ with the spec", func() (string, error) {
 			return runCommand(ctx, root, gen, "check")
@@ -48,7 +49,7 @@ func buildServer(ctx context.Context, out io.Writer, folder string) (binary stri
 			if err != nil {
 				return "", err
 			}
-			return runCommand(ctx, example, "go", "build", "-overlay", overlay, "-o", binary, ".")
+			return build(ctx, example, binary, "-overlay", overlay, ".")
 		}},
 	} {
 		if err := runStep(out, s.name, s.action); err != nil {
@@ -56,6 +57,12 @@ func buildServer(ctx context.Context, out io.Writer, folder string) (binary stri
 		}
 	}
 	return binary, nil
+}
+
+// build writes a program to path. Unlike "go build", "go run" keeps the linked program in the build cache, where
+// the tests find it. With -exec, cp copies the program and nothing runs it.
+func build(ctx context.Context, folder, path string, args ...string) (string, error) {
+	return runCommand(ctx, folder, "go", slices.Concat([]string{"run", "-exec", "cp"}, args, []string{path})...)
 }
 
 // writeOverlay writes a file for "go build -overlay". With it, the compiler reads the generated
