@@ -37,7 +37,7 @@ func TestDependencies(t *testing.T) {
 		engine    = "commitcheck internal/isotime internal/metadata/... internal/work "
 		catalog   = engine + "cmd/server/internal/audit cmd/server/catalog/internal/... "
 	)
-	for _, test := range []struct {
+	tests := []struct {
 		packages  string // for go list
 		own       string // the allowed packages of this project, besides packages
 		forbidden [][]string
@@ -69,15 +69,25 @@ func TestDependencies(t *testing.T) {
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
 		{"cmd/server", engine + "internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
-	} {
+	}
+	var patterns []string
+	for _, test := range tests {
+		if !testing.Short() || !strings.HasPrefix(test.packages, "cmd/server") {
+			patterns = append(patterns, module+"/"+test.packages)
+		}
+	}
+	found := dependenciesByPattern(t, patterns)
+	for _, test := range tests {
 		t.Run(test.packages, func(t *testing.T) {
 			if strings.HasPrefix(test.packages, "cmd/server") {
 				needServerModules(t)
 			}
-			t.Parallel()
+			if len(found[module+"/"+test.packages]) == 0 {
+				t.Fatal("no package matches")
+			}
 			allowed := strings.Fields(test.own + " " + test.packages)
 			forbidden := slices.Concat(test.forbidden...)
-			for _, dependency := range dependencies(t, ".", module+"/"+test.packages) {
+			for dependency := range found[module+"/"+test.packages] {
 				includes := func(name string) bool { return includes(name, dependency) }
 				if own, ok := strings.CutPrefix(dependency, module+"/"); ok && !slices.ContainsFunc(allowed, func(name string) bool {
 					return own == name || strings.HasSuffix(name, "/...") && strings.HasPrefix(own+"/", strings.TrimSuffix(name, "..."))
@@ -132,6 +142,21 @@ func includes(parent, child string) bool { return strings.HasPrefix(child+"/", p
 func dependencies(t *testing.T, dir string, packages ...string) []string {
 	t.Helper()
 	return goList(t, dir, append([]string{"-deps"}, packages...)...)
+}
+
+// dependenciesByPattern is like a call of dependencies for each pattern, but starts the go command only once.
+func dependenciesByPattern(t *testing.T, patterns []string) map[string]map[string]bool {
+	t.Helper()
+	const pairs = `{{range $pattern := .Match}}{{$pattern}}={{$.ImportPath}} {{range $.Deps}}{{$pattern}}={{.}} {{end}}{{end}}`
+	found := map[string]map[string]bool{}
+	for _, pair := range goList(t, ".", append([]string{"-f", pairs}, patterns...)...) {
+		pattern, dependency, _ := strings.Cut(pair, "=")
+		if found[pattern] == nil {
+			found[pattern] = map[string]bool{}
+		}
+		found[pattern][dependency] = true
+	}
+	return found
 }
 
 // goList runs go list in a folder, and returns the words of its output. Except in the folder ".", it
