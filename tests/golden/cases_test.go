@@ -125,7 +125,7 @@ func TestCases(t *testing.T) {
 		return
 	}
 	program := buildHarness(t, m, packages)
-	m.runGo(t, "vet", "./...")
+	m.vet(t)
 	for _, pkg := range sortedKeys(packages) {
 		t.Run("lossless/"+pkg, func(t *testing.T) {
 			t.Parallel()

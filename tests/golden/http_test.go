@@ -38,9 +38,8 @@ func startServers(t *testing.T) map[string]string {
 		m.write(t, router+"/server.go", source(router+".go", router))
 	}
 	m.write(t, "server/main.go", source("main.go", "main"))
-	program := m.path("server/server.bin")
-	m.runGo(t, "vet", "./...")
-	m.runGo(t, "build", "-o", program, "./server")
+	m.vet(t)
+	program := m.build(t, "./server")
 
 	addresses := map[string]string{}
 	for _, router := range routers {

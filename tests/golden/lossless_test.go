@@ -75,9 +75,7 @@ func main() {
 	}
 }
 `, &imports, &entries))
-	program := m.path("harness/harness.bin")
-	m.runGo(t, "build", "-o", program, "./harness")
-	return program
+	return m.build(t, "./harness")
 }
 
 // startHarness starts the program for a package. It runs until the test ends.

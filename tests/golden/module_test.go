@@ -79,6 +79,24 @@ func (m *module) generate(t testing.TB, pkg string, spec []byte, c generator.Con
 	return a
 }
 
+// build builds a main package of the module, and returns the path of the program. Unlike "go build", "go run" keeps the
+// linked program in the build cache. With -exec, cp copies the program and nothing runs it.
+func (m *module) build(t testing.TB, pkg string) string {
+	t.Helper()
+	program := m.path("program.bin")
+	m.runGo(t, "run", "-exec", "cp", pkg, program)
+	return program
+}
+
+// vet runs go vet on the module. A short run omits it, because go vet first analyses all dependencies, including
+// the standard library.
+func (m *module) vet(t testing.TB) {
+	t.Helper()
+	if !testing.Short() {
+		m.runGo(t, "vet", "./...")
+	}
+}
+
 // runGo runs the go command in the module, without network. The test fails if the command does.
 func (m *module) runGo(t testing.TB, args ...string) {
 	t.Helper()

@@ -54,7 +54,9 @@ func TestMutations(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	m.runGo(t, "vet", "./...")
+	if m.vet(t); testing.Short() { // without go vet, the compiler must check the types
+		m.runGo(t, "build", "./...")
+	}
 }
 
 type mutator struct{ *rand.Rand }

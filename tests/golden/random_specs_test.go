@@ -74,8 +74,7 @@ func startServer(t *testing.T, spec []byte, validate bool, models int) (*generat
 	c.Router, c.ValidateRequests, c.Models = "http", validate, models
 	a := m.generate(t, "specs", spec, c)
 	m.write(t, "main.go", read(t, "testdata/requests/main.go"))
-	m.runGo(t, "build", "-o", "requests.bin", ".")
-	return a, startHarness(t, m.path("requests.bin"), "")
+	return a, startHarness(t, m.build(t, "."), "")
 }
 
 // checkRequests sends requests to all operations of a spec. It returns the number of operations that lose data.
