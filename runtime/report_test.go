@@ -65,14 +65,18 @@ func (o operator) endings() (endings []runtime.Event) {
 }
 
 // wantReport sends a request, and checks its status, its only line with a rule, and its only ending event.
-func (o operator) wantReport(r request, status int, rule string, event runtime.Event) {
+// An unknown outcome with the status 500 must have its error type. For any other 500, check the type in the response.
+func (o operator) wantReport(r request, status int, rule string, event runtime.Event) *response {
 	o.t.Helper()
 	o.events.mu.Lock()
 	clear(o.events.counts)
 	o.events.mu.Unlock()
 	skip := len(o.logLines())
-	if got := o.send(r); got.Code != status {
+	got := o.send(r)
+	if got.Code != status {
 		o.t.Errorf("%s: got %d %s, want %d", rule, got.Code, got.Body, status)
+	} else if status == 500 && event == runtime.EventUnknown {
+		got.wantError(status, runtime.TypeStateUnknown)
 	}
 	lines := o.logLines()[skip:]
 	for _, line := range lines {
@@ -84,9 +88,10 @@ func (o operator) wantReport(r request, status int, rule string, event runtime.E
 	if len(lines) != 1 || lines[0].Rule != rule || lines[0].Status != status {
 		o.t.Errorf("the log has the rules %+v, want one line with %s and %d", lines, rule, status)
 	}
-	if got := o.endings(); !slices.Equal(got, []runtime.Event{event}) {
-		o.t.Errorf("%s: the request has ended with the events %v, want only %s", rule, got, event)
+	if endings := o.endings(); !slices.Equal(endings, []runtime.Event{event}) {
+		o.t.Errorf("%s: the request has ended with the events %v, want only %s", rule, endings, event)
 	}
+	return got
 }
 
 func TestRefusalsOfTheProtocolAreReported(t *testing.T) {
@@ -122,7 +127,7 @@ func TestRefusalsOfTheProtocolAreReported(t *testing.T) {
 		refusal = func() error { return runtime.Errorf(429, "", "slow down") }
 		o.wantReport(commit, 503, "throttled-retry", runtime.EventRefused)
 		refusal = func() error { panic(plannedPanic) }
-		o.wantReport(commit, 500, "panic", runtime.EventRefused)
+		o.wantReport(commit, 500, "panic", runtime.EventRefused).wantError(500, runtime.TypeStateUnknown)
 		refusal = func() error { return nil }
 
 		records.reserve = failAlways(errConnection)
@@ -130,13 +135,13 @@ func TestRefusalsOfTheProtocolAreReported(t *testing.T) {
 		records.reserve = failAlways(store.ErrFull)
 		o.wantReport(request{key: newKey()}, 503, "store-full", runtime.EventRefused)
 		records.reserve = failAlways(store.ErrCorrupt)
-		o.wantReport(request{key: newKey()}, 500, "record-unusable", runtime.EventNotReplayable)
+		o.wantReport(request{key: newKey()}, 500, "record-unusable", runtime.EventNotReplayable).wantError(500, "InternalServerException")
 		records.reserve = nil
 
 		large := request{key: newKey()}
 		o.setHandler(respondWith(200, `{"name":"too large"}`))
 		o.send(large)
-		o.wantReport(large, 500, "body-not-stored", runtime.EventNotReplayable)
+		o.wantReport(large, 500, "body-not-stored", runtime.EventNotReplayable).wantError(500, "InternalServerException")
 
 		handler, started, release := blockingHandler(respondWith(200, "{}"))
 		o.setHandler(handler)
@@ -171,7 +176,7 @@ func TestFailedTransactionsAreReported(t *testing.T) {
 		records.commitErr = store.ErrBusy
 		o.wantReport(request{key: newKey()}, 503, "transaction-failed", runtime.EventRefused)
 		records.commitErr = store.ErrRefused
-		o.wantReport(request{key: newKey()}, 500, "transaction-refused", runtime.EventRefused)
+		o.wantReport(request{key: newKey()}, 500, "transaction-refused", runtime.EventRefused).wantError(500, "InternalServerException")
 	})
 }
 
@@ -337,8 +342,11 @@ func TestOuterLayerAndRefuseAreReported(t *testing.T) {
 					router.ServeHTTP(w, r)
 				case callsRefuse:
 					var e *runtime.Error
-					errors.As(o.guard.Refuse(r, updateTable, runtime.Errorf(status, "", "refused")), &e)
-					w.WriteHeader(e.Status)
+					if errors.As(o.guard.Refuse(r, updateTable, runtime.Errorf(status, "", "refused")), &e); e.Status == status {
+						w.WriteHeader(status) // WriteError would log an ordinary refusal
+					} else {
+						runtime.WriteError(w, r, e)
+					}
 				default:
 					w.WriteHeader(status)
 				}

@@ -77,11 +77,13 @@ func TestFirstRequestWithoutMiddlewareIsAppliedOnce(t *testing.T) {
 
 func TestFirstRequestWithoutMiddlewareInTransactionalMode(t *testing.T) {
 	t.Parallel()
-	catalog, key := &stubCatalog{}, newKey()
-	node := partlyGuarded["echo4"](newGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), catalog)
-	for _, isReplay := range []bool{false, true} {
-		wantResponse(t, send(node, unguardedDrop, key), 204, "", isReplay)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		catalog, key := &stubCatalog{}, newKey()
+		node := partlyGuarded["echo4"](newGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), catalog)
+		for _, isReplay := range []bool{false, true} {
+			wantResponse(t, send(node, unguardedDrop, key), 204, "", isReplay)
+		}
+	})
 }
 
 func TestDuplicateOfFirstRequestWithoutMiddlewareWaits(t *testing.T) {
@@ -147,8 +149,8 @@ func TestRequestThatEndsBeforeMiddlewareReservesNothing(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				records, key := &reservationCounter{Store: newRecords(t)}, newKey()
 				node := build(guardOn(t, records, runtime.Config{}), onlyAlice(status), &stubCatalog{})
-				if got := send(node, "DELETE "+tableURL, key); got.Code != status || records.calls.Load() != 0 {
-					t.Errorf("%s: got %d after %d reservations, want %d", name, got.Code, records.calls.Load(), status)
+				if got := send(node, "DELETE "+tableURL, key); got.Code != status || got.Body.Len() > 0 || records.calls.Load() != 0 {
+					t.Errorf("%s: got %d %s after %d reservations, want the authentication's empty %d", name, got.Code, got.Body, records.calls.Load(), status)
 				}
 				if got := send(node, "DELETE "+tableURL, key, "Authorization", "alice"); got.Code != 204 || records.calls.Load() != 1 {
 					t.Errorf("%s: the retry got %d %s after %d reservations", name, got.Code, got.Body, records.calls.Load())

@@ -142,7 +142,13 @@ func TestReplayOfNewOperations(t *testing.T) {
 					}
 					io.WriteString(w, response)
 				})
-				retry := func(token string) int { return send(server, "POST "+indexURL, key, "Authorization", token).Code }
+				retry := func(token string) int {
+					got := send(server, "POST "+indexURL, key, "Authorization", token)
+					if got.Code == 500 {
+						wantError(t, got, 500, runtime.TypeStateUnknown)
+					}
+					return got.Code
+				}
 				retry("first")
 				if record, err := records.Load(t.Context(), key); err != nil || strings.Contains(string(record.Outcome.Payload), "private") {
 					t.Errorf("%s, %s: the secret is stored, or %v", name, position, err)

@@ -42,6 +42,15 @@ func (s *server) wantError(status int, text string, r response) {
 	}
 }
 
+// wantType fails the test unless a response is an error of a type.
+func (s *server) wantType(errorType string, r response) response {
+	s.t.Helper()
+	if !strings.Contains(r.body, `"type":"`+errorType+`"`) {
+		s.t.Errorf("%s: got %d %.400s; want the type %s", r.request, r.status, r.body, errorType)
+	}
+	return r
+}
+
 // TestLargeFiles registers small files that need much memory, and puts one in the place of a stored file.
 func TestLargeFiles(t *testing.T) {
 	mib := strings.Repeat("1,2,3,4\n", 1<<17)
@@ -67,11 +76,11 @@ func TestLargeFiles(t *testing.T) {
 		"stored file": {memory: 100 << 20, cpu: 20 * time.Second, send: func(s *server) {
 			file := s.createTable("t").metadataFile(s)
 			writeFile(s.t, file, strings.Repeat(gzipMiB, 6<<10))
-			s.wantError(500, "more than 512 MiB", s.do("GET", tablesPath+"/t", ""))
+			s.wantError(500, "more than 512 MiB", s.wantType("InternalServerException", s.do("GET", tablesPath+"/t", "")))
 			if err := os.Truncate(file, 6<<30); err != nil { // the file needs no space on the disk
 				s.t.Fatal(err)
 			}
-			s.wantError(500, "larger than 512 MiB", s.do("GET", tablesPath+"/t", ""))
+			s.wantError(500, "larger than 512 MiB", s.wantType("InternalServerException", s.do("GET", tablesPath+"/t", "")))
 			s.wantError(400, "larger than 128 MiB; to allow more, increase the server's limits.work", s.do("POST", registerPath, registration(file)))
 		}},
 	})

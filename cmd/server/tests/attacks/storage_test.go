@@ -69,7 +69,12 @@ func checkStoredFiles(s *server) {
 			commit := func() response {
 				return s.do("POST", path, setProperty("p", name), "Idempotency-Key", key, "X-Client-Version", javaClient)
 			}
-			for _, r := range []response{s.do("GET", path, ""), commit()} {
+			loadType := map[int]string{500: "InternalServerException", 503: "ServiceUnavailableException"}[c.status]
+			commitType := loadType
+			if name == "no JSON" { // the catalog does not expect this error, so the commit's outcome counts as unknown
+				commitType = "CommitStateUnknownException"
+			}
+			for _, r := range []response{s.wantType(loadType, s.do("GET", path, "")), s.wantType(commitType, commit())} {
 				if s.wantError(c.status, c.message, r); (r.header.Get("Retry-After") != "") != (c.status == 503) {
 					s.t.Errorf("%s, %s: Retry-After is %q", name, r.request, r.header.Get("Retry-After"))
 				}
@@ -80,6 +85,9 @@ func checkStoredFiles(s *server) {
 			s.check(errors.Join(os.RemoveAll(file), os.Rename(outside, file)))
 			s.want(200, commit())
 		}
+	}
+	if strings.Contains(s.process.Log.String(), " stack=") { // the response to a panic equals that for "no JSON"
+		s.t.Error("the server has recovered a panic")
 	}
 }
 
