@@ -47,62 +47,68 @@ func afterReadingBody(check middlewareFunc) middlewareFunc {
 }
 
 func TestRefusedRequestCostsLittleIfTheServerReadsItsBody(t *testing.T) {
-	const staleKey = "01000000-0000-7000-8000-000000000000"
-	large := paddedBody(2 << 20)
-	packed := gzipped(large)
-	for _, p := range positions {
-		for _, c := range []struct {
-			refusal int
-			coding  string
-			body    []byte
-		}{{401, "gzip", packed}, {403, "gzip", packed}, {401, "", large}, {401, "", paddedBody(20 << 10)}} {
-			server := p.build(guardOn(t, newRecords(t), runtime.Config{}), afterReadingBody(onlyAlice(c.refusal)), &stubCatalog{})
-			for _, request := range []string{updateTable, rename} {
-				for _, key := range []string{newKey(), staleKey, ""} {
-					got, status := allocatedBy(server, newRequest(request, key, c.body, "Authorization", "expired", "Content-Encoding", c.coding))
-					if got > 1<<20 || status != c.refusal {
-						t.Errorf("%s, %s, %d bytes, key %q: status %d, want %d; %d KiB", p.name, request, len(c.body), key, status, c.refusal, got>>10)
+	synctest.Test(t, func(t *testing.T) {
+		const staleKey = "01000000-0000-7000-8000-000000000000"
+		large := paddedBody(2 << 20)
+		packed := gzipped(large)
+		for _, p := range positions {
+			for _, c := range []struct {
+				refusal int
+				coding  string
+				body    []byte
+			}{{401, "gzip", packed}, {403, "gzip", packed}, {401, "", large}, {401, "", paddedBody(20 << 10)}} {
+				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), afterReadingBody(onlyAlice(c.refusal)), &stubCatalog{})
+				for _, request := range []string{updateTable, rename} {
+					for _, key := range []string{newKey(), staleKey, ""} {
+						got, status := allocatedBy(server, newRequest(request, key, c.body, "Authorization", "expired", "Content-Encoding", c.coding))
+						if got > 1<<20 || status != c.refusal {
+							t.Errorf("%s, %s, %d bytes, key %q: status %d, want %d; %d KiB", p.name, request, len(c.body), key, status, c.refusal, got>>10)
+						}
 					}
 				}
 			}
 		}
-	}
+	})
 }
 
 // The guard learns from the first refusal that a read proves nothing on this server.
 func TestRefusedRequestCostsLittleIfReadsArePublic(t *testing.T) {
-	packed := gzipped(paddedBody(2 << 20))
-	publicReads := checkWith(func(r *http.Request) int { return map[string]int{"POST": http.StatusUnauthorized}[r.Method] })
-	for _, p := range positions {
-		server := p.build(guardOn(t, newRecords(t), runtime.Config{}), publicReads, &stubCatalog{})
-		serve(server, newRequest(rename, newKey(), paddedBody(20<<10)))
-		got, status := allocatedBy(server, newRequest(rename, newKey(), packed, "Authorization", "random", "Content-Encoding", "gzip"))
-		if got > 1<<20 || status != 401 {
-			t.Errorf("%s: status %d, %d KiB", p.name, status, got>>10)
+	synctest.Test(t, func(t *testing.T) {
+		packed := gzipped(paddedBody(2 << 20))
+		publicReads := checkWith(func(r *http.Request) int { return map[string]int{"POST": http.StatusUnauthorized}[r.Method] })
+		for _, p := range positions {
+			server := p.build(guardOn(t, newRecords(t), runtime.Config{}), publicReads, &stubCatalog{})
+			serve(server, newRequest(rename, newKey(), paddedBody(20<<10)))
+			got, status := allocatedBy(server, newRequest(rename, newKey(), packed, "Authorization", "random", "Content-Encoding", "gzip"))
+			if got > 1<<20 || status != 401 {
+				t.Errorf("%s: status %d, %d KiB", p.name, status, got>>10)
+			}
 		}
-	}
+	})
 }
 
 func TestLoginPageIsNotStored(t *testing.T) {
 	t.Parallel()
-	loginPage := func(http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "text/html; charset=utf-8")
-			io.WriteString(w, "<form>")
-		})
-	}
-	for _, p := range positions {
-		var log strings.Builder
-		records := newRecords(t)
-		server := p.build(loggedGuard(t, records, &log), loginPage, &stubCatalog{})
-		for _, size := range []int{0, 20 << 10, 0} {
-			key := newKey()
-			wantResponse(t, serve(server, newRequest(updateTable, key, paddedBody(size))), 200, "<form>", false)
-			if _, err := records.Load(t.Context(), key); !errors.Is(err, store.ErrNotFound) || log.Len() > 0 {
-				t.Errorf("%s, %d bytes: record: %v, log: %s", p.name, size, err, &log)
+	synctest.Test(t, func(t *testing.T) {
+		loginPage := func(http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Content-Type", "text/html; charset=utf-8")
+				io.WriteString(w, "<form>")
+			})
+		}
+		for _, p := range positions {
+			var log strings.Builder
+			records := newRecords(t)
+			server := p.build(loggedGuard(t, records, &log), loginPage, &stubCatalog{})
+			for _, size := range []int{0, 20 << 10, 0} {
+				key := newKey()
+				wantResponse(t, serve(server, newRequest(updateTable, key, paddedBody(size))), 200, "<form>", false)
+				if _, err := records.Load(t.Context(), key); !errors.Is(err, store.ErrNotFound) || log.Len() > 0 {
+					t.Errorf("%s, %d bytes: record: %v, log: %s", p.name, size, err, &log)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestLoginPageIsNotReplayedInTransactionalMode(t *testing.T) {
@@ -136,41 +142,45 @@ func TestLoginPageIsNotReplayedInTransactionalMode(t *testing.T) {
 // An access log or a rate limit that ignores the guard's requests must still see each attempt to guess a token.
 func TestLargeRequestOfStrangerIsNotMarked(t *testing.T) {
 	t.Parallel()
-	for _, p := range positions {
-		for _, refusal := range []int{401, 403} {
-			counted := 0
-			server := p.build(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
-				if !runtime.IsGuardRequest(r.Context()) {
-					counted++
+	synctest.Test(t, func(t *testing.T) {
+		for _, p := range positions {
+			for _, refusal := range []int{401, 403} {
+				counted := 0
+				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
+					if !runtime.IsGuardRequest(r.Context()) {
+						counted++
+					}
+					return refusal
+				}), &stubCatalog{})
+				if got := serve(server, newRequest(updateTable, newKey(), paddedBody(20<<10), "Authorization", "guess")); got.Code != refusal || counted != 1 {
+					t.Errorf("%s: got %d, want %d; %d requests without the mark", p.name, got.Code, refusal, counted)
 				}
-				return refusal
-			}), &stubCatalog{})
-			if got := serve(server, newRequest(updateTable, newKey(), paddedBody(20<<10), "Authorization", "guess")); got.Code != refusal || counted != 1 {
-				t.Errorf("%s: got %d, want %d; %d requests without the mark", p.name, got.Code, refusal, counted)
 			}
 		}
-	}
+	})
 }
 
 // The handler uses its transaction before it reads the body, and the server cannot list namespaces.
 func TestLargeCommitGetsItsTransaction(t *testing.T) {
 	t.Parallel()
-	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+t.TempDir()+"/keys.db?_pragma=synchronous(OFF)", runtime.Config{Mode: runtime.ModeTransactional})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closeGuard()
-	mux, catalog := http.NewServeMux(), &stubCatalog{}
-	mux.HandleFunc(updateTable, func(w http.ResponseWriter, r *http.Request) {
-		if tx, _ := sqlstore.Tx(r.Context()); tx == nil {
-			w.WriteHeader(http.StatusInternalServerError)
-			return
+	synctest.Test(t, func(t *testing.T) {
+		guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+t.TempDir()+"/keys.db?_pragma=synchronous(OFF)", runtime.Config{Mode: runtime.ModeTransactional})
+		if err != nil {
+			t.Fatal(err)
 		}
-		catalog.ServeHTTP(w, r)
+		defer closeGuard()
+		mux, catalog := http.NewServeMux(), &stubCatalog{}
+		mux.HandleFunc(updateTable, func(w http.ResponseWriter, r *http.Request) {
+			if tx, _ := sqlstore.Tx(r.Context()); tx == nil {
+				w.WriteHeader(http.StatusInternalServerError)
+				return
+			}
+			catalog.ServeHTTP(w, r)
+		})
+		if got := serve(runtime.Protect(mux, guard), newRequest(updateTable, newKey(), paddedBody(20<<10))); got.Code != 200 || catalog.mutations.Load() != 1 {
+			t.Errorf("got %d %s after %d mutations", got.Code, got.Body, catalog.mutations.Load())
+		}
 	})
-	if got := serve(runtime.Protect(mux, guard), newRequest(updateTable, newKey(), paddedBody(20<<10))); got.Code != 200 || catalog.mutations.Load() != 1 {
-		t.Errorf("got %d %s after %d mutations", got.Code, got.Body, catalog.mutations.Load())
-	}
 }
 
 // A client with an expired token needs its 401 at once, also while the guard reads the body of a stranger.

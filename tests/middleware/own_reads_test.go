@@ -22,49 +22,53 @@ import (
 // Each request of the client has one slot of a quota, or one token that is valid once.
 func TestReadsLeaveQuotaAndTokenToTheCaller(t *testing.T) {
 	t.Parallel()
-	for _, p := range positions {
-		for _, refusal := range []int{http.StatusTooManyRequests, http.StatusUnauthorized} {
-			var log strings.Builder
-			catalog, key, isUsed := &stubCatalog{}, newKey(), false
-			server := p.build(loggedGuard(t, nil, &log), checkWith(func(*http.Request) int {
-				if isUsed {
-					return refusal
+	synctest.Test(t, func(t *testing.T) {
+		for _, p := range positions {
+			for _, refusal := range []int{http.StatusTooManyRequests, http.StatusUnauthorized} {
+				var log strings.Builder
+				catalog, key, isUsed := &stubCatalog{}, newKey(), false
+				server := p.build(loggedGuard(t, nil, &log), checkWith(func(*http.Request) int {
+					if isUsed {
+						return refusal
+					}
+					isUsed = true
+					return 0
+				}), catalog)
+				send(server, "GET /v1/config", "") // as each client does first
+				var statuses []int
+				for len(statuses) < 2 && !slices.Contains(statuses, 204) {
+					isUsed = false
+					token := fmt.Sprint("token-", len(statuses)*(refusal%429))
+					statuses = append(statuses, send(server, "DELETE "+tableURL, key, "Authorization", token).Code)
 				}
-				isUsed = true
-				return 0
-			}), catalog)
-			send(server, "GET /v1/config", "") // as each client does first
-			var statuses []int
-			for len(statuses) < 2 && !slices.Contains(statuses, 204) {
-				isUsed = false
-				token := fmt.Sprint("token-", len(statuses)*(refusal%429))
-				statuses = append(statuses, send(server, "DELETE "+tableURL, key, "Authorization", token).Code)
-			}
-			hasWarned := strings.Contains(log.String(), "runtime.Middleware(guard")
-			if statuses[len(statuses)-1] != 204 || statuses[0] == 401 || hasWarned == p.isAfter || p.isAfter && len(statuses) > 1 {
-				t.Errorf("%s, refusal %d: got %v, log: %s", p.name, refusal, statuses, &log)
-			}
-			if isUsed = false; p.isAfter {
-				wantResponse(t, send(server, "DELETE "+tableURL, key, "Authorization", "token-0"), 204, "", true)
+				hasWarned := strings.Contains(log.String(), "runtime.Middleware(guard")
+				if statuses[len(statuses)-1] != 204 || statuses[0] == 401 || hasWarned == p.isAfter || p.isAfter && len(statuses) > 1 {
+					t.Errorf("%s, refusal %d: got %v, log: %s", p.name, refusal, statuses, &log)
+				}
+				if isUsed = false; p.isAfter {
+					wantResponse(t, send(server, "DELETE "+tableURL, key, "Authorization", "token-0"), 204, "", true)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestReadsAreMarked(t *testing.T) {
 	t.Parallel()
-	for _, p := range positions {
-		var seen []string
-		server := p.build(guardOn(t, newRecords(t), runtime.Config{}), onlyAlice(401), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			seen = append(seen, fmt.Sprint(r.Method, " ", runtime.IsGuardRequest(r.Context())))
-			(&stubCatalog{}).ServeHTTP(w, r)
-		}))
-		send(server, "DELETE "+tableURL, newKey(), "Authorization", "alice")
-		send(server, "GET "+tableURL, "", "Authorization", "alice", "Cache-Control", "no-cache")
-		if want := []string{"GET true", "DELETE false", "GET false"}; !slices.Equal(seen, want) {
-			t.Errorf("%s: got %q, want %q", p.name, seen, want)
+	synctest.Test(t, func(t *testing.T) {
+		for _, p := range positions {
+			var seen []string
+			server := p.build(guardOn(t, newRecords(t), runtime.Config{}), onlyAlice(401), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				seen = append(seen, fmt.Sprint(r.Method, " ", runtime.IsGuardRequest(r.Context())))
+				(&stubCatalog{}).ServeHTTP(w, r)
+			}))
+			send(server, "DELETE "+tableURL, newKey(), "Authorization", "alice")
+			send(server, "GET "+tableURL, "", "Authorization", "alice", "Cache-Control", "no-cache")
+			if want := []string{"GET true", "DELETE false", "GET false"}; !slices.Equal(seen, want) {
+				t.Errorf("%s: got %q, want %q", p.name, seen, want)
+			}
 		}
-	}
+	})
 }
 
 func TestRateLimitCanSkipReads(t *testing.T) {
@@ -89,70 +93,74 @@ type teamContext struct{ echo.Context }
 // A read skips the middlewares before the guard, but its handler needs what they have put into Echo's context.
 func TestReadsKeepValuesOfEchoContext(t *testing.T) {
 	t.Parallel()
-	var servers []http.Handler
-	for _, hasOwnType := range []bool{false, true} {
-		e := echo.New()
-		e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
-			return func(c echo.Context) error {
-				if c.Set("user", "alice"); hasOwnType {
-					c = teamContext{c}
+	synctest.Test(t, func(t *testing.T) {
+		var servers []http.Handler
+		for _, hasOwnType := range []bool{false, true} {
+			e := echo.New()
+			e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
+				return func(c echo.Context) error {
+					if c.Set("user", "alice"); hasOwnType {
+						c = teamContext{c}
+					}
+					return next(c)
 				}
-				return next(c)
-			}
+			})
+			echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
+			e.Any("/v1/namespaces/:namespace/tables/:table", func(c echo.Context) error {
+				if hasOwnType {
+					c = c.(teamContext)
+				}
+				return c.String(200, tableJSON(c.Param("table"), c.Get("user").(string)))
+			})
+			servers = append(servers, e)
+		}
+		e := echo5.New()
+		e.Use(func(next echo5.HandlerFunc) echo5.HandlerFunc {
+			return func(c *echo5.Context) error { c.Set("user", "alice"); return next(c) }
 		})
-		echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
-		e.Any("/v1/namespaces/:namespace/tables/:table", func(c echo.Context) error {
-			if hasOwnType {
-				c = c.(teamContext)
-			}
+		echov5.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
+		e.Any("/v1/namespaces/:namespace/tables/:table", func(c *echo5.Context) error {
 			return c.String(200, tableJSON(c.Param("table"), c.Get("user").(string)))
 		})
-		servers = append(servers, e)
-	}
-	e := echo5.New()
-	e.Use(func(next echo5.HandlerFunc) echo5.HandlerFunc {
-		return func(c *echo5.Context) error { c.Set("user", "alice"); return next(c) }
+		for _, server := range append(servers, e) {
+			key := newKey()
+			send(server, updateTable, key, "Authorization", "first")
+			wantResponse(t, send(server, updateTable, key, "Authorization", "renewed"), 200, tableJSON("t", "alice"), true)
+		}
 	})
-	echov5.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
-	e.Any("/v1/namespaces/:namespace/tables/:table", func(c *echo5.Context) error {
-		return c.String(200, tableJSON(c.Param("table"), c.Get("user").(string)))
-	})
-	for _, server := range append(servers, e) {
-		key := newKey()
-		send(server, updateTable, key, "Authorization", "first")
-		wantResponse(t, send(server, updateTable, key, "Authorization", "renewed"), 200, tableJSON("t", "alice"), true)
-	}
 }
 
 func TestResponsesOfTheGuardPassMiddlewares(t *testing.T) {
 	t.Parallel()
-	e, key := echo.New(), newKey()
-	var logged []string
-	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
-		return func(c echo.Context) error {
-			err := next(c)
-			logged = append(logged, fmt.Sprint(c.Request().Method, " ", c.Response().Status))
-			return err
+	synctest.Test(t, func(t *testing.T) {
+		e, key := echo.New(), newKey()
+		var logged []string
+		e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
+			return func(c echo.Context) error {
+				err := next(c)
+				logged = append(logged, fmt.Sprint(c.Request().Method, " ", c.Response().Status))
+				return err
+			}
+		}, middleware.CORS(), echo.WrapMiddleware(onlyAlice(401)))
+		echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
+		e.Any("/v1/*", echo.WrapHandler(&stubCatalog{}))
+		for _, c := range []struct {
+			request, token string
+			want           int
+		}{{updateTable, "alice", 200}, {updateTable, "alice", 200}, {createTable, "alice", 422}, {updateTable, "expired", 500}} {
+			got := send(e, c.request, key, "Authorization", c.token, "Origin", "http://ui.test")
+			if got.Code != c.want || got.Header().Get("Access-Control-Allow-Origin") == "" {
+				t.Errorf("%+v: got %d %v", c, got.Code, got.Header())
+			}
+			if c.want == 500 {
+				wantError(t, got, 500, runtime.TypeStateUnknown)
+			}
 		}
-	}, middleware.CORS(), echo.WrapMiddleware(onlyAlice(401)))
-	echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
-	e.Any("/v1/*", echo.WrapHandler(&stubCatalog{}))
-	for _, c := range []struct {
-		request, token string
-		want           int
-	}{{updateTable, "alice", 200}, {updateTable, "alice", 200}, {createTable, "alice", 422}, {updateTable, "expired", 500}} {
-		got := send(e, c.request, key, "Authorization", c.token, "Origin", "http://ui.test")
-		if got.Code != c.want || got.Header().Get("Access-Control-Allow-Origin") == "" {
-			t.Errorf("%+v: got %d %v", c, got.Code, got.Header())
+		// The outer layer replaces the refusal after the log has seen it.
+		if want := []string{"POST 200", "POST 200", "POST 422", "POST 401"}; !slices.Equal(logged, want) {
+			t.Errorf("the log has %q, want %q", logged, want)
 		}
-		if c.want == 500 {
-			wantError(t, got, 500, runtime.TypeStateUnknown)
-		}
-	}
-	// The outer layer replaces the refusal after the log has seen it.
-	if want := []string{"POST 200", "POST 200", "POST 422", "POST 401"}; !slices.Equal(logged, want) {
-		t.Errorf("the log has %q, want %q", logged, want)
-	}
+	})
 }
 
 // A middleware before the guard turns the errors of all handlers into responses.
@@ -199,15 +207,17 @@ func TestErrorsOfCommitsAreMappedByMiddleware(t *testing.T) {
 // The team has added Middleware to its group too late, so the routes lack it.
 func TestProtectTakesOverFromMissingMiddleware(t *testing.T) {
 	t.Parallel()
-	var log strings.Builder
-	e, guard, catalog, key := echo.New(), loggedGuard(t, nil, &log), &stubCatalog{}, newKey()
-	group := e.Group("/v1")
-	group.POST("/namespaces/n/tables/t", echo.WrapHandler(catalog))
-	group.Use(echov4.Middleware(guard, runtime.IcebergOperations()))
-	echov4.Protect(e, guard)
-	send(e, updateTable, "")
-	send(e, updateTable, key)
-	if got := send(e, updateTable, key); got.Header().Get("Idempotency-Replayed") != "true" || !strings.Contains(log.String(), "add Middleware to all routes") {
-		t.Errorf("got %d %v, log: %s", got.Code, got.Header(), &log)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		e, guard, catalog, key := echo.New(), loggedGuard(t, nil, &log), &stubCatalog{}, newKey()
+		group := e.Group("/v1")
+		group.POST("/namespaces/n/tables/t", echo.WrapHandler(catalog))
+		group.Use(echov4.Middleware(guard, runtime.IcebergOperations()))
+		echov4.Protect(e, guard)
+		send(e, updateTable, "")
+		send(e, updateTable, key)
+		if got := send(e, updateTable, key); got.Header().Get("Idempotency-Replayed") != "true" || !strings.Contains(log.String(), "add Middleware to all routes") {
+			t.Errorf("got %d %v, log: %s", got.Code, got.Header(), &log)
+		}
+	})
 }

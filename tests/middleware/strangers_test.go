@@ -60,80 +60,86 @@ func costlyRequests() (all []costlyRequest) {
 
 // The test is not parallel, because it counts all allocations of the process.
 func TestRefusedRequestCostsLittle(t *testing.T) {
-	requests := costlyRequests()
-	for _, p := range positions {
-		for _, refusal := range []struct {
-			status int
-			token  string
-		}{{401, "wrong"}, {400, ""}, {403, "AWS4-HMAC-SHA256 forged"}, {302, ""}} {
-			records, checks := newRecords(t), 0
-			check := func(next http.Handler) http.Handler {
-				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					checks++
-					onlyAlice(refusal.status)(next).ServeHTTP(w, r)
-				})
-			}
-			ours, control := p.build(guardOn(t, records, runtime.Config{}), check, &stubCatalog{}), p.build(nil, check, &stubCatalog{})
-			for _, c := range requests {
-				for _, key := range []string{newKey(), ""} {
-					allocated := func(server http.Handler) (bytes int64, status int) {
-						r := newRequest(c.request, key, c.body, "Authorization", refusal.token, "Content-Encoding", c.coding, "X-Client-Version", "Apache Iceberg 1.10.0")
-						if checks = 0; c.hasUnknownSize {
-							r.ContentLength = -1
+	synctest.Test(t, func(t *testing.T) {
+		requests := costlyRequests()
+		for _, p := range positions {
+			for _, refusal := range []struct {
+				status int
+				token  string
+			}{{401, "wrong"}, {400, ""}, {403, "AWS4-HMAC-SHA256 forged"}, {302, ""}} {
+				records, checks := newRecords(t), 0
+				check := func(next http.Handler) http.Handler {
+					return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+						checks++
+						onlyAlice(refusal.status)(next).ServeHTTP(w, r)
+					})
+				}
+				ours, control := p.build(guardOn(t, records, runtime.Config{}), check, &stubCatalog{}), p.build(nil, check, &stubCatalog{})
+				for _, c := range requests {
+					for _, key := range []string{newKey(), ""} {
+						allocated := func(server http.Handler) (bytes int64, status int) {
+							r := newRequest(c.request, key, c.body, "Authorization", refusal.token, "Content-Encoding", c.coding, "X-Client-Version", "Apache Iceberg 1.10.0")
+							if checks = 0; c.hasUnknownSize {
+								r.ContentLength = -1
+							}
+							var before, after goruntime.MemStats
+							goruntime.ReadMemStats(&before)
+							status = serve(server, r).Code
+							goruntime.ReadMemStats(&after)
+							return int64(after.TotalAlloc - before.TotalAlloc), status
 						}
-						var before, after goruntime.MemStats
-						goruntime.ReadMemStats(&before)
-						status = serve(server, r).Code
-						goruntime.ReadMemStats(&after)
-						return int64(after.TotalAlloc - before.TotalAlloc), status
-					}
-					base, _ := allocated(control)
-					got, status := allocated(ours)
-					_, err := records.Load(t.Context(), key)
-					if got-base > 1<<20 || status < 300 || status >= 500 || checks > 5 || !errors.Is(err, store.ErrNotFound) {
-						t.Errorf("%s, refusal %d, %s, key %q: status %d, %d KiB more than the control, %d requests, record: %v",
-							p.name, refusal.status, c.name, key, status, (got-base)>>10, checks, err)
+						base, _ := allocated(control)
+						got, status := allocated(ours)
+						_, err := records.Load(t.Context(), key)
+						if got-base > 1<<20 || status < 300 || status >= 500 || checks > 5 || !errors.Is(err, store.ErrNotFound) {
+							t.Errorf("%s, refusal %d, %s, key %q: status %d, %d KiB more than the control, %d requests, record: %v",
+								p.name, refusal.status, c.name, key, status, (got-base)>>10, checks, err)
+						}
 					}
 				}
 			}
 		}
-	}
+	})
 }
 
 // Alice has the right to commit, but not to read anything.
 func TestLargeCommitOfUnknownCallerIsAppliedOnce(t *testing.T) {
 	t.Parallel()
-	onlyWrites := checkWith(func(r *http.Request) int {
-		if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/namespaces") {
-			return http.StatusForbidden
-		}
-		return 0
-	})
-	body := []byte(`{"requirements":[],"updates":[],"padding":"` + strings.Repeat("x", 2<<20) + `"}`)
-	for _, p := range positions {
-		catalog, key := &stubCatalog{}, newKey()
-		server := p.build(guardOn(t, newRecords(t), runtime.Config{}), onlyWrites, catalog)
-		for _, replayed := range []string{"", "true"} {
-			got := serve(server, newRequest(updateTable, key, body, "Authorization", "alice"))
-			if got.Code != 200 || got.Header().Get("Idempotency-Replayed") != replayed || catalog.mutations.Load() != 1 {
-				t.Errorf("%s: got %d %v after %d mutations", p.name, got.Code, got.Header(), catalog.mutations.Load())
+	synctest.Test(t, func(t *testing.T) {
+		onlyWrites := checkWith(func(r *http.Request) int {
+			if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/namespaces") {
+				return http.StatusForbidden
+			}
+			return 0
+		})
+		body := []byte(`{"requirements":[],"updates":[],"padding":"` + strings.Repeat("x", 2<<20) + `"}`)
+		for _, p := range positions {
+			catalog, key := &stubCatalog{}, newKey()
+			server := p.build(guardOn(t, newRecords(t), runtime.Config{}), onlyWrites, catalog)
+			for _, replayed := range []string{"", "true"} {
+				got := serve(server, newRequest(updateTable, key, body, "Authorization", "alice"))
+				if got.Code != 200 || got.Header().Get("Idempotency-Replayed") != replayed || catalog.mutations.Load() != 1 {
+					t.Errorf("%s: got %d %v after %d mutations", p.name, got.Code, got.Header(), catalog.mutations.Load())
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestResponseOfRouterIsNotStored(t *testing.T) {
 	t.Parallel()
-	for _, p := range positions {
-		records, key := newRecords(t), newKey()
-		server := p.build(guardOn(t, records, runtime.Config{}), onlyAlice(400), &stubCatalog{})
-		for _, token := range []string{"", "alice"} {
-			got := send(server, "POST /elsewhere/v1/namespaces", key, "Authorization", token)
-			if _, err := records.Load(t.Context(), key); got.Code/100 != 4 || !errors.Is(err, store.ErrNotFound) {
-				t.Errorf("%s, token %q: got %d, record: %v", p.name, token, got.Code, err)
+	synctest.Test(t, func(t *testing.T) {
+		for _, p := range positions {
+			records, key := newRecords(t), newKey()
+			server := p.build(guardOn(t, records, runtime.Config{}), onlyAlice(400), &stubCatalog{})
+			for _, token := range []string{"", "alice"} {
+				got := send(server, "POST /elsewhere/v1/namespaces", key, "Authorization", token)
+				if _, err := records.Load(t.Context(), key); got.Code/100 != 4 || !errors.Is(err, store.ErrNotFound) {
+					t.Errorf("%s, token %q: got %d, record: %v", p.name, token, got.Code, err)
+				}
 			}
 		}
-	}
+	})
 }
 
 // serialStore serves one call at a time, and takes storeDelay for each.

@@ -133,23 +133,25 @@ func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
 	} {
 		for _, request := range []string{updateTable, "DELETE " + tableURL} {
 			t.Run(name+" "+request[:4], func(t *testing.T) {
-				c := &stagingCatalog{committed: emptyTable, beforeCommit: func() error { return io.ErrClosedPipe }}
-				h, key := withBody(server.build(guardOn(t, newRecords(t), runtime.Config{}), c), firstAppend), newKey()
-				var first *httptest.ResponseRecorder
-				switch text := panicOf(func() { first = send(h, request, key) }); {
-				case (first == nil) != (server.first == wantsPanic):
-					t.Fatalf("panic: %s", text)
-				case server.first == wantsUnknown:
-					wantError(t, first, 500, runtime.TypeStateUnknown)
-				case first != nil:
-					wantResponse(t, first, server.first, "commit failed", false)
-				}
-				c.beforeCommit = nil
-				for _, replayed := range []string{"", "true"} {
-					if got := send(h, request, key); got.Code > 204 || got.Header().Get("Idempotency-Replayed") != replayed || c.commits != 1 || c.runs != 2 {
-						t.Errorf("the retry got %d %v after %d runs and %d commits", got.Code, got.Header(), c.runs, c.commits)
+				synctest.Test(t, func(t *testing.T) {
+					c := &stagingCatalog{committed: emptyTable, beforeCommit: func() error { return io.ErrClosedPipe }}
+					h, key := withBody(server.build(guardOn(t, newRecords(t), runtime.Config{}), c), firstAppend), newKey()
+					var first *httptest.ResponseRecorder
+					switch text := panicOf(func() { first = send(h, request, key) }); {
+					case (first == nil) != (server.first == wantsPanic):
+						t.Fatalf("panic: %s", text)
+					case server.first == wantsUnknown:
+						wantError(t, first, 500, runtime.TypeStateUnknown)
+					case first != nil:
+						wantResponse(t, first, server.first, "commit failed", false)
 					}
-				}
+					c.beforeCommit = nil
+					for _, replayed := range []string{"", "true"} {
+						if got := send(h, request, key); got.Code > 204 || got.Header().Get("Idempotency-Replayed") != replayed || c.commits != 1 || c.runs != 2 {
+							t.Errorf("the retry got %d %v after %d runs and %d commits", got.Code, got.Header(), c.runs, c.commits)
+						}
+					}
+				})
 			})
 		}
 	}
@@ -177,49 +179,65 @@ func TestDuplicateWaitsForCommitOfMiddleware(t *testing.T) {
 	})
 }
 
+// echoFailure is Echo's response to the error of a handler.
+const echoFailure = `{"message":"Internal Server Error"}`
+
 // The guard's read sees the change of a failed handler, but the middleware then rolls it back.
 func TestChangeThatIsRolledBackIsNoSuccess(t *testing.T) {
 	t.Parallel()
-	const register = `{"name":"t","metadata-location":"m.json","overwrite":true}`
-	c := &stagingCatalog{committed: emptyTable, afterChange: func() error { return io.ErrClosedPipe }}
-	h, key := withBody(transactingEcho4(guardOn(t, newRecords(t), runtime.Config{ConsistentReads: true}), c), register), newKey()
-	if got := send(h, "POST /v1/namespaces/n/register", key); got.Code != 500 || c.commits != 0 {
-		t.Fatalf("got %d after %d commits", got.Code, c.commits)
-	}
-	c.afterChange = nil
-	if got := send(h, "POST /v1/namespaces/n/register", key); got.Code != 200 || c.commits != 1 {
-		t.Errorf("the retry got %d %s after %d commits", got.Code, got.Body, c.commits)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const register = `{"name":"t","metadata-location":"m.json","overwrite":true}`
+		c := &stagingCatalog{committed: emptyTable, afterChange: func() error { return io.ErrClosedPipe }}
+		h, key := withBody(transactingEcho4(guardOn(t, newRecords(t), runtime.Config{ConsistentReads: true}), c), register), newKey()
+		if got := send(h, "POST /v1/namespaces/n/register", key); got.Code != 500 || !strings.Contains(got.Body.String(), echoFailure) || c.commits != 0 {
+			t.Fatalf("got %d %s after %d commits", got.Code, got.Body, c.commits)
+		}
+		c.afterChange = nil
+		if got := send(h, "POST /v1/namespaces/n/register", key); got.Code != 200 || c.commits != 1 {
+			t.Errorf("the retry got %d %s after %d commits", got.Code, got.Body, c.commits)
+		}
+	})
 }
 
 // The guard writes the response after a panic, and after an error of a second run. The middleware must still roll back.
 func TestMiddlewareGetsFailureThatTheGuardHasReplaced(t *testing.T) {
 	t.Parallel()
-	for _, build := range []func(*runtime.Guard, *stagingCatalog) http.Handler{transactingEcho4, transactingEcho5} {
-		for _, key := range []string{newKey(), ""} {
-			for _, fail := range []func() error{func() error { panic("halfway") }, func() error { return errors.New("halfway") }} {
-				c := &stagingCatalog{afterChange: fail}
-				h := build(guardOn(t, newRecords(t), runtime.Config{}), c)
-				for range 2 {
-					if got := send(h, "POST /v1/namespaces", key); got.Code != 500 || c.commits != 0 || strings.Count(got.Body.String(), "message") != 1 {
-						t.Errorf("key %q: got %d %s after %d commits", key, got.Code, got.Body, c.commits)
+	synctest.Test(t, func(t *testing.T) {
+		for _, build := range []func(*runtime.Guard, *stagingCatalog) http.Handler{transactingEcho4, transactingEcho5} {
+			for _, key := range []string{newKey(), ""} {
+				for want, fail := range map[string]func() error{
+					"InternalServerException": func() error { panic("halfway") },
+					echoFailure:               func() error { return errors.New("halfway") },
+				} {
+					c := &stagingCatalog{afterChange: fail}
+					h := build(guardOn(t, newRecords(t), runtime.Config{}), c)
+					for range 2 {
+						got := send(h, "POST /v1/namespaces", key)
+						if body := got.Body.String(); got.Code != 500 || c.commits != 0 || strings.Count(body, "message") != 1 || !strings.Contains(body, want) {
+							t.Errorf("key %q: got %d %s after %d commits, want %s", key, got.Code, body, c.commits, want)
+						}
+						if key != "" {
+							want = runtime.TypeStateUnknown
+						}
 					}
 				}
 			}
 		}
-	}
+	})
 }
 
 // DuckDB sends no key. The guard remembers its commits, and must not remember one that was rolled back.
 func TestCommitThatIsRolledBackIsNotRemembered(t *testing.T) {
 	t.Parallel()
-	c := &stagingCatalog{committed: emptyTable, beforeCommit: func() error { return io.ErrClosedPipe }}
-	server := transactingHTTP(true, respondWith(502))
-	guard := guardOn(t, newRecords(t), runtime.Config{})
-	forbidding := runtime.Protect(onlyAlice(403)(nil), guard)
-	commit := func(h http.Handler) *httptest.ResponseRecorder {
-		return serve(h, newRequest(updateTable, "", []byte(firstAppend), "User-Agent", "duckdb/v1.4.1(linux_amd64) cli"))
-	}
-	wantResponse(t, commit(server(guard, c)), 502, "commit failed", false)
-	wantError(t, commit(forbidding), 500, runtime.TypeStateUnknown)
+	synctest.Test(t, func(t *testing.T) {
+		c := &stagingCatalog{committed: emptyTable, beforeCommit: func() error { return io.ErrClosedPipe }}
+		server := transactingHTTP(true, respondWith(502))
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		forbidding := runtime.Protect(onlyAlice(403)(nil), guard)
+		commit := func(h http.Handler) *httptest.ResponseRecorder {
+			return serve(h, newRequest(updateTable, "", []byte(firstAppend), "User-Agent", "duckdb/v1.4.1(linux_amd64) cli"))
+		}
+		wantResponse(t, commit(server(guard, c)), 502, "commit failed", false)
+		wantError(t, commit(forbidding), 500, runtime.TypeStateUnknown)
+	})
 }
