@@ -396,7 +396,7 @@ func TestRecordsStaySmall(t *testing.T) {
 				number := manySnapshots + i
 				body = appendAfter(int(metadatatest.SnapshotID(number-1)), int(metadatatest.SnapshotID(number)), number)
 				key = newKey()
-				first = s.must(200, s.do("POST", tablePath("t"), body, key...))
+				first = s.must(200, s.doWithoutDecoding("POST", tablePath("t"), body, key...))
 			}
 			perRecord := (s.query(size) - before) / manyCommits
 			t.Logf("%d bytes in a response, %d bytes in its record", len(first.text), perRecord)

@@ -253,6 +253,13 @@ func (r response) metadataLocation() string {
 // name, value.
 func (s server) do(method, path, body string, headers ...string) response {
 	s.t.Helper()
+	r := s.doWithoutDecoding(method, path, body, headers...)
+	return newResponse(r.status, r.header, []byte(r.text))
+}
+
+// doWithoutDecoding is do for large responses. It leaves response.body nil.
+func (s server) doWithoutDecoding(method, path, body string, headers ...string) response {
+	s.t.Helper()
 	request, err := http.NewRequest(method, s.url, strings.NewReader(body))
 	if err != nil {
 		s.t.Fatalf("%v", err)
@@ -270,7 +277,7 @@ func (s server) do(method, path, body string, headers ...string) response {
 	if err != nil || len(text) > 0 && !json.Valid(text) {
 		s.t.Fatalf("%s %s: %v, or not JSON: %s", method, path, err, text)
 	}
-	return newResponse(got.StatusCode, got.Header, text)
+	return response{status: got.StatusCode, header: got.Header, text: string(bytes.TrimSpace(text))}
 }
 
 func (s server) get(path string) response        { s.t.Helper(); return s.do("GET", path, "") }
