@@ -91,7 +91,8 @@ func run(ctx context.Context, out io.Writer) error {
 // startServer compiles the catalog server and starts it with all its data in folder.
 func startServer(ctx context.Context, folder string) (url string, stop func(), err error) {
 	binary := filepath.Join(folder, "server")
-	build := exec.CommandContext(ctx, "go", "build", "-o", binary, "github.com/onceberg/onceberg/cmd/server")
+	// Unlike "go build", "go run" keeps the linked program in the build cache. With -exec, cp copies it and nothing runs it.
+	build := exec.CommandContext(ctx, "go", "run", "-exec", "cp", "github.com/onceberg/onceberg/cmd/server", binary)
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", nil, fmt.Errorf("compile the server: %w\n%s", err, output)
 	}

@@ -1,4 +1,5 @@
-// Package tables_test runs the code of docs/library/new-server.md.
+// This file runs the code of docs/library/new-server.md.
+
 package tables_test
 
 import (
