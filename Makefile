@@ -80,9 +80,12 @@ test-full: deps ## the same tests with the race detector, MariaDB, PgBouncer and
 
 .PHONY: test-server
 test-server: deps ## test the catalog server, with the race detector
-	@$(RACE) -skip '^TestRecordsStaySmall$$' $$(go list ./cmd/server/... | grep -v -e tests/faulty -e tests/deployments -e tests/chaos -e tests/attacks)
+	@# Other targets run the excluded packages below tests. Package bench has only benchmarks.
+	@$(RACE) -skip '^TestRecordsStaySmall$$' $$(go list ./cmd/server/... | grep -vE 'tests/(faulty|deployments|chaos|attacks|bench)|metadata/manifests')
 	@# This test sends one large commit after another, which takes minutes with the race detector.
 	@$(TEST) -run '^TestRecordsStaySmall$$' ./cmd/server/catalog
+	@# This package has no concurrency, and its tests compress 200 MiB. The tests of planning run its code with the race detector.
+	@$(TEST) ./cmd/server/catalog/metadata/manifests
 
 .PHONY: corpus
 corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
