@@ -2,13 +2,11 @@ package golden
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -48,15 +46,14 @@ type harness struct {
 // path of the program.
 func buildHarness(t *testing.T, m *module, packages map[string][]subject) string {
 	t.Helper()
+	if err := os.CopyFS(m.path("lossless"), os.DirFS("testdata/lossless")); err != nil {
+		t.Fatal(err)
+	}
 	var imports, entries strings.Builder
 	for _, pkg := range sortedKeys(packages) {
-		for _, file := range []string{"exchange.go", "nil_lists.go", "inspect.go"} {
-			text := read(t, filepath.Join("testdata", "lossless", file))
-			m.write(t, pkg+"/"+file, bytes.Replace(text, []byte("package generated"), []byte("package "+pkg), 1))
-		}
 		m.write(t, pkg+"/registry.go", subjectsFile(pkg, packages[pkg]))
 		fmt.Fprintf(&imports, "\t%q\n", moduleName+"/"+pkg)
-		fmt.Fprintf(&entries, "\t%q: %s.Exchange,\n", pkg, pkg)
+		fmt.Fprintf(&entries, "\t%q: %s.LosslessModels.Exchange,\n", pkg, pkg)
 	}
 	m.write(t, "harness/main.go", fmt.Appendf(nil, `package main
 

@@ -171,10 +171,11 @@ func declaredTypes(t testing.TB, dir string) map[string]bool {
 // subjectsFile returns a Go file that declares the subjects for the harness.
 func subjectsFile(pkg string, list []subject) []byte {
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "package %s\n\nvar subjects = map[string]subject{\n", pkg)
+	fmt.Fprintf(&out, "package %s\n\nimport %q\n\n", pkg, moduleName+"/lossless")
+	out.WriteString("var LosslessModels = lossless.Models{Shapes: shapes, Subjects: map[string]lossless.Subject{\n")
 	for _, s := range list {
-		fmt.Fprintf(&out, "\t%q: {func() any { return %s }, %q, %s},\n", s.name, s.make, s.shape, s.funcs)
+		fmt.Fprintf(&out, "\t%q: {New: func() any { return %s }, Shape: %q, Funcs: %s},\n", s.name, s.make, s.shape, s.funcs)
 	}
-	out.WriteString("}\n")
+	out.WriteString("}}\n")
 	return out.Bytes()
 }

@@ -1,4 +1,5 @@
-package generated
+// Package lossless sends JSON through the models of a generated package.
+package lossless
 
 import (
 	"bufio"
@@ -16,9 +17,15 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// subject is a Go type under test. New returns a pointer to a new value. Shape is the shape of
+// Models are the Go types of a generated package, by the names of their schemas, and the package's shapes.
+type Models struct {
+	Subjects map[string]Subject
+	Shapes   codec.Shapes
+}
+
+// Subject is a Go type under test. New returns a pointer to a new value. Shape is the shape of
 // request bodies of this type. It is empty for types that only responses have.
-type subject struct {
+type Subject struct {
 	New   func() any
 	Shape string
 	Funcs any // the struct of functions, for a union
@@ -39,7 +46,7 @@ type result struct {
 }
 
 // Exchange decodes and encodes each line of input as a server does, until the input ends.
-func Exchange(in io.Reader, out io.Writer) error {
+func (m Models) Exchange(in io.Reader, out io.Writer) error {
 	lines, encoder := bufio.NewReader(in), json.NewEncoder(out)
 	encoder.SetEscapeHTML(false)
 	handlers := map[string]*echoHandler{}
@@ -56,11 +63,11 @@ func Exchange(in io.Reader, out io.Writer) error {
 			return err
 		}
 		if handlers[c.Type] == nil {
-			handlers[c.Type] = newEchoHandler(subjects[c.Type])
+			handlers[c.Type] = newEchoHandler(m.Subjects[c.Type], m.Shapes)
 		}
 		text, err := handlers[c.Type].roundTrip(string(c.JSON))
 		if c.Inspect {
-			text, err = inspect(subjects[c.Type], c.JSON)
+			text, err = inspect(m.Subjects[c.Type], c.JSON)
 		}
 		r := result{JSON: text}
 		if err != nil {
@@ -78,7 +85,7 @@ type echoHandler struct {
 	body any // of the last request, decoded
 }
 
-func newEchoHandler(s subject) *echoHandler {
+func newEchoHandler(s Subject, shapes codec.Shapes) *echoHandler {
 	h := &echoHandler{}
 	body := reflect.TypeOf(s.New()).Elem()
 	input := reflect.StructOf([]reflect.StructField{{Name: "Body", Type: body, Tag: reflect.StructTag(`shape:"` + s.Shape + `"`)}})

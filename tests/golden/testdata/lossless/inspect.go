@@ -1,4 +1,4 @@
-package generated
+package lossless
 
 import (
 	"encoding/json"
@@ -14,7 +14,7 @@ type inspection struct {
 	Rebuilt json.RawMessage
 }
 
-func inspect(s subject, text []byte) ([]byte, error) {
+func inspect(s Subject, text []byte) ([]byte, error) {
 	var result inspection
 	value := s.New()
 	err := json.Unmarshal(text, value)
