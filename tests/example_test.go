@@ -30,17 +30,23 @@ var buildGen = testproc.Program("gen")
 func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }
 
 // TestInit creates a server with "gen init" for the routers that TestReadmeGeneratedServer does not use. Then it
-// sends requests, and runs the conformance suite.
+// sends requests, and runs the conformance suite. A short run takes one router, and leaves the suite to
+// examples/catalog, which has the same server on Echo.
 func TestInit(t *testing.T) {
 	t.Parallel()
 	for _, router := range []string{"http", "echo5"} {
 		t.Run(router, func(t *testing.T) {
+			if testing.Short() && router != "http" {
+				t.Skip("make test-full tries all routers")
+			}
 			t.Parallel()
 			folder, data := filepath.Join(testproc.StableDir(t), "team", "server"), t.TempDir()
 			execute(t, "..", buildGen(t), "init", "--dir", folder, "--router", router)
 			url := serveUntilInterrupt(t, testproc.Build(t, folder, "."), data)
 			checkStarter(t, folder, url, data)
-			conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true})
+			if !testing.Short() {
+				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true})
+			}
 		})
 	}
 }
