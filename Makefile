@@ -207,6 +207,7 @@ interop: build ## tests with Spark, DuckDB, and the clients of Java, Python and 
 	go test -tags interop -v -count=1 -timeout 60m -p 1 ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop -run '$(INTEROP)'
 
 .PHONY: test-minio
+test-minio: export TMPDIR ?= $(shell scripts/tmpdir)
 test-minio: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
 	@scripts/deps interop
 	@scripts/minio
@@ -239,8 +240,9 @@ oceanbase: deps ## the store's suite and both conformance suites on one node of 
 		-run '^Test(Store|Transactional)$$/mysql|^TestDeployments$$/^mariadb,_transactional$$|^TestCatalog$$/mariadb'
 
 .PHONY: conform
+conform: export TMPDIR ?= $(shell scripts/tmpdir)
 conform: ## the conformance suite against cmd/server in all deployments, and against servers with faults
-	go test -v -count=1 -timeout 1h ./cmd/server/tests/faulty ./cmd/server/tests/deployments
+	go test -vet=off -v -count=1 -timeout 1h ./cmd/server/tests/faulty ./cmd/server/tests/deployments
 
 .PHONY: conform-java
 conform-java: ## the conformance suite against Apache's RESTCatalogServer; needs Maven and Java 17
