@@ -125,16 +125,19 @@ func SplitBase(template string) (base, path string) {
 
 // cutSegments returns the rest of a template that starts with the segments of start. The names of parameters may differ.
 func cutSegments(template, start string) (rest string, ok bool) {
-	segments, n := strings.Split(template, "/"), strings.Count(start, "/")+1
-	if len(segments) < n || !IsSamePath(strings.Join(segments[:n], "/"), start) {
+	head := template
+	for range strings.Count(template, "/") - strings.Count(start, "/") {
+		head = head[:strings.LastIndexByte(head, '/')]
+	}
+	if !IsSamePath(head, start) {
 		return "", false
 	}
-	return firstSegments(segments[n:], len(segments)), true
+	return template[len(head):], true
 }
 
 // IsSamePath reports whether two path templates differ at most in the names of their parameters.
 func IsSamePath(a, b string) bool {
-	return strings.Count(a, "/") == strings.Count(b, "/") && withoutNames(a) == withoutNames(b)
+	return a == b || strings.Count(a, "/") == strings.Count(b, "/") && withoutNames(a) == withoutNames(b)
 }
 
 // KindOf returns the kind of the object that a path template after the prefix loads.

@@ -101,13 +101,13 @@ func Recognize(method, template string) (op Operation, base string, ok bool) {
 // NoChange: if a team gives them a key, their handlers have an effect that is unknown here.
 func Identify(id, method, template string) Operation {
 	unnamed := withoutNames(template)
-	for _, op := range operations {
-		if op.Effect == NoChange || op.Method != method {
+	for i, op := range operations {
+		base, hasSameEnd := strings.CutSuffix(unnamed, unnamedPaths[i])
+		if op.Effect == NoChange || op.Method != method || !hasSameEnd {
 			continue
 		}
-		base, hasSameEnd := strings.CutSuffix(unnamed, withoutNames(op.Path))
 		hasSameBase := strings.HasSuffix(base, withoutNames(BasePath)) && strings.Contains(template, BasePath)
-		if hasSameEnd && (hasSameBase || strings.EqualFold(id, op.ID)) {
+		if hasSameBase || strings.EqualFold(id, op.ID) {
 			return op
 		}
 	}
@@ -117,16 +117,24 @@ func Identify(id, method, template string) Operation {
 	return Operation{Method: method, Path: template}
 }
 
+// unnamedPaths has the path of each element of operations, without the names of its parameters.
+var unnamedPaths = func() (paths []string) {
+	for _, op := range operations {
+		paths = append(paths, withoutNames(op.Path))
+	}
+	return paths
+}()
+
 var parameter = regexp.MustCompile(`\{[^{}/]+\}`)
 
 // withoutNames returns a template with {} for each parameter. It uses no regular expression, because a server compares
 // each of its operations with many others when it starts.
 func withoutNames(template string) string {
-	text := make([]byte, 0, len(template))
+	text := make([]byte, 0, 128) // with a constant size, it stays on the stack
 	for {
 		start, end := strings.IndexByte(template, '{'), strings.IndexByte(template, '}')
 		if start < 0 || end < start {
-			return string(text) + template
+			return string(append(text, template...))
 		}
 		text, template = append(append(text, template[:start]...), "{}"...), template[end+1:]
 	}
