@@ -6,8 +6,8 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
@@ -36,32 +36,36 @@ type template struct {
 	forDriver string
 }
 
-var namedArgument = regexp.MustCompile(`\\\?|\?\w+`)
+// nameCharacters are the characters in the name of an argument.
+const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
 // EscapedQuestionMark stands for a question mark that is no argument, such as one in the name of a schema.
 const EscapedQuestionMark = `\?`
 
+// newTemplate numbers the arguments of a statement. Each pool does so for each statement, and a regular expression
+// would be slow.
 func (p *Pool) newTemplate(st Statement) *template {
-	t := new(template)
-	t.forBun = namedArgument.ReplaceAllStringFunc(st.Text, func(argument string) string {
-		if argument == EscapedQuestionMark {
-			return argument
+	pieces := strings.Split(st.Text, "?")
+	t := &template{forBun: pieces[0], forDriver: pieces[0]}
+	for i, piece := range pieces[1:] {
+		rest := strings.TrimLeft(piece, nameCharacters)
+		name := strings.TrimSuffix(piece, rest)
+		if isEscaped := strings.HasSuffix(pieces[i], `\`); isEscaped || name == "" {
+			t.forBun += "?" + piece
+			t.forDriver = strings.TrimSuffix(t.forDriver, `\`) + "?" + piece
+			continue
 		}
-		if !slices.Contains(t.names, argument[1:]) {
-			t.names = append(t.names, argument[1:])
+		if !slices.Contains(t.names, name) {
+			t.names = append(t.names, name)
 		}
-		return fmt.Sprintf("?%d", slices.Index(t.names, argument[1:]))
-	})
-	t.forDriver = namedArgument.ReplaceAllStringFunc(st.Text, func(argument string) string {
-		if argument == EscapedQuestionMark {
-			return "?"
-		}
-		number := slices.Index(t.names, argument[1:]) + 1
+		index := slices.Index(t.names, name)
+		t.forBun += fmt.Sprintf("?%d%s", index, rest)
 		if p.Dialect == sqldialect.SQLite {
-			return fmt.Sprintf("?%d", number)
+			t.forDriver += fmt.Sprintf("?%d%s", index+1, rest)
+		} else {
+			t.forDriver += fmt.Sprintf("CAST($%d AS %s)%s", index+1, postgresType(st.Args[name]), rest)
 		}
-		return fmt.Sprintf("CAST($%d AS %s)", number, postgresType(st.Args[argument[1:]]))
-	})
+	}
 	return t
 }
 
