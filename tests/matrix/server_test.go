@@ -44,15 +44,24 @@ type node struct {
 func newServer(t *testing.T, setup *setup, b backend, build builder) *server {
 	records := &steadyStore{Store: must(memory.New(memory.Options{}))}
 	s := &server{setup: setup, backend: b, build: build, database: &database{records: records}}
-	t.Cleanup(func() { s.liveNode().crash() })
+	t.Cleanup(func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.hasLiveNode() {
+			s.node.crash()
+		}
+	})
 	return s
 }
+
+// hasLiveNode reports whether a node has started and not crashed. The caller holds mu.
+func (s *server) hasLiveNode() bool { return s.node != nil && !s.node.hasCrashed.Load() }
 
 // liveNode returns the current node, or starts a new one after a crash.
 func (s *server) liveNode() *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.node == nil || s.node.hasCrashed.Load() {
+	if !s.hasLiveNode() {
 		n := &node{server: s, crashed: make(chan struct{})}
 		n.guard = n.newGuard()
 		n.handler, s.node = n.withQuota(s.build(n)), n
