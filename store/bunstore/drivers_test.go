@@ -35,8 +35,8 @@ func postgresDrivers() (drivers []database) {
 	}
 	for name, driver := range map[string]string{"pgdriver": "pg", "pq": "postgres", "pgx": "pgx"} {
 		add(name, func(tb testing.TB, dsn string) *sql.DB {
-			if name == "pgdriver" && *allDriverTests {
-				dsn += "&read_timeout=5s" // it notices a cancelled context only then
+			if name == "pgdriver" && isInGroup(tb, "Stall") {
+				dsn += "&read_timeout=5s" // a blocked call notices a cancelled context only then
 			} else if name == "pgdriver" {
 				dsn += "&timeout=2m"
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,12 +37,12 @@ func (d database) withSchemas(t *testing.T) database {
 // instance is the storetest.Factory of a database.
 func (d database) instance(tb testing.TB) storetest.Instance {
 	dsn := d.newDSN(tb)
-	proxyDSN := dsn
+	storeDSN := dsn
 	var proxy *testkit.TCPProxy
-	if d.server != nil {
-		proxy, proxyDSN = d.server(tb).Proxy(tb, dsn)
+	if isInGroup(tb, "Outage") { // the proxy would only slow the other tests down
+		proxy, storeDSN = d.server(tb).Proxy(tb, dsn)
 	}
-	s := d.open(tb, proxyDSN)
+	s := d.open(tb, storeDSN)
 	mustMigrate(tb, s)
 	mustExec(tb, s.Base(), "CREATE TABLE rows_of_backend (name VARCHAR(100) NOT NULL)")
 
@@ -50,7 +51,7 @@ func (d database) instance(tb testing.TB) storetest.Instance {
 	instance := storetest.Instance{
 		Store: s,
 		Reopen: func(tb testing.TB) store.Store {
-			other := d.open(tb, proxyDSN)
+			other := d.open(tb, storeDSN)
 			other.SetSkew(skew)
 			handles = append(handles, other)
 			return other
@@ -66,7 +67,7 @@ func (d database) instance(tb testing.TB) storetest.Instance {
 		Stall:          func() func() { return d.stall(tb, s, dsn) },
 		Counter:        counter{s},
 	}
-	if proxy != nil {
+	if d.server != nil {
 		instance.Outage = func() func() {
 			proxy.Cut()
 			return proxy.Restore
@@ -74,6 +75,9 @@ func (d database) instance(tb testing.TB) storetest.Instance {
 	}
 	return instance
 }
+
+// isInGroup reports whether a test belongs to a group of package storetest.
+func isInGroup(tb testing.TB, group string) bool { return strings.Contains(tb.Name(), "/"+group+"/") }
 
 // now returns the time of the database.
 func now(tb testing.TB, s *sqlstore.Store) time.Time {

@@ -180,26 +180,30 @@ type times struct{ created, finalized, lease, expires period }
 // wantTimes checks the times that Load and Reserve return.
 func (t *tester) wantTimes(claim store.Claim, want times) {
 	t.Helper()
+	t.checkTimes(want, t.load(claim.Key))
+	t.checkTimes(want, t.existingRecord(newAttempt(claim)))
+}
+
+func (t *tester) checkTimes(want times, record *store.Record) {
+	t.Helper()
 	precision := t.ClockPrecision
 	if t.Now == nil {
 		precision += 5 * time.Second
 	}
-	for _, record := range []*store.Record{t.load(claim.Key), t.existingRecord(newAttempt(claim))} {
-		for _, check := range []struct {
-			name string
-			got  time.Time
-			want period
-		}{
-			{"CreatedAt", record.CreatedAt, want.created},
-			{"FinalizedAt", record.FinalizedAt, want.finalized},
-			{"LeaseExpiresAt", record.LeaseExpiresAt, want.lease},
-			{"ExpiresAt", record.ExpiresAt, want.expires},
-		} {
-			isZero := check.want == period{}
-			if check.got.IsZero() != isZero || !isZero &&
-				(check.got.Before(check.want.from.Add(-precision)) || check.got.After(check.want.until.Add(precision))) {
-				t.Errorf("%s is %v, want %v to %v", check.name, check.got, check.want.from, check.want.until)
-			}
+	for _, check := range []struct {
+		name string
+		got  time.Time
+		want period
+	}{
+		{"CreatedAt", record.CreatedAt, want.created},
+		{"FinalizedAt", record.FinalizedAt, want.finalized},
+		{"LeaseExpiresAt", record.LeaseExpiresAt, want.lease},
+		{"ExpiresAt", record.ExpiresAt, want.expires},
+	} {
+		isZero := check.want == period{}
+		if check.got.IsZero() != isZero || !isZero &&
+			(check.got.Before(check.want.from.Add(-precision)) || check.got.After(check.want.until.Add(precision))) {
+			t.Errorf("%s is %v, want %v to %v", check.name, check.got, check.want.from, check.want.until)
 		}
 	}
 }

@@ -53,8 +53,10 @@ var transactTests = []test{
 			outcome.Payload = body
 			run := t.measure(func() { t.apply(claim, t.mutationWithRow(claim, outcome, store.Commit)) })
 			t.wantRows(claim, 1)
-			t.wantFinal(claim, outcome)
-			t.wantTimes(claim, times{created: run, finalized: run, expires: run.add(2 * long)})
+			for _, record := range []*store.Record{t.load(claim.Key), t.existingRecord(newAttempt(claim))} {
+				t.checkFinal(claim, outcome, record)
+				t.checkTimes(times{created: run, finalized: run, expires: run.add(2 * long)}, record)
+			}
 		}
 	}},
 	{"Reject keeps only the outcome", func(t *tester) {
