@@ -71,12 +71,16 @@ test: ## the quick check: generator, guard, fault matrix, README, and stores on 
 	@GOWORK=off scripts/download -C tools -deps gotest.tools/gotestsum
 	@$(TEST) -short -p $(JOBS) $(SLOW) ./...
 
+# These tests of the SQL store send payloads of 16 MiB, one after the other. The race detector would check each byte many times.
+LARGE := ^Test(Store|Transactional|HostileDefaults)$$/^(postgres|mysql|sqlite)$$/./^(bodies|Commit_keeps_the_writes_and_the_outcome)$$
+
 .PHONY: test-full
 test-full: export TMPDIR ?= $(shell scripts/tmpdir)
 test-full: deps ## the same tests with the race detector, MariaDB, PgBouncer and long random runs
-	@$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$' $$(go list $(SLOW) ./... | grep -v $(addprefix -e ,$(SERIAL)))
+	@$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$|$(LARGE)' $$(go list $(SLOW) ./... | grep -v $(addprefix -e ,$(SERIAL)))
 	@# Of the last two packages, only a part is quick with the race detector.
 	@$(TEST) -p $(JOBS) $(addprefix ./,$(SERIAL)) ./tests/matrix ./examples/catalog
+	@$(TEST) -run '$(LARGE)' ./store/bunstore
 
 .PHONY: test-server
 test-server: deps ## test the catalog server, with the race detector
