@@ -44,6 +44,13 @@ func Start(tb testing.TB, classPath string, lockTimeout time.Duration, env ...st
 	return s
 }
 
+// compileIfChanged runs Maven, unless the file that Maven writes last is newer than all sources.
+// Maven itself needs several seconds to find out that it has nothing to do.
+const compileIfChanged = `
+if [ -f target/classpath ] && [ -z "$(find pom.xml src -newer target/classpath)" ]; then exit; fi
+rm -f target/classpath
+exec mvn -q -B test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath -Dmdep.includeScope=test`
+
 // ClassPath compiles a Maven project that depends on the server, and returns its class path.
 // It writes Maven's output to logFile.
 func ClassPath(ctx context.Context, mavenProject, logFile string) (classPath string, err error) {
@@ -52,8 +59,7 @@ func ClassPath(ctx context.Context, mavenProject, logFile string) (classPath str
 		return "", err
 	}
 	defer output.Close()
-	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "test-compile", "dependency:build-classpath",
-		"-Dmdep.outputFile=target/classpath", "-Dmdep.includeScope=test")
+	cmd := exec.CommandContext(ctx, "sh", "-ec", compileIfChanged)
 	cmd.Dir = mavenProject
 	cmd.Stdout, cmd.Stderr = output, output
 	if err := cmd.Run(); err != nil {
