@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -21,6 +22,12 @@ var PrepareJava = sync.OnceValues(func() (string, error) {
 		return apache.ClassPath(ctx, ClientPath("java"), filepath.Join(*out, "maven.log"))
 	})
 })
+
+// JavaFlags make a short run of Java cheaper. The second compiler and a parallel collector would cost more
+// than they save, and the verification of bytecode takes a tenth of the start.
+var JavaFlags = []string{
+	"-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
+}
 
 // kit returns a function that runs a class of Apache's compatibility kit, or only the given methods.
 func kit(class string, methods ...string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
@@ -91,9 +98,8 @@ func ClassPathWith(ctx context.Context, r Run, release string) (string, error) {
 
 // JUnitOn is like JUnit with another class path.
 func JUnitOn(ctx context.Context, t *testing.T, r Run, classPath string, properties map[string]string, Selectors ...string) ([]report.Test, error) {
-	// The second compiler is slower for short runs. The kit passes all system properties to its
-	// client.
-	args := []string{"-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djava.io.tmpdir=" + t.TempDir(), "-Duri=" + r.Server.URL, "-Dwarehouse=" + Warehouse}
+	// The kit passes all system properties to its client.
+	args := append(slices.Clone(JavaFlags), "-Djava.io.tmpdir="+t.TempDir(), "-Duri="+r.Server.URL, "-Dwarehouse="+Warehouse)
 	for name, value := range properties {
 		if value != "" {
 			args = append(args, "-D"+name+"="+value)

@@ -30,7 +30,11 @@ func (e Engine) runThroughProxy(t *testing.T, s Subject, want Outcomes) {
 	t.Run(e.Name+"-"+s.Name, func(t *testing.T) {
 		e.Outcomes, e.wrapper = want, []string{"./through_proxy.sh", buildProxy(t)}
 		if runtime.GOOS != "darwin" { // there, Go ignores SSL_CERT_FILE
-			e.wrapper = append([]string{"python3", "with_tls.py"}, e.wrapper...)
+			python, err := PreparePython(e.Requirements)
+			if err != nil {
+				t.Fatal(err)
+			}
+			e.wrapper = append([]string{python, "with_tls.py"}, e.wrapper...)
 		}
 		s.Name = "proxy-" + s.Name
 		e.RunConform(t, s)

@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -45,7 +46,7 @@ func StartApache(t *testing.T, r Run) Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := apache.Start(t, java, 30*time.Second)
+	s := apache.Start(t, java, 30*time.Second, "JAVA_TOOL_OPTIONS="+strings.Join(JavaFlags, " "))
 	r.keepLog(t, s.Process)
 	return Server{URL: s.URL, Hold: SQLiteLocker(s.Database)}
 }

@@ -67,8 +67,8 @@ func startJava(t *testing.T) *oracle {
 			t.Fatal(err)
 		}
 	}
-	return startOracle(t, "java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
-		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", path, "onceberg.differential.Oracle")
+	return startOracle(t, "java", append(slices.Clone(interop.JavaFlags),
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", path, "onceberg.differential.Oracle")...)
 }
 
 // call runs a function in the process. The error is the exception of the function.
