@@ -205,17 +205,17 @@ bench-handlers: ## compare the generated handlers with those of oapi-codegen and
 	cd tests/speed && go generate . && go test -bench . -cpu 1 -benchtime 30x
 
 .PHONY: interop
-interop: build ## tests with Spark, DuckDB, and the clients of Java, Python and Go; takes minutes
+interop: ## tests with Spark, DuckDB, and the clients of Java, Python and Go; takes minutes
 	@scripts/deps interop
 	@scripts/minio
-	go test -tags interop -v -count=1 -timeout 60m -p 1 ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop -run '$(INTEROP)'
+	go test -vet=off -tags interop -v -count=1 -timeout 60m -p 1 ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop -run '$(INTEROP)'
 
 .PHONY: test-minio
 test-minio: export TMPDIR ?= $(shell scripts/tmpdir)
 test-minio: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
 	@scripts/deps interop
 	@scripts/minio
-	go test -tags interop -count=1 -timeout 1h -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
+	go test -vet=off -tags interop -count=1 -timeout 1h -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
 
 .PHONY: test-clouds
 test-clouds: ## test the errors of the SDKs for Google Cloud Storage and Azure; compiles for minutes
@@ -228,7 +228,7 @@ SEED      ?= 1
 .PHONY: differential
 differential: ## compare SEQUENCES (500) of random updates and scans of TABLES (30) with Java and PyIceberg
 	@scripts/deps interop
-	go test -tags interop -v -count=1 -timeout 6h ./cmd/server/tests/differential -seed $(SEED) -sequences $(SEQUENCES) -tables $(TABLES)
+	go test -vet=off -tags interop -v -count=1 -timeout 6h ./cmd/server/tests/differential -seed $(SEED) -sequences $(SEQUENCES) -tables $(TABLES)
 
 CHAOS ?= 20s
 

@@ -67,6 +67,8 @@ func newReader(t *testing.T) *reader {
 		"mkdir lake && cd lake\n", "",
 		"sudo -u postgres psql", "psql '"+admin+"'",
 		pageDatabase, database.Host,
+		// The few checks of go test would analyze all dependencies again. Those of go vet share the cache with make vet.
+		"go test ", "go vet ./...; go test -vet=off ",
 		"python3 -m venv .venv\n.venv/bin/pip install --quiet 'pyiceberg[pyarrow]'\n", "ln -s '"+filepath.Dir(filepath.Dir(python))+"' .venv\n",
 	)
 	return r

@@ -33,7 +33,7 @@ func TestStarter(t *testing.T) {
 	}
 	t.Run("postgres", func(t *testing.T) {
 		dsn := testdb.Postgres(t).Database(t)
-		runShell(t, project, `CATALOG_TEST_DSN="$1" go test -count=1 ./...`, dsn)
+		runShell(t, project, `CATALOG_TEST_DSN="$1" go test -vet=off -count=1 ./...`, dsn) // TestStarterManual vets the code
 		interop.RunSuite(t, starter("starter-postgres", "-dsn", dsn), everydayPyIceberg)
 	})
 	t.Run("duckdb", func(t *testing.T) { interop.RunSuite(t, starter("starter"), everydayDuckDB) })

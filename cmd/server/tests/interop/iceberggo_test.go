@@ -18,7 +18,7 @@ import (
 func icebergGo(which string) func(context.Context, *testing.T, interop.Run) ([]report.Test, error) {
 	return func(ctx context.Context, _ *testing.T, r interop.Run) ([]report.Test, error) {
 		output := filepath.Join(r.Dir, "output.log")
-		cmd := interop.Command(ctx, interop.Root, "go", "test", "-tags", "interop", "-count=1", "-json", which, "./cmd/server/tests/interop/gocatalog")
+		cmd := interop.Command(ctx, interop.Root, "go", "test", "-tags", "interop", "-vet=off", "-count=1", "-json", which, "./cmd/server/tests/interop/gocatalog")
 		var stderr bytes.Buffer
 		cmd.Stderr = &stderr
 		cmd.Env = append(os.Environ(), "ONCEBERG_TEST_URL="+r.Server.URL, "ONCEBERG_TEST_WAREHOUSE="+interop.Warehouse,
