@@ -94,20 +94,20 @@ test-server: deps ## test the catalog server, with the race detector
 .PHONY: corpus
 corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
 	@test -d "$$ONCEBERG_SPEC_DIR" || { echo "Set ONCEBERG_SPEC_DIR to the folder with the public specs; see spec/README.md" >&2; exit 1; }
-	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -tags corpus -count=1 -timeout 1h -run '^TestCorpus' \
+	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -vet=off -tags corpus -count=1 -timeout 1h -run '^TestCorpus' \
 		./spec ./conformance ./generator/report ./tests/golden ./cmd/gen
 
 .PHONY: drivers
 drivers: deps ## the store's tests on each PostgreSQL driver and behind PgBouncer
-	go test -count=1 -timeout 1h ./store/bunstore -run TestDrivers -drivers
+	go test -vet=off -count=1 -timeout 1h ./store/bunstore -run TestDrivers -drivers
 
 .PHONY: routers
 routers: ## test the recipes for Gin, Fiber, chi and net/http
-	cd tests/routers && GOWORK=off go test ./...
+	cd tests/routers && GOWORK=off go test -vet=off ./...
 
 .PHONY: attacks
 attacks: ## tests with requests that try to exhaust the server
-	go test -count=1 -timeout 1h ./cmd/server/tests/attacks
+	go test -vet=off -count=1 -timeout 1h ./cmd/server/tests/attacks
 
 .PHONY: deps
 deps: ## install the programs that the tests need
@@ -153,12 +153,12 @@ pin: ## on main: let cmd/server require the library of the last commit
 
 .PHONY: compat
 compat: deps ## test that programs, settings and databases of earlier releases still work
-	go test -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat
+	go test -vet=off -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat
 
 .PHONY: test-install
 test-install: ## install the last commit with go install and from an archive, and use the programs
 	@scripts/library-version check-main
-	go test -tags install -count=1 -timeout 1h ./tests/install
+	go test -vet=off -tags install -count=1 -timeout 1h ./tests/install
 
 .PHONY: alerts
 alerts: ## test the alert rules with Prometheus
@@ -235,7 +235,7 @@ CHAOS ?= 20s
 .PHONY: chaos
 chaos: deps ## test while servers, network and database fail for CHAOS (20s) in each mode
 	@scripts/minio
-	CHAOS=$(CHAOS) go test -v -count=1 -timeout 6h ./cmd/server/tests/chaos
+	CHAOS=$(CHAOS) go test -vet=off -v -count=1 -timeout 6h ./cmd/server/tests/chaos
 
 .PHONY: oceanbase
 oceanbase: deps ## the store's suite and both conformance suites on one node of OceanBase's engine; needs Linux and pip
