@@ -23,7 +23,7 @@ func TestProcess(t *testing.T) {
 		kill   bool
 		want   string // in the error; empty for none
 	}{
-		"killed":   {"echo here; exec sleep 60", true, ""},
+		"killed":   {"echo here; exec sleep 3600", true, ""},
 		"failed":   {"echo here; echo trouble >&2; exit 3", false, "exit status 3"},
 		"finished": {"echo here", false, "before it was killed"},
 	} {
@@ -59,7 +59,7 @@ func TestProcess(t *testing.T) {
 // Serve ignores the standard error, and waits for the whole URL. A stopped server is no failure.
 func TestServe(t *testing.T) {
 	t.Parallel()
-	url, p := testproc.Serve(t, exec.Command("sh", "-c", "echo http://127.0.0.1:1 >&2; printf 'on http://127.0.0.1:2'; sleep 0.1; echo 3; exec sleep 60"))
+	url, p := testproc.Serve(t, exec.Command("sh", "-c", "echo http://127.0.0.1:1 >&2; printf 'on http://127.0.0.1:2'; sleep 0.1; echo 3; exec sleep 3600"))
 	if err := p.Stop(syscall.SIGTERM); url != "http://127.0.0.1:23" || err != nil {
 		t.Errorf("%s, %v", url, err)
 	}
