@@ -54,7 +54,8 @@ func TestMutations(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	if m.vet(t); testing.Short() { // without go vet, the compiler must check the types
+	m.vet(t)
+	if testing.Short() { // without go vet, the compiler must check the types
 		m.runGo(t, "build", "./...")
 	}
 }
