@@ -122,7 +122,7 @@ func (r *caseRun) findWinner(responses []rest.Response) int {
 
 func (r *caseRun) testNoLostCommit(k rest.Kind) {
 	o := r.newObject(k)
-	r.expectNoLostUpdate(func() members { return asObject(r.load(o)["properties"]) },
+	r.expectNoLostUpdate(func() members { return rest.AsObject(r.load(o)["properties"]) },
 		func(n int) rest.Request { return o.commitRequest("", setNumbered(n)) })
 }
 

@@ -148,7 +148,7 @@ func createTableCases() (cases []definition) {
 		}),
 		newCase("createTable/null-members", quality, createSource, "null in optional members is accepted, as Java sends it", func(r *caseRun) {
 			q := r.newName(rest.Tables).createRequest("")
-			maps.Copy(asObject(q.Body), members{"location": nil, "partition-spec": nil, "write-order": nil})
+			maps.Copy(rest.AsObject(q.Body), members{"location": nil, "partition-spec": nil, "write-order": nil})
 			r.succeed(q)
 		}))
 }
@@ -209,8 +209,8 @@ func testFieldIDs(r *caseRun) {
 		`{"id":7,"name":"id","type":"long","required":true},{"id":1,"name":"text","type":"string","required":false}]},` +
 		`"partition-spec":` + partitionSpec(0, 1, "bucket[16]") + `,"write-order":` + sortOrder(7)))
 	ids := map[string]int64{}
-	for _, field := range asList(asObject(r.load(o)["current-schema"])["fields"]) {
-		ids[fmt.Sprint(asObject(field)["name"])] = asInt(asObject(field)["id"])
+	for _, field := range rest.AsList(rest.AsObject(r.load(o)["current-schema"])["fields"]) {
+		ids[fmt.Sprint(rest.AsObject(field)["name"])] = asInt(rest.AsObject(field)["id"])
 	}
 	r.expectContent("the metadata of the loaded table", o.metadata, fmt.Sprintf(`{"default-spec":{"fields":[{"source-id":%d}]},`+
 		`"default-sort-order":{"fields":[{"source-id":%d}]},"current-schema":{"identifier-field-ids":[%[2]d]}}`, ids["text"], ids["id"]))

@@ -27,15 +27,15 @@ func echo(value any, ignored ...string) any {
 		}
 		return pattern
 	}
-	if asObject(value) == nil {
+	if rest.AsObject(value) == nil {
 		return value
 	}
 	pattern := members{}
-	for name, child := range asObject(value) {
+	for name, child := range rest.AsObject(value) {
 		switch {
 		case slices.Contains(ignored, name):
 		case name == "identifier-field-ids" && slices.Contains(ignored, "id"):
-			pattern[name] = slices.Repeat(exactList{members{}}, len(asList(child))) // only their number is known
+			pattern[name] = slices.Repeat(exactList{members{}}, len(rest.AsList(child))) // only their number is known
 		case name == "parent-snapshot-id", name == "doc" && child == "": // a server may keep no history
 			pattern[name] = ifPresent{child}
 		default:
@@ -48,7 +48,7 @@ func echo(value any, ignored ...string) any {
 // ownProperties returns the properties that the suite has invented. A server may interpret and remove others.
 func ownProperties(properties any) members {
 	own := members{}
-	for key, value := range asObject(properties) {
+	for key, value := range rest.AsObject(properties) {
 		if strings.HasPrefix(key, "conform.") {
 			own[key] = value
 		}
@@ -108,8 +108,8 @@ var removedElements = map[string][3]string{
 func commitEffect(before, commit members) members {
 	pattern := members{"properties": ownProperties(before["properties"])}
 	refs := members{}
-	for _, element := range asList(commit["updates"]) {
-		update := asObject(element)
+	for _, element := range rest.AsList(commit["updates"]) {
+		update := rest.AsObject(element)
 		action := fmt.Sprint(update["action"])
 		if names, ok := selectedParts[action]; ok {
 			pattern[names[1]] = echo(update[names[0]], append([]string{"timestamp-ms"}, assignedIDs...)...)
@@ -118,11 +118,11 @@ func commitEffect(before, commit members) members {
 			pattern[names[1]] = []any{echo(update[names[0]])}
 		}
 		if names, ok := removedElements[action]; ok {
-			pattern[names[1]] = remainingElements(asList(before[names[1]]), names[2], update[names[0]])
+			pattern[names[1]] = remainingElements(rest.AsList(before[names[1]]), names[2], update[names[0]])
 		}
 		switch name := fmt.Sprint(update["ref-name"]); action {
 		case "add-snapshot":
-			addSnapshotEffect(pattern, asObject(update["snapshot"]))
+			addSnapshotEffect(pattern, rest.AsObject(update["snapshot"]))
 		case "upgrade-format-version":
 			pattern["format-version"] = update["format-version"]
 		case "set-properties", "remove-properties":
@@ -142,7 +142,7 @@ func commitEffect(before, commit members) members {
 }
 
 func addSnapshotEffect(pattern, snapshot members) {
-	stored := asObject(asList(pattern["snapshots"])[0])
+	stored := rest.AsObject(rest.AsList(pattern["snapshots"])[0])
 	if asInt(snapshot["sequence-number"]) > 0 {
 		pattern["last-sequence-number"] = snapshot["sequence-number"]
 	} else {
@@ -156,9 +156,9 @@ func addSnapshotEffect(pattern, snapshot members) {
 // remainingElements returns the pattern for a list without the elements that have the ID, or one of a list of IDs.
 func remainingElements(list []any, idMember string, ids any) (pattern exactSet) {
 	for _, element := range list {
-		id := asObject(element)[idMember]
+		id := rest.AsObject(element)[idMember]
 		isID := func(other any) bool { return encode(other) == encode(id) }
-		if !isID(ids) && !slices.ContainsFunc(asList(ids), isID) {
+		if !isID(ids) && !slices.ContainsFunc(rest.AsList(ids), isID) {
 			pattern = append(pattern, members{idMember: id})
 		}
 	}
@@ -168,14 +168,14 @@ func remainingElements(list []any, idMember string, ids any) (pattern exactSet) 
 // expectCommitted fails the case unless each update of a successful commit is in effect.
 func (r *caseRun) expectCommitted(o *object, q rest.Request, got rest.Response) {
 	before, exists := o.response, o.file != ""
-	if r.expectApplied(o, got, commitEffect(o.metadata, asObject(q.Body))); exists {
+	if r.expectApplied(o, got, commitEffect(o.metadata, rest.AsObject(q.Body))); exists {
 		r.expectValidChange(before, q, got)
 	}
 }
 
 // expectCreated fails the case unless a new table or view has everything that its request has stated.
 func (r *caseRun) expectCreated(o *object, q rest.Request, got rest.Response) {
-	r.expectApplied(o, got, creationEffect(asObject(q.Body)))
+	r.expectApplied(o, got, creationEffect(rest.AsObject(q.Body)))
 }
 
 // commit sends a valid commit and checks its effect. The feature is as for tryFeature.

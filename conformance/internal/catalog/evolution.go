@@ -18,7 +18,7 @@ func evolutionCases() []definition {
 			newCase(commitOperation(k)+"/remove-last-property", must, "schema RemovePropertiesUpdate", "all properties can be removed", func(r *caseRun) {
 				o := r.newObject(k)
 				q := o.commitRequest("", "")
-				asObject(q.Body)["updates"] = []any{members{"action": "remove-properties", "removals": slices.Sorted(maps.Keys(asObject(o.metadata["properties"])))}}
+				rest.AsObject(q.Body)["updates"] = []any{members{"action": "remove-properties", "removals": slices.Sorted(maps.Keys(rest.AsObject(o.metadata["properties"])))}}
 				r.expectApplied(o, r.tryFeature("the removal of its own properties", q), `{"properties":{"conform.old":null}}`)
 			}),
 			newCase(commitOperation(k)+"/same-location-as-load", quality, "response 200", "a commit and the next load name the same file", func(r *caseRun) {
@@ -110,7 +110,7 @@ var combinedCases = []definition{
 		o := r.newTableWithSnapshots(2)
 		r.tryFeature(otherRefs, o.commitRequest("", setRef("v1", "tag", 1)))
 		r.send(o.commitRequest("", removeFirst)) // the server may refuse this, or remove the tag too
-		if asObject(r.load(o)["refs"])["v1"] != nil {
+		if rest.AsObject(r.load(o)["refs"])["v1"] != nil {
 			r.expectContent("the metadata with the tag", o.metadata, `{"snapshots":[{"snapshot-id":1}]}`)
 		}
 	}),
@@ -128,7 +128,7 @@ var combinedCases = []definition{
 		version := rest.ViewVersion(1, o.namespace, "select 1")
 		version["timestamp-ms"] = time.Now().Add(-time.Hour).UnixMilli()
 		o.update(r.tryFeature("versions with an old time", o.createRequest(`"view-version":`+encode(version))))
-		if len(asList(o.update(r.prepare(o.commitRequest("", replaceVersion(-1, sparkSQL))))["versions"])) < 2 {
+		if len(rest.AsList(o.update(r.prepare(o.commitRequest("", replaceVersion(-1, sparkSQL))))["versions"])) < 2 {
 			r.skipf("the server keeps only one version")
 		}
 		r.expectApplied(o, r.succeed(o.commitRequest("", `{"action":"set-current-view-version","view-version-id":${first:current-version-id}}`)),
@@ -148,9 +148,9 @@ func (r *caseRun) testNestedColumn(changes, pattern string) {
 	o := r.newName(rest.Tables)
 	r.succeed(o.createRequest(changes))
 	var id int64
-	for _, field := range asList(asObject(r.load(o)["current-schema"])["fields"]) {
-		for _, inner := range asList(asObject(asObject(field)["type"])["fields"]) {
-			id = asInt(asObject(inner)["id"])
+	for _, field := range rest.AsList(rest.AsObject(r.load(o)["current-schema"])["fields"]) {
+		for _, inner := range rest.AsList(rest.AsObject(rest.AsObject(field)["type"])["fields"]) {
+			id = asInt(rest.AsObject(inner)["id"])
 		}
 	}
 	r.expectContent("the metadata of the loaded table", o.metadata, fmt.Sprintf(pattern, id))

@@ -55,7 +55,7 @@ func (r *caseRun) useFormat(format int) {
 
 // inFormat makes a request for a new table ask for the format of the case. It returns other requests unchanged.
 func (r *caseRun) inFormat(q rest.Request) rest.Request {
-	if properties := asObject(asObject(q.Body)["properties"]); r.format != 0 && properties["format-version"] != nil {
+	if properties := rest.AsObject(rest.AsObject(q.Body)["properties"]); r.format != 0 && properties["format-version"] != nil {
 		properties["format-version"] = fmt.Sprint(r.format)
 	}
 	return q
@@ -73,10 +73,10 @@ func (o *object) adaptSnapshots(updates []any) {
 	const rows = 10
 	format, nextRow := asInt(o.metadata["format-version"]), asInt(o.metadata["next-row-id"])
 	for _, update := range updates {
-		if upgrade := asObject(update)["format-version"]; upgrade != nil {
+		if upgrade := rest.AsObject(update)["format-version"]; upgrade != nil {
 			format = asInt(upgrade)
 		}
-		switch snapshot := asObject(asObject(update)["snapshot"]); {
+		switch snapshot := rest.AsObject(rest.AsObject(update)["snapshot"]); {
 		case snapshot == nil:
 		case format == 1 && asInt(snapshot["sequence-number"]) > 0:
 			delete(snapshot, "sequence-number")
@@ -164,11 +164,11 @@ func withoutDefaults(value any) any {
 		}
 		return pattern
 	}
-	if asObject(value) == nil {
+	if rest.AsObject(value) == nil {
 		return value
 	}
 	pattern := members{}
-	for name, child := range asObject(value) {
+	for name, child := range rest.AsObject(value) {
 		if child != nil && (name != "sequence-number" || asInt(child) != 0) {
 			pattern[name] = withoutDefaults(child)
 		}

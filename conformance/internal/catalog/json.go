@@ -35,20 +35,10 @@ func show(value any) string {
 }
 
 // bodyOf returns the JSON object in a response, or nil.
-func bodyOf(got rest.Response) members { return asObject(rest.DecodeJSON(got.Body)) }
-
-func asObject(value any) members {
-	object, _ := value.(members)
-	return object
-}
-
-func asList(value any) []any {
-	list, _ := value.([]any)
-	return list
-}
+func bodyOf(got rest.Response) members { return rest.AsObject(rest.DecodeJSON(got.Body)) }
 
 func asStrings(value any) (texts []string) {
-	for _, element := range asList(value) {
+	for _, element := range rest.AsList(value) {
 		texts = append(texts, fmt.Sprint(element))
 	}
 	return texts
@@ -83,7 +73,7 @@ func findMismatch(pointer string, pattern, value any) string {
 	switch want := pattern.(type) {
 	case members:
 		for _, name := range slices.Sorted(maps.Keys(want)) {
-			if d := findMismatch(pointer+"/"+name, want[name], asObject(value)[name]); d != "" {
+			if d := findMismatch(pointer+"/"+name, want[name], rest.AsObject(value)[name]); d != "" {
 				return d
 			}
 		}
@@ -92,22 +82,22 @@ func findMismatch(pointer string, pattern, value any) string {
 			return findMismatch(pointer, want.value, value)
 		}
 	case exactSet:
-		if len(want) != len(asList(value)) {
-			return fmt.Sprintf("%s has %d elements; want %s", pointer, len(asList(value)), show(append([]any{}, want...)))
+		if len(want) != len(rest.AsList(value)) {
+			return fmt.Sprintf("%s has %d elements; want %s", pointer, len(rest.AsList(value)), show(append([]any{}, want...)))
 		}
 		return findMismatch(pointer, []any(want), value)
 	case exactList:
-		if len(want) != len(asList(value)) {
+		if len(want) != len(rest.AsList(value)) {
 			return fmt.Sprintf("%s is %s; want %s", pointer, show(value), show(want))
 		}
 		for i, element := range want {
-			if d := findMismatch(fmt.Sprint(pointer, "/", i), element, asList(value)[i]); d != "" {
+			if d := findMismatch(fmt.Sprint(pointer, "/", i), element, rest.AsList(value)[i]); d != "" {
 				return d
 			}
 		}
 	case []any:
 		for _, element := range want {
-			if !slices.ContainsFunc(asList(value), func(v any) bool { return findMismatch("", element, v) == "" }) {
+			if !slices.ContainsFunc(rest.AsList(value), func(v any) bool { return findMismatch("", element, v) == "" }) {
 				return fmt.Sprintf("%s has no element with %s; it is %s", pointer, show(element), show(value))
 			}
 		}

@@ -17,7 +17,7 @@ var loadCases = []definition{
 	newCase("loadTable/snapshots-refs", must, "", "snapshots=refs returns the snapshots of branches and tags", func(r *caseRun) {
 		o := r.newTableWithSnapshots(3)
 		r.send(o.commitRequest("", setRef("v1", "tag", 1))) // tags are optional
-		refs := asObject(r.load(o)["refs"])
+		refs := rest.AsObject(r.load(o)["refs"])
 		file := o.file
 		metadata := o.update(r.succeed(o.snapshotsRequest("refs")))
 		r.expectContent("the metadata", metadata, isAtSnapshot(3))
@@ -73,8 +73,8 @@ func (o *object) snapshotsRequest(mode string) rest.Request {
 }
 
 func snapshotIDs(metadata members) (ids []string) {
-	for _, snapshot := range asList(metadata["snapshots"]) {
-		ids = append(ids, encode(asObject(snapshot)["snapshot-id"]))
+	for _, snapshot := range rest.AsList(metadata["snapshots"]) {
+		ids = append(ids, encode(rest.AsObject(snapshot)["snapshot-id"]))
 	}
 	return ids
 }

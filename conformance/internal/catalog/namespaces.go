@@ -84,7 +84,7 @@ var propertyCases = []definition{
 		name := r.NewNamespaceName()
 		properties := map[string]string{"conform.old": "1", "conform.text": `ü 雪 "a" \`}
 		got := r.tryFeature(namespaceProperties, rest.CreateNamespaceRequest(name, properties))
-		if asObject(bodyOf(got)["properties"])["conform.old"] == nil {
+		if rest.AsObject(bodyOf(got)["properties"])["conform.old"] == nil {
 			r.skipf("the server does not store %s", namespaceProperties)
 		}
 		r.expectProperties(name, encode(properties))
@@ -150,7 +150,7 @@ func (r *caseRun) expectNamespace(got rest.Response, name string) {
 }
 
 func (r *caseRun) loadProperties(namespace string) members {
-	return asObject(bodyOf(r.prepare(get(rest.NamespacePath(namespace))))["properties"])
+	return rest.AsObject(bodyOf(r.prepare(get(rest.NamespacePath(namespace))))["properties"])
 }
 
 func (r *caseRun) expectProperties(namespace string, pattern any) {

@@ -85,7 +85,7 @@ func (o *object) createRequest(changes string) rest.Request {
 	} else {
 		body["stage-create"], body["properties"] = false, members{"conform.old": "1", "format-version": strconv.Itoa(defaultFormat)}
 	}
-	maps.Copy(body, asObject(parse("{"+changes+"}")))
+	maps.Copy(body, rest.AsObject(parse("{"+changes+"}")))
 	maps.DeleteFunc(body, func(_ string, value any) bool { return value == nil })
 	return post(o.kind.Path(o.namespace), body)
 }
@@ -105,7 +105,7 @@ func (o *object) registerRequest(file string) rest.Request {
 // commitBody returns a commit. The arguments are elements of JSON arrays, with the variables of expand.
 func (o *object) commitBody(requirements, updates string) members {
 	parsed := parse(o.expand("[" + updates + "]"))
-	o.adaptSnapshots(asList(parsed))
+	o.adaptSnapshots(rest.AsList(parsed))
 	return members{"identifier": o.identifier(), "requirements": parse(o.expand("[" + requirements + "]")), "updates": parsed}
 }
 
@@ -137,10 +137,10 @@ func (o *object) expand(text string) string {
 // need not know the IDs that the server has chosen.
 func (o *object) update(got rest.Response) members {
 	m := members{}
-	maps.Copy(m, asObject(bodyOf(got)["metadata"]))
+	maps.Copy(m, rest.AsObject(bodyOf(got)["metadata"]))
 	resolve := func(name, list, idMember string, id any) {
-		for _, element := range asList(m[list]) {
-			if id != nil && encode(asObject(element)[idMember]) == encode(id) {
+		for _, element := range rest.AsList(m[list]) {
+			if id != nil && encode(rest.AsObject(element)[idMember]) == encode(id) {
 				m[name] = element
 			}
 		}
@@ -149,7 +149,7 @@ func (o *object) update(got rest.Response) members {
 	resolve("default-spec", "partition-specs", "spec-id", m["default-spec-id"])
 	resolve("default-sort-order", "sort-orders", "order-id", m["default-sort-order-id"])
 	resolve("current-version", "versions", "version-id", m["current-version-id"])
-	resolve("current-schema", "schemas", "schema-id", asObject(m["current-version"])["schema-id"])
+	resolve("current-schema", "schemas", "schema-id", rest.AsObject(m["current-version"])["schema-id"])
 	if o.first == nil {
 		o.first = m
 	}
@@ -211,7 +211,7 @@ func (r *caseRun) watch(objects ...*object) func() string {
 		state := members{}
 		for _, o := range objects {
 			if got := r.send(get(o.path())); got.OK() {
-				state[o.name] = stableMembers(asObject(bodyOf(got)["metadata"]))
+				state[o.name] = stableMembers(rest.AsObject(bodyOf(got)["metadata"]))
 			} else if !got.Refused() {
 				state[o.name] = fmt.Sprintf("unreadable (%d)", got.Status)
 			}
@@ -241,6 +241,6 @@ func (r *caseRun) watch(objects ...*object) func() string {
 func stableMembers(metadata members) members {
 	delete(metadata, "last-updated-ms")
 	delete(metadata, "metadata-log")
-	maps.DeleteFunc(asObject(metadata["properties"]), func(name string, _ any) bool { return !strings.HasPrefix(name, "conform.") })
+	maps.DeleteFunc(rest.AsObject(metadata["properties"]), func(name string, _ any) bool { return !strings.HasPrefix(name, "conform.") })
 	return metadata
 }

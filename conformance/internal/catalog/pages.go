@@ -142,11 +142,11 @@ func (r *caseRun) listPages(list rest.Request, parameter string) (pages [][]stri
 
 func (r *caseRun) listPage(q rest.Request) (names []string, token any) {
 	body := bodyOf(r.succeed(q))
-	for _, levels := range asList(body["namespaces"]) {
+	for _, levels := range rest.AsList(body["namespaces"]) {
 		names = append(names, strings.Join(asStrings(levels), "."))
 	}
-	for _, id := range asList(body["identifiers"]) {
-		names = append(names, fmt.Sprintf("%s.%v", strings.Join(asStrings(asObject(id)["namespace"]), "."), asObject(id)["name"]))
+	for _, id := range rest.AsList(body["identifiers"]) {
+		names = append(names, fmt.Sprintf("%s.%v", strings.Join(asStrings(rest.AsObject(id)["namespace"]), "."), rest.AsObject(id)["name"]))
 	}
 	return names, body["next-page-token"]
 }

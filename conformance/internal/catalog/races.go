@@ -68,13 +68,13 @@ var raceCases = []definition{
 	newCase("updateTable/race-branches", should, tableSpec+"Sequence Numbers", "appends to different branches get different sequence numbers", testBranchRace),
 	newCase("commitTransaction/race-single-commits", must, "", "transactions and single commits do not undo each other", func(r *caseRun) {
 		a, b := r.newTransactionTables()
-		r.expectNoLostUpdate(func() members { return asObject(r.load(a)["properties"]) }, func(n int) rest.Request {
+		r.expectNoLostUpdate(func() members { return rest.AsObject(r.load(a)["properties"]) }, func(n int) rest.Request {
 			if n%2 == 0 {
 				return a.commitRequest("", setNumbered(n))
 			}
 			return transaction(b.commitBody("", setNumbered(n)), a.commitBody("", setNumbered(n)))
 		})
-		inA, inB := asObject(a.metadata["properties"]), asObject(r.load(b)["properties"])
+		inA, inB := rest.AsObject(a.metadata["properties"]), rest.AsObject(r.load(b)["properties"])
 		for n := 1; n <= rounds*r.Options.Duplicates; n += 2 {
 			if name := fmt.Sprint("conform.", n); (inA[name] == nil) != (inB[name] == nil) {
 				r.lostf("a transaction was applied in part: only one table has %s", name)
@@ -184,8 +184,8 @@ func testBranchRace(r *caseRun) {
 			}
 		}
 		used := map[int64]bool{}
-		for _, snapshot := range asList(o.metadata["snapshots"]) {
-			n := asInt(asObject(snapshot)["sequence-number"])
+		for _, snapshot := range rest.AsList(o.metadata["snapshots"]) {
+			n := asInt(rest.AsObject(snapshot)["sequence-number"])
 			if used[n] {
 				r.failf("two snapshots have the sequence number %d", n)
 			}
@@ -208,7 +208,7 @@ func testLoadRace(r *caseRun) {
 				continue
 			}
 			m, want := o.update(r.expectSuccess(requests[j], got)), n-1
-			if asObject(m["properties"])[fmt.Sprint("conform.", 100+i)] != nil {
+			if rest.AsObject(m["properties"])[fmt.Sprint("conform.", 100+i)] != nil {
 				want = n
 			}
 			r.expectContent("a load has only a part of a concurrent commit", m, isAtSnapshot(want))

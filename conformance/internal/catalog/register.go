@@ -88,7 +88,7 @@ var fileCases = []definition{
 	newCase("registerTable/overwrite", must, "schema RegisterTableRequest", "overwrite replaces the metadata, or is refused", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		q := o.registerRequest(o.file)
-		asObject(q.Body)["overwrite"] = true
+		rest.AsObject(q.Body)["overwrite"] = true
 		r.prepare(o.commitRequest("", setProperty))
 		r.expectApplied(o, r.tryFeature("overwrite", q), `{"properties":{"conform.old":"1","conform.new":null}}`)
 	}),

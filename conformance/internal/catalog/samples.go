@@ -101,8 +101,8 @@ var namespaceSamples = []sample{
 			return rest.CreateNamespaceRequest(o.ownNamespace(), map[string]string{"conform.old": "1"})
 		},
 		check: func(r *caseRun, o *object, q rest.Request, got rest.Response) {
-			want := ownProperties(asObject(q.Body)["properties"])
-			if want["conform.old"] != nil && asObject(bodyOf(got)["properties"])["conform.old"] == nil {
+			want := ownProperties(rest.AsObject(q.Body)["properties"])
+			if want["conform.old"] != nil && rest.AsObject(bodyOf(got)["properties"])["conform.old"] == nil {
 				r.skipf("the server does not store %s", namespaceProperties)
 			}
 			r.expectProperties(o.ownNamespace(), want)
@@ -115,7 +115,7 @@ var namespaceSamples = []sample{
 			return propertiesRequest(o.namespace, `{"removals":["conform.old"],"updates":{"conform.new":"1"}}`)
 		},
 		check: func(r *caseRun, o *object, q rest.Request, _ rest.Response) {
-			body := asObject(q.Body)
+			body := rest.AsObject(q.Body)
 			r.expectProperties(o.namespace, changedProperties(members{"conform.old": "1", "conform.kept": "1"}, body["updates"], body["removals"]))
 		},
 	},
@@ -160,7 +160,7 @@ func creationSamples() []sample {
 			id: "staged", kind: rest.Tables, omissionsOnly: true,
 			request: func(o *object) rest.Request { return o.createRequest(fullTable + `,"stage-create":true`) },
 			check: func(r *caseRun, o *object, q rest.Request, got rest.Response) {
-				r.expectContent("the metadata in the response", o.update(got), creationEffect(asObject(q.Body)))
+				r.expectContent("the metadata in the response", o.update(got), creationEffect(rest.AsObject(q.Body)))
 			},
 		},
 	}
@@ -225,8 +225,8 @@ var readerSamples = []sample{
 			return transaction(o.commitBody(assertUUID(rest.Tables, "${table-uuid}"), setProperty))
 		},
 		check: func(r *caseRun, o *object, q rest.Request, _ rest.Response) {
-			for _, change := range asList(asObject(q.Body)["table-changes"]) {
-				r.expectStored(o, commitEffect(o.metadata, asObject(change)))
+			for _, change := range rest.AsList(rest.AsObject(q.Body)["table-changes"]) {
+				r.expectStored(o, commitEffect(o.metadata, rest.AsObject(change)))
 			}
 		},
 	},

@@ -68,7 +68,7 @@ func (r *caseRun) expectEmptyPlan(got rest.Response) {
 	if status := got.Field("status"); !slices.Contains([]string{"completed", "submitted", "failed"}, status) {
 		r.failf("the new plan has the status %q", status)
 	}
-	if tasks := asList(bodyOf(got)["file-scan-tasks"]); len(tasks) > 0 {
+	if tasks := rest.AsList(bodyOf(got)["file-scan-tasks"]); len(tasks) > 0 {
 		r.failf("the plan of an empty table has %d files", len(tasks))
 	}
 }

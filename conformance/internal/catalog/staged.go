@@ -48,9 +48,9 @@ var stagedCases = []definition{
 		staging := o.createRequest(fullTable + `,"stage-create":true`)
 		o.update(r.prepare(staging))
 		q := o.stagedCommit("")
-		for _, update := range asList(asObject(q.Body)["updates"]) {
-			if part := selectedParts[fmt.Sprint(asObject(update)["action"])]; o.metadata[part[1]] != nil {
-				asObject(update)[part[0]] = o.metadata[part[1]]
+		for _, update := range rest.AsList(rest.AsObject(q.Body)["updates"]) {
+			if part := selectedParts[fmt.Sprint(rest.AsObject(update)["action"])]; o.metadata[part[1]] != nil {
+				rest.AsObject(update)[part[0]] = o.metadata[part[1]]
 			}
 		}
 		r.expectCreated(o, staging, r.succeed(q))
@@ -69,6 +69,6 @@ func (r *caseRun) stage(o *object) *object {
 // stagedCommit returns the commit that creates a staged table, with further updates.
 func (o *object) stagedCommit(updates string) rest.Request {
 	body := o.commitBody(assertCreate, updates)
-	body["updates"] = append(rest.CreationUpdates(o.metadata), asList(body["updates"])...)
+	body["updates"] = append(rest.CreationUpdates(o.metadata), rest.AsList(body["updates"])...)
 	return post(o.path(), body)
 }

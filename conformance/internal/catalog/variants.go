@@ -85,7 +85,7 @@ func memberNames(variants []variant.Variant) string {
 // placeholder returns an object for which the request of the sample has its final structure.
 func (s sample) placeholder() *object {
 	staged := `{"format-version":%d,"last-column-id":3,"schemas":[{"type":"struct","schema-id":0,"fields":[` + columns + `]}]}`
-	return &object{kind: s.kind, namespace: "n", name: "n", metadata: asObject(parse(fmt.Sprintf(staged, cmp.Or(s.format, defaultFormat))))}
+	return &object{kind: s.kind, namespace: "n", name: "n", metadata: rest.AsObject(parse(fmt.Sprintf(staged, cmp.Or(s.format, defaultFormat))))}
 }
 
 // test sends variants of the sample, each to a new table or view.
@@ -161,11 +161,11 @@ func withParts(q rest.Request, parts members) rest.Request {
 		return fmt.Sprint(value)
 	}
 	q.Body, q.Query, q.Header = parts[variant.Body], "", http.Header{}
-	query := asObject(parts[variant.Query])
+	query := rest.AsObject(parts[variant.Query])
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		q = addQuery(q, name+"="+strings.ReplaceAll(rest.EscapeName(text(query[name])), "%2C", ","))
 	}
-	for name, value := range asObject(parts[variant.Header]) {
+	for name, value := range rest.AsObject(parts[variant.Header]) {
 		q.Header.Set(name, text(value))
 	}
 	return q

@@ -48,10 +48,7 @@ func (d *Document) limit(property string) int {
 // type as empty. The suite's check of the OpenAPI schemas reports wrong types.
 type object map[string]any
 
-func asObject(value any) object {
-	o, _ := value.(map[string]any)
-	return o
-}
+func asObject(value any) object { return rest.AsObject(value) }
 
 // asText returns a string or a number as text.
 func asText(value any) string {

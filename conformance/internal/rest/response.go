@@ -125,8 +125,7 @@ func (r Response) String() string {
 func (r Response) Field(path ...string) string {
 	value := DecodeJSON(r.Body)
 	for _, name := range path {
-		object, _ := value.(map[string]any)
-		value = object[name]
+		value = AsObject(value)[name]
 	}
 	text, _ := value.(string)
 	return text
@@ -239,6 +238,18 @@ func DecodeJSON(text []byte) any {
 		return nil
 	}
 	return value
+}
+
+// AsObject returns the members of a decoded JSON object, or nil for any other value.
+func AsObject(value any) map[string]any {
+	object, _ := value.(map[string]any)
+	return object
+}
+
+// AsList returns the elements of a decoded JSON array, or nil for any other value.
+func AsList(value any) []any {
+	list, _ := value.([]any)
+	return list
 }
 
 // EncodeJSON encodes a request body or a decoded value.

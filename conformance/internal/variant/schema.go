@@ -6,20 +6,12 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // object is a JSON object of the spec or of a request.
 type object = map[string]any
-
-func asObject(value any) object {
-	o, _ := value.(object)
-	return o
-}
-
-func asList(value any) []any {
-	list, _ := value.([]any)
-	return list
-}
 
 // schema is the union of all parts of the spec that describe one value.
 type schema struct {
@@ -38,13 +30,13 @@ type member struct {
 
 // resolve returns the target of a node's $ref, or else the node.
 func (s *Spec) resolve(node any) object {
-	ref, isRef := asObject(node)["$ref"].(string)
+	ref, isRef := rest.AsObject(node)["$ref"].(string)
 	if !isRef {
-		return asObject(node)
+		return rest.AsObject(node)
 	}
 	target := s.document
 	for _, name := range strings.Split(ref, "/")[1:] {
-		target = asObject(target[name])
+		target = rest.AsObject(target[name])
 	}
 	return target
 }
@@ -53,7 +45,7 @@ func (s *Spec) resolve(node any) object {
 // their place from the owner.
 func (s *Spec) flatten(node any, owner string, value any) schema {
 	result := schema{keywords: object{}, members: map[string]member{}}
-	s.merge(&result, asObject(node), owner, value)
+	s.merge(&result, rest.AsObject(node), owner, value)
 	return result
 }
 
@@ -61,24 +53,24 @@ func (s *Spec) merge(into *schema, node object, owner string, value any) {
 	if ref, ok := node["$ref"].(string); ok {
 		s.merge(into, s.resolve(node), path.Base(ref), value)
 	}
-	for _, part := range asList(node["allOf"]) {
-		s.merge(into, asObject(part), owner, value)
+	for _, part := range rest.AsList(node["allOf"]) {
+		s.merge(into, rest.AsObject(part), owner, value)
 	}
-	for _, alternative := range slices.Concat(asList(node["oneOf"]), asList(node["anyOf"])) {
+	for _, alternative := range slices.Concat(rest.AsList(node["oneOf"]), rest.AsList(node["anyOf"])) {
 		if s.fits(s.flatten(alternative, owner, value), value) {
-			s.merge(into, asObject(alternative), owner, value)
+			s.merge(into, rest.AsObject(alternative), owner, value)
 			break
 		}
 	}
 	maps.Copy(into.keywords, node)
-	into.required = append(into.required, asList(node["required"])...)
-	for name, property := range asObject(node["properties"]) {
+	into.required = append(into.required, rest.AsList(node["required"])...)
+	for name, property := range rest.AsObject(node["properties"]) {
 		into.members[name] = member{property, owner + "." + name}
 	}
 	// A subtype includes its base, so the discriminator counts only once.
-	if name, ok := asObject(node["discriminator"])["propertyName"].(string); ok && into.subtype == "" {
-		into.subtype, _ = asObject(value)[name].(string)
-		if ref := asObject(asObject(node["discriminator"])["mapping"])[into.subtype]; ref != nil && into.subtype != "" {
+	if name, ok := rest.AsObject(node["discriminator"])["propertyName"].(string); ok && into.subtype == "" {
+		into.subtype, _ = rest.AsObject(value)[name].(string)
+		if ref := rest.AsObject(rest.AsObject(node["discriminator"])["mapping"])[into.subtype]; ref != nil && into.subtype != "" {
 			s.merge(into, object{"$ref": ref}, owner, value)
 		}
 	}
@@ -90,11 +82,11 @@ func (s *Spec) fits(alternative schema, value any) bool {
 		return false
 	}
 	for name, m := range alternative.members {
-		child, isPresent := asObject(value)[name]
+		child, isPresent := rest.AsObject(value)[name]
 		if !isPresent && slices.Contains(alternative.required, any(name)) {
 			return false
 		}
-		if _, isText := child.(string); isText && !(schema{keywords: asObject(m.node)}).allows(child) {
+		if _, isText := child.(string); isText && !(schema{keywords: rest.AsObject(m.node)}).allows(child) {
 			return false
 		}
 	}
@@ -118,7 +110,7 @@ func (s schema) allows(value any) bool {
 		if constant := s.keywords["const"]; constant != nil && constant != value {
 			return false
 		}
-		if values := asList(s.keywords["enum"]); values != nil && !slices.Contains(values, value) {
+		if values := rest.AsList(s.keywords["enum"]); values != nil && !slices.Contains(values, value) {
 			return false
 		}
 	}
@@ -128,15 +120,15 @@ func (s schema) allows(value any) bool {
 // requestSchema describes the parameters and the body of an operation as the members of one object.
 func (s *Spec) requestSchema(operation string) (request schema) {
 	request = schema{members: map[string]member{}, required: []any{Body, Query, Header}}
-	for _, item := range asObject(s.document["paths"]) {
-		for _, node := range asObject(item) {
-			op := asObject(node)
+	for _, item := range rest.AsObject(s.document["paths"]) {
+		for _, node := range rest.AsObject(item) {
+			op := rest.AsObject(node)
 			if op["operationId"] != operation {
 				continue
 			}
-			content := asObject(asObject(s.resolve(op["requestBody"])["content"])["application/json"])
+			content := rest.AsObject(rest.AsObject(s.resolve(op["requestBody"])["content"])["application/json"])
 			request.members[Body] = member{content["schema"], Body}
-			parameters := slices.Concat(asList(asObject(item)["parameters"]), asList(op["parameters"]))
+			parameters := slices.Concat(rest.AsList(rest.AsObject(item)["parameters"]), rest.AsList(op["parameters"]))
 			for _, in := range []string{Query, Header} {
 				request.members[in] = member{s.parameterSchema(parameters, in), in}
 			}

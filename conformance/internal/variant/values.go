@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // value is a value to send. Its label is a part of findings and baselines, so it has no digits.
@@ -29,7 +31,7 @@ func (s *Spec) boundaries(of schema, isOptional bool) (values []value) {
 	if of.keywords["const"] != nil {
 		return nil
 	}
-	if enum := asList(of.keywords["enum"]); enum != nil {
+	if enum := rest.AsList(of.keywords["enum"]); enum != nil {
 		for _, element := range enum {
 			values = append(values, value{fmt.Sprint(element), element})
 		}
@@ -86,7 +88,7 @@ func stringBoundaries(of schema, isOptional bool) []value {
 
 // selections returns lists of the values of an enum: each value alone, and all together.
 func selections(items schema) (values []value) {
-	enum := asList(items.keywords["enum"])
+	enum := rest.AsList(items.keywords["enum"])
 	for _, element := range enum {
 		values = append(values, value{fmt.Sprint(element), []any{element}})
 	}

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // The members of a request. Query and Header contain the parameters by their names.
@@ -91,11 +93,11 @@ func (v Variant) child(step, member, place string) Variant {
 
 // visitParts visits the members of an object, or the elements of a list.
 func (w *walker) visitParts(at Variant, of schema, current any) {
-	for i, element := range slices.Backward(asList(current)) {
+	for i, element := range slices.Backward(rest.AsList(current)) {
 		child := at.child(strconv.Itoa(i), "", at.Place+"[]")
 		w.visit(child, of.keywords["items"], element, false)
 	}
-	members := asObject(current)
+	members := rest.AsObject(current)
 	if members == nil {
 		return
 	}
@@ -108,7 +110,7 @@ func (w *walker) visitParts(at Variant, of schema, current any) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		// Each value of a map can match another alternative.
-		if _, isDeclared := of.members[name]; !isDeclared && asObject(members[name]) != nil {
+		if _, isDeclared := of.members[name]; !isDeclared && rest.AsObject(members[name]) != nil {
 			w.visit(at.child(name, name, at.Place+"[]"), of.keywords["additionalProperties"], members[name], false)
 		}
 	}
@@ -169,7 +171,7 @@ func (v Variant) applyAt(parent any, path []string) any {
 		}
 		return list
 	}
-	members := asObject(parent)
+	members := rest.AsObject(parent)
 	if members == nil {
 		members = object{}
 	}
@@ -182,10 +184,10 @@ func (v Variant) applyAt(parent any, path []string) any {
 // Relink changes the other members that refer to the changed value, such as the snapshot ID of a branch. Call it for
 // the requests that prepare the sample.
 func (v Variant) Relink(request any) {
-	for _, element := range asList(request) {
+	for _, element := range rest.AsList(request) {
 		v.Relink(element)
 	}
-	members := asObject(request)
+	members := rest.AsObject(request)
 	for name, child := range members {
 		if v.replaced != nil && slices.Contains(v.links, name) {
 			members[name] = v.replace(child)
@@ -199,7 +201,7 @@ func (v Variant) replace(current any) any {
 	switch current := current.(type) {
 	case []any:
 		for i, element := range current {
-			if asObject(element) == nil {
+			if rest.AsObject(element) == nil {
 				current[i] = v.replace(element)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/spec"
 )
 
@@ -22,7 +23,7 @@ func derive(t *testing.T, document string, format int) map[string]Variant {
 		t.Fatal(err)
 	}
 	variants := map[string]Variant{}
-	for _, v := range s.Derive(Sample{Operation: "updateTable", Format: format, Request: asObject(parse(commit))}) {
+	for _, v := range s.Derive(Sample{Operation: "updateTable", Format: format, Request: rest.AsObject(parse(commit))}) {
 		variants[strings.TrimSpace(v.Subtype+" "+v.Member+" "+v.Label)] = v
 	}
 	return variants
@@ -58,7 +59,7 @@ func TestDerive(t *testing.T) {
 // A changed ID also changes in the members that refer to it, and other members with the same number stay.
 func TestApplyKeepsReferences(t *testing.T) {
 	t.Parallel()
-	request := asObject(parse(commit))
+	request := rest.AsObject(parse(commit))
 	derive(t, string(spec.Document()), 2)["add-snapshot snapshot.snapshot-id large"].Apply(request)
 	got, _ := json.Marshal(request)
 	want, _ := json.Marshal(parse(strings.ReplaceAll(commit, `"snapshot-id":2`, `"snapshot-id":9007199254740993`)))
@@ -74,12 +75,12 @@ func TestSpecUpdate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	snapshot := asObject(asObject(asObject(s.document["components"])["schemas"])["Snapshot"])
-	properties := asObject(snapshot["properties"])
-	operation := asObject(asObject(asObject(properties["summary"])["properties"])["operation"])
-	operation["enum"] = append(asList(operation["enum"]), "compact")
+	snapshot := rest.AsObject(rest.AsObject(rest.AsObject(s.document["components"])["schemas"])["Snapshot"])
+	properties := rest.AsObject(snapshot["properties"])
+	operation := rest.AsObject(rest.AsObject(rest.AsObject(properties["summary"])["properties"])["operation"])
+	operation["enum"] = append(rest.AsList(operation["enum"]), "compact")
 	properties["retries"] = object{"type": "integer"}
-	snapshot["required"] = slices.DeleteFunc(asList(snapshot["required"]), func(name any) bool { return name == "manifest-list" })
+	snapshot["required"] = slices.DeleteFunc(rest.AsList(snapshot["required"]), func(name any) bool { return name == "manifest-list" })
 	updated, err := json.Marshal(s.document)
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +95,7 @@ func TestSpecUpdate(t *testing.T) {
 		if _, isOld := before[name]; isOld || !isDerived {
 			t.Fatalf("%s is derived from the old spec: %t, from the new one: %t", name, isOld, isDerived)
 		}
-		request := asObject(parse(commit))
+		request := rest.AsObject(parse(commit))
 		v.Apply(request)
 		if text, _ := json.Marshal(request); !strings.Contains(string(text), want) {
 			t.Errorf("%s: the request lacks %s: %s", name, want, text)
