@@ -27,6 +27,7 @@ func TestCluster(t *testing.T) {
 			cluster := conformance.Cluster{Duration: 5 * time.Second}
 			processes, backends := make([]*testproc.Process, 3), make([]atomic.Pointer[string], 3)
 			var failedPolls atomic.Int64
+			pool := newPool(t)
 			start := func(node int) {
 				url, process := testproc.Serve(t, exec.Command(buildServer(t), args...))
 				processes[node] = process
@@ -36,6 +37,9 @@ func TestCluster(t *testing.T) {
 			for node := range processes {
 				start(node)
 				cluster.Nodes = append(cluster.Nodes, testkit.Intercept(t, "", func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+					if !needsOwnConnection(r) {
+						next.Transport = pool
+					}
 					if next.URL = *backends[node].Load(); next.Stream(w, r) != nil {
 						w.WriteHeader(http.StatusBadGateway)
 						if r.URL.Path == "/v1/config" {

@@ -22,9 +22,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The heaps of this process and of the servers are small, so their collectors would run very often.
-	debug.SetGCPercent(800)
-	os.Setenv("GOGC", "400")
+	debug.SetGCPercent(800) // the heap is small, so the collector would run very often
+	os.Unsetenv("GOGC")     // for the same reason, the servers choose a higher value than the Makefile
 	goleak.VerifyTestMain(testproc.Main(testdb.Main(m)))
 }
 
@@ -155,10 +154,13 @@ func TestLifetime(t *testing.T) {
 	for _, m := range []mode{inMemory, transactional} {
 		t.Run(string(m), func(t *testing.T) {
 			t.Parallel()
-			// With the long grace and lease, a request that the machine delays keeps its record, so no delay changes the result.
-			url := deployment{sqlite, m, 1}.start(t, "--idempotency.key-lifetime", "PT8S", "--idempotency.grace", "PT5M",
-				"--idempotency.cleanup-interval", "PT1S", "--idempotency.lease", "PT2M")
-			report := run(t, url, conformance.Options{Only: []string{"server/lifetime*"}, LifetimeWait: 8 * time.Second})
+			// The server replays a retry until the end of the grace. So a stall that delays the retry beyond the lifetime does
+			// not change the result. All other limits are as long as the time limit of make conform.
+			url := deployment{sqlite, m, 1}.start(t, "--idempotency.key-lifetime", "PT8S", "--idempotency.cleanup-interval", "PT1S",
+				"--idempotency.grace", "PT1H", "--idempotency.lease", "PT1H", "--idempotency.execution-timeout", "PT1H")
+			report := run(t, url, conformance.Options{
+				Only: []string{"server/lifetime*"}, LifetimeWait: 8 * time.Second, Timeout: time.Hour, RetryTimeout: time.Hour,
+			})
 			if report.Summary().Pass != 3 || report.Lifetime != "PT8S" {
 				t.Errorf("lifetime %s: %+v", report.Lifetime, report.Results)
 			}

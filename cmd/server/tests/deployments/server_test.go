@@ -57,17 +57,28 @@ func (d deployment) start(t *testing.T, args ...string) string {
 		url, _ := testproc.Serve(t, exec.Command(buildServer(t), args...))
 		urls = append(urls, url)
 	}
-	// With keep-alive, net/http could send a request with a key a second time. Other requests may share connections.
-	shared := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
-	t.Cleanup(shared.CloseIdleConnections)
-	withoutKey, withKey := specwatch.Transport(t, shared), specwatch.Transport(t, &http.Transport{DisableCompression: true, DisableKeepAlives: true})
+	pooled, separate := specwatch.Transport(t, newPool(t)), specwatch.Transport(t, &http.Transport{DisableCompression: true, DisableKeepAlives: true})
 	var requests atomic.Int64
 	return testkit.Intercept(t, "", func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		// Each request goes to the next server, so a retry reaches another server than the first attempt.
-		next.URL, next.Transport = urls[int(requests.Add(1))%len(urls)], withoutKey
-		if r.Header["Idempotency-Key"] != nil {
-			next.Transport = withKey
+		next.URL, next.Transport = urls[int(requests.Add(1))%len(urls)], pooled
+		if needsOwnConnection(r) {
+			next.Transport = separate
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// newPool returns a transport that reuses its connections.
+func newPool(t *testing.T) *http.Transport {
+	pool := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
+	t.Cleanup(pool.CloseIdleConnections)
+	return pool
+}
+
+// needsOwnConnection reports whether a proxy must forward a request on a new connection. On a reused connection,
+// net/http could repeat a request that has a key and no body, and a client that disconnects could end another request.
+// The suite sends "Connection: close" before it disconnects.
+func needsOwnConnection(r *http.Request) bool {
+	return r.Close || r.Header["Idempotency-Key"] != nil && r.ContentLength == 0
 }
