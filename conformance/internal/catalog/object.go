@@ -136,8 +136,8 @@ func (o *object) expand(text string) string {
 // update reads the metadata in a response, and returns it. It adds members such as current-schema, so that patterns
 // need not know the IDs that the server has chosen.
 func (o *object) update(got rest.Response) members {
-	m := members{}
-	maps.Copy(m, rest.AsObject(bodyOf(got)["metadata"]))
+	m, body := members{}, bodyOf(got)
+	maps.Copy(m, rest.AsObject(body["metadata"]))
 	resolve := func(name, list, idMember string, id any) {
 		for _, element := range rest.AsList(m[list]) {
 			if id != nil && encode(rest.AsObject(element)[idMember]) == encode(id) {
@@ -153,7 +153,8 @@ func (o *object) update(got rest.Response) members {
 	if o.first == nil {
 		o.first = m
 	}
-	o.metadata, o.file, o.response = m, got.Field("metadata-location"), got.Body
+	o.metadata, o.response = m, got.Body
+	o.file, _ = body["metadata-location"].(string)
 	return m
 }
 

@@ -94,12 +94,12 @@ func (r Request) EncodedBody() []byte {
 
 // Operation returns the operation of the specification that the request calls, or nil.
 func (r Request) Operation() *runtime.Operation {
-	prefix := "/v1/{prefix}"
+	path := "/v1/{prefix}" + r.Path
 	if r.NoPrefix {
-		prefix = "/v1"
+		path = "/v1" + r.Path
 	}
 	for _, op := range generated.Operations {
-		if op.Method == r.Method && matchesPath(op.Path, prefix+r.Path) {
+		if op.Method == r.Method && matchesPath(op.Path, path) {
 			return op
 		}
 	}

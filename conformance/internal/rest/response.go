@@ -10,6 +10,7 @@ import (
 	"mime"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -182,14 +183,18 @@ func JSONDifference(path string, a, b any) string {
 				b = reorderLike(b, a)
 			}
 			for i := range a {
-				if d := JSONDifference(fmt.Sprintf("%s/%d", path, i), a[i], b[i]); d != "" {
+				if d := JSONDifference(path+"/"+strconv.Itoa(i), a[i], b[i]); d != "" {
 					return d
 				}
 			}
 			return ""
 		}
 	case json.Number:
-		if b, ok := b.(json.Number); ok && equalNumbers(a, b) {
+		if b, ok := b.(json.Number); ok && (a == b || equalNumbers(a, b)) {
+			return ""
+		}
+	case nil, bool, string:
+		if a == b {
 			return ""
 		}
 	}
