@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
@@ -39,7 +40,26 @@ func TestConformance(t *testing.T) {
 	defer listener.Close()
 	target := conformance.Target{URL: listener.URL, Token: testToken()}
 	t.Run("keys", func(t *testing.T) { conformance.Test(t, target, conformance.Options{Strict: true}) })
-	t.Run("catalog", func(t *testing.T) { conformance.TestCatalog(t, target, conformance.Options{Strict: true}) })
+	t.Run("catalog", func(t *testing.T) {
+		conformance.TestCatalog(t, target, conformance.Options{Strict: true, Only: catalogCases()})
+	})
+}
+
+// repeatedCase matches the cases that repeat others: in another format, with other members, or in a random order.
+var repeatedCase = regexp.MustCompile(`^(v\d|omit|values|sequence)-`)
+
+// catalogCases returns the names of the cases to run. With -short, it keeps only one of the repetitions of each kind.
+func catalogCases() []string {
+	if !testing.Short() {
+		return nil // all cases
+	}
+	names := []string{"updateTable/v1-add-schema", "createTable/omit-properties", "updateTable/values-add-snapshot", "server/sequence-names"}
+	for _, c := range conformance.CatalogCases() {
+		if !repeatedCase.MatchString(c.ID) {
+			names = append(names, c.Operation+"/"+c.ID)
+		}
+	}
+	return names
 }
 
 // TestStagedTable calls handlers without HTTP.
