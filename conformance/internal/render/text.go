@@ -37,7 +37,8 @@ func (r *Report) WriteText(w io.Writer) error {
 		r.writeOverview(&end)
 	}
 	r.writeVerdict(&end)
-	for limit := maxItems; ; limit-- {
+	// A list with more than maxPassedLines items cannot fit, so the second attempt begins there.
+	for limit := maxItems; ; limit = min(limit-1, maxPassedLines) {
 		text := start.String() + r.formatLists(limit) + end.String()
 		if !r.HasBaseline || r.ExitCode != 0 || r.IsSelection || limit == 1 || strings.Count(text, "\n") <= maxPassedLines {
 			_, err := io.WriteString(w, text)
