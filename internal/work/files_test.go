@@ -79,8 +79,11 @@ func TestLargestCommit(t *testing.T) {
 		}
 		return err
 	}
-	if got := statusOf(work.NewLimit(work.DefaultLimit), "", commit); got != 500 {
-		t.Errorf("with the default limit: %d", got)
+	var err error
+	got := statusOf(work.NewLimit(work.DefaultLimit), "", func(r *http.Request) error { err = commit(r); return err })
+	refusal, ok := errors.AsType[*runtime.Error](err)
+	if got != 500 || !ok || !refusal.NotApplied || !strings.Contains(refusal.Message, "limits.work") {
+		t.Errorf("with the default limit: %d, %#v", got, refusal)
 	}
 	if got := statusOf(work.NewLimit(2*work.DefaultLimit), "", commit); got != 200 {
 		t.Errorf("with a higher limit: %d", got)
