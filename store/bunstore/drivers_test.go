@@ -60,7 +60,7 @@ func postgresDrivers() (drivers []database) {
 		})
 	}
 	own := func(tb testing.TB, dsn string) *sql.DB {
-		db, err := sqlstore.OpenDB(context.Background(), dsn, sqlstore.Options{Pgx: true, MaxPoolSize: 2})
+		db, err := sqlstore.OpenDB(context.Background(), withLongLimits(dsn), sqlstore.Options{Pgx: true, MaxPoolSize: 2})
 		if err != nil {
 			tb.Fatal(err)
 		}

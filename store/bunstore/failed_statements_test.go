@@ -67,6 +67,7 @@ func TestIgnoredErrorsOnSQLite(t *testing.T) {
 					pool, _ := sql.Open("sqlite", strings.Replace(dsn, "sqlite:", "file:", 1))
 					defer pool.Close()
 					s, _ = sqlstore.New(bun.NewDB(pool, sqlitedialect.New()), sqlstore.Options{})
+					withLongTimeouts(s)
 				}
 				mustMigrate(t, s)
 				createAccounts(t, s)
@@ -100,8 +101,8 @@ func TestIgnoredRollbackOnMySQL(t *testing.T) {
 
 func TestTemporaryFailuresAreBusy(t *testing.T) {
 	statements := map[string][]string{
-		"postgres": {"SET LOCAL statement_timeout = 20; SELECT pg_sleep(9)", "SELECT pg_terminate_backend(pg_backend_pid())", "SET TRANSACTION READ ONLY; DELETE FROM account"},
-		"mysql":    {"SET STATEMENT max_statement_time = 0.02 FOR UPDATE account SET balance = SLEEP(9)", "KILL CONNECTION_ID()"},
+		"postgres": {"SET LOCAL statement_timeout = 20; SELECT pg_sleep(100)", "SELECT pg_terminate_backend(pg_backend_pid())", "SET TRANSACTION READ ONLY; DELETE FROM account"},
+		"mysql":    {"SET STATEMENT max_statement_time = 0.02 FOR UPDATE account SET balance = SLEEP(100)", "KILL CONNECTION_ID()"},
 	}
 	onServers(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)

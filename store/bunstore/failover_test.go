@@ -108,6 +108,7 @@ func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
 	dsn := primary.Database(t)
 	s, claim, result := open(t, dsn), newClaim(), make(chan error, 1)
 	withPgx, _ := sqlstore.New(openDB(t, dsn, sqlstore.Options{Pgx: true}), sqlstore.Options{})
+	withLongTimeouts(withPgx)
 	mustMigrate(t, s)
 	createAccounts(t, s)
 	// While the standby is stopped, only these limits can end a wait for it.

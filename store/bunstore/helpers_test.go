@@ -83,7 +83,7 @@ func onEachOf(t *testing.T, databases []database, test func(t *testing.T, d data
 // open opens a store until the end of the test.
 func open(tb testing.TB, dsn string) *sqlstore.Store {
 	tb.Helper()
-	s, err := sqlstore.Open(context.Background(), dsn, sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
+	s, err := sqlstore.Open(context.Background(), withLongLimits(dsn), sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -93,6 +93,19 @@ func open(tb testing.TB, dsn string) *sqlstore.Store {
 
 // longTimeout ends only a call that hangs.
 const longTimeout = 2 * time.Minute
+
+// withLongLimits adds parameters to a DSN of package sqlstore that extend the time limits of its connections to
+// longTimeout. A stall of the machine would reach the defaults.
+func withLongLimits(dsn string) string {
+	address, parameters, _ := strings.Cut(dsn, "?")
+	switch kind, _ := sqlstore.DatabaseOf(dsn); kind {
+	case "postgres":
+		return address + "?timeout=2m&statement_timeout=2min&" + parameters
+	case "mysql":
+		return address + "?timeout=2m&readTimeout=2m&writeTimeout=2m&" + parameters
+	}
+	return dsn
+}
 
 // withLongTimeouts extends the time limits of a store, so that a slow machine does not reach them. A test of a
 // limit sets that limit again.
@@ -126,7 +139,7 @@ func (d database) stall(tb testing.TB, s *sqlstore.Store, dsn string) (resume fu
 	ctx := context.Background()
 	db := s.Base()
 	if d.block != "" {
-		other, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{})
+		other, err := sqlstore.OpenDB(ctx, withLongLimits(dsn), sqlstore.Options{})
 		if err != nil {
 			tb.Fatal(err)
 		}
@@ -166,9 +179,9 @@ func (d database) translateSQL(expression string) string {
 	return expression
 }
 
-// cancelTimeout is the time within which a call must return when its context is done. The timeouts of the
-// connections are longer.
-const cancelTimeout = 20 * time.Second
+// cancelTimeout is the time within which a call must return when its context is done. A call that ignores
+// its context lasts until longTimeout ends it; see withLongLimits.
+const cancelTimeout = longTimeout / 2
 
 // newClaim returns a claim on a new key. Nothing expires during a test.
 func newClaim() store.Claim {

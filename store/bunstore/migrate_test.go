@@ -29,7 +29,7 @@ import (
 func openDB(tb testing.TB, dsn string, options sqlstore.Options) *bun.DB {
 	tb.Helper()
 	options.Logger = slog.New(slog.DiscardHandler)
-	db, err := sqlstore.OpenDB(context.Background(), dsn, options)
+	db, err := sqlstore.OpenDB(context.Background(), withLongLimits(dsn), options)
 	if err != nil {
 		tb.Fatal(err)
 	}

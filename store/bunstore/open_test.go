@@ -44,7 +44,7 @@ func TestOpenErrorsHideThePassword(t *testing.T) {
 		"wrong password":         wrong.String(),
 		"sqlite, bad parameter":  "sqlite:x.db?a=%zz" + secret,
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
 		db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Pgx: true})
 		cancel()
 		if err == nil {
@@ -68,7 +68,7 @@ func TestCredentialsInOptions(t *testing.T) {
 		if _, err := sqlstore.Open(t.Context(), bare, sqlstore.Options{}); err == nil {
 			t.Fatalf("%s: opened with a wrong password", d.name)
 		}
-		s, err := sqlstore.Open(t.Context(), bare, sqlstore.Options{User: "onceberg", Password: "onceberg-secret"})
+		s, err := sqlstore.Open(t.Context(), withLongLimits(bare), sqlstore.Options{User: "onceberg", Password: "onceberg-secret"})
 		if err != nil {
 			t.Fatalf("%s: %v", d.name, err)
 		}
@@ -113,7 +113,7 @@ func TestSQLitePathWithSpecialCharacters(t *testing.T) {
 
 func TestCloseLeavesForeignDatabaseOpen(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
-		db, err := sqlstore.OpenDB(t.Context(), d.newDSN(t), sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
+		db, err := sqlstore.OpenDB(t.Context(), withLongLimits(d.newDSN(t)), sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,7 +134,7 @@ func TestCloseLeavesForeignDatabaseOpen(t *testing.T) {
 // Handlers get all connections of MaxPoolSize. With fewer, those that wait for a second connection could block each other.
 func TestPoolSize(t *testing.T) {
 	onServers(t, func(t *testing.T, d database) {
-		dsn := d.newDSN(t)
+		dsn := withLongLimits(d.newDSN(t))
 		for set, want := range map[int]int{0: 10, 4: 4, 3: 3, 1: 1} {
 			s, err := sqlstore.Open(t.Context(), dsn, sqlstore.Options{MaxPoolSize: set})
 			if err != nil {
@@ -151,7 +151,7 @@ func TestPoolSize(t *testing.T) {
 func TestPostgresWithoutTLS(t *testing.T) {
 	t.Parallel()
 	dsn, _, _ := strings.Cut(testdb.Postgres(t).Database(t), "?")
-	_, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{})
+	_, err := sqlstore.OpenDB(t.Context(), withLongLimits(dsn), sqlstore.Options{})
 	if err == nil || !strings.Contains(err.Error(), "?sslmode=disable") {
 		t.Errorf("the error does not name the parameter: %v", err)
 	}
@@ -167,7 +167,7 @@ func TestOpenWithoutResponse(t *testing.T) {
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		start := time.Now()
-		_, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{})
+		_, err := sqlstore.OpenDB(ctx, withLongLimits(dsn), sqlstore.Options{})
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%s: error %v", dsn[:5], err)

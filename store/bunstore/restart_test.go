@@ -1,9 +1,7 @@
 package bunstore_test
 
 import (
-	"context"
 	"testing"
-	"time"
 
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
@@ -31,9 +29,7 @@ func TestServerRestarts(t *testing.T) {
 				stop(t)
 				// The processes of a killed PostgreSQL notice a moment later.
 				testkit.Wait(t, "calls to fail after "+end, func() bool {
-					ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-					defer cancel()
-					_, err := s.Reserve(ctx, newClaim())
+					_, err := s.Reserve(t.Context(), newClaim())
 					return err != nil
 				})
 				srv.Start(t)

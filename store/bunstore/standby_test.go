@@ -6,10 +6,14 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/uptrace/bun/driver/pgdriver"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
@@ -62,6 +66,12 @@ func abandonCommits(t *testing.T, s *sqlstore.Store, change string, countWaiting
 	t.Fatalf("more than %d commits wait for the standby", most)
 }
 
+// These are the sessions whose commits wait for the standby.
+const (
+	waitingOnPostgres = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'SyncRep'"
+	waitingOnMySQL    = "information_schema.processlist WHERE info = 'COMMIT' AND state LIKE '%semi-sync%'"
+)
+
 // A commit that waits for the standby outlives its connection, and still counts against the pool.
 func TestAbandonedCommitsCount(t *testing.T) {
 	t.Parallel()
@@ -71,10 +81,6 @@ func TestAbandonedCommitsCount(t *testing.T) {
 	server := testdb.NewPostgres(t)
 	teamPool := databases[0]
 	teamPool.name = "team"
-	teamPool.connect = func(_ testing.TB, dsn string) *sql.DB {
-		db, _ := sql.Open("pg", dsn+"&read_timeout=5s") // only this timeout ends its calls
-		return db
-	}
 	type node struct {
 		admin, s *sqlstore.Store
 		isOwn    bool
@@ -94,6 +100,10 @@ func TestAbandonedCommitsCount(t *testing.T) {
 		case withRole.name:
 			mustExec(t, admin.Base(), "CREATE ROLE application; GRANT ALL ON ALL TABLES IN SCHEMA public TO application")
 			dsn += "&role=application"
+		case teamPool.name: // only the read timeout ends its calls
+			connector := pgdriver.NewConnector(pgdriver.WithDSN(dsn), pgdriver.WithTimeout(longTimeout))
+			connector.Config().Dialer = impatientDialer(func() bool { return countOf(t, admin, waitingOnPostgres) > 0 })
+			d.connect = func(testing.TB, string) *sql.DB { return sql.OpenDB(connector) }
 		}
 		nodes = append(nodes, node{admin, d.open(t, dsn), d.name != teamPool.name})
 	}
@@ -104,9 +114,7 @@ func TestAbandonedCommitsCount(t *testing.T) {
 		if n.s.Base().SetMaxOpenConns(2); !n.isOwn {
 			n.s.Base().SetMaxOpenConns(3) // it always keeps two connections for other work
 		}
-		abandonCommits(t, n.s, "", func() int {
-			return countOf(t, n.admin, "pg_stat_activity WHERE datname = current_database() AND wait_event = 'SyncRep'")
-		})
+		abandonCommits(t, n.s, "", func() int { return countOf(t, n.admin, waitingOnPostgres) })
 		first, err := n.s.Base().Conn(t.Context())
 		if err != nil {
 			t.Errorf("node %d has no connection for reads: %v", i, err)
@@ -181,7 +189,14 @@ func TestAbandonedCommitsOnMySQL(t *testing.T) {
 	admin := open(t, dsn)
 	mustMigrate(t, admin)
 	mustExec(t, admin.Base(), "CREATE TABLE events (n INT)")
-	own, team := open(t, dsn+"?readTimeout=3s"), teamMySQL().open(t, dsn+"?readTimeout=3s")
+	// Only the read timeout ends a commit of this driver.
+	impatientDSN := func(earlier int) string {
+		network := fmt.Sprint("impatient", earlier)
+		dial := impatientDialer(func() bool { return countOf(t, admin, waitingOnMySQL) > earlier })
+		mysql.RegisterDialContext(network, func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) })
+		return strings.Replace(dsn, "@tcp(", "@"+network+"(", 1) + "?readTimeout=2m"
+	}
+	own, team := open(t, impatientDSN(0)), teamMySQL().open(t, impatientDSN(1))
 	team.Base().SetMaxOpenConns(3)
 	mustMigrate(t, own)
 	mustMigrate(t, team)

@@ -55,7 +55,7 @@ func TestDatabaseOfBackend(t *testing.T) {
 		var db *bun.DB
 		switch dsn := d.newDSN(t); d.name {
 		case "postgres":
-			db = bun.NewDB(sql.OpenDB(pgdriver.NewConnector(pgdriver.WithDSN(dsn))), pgdialect.New())
+			db = bun.NewDB(sql.OpenDB(pgdriver.NewConnector(pgdriver.WithDSN(dsn), pgdriver.WithTimeout(longTimeout))), pgdialect.New())
 		case "mysql":
 			sqldb, err := sql.Open("mysql", dsn)
 			if err != nil {
