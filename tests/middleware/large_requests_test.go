@@ -48,7 +48,7 @@ func afterReadingBody(check middlewareFunc) middlewareFunc {
 
 func TestRefusedRequestCostsLittleIfTheServerReadsItsBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const staleKey = "01000000-0000-7000-8000-000000000000"
+		const staleKey = "00100000-0000-7000-8000-000000000000" // from 1972; the fake clock starts in 2000
 		large := paddedBody(2 << 20)
 		packed := gzipped(large)
 		for _, p := range positions {
