@@ -44,10 +44,11 @@ func Start(tb testing.TB, classPath string, lockTimeout time.Duration, env ...st
 	return s
 }
 
-// compileIfChanged runs Maven, unless the file that Maven writes last is newer than all sources.
-// Maven itself needs several seconds to find out that it has nothing to do.
+// compileIfChanged runs Maven, unless the file that Maven writes last is newer than all sources, and the libraries
+// that it lists still exist. Maven itself needs several seconds to find out that it has nothing to do.
 const compileIfChanged = `
-if [ -f target/classpath ] && [ -z "$(find pom.xml src -newer target/classpath)" ]; then exit; fi
+if [ -f target/classpath ] && [ -z "$(find pom.xml src -newer target/classpath)" ] &&
+	(IFS=:; ls $(cat target/classpath) >/dev/null 2>&1); then exit; fi
 rm -f target/classpath
 exec mvn -q -B test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath -Dmdep.includeScope=test`
 
