@@ -15,22 +15,24 @@ import (
 // removedTestFolder matches the folders whose tests all have a build tag. Earlier releases had only a comment in these packages.
 var removedTestFolder = regexp.MustCompile(`(?m)^- package \S+/cmd/server/tests/(differential|storage|interop|interop/gocatalog): removed\n`)
 
+// TestGoAPI compares the packages of both modules. In the workspace, apidiff reads all packages below the library's path.
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
 	apidiff := strings.TrimSpace(run(t, filepath.Join(current.source, "tools/release"), "env", "GOWORK=off", "go", "tool", "-n", "apidiff"))
-	for _, path := range []string{module, module + "/cmd/server"} {
-		after := filepath.Join(t.TempDir(), "after")
-		run(t, current.source, apidiff, "-m", "-w", after, path)
-		forEachBaseline(t, func(t *testing.T, baseline release) {
-			before := filepath.Join(t.TempDir(), "before")
-			run(t, baseline.source, apidiff, "-m", "-w", before, path)
-			changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
-			changes = removedTestFolder.ReplaceAllString(changes, "")
-			if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
-				t.Errorf("%s has incompatible changes since %s:\n%s", path, baseline.commit, changes)
-			}
-		})
-	}
+	after := filepath.Join(t.TempDir(), "after")
+	run(t, current.source, apidiff, "-m", "-w", after, module)
+	forEachBaseline(t, func(t *testing.T, baseline release) {
+		before := filepath.Join(t.TempDir(), "before")
+		run(t, baseline.source, apidiff, "-m", "-w", before, module)
+		if !strings.Contains(readFile(t, before), module+"/cmd/server/catalog.x") { // the name of an entry in a zip file
+			t.Error("apidiff has not read the packages of the server")
+		}
+		changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
+		changes = removedTestFolder.ReplaceAllString(changes, "")
+		if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
+			t.Errorf("the API has incompatible changes since %s:\n%s", baseline.commit, changes)
+		}
+	})
 }
 
 // newModule copies Go code to a new module that uses the library of this checkout. It returns the module's folder.
@@ -58,7 +60,7 @@ func testTeamServer(t *testing.T, baseline release) {
 		for _, r := range []release{baseline, current} {
 			run(t, folder, r.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 				"--out=catalog", "--package=catalog", "--router", router)
-			if out := run(t, folder, "go", "test", "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
+			if out := run(t, folder, "go", "test", newModuleFlag, "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
 				t.Errorf("%s: %s", router, out)
 			}
 		}
@@ -72,7 +74,7 @@ func TestMiddlewareServer(t *testing.T) {
 	for _, r := range []release{baseline, current} {
 		run(t, folder, r.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 			"--out=catalog", "--package=catalog")
-		if out := run(t, folder, "go", "test", "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
+		if out := run(t, folder, "go", "test", newModuleFlag, "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
 			t.Errorf("%s: %s", r.commit, out)
 		}
 	}
@@ -93,7 +95,7 @@ func testServerOfInit(t *testing.T, baseline release) {
 	}
 	conform := func(t *testing.T) {
 		server := filepath.Join(t.TempDir(), "server")
-		run(t, folder, "go", "build", "-ldflags=-s", "-o", server, ".")
+		run(t, folder, "go", "build", newModuleFlag, "-ldflags=-s", "-o", server, ".")
 		url, _ := testproc.Serve(t, command(t.TempDir(), server, "--listen=127.0.0.1:0"))
 		arguments := []string{url}
 		if baseline.commit == "a6b550e" || baseline.commit == "865bd0a" {

@@ -28,9 +28,16 @@ var typeChangeInForward = regexp.MustCompile(`(?m)^- \.(?:/cmd/server)?/(` + str
 func TestForwards(t *testing.T) {
 	t.Parallel()
 	forEachBaseline(t, func(t *testing.T, baseline release) {
-		released := importer.ForCompiler(gotoken.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
-			return os.Open(strings.TrimSpace(run(t, baseline.source, "go", "list", "-export", "-f", "{{.Export}}", path)))
-		})
+		list := []string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}
+		for _, name := range forwards {
+			list = append(list, module+"/cmd/server/"+name)
+		}
+		exportFiles := map[string]string{}
+		for line := range strings.Lines(run(t, baseline.source, "go", list...)) {
+			path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+			exportFiles[path] = file
+		}
+		released := importer.ForCompiler(gotoken.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exportFiles[path]) })
 		p := &apiUser{imports: map[string]string{}}
 		for _, name := range forwards {
 			pkg, err := released.Import(module + "/cmd/server/" + name)

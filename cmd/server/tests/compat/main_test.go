@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
@@ -55,7 +57,6 @@ func buildReleases(folder string) error {
 		return err
 	}
 	current = release{"HEAD", root, filepath.Join(folder, "current")}
-	var commands []*exec.Cmd
 	for _, commit := range baselineCommits {
 		source, err := testproc.ReleaseSource(commit)
 		if err != nil {
@@ -64,13 +65,24 @@ func buildReleases(folder string) error {
 		baselines = append(baselines, release{commit, source, filepath.Join(folder, commit)})
 	}
 	for _, r := range append([]release{current}, baselines...) {
-		build := command(r.source, "go", "build", "-ldflags=-s", "-o", r.programs+"/", "./cmd/gen", "./cmd/conform", "./cmd/server")
-		if r.commit != "a6b550e" {
-			build.Args = append(build.Args, "./cmd/proxy")
+		if err := r.build(); err != nil {
+			return err
 		}
-		commands = append(commands, build)
 	}
-	for _, cmd := range commands {
+	return nil
+}
+
+// build writes the programs of a release. Like testproc.Program, it uses "go run", which keeps linked programs in the
+// build cache. So the programs of this checkout are those that other tests have linked.
+func (r release) build() error {
+	if err := os.Mkdir(r.programs, 0o700); err != nil {
+		return err
+	}
+	for _, name := range []string{"gen", "conform", "server", "proxy"} {
+		if name == "proxy" && r.commit == "a6b550e" {
+			continue
+		}
+		cmd := command(r.source, "go", "run", "-exec", "cp", "./cmd/"+name, r.program(name))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%s: %w\n%s", cmd, err, out)
 		}
@@ -78,9 +90,21 @@ func buildReleases(folder string) error {
 	return nil
 }
 
+// These flags turn off inlining and debug data, which saves time in the compiler. They apply only to packages that
+// no other test compiles: those of the baselines, and those of the modules from newModule.
+const (
+	baselineFlag  = "-gcflags=" + module + "/...=-l -dwarf=false"
+	newModuleFlag = "-gcflags=example.com/...=-l -dwarf=false"
+)
+
+// command returns a command that runs in a folder. In the source of a baseline, all go commands get the same flags,
+// also those that apidiff starts, so that each package is compiled once.
 func command(folder, program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = folder
+	if slices.ContainsFunc(baselines, func(r release) bool { return strings.HasPrefix(folder, r.source) }) {
+		cmd.Env = append(cmd.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" '"+baselineFlag+"'")
+	}
 	return cmd
 }
 

@@ -21,7 +21,7 @@ func TestUpgradeOfInit(t *testing.T) {
 	use := func(name, source string) {
 		t.Run(name, func(t *testing.T) {
 			server := filepath.Join(t.TempDir(), "server")
-			run(t, source, "go", "build", "-ldflags=-s", "-o", server, ".")
+			run(t, source, "go", "build", newModuleFlag, "-ldflags=-s", "-o", server, ".")
 			url, _ := testproc.Serve(t, command(data, server, "--listen=127.0.0.1:0"))
 			post := func(path, body string) string {
 				return run(t, data, "curl", "-sS", "--fail-with-body", url+"/v1/namespaces"+path, "-HContent-Type: application/json", "-d", body)
@@ -56,6 +56,6 @@ func TestUpgradeOfInit(t *testing.T) {
 	run(t, folder, current.program("gen"), "--raw=TableMetadata", "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 		"--summaries", filepath.Join(baseline.source, "spec/summaries.yaml"))
 	use("with the library's engine", folder)
-	run(t, folder, "go", "test", "-vet=off", ".")
+	run(t, folder, "go", "test", newModuleFlag, "-vet=off", ".")
 	use("new", filepath.Join(current.source, "examples/catalog"))
 }
