@@ -47,8 +47,7 @@ func run(ctx context.Context) error {
 
 // TestAdoption runs "gen init" in modules of teams, and pastes the printed lines into their servers.
 func TestAdoption(t *testing.T) {
-	t.Setenv("GEN", filepath.Join(t.TempDir(), "gen"))
-	run(t, "../..", `go build -ldflags=-s -o "$GEN" ./cmd/gen`)
+	t.Setenv("GEN", testproc.Build(t, "../..", "./cmd/gen"))
 	t.Run("code that needs an old library", keepsWorkingModule)
 	const (
 		echo  = `e := echo.New(); e.POST("/v1/namespaces", echo.WrapHandler(http.HandlerFunc(count)))`

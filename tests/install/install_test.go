@@ -30,22 +30,40 @@ func run(t *testing.T, folder, script string) string {
 }
 
 // publish clones the last commit as the branch main, and lets the go command use the clone in place of the public
-// repository. The module cache is new, so that it has no version of an earlier run.
+// repository.
 func publish(t *testing.T) (clone string) {
 	clone = t.TempDir()
 	t.Setenv("CLONE", clone)
-	run(t, "../..", `git clone -q . "$CLONE"; cd "$CLONE"; git checkout -qB main`)
+	run(t, "../..", `git clone -q --shared . "$CLONE"; cd "$CLONE"; git checkout -qB main`)
 	// The clone of a pull request gets the pin that main will get after the merge.
 	run(t, clone, `scripts/library-version check || { scripts/library-version pin; `+commitAll+`; }`)
 	for name, value := range map[string]string{
 		"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "url.file://" + clone + ".insteadOf", "GIT_CONFIG_VALUE_0": "https://" + module,
-		"GIT_ALLOW_PROTOCOL": "file", "GOPRIVATE": module, "GOSUMDB": "off", "CGO_ENABLED": "0", "GOMODCACHE": t.TempDir(),
+		"GIT_ALLOW_PROTOCOL": "file", "GOPRIVATE": module, "GOSUMDB": "off", "CGO_ENABLED": "0", "GOMODCACHE": newModuleCache(t),
 		"GOPROXY": run(t, ".", `echo "file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"`),
 		"GOFLAGS": os.Getenv("GOFLAGS") + " -modcacherw -trimpath", // without paths in the objects, all runs share the build cache
 	} {
 		t.Setenv(name, value)
 	}
 	return clone
+}
+
+// newModuleCache returns a module cache that has no version of onceberg, and keeps this run's versions out of the
+// user's cache. For all other modules it has links into the user's cache, because they take a minute to unpack.
+func newModuleCache(t *testing.T) string {
+	folder := t.TempDir()
+	run(t, folder, `shopt -s nullglob; shared=$(go env GOMODCACHE)
+		mkdir -p {.,cache/download}/github.com/onceberg
+		for parent in {.,cache/download}{,/github.com}; do
+			for entry in "$shared/$parent"/*; do [ -e "$parent/${entry##*/}" ] || ln -s "$entry" "$parent"; done
+		done`)
+	return folder
+}
+
+// buildQuickly turns off inlining and debug data for the rest of a test. The build cache has no packages of a
+// downloaded version of onceberg, so the test must compile them anyway. Other modules keep their flags.
+func buildQuickly(t *testing.T) {
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-s '-gcflags="+module+"/...=-l -dwarf=false' '-gcflags=example.com/...=-l -dwarf=false'")
 }
 
 func TestInstall(t *testing.T) {
@@ -55,6 +73,7 @@ func TestInstall(t *testing.T) {
 	t.Run("go install", func(t *testing.T) {
 		bin := t.TempDir()
 		t.Setenv("GOBIN", bin)
+		buildQuickly(t)
 		manual, err := os.ReadFile(filepath.Join(clone, "docs", "README.md"))
 		if err != nil {
 			t.Fatal(err)
@@ -66,6 +85,7 @@ func TestInstall(t *testing.T) {
 	})
 	t.Run("archive", func(t *testing.T) {
 		run(t, clone, `TARGETS=$(go env GOOS)/$(go env GOARCH) make dist; cd dist; shasum -a 256 --check SHA256SUMS; tar -xzf onceberg_*.tar.gz`)
+		buildQuickly(t)
 		usePrograms(t, filepath.Join(clone, "dist"), version)
 	})
 	t.Run("older dependencies", keepVersions)

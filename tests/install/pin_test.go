@@ -24,7 +24,7 @@ func TestOnlyMainNeedsPin(t *testing.T) {
 		"branch with a commit":    {"git checkout -qb fix; " + edit + commitAll, false},
 		"branch with an edit":     {edit + "git checkout -qb fix", false},
 	} {
-		out, err := shell(t, t.TempDir(), `git clone -q "$CLONE" .; `+test.script+"; scripts/library-version check-main").CombinedOutput()
+		out, err := shell(t, t.TempDir(), `git clone -q --shared "$CLONE" .; `+test.script+"; scripts/library-version check-main").CombinedOutput()
 		if (err != nil) != test.needsPin || strings.Contains(string(out), "run make pin") != test.needsPin {
 			t.Errorf("%s: %v\n%s", name, err, out)
 		}
