@@ -117,7 +117,8 @@ func usePrograms(t *testing.T, bin, version string) {
 		}
 	}
 	project := t.TempDir()
-	if goMod := run(t, project, `"$BIN/gen" init >&2; go tool gen check >&2; go build -o program .; cat go.mod`); strings.Contains(goMod, "replace") {
+	// "go run tool" runs the only tool of go.mod. "go tool gen" ignores build flags, and would compile all dependencies again.
+	if goMod := run(t, project, `"$BIN/gen" init >&2; go run tool check >&2; go build -o program .; cat go.mod`); strings.Contains(goMod, "replace") {
 		t.Errorf("the new server needs a checkout:\n%s", goMod)
 	}
 	created, _ := testproc.Serve(t, shell(t, project, `exec ./program --listen 127.0.0.1:0`))
