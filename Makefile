@@ -4,9 +4,10 @@ SHELL := /bin/bash
 # Apart from the race detector and the release archives, no target and no test has build settings of its own. So each
 # package is compiled once, and your own go commands find it in the build cache too.
 
-# tool returns the path of a program of tools/go.mod. That module is not in the workspace.
-tool = GOWORK=off go tool -modfile=tools/go.mod -n $1
-LINT = $(shell $(call tool,golangci-lint))
+# tool builds the package $2 of the module in folder $1, which is not in the workspace, and returns the program's path.
+# "go tool" would ignore the build settings in GOFLAGS, and compile all packages again.
+tool = "$$(GOWORK=off go build -C "$(CURDIR)/$1" -ldflags=-s -o "$(CURDIR)/bin/tools/" $2 && echo "$(CURDIR)/bin/tools/$(notdir $2)")"
+LINT = $(call tool,tools,github.com/golangci/golangci-lint/v2/cmd/golangci-lint)
 # If .golangci.yml enabled the formatters, "golangci-lint run" would format each file a second time.
 FORMAT = $(LINT) fmt --enable gofumpt,goimports
 # Property tests get the same inputs in each run. For new ones, add RAPID_SEED=0 GOFLAGS=-count=1.
@@ -52,7 +53,7 @@ NORACE := $(foreach p,modernc.org/libc/... modernc.org/sqlite/lib go.yaml.in/...
 # share the build cache. By default, each test binary would sleep for a second at its end.
 RACE    = CGO_ENABLED=1 $(TEST) -race $(NORACE) -exec 'env CGO_ENABLED=$(shell go env CGO_ENABLED) GORACE=atexit_sleep_ms=0'
 # TEST is go test with a line for each package as soon as it ends, and with a summary. make vet vets the code.
-TEST    = "$$($(call tool,gotestsum))" --format pkgname --format-hide-empty-pkg --format-icons text --hide-summary skipped \
+TEST    = $(call tool,tools,gotest.tools/gotestsum) --format pkgname --format-hide-empty-pkg --format-icons text --hide-summary skipped \
 	--post-run-command $(CURDIR)/scripts/test-summary -- -vet=off -timeout 1h
 # Many tests wait for databases and timeouts. So the slowest packages start first, and one more package runs than there are cores.
 SLOW   := ./tests/golden ./tests ./store/bunstore ./conformance
@@ -173,18 +174,18 @@ weight: build ## count modules, program sizes and lines; WEIGHT=build also measu
 vet: ## type-check and vet the code, and check the GitHub workflows
 	go vet ./... ./cmd/server/...
 	cd tests/routers && GOWORK=off go vet ./...
-	"$$(GOWORK=off go -C tools/release tool -n actionlint)" .github/workflows/*.yml
+	@$(call tool,tools/release,github.com/rhysd/actionlint/cmd/actionlint) .github/workflows/*.yml
 
 .PHONY: fmt
 fmt: ## format the code
-	$(FORMAT)
+	@$(FORMAT)
 
 .PHONY: lint
 lint: ## check the format, and run the linters
-	$(FORMAT) --diff
-	$(LINT) run --allow-parallel-runners
-	cd cmd/server && $(LINT) run --allow-parallel-runners
-	cd tests/routers && GOWORK=off $(LINT) run --allow-parallel-runners
+	@$(FORMAT) --diff
+	@$(LINT) run --allow-parallel-runners
+	@cd cmd/server && $(LINT) run --allow-parallel-runners
+	@cd tests/routers && GOWORK=off $(LINT) run --allow-parallel-runners
 
 BENCH := go test -run '^$$' -timeout 1h -bench
 
