@@ -151,7 +151,7 @@ var stallTests = []test{
 					t.Fatalf("%s returned %v although the database was blocked", c.name, err)
 				}
 				t.wantErr(c.name, err, ctx.Err())
-				if took := time.Since(start); took > waitLimit { // see Instance.Stall
+				if took := time.Since(start); took > 20*time.Second { // earlier than the timeouts of a driver
 					t.Errorf("%s returned after %v", c.name, took)
 				}
 				cancel()

@@ -61,8 +61,7 @@ type Instance struct {
 	// Outage makes the database unavailable until restore is called. Data survives.
 	Outage func() (restore func())
 
-	// Stall blocks all writes, like a table lock, until resume is called. Give the store's connections
-	// timeouts of more than a minute, so that the tests notice a blocked call that ignores its context.
+	// Stall blocks all writes, like a table lock, until resume is called.
 	Stall func() (resume func())
 
 	// Capacity is the maximum number of records, or zero without a limit. A principal must be able to
