@@ -65,7 +65,7 @@ SERIAL := tests/golden generator/document generator/emit generator/plan generato
 test: export TMPDIR ?= $(shell scripts/tmpdir)
 test: ## the quick check: generator, guard, fault matrix, README, and stores on SQLite and PostgreSQL
 	@echo "These tests need PostgreSQL, curl and jq, and install them if they are missing."
-	@echo "On two cores they take about 5 minutes at first, and then about 3. Each package prints a line when it ends."
+	@echo "On two cores they take about 4 minutes at first, and then about 2. Each package prints a line when it ends."
 	@echo "They skip the slower tests, which make test-full runs, and conformance cases that do not apply to a server."
 	@scripts/deps quick
 	@scripts/download -deps -test ./...
