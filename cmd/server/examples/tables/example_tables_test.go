@@ -1,5 +1,4 @@
-// This file runs the code of docs/library/new-server.md.
-
+// Package tables_test runs the code of docs/library/new-server.md.
 package tables_test
 
 import (
