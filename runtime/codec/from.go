@@ -10,8 +10,9 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// From stores the JSON of a variant in a union. Unless tag is empty, that member gets one of the values: the variant's own, or
-// else the first. If there are several values and the variant has a different one, From returns an error.
+// From stores the JSON of a variant in a union. The argument tag names the member that tells the variants apart, and is
+// empty if there is none. That member keeps its value if values contains it, and otherwise gets values[0].
+// If values offers a choice and the member is set to something else, From returns an error.
 func From[T any](union *json.RawMessage, value T, tag string, values ...string) error {
 	return encodeVariant(union, &value, tag, values)
 }

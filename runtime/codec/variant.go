@@ -35,7 +35,7 @@ func As[T any](union []byte, descriptions ...Variant) (value T, err error) {
 }
 
 // decodeVariant is As with a pointer to the value. The compiler copies a generic function for each of the hundreds of
-// types in a large spec, so these functions leave their work to ordinary ones.
+// types in a large spec, so As leaves its work to this function, which is compiled once.
 func decodeVariant(union []byte, pointer any, descriptions []Variant) error {
 	value := reflect.ValueOf(pointer).Elem()
 	var mismatch *shapeError

@@ -80,7 +80,7 @@ func (r *caseRun) testWithoutPageToken(list rest.Request, want []string) {
 	r.expectNames("the response", names, want...)
 }
 
-// testLongList creates namespaces beside those of the other cases, because not each server has nested ones.
+// testLongList does not put its namespaces into a parent of its own, because some servers have no nested namespaces.
 func (r *caseRun) testLongList(operation string, fill func(*caseRun, int) (rest.Request, []string)) {
 	list, want := listChildren(r.Client.Target.ParentNamespace), []string(nil)
 	if operation == "listNamespaces" {
