@@ -74,7 +74,7 @@ func TestStoredData(t *testing.T) {
 		}
 	}
 	files, _ := filepath.Glob("testdata/databases/*.json")
-	if len(files) < 12 {
+	if len(files) < 15 {
 		t.Errorf("fixtures are missing: %q", files)
 	}
 	for _, file := range files {

@@ -18,7 +18,7 @@ import (
 const module = "github.com/onceberg/onceberg"
 
 // baselineCommits has the releases whose programs must keep working.
-var baselineCommits = []string{"a6b550e", "865bd0a", "86d6441"}
+var baselineCommits = []string{"a6b550e", "865bd0a", "86d6441", "53398fde"}
 
 // release has the folders with the source and the programs of a version of onceberg.
 type release struct{ commit, source, programs string }
