@@ -67,7 +67,8 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 		"sql_mode = '" + strings.Join(modes, ",") + "'",
 		"autocommit = 1",      // a statement outside of a transaction would never be committed
 		"completion_type = 0", // COMMIT would begin another transaction, or close the connection
-		"sql_select_limit = GREATEST(@@sql_select_limit, 9223372036854775807)", // OceanBase refuses larger values
+		// OceanBase refuses a larger number. In MySQL, GREATEST returns a decimal here, which the variable does not accept.
+		"sql_select_limit = CAST(GREATEST(@@sql_select_limit, 9223372036854775807) AS UNSIGNED)",
 		"sql_safe_updates = 0", "unique_checks = 1", "foreign_key_checks = 1",
 	}
 	// Shorter than the read timeout, so that a lock gives an error instead of breaking the connection.
