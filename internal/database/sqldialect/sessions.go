@@ -25,7 +25,10 @@ const (
 		WHEN 'active' THEN age BETWEEN %[1]f AND %[2]f
 		WHEN 'disabled' THEN wait_event = 'SyncRep' OR wait_event_type = 'Lock' END`
 	// The sessions may be in any database, because a handler can select its tenant with USE.
-	runningOnMySQL = `SELECT count(*), max(CASE WHEN state LIKE '%%semi-sync%%' THEN time END) FROM information_schema.processlist
+	// In MySQL, only one commit shows that it waits for the standby. The others wait behind it, in a state that a healthy commit has too.
+	runningOnMySQL = `SELECT count(*), max(CASE WHEN state LIKE '%%semi-sync%%' OR state = 'waiting for handler commit' AND EXISTS (
+			SELECT 1 FROM information_schema.processlist WHERE command = 'Query' AND state LIKE '%%semi-sync%%') THEN time END)
+		FROM information_schema.processlist
 		WHERE command = 'Query' AND id <> CONNECTION_ID() AND time BETWEEN %f - 1 AND %f LIMIT 1`
 )
 
