@@ -148,10 +148,12 @@ func TestConcurrentNamespaceChanges(t *testing.T) {
 	s := start(t, catalog.Config{})
 	const callers = 16
 	statuses := make(chan int, callers)
+	want := map[string]any{}
 	var wg sync.WaitGroup
 	for i := range callers {
+		own := string(rune('a' + i))
+		want[own] = own
 		wg.Go(func() {
-			own := string(rune('a' + i))
 			statuses <- s.create("shared", "one").status
 			s.post(namespacePath("shared", "one")+"/properties", toJSON(map[string]any{"updates": map[string]string{own: own}}))
 			s.create("shared", "of-"+own)
@@ -168,8 +170,8 @@ func TestConcurrentNamespaceChanges(t *testing.T) {
 	if count[200] != 1 || count[409] != callers-1 {
 		t.Errorf("statuses of the creates: %v", count)
 	}
-	if properties, _ := s.loadNamespace("shared", "one").body["properties"].(map[string]any); len(properties) != callers {
-		t.Errorf("%d of %d updates were applied: %v", len(properties), callers, properties)
+	if properties, _ := s.loadNamespace("shared", "one").body["properties"].(map[string]any); !cmp.Equal(properties, want) {
+		t.Errorf("the properties are %v, want %v", properties, want)
 	}
 	if names, _, _ := s.list("?parent=shared"); !cmp.Equal(names, []string{"shared|one"}) {
 		t.Errorf("left over: %q", names)

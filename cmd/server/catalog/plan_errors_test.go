@@ -38,6 +38,11 @@ func TestPlanInParts(t *testing.T) {
 	for _, task := range other.fetchAll("t", r) {
 		found[task.path()] = true
 	}
+	for i := range files {
+		if path := fmt.Sprintf("%s/data/%06d.parquet", changed.Location(), i); !found[path] {
+			t.Fatalf("no part has %s", path)
+		}
+	}
 	if len(found) != files {
 		t.Errorf("%d files in all parts", len(found))
 	}

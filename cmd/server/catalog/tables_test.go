@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
 	"github.com/onceberg/onceberg/runtime"
@@ -115,15 +117,18 @@ func TestCommitsAfterConflicts(t *testing.T) {
 // Concurrent commits without conflicting requirements are all applied.
 func TestCompatibleCommits(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
-		s.must(200, s.createTable("t"))
+		want := s.must(200, s.createTable("t")).properties()
 		const callers = 8
+		for i := range callers {
+			want[fmt.Sprint("key", i)] = "x"
+		}
 		for _, r := range concurrently(callers, func(i int) response {
 			return s.do("POST", tablePath("t"), setProperty(fmt.Sprint("key", i), "x"), newKey()...)
 		}) {
 			s.must(200, r)
 		}
-		if properties := s.get(tablePath("t")).properties(); len(properties) < callers {
-			t.Errorf("%d of %d properties: %v", len(properties), callers, properties)
+		if diff := cmp.Diff(want, s.get(tablePath("t")).properties()); diff != "" {
+			t.Errorf("the properties (-want +got):\n%s", diff)
 		}
 	})
 }
@@ -227,8 +232,11 @@ func TestConcurrentTransactions(t *testing.T) {
 			s.must(204, r)
 		}
 		for _, name := range names {
-			if properties := s.get(tablePath(name)).properties(); strings.Count(toJSON(properties), `"v"`) != 6 {
-				t.Errorf("%s lacks a property: %v", name, properties)
+			properties := s.get(tablePath(name)).properties()
+			for i := range 6 {
+				if key := fmt.Sprint("k", i); properties[key] != "v" {
+					t.Errorf("%s lacks the property %s: %v", name, key, properties)
+				}
 			}
 		}
 	})

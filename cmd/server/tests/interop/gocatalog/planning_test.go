@@ -97,8 +97,13 @@ func TestRemotePlanningInParts(t *testing.T) {
 	for _, task := range tasks {
 		found[task.File.FilePath()] = true
 	}
-	if len(tasks) != len(files) || len(found) != len(files) {
-		t.Errorf("%d tasks for %d files, want %d", len(tasks), len(found), len(files))
+	if len(tasks) != len(files) {
+		t.Errorf("%d tasks, want %d", len(tasks), len(files))
+	}
+	for _, file := range files {
+		if !found[file.FilePath()] {
+			t.Fatalf("the plan lacks %s", file.FilePath())
+		}
 	}
 }
 
