@@ -17,7 +17,7 @@ import (
 var databases = map[string]func(*testing.T) string{
 	"sqlite":   func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "records.db") },
 	"postgres": func(t *testing.T) string { return testdb.Postgres(t).Database(t) },
-	"mysql":    func(t *testing.T) string { return testdb.MariaDB(t).Database(t) },
+	"mysql":    func(t *testing.T) string { return testdb.MySQL(t).Database(t) },
 }
 
 // sqlArgs returns the arguments for a server with records in a separate database.

@@ -100,14 +100,18 @@ func TestIgnoredRollbackOnMySQL(t *testing.T) {
 }
 
 func TestTemporaryFailuresAreBusy(t *testing.T) {
-	statements := map[string][]string{
-		"postgres": {"SET LOCAL statement_timeout = 20; SELECT pg_sleep(100)", "SELECT pg_terminate_backend(pg_backend_pid())", "SET TRANSACTION READ ONLY; DELETE FROM account"},
-		"mysql":    {"SET STATEMENT max_statement_time = 0.02 FOR UPDATE account SET balance = SLEEP(100)", "KILL CONNECTION_ID()"},
-	}
 	onServers(t, func(t *testing.T, d database) {
+		statements := []string{
+			"SET LOCAL statement_timeout = 20; SELECT pg_sleep(100)", "SELECT pg_terminate_backend(pg_backend_pid())",
+			"SET TRANSACTION READ ONLY; DELETE FROM account",
+		}
+		if d.name == "mysql" {
+			statements = []string{"KILL CONNECTION_ID()", byProduct(t, "SELECT /*+ MAX_EXECUTION_TIME(20) */ 1 FROM account WHERE SLEEP(100)",
+				"SET STATEMENT max_statement_time = 0.02 FOR UPDATE account SET balance = SLEEP(100)")}
+		}
 		s, _ := d.openMigrated(t)
 		createAccounts(t, s)
-		for _, statement := range statements[d.name] {
+		for _, statement := range statements {
 			for _, keyed := range []bool{true, false} {
 				err := transact(t.Context(), s, keyed, func(ctx context.Context) error {
 					tx, err := sqlstore.Tx(ctx)

@@ -46,8 +46,8 @@ var databases = []database{
 	},
 	{
 		name:    "mysql",
-		newDSN:  func(tb testing.TB) string { return testdb.MariaDB(tb).Database(tb) },
-		server:  testdb.MariaDB,
+		newDSN:  func(tb testing.TB) string { return testdb.MySQL(tb).Database(tb) },
+		server:  testdb.MySQL,
 		block:   "LOCK TABLES iceberg_idempotency_key_meta WRITE",
 		unblock: "UNLOCK TABLES",
 	},
@@ -66,10 +66,10 @@ var databases = []database{
 // onEach runs a test on every database.
 func onEach(t *testing.T, test func(t *testing.T, d database)) { onEachOf(t, databases, test) }
 
-// onServers runs a test on PostgreSQL and MariaDB.
+// onServers runs a test on PostgreSQL and MySQL.
 func onServers(t *testing.T, test func(t *testing.T, d database)) { onEachOf(t, databases[:2], test) }
 
-// onEachOf gives each database a subtest, so that the flag -short skips only the subtest of MariaDB.
+// onEachOf gives each database a subtest, so that the flag -short skips only the subtest of MySQL.
 func onEachOf(t *testing.T, databases []database, test func(t *testing.T, d database)) {
 	t.Parallel()
 	for _, d := range databases {
@@ -177,6 +177,20 @@ func (d database) translateSQL(expression string) string {
 		return strings.ReplaceAll(expression, "concat('zz', ", "'zz' || (")
 	}
 	return expression
+}
+
+// byProduct returns the value for the server behind testdb.MySQL, where MySQL and MariaDB have no common syntax.
+func byProduct(tb testing.TB, onMySQL, onMariaDB string) string {
+	tb.Helper()
+	if testdb.MySQL(tb).IsMariaDB(tb) {
+		return onMariaDB
+	}
+	return onMySQL
+}
+
+// isolationVariable returns the name of the session variable with the isolation level of MySQL.
+func isolationVariable(tb testing.TB) string {
+	return byProduct(tb, "transaction_isolation", "tx_isolation")
 }
 
 // cancelTimeout is the time within which a call must return when its context is done. A call that ignores

@@ -258,7 +258,7 @@ func TestFullSQLiteIsNotReady(t *testing.T) {
 
 func TestReadOnlyInnoDBIsNotReady(t *testing.T) {
 	t.Parallel()
-	server := testdb.NewMariaDB(t)
+	server := testdb.NewMySQL(t)
 	s := open(t, server.Database(t))
 	mustMigrate(t, s)
 	server.Stop(t)

@@ -14,7 +14,7 @@ func TestServerRestarts(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]func(testing.TB) *testdb.Server{
 		"postgres": testdb.NewPostgres,
-		"mysql":    testdb.NewMariaDB,
+		"mysql":    testdb.NewMySQL,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -29,11 +29,13 @@ var hostilePostgres = []string{
 	"plan_cache_mode = force_generic_plan", "row_security = off", "track_activities = off",
 }
 
-// hostileMySQL is the same for MySQL. Only OpenDB accepts all of them as defaults.
-var hostileMySQL = []string{
-	"sql_mode='NO_BACKSLASH_ESCAPES,EMPTY_STRING_IS_NULL,SIMULTANEOUS_ASSIGNMENT,ANSI_QUOTES,HIGH_NOT_PRECEDENCE'",
-	"autocommit=0", "completion_type=1", "sql_select_limit=0", "sql_safe_updates=1", "time_zone='+12:45'",
-	"tx_isolation='SERIALIZABLE'", "character_set_results=ascii",
+// hostileMySQL returns the same for MySQL. Only OpenDB accepts all of them as defaults.
+func hostileMySQL(tb testing.TB) []string {
+	return []string{
+		"sql_mode='NO_BACKSLASH_ESCAPES,ANSI_QUOTES,HIGH_NOT_PRECEDENCE" + byProduct(tb, "'", ",EMPTY_STRING_IS_NULL,SIMULTANEOUS_ASSIGNMENT'"),
+		"autocommit=0", "completion_type=1", "sql_select_limit=0", "sql_safe_updates=1", "time_zone='+12:45'",
+		isolationVariable(tb) + "='SERIALIZABLE'", "character_set_results=ascii",
+	}
 }
 
 func driverNamed(name string) database {
@@ -103,11 +105,11 @@ func TestHostileDefaults(t *testing.T) {
 		d := databases[1]
 		d.newDSN = func(tb testing.TB) string {
 			params := url.Values{}
-			for _, setting := range hostileMySQL {
+			for _, setting := range hostileMySQL(tb) {
 				name, value, _ := strings.Cut(setting, "=")
 				params.Set(name, value)
 			}
-			params.Del("tx_isolation") // reads of the suite would wait for its own transactions
+			params.Del(isolationVariable(tb)) // reads of the suite would wait for its own transactions
 			return databases[1].newDSN(tb) + "?" + params.Encode()
 		}
 		runSuite(t, d)
@@ -245,15 +247,15 @@ func TestHandlerChangesSettingsOnMySQL(t *testing.T) {
 		config.User, config.Passwd = "u"+config.DBName, "p"
 		for _, statement := range []string{
 			"CREATE ROLE %[1]s_role", "GRANT ALL ON %[2]s.* TO %[1]s_role", "CREATE USER %[1]s@'127.0.0.1' IDENTIFIED BY 'p'",
-			"GRANT %[1]s_role TO %[1]s@'127.0.0.1'", "SET DEFAULT ROLE %[1]s_role FOR %[1]s@'127.0.0.1'",
+			"GRANT %[1]s_role TO %[1]s@'127.0.0.1'", "SET DEFAULT ROLE %[1]s_role " + byProduct(t, "TO", "FOR") + " %[1]s@'127.0.0.1'",
 		} {
 			mustExec(t, admin.Base(), strings.NewReplacer("%[1]s", config.User, "%[2]s", config.DBName).Replace(statement))
 		}
 		changes := []string{
 			"USE information_schema", "SET NAMES gbk", "SET ROLE NONE", "SET timestamp = 1", "SET timestamp = 2100000000",
-			"SET innodb_lock_wait_timeout = 0", "SET SESSION TRANSACTION READ ONLY",
+			"SET innodb_lock_wait_timeout = " + byProduct(t, "1", "0"), "SET SESSION TRANSACTION READ ONLY",
 		}
-		for _, setting := range hostileMySQL {
+		for _, setting := range hostileMySQL(t) {
 			changes = append(changes, "SET "+setting)
 		}
 		for i, change := range changes {
@@ -420,7 +422,7 @@ func TestNoReplayOfUncommittedRecord(t *testing.T) {
 	defer tx.Rollback()
 	mustExec(t, tx, `UPDATE iceberg_idempotency_key_meta SET http_status = 200, finalized_at = created_at, response_headers = '{}',
 		response_encoding = ?, response_summary = '{}', lease_expires_at = NULL WHERE idempotency_key = ?`, store.KindBody, running.Key)
-	s := teamMySQL().open(t, dsn+"?tx_isolation="+url.QueryEscape("'READ-UNCOMMITTED'"))
+	s := teamMySQL().open(t, dsn+"?"+isolationVariable(t)+"="+url.QueryEscape("'READ-UNCOMMITTED'"))
 	s.Base().SetMaxOpenConns(1)
 	for _, key := range []string{committed.Key, running.Key} { // the first confirmation also covers the neighbouring records
 		if rec, err := s.Load(t.Context(), key); err != nil || rec.Final() != (key == committed.Key) {

@@ -69,7 +69,7 @@ func abandonCommits(t *testing.T, s *sqlstore.Store, change string, countWaiting
 // These are the sessions whose commits wait for the standby.
 const (
 	waitingOnPostgres = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'SyncRep'"
-	waitingOnMySQL    = "information_schema.processlist WHERE info = 'COMMIT' AND state LIKE '%semi-sync%'"
+	waitingOnMySQL    = "information_schema.processlist WHERE info = 'COMMIT' AND (state LIKE '%semi-sync%' OR state = 'waiting for handler commit')"
 )
 
 // A commit that waits for the standby outlives its connection, and still counts against the pool.
@@ -182,9 +182,13 @@ func TestRecountWithoutProbes(t *testing.T) {
 
 func TestAbandonedCommitsOnMySQL(t *testing.T) {
 	t.Parallel()
-	server := testdb.NewMariaDB(t)
+	server := testdb.NewMySQL(t)
+	flags, semiSync := []string{"--plugin-load-add=semisync_source.so"}, "rpl_semi_sync_source"
+	if server.IsMariaDB(t) {
+		flags, semiSync = nil, "rpl_semi_sync_master"
+	}
 	server.Stop(t)
-	server.Start(t, "--log-bin=log", "--server-id=1", "--rpl-semi-sync-master-timeout=3600000")
+	server.Start(t, append(flags, "--log-bin=log", "--server-id=1", "--"+semiSync+"_timeout=3600000")...)
 	dsn := server.Database(t)
 	admin := open(t, dsn)
 	mustMigrate(t, admin)
@@ -200,14 +204,14 @@ func TestAbandonedCommitsOnMySQL(t *testing.T) {
 	team.Base().SetMaxOpenConns(3)
 	mustMigrate(t, own)
 	mustMigrate(t, team)
-	mustExec(t, admin.Base(), "SET GLOBAL rpl_semi_sync_master_enabled = ON")
+	mustExec(t, admin.Base(), "SET GLOBAL "+semiSync+"_enabled = ON")
 	defer server.Kill(t) // it could not drop the database
 	for earlier, s := range []*sqlstore.Store{own, team} {
 		// The session of a handler that has selected its tenant is in another database than the store.
 		abandonCommits(t, s, "USE mysql", func() int { return countOf(t, admin, "information_schema.processlist WHERE info = 'COMMIT'") - earlier })
 		waitForBusy(t, s, 1)
 	}
-	mustExec(t, admin.Base(), "SET GLOBAL rpl_semi_sync_master_enabled = OFF")
+	mustExec(t, admin.Base(), "SET GLOBAL "+semiSync+"_enabled = OFF")
 	waitForBusy(t, own, 0)
 	waitForBusy(t, team, 0)
 }

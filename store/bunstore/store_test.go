@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -36,6 +37,9 @@ func (d database) withSchemas(t *testing.T) database {
 
 // instance is the storetest.Factory of a database.
 func (d database) instance(tb testing.TB) storetest.Instance {
+	if name := path.Base(tb.Name()); name == "bodies" || name == "Commit_keeps_the_writes_and_the_outcome" {
+		testkit.SkipWithRaceDetector(tb, "it would check each byte of several payloads of 16 MiB")
+	}
 	dsn := d.newDSN(tb)
 	storeDSN := dsn
 	var proxy *testkit.TCPProxy
@@ -106,7 +110,7 @@ func (c counter) Count(ctx context.Context, name string) (n int, err error) {
 // between keys.
 func TestNewKeysDoNotDeadlock(t *testing.T) {
 	t.Parallel()
-	for _, isolation := range []string{"", "?tx_isolation='REPEATABLE-READ'"} {
+	for _, isolation := range []string{"", "?" + isolationVariable(t) + "='REPEATABLE-READ'"} {
 		t.Run("mysql"+isolation, func(t *testing.T) {
 			t.Parallel()
 			s := open(t, databases[1].newDSN(t)+isolation)

@@ -191,7 +191,7 @@ func TestRepeatableRead(t *testing.T) {
 	onServers(t, func(t *testing.T, d database) {
 		dsn := d.newDSN(t)
 		if d.name == "mysql" {
-			dsn += "?tx_isolation='REPEATABLE-READ'"
+			dsn += "?" + isolationVariable(t) + "='REPEATABLE-READ'"
 		} else {
 			dsn += "&default_transaction_isolation=repeatable%20read"
 		}

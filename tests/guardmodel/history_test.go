@@ -30,7 +30,7 @@ func historyCount() int {
 func TestMain(m *testing.M) { os.Exit(testdb.Main(m).Run()) }
 
 func TestHistories(t *testing.T) {
-	for i, kind := range []string{"memory", "sqlite", "postgres", "mariadb"} {
+	for i, kind := range []string{"memory", "sqlite", "postgres", "mysql"} {
 		for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
 			if kind == "memory" && mode == runtime.ModeTransactional {
 				continue

@@ -46,8 +46,8 @@ func newDSN(t *testing.T, kind string) string {
 		return "file:" + filepath.Join(t.TempDir(), "db") + "?_pragma=synchronous(OFF)&_pragma=busy_timeout(5000)&_txlock=immediate"
 	case "postgres":
 		return testdb.Postgres(t).Database(t)
-	case "mariadb":
-		return testdb.MariaDB(t).Database(t)
+	case "mysql":
+		return testdb.MySQL(t).Database(t)
 	}
 	return ""
 }
@@ -64,7 +64,7 @@ func newCluster(t *testing.T, kind, dsn string) *cluster {
 		}
 	case "sqlite", "postgres":
 		c.connect(t, dsn)
-	case "mariadb":
+	case "mysql":
 		c.connect(t, dsn)
 		// Proxies and clusters send these codes also for a COMMIT that was applied.
 		c.errs = append(c.errs, &mysql.MySQLError{Number: 2013}, &mysql.MySQLError{Number: 1213})

@@ -375,6 +375,7 @@ var recordSizes = map[string]string{
 // The response to a commit to a large table has megabytes, but its record has less
 // than a KiB. With snapshots=refs, the response lacks snapshots but has the whole snapshot log.
 func TestRecordsStaySmall(t *testing.T) {
+	testkit.SkipWithRaceDetector(t, "one large commit after another would take minutes")
 	t.Parallel()
 	for name, size := range recordSizes {
 		t.Run(name, func(t *testing.T) {

@@ -41,7 +41,7 @@ const testTimeout = 5 * time.Minute
 var databases = map[string]func(testing.TB) string{
 	"sqlite":   func(t testing.TB) string { return "sqlite:" + filepath.Join(t.TempDir(), "catalog.db") },
 	"postgres": func(t testing.TB) string { return testdb.Postgres(t).Database(t) },
-	"mariadb":  func(t testing.TB) string { return testdb.MariaDB(t).Database(t) },
+	"mysql":    func(t testing.TB) string { return testdb.MySQL(t).Database(t) },
 }
 
 // modes has the modes of the guard. In the empty mode it ignores keys.

@@ -36,7 +36,7 @@ func newMigrations() *migration.Set {
 var dsns = map[string]func(*testing.T) string{
 	"sqlite":   func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "once.db") },
 	"postgres": func(t *testing.T) string { return testdb.Postgres(t).Database(t) },
-	"mysql":    func(t *testing.T) string { return testdb.MariaDB(t).Database(t) },
+	"mysql":    func(t *testing.T) string { return testdb.MySQL(t).Database(t) },
 }
 
 func open(t *testing.T, dsn string) *bun.DB {

@@ -24,7 +24,7 @@ func PgBouncer(tb testing.TB, dsn string) string {
 		return u.String()
 	}
 	s := startForTest(tb, &kind{
-		name: "PgBouncer", packages: "pgbouncer", variable: "PATH",
+		name: "PgBouncer", setup: "apt-get install pgbouncer", variable: "PATH",
 		users:    postgres.users,
 		programs: map[string][]string{"pgbouncer": {"/usr/sbin/pgbouncer"}},
 		stop:     syscall.SIGKILL, abort: syscall.SIGKILL,

@@ -17,7 +17,7 @@ import (
 
 var postgres = &kind{
 	name:     "PostgreSQL",
-	packages: "postgresql",
+	setup:    "apt-get install postgresql",
 	variable: "ONCEBERG_TEST_POSTGRES",
 	users:    []string{"postgres", "nobody"},
 	stop:     syscall.SIGINT, // the "fast" shutdown

@@ -30,13 +30,13 @@ func (k *kind) find(program string) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("this test needs %s, and its program %q was not found: "+
-		"run `make deps` or `apt-get install %s`, or set %s", k.name, program, k.packages, k.variable)
+		"run `make deps` or `%s`, or set %s", k.name, program, k.setup, k.variable)
 }
 
-// findSystemUser returns the first of the users that exists. If the tests do not run as root, it
+// findSystemUser returns the first of the users that exists. If the tests do not run as root, or the list is empty, it
 // returns nil. PostgreSQL and MariaDB refuse to run as root.
 func findSystemUser(users []string) (*syscall.Credential, error) {
-	if os.Geteuid() != 0 {
+	if os.Geteuid() != 0 || len(users) == 0 {
 		return nil, nil
 	}
 	for _, name := range users {

@@ -26,10 +26,10 @@ const (
 	password = "onceberg-secret"
 )
 
-// kind has the differences between PostgreSQL and MariaDB.
+// kind has the differences between PostgreSQL, MySQL and MariaDB.
 type kind struct {
 	name     string
-	packages string // of Debian
+	setup    string // the command that installs the programs
 	variable string // the environment variable with the DSN of an external server
 
 	users    []string            // the server runs as one of these users if the tests run as root

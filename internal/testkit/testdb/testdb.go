@@ -1,9 +1,12 @@
-// Package testdb starts PostgreSQL and MariaDB servers for tests. The servers run in temporary
+// Package testdb starts PostgreSQL, MySQL and MariaDB servers for tests. The servers run in temporary
 // folders on 127.0.0.1.
 //
-// [Postgres] and [MariaDB] return a server that all tests of the process share. Each test creates its
+// [Postgres] and [MySQL] return a server that all tests of the process share. Each test creates its
 // own database with [Server.Database]. Tests that stop a server start their own with [NewPostgres] or
-// [NewMariaDB]. Benchmarks get servers that write each commit to disk; the servers of tests do not.
+// [NewMySQL]. Benchmarks get servers that write each commit to disk; the servers of tests do not.
+//
+// MySQL is Oracle's MySQL 8.4. The environment variable ONCEBERG_TEST_MYSQL_SERVER selects another version, such
+// as 9.6, or MariaDB with the value "mariadb". So each test of MySQL must pass on both products.
 //
 // [Main] stops the shared servers after the tests:
 //
@@ -11,7 +14,7 @@
 //
 // If the test process is killed, Linux kills the servers, and the next run deletes their folders.
 //
-// With the flag -short, which "make test" sets, a test is skipped if it asks for MariaDB or PgBouncer.
+// With the flag -short, which "make test" sets, a test is skipped if it asks for MySQL, MariaDB or PgBouncer.
 // So such a test should be a subtest, beside those for SQLite and PostgreSQL.
 //
 // If a program is missing, the test fails with a message that explains how to install it. The
@@ -46,8 +49,8 @@ func (r Runner) Run() int {
 		return 1
 	}
 	code := r.m.Run()
-	for _, s := range []*shared{testPostgres, testMariaDB, benchmarkPostgres, benchmarkMariaDB} {
-		if err := s.stop(); err != nil {
+	for _, s := range sharedServers.Range {
+		if err := s.(*shared).stop(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			code = max(code, 1)
 		}
@@ -77,29 +80,32 @@ type shared struct {
 	err    error
 }
 
-var (
-	testPostgres      = &shared{kind: postgres}
-	testMariaDB       = &shared{kind: mariadb}
-	benchmarkPostgres = &shared{kind: postgres, durable: true}
-	benchmarkMariaDB  = &shared{kind: mariadb, durable: true}
-)
+// sharedServers has a *shared for each name of a kind, with and without durability.
+var sharedServers sync.Map
 
 // Postgres returns the shared PostgreSQL server. Tests must not stop it.
 func Postgres(tb testing.TB) *Server {
 	tb.Helper()
-	if _, ok := tb.(*testing.B); ok {
-		return benchmarkPostgres.get(tb)
-	}
-	return testPostgres.get(tb)
+	return sharedServer(tb, postgres)
 }
 
-// MariaDB returns the shared MariaDB server. Tests must not stop it.
+// MySQL returns the shared server of the selected version of MySQL. Tests must not stop it.
+func MySQL(tb testing.TB) *Server {
+	tb.Helper()
+	return sharedServer(tb, selectedMySQL())
+}
+
+// MariaDB returns the shared MariaDB server, for tests and benchmarks of that product only. Tests must not stop it.
 func MariaDB(tb testing.TB) *Server {
 	tb.Helper()
-	if _, ok := tb.(*testing.B); ok {
-		return benchmarkMariaDB.get(tb)
-	}
-	return testMariaDB.get(tb)
+	return sharedServer(tb, mariadb)
+}
+
+func sharedServer(tb testing.TB, k *kind) *Server {
+	tb.Helper()
+	_, durable := tb.(*testing.B)
+	s, _ := sharedServers.LoadOrStore(fmt.Sprint(k.name, durable), &shared{kind: k, durable: durable})
+	return s.(*shared).get(tb)
 }
 
 // get returns the server. The first call starts it.
@@ -142,10 +148,10 @@ func NewPostgres(tb testing.TB) *Server {
 	return startForTest(tb, postgres)
 }
 
-// NewMariaDB starts a MariaDB server for one test. It is removed when the test ends.
-func NewMariaDB(tb testing.TB) *Server {
+// NewMySQL starts a server of the selected version of MySQL for one test. It is removed when the test ends.
+func NewMySQL(tb testing.TB) *Server {
 	tb.Helper()
-	return startForTest(tb, mariadb)
+	return startForTest(tb, selectedMySQL())
 }
 
 func startForTest(tb testing.TB, k *kind) *Server {

@@ -1,10 +1,12 @@
 package testdb_test
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -40,8 +42,25 @@ func exec(t *testing.T, db *sql.DB, statement string) {
 var servers = map[string]struct {
 	shared, start func(testing.TB) *testdb.Server
 }{
-	"PostgreSQL": {testdb.Postgres, testdb.NewPostgres},
-	"MariaDB":    {testdb.MariaDB, testdb.NewMariaDB},
+	"postgres": {testdb.Postgres, testdb.NewPostgres},
+	"mysql":    {testdb.MySQL, testdb.NewMySQL},
+}
+
+// Debian installs MariaDB under the name mysqld too. The tests of MySQL must not get it by accident.
+func TestMySQLIsTheSelectedProduct(t *testing.T) {
+	t.Parallel()
+	if os.Getenv("ONCEBERG_TEST_MYSQL") != "" {
+		t.Skip("ONCEBERG_TEST_MYSQL replaces the server")
+	}
+	server, want := testdb.MySQL(t), cmp.Or(os.Getenv("ONCEBERG_TEST_MYSQL_SERVER"), "8.4")
+	var version string
+	if err := open(t, server.Database(t)).QueryRowContext(t.Context(), "SELECT version()").Scan(&version); err != nil {
+		t.Fatal(err)
+	}
+	t.Log(version)
+	if !strings.Contains(strings.ToLower(version), want) || server.IsMariaDB(t) != (want == "mariadb") {
+		t.Errorf("the server has the version %s, want %s", version, want)
+	}
 }
 
 func TestDatabasesAreSeparate(t *testing.T) {
@@ -149,7 +168,7 @@ func TestMissingProgram(t *testing.T) {
 	for name, get := range servers {
 		t.Run(name, func(t *testing.T) {
 			err := testdb.ErrMissingProgram(get.shared(t))
-			if err == nil || !strings.Contains(err.Error(), "apt-get install") || !strings.Contains(err.Error(), "make deps") {
+			if err == nil || !regexp.MustCompile("make deps.*(apt-get install|scripts/deps mysql)").MatchString(err.Error()) {
 				t.Errorf("the error does not explain the installation: %v", err)
 			}
 		})

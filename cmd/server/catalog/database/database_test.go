@@ -27,7 +27,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
 var dsns = map[string]func(*testing.T) string{
 	"sqlite":   func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "catalog.db") },
 	"postgres": func(t *testing.T) string { return testdb.Postgres(t).Database(t) },
-	"mariadb":  func(t *testing.T) string { return testdb.MariaDB(t).Database(t) },
+	"mysql":    func(t *testing.T) string { return testdb.MySQL(t).Database(t) },
 }
 
 func open(t *testing.T, dsn string) *bun.DB {
@@ -76,7 +76,7 @@ func TestPrintMigrations(t *testing.T) {
 				t.Errorf("CheckMigrations of an empty database: %v", err)
 			}
 			var script strings.Builder
-			if err := database.PrintMigrations(&script, strings.Replace(name, "mariadb", "mysql", 1)); err != nil {
+			if err := database.PrintMigrations(&script, name); err != nil {
 				t.Fatal(err)
 			}
 			for statement := range strings.SplitSeq(script.String(), ";\n") {

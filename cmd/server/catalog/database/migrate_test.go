@@ -62,7 +62,7 @@ func TestColumnsOfLaterRelease(t *testing.T) {
 // MySQL commits a change of a table before the migration is recorded. After a crash in between, the migration runs again.
 func TestInterruptedMigration(t *testing.T) {
 	t.Parallel()
-	db := open(t, dsns["mariadb"](t))
+	db := open(t, dsns["mysql"](t))
 	for range 2 {
 		if err := database.Migrate(t.Context(), db); err != nil {
 			t.Fatal(err)
@@ -76,7 +76,7 @@ func TestInterruptedMigration(t *testing.T) {
 // A backup keeps a lock on each table that it has read. If a migration waited for that lock, all queries would wait behind it.
 func TestMigrationDuringBackup(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]string{"postgres": "lock timeout", "mariadb": "Lock wait timeout"} {
+	for name, want := range map[string]string{"postgres": "lock timeout", "mysql": "Lock wait timeout"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			db := open(t, dsns[name](t))

@@ -73,7 +73,7 @@ func TestWriteWithCancelledContext(t *testing.T) {
 // If the response to a commit is lost, nothing is undone, because the commit may have been applied.
 func TestWriteWithLostConnection(t *testing.T) {
 	t.Parallel()
-	for name, server := range map[string]*testdb.Server{"postgres": testdb.Postgres(t), "mariadb": testdb.MariaDB(t)} {
+	for name, server := range map[string]*testdb.Server{"postgres": testdb.Postgres(t), "mysql": testdb.MySQL(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dsn := server.Database(t)

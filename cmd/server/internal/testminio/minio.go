@@ -1,7 +1,7 @@
 //go:build unix
 
 // Package testminio starts MinIO on a loopback address, as a real S3 and STS service for tests and benchmarks.
-// scripts/minio installs the program.
+// scripts/deps minio installs the program.
 package testminio
 
 import (
@@ -95,7 +95,7 @@ func findProgram() (string, error) {
 			return path, nil
 		}
 	}
-	return "", errors.New("MinIO is not installed: run scripts/minio")
+	return "", errors.New("MinIO is not installed: run scripts/deps minio")
 }
 
 // Proxy is a fault proxy in front of MinIO.

@@ -45,6 +45,7 @@ const (
 
 func sqlite(t *testing.T) string   { return "sqlite:" + filepath.Join(t.TempDir(), "catalog.db") }
 func postgres(t *testing.T) string { return testdb.Postgres(t).Database(t) }
+func mysql(t *testing.T) string    { return testdb.MySQL(t).Database(t) }
 func mariadb(t *testing.T) string  { return testdb.MariaDB(t).Database(t) }
 
 // TestDeployments runs the suite against each deployment. All cases must pass, except those
@@ -58,10 +59,12 @@ func TestDeployments(t *testing.T) {
 		"postgres, in memory":                    {postgres, inMemory, 1},
 		"postgres, transactional":                {postgres, transactional, 1},
 		"postgres, two-phase":                    {postgres, twoPhase, 1},
+		"mysql, transactional":                   {mysql, transactional, 1},
 		"mariadb, transactional":                 {mariadb, transactional, 1},
 		"mariadb, two-phase":                     {mariadb, twoPhase, 1},
 		"postgres, transactional, three servers": {postgres, transactional, 3},
 		"postgres, two-phase, three servers":     {postgres, twoPhase, 3},
+		"mysql, two-phase, three servers":        {mysql, twoPhase, 3},
 		"mariadb, transactional, three servers":  {mariadb, transactional, 3},
 		"mariadb, two-phase, three servers":      {mariadb, twoPhase, 3},
 	} {
@@ -86,7 +89,8 @@ func TestDeployments(t *testing.T) {
 func TestCatalog(t *testing.T) {
 	t.Parallel()
 	for name, d := range map[string]deployment{
-		"sqlite": {sqlite, transactional, 1}, "postgres": {postgres, transactional, 3}, "mariadb": {mariadb, twoPhase, 3},
+		"sqlite": {sqlite, transactional, 1}, "postgres": {postgres, transactional, 3},
+		"mysql": {mysql, transactional, 3}, "mariadb": {mariadb, twoPhase, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,0 +1,16 @@
+package testkit
+
+import (
+	"runtime/debug"
+	"slices"
+	"testing"
+)
+
+// SkipWithRaceDetector skips a test that would be too slow with the race detector. The Makefile must also run the
+// test's package without the detector.
+func SkipWithRaceDetector(tb testing.TB, reason string) {
+	tb.Helper()
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		tb.Skip("runs only without the race detector: " + reason)
+	}
+}
