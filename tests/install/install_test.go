@@ -41,7 +41,7 @@ func publish(t *testing.T) (clone string) {
 		"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "url.file://" + clone + ".insteadOf", "GIT_CONFIG_VALUE_0": "https://" + module,
 		"GIT_ALLOW_PROTOCOL": "file", "GOPRIVATE": module, "GOSUMDB": "off", "CGO_ENABLED": "0", "GOMODCACHE": newModuleCache(t),
 		"GOPROXY": run(t, ".", `echo "file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"`),
-		"GOFLAGS": os.Getenv("GOFLAGS") + " -modcacherw -trimpath", // without paths in the objects, all runs share the build cache
+		"GOFLAGS": os.Getenv("GOFLAGS") + " -modcacherw -ldflags=-s -trimpath", // without paths in the objects, all runs share the build cache
 	} {
 		t.Setenv(name, value)
 	}
@@ -60,12 +60,6 @@ func newModuleCache(t *testing.T) string {
 	return folder
 }
 
-// buildQuickly turns off inlining and debug data for the rest of a test. The build cache has no packages of a
-// downloaded version of onceberg, so the test must compile them anyway. Other modules keep their flags.
-func buildQuickly(t *testing.T) {
-	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-s '-gcflags="+module+"/...=-l -dwarf=false' '-gcflags=example.com/...=-l -dwarf=false'")
-}
-
 func TestInstall(t *testing.T) {
 	clone := publish(t)
 	version := run(t, clone, "scripts/library-version print")
@@ -73,7 +67,6 @@ func TestInstall(t *testing.T) {
 	t.Run("go install", func(t *testing.T) {
 		bin := t.TempDir()
 		t.Setenv("GOBIN", bin)
-		buildQuickly(t)
 		manual, err := os.ReadFile(filepath.Join(clone, "docs", "README.md"))
 		if err != nil {
 			t.Fatal(err)
@@ -85,7 +78,6 @@ func TestInstall(t *testing.T) {
 	})
 	t.Run("archive", func(t *testing.T) {
 		run(t, clone, `TARGETS=$(go env GOOS)/$(go env GOARCH) make dist; cd dist; shasum -a 256 --check SHA256SUMS; tar -xzf onceberg_*.tar.gz`)
-		buildQuickly(t)
 		usePrograms(t, filepath.Join(clone, "dist"), version)
 	})
 	t.Run("older dependencies", keepVersions)
@@ -98,6 +90,7 @@ func installFromClone(t *testing.T, clone string) {
 	if printed := run(t, clone, "make install"); !strings.Contains(printed, `export PATH="`+bin+":") {
 		t.Errorf("make install does not say how to find the programs:\n%s", printed)
 	}
+	run(t, clone, "make install") // an update replaces the programs
 	run(t, bin, "for program in gen conform proxy server; do ./$program --version; done")
 	if got := run(t, project, `"$GOBIN/gen" init >&2; go list -m -f '{{.Dir}}' `+module); got != clone {
 		t.Errorf("the new server uses the library in %s, and not in %s", got, clone)
@@ -105,6 +98,30 @@ func installFromClone(t *testing.T, clone string) {
 	printed := run(t, t.TempDir(), `mv "$CLONE" "$CLONE-moved"; trap 'mv "$CLONE-moved" "$CLONE"' EXIT; ! "$GOBIN/gen" init 2>&1; ls`)
 	if !strings.Contains(printed, clone+", which is no longer there") || strings.Contains(printed, "go.mod") {
 		t.Errorf("after a move of the clone: %s", printed)
+	}
+}
+
+// Many Go users already have a program with the name gen or server.
+func TestInstallKeepsOtherPrograms(t *testing.T) {
+	for name, test := range map[string]struct{ program, create string }{
+		"other module": {"server", `go mod init ` + module + `-tools; echo 'package main; func main() {}' >main.go; go build -o "$GOBIN/server"`},
+		"script":       {"gen", `echo '#!/bin/sh' >"$GOBIN/gen"; chmod +x "$GOBIN/gen"`},
+		"broken link":  {"proxy", `ln -s missing "$GOBIN/proxy"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bin := filepath.Join(t.TempDir(), "my programs")
+			t.Setenv("GOBIN", bin)
+			run(t, t.TempDir(), `mkdir "$GOBIN"; `+test.create)
+			const describe = "ls -li; find . -type f -exec cksum {} +"
+			before := run(t, bin, describe)
+			printed := run(t, "../..", "! make install 2>&1")
+			if !strings.Contains(printed, filepath.Join(bin, test.program)) || !strings.Contains(printed, "GOBIN=") {
+				t.Errorf("make install does not name the file and the way to another folder:\n%s", printed)
+			}
+			if after := run(t, bin, describe); after != before {
+				t.Errorf("make install has changed the folder from\n%s\nto\n%s", before, after)
+			}
+		})
 	}
 }
 
