@@ -14,17 +14,20 @@ FORMAT = $(LINT) fmt --enable gofumpt,goimports
 export RAPID_SEED ?= 1
 # Tests have small heaps, so by default they spend a quarter of their time collecting garbage.
 # The targets that measure memory or speed are not in this list.
-test test-full test-server corpus drivers conform compat test-install interop test-minio differential: export GOGC ?= 400
+test test-guard test-stores test-stores-race test-race test-long test-server test-server-race: export GOGC ?= 400
+corpus drivers conform compat test-install interop test-minio differential: export GOGC ?= 400
 FUZZTIME ?= 10s
 FUZZ    ?= .
 INTEROP ?= .
+# TESTFLAGS has further flags of go test, such as -short or -run.
+TESTFLAGS ?=
 MODULE := github.com/onceberg/onceberg
 
 # The groups of make help. A target without a group is listed under Other.
 HELP := Everyday: demo install build test lint generate; \
 	Code: fmt vet check report tidy deps vuln; \
-	Tests of the library: test-full corpus drivers routers fuzz compat test-install; \
-	Catalog server: demo-server test-server conform attacks chaos oceanbase alerts test-minio test-clouds; \
+	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers routers fuzz compat test-install; \
+	Catalog server: demo-server test-server test-server-race conform attacks chaos oceanbase alerts test-minio test-clouds; \
 	Tests with engines and Java: interop differential conform-java; \
 	Measurements: bench bench-handlers weight; \
 	Main and releases: pin dist
@@ -54,15 +57,23 @@ NORACE := $(foreach p,modernc.org/libc/... modernc.org/sqlite/lib go.yaml.in/...
 RACE    = CGO_ENABLED=1 $(TEST) -race $(NORACE) -exec 'env CGO_ENABLED=$(shell go env CGO_ENABLED) GORACE=atexit_sleep_ms=0'
 # TEST is go test with a line for each package as soon as it ends, and with a summary. make vet vets the code.
 TEST    = $(call tool,tools,gotest.tools/gotestsum) --format pkgname --format-hide-empty-pkg --format-icons text --hide-summary skipped \
-	--post-run-command $(CURDIR)/scripts/test-summary -- -vet=off -timeout 1h
+	--post-run-command $(CURDIR)/scripts/test-summary -- -vet=off -timeout 1h $(TESTFLAGS)
 # Many tests wait for databases and timeouts. So the slowest packages start first, and one more package runs than there are cores.
 SLOW   := ./tests/golden ./tests ./store/bunstore ./conformance
 JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))
+
+# These groups divide the library's packages among the targets of test-full. test-race has all other packages.
+GUARD  := ./tests/matrix ./tests/middleware ./tests/handlers ./runtime/... ./commitcheck
+STORES := ./store/... ./tests/guardmodel ./internal/database/... ./internal/testkit/testdb
 # These packages have no concurrency. The parallel tests of package generator run their code with the race detector.
-SERIAL := tests/golden generator/document generator/emit generator/plan generator/repair generator/report
+SERIAL := ./tests/golden $(addprefix ./generator/,document emit plan repair report)
+STARTER := ./examples/catalog
+# Other targets run the excluded packages below tests. Package bench has only benchmarks.
+SERVER  = $$(go list ./cmd/server/... | grep -vE 'tests/(faulty|deployments|chaos|attacks|bench)')
+
+test test-guard test-stores test-stores-race test-race test-long test-server test-server-race: export TMPDIR ?= $(shell scripts/tmpdir)
 
 .PHONY: test
-test: export TMPDIR ?= $(shell scripts/tmpdir)
 test: ## the quick check: generator, guard, fault matrix, README, and stores on SQLite and PostgreSQL
 	@echo "These tests need PostgreSQL, curl and jq, and install them if they are missing."
 	@echo "On two cores they take about 4 minutes at first, and then about 2. Each package prints a line when it ends."
@@ -72,25 +83,39 @@ test: ## the quick check: generator, guard, fault matrix, README, and stores on 
 	@GOWORK=off scripts/download -C tools -deps gotest.tools/gotestsum
 	@$(TEST) -short -p $(JOBS) $(SLOW) ./...
 
-# These tests of the SQL store send payloads of 16 MiB, one after the other. The race detector would check each byte many times.
-LARGE := ^Test(Store|Transactional|HostileDefaults)$$/^(postgres|mysql|sqlite)$$/./^(bodies|Commit_keeps_the_writes_and_the_outcome)$$
-
 .PHONY: test-full
-test-full: export TMPDIR ?= $(shell scripts/tmpdir)
-test-full: deps ## the same tests with the race detector, MariaDB, PgBouncer and long random runs
-	@$(RACE) -p $(JOBS) -skip '^TestConformance$$/^catalog$$|$(LARGE)' $$(go list $(SLOW) ./... | grep -v $(addprefix -e ,$(SERIAL)))
-	@# Of the last two packages, only a part is quick with the race detector.
-	@$(TEST) -p $(JOBS) $(addprefix ./,$(SERIAL)) ./tests/matrix ./examples/catalog
-	@$(TEST) -run '$(LARGE)' ./store/bunstore
+test-full: test-guard test-stores test-stores-race test-race test-long ## all tests of the library: the next five targets
+
+.PHONY: test-guard
+test-guard: deps ## the guard and a part of the fault matrix, with the race detector
+	@$(RACE) -p $(JOBS) $(GUARD)
+
+.PHONY: test-stores
+test-stores: deps ## the stores on MySQL, PostgreSQL, PgBouncer and SQLite
+	@$(TEST) -p $(JOBS) $(STORES)
+
+.PHONY: test-stores-race
+test-stores-race: deps ## the same with the race detector
+	@$(RACE) -p $(JOBS) $(STORES)
+
+.PHONY: test-race
+test-race: deps ## the rest of the library with the race detector
+	@$(RACE) -p $(JOBS) $$(go list $(SLOW) ./... | grep -vxF "$$(go list $(GUARD) $(STORES) $(SERIAL) $(STARTER))")
+	@# All catalog cases would take minutes with the race detector. make test-long runs them.
+	@$(RACE) -short $(STARTER)
+
+.PHONY: test-long
+test-long: deps ## the long random runs of the generator and the fault matrix, and all cases on the starter
+	@$(TEST) -p $(JOBS) $(SERIAL) ./tests/matrix $(STARTER)
 
 .PHONY: test-server
-test-server: deps ## test the catalog server, with the race detector
-	@# Other targets run the excluded packages below tests. Package bench has only benchmarks.
-	@$(RACE) -skip '^TestRecordsStaySmall$$' $$(go list ./cmd/server/... | grep -vE 'tests/(faulty|deployments|chaos|attacks|bench)|metadata/manifests')
-	@# This test sends one large commit after another, which takes minutes with the race detector.
-	@$(TEST) -run '^TestRecordsStaySmall$$' ./cmd/server/catalog
-	@# This package has no concurrency, and its tests compress 200 MiB. The tests of planning run its code with the race detector.
-	@$(TEST) ./cmd/server/catalog/metadata/manifests
+test-server: deps ## test the catalog server
+	@$(TEST) -p $(JOBS) $(SERVER)
+
+.PHONY: test-server-race
+test-server-race: deps ## the same with the race detector
+	@# Package manifests has no concurrency, and its tests compress 200 MiB. The demo's server would have no race detector.
+	@$(RACE) $$(grep -vE 'metadata/manifests|server/demo' <<<"$(SERVER)")
 
 .PHONY: corpus
 corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
@@ -137,6 +162,7 @@ build: ## build bin/gen, bin/server, bin/conform and bin/proxy
 .PHONY: install
 install: ## install gen, conform, proxy and server into Go's folder for programs
 	@scripts/download -deps ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
+	@scripts/check-install-folder ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
 	@echo "Compile gen, conform and proxy"
 	@go install -ldflags "-s -X '$(MODULE)/internal/version.checkout=$$PWD'" ./cmd/gen ./cmd/conform ./cmd/proxy
 	@echo "Compile server; the first time takes minutes"
@@ -152,9 +178,12 @@ dist: ## build dist/: archives of all programs for Linux and macOS, with checksu
 pin: ## on main: let cmd/server require the library of the last commit
 	@scripts/library-version pin
 
+RELEASES ?= all
+
 .PHONY: compat
-compat: deps ## test that programs, settings and databases of earlier releases still work
-	go test -vet=off -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat
+compat: deps ## test that programs, settings and databases of RELEASES (all, latest or earlier) still work
+	@[ $(RELEASES) = latest ] || scripts/deps minio
+	go test -vet=off -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat -releases $(RELEASES)
 
 .PHONY: test-install
 test-install: ## install the last commit with go install and from an archive, and use the programs
@@ -191,7 +220,7 @@ BENCH := go test -run '^$$' -timeout 1h -bench
 
 .PHONY: bench
 bench: deps ## measure all figures of docs/server/performance.md, on Linux; needs Maven and Java 17; 25 minutes
-	@scripts/deps interop && scripts/minio
+	@scripts/deps interop && scripts/deps minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench
 	$(BENCH) ManyTables -benchtime 10x ./cmd/server/tests/bench
@@ -205,17 +234,19 @@ bench-handlers: export GOWORK = off
 bench-handlers: ## compare the generated handlers with those of oapi-codegen and ogen
 	cd tests/speed && go generate . && go test -bench . -cpu 1 -benchtime 30x
 
+INTEROP_PACKAGES ?= ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop
+
 .PHONY: interop
 interop: ## tests with Spark, DuckDB, and the clients of Java, Python and Go; takes minutes
 	@scripts/deps interop
-	@scripts/minio
-	go test -vet=off -tags interop -v -count=1 -timeout 60m -p 1 ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop -run '$(INTEROP)'
+	@scripts/deps minio
+	go test -vet=off -tags interop -v -count=1 -timeout 60m -p 1 $(INTEROP_PACKAGES) -run '$(INTEROP)' $(TESTFLAGS)
 
 .PHONY: test-minio
 test-minio: export TMPDIR ?= $(shell scripts/tmpdir)
 test-minio: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
 	@scripts/deps interop
-	@scripts/minio
+	@scripts/deps minio
 	go test -vet=off -tags interop -count=1 -timeout 1h -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
 
 .PHONY: test-clouds
@@ -235,19 +266,21 @@ CHAOS ?= 20s
 
 .PHONY: chaos
 chaos: deps ## test while servers, network and database fail for CHAOS (20s) in each mode
-	@scripts/minio
+	@scripts/deps minio
 	CHAOS=$(CHAOS) go test -vet=off -v -count=1 -timeout 6h ./cmd/server/tests/chaos
 
 .PHONY: oceanbase
 oceanbase: deps ## the store's suite and both conformance suites on one node of OceanBase's engine; needs Linux and pip
 	@scripts/download -deps -test ./store/bunstore ./cmd/server ./cmd/server/tests/deployments
 	scripts/oceanbase go test -v -p 1 -parallel 2 -count=1 -timeout 2h ./store/bunstore ./cmd/server/tests/deployments \
-		-run '^Test(Store|Transactional)$$/mysql|^TestDeployments$$/^mariadb,_transactional$$|^TestCatalog$$/mariadb'
+		-run '^Test(Store|Transactional)$$/mysql|^TestDeployments$$/^mysql,_transactional$$|^TestCatalog$$/mysql'
+
+CONFORM_PACKAGES ?= ./cmd/server/tests/faulty ./cmd/server/tests/deployments
 
 .PHONY: conform
 conform: export TMPDIR ?= $(shell scripts/tmpdir)
-conform: ## the conformance suite against cmd/server in all deployments, and against servers with faults
-	go test -vet=off -v -count=1 -timeout 1h ./cmd/server/tests/faulty ./cmd/server/tests/deployments
+conform: deps ## the conformance suite against cmd/server in all deployments, and against servers with faults
+	go test -vet=off -v -count=1 -timeout 1h $(CONFORM_PACKAGES) $(TESTFLAGS)
 
 .PHONY: conform-java
 conform-java: ## the conformance suite against Apache's RESTCatalogServer; needs Maven and Java 17

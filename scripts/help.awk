@@ -1,6 +1,6 @@
 # Prints the targets of a Makefile with their ## comments. The variable groups is "Title: target target; Title: ...".
 function show(target) {
-  printf "  make %-15s %s\n", target, comments[target]
+  printf "  make %-16s %s\n", target, comments[target]
   delete comments[target]
 }
 

@@ -5,6 +5,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      part:
+        description: The part of .ci/run
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -12,7 +17,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
         with:
@@ -30,5 +35,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - uses: mamba-org/setup-micromamba@v2 # scripts/minio installs MinIO with it
-      - run: .ci/run
+      - uses: mamba-org/setup-micromamba@v2 # scripts/deps installs MySQL and MinIO with it
+      - run: .ci/run "$PART"
+        env:
+          PART: ${{ inputs.part || 'core' }}

@@ -49,8 +49,7 @@ func TestCorpusMaintainersYear(t *testing.T) {
 	} {
 		step.change()
 		runGo(t, folder, "generate", "./...")
-		// Inlining and debug information take much of the time to compile generated code.
-		replayed := strings.Fields(runGo(t, folder, "run", "-ldflags=-s", "-gcflags=example.com/...=-l -dwarf=false", "."))
+		replayed := strings.Fields(runGo(t, folder, "run", "-ldflags=-s", "."))
 		if keyed := keyedOperations(t, config); !slices.Equal(replayed, keyed) {
 			t.Fatalf("%s: replayed %v, want %v", step.name, replayed, keyed)
 		}

@@ -102,8 +102,7 @@ func (m *module) runGo(t testing.TB, args ...string) {
 	t.Helper()
 	cmd := exec.Command("go", args...)
 	cmd.Dir = m.dir
-	// Inlining and debug information take much of the time to compile generated code.
-	flags := os.Getenv("GOFLAGS") + " -mod=mod -ldflags=-s '-gcflags=" + moduleName + "/...=-l -dwarf=false'"
+	flags := os.Getenv("GOFLAGS") + " -mod=mod -ldflags=-s"
 	cmd.Env = append(os.Environ(), "GOFLAGS="+flags, "GOPROXY=off", "GOWORK=off")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out

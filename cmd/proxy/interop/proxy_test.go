@@ -14,7 +14,10 @@ func TestMain(m *testing.M) { os.Exit(interop.Main(m, "proxy")) }
 
 // TestProxy uses Apache's server. The test with our catalog server is in cmd/server/tests/interop.
 func TestProxy(t *testing.T) {
-	for _, e := range []interop.Engine{interop.DuckDB, interop.PyIceberg, interop.Spark} {
-		e.RunThroughProxyOnApache(t)
-	}
+	interop.DuckDB.RunThroughProxyOnApache(t)
+	t.Run("other engines", func(t *testing.T) {
+		interop.SkipIfShort(t)
+		interop.PyIceberg.RunThroughProxyOnApache(t)
+		interop.Spark.RunThroughProxyOnApache(t)
+	})
 }

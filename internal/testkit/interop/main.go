@@ -49,6 +49,14 @@ func Main(m *testing.M, name string) int {
 	return code
 }
 
+// SkipIfShort skips a slow test if the flag -short is set, as it is in CI. make interop runs all tests.
+func SkipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: make interop runs this slow test")
+	}
+}
+
 // results contains the results of all suites.
 var results resultList
 

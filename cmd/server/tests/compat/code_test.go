@@ -32,7 +32,27 @@ func TestGoAPI(t *testing.T) {
 		if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
 			t.Errorf("the API has incompatible changes since %s:\n%s", baseline.commit, changes)
 		}
+		if baseline.commit == latestCommit() {
+			checkFrozen(t, run(t, ".", apidiff, "-m", before, after))
+		}
 	})
+}
+
+// checkFrozen fails if a report of apidiff has an addition to a package below cmd/server or generator. These packages are
+// public only for compatibility. Users cannot import programs, or folders that have only tests, so these may grow.
+func checkFrozen(t *testing.T, report string) {
+	t.Helper()
+	const importable = `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`
+	for path := range strings.FieldsSeq(run(t, current.source, "go", "list", "-f", importable, "./cmd/server/...", "./generator/...")) {
+		if path == module+"/generator" {
+			continue
+		}
+		// apidiff names a new package by its path, and a new name by the path within the module.
+		addition := regexp.MustCompile(`(?m)^- (package ` + path + `|.*\.` + strings.TrimPrefix(path, module) + `\..*): added$`)
+		for _, line := range addition.FindAllString(report, -1) {
+			t.Errorf("%s gets no new names; put the new code into an internal package:\n%s", path, line)
+		}
+	}
 }
 
 // newModule copies Go code to a new module that uses the library of this checkout. It returns the module's folder.
@@ -60,7 +80,7 @@ func testTeamServer(t *testing.T, baseline release) {
 		for _, r := range []release{baseline, current} {
 			run(t, folder, r.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 				"--out=catalog", "--package=catalog", "--router", router)
-			if out := run(t, folder, "go", "test", newModuleFlag, "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
+			if out := run(t, folder, "go", "test", "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
 				t.Errorf("%s: %s", router, out)
 			}
 		}
@@ -70,11 +90,11 @@ func testTeamServer(t *testing.T, baseline release) {
 // TestMiddlewareServer tests an existing server with the lines in the README of 865bd0a, before and after regeneration.
 func TestMiddlewareServer(t *testing.T) {
 	t.Parallel()
-	folder, baseline := newModule(t, "testdata/middleware", "example.com/team"), baselines[1]
+	baseline, folder := releaseOf(t, "865bd0a"), newModule(t, "testdata/middleware", "example.com/team")
 	for _, r := range []release{baseline, current} {
 		run(t, folder, r.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 			"--out=catalog", "--package=catalog")
-		if out := run(t, folder, "go", "test", newModuleFlag, "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
+		if out := run(t, folder, "go", "test", "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
 			t.Errorf("%s: %s", r.commit, out)
 		}
 	}
@@ -95,7 +115,7 @@ func testServerOfInit(t *testing.T, baseline release) {
 	}
 	conform := func(t *testing.T) {
 		server := filepath.Join(t.TempDir(), "server")
-		run(t, folder, "go", "build", newModuleFlag, "-ldflags=-s", "-o", server, ".")
+		run(t, folder, "go", "build", "-ldflags=-s", "-o", server, ".")
 		url, _ := testproc.Serve(t, command(t.TempDir(), server, "--listen=127.0.0.1:0"))
 		arguments := []string{url}
 		if baseline.commit == "a6b550e" || baseline.commit == "865bd0a" {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -37,6 +38,8 @@ func newDatabase(t *testing.T, kind string) (dsn string) {
 	switch kind {
 	case "postgres":
 		return testdb.Postgres(t).Database(t)
+	case "mysql":
+		return testdb.MySQL(t).Database(t)
 	case "mariadb":
 		return testdb.MariaDB(t).Database(t)
 	}
@@ -69,23 +72,30 @@ func fixedWarehouse(t *testing.T, name string) string {
 func TestStoredData(t *testing.T) {
 	t.Parallel()
 	if commit, server, ok := strings.Cut(*record, "="); ok {
-		for _, kind := range []string{"sqlite", "postgres", "mariadb"} {
+		for _, kind := range []string{"sqlite", "postgres", "mysql", "mariadb"} {
 			t.Run("record "+kind, func(t *testing.T) { recordFixture(t, commit, kind, server) })
 		}
 	}
 	files, _ := filepath.Glob("testdata/databases/*.json")
-	if len(files) < 15 {
-		t.Errorf("fixtures are missing: %q", files)
+	for _, commit := range append([]string{"99eff37"}, baselineCommits...) {
+		for _, kind := range []string{"sqlite", "postgres", "mariadb"} {
+			if file := "testdata/databases/" + commit + "-" + kind + ".json"; !slices.Contains(files, file) {
+				t.Errorf("%s is missing", file)
+			}
+		}
 	}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".json")
+		commit, kind, _ := strings.Cut(name, "-")
+		if !isSelected(commit) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			var f fixture
 			check(t, json.Unmarshal([]byte(readFile(t, file)), &f))
 			if len(f.Exchanges) < 20 {
 				t.Fatalf("only %d exchanges", len(f.Exchanges))
 			}
-			_, kind, _ := strings.Cut(name, "-")
 			dsn, warehouse := newDatabase(t, kind), fixedWarehouse(t, name)
 			f.restore(t, dsn, warehouse)
 			url := serve(t, current.program("server"), serverFlags(t, dsn, warehouse)...)
@@ -115,8 +125,11 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 func testRollingUpgrade(t *testing.T, baseline release) {
-	for _, kind := range []string{"postgres", "mariadb"} {
+	for _, kind := range []string{"postgres", "mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
+			if kind == "mysql" && baseline.commit == "53398fde" {
+				t.Skip("this release cannot connect to Oracle's MySQL")
+			}
 			flags := serverFlags(t, newDatabase(t, kind), t.TempDir())
 			oldNode := serve(t, baseline.program("server"), flags...)
 			before := sendMutations(t, oldNode, "before")
@@ -176,7 +189,7 @@ func dump(t *testing.T, kind, dsn string) string {
 	switch kind {
 	case "postgres":
 		return run(t, ".", "pg_dump", "--inserts", "--no-owner", dsn)
-	case "mariadb":
+	case "mysql", "mariadb":
 		config, err := mysql.ParseDSN(dsn)
 		check(t, err)
 		host, port, _ := net.SplitHostPort(config.Addr)

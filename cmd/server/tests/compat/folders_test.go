@@ -27,19 +27,15 @@ import (
 // The same holds if release 86d6441 has run in between, and has trusted them.
 func TestOldDataPaths(t *testing.T) {
 	t.Parallel()
+	old := releaseOf(t, "865bd0a")
 	minio := testminio.Start(t)
 	for _, kind := range []string{"sqlite", "postgres"} {
-		t.Run(kind, func(t *testing.T) { testOldDataPaths(t, newTeamLake(t, minio, kind), kind, false) })
-		t.Run(kind+" through 86d6441", func(t *testing.T) { testOldDataPaths(t, newTeamLake(t, minio, kind), kind, true) })
+		t.Run(kind, func(t *testing.T) { testOldDataPaths(t, old, newTeamLake(t, minio, kind), kind, false) })
+		t.Run(kind+" through 86d6441", func(t *testing.T) { testOldDataPaths(t, old, newTeamLake(t, minio, kind), kind, true) })
 	}
 }
 
-func releaseOf(commit string) release {
-	return baselines[slices.IndexFunc(baselines, func(r release) bool { return r.commit == commit })]
-}
-
-func testOldDataPaths(t *testing.T, l *teamLake, kind string, hasTrusted bool) {
-	old := releaseOf("865bd0a")
+func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTrusted bool) {
 	w := l.warehouse
 	l.migrate(old)
 	oldNode := l.start(old)
@@ -76,8 +72,8 @@ func testOldDataPaths(t *testing.T, l *teamLake, kind string, hasTrusted bool) {
 	expectAccess("before the upgrade", false)
 	if hasTrusted {
 		check(t, oldNode.Stop(syscall.SIGTERM))
-		l.migrate(releaseOf("86d6441"))
-		oldNode = l.start(releaseOf("86d6441"))
+		l.migrate(releaseOf(t, "86d6441"))
+		oldNode = l.start(releaseOf(t, "86d6441"))
 		if !l.reaches("sales", "archive", dropped) {
 			t.Fatal("86d6441 has not trusted the path")
 		}

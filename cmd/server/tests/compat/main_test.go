@@ -3,12 +3,12 @@
 package compat
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
@@ -17,8 +17,27 @@ import (
 
 const module = "github.com/onceberg/onceberg"
 
-// baselineCommits has the releases whose programs must keep working.
+// baselineCommits has the releases whose programs must keep working, the latest one last.
 var baselineCommits = []string{"a6b550e", "865bd0a", "86d6441", "53398fde"}
+
+var selection = flag.String("releases", "all", "the releases to test: all, latest or earlier")
+
+// latestCommit returns the commit of the latest release.
+func latestCommit() string { return baselineCommits[len(baselineCommits)-1] }
+
+// isSelected reports whether the flag -releases includes a release.
+func isSelected(commit string) bool {
+	return *selection == "all" || (*selection == "latest") == (commit == latestCommit())
+}
+
+// releaseOf returns a baseline. It skips the test if that release is not selected.
+func releaseOf(t *testing.T, commit string) release {
+	t.Helper()
+	if !isSelected(commit) {
+		t.Skipf("-releases %s does not include %s", *selection, commit)
+	}
+	return baselines[slices.IndexFunc(baselines, func(r release) bool { return r.commit == commit })]
+}
 
 // release has the folders with the source and the programs of a version of onceberg.
 type release struct{ commit, source, programs string }
@@ -36,6 +55,10 @@ func forEachBaseline(t *testing.T, test func(t *testing.T, baseline release)) {
 }
 
 func TestMain(m *testing.M) {
+	if flag.Parse(); !slices.Contains([]string{"all", "latest", "earlier"}, *selection) {
+		fmt.Fprintf(os.Stderr, "-releases is %q; want all, latest or earlier\n", *selection)
+		os.Exit(2)
+	}
 	os.Unsetenv("ONCEBERG_SPEC_DIR") // the baseline's server refuses unknown variables
 	folder, err := os.MkdirTemp("", "onceberg-compat-")
 	if err == nil {
@@ -58,6 +81,9 @@ func buildReleases(folder string) error {
 	}
 	current = release{"HEAD", root, filepath.Join(folder, "current")}
 	for _, commit := range baselineCommits {
+		if !isSelected(commit) {
+			continue
+		}
 		source, err := testproc.ReleaseSource(commit)
 		if err != nil {
 			return err
@@ -90,21 +116,10 @@ func (r release) build() error {
 	return nil
 }
 
-// These flags turn off inlining and debug data, which saves time in the compiler. They apply only to packages that
-// no other test compiles: those of the baselines, and those of the modules from newModule.
-const (
-	baselineFlag  = "-gcflags=" + module + "/...=-l -dwarf=false"
-	newModuleFlag = "-gcflags=example.com/...=-l -dwarf=false"
-)
-
-// command returns a command that runs in a folder. In the source of a baseline, all go commands get the same flags,
-// also those that apidiff starts, so that each package is compiled once.
+// command returns a command that runs in a folder.
 func command(folder, program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = folder
-	if slices.ContainsFunc(baselines, func(r release) bool { return strings.HasPrefix(folder, r.source) }) {
-		cmd.Env = append(cmd.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" '"+baselineFlag+"'")
-	}
 	return cmd
 }
 

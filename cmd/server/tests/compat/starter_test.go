@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -17,11 +16,11 @@ import (
 // steps of docs/upgrade.md, and then with a new server.
 func TestUpgradeOfInit(t *testing.T) {
 	t.Parallel()
-	baseline, data, commits := baselines[slices.Index(baselineCommits, "865bd0a")], t.TempDir(), 0
+	baseline, data, commits := releaseOf(t, "865bd0a"), t.TempDir(), 0
 	use := func(name, source string) {
 		t.Run(name, func(t *testing.T) {
 			server := filepath.Join(t.TempDir(), "server")
-			run(t, source, "go", "build", newModuleFlag, "-ldflags=-s", "-o", server, ".")
+			run(t, source, "go", "build", "-ldflags=-s", "-o", server, ".")
 			url, _ := testproc.Serve(t, command(data, server, "--listen=127.0.0.1:0"))
 			post := func(path, body string) string {
 				return run(t, data, "curl", "-sS", "--fail-with-body", url+"/v1/namespaces"+path, "-HContent-Type: application/json", "-d", body)
@@ -56,6 +55,6 @@ func TestUpgradeOfInit(t *testing.T) {
 	run(t, folder, current.program("gen"), "--raw=TableMetadata", "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 		"--summaries", filepath.Join(baseline.source, "spec/summaries.yaml"))
 	use("with the library's engine", folder)
-	run(t, folder, "go", "test", newModuleFlag, "-vet=off", ".")
+	run(t, folder, "go", "test", "-vet=off", ".")
 	use("new", filepath.Join(current.source, "examples/catalog"))
 }

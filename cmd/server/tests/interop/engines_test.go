@@ -21,6 +21,9 @@ func TestEngines(t *testing.T) {
 	for _, e := range []interop.Engine{interop.PyIceberg, interop.DuckDB, interop.Spark} {
 		t.Run(e.Name, func(t *testing.T) {
 			t.Parallel()
+			if e.Name != interop.DuckDB.Name {
+				interop.SkipIfShort(t)
+			}
 			if e.Tests > 0 {
 				interop.RunSuite(t, sqlite, interop.Suite{Name: e.Name, AtLeast: e.Tests, Run: interop.Pytest("engines", e.Requirements, "test_"+e.Name+".py")})
 			}
@@ -31,6 +34,7 @@ func TestEngines(t *testing.T) {
 
 // TestProxy runs conform engine with cmd/proxy in front of our server.
 func TestProxy(t *testing.T) {
+	interop.SkipIfShort(t)
 	t.Parallel()
 	for _, e := range []interop.Engine{interop.DuckDB, interop.PyIceberg, interop.Spark} {
 		e.RunThroughProxy(t, interop.Subject{Name: "sqlite", Start: startOnSQLite})
@@ -40,6 +44,7 @@ func TestProxy(t *testing.T) {
 // TestConflict runs conform engine with a catalog that responds 409 to a repeated commit, as many
 // catalogs do. DuckDB then deletes the data files of the commit, and conform engine must report it.
 func TestConflict(t *testing.T) {
+	interop.SkipIfShort(t)
 	t.Parallel()
 	e := interop.DuckDB
 	e.SecondAppend = false

@@ -46,6 +46,9 @@ func TestInterop(t *testing.T) {
 	for _, subject := range subjects() {
 		t.Run(subject.Name, func(t *testing.T) {
 			t.Parallel()
+			if subject.Name == apache.Name { // this subject shows the faults of Apache's kits, not ours
+				interop.SkipIfShort(t)
+			}
 			for _, suite := range suites(subject) {
 				t.Run(suite.Name, func(t *testing.T) {
 					if *given == "" { // the suites would share the given server

@@ -24,6 +24,7 @@ import (
 
 // TestS3 runs clients with a warehouse in MinIO. They have no storage keys, and get credentials from the catalog.
 func TestS3(t *testing.T) {
+	interop.SkipIfShort(t)
 	t.Parallel()
 	minio := testminio.Start(t)
 	keys, err := json.Marshal(minio.Properties())

@@ -19,6 +19,7 @@ import (
 
 // TestTrino runs conform engine with Trino, directly and through the proxy.
 func TestTrino(t *testing.T) {
+	interop.SkipIfShort(t)
 	t.Setenv("TRINO_URL", startTrino(t, ""))
 	trino := interop.Engine{Name: "trino", Requirements: trinoRequirements, Outcomes: maps.Clone(interop.PyIceberg.Outcomes)}
 	trino.Outcomes["503-retry-after"], trino.Outcomes["unapplied-503-retry-after"] = conformance.WrittenOnce, conformance.WrittenOnce
@@ -30,6 +31,7 @@ func TestTrino(t *testing.T) {
 // TestTrinoStatements runs SQL statements with Trino: on local files, and on MinIO with vended credentials only.
 // TRINO_VERSION=476 selects that release.
 func TestTrinoStatements(t *testing.T) {
+	interop.SkipIfShort(t)
 	t.Setenv("TRINO_URL", startTrino(t, os.Getenv("TRINO_VERSION")))
 	t.Run("local", func(t *testing.T) {
 		interop.RunSuite(t, interop.Subject{Name: "sqlite", Start: startOnSQLite},
