@@ -16,6 +16,10 @@ type Config struct {
 	// Lifetime is how long clients may retry with a key. Generated servers advertise it in
 	// GET /v1/config. The default is 30 minutes, the minimum 1 second.
 	Lifetime time.Duration
+	// HideLifetime keeps the lifetime out of GET /v1/config, so that clients send no keys. The guard still
+	// honours the keys that it gets. Set it while some nodes have no guard, because a client with keys
+	// repeats a commit whose response is lost, and deletes the commit's files if such a node refuses it.
+	HideLifetime bool
 	// Grace is how much longer than Lifetime a record is kept, for retries that arrive late.
 	// The default is 5 minutes.
 	Grace time.Duration

@@ -123,9 +123,9 @@ func (g *Guard) endWork() {
 }
 
 // Lifetime returns how long clients may retry with a key, for GET /v1/config. It is zero if
-// keys are ignored.
+// keys are ignored or Config.HideLifetime is set. The response must then have no lifetime.
 func (g *Guard) Lifetime() time.Duration {
-	if g == nil || g.store == nil {
+	if g == nil || g.store == nil || g.cfg.HideLifetime {
 		return 0
 	}
 	return g.cfg.Lifetime

@@ -152,7 +152,7 @@ func (g *Guard) serveWrapped(w http.ResponseWriter, r *http.Request, state *requ
 	switch {
 	case err != nil:
 		g.sendError(w, r, state.op, err)
-	case isConfig(state.op) && g.Lifetime() > 0:
+	case isConfig(state.op) && (g.Lifetime() > 0 || g.cfg.HideLifetime):
 		g.serveConfig(w, withSupportedCodings(authorized), next)
 	default:
 		next.ServeHTTP(w, authorized)

@@ -15,12 +15,12 @@ func isConfig(op *Operation) bool {
 	return op.Method == http.MethodGet && (op.ID == configOperation.ID || op.Path == configOperation.Path)
 }
 
-// serveConfig sends the wrapped server's response to GET /v1/config, with the lifetime of keys.
+// serveConfig sends the wrapped server's response to GET /v1/config, with the lifetime of keys unless it is hidden.
 func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	a := &attempt{header: w.Header().Clone()}
 	next.ServeHTTP(a, r)
 	if a.status == http.StatusOK && r.Method == http.MethodGet {
-		if err := g.addLifetime(a, w.Header()); err != nil {
+		if err := g.setLifetime(a, w.Header()); err != nil && !g.cfg.HideLifetime {
 			g.cfg.Logger.Warn("cannot add the lifetime to the response to GET /v1/config, so clients send no keys", slog.Any("cause", err))
 		}
 	}
@@ -32,9 +32,9 @@ func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Ha
 	}
 }
 
-// addLifetime changes the response in a. It replaces a lifetime that the server has set, because
+// setLifetime changes the response in a. It replaces or removes a lifetime that the server has set, because
 // only the guard knows how long it keeps records. outer has the headers of outer middlewares.
-func (g *Guard) addLifetime(a *attempt, outer http.Header) error {
+func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
 	body, err := decodeResponse(a.header, outer, a.body.Bytes(), maxStoredBody)
 	if err != nil {
 		return err
@@ -44,6 +44,9 @@ func (g *Guard) addLifetime(a *attempt, outer http.Header) error {
 		return errors.New("the body is not a JSON object")
 	}
 	config["idempotency-key-lifetime"] = strconv.AppendQuote(nil, FormatDuration(g.Lifetime()))
+	if g.cfg.HideLifetime {
+		delete(config, "idempotency-key-lifetime")
+	}
 	for _, name := range []string{"Content-Encoding", "Content-Length", "Content-Digest", "ETag", "Etag"} { // they describe the old body
 		if outer[name] == nil {
 			delete(a.header, name)
