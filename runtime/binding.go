@@ -1,11 +1,15 @@
 package runtime
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"hash"
+	"io"
 	"maps"
+	"mime"
+	"mime/multipart"
 	"net/http"
 	"net/url"
 	"slices"
@@ -24,6 +28,9 @@ const (
 	// Version 3 adds Operation.Selectors, and leaves out the credentials in the query. Only operations
 	// with such fields use it, so that earlier releases can read all other records.
 	hashVersionWithFields = "3"
+	// A multipart form has a second hash after the version, which leaves out the boundary. So earlier releases
+	// still replay a request with the same bytes. For a rebuilt form they see an unknown version, and send no 422.
+	formPrefix = " form="
 )
 
 // newBinding reads the body and returns the hashes that identify a request and its principal.
@@ -32,7 +39,15 @@ func newBinding(r *http.Request, state *requestState) (store.Binding, error) {
 	if len(state.op.Selectors) > 0 || slices.ContainsFunc(state.op.Credentials, func(f RequestField) bool { return f.In == "query" }) {
 		version = hashVersionWithFields
 	}
-	request, err := hashRequest(r, state, version)
+	body, err := state.readBody(r)
+	if err != nil {
+		return store.Binding{}, err
+	}
+	request, err := hashRequest(r, state, version, body)
+	if parts := hashParts(r.Header.Get("Content-Type"), body); parts != nil {
+		form, _ := hashRequest(r, state, version, parts) // err has the same error
+		version += formPrefix + form.String()
+	}
 	return store.Binding{
 		Operation: state.op.ID + " " + fullPath(r) + versionPrefix + version,
 		Principal: sha256.Sum256([]byte(Principal(r.Context()))),
@@ -41,11 +56,7 @@ func newBinding(r *http.Request, state *requestState) (store.Binding, error) {
 }
 
 // hashRequest returns the hash of a request's operation, path parameters, query, selectors and body.
-func hashRequest(r *http.Request, state *requestState, version string) (store.Hash, error) {
-	body, err := state.readBody(r)
-	if err != nil {
-		return store.Hash{}, err
-	}
+func hashRequest(r *http.Request, state *requestState, version string, body []byte) (store.Hash, error) {
 	h := newFieldHash()
 	h.add("operation", state.op.ID)
 	for _, v := range state.pathValues {
@@ -75,6 +86,33 @@ func hashRequest(r *http.Request, state *requestState, version string) (store.Ha
 	return h.sum(), nil
 }
 
+// hashParts returns the hash of the parts of a multipart form. It returns nil for other bodies and for malformed forms.
+func hashParts(contentType string, body []byte) []byte {
+	mediaType, parameters, _ := mime.ParseMediaType(contentType)
+	// The reader does not notice that a body ends within the headers of a part.
+	if mediaType != "multipart/form-data" || !bytes.HasSuffix(bytes.TrimSpace(body), []byte("\n--"+parameters["boundary"]+"--")) {
+		return nil
+	}
+	h, parts := newFieldHash(), multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
+	h.add("charset", parameters["charset"])
+	for {
+		part, err := parts.NextRawPart()
+		if err == io.EOF { // a wrapped io.EOF means that the body is incomplete
+			return h.hash.Sum(nil)
+		} else if err != nil {
+			return nil
+		}
+		for _, name := range slices.Sorted(maps.Keys(part.Header)) {
+			h.add("header", append([]string{name}, part.Header[name]...)...)
+		}
+		content, err := io.ReadAll(part)
+		if err != nil {
+			return nil
+		}
+		h.addBytes("content", content)
+	}
+}
+
 func hashQuery(h *fieldHash, text string, op *Operation, version string) {
 	query, err := url.ParseQuery(text)
 	if err != nil {
@@ -95,12 +133,14 @@ func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
 	if stored.Principal != own.Principal && !k.isPrincipalInNote(record) {
 		return false, nil
 	}
-	version, hasFields := versionOf(stored), versionOf(own) == hashVersionWithFields
+	version, form := versionOf(stored)
+	ownVersion, ownForm := versionOf(own)
+	hasFields := ownVersion == hashVersionWithFields
 	switch {
-	case stored.Request == own.Request, version == "" && stored.Request == hashV1(k.r, k.state):
+	case stored.Request == own.Request, form != "" && form == ownForm, version == "" && stored.Request == hashV1(k.r, k.state):
 		return hasSamePath(stored, k.r, k.state.op), nil
 	case stored.Operation != "" && (version == "" || version == hashVersion) && hasFields:
-		earlier, err := hashRequest(k.r, k.state, hashVersion)
+		earlier, err := hashRequest(k.r, k.state, hashVersion, k.state.body)
 		return stored.Request == earlier && hasSamePath(stored, k.r, k.state.op), err
 	case version == "", version == hashVersion, version == hashVersionWithFields && hasFields:
 		return false, nil
@@ -108,10 +148,12 @@ func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
 	return false, fmt.Errorf("unknown version %q of the request hash", version)
 }
 
-func versionOf(binding store.Binding) string {
-	_, version, _ := strings.Cut(binding.Operation, versionPrefix)
+// versionOf returns the version of the request hash, and the second hash of a multipart form.
+func versionOf(binding store.Binding) (version, form string) {
+	_, version, _ = strings.Cut(binding.Operation, versionPrefix)
 	version, _, _ = strings.Cut(version, tenantPrefix)
-	return version
+	version, form, _ = strings.Cut(version, formPrefix)
+	return version, form
 }
 
 // isPrincipalInNote reports whether a guard before the authentication has written the record for this principal.
