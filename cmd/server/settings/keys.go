@@ -193,7 +193,12 @@ func (s *Settings) catalogKeys() []Key {
 func (s *Settings) idempotencyKeys() []Key {
 	i := &s.Idempotency
 	return []Key{
-		{"idempotency.enabled", "false", boolValue{&i.Enabled}, "whether the server applies each mutation with an Idempotency-Key once, and advertises the lifetime of keys"},
+		{"idempotency.enabled", "false", boolValue{&i.Enabled}, "whether the server applies each mutation with an Idempotency-Key once"},
+		{
+			"idempotency.advertise", "true",
+			boolValue{&s.advertise},
+			"whether GET /v1/config has the lifetime of keys, so that clients send keys; set it to false while only some nodes have idempotency.enabled",
+		},
 		{
 			"idempotency.key-lifetime", "PT30M",
 			durationValue{&i.KeyLifetime, time.Second, 366 * day},

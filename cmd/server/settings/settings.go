@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
+	"github.com/onceberg/onceberg/cmd/server/internal/privatesettings"
 )
 
 // Settings is the configuration of a server. Load sets every field and makes the paths of
@@ -44,8 +45,11 @@ type Settings struct {
 	Idempotency Idempotency
 	Storage     Storage
 
-	origins map[string]string // the file, variable or flag that has set a key
+	advertise bool              // idempotency.advertise
+	origins   map[string]string // the file, variable or flag that has set a key
 }
+
+func init() { privatesettings.Advertise = func(s any) bool { return s.(*Settings).advertise } }
 
 // DefaultShutdownDelay is the longest delay that the server chooses if Settings.ShutdownDelay is nil.
 const DefaultShutdownDelay = 5 * time.Second

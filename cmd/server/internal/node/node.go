@@ -15,6 +15,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/internal/backend"
 	"github.com/onceberg/onceberg/cmd/server/internal/middleware"
+	"github.com/onceberg/onceberg/cmd/server/internal/privatesettings"
 	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/generated"
@@ -56,6 +57,8 @@ func New(ctx context.Context, s *settings.Settings, version string, timing Timin
 	}
 	if !s.Idempotency.Enabled {
 		log.Info("idempotency is off: the server ignores Idempotency-Key headers, and applies a retried mutation again; set idempotency.enabled to turn it on")
+	} else if !privatesettings.Advertise(s) {
+		log.Info("the server honours Idempotency-Key headers, but does not ask clients to send them; set idempotency.advertise when all nodes have idempotency.enabled")
 	}
 	defer func() {
 		if err != nil {
@@ -125,6 +128,7 @@ func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
 		ConsistentReads:  true,
 		Authorize:        n.authorize(),
 		Lifetime:         i.KeyLifetime,
+		HideLifetime:     !privatesettings.Advertise(s),
 		Grace:            i.Grace,
 		Lease:            i.Lease,
 		WaitTimeout:      i.WaitTimeout,

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"net/http"
+	"testing"
+)
+
+// TestRollOut checks the nodes that run side by side in the steps of docs/tasks/roll-out.md.
+func TestRollOut(t *testing.T) {
+	t.Parallel()
+	shared := "--data-folder=" + t.TempDir()
+	off := start(t, shared, "--idempotency.lifetime-in-defaults")
+	hiding := start(t, shared, "--idempotency.lifetime-in-defaults", "--idempotency.enabled", "--idempotency.advertise=false")
+	advertising := start(t, shared, "--idempotency.lifetime-in-defaults", "--idempotency.enabled")
+	for node, want := range map[*process]any{off: nil, hiding: nil, advertising: "PT30M"} {
+		a := node.do(http.MethodGet, "/v1/config", "")
+		defaults, _ := a.body["defaults"].(map[string]any)
+		if a.status != 200 || a.body["idempotency-key-lifetime"] != want || defaults["idempotency-key-lifetime"] != want {
+			t.Errorf("want the lifetime %v in %d %s", want, a.status, a.text)
+		}
+	}
+	hiding.waitForLog("idempotency.advertise")
+	for name, nodes := range map[string][]*process{"a": {hiding, advertising}, "b": {advertising, hiding}} {
+		key := newKey(t)
+		for _, node := range nodes {
+			if a := node.createNamespace(name, key); a.status != 200 {
+				t.Errorf("%s: %d %s", name, a.status, a.text)
+			}
+		}
+		// This is why no client may send keys while a node has idempotency off.
+		if a := off.createNamespace(name, key); a.status != 409 {
+			t.Errorf("%s on the node without idempotency: %d %s", name, a.status, a.text)
+		}
+	}
+}
