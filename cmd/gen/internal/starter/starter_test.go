@@ -78,6 +78,14 @@ func TestPlan(t *testing.T) {
 			files: files{"go.mod": goMod, "app.go": program},
 			want:  files{"main.go": "", "README.md": "", "onceberg.yaml": "", specFile: "", next: "runtime.Protect(handler, guard)"},
 		},
+		"existing server with its transaction behind the guard": {
+			files: files{"go.mod": goMod, "app.go": program},
+			want:  files{next: "http.Handler(router)\n\thandler = runtime.Middleware(guard, runtime.IcebergOperations())(handler)\n\thandler = authenticate("},
+		},
+		"existing server on Echo with its transaction behind the guard": {
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/labstack/echo/v4\""},
+			want:  files{next: "echov4.Protect(e, guard)\n\t// If you have a transaction middleware, e.Use(transaction) goes here."},
+		},
 		"existing server on Fiber": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v3\""},
 			want:  files{next: "fiber/v3/middleware/adaptor"},
