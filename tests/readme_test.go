@@ -75,7 +75,8 @@ func TestReadmeExistingServer(t *testing.T) {
 	t.Parallel()
 	blocks, folder := readmeBlocks(t, "Protect an existing server", 2), testproc.StableDir(t)
 	lines, httpLines := blocks[0], blocks[1]
-	// Packages matrix and routers run the lines for net/http.
+	// The tests of package middleware on PostgreSQL run the lines for net/http.
+	checkExcerpt(t, httpLines, readFile(t, "../internal/testkit/txcatalog", "nodes.go"))
 	checkExcerpt(t, httpLines, strings.NewReplacer("{{$operations}}", "runtime.IcebergOperations()", "{{$arguments}}", "guard").
 		Replace(readFile(t, "../cmd/gen/internal/starter/templates", "instructions.txt.tmpl")))
 	if err := os.CopyFS(folder, os.DirFS("testdata/existing")); err != nil {

@@ -1,0 +1,165 @@
+// Package txcatalog is a team's catalog for tests. It has the handlers of package plaincatalog, keeps its tables in
+// PostgreSQL, and has a middleware that runs each request in one transaction of database/sql.
+package txcatalog
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
+
+	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/metadata"
+)
+
+// PoolSize is the number of connections that all nodes of a catalog share.
+const PoolSize = 10
+
+// Catalog is the database of a catalog. Its nodes share it.
+type Catalog struct {
+	t           testing.TB
+	dsn, folder string
+	db          *sql.DB
+	afterWrite  atomic.Pointer[func(context.Context) error]
+	// writers has the header Authorization of each mutation that holds a connection. The guard's reads have the
+	// same header, so concurrent clients need different tokens.
+	writers           sync.Map
+	secondConnections atomic.Int64
+}
+
+// New creates an empty catalog on the shared server of package testdb. It ends with the test.
+func New(t testing.TB) *Catalog {
+	c := &Catalog{t: t, dsn: testdb.Postgres(t).Database(t), folder: t.TempDir()}
+	var err error
+	if c.db, err = sql.Open("pgx", c.dsn); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.db.Close() })
+	c.db.SetMaxOpenConns(PoolSize)
+	const create = "CREATE TABLE tables (namespace text, name text, location text, metadata bytea, PRIMARY KEY (namespace, name))"
+	if _, err := c.db.ExecContext(t.Context(), create); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// AfterNextWrite calls f once, when a handler has written a table and its transaction is still open.
+// If f returns an error, the handler responds with 400.
+func (c *Catalog) AfterNextWrite(f func(context.Context) error) { c.afterWrite.Store(&f) }
+
+// SecondConnections returns how often a read has asked for a connection while a mutation with its token held one.
+// Such a read fails at once.
+func (c *Catalog) SecondConnections() int64 { return c.secondConnections.Load() }
+
+type txKey struct{}
+
+// transact calls serve in a transaction, and commits if serve returns a status below 400.
+func (c *Catalog) transact(r *http.Request, serve func(*http.Request) (status int)) error {
+	token := r.Header.Get("Authorization")
+	if r.Method != http.MethodGet {
+		c.writers.Store(token, true)
+		defer c.writers.Delete(token)
+	} else if _, isWriting := c.writers.Load(token); isWriting {
+		c.secondConnections.Add(1)
+		return errors.New("the request already holds a connection") // a wait could last until the guard's timeout
+	}
+	tx, err := c.db.BeginTx(r.Context(), nil)
+	if err != nil {
+		return fmt.Errorf("begin: %w", err)
+	}
+	defer tx.Rollback() //nolint:errcheck // it fails after a commit
+	if serve(r.WithContext(context.WithValue(r.Context(), txKey{}, tx))) >= http.StatusBadRequest {
+		return nil
+	}
+	if err := tx.Commit(); err != nil {
+		return fmt.Errorf("commit: %w", err)
+	}
+	return nil
+}
+
+func (c *Catalog) routes(tables map[plaincatalog.Name]*metadata.Table) []plaincatalog.Route {
+	plain := &plaincatalog.Catalog{
+		NewLocation: func() string { return "file://" + filepath.Join(c.folder, rand.Text()) },
+		TableConfig: func() map[string]string { return map[string]string{} },
+	}
+	plain.KeepTablesIn(tables)
+	return plain.Routes()
+}
+
+// handle runs the route with the given index in the request's transaction.
+func (c *Catalog) handle(r *http.Request, route int, name plaincatalog.Name) (int, plaincatalog.Object) {
+	ctx := r.Context()
+	tx := ctx.Value(txKey{}).(*sql.Tx)
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return failure(err)
+	}
+	before, err := loadTables(ctx, tx, r.Method != http.MethodGet)
+	if err != nil {
+		return failure(err)
+	}
+	after := maps.Clone(before)
+	status, response := c.routes(after)[route].Handle(ctx, plaincatalog.Request{Name: name, Body: body})
+	for name, table := range after {
+		if table == before[name] {
+			continue
+		}
+		if err := storeTable(ctx, tx, name, table); err != nil {
+			return failure(err)
+		}
+		if f := c.afterWrite.Swap(nil); f != nil {
+			if err := (*f)(ctx); err != nil {
+				return plaincatalog.Failure(http.StatusBadRequest, "BadRequestException", err.Error())
+			}
+		}
+	}
+	return status, response
+}
+
+func loadTables(ctx context.Context, tx *sql.Tx, lock bool) (map[plaincatalog.Name]*metadata.Table, error) {
+	query := "SELECT namespace, name, location, metadata FROM tables"
+	if lock {
+		query += " FOR UPDATE"
+	}
+	rows, err := tx.QueryContext(ctx, query)
+	if err != nil {
+		return nil, fmt.Errorf("load the tables: %w", err)
+	}
+	defer rows.Close()
+	tables := map[plaincatalog.Name]*metadata.Table{}
+	for err == nil && rows.Next() {
+		var name plaincatalog.Name
+		var location string
+		var content []byte
+		if err = rows.Scan(&name.Namespace, &name.Table, &location, &content); err == nil {
+			tables[name], err = metadata.ParseTable(location, content)
+		}
+	}
+	return tables, errors.Join(err, rows.Err())
+}
+
+// storeTable deletes the row if table is nil.
+func storeTable(ctx context.Context, tx *sql.Tx, name plaincatalog.Name, table *metadata.Table) (err error) {
+	if table == nil {
+		_, err = tx.ExecContext(ctx, "DELETE FROM tables WHERE namespace = $1 AND name = $2", name.Namespace, name.Table)
+		return err
+	}
+	_, err = tx.ExecContext(ctx, "INSERT INTO tables VALUES ($1, $2, $3, $4) ON CONFLICT (namespace, name) DO UPDATE SET location = $3, metadata = $4",
+		name.Namespace, name.Table, table.FileLocation(), table.Content())
+	return err
+}
+
+func failure(err error) (int, plaincatalog.Object) {
+	return plaincatalog.Failure(http.StatusInternalServerError, "InternalServerError", err.Error())
+}
