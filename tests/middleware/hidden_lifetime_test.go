@@ -1,10 +1,13 @@
 package middleware
 
 import (
+	"context"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -24,4 +27,25 @@ func TestHiddenLifetime(t *testing.T) {
 			wantResponse(t, send(server, createTable, key), 200, own, true)
 		}
 	})
+}
+
+func TestHiddenLifetimeInGeneratedHandlers(t *testing.T) {
+	t.Parallel()
+	guard := newGuard(t, runtime.Config{HideLifetime: true})
+	if got := guard.Lifetime(); got != 0 {
+		t.Errorf("the lifetime is %v, which a team's handler would advertise", got)
+	}
+	for _, own := range []*string{nil} {
+		mux := http.NewServeMux()
+		for _, route := range generated.Routes(generated.API{GetConfig: func(context.Context, generated.GetConfigInput) (*generated.CatalogConfig, error) {
+			return &generated.CatalogConfig{IdempotencyKeyLifetime: own}, nil
+		}}, guard) {
+			if route.Operation.ID == "getConfig" {
+				mux.Handle(route.Path, route.Handler)
+			}
+		}
+		if got := send(mux, "GET /v1/config", ""); got.Code != 200 || strings.Contains(got.Body.String(), "lifetime") {
+			t.Errorf("got %d %s", got.Code, got.Body)
+		}
+	}
 }
