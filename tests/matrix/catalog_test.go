@@ -33,10 +33,11 @@ type application struct {
 
 // call is a request, after the router.
 type call struct {
-	route *route
-	name  string // of the object in the path
-	token string
-	body  []byte
+	route     *route
+	name      string // of the object in the path
+	token     string
+	body      []byte
+	requestID string // see requestIDHeader
 }
 
 // reply is a response of the catalog. The zero value is a handler that writes no response.

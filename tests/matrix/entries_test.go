@@ -30,6 +30,8 @@ type backend struct {
 	hasTLS     bool
 	hasHTTP2   bool
 	quota      quota // checked where the token is
+	tx         txMiddleware
+	rollout    rollout
 }
 
 func serverBackends(places ...place) (all []backend) {
@@ -110,7 +112,7 @@ type deployment struct {
 
 func (e *entry) deploy(t *testing.T, s *setup, b backend) *deployment {
 	d := &deployment{server: newServer(t, s, b, e.server), url: "https://" + catalogHost}
-	d.spec = e.spec
+	d.spec, d.buildOld = e.spec, e.control
 	d.transport = inProcess{d.server, d.server}
 	if b.hasTLS {
 		base := http.DefaultTransport.(*http.Transport).Clone()
@@ -134,6 +136,6 @@ func (e *entry) deploy(t *testing.T, s *setup, b backend) *deployment {
 
 // deployControl has no TLS, because an engine opens a new connection after each fault.
 func (e *entry) deployControl(t *testing.T, s *setup, b backend) *deployment {
-	b.hasTLS = false
+	b.hasTLS, b.rollout = false, rollout{}
 	return (&entry{server: e.control, spec: e.spec}).deploy(t, s, b)
 }

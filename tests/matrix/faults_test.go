@@ -13,6 +13,8 @@ type fault struct {
 	inGateway        func(exchange)
 	inAuthentication func(*world)
 	inHandler        func(context.Context, attempt) reply
+	// inCommit replaces the commit of the team's transaction middleware. It returns the failure, or the zero reply.
+	inCommit func(w *world, end func(isCommitted bool)) reply
 	// isImpatient makes the gateway respond with 504 after a second, while the server continues.
 	isImpatient bool
 	only        func(*operation) bool // optional
@@ -74,6 +76,20 @@ func gatewayFaults() []*fault {
 	return all
 }
 
+// aroundChange returns two copies of a fault, whose handlers call fail before and after the change.
+// fail may call a.apply to end as the handler would without the fault.
+func aroundChange(f fault, fail func(context.Context, attempt) reply) []*fault {
+	before, after := f, f
+	before.name, after.name = f.name+"-before", f.name+"-after"
+	before.inHandler = func(ctx context.Context, a attempt) reply { a.runEvent(); return fail(ctx, a) }
+	after.inHandler = func(ctx context.Context, a attempt) reply {
+		result := a.apply()
+		a.apply = func() reply { return result }
+		return before.inHandler(ctx, a)
+	}
+	return []*fault{&before, &after}
+}
+
 func serverFaults() []*fault {
 	all := []*fault{
 		{name: "503-retry-before", inHandler: func(_ context.Context, a attempt) reply { a.runEvent(); return retryLater(503) }},
@@ -89,17 +105,8 @@ func serverFaults() []*fault {
 			return a.apply()
 		}},
 	}
-	// fail may call a.apply to end as the handler would without the fault.
 	add := func(name string, isImpatient bool, fail func(context.Context, attempt) reply) {
-		before := func(ctx context.Context, a attempt) reply { a.runEvent(); return fail(ctx, a) }
-		after := func(ctx context.Context, a attempt) reply {
-			result := a.apply()
-			a.apply = func() reply { return result }
-			return before(ctx, a)
-		}
-		all = append(all,
-			&fault{name: name + "-before", isImpatient: isImpatient, inHandler: before},
-			&fault{name: name + "-after", isImpatient: isImpatient, inHandler: after})
+		all = append(all, aroundChange(fault{name: name, isImpatient: isImpatient}, fail)...)
 	}
 	for _, status := range []int{500, 502, 503, 504} {
 		add(fmt.Sprint(status), false, func(context.Context, attempt) reply { return refuse(status, "ServiceFailureException") })

@@ -69,7 +69,7 @@ func (n *node) api() generated.API {
 }
 
 func (n *node) invoke(ctx context.Context, operation, name string, body []byte) (string, error) {
-	return n.call(ctx, call{routes[operation], name, runtime.RequestHeader(ctx, "Authorization"), body})
+	return n.call(ctx, call{routes[operation], name, runtime.RequestHeader(ctx, "Authorization"), body, runtime.RequestHeader(ctx, requestIDHeader)})
 }
 
 // call returns the body of a success, or the error that a team's function would return.

@@ -59,11 +59,12 @@ func (h hooks) reconcile(ctx context.Context, req *runtime.Request) (runtime.Rec
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.takeReadFailure() {
+	visible := w.visibleTo(ctx)
+	if visible == nil || w.takeReadFailure() {
 		return runtime.ReconcileUnknown, nil, errDatabaseDown
 	}
 	found := must(must(parse(must(req.Body()))).Resolve(func(c commitcheck.Change) ([]byte, error) {
-		if table := w.objects[cmp.Or(c.Name, subject)]; table != nil {
+		if table := visible.objects[cmp.Or(c.Name, subject)]; table != nil {
 			return []byte(table.metadata()), nil
 		}
 		return nil, nil
@@ -76,7 +77,7 @@ func (h hooks) reconcile(ctx context.Context, req *runtime.Request) (runtime.Rec
 	case id == "commitTransaction":
 		return runtime.ReconcileApplied, nil, nil
 	}
-	result := success(w.objects[subject].members())
+	result := success(visible.objects[subject].members())
 	summarize(ctx, result)
 	return runtime.ReconcileApplied, json.RawMessage(result.body), nil
 }

@@ -154,11 +154,16 @@ var limits = []*limit{
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
 	},
+	{
+		reason: "during a rolling deploy, a node without the guard responds as the control does",
+		harm:   filesLost | appliedTwice | falseRefusal | falseSuccess,
+		covers: func(c cell) bool { return c.backend.rollout.oldNodeGets != noRequest },
+	},
 }
 
 // hidesHandler reports whether http.TimeoutHandler responds while the handler continues.
 func (c cell) hidesHandler() bool {
-	return oneOf(c.fault.name, "slow-before slow-after") && c.backend.isStock && oneOf(c.entry.name, "http http-first handler")
+	return oneOf(c.fault.name, "slow-before slow-after") && c.backend.isStock && oneOf(c.entry.name, "http http-first http-group handler")
 }
 
 // seesSuccess reports whether the handler's success reaches code of onceberg that knows of the request.

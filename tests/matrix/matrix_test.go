@@ -18,6 +18,7 @@ var (
 	runAll         = flag.Bool("all", false, "run every cell")
 	scale          = flag.Float64("scale", 1, "run this many times the cells of the default selection")
 	onlyCells      = flag.String("cells", "", "run the cells whose names match this regular `expression`")
+	onlyParts      = flag.String("parts", "", "run only these `parts`, separated by commas: base, transaction, purge, missing, rollout")
 	showSteps      = flag.Bool("steps", false, "print the requests of each cell and of its control")
 	listCells      = flag.Bool("each", false, "print each cell that fails or has a limit")
 	transcriptFile = flag.String("transcript", "", "write the responses and the counts of each cell to this `file`")
@@ -36,6 +37,7 @@ func (s scenario) String() string {
 }
 
 type cell struct {
+	part    string
 	entry   *entry
 	setup   *setup
 	backend backend
@@ -64,6 +66,11 @@ func TestMatrix(t *testing.T) {
 	debug.SetMemoryLimit(1 << 30) // the transcript of -scale 10 has 200 MB
 	counts := &tally{worse: map[*limit]int{}, limited: map[*limit]int{}, failures: map[string][]string{}, bySetup: map[*setup]setupTally{}}
 	t.Cleanup(func() { counts.report(t) })
+	for part := range strings.FieldsFuncSeq(*onlyParts, func(r rune) bool { return r == ',' }) {
+		if !slices.ContainsFunc(families, func(f family) bool { return f.part == part }) {
+			t.Fatalf("-parts: unknown part %q", part)
+		}
+	}
 	var rows []row
 	rows, counts.total = selectRows(pattern, selectedShare())
 	for _, r := range rows {
@@ -78,7 +85,7 @@ func (r row) run(t *testing.T, counts *tally) {
 	e, b := r.entry, r.backend
 	ours, control := e.deploy(t, r.setup, b), e.deployControl(t, r.setup, b)
 	for _, s := range r.scenarios {
-		c := cell{entry: e, setup: r.setup, backend: b, scenario: s, ours: ours.run(s)}
+		c := cell{part: r.part, entry: e, setup: r.setup, backend: b, scenario: s, ours: ours.run(s)}
 		if !c.ours.isCleanSuccess() || *showSteps { // no control is better than a clean success
 			c.control = control.run(s)
 			c.ours.harm |= blocked.when(!c.ours.isSuccess && c.control.isCleanSuccess() && s.isHarmless())
@@ -131,6 +138,9 @@ func (n *tally) add(t *testing.T, c cell) {
 	}
 	n.failed++
 	kind := fmt.Sprintf("%v (control %v) with %s for %s after %s", c.ours.harm, c.control.harm, c.setup.name, c.engine.name, c.event.name)
+	if c.part != basePart {
+		kind = fmt.Sprintf("%s: %v (control %v) after %s", c.backend.describe(c.part), c.ours.harm, c.control.harm, c.fault.name)
+	}
 	if len(c.ours.defects) > 0 {
 		kind = c.ours.defects[0]
 	}

@@ -20,9 +20,11 @@ const clientSnapshot = 7
 type operation struct {
 	name  string
 	route *route
+	query string // with its question mark
 	// body returns the request for the state of the subject that the client has read.
 	body       func(base *object) string
 	creates    bool // the subject does not exist before
+	isMissing  bool // the subject does not exist before, so the request must get 404
 	isEmpty    bool // the subject has no snapshot before
 	addsFile   bool
 	rebases    bool   // after a conflict, Java and PyIceberg load the table and commit again
@@ -54,6 +56,8 @@ var operations = []*operation{
 	{name: "drop-view", route: routes["dropView"], body: fixed(""), notIn: "duckdb"},
 	{name: "rename-view", route: routes["renameView"], body: rename, notIn: "duckdb pyiceberg"},
 }
+
+func (op *operation) hasSubject() bool { return !op.creates && !op.isMissing }
 
 // path returns the path of the request, below the prefix.
 func (op *operation) path() string {

@@ -40,15 +40,24 @@ func TestRecovery(t *testing.T) {
 
 // runCell runs the cell with a name, without its control.
 func runCell(t *testing.T, name string) result {
+	c := findCell(t, name)
+	return c.entry.deploy(t, c.setup, c.backend).run(c.scenario)
+}
+
+func findCell(t *testing.T, name string) cell {
 	parts := strings.Split(name, "/")
-	e := find(entries, func(e *entry) bool { return e.name == parts[0] })
 	s := find(setups, func(s *setup) bool { return s.name == parts[1] })
-	return e.deploy(t, s, find(e.backends, func(b backend) bool { return b.name == parts[2] })).run(scenario{
-		find(operations, func(op *operation) bool { return op.name == parts[3] }),
-		find(append([]*engine{goProgram}, engines...), func(e *engine) bool { return e.name == parts[4] }),
-		find(faults, func(f *fault) bool { return f.name == parts[5] }),
-		find(events, func(e *event) bool { return e.name == parts[6] }),
-	})
+	for _, f := range families {
+		for _, r := range where(f.rows(s), func(r row) bool { return r.entry.name == parts[0] && r.backend.name == parts[2] }) {
+			for _, found := range f.scenarios(r.entry) {
+				if found.op.name == parts[3] && found.engine.name == parts[4] && found.fault.name == parts[5] && found.event.name == parts[6] {
+					return cell{part: f.part, entry: r.entry, setup: s, backend: r.backend, scenario: found}
+				}
+			}
+		}
+	}
+	t.Fatalf("there is no cell %s", name)
+	return cell{}
 }
 
 func find[T any](items []T, matches func(T) bool) T { return items[slices.IndexFunc(items, matches)] }

@@ -54,10 +54,14 @@ func (r reply) write(w http.ResponseWriter) {
 // serve returns the error of the context if the handler has written no response.
 func (n *node) serve(w http.ResponseWriter, r *http.Request, rt *route, parameter func(string) string) error {
 	in := call{route: rt, name: cmp.Or(parameter("name"), parameter("namespace")), token: r.Header.Get("Authorization")}
+	in.requestID = r.Header.Get(requestIDHeader)
 	if rt.method == "POST" {
 		in.body = must(io.ReadAll(r.Body))
 	}
 	result := n.world.Load().handle(r.Context(), n, in, r.Header.Get("Idempotency-Key"))
+	if result.status >= 400 && n.backend.tx.usesErrors {
+		return replyError{result}
+	}
 	if result.write(w); result.status == 0 && n.backend.isStock {
 		return r.Context().Err()
 	}
@@ -98,23 +102,32 @@ func onHTTP(a adoption) builder {
 			h = n.generatedHandler()
 		} else {
 			mux := http.NewServeMux()
+			var guard func(http.Handler) http.Handler
+			if a == protectGroup {
+				guard = runtime.Middleware(n.guard, n.spec.operationsOr(generated.Operations))
+			}
 			for pattern, rt := range n.spec.routes() {
 				serve := func(w http.ResponseWriter, r *http.Request) { n.serve(w, r, rt, r.PathValue) }
-				mux.Handle(pattern, n.withLogin(onGroup, http.HandlerFunc(serve)))
+				inGroup := n.withTransaction(onGroup, behindGuard, http.HandlerFunc(serve))
+				if a == protectGroup {
+					inGroup = guard(inGroup)
+				}
+				mux.Handle(pattern, n.withLogin(onGroup, n.withTransaction(onGroup, beforeGuard, inGroup)))
 			}
 			h = mux
 		}
+		h = n.withTransaction(onRouter, behindGuard, h)
 		if a == middleware || a == protect {
 			h = runtime.Middleware(n.guard, n.spec.operationsOr(generated.Operations))(h)
 		}
-		h = n.withLogin(onRouter, h)
+		h = n.withLogin(onRouter, n.withTransaction(onRouter, beforeGuard, h))
 		if n.backend.isStock {
 			h = n.withRecovery(http.TimeoutHandler(h, serverTimeout, "timeout"))
 		}
 		if n.backend.compresses {
 			h = must(gzhttp.NewWrapper(gzhttp.MinSize(1), gzhttp.CompressionLevel(gzip.HuffmanOnly)))(h)
 		}
-		if a == protect || a == protectFirst || a == protectedHandlers {
+		if a == protect || a == protectFirst || a == protectGroup || a == protectedHandlers {
 			h = runtime.Protect(h, n.guard, n.spec.operationsOr(nil)...)
 		}
 		return h
@@ -148,6 +161,7 @@ func onEcho4(a adoption) builder {
 		}
 		e := echo4.New()
 		e.Logger.SetOutput(io.Discard)
+		n.handleReplyErrors4(e)
 		if a == protectFirst {
 			echov4.Protect(e, n.guard, n.spec.operationsOr(nil)...)
 		}
@@ -159,14 +173,17 @@ func onEcho4(a adoption) builder {
 		}
 		e.Pre(login(beforeRouter))
 		e.Use(login(onRouter))
+		e.Use(n.transaction4(onRouter, beforeGuard)...)
 		if a == generatedHandlers {
 			n.register(e)
 			return e
 		}
 		group := e.Group(n.spec.base(), login(onGroup))
+		group.Use(n.transaction4(onGroup, beforeGuard)...)
 		if a == protectGroup {
 			group.Use(echov4.Middleware(n.guard, n.spec.operationsOr(runtime.IcebergOperations())))
 		}
+		group.Use(n.transaction4(onGroup, behindGuard)...)
 		for _, rt := range n.spec.routes() {
 			serve := func(c echo4.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) }
 			if rt == routes["getConfig"] && n.spec.base() != "/v1" {
@@ -181,6 +198,7 @@ func onEcho4(a adoption) builder {
 		case middleware:
 			e.Use(echov4.Middleware(n.guard, n.spec.operationsOr(generated.Operations)))
 		}
+		e.Use(n.transaction4(onRouter, behindGuard)...)
 		return e
 	}
 }
@@ -202,6 +220,7 @@ func onEcho5(a adoption) builder {
 		}
 		e := echo5.New()
 		e.Logger = noLog
+		n.handleReplyErrors5(e)
 		if a == protectFirst {
 			echov5.Protect(e, n.guard, n.spec.operationsOr(nil)...)
 		}
@@ -213,10 +232,13 @@ func onEcho5(a adoption) builder {
 		}
 		e.Pre(login(beforeRouter))
 		e.Use(login(onRouter))
+		e.Use(n.transaction5(onRouter, beforeGuard)...)
 		group := e.Group(n.spec.base(), login(onGroup))
+		group.Use(n.transaction5(onGroup, beforeGuard)...)
 		if a == protectGroup {
 			group.Use(echov5.Middleware(n.guard, n.spec.operationsOr(runtime.IcebergOperations())))
 		}
+		group.Use(n.transaction5(onGroup, behindGuard)...)
 		for _, rt := range n.spec.routes() {
 			serve := func(c *echo5.Context) error { return n.serve(c.Response(), c.Request(), rt, c.Param) }
 			if rt == routes["getConfig"] && n.spec.base() != "/v1" {
@@ -231,6 +253,7 @@ func onEcho5(a adoption) builder {
 		case middleware:
 			e.Use(echov5.Middleware(n.guard, n.spec.operationsOr(generated.Operations)))
 		}
+		e.Use(n.transaction5(onRouter, behindGuard)...)
 		return e
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 // row is an entry point with a set-up on a backend, with its selected scenarios.
 type row struct {
+	part      string
 	entry     *entry
 	setup     *setup
 	backend   backend
@@ -19,19 +20,47 @@ type row struct {
 
 func (r row) String() string { return r.entry.name + "/" + r.setup.name + "/" + r.backend.name }
 
-// family is a group of entry points that have most of their code in common. By default, its scenarios
-// are dealt out evenly to its rows, in a fixed random order.
+// family is a group of rows that have the same scenarios. By default, its scenarios are dealt out evenly to its
+// rows, in a fixed random order. Each family is dealt alone, so a new family leaves the selection of the others as it is.
 type family struct {
-	has func(*entry) bool
+	part      string // selects the family with the flag -parts
+	entries   []*entry
+	scenarios func(*entry) []scenario
 	// share is the part of the scenarios that run by default. With 1, each runs on one row.
 	share float64
 }
 
+// basePart has the cells that combine the usual backends, operations, faults and events.
+const basePart = "base"
+
+// These entry points have most of their code in common.
+var (
+	wrappingEntries = where(entries, func(e *entry) bool { return !e.isInside && !e.isBesideEngine() })
+	insideEntries   = where(entries, func(e *entry) bool { return e.isInside })
+	proxyEntries    = where(entries, func(e *entry) bool { return e.isProxy })
+	clientEntries   = where(entries, func(e *entry) bool { return e.client != nil })
+)
+
 var families = []family{
-	{func(e *entry) bool { return !e.isInside && !e.isBesideEngine() }, 1},
-	{func(e *entry) bool { return e.isInside }, 0.1},
-	{func(e *entry) bool { return e.isProxy }, 0.1},
-	{func(e *entry) bool { return e.client != nil }, 0.1},
+	{basePart, wrappingEntries, (*entry).scenarios, 1},
+	{basePart, insideEntries, (*entry).scenarios, 0.1},
+	{basePart, proxyEntries, (*entry).scenarios, 0.1},
+	{basePart, clientEntries, (*entry).scenarios, 0.1},
+	{"transaction", transactionEntries, centralTransactionScenarios, 3},
+	{"transaction", transactionEntries, otherTransactionScenarios, 0.1},
+	{"purge", slices.Concat(wrappingEntries, insideEntries), purgeScenarios, 0.5},
+	{"purge", proxyEntries, purgeScenarios, 0.05},
+	{"purge", clientEntries, purgeScenarios, 0.1},
+	{"missing", entriesBehindLogin, missingTableScenarios, 5},
+	{"rollout", rolloutEntries, rolloutScenarios, 0.1},
+}
+
+func where[T any](items []T, matches func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !matches(item) })
+}
+
+func (f family) isSelected() bool {
+	return *onlyParts == "" || slices.Contains(strings.Split(*onlyParts, ","), f.part)
 }
 
 // raceShare reduces the selection for the race detector, with which a cell takes many times as long.
@@ -59,10 +88,13 @@ func selectedShare() float64 {
 // selectRows returns the rows that have a selected scenario, and the number of all cells.
 func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total int) {
 	for _, f := range families {
-		all := shuffled(find(entries, f.has).scenarios())
+		all := shuffled(f.scenarios(f.entries[0]))
 		for _, s := range setups {
 			rows := f.rows(s)
 			total += len(rows) * len(all)
+			if !f.isSelected() || len(rows) == 0 {
+				continue
+			}
 			if *runAll || *onlyCells != "" {
 				for i := range rows {
 					rows[i].scenarios = rows[i].match(all, pattern)
@@ -108,10 +140,10 @@ func deal(rows []row, all []scenario, s *setup, share float64) {
 }
 
 func (f family) rows(s *setup) (rows []row) {
-	for _, e := range entries {
+	for _, e := range f.entries {
 		for _, b := range e.backends {
-			if f.has(e) && s.fits(e, b) {
-				rows = append(rows, row{entry: e, setup: s, backend: b})
+			if s.fits(e, b) {
+				rows = append(rows, row{part: f.part, entry: e, setup: s, backend: b})
 			}
 		}
 	}
@@ -128,7 +160,10 @@ func (r row) match(all []scenario, pattern *regexp.Regexp) []scenario {
 	return slices.DeleteFunc(slices.Clone(all), func(s scenario) bool { return !pattern.MatchString(prefix + s.String()) })
 }
 
-func (e *entry) scenarios() (all []scenario) {
+func (e *entry) scenarios() []scenario { return e.combine(operations, faults, events) }
+
+// combine returns all scenarios that the clients of an entry point can have with these values.
+func (e *entry) combine(operations []*operation, faults []*fault, events []*event) (all []scenario) {
 	clients := engines
 	if e.client != nil {
 		clients = []*engine{goProgram}
@@ -152,7 +187,7 @@ func (e *entry) scenarios() (all []scenario) {
 
 // TestShortSelection checks that -short runs each row, and each operation, client, fault and event with each set-up.
 func TestShortSelection(t *testing.T) {
-	if *runAll || *onlyCells != "" {
+	if *runAll || *onlyCells != "" || *onlyParts != "" {
 		t.Skip("the flags replace the selection")
 	}
 	type value struct {
@@ -173,10 +208,14 @@ func TestShortSelection(t *testing.T) {
 	short, _ := selectRows(nil, shortShare)
 	has := valuesOf(short)
 	for _, f := range families {
-		all := find(entries, f.has).scenarios()
+		all := f.scenarios(f.entries[0])
 		for _, s := range setups {
 			rows := f.rows(s)
-			rows[0].scenarios = all
+			if f.part == basePart {
+				rows[0].scenarios = all
+			} else if s != defaults { // the other parts are too small to reach each of their rows with each set-up
+				continue
+			}
 			for v := range valuesOf(rows) {
 				if !has[v] {
 					t.Errorf("no cell of the set-up %s has the %s %s", s.name, v.axis, v.name)

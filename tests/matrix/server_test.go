@@ -22,12 +22,14 @@ type server struct {
 	setup   *setup
 	backend backend
 	build   builder
-	spec    *ownSpec // nil for Iceberg's spec
+	// buildOld builds the node without the guard; see rollout.
+	buildOld builder
+	spec     *ownSpec // nil for Iceberg's spec
 	*database
 	world atomic.Pointer[world]
 
-	mu   sync.Mutex
-	node *node
+	mu            sync.Mutex
+	node, oldNode *node
 }
 
 // node is a process of the server.
@@ -37,6 +39,7 @@ type node struct {
 	guard      *runtime.Guard
 	handler    http.Handler
 	meter      meter
+	pool       *pool
 	hasCrashed atomic.Bool
 	crashed    chan struct{}
 }
@@ -47,26 +50,32 @@ func newServer(t *testing.T, setup *setup, b backend, build builder) *server {
 	t.Cleanup(func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.hasLiveNode() {
-			s.node.crash()
+		for _, n := range []*node{s.node, s.oldNode} {
+			if n.isLive() {
+				n.crash()
+			}
 		}
 	})
 	return s
 }
 
-// hasLiveNode reports whether a node has started and not crashed. The caller holds mu.
-func (s *server) hasLiveNode() bool { return s.node != nil && !s.node.hasCrashed.Load() }
+// isLive reports whether a node has started and not crashed.
+func (n *node) isLive() bool { return n != nil && !n.hasCrashed.Load() }
 
-// liveNode returns the current node, or starts a new one after a crash.
-func (s *server) liveNode() *node {
+// liveNode returns the current node, or starts a new one after a crash. isOld selects the node without the guard.
+func (s *server) liveNode(isOld bool) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.hasLiveNode() {
-		n := &node{server: s, crashed: make(chan struct{})}
-		n.guard = n.newGuard()
-		n.handler, s.node = n.withQuota(s.build(n)), n
+	current, build := &s.node, s.build
+	if isOld {
+		current, build = &s.oldNode, s.buildOld
 	}
-	return s.node
+	if !(*current).isLive() {
+		n := &node{server: s, crashed: make(chan struct{}), pool: newPool(s.backend.tx.poolSize)}
+		n.guard = n.newGuard()
+		n.handler, *current = n.withQuota(build(n)), n
+	}
+	return *current
 }
 
 // crash cuts the node off from its clients, the records and the catalog.

@@ -43,12 +43,16 @@ func (s *setup) fits(e *entry, b backend) bool {
 	if e.hasNoGuard {
 		return s == defaults
 	}
+	if s.isTransactional && b.hasTransactions() { // in this mode, the guard replaces the team's middleware
+		return false
+	}
 	// Config.Authorize needs the principal, so the authentication must run before the guard.
 	return !s.authorizes || !e.isAddedFirst && (b.auth == onRouter || b.auth == beforeRouter)
 }
 
 func (n *node) newGuard() *runtime.Guard {
 	cfg := runtime.Config{Logger: slog.New(panicDetector{n.server})}
+	cfg.HideLifetime = n.backend.rollout.hidesLifetime
 	var records store.Store = nodeStore{n.records, n}
 	switch {
 	case n.setup.isTransactional:

@@ -144,7 +144,7 @@ func TestNewOperations(t *testing.T) {
 // with other scenarios.
 func rowsOfNewOperations(own *ownSpec, round int) (rows []row) {
 	for _, s := range setups {
-		rows = append(rows, family{has: func(e *entry) bool { return !e.isBesideEngine() }}.rows(s)...)
+		rows = append(rows, family{entries: where(entries, func(e *entry) bool { return !e.isBesideEngine() })}.rows(s)...)
 	}
 	var all []scenario
 	for _, op := range newOperations {

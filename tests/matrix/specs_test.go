@@ -143,7 +143,7 @@ func (n *node) generatedRoutes() []codec.Route {
 			case rt == nil:
 				return runtime.NotImplemented(op)
 			}
-			in := call{rt, runtime.RawPathValue(r.Context(), strings.Trim(names[len(names)-1], "{}")), r.Header.Get("Authorization"), must(runtime.ReadBody(r))}
+			in := call{rt, runtime.RawPathValue(r.Context(), strings.Trim(names[len(names)-1], "{}")), r.Header.Get("Authorization"), must(runtime.ReadBody(r)), ""}
 			body, err := n.call(r.Context(), in)
 			if err == nil {
 				reply{status: op.Status, body: body}.write(w)

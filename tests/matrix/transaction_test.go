@@ -14,6 +14,8 @@ type transaction struct {
 	mu       sync.Mutex
 	hasEnded bool
 	atEnd    []func(isCommitted bool)
+	// draft is the catalog with the writes of the transaction, or nil before the first write. world.mu guards it.
+	draft *catalog
 }
 
 type transactionKey struct{}
@@ -66,7 +68,7 @@ func (w *world) serveInTransaction(ctx context.Context, in call) reply {
 	w.mu.Lock()
 	draft := w.clone()
 	result := in.route.serve(&draft, in)
-	w.created, w.stopsHalfway = draft.created, false
+	w.created, w.stopsHalfway, transactionOf(ctx).draft = draft.created, false, &draft
 	w.mu.Unlock()
 	finish := func(isCommitted bool) { w.endWrite(draft, isCommitted) }
 	if !transactionOf(ctx).join(finish) {

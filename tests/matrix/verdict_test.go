@@ -12,21 +12,23 @@ import (
 type harm uint
 
 const (
-	filesLost      harm = 1 << iota // the client has deleted a file that a table uses
-	appliedTwice                    // which undoes the work of a rival in between
-	falseSuccess                    // the client reports a success, but the mutation was not applied
-	uselessSuccess                  // the response has another object, or lacks the credentials
-	falseRefusal                    // the client reports a refusal, but the mutation was applied
-	leak                            // a response has data for a principal without the right
-	overlap                         // two handlers have run at once for one key
-	blocked                         // a harmless request fails, but succeeds in the control
-	slowConflict                    // an ordinary conflict between two writers takes more than a second
-	defect                          // onceberg has panicked, or has sent a 500 for an internal error
+	filesLost        harm = 1 << iota // the client has deleted a file that a table uses
+	appliedTwice                      // which undoes the work of a rival in between
+	falseSuccess                      // the client reports a success, but the mutation was not applied
+	uselessSuccess                    // the response has another object, or lacks the credentials
+	falseRefusal                      // the client reports a refusal, but the mutation was applied
+	leak                              // a response has data for a principal without the right
+	overlap                           // two handlers have run at once for one key
+	blocked                           // a harmless request fails, but succeeds in the control
+	slowConflict                      // an ordinary conflict between two writers takes more than a second
+	defect                            // onceberg has panicked, or has sent a 500 for an internal error
+	failureCommitted                  // the team's middleware has committed the writes of a handler that has failed or refused
+	selfWait                          // a read of the guard has waited for the connection that its own request holds
 )
 
 func (h harm) String() string {
 	var names []string
-	for i, name := range strings.Fields("files-lost applied-twice false-success useless-success false-refusal leak overlap blocked slow-conflict defect") {
+	for i, name := range strings.Fields("files-lost applied-twice false-success useless-success false-refusal leak overlap blocked slow-conflict defect failure-committed self-wait") {
 		if h&(1<<i) != 0 {
 			names = append(names, name)
 		}
@@ -73,8 +75,8 @@ func (d *deployment) run(s scenario) result {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.hasEvent {
-		panic("the request has not reached the fault: " + s.String())
+	if !w.hasEvent && !w.hasWaitedForItself {
+		panic("the request has not reached the fault: " + d.backend.name + "/" + s.String())
 	}
 	r.harm |= w.judge(r.report)
 	r.trace = w.trace
@@ -90,7 +92,8 @@ func (w *world) judge(r report) harm {
 	// A 401 or a 403 is about the caller. Only for a commit do clients conclude that it has failed.
 	isRefused := !r.isSuccess && (r.last.is(400, 404, 409, 422) || w.op.addsFile && r.last.is(401, 403))
 	return filesLost.when(r.deletedFiles && usesFile) |
-		appliedTwice.when(w.changes() > 1) |
+		appliedTwice.when(w.changes() > 1 || w.op.isMissing && w.changes() > 0) |
+		failureCommitted.when(w.hasCommittedFailure) | selfWait.when(w.hasWaitedForItself) |
 		uselessSuccess.when(r.isSuccess && len(w.history) > 0 && !w.isUsable(r.last)) |
 		falseRefusal.when(isRefused && w.changes() > 0 && !(r.deletedFiles && usesFile)) |
 		leak.when(w.hasLeaked) | overlap.when(w.hasOverlapped) | defect.when(len(w.defects) > 0)

@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -32,6 +33,9 @@ type world struct {
 	hasLeaked            bool
 	running              map[string]int // handlers by key
 	hasOverlapped        bool
+	hasCommittedFailure  bool // see failureCommitted
+	hasWaitedForItself   bool // see selfWait
+	forwardedMutations   int
 	hasFailedOnPurpose   bool // see check500
 	firstRequest         *http.Request
 	steps                []string
@@ -49,7 +53,7 @@ const objectAge = 10 * time.Minute
 
 func newWorld(s scenario) *world {
 	w := &world{scenario: s, catalog: catalog{objects: map[string]*object{}}, running: map[string]int{}, writeLock: make(chan struct{}, 1)}
-	if k := s.op.route.kind; !s.op.creates {
+	if k := s.op.route.kind; s.op.hasSubject() {
 		w.objects[subject], w.objects[secondTable] = w.newObject(k), w.newObject(k)
 		if k == tables && !s.op.isEmpty {
 			w.objects[subject].appendFile()
@@ -138,6 +142,7 @@ func (w *world) authenticate(n *node, method, token string) reply {
 
 // handle is the handler of all operations.
 func (w *world) handle(ctx context.Context, n *node, in call, key string) (result reply) {
+	defer func() { result = w.op.withErrorType(result) }()
 	defer func() { w.logf("    handler: %s %s: %d %s", in.route.method, in.name, result.status, result.errorType) }()
 	if n.hasCrashed.Load() {
 		return refuse(500, "InternalServerError")
@@ -152,6 +157,9 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 	}
 	if in.route.method == "GET" {
 		w.count(reads)
+		if n.backend.hasTransactions() {
+			return n.query(ctx, w, in)
+		}
 		return w.serve(in)
 	}
 	if n.setup.isTransactional && n.adoption == plain {
@@ -159,7 +167,13 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 		ctx, tx = begin(ctx)
 		defer func() { tx.end(result.status/100 == 2) }()
 	}
+	if tx := requestTransactionOf(ctx); tx != nil {
+		tx.hasFailed.Store(true) // a panic leaves this value
+	}
 	result = w.mutate(ctx, n, in, key)
+	if tx := requestTransactionOf(ctx); tx != nil {
+		tx.hasFailed.Store(result.status >= 400)
+	}
 	if n.setup.hasHooks {
 		summarize(ctx, result)
 	}
@@ -171,6 +185,8 @@ func (w *world) mutate(ctx context.Context, n *node, in call, key string) reply 
 	apply := func() reply { return w.serve(in) }
 	if n.setup.isTransactional {
 		apply = func() reply { return w.serveInTransaction(ctx, in) }
+	} else if n.backend.hasTransactions() {
+		apply = func() reply { return n.query(ctx, w, in) }
 	}
 	w.locked(func() {
 		w.counts[handlerRuns]++
@@ -184,13 +200,16 @@ func (w *world) mutate(ctx context.Context, n *node, in call, key string) reply 
 	return apply()
 }
 
-func (w *world) serve(in call) reply {
+func (w *world) serve(in call) reply { return w.serveFrom(nil, in) }
+
+// serveFrom serves a call from the draft of a transaction, or from the committed catalog if draft is nil.
+func (w *world) serveFrom(draft *catalog, in call) reply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if in.route.method == "GET" && w.takeReadFailure() {
 		return refuse(503, "ServiceUnavailableException")
 	}
-	return in.route.serve(w.catalogFor(in), in)
+	return in.route.serve(cmp.Or(draft, w.catalogFor(in)), in)
 }
 
 // takeReadFailure reports whether the next read fails. The caller holds mu.

@@ -31,7 +31,7 @@ const commitRetries = 4
 
 func (w writer) run() report {
 	var base *object
-	if !w.op.creates {
+	if w.op.hasSubject() {
 		w.locked(func() { base = w.objects[subject].clone() })
 	}
 	if w.event.prepare != nil {
@@ -41,7 +41,7 @@ func (w writer) run() report {
 		w.runEvent()
 	}
 	for n := 0; ; n++ {
-		got := w.call(w.op.route.method, w.prefix+w.op.path(), w.op.body(base))
+		got := w.call(w.op.route.method, w.prefix+w.op.path()+w.op.query, w.op.body(base))
 		failure := report{last: got, deletedFiles: w.op.addsFile && w.engine.deletes(got)}
 		switch {
 		case w.accepts(got):

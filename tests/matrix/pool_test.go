@@ -1,0 +1,71 @@
+package matrix
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// requestIDHeader has the number of a request at the gateway. The guard copies it into its reads, like other headers.
+const requestIDHeader = "X-Request-Id"
+
+// pool has the connections of a node to the catalog's database.
+type pool struct {
+	slots   chan struct{}
+	mu      sync.Mutex
+	holders []string // the IDs of the requests that have a connection
+}
+
+func newPool(size int) *pool { return &pool{slots: make(chan struct{}, size)} }
+
+// acquire waits for a connection, and returns the function that releases it. It returns nil if ctx ends first.
+func (p *pool) acquire(ctx context.Context, w *world, requestID string) (release func()) {
+	if ctx.Err() != nil {
+		return nil
+	}
+	select {
+	case p.slots <- struct{}{}:
+	default:
+		if !p.wait(ctx, w, requestID) {
+			return nil
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.holders = append(p.holders, requestID)
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		i := slices.Index(p.holders, requestID)
+		p.holders = slices.Delete(p.holders, i, i+1)
+		<-p.slots
+	}
+}
+
+// wait takes a slot of a full pool, and records whether the request has waited for its own connection.
+func (p *pool) wait(ctx context.Context, w *world, requestID string) (hasSlot bool) {
+	// A connection whose context has just ended returns at the same instant, so the check comes a moment later.
+	check := time.AfterFunc(time.Microsecond, func() {
+		p.mu.Lock()
+		isOwn := slices.Contains(p.holders, requestID)
+		p.mu.Unlock()
+		if isOwn {
+			w.logf("    pool: request %s waits for its own connection", requestID)
+			w.locked(func() { w.hasWaitedForItself = true })
+		}
+	})
+	select {
+	case p.slots <- struct{}{}:
+		hasSlot = true
+	case <-ctx.Done():
+	}
+	check.Stop()
+	// The request that has released the connection continues first. At the same instant, their order would be random.
+	sleep(time.Microsecond)
+	if hasSlot && ctx.Err() != nil {
+		<-p.slots
+		return false
+	}
+	return hasSlot
+}

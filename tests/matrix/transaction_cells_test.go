@@ -1,0 +1,124 @@
+package matrix
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// This file has the cells in which a team's middleware runs each request in one transaction.
+
+// transactionBackends returns the backends with the middleware at one position, such as tx-before-router-stock-pool1.
+// With one connection, a read that needs a second connection stalls. With four, a retry can overlap the first attempt.
+func transactionBackends(auth place, s side, at place, hasEchoHandlers bool) (all []backend) {
+	for _, habits := range []string{"bare", "stock", "bare-errors", "stock-errors"} {
+		for _, size := range []int{1, 4} {
+			tx := txMiddleware{at: at, side: s, poolSize: size, usesErrors: strings.HasSuffix(habits, "errors")}
+			if hasEchoHandlers || !tx.usesErrors {
+				name := fmt.Sprintf("tx-%s-%s-%s-pool%d", s, at, habits, size)
+				all = append(all, backend{name: name, auth: auth, isStock: strings.HasPrefix(habits, "stock"), tx: tx})
+			}
+		}
+	}
+	return all
+}
+
+// entryWith returns a copy of an entry point with other backends.
+func entryWith(name string, backends ...[]backend) *entry {
+	e := *find(append([]*entry{httpGroup}, entries...), func(e *entry) bool { return e.name == name })
+	e.backends = slices.Concat(backends...)
+	return &e
+}
+
+// httpGroup has Middleware around each handler, as on a group of chi.
+var httpGroup = &entry{name: "http-group", server: onHTTP(protectGroup), control: onHTTP(plain)}
+
+// transactionEntries lacks a transaction before a guard without Protect, because no code of onceberg sees its end.
+var transactionEntries = func() (all []*entry) {
+	for _, router := range []string{"echo4", "echo5", "http"} {
+		on := func(auth place, s side, at place) []backend {
+			return transactionBackends(auth, s, at, router != "http")
+		}
+		all = append(all,
+			entryWith(router, on(onRouter, beforeGuard, onRouter), on(onRouter, behindGuard, onRouter), on(onRouter, behindGuard, onGroup)),
+			entryWith(router+"-group", on(onGroup, beforeGuard, onRouter), on(onGroup, beforeGuard, onGroup), on(onGroup, behindGuard, onGroup)),
+			entryWith(router+"-first", on(onRouter, behindGuard, onRouter)),
+			entryWith(router+"-middleware", on(onRouter, behindGuard, onGroup)))
+	}
+	aroundGenerated := transactionBackends(onRouter, beforeGuard, onRouter, false)
+	return append(all, entryWith("register", aroundGenerated), entryWith("handler", aroundGenerated))
+}()
+
+// transactionFaults need a transaction that can undo the change.
+var transactionFaults = slices.Concat(
+	[]*fault{
+		refusalAfterWrite(refuse(400, "BadRequestException")),
+		refusalAfterWrite(conflict),
+		failedCommit("commit-fails-before", false, serviceFailure),
+		failedCommit("commit-conflicts-before", false, conflict),
+		failedCommit("commit-fails-after", true, serviceFailure), // the database has committed, but its response is lost
+	},
+	aroundChange(fault{name: "disconnect", inGateway: exchange.giveUp}, func(_ context.Context, a attempt) reply {
+		sleep(shortDelay)
+		return a.apply()
+	}),
+)
+
+// refusalAfterWrite returns the fault of a handler that relies on the rollback.
+func refusalAfterWrite(refusal reply) *fault {
+	return &fault{name: fmt.Sprint(refusal.status, "-after"), inHandler: func(_ context.Context, a attempt) reply {
+		a.apply()
+		a.runEvent()
+		return refusal
+	}}
+}
+
+func failedCommit(name string, isCommitted bool, failure reply) *fault {
+	return &fault{name: name, inCommit: func(w *world, end func(bool)) reply {
+		end(isCommitted)
+		w.runEvent()
+		return failure
+	}}
+}
+
+// giveUp closes the connection to the server after a second, and responds with 504.
+func (x exchange) giveUp() {
+	ctx, disconnect := context.WithCancel(context.Background())
+	x.request = x.request.WithContext(ctx)
+	go x.forward()
+	sleep(time.Second)
+	disconnect()
+	http.Error(x.writer, "gateway", http.StatusGatewayTimeout)
+}
+
+func isCentral(s scenario) bool {
+	return (slices.Contains(transactionFaults, s.fault) || oneOf(s.fault.name, "none lost-after 500-after")) && oneOf(s.event.name, "nothing rival-commits")
+}
+
+// transactionScenarios has no reads that lag, because a transaction does not read from a replica.
+func transactionScenarios(e *entry) []scenario {
+	return e.combine(append(slices.Clone(operations), purge), slices.Concat(where(faults, isDistinct), transactionFaults), plainEvents)
+}
+
+// plainEvents are the events that begin after the fault.
+var plainEvents = where(events, func(e *event) bool { return !slices.Contains(readEvents, e) })
+
+// centralTransactionScenarios depend most on the transaction, so the default selection runs each on several rows.
+func centralTransactionScenarios(e *entry) []scenario {
+	return where(transactionScenarios(e), isCentral)
+}
+
+func otherTransactionScenarios(e *entry) []scenario {
+	return where(transactionScenarios(e), func(s scenario) bool { return !isCentral(s) })
+}
+
+// describe returns the words by which the report groups the failing cells of a part.
+func (b backend) describe(part string) string {
+	if b.hasTransactions() {
+		return fmt.Sprintf("%s %s the guard", part, b.tx.side)
+	}
+	return part
+}
