@@ -11,11 +11,18 @@
 //	go test ./tests/matrix -v                # the default selection
 //	go test ./tests/matrix -v -scale 10      # ten times as many cells
 //	go test ./tests/matrix -v -all -timeout 8h
+//	go test ./tests/matrix -run TestMatrix -parts transaction,purge,missing,rollout
 //	go test ./tests/matrix -transcript /tmp/transcript.txt
 //	go test ./tests/matrix -v -steps -cells '^echo4/defaults/router-stock/append/duckdb/lost-after/nothing$'
 //
 // The default selection runs each combination of operation, client, fault and event once on Protect or
 // on generated handlers, and a tenth of them on the other entry points. It does so once with the guard's
 // defaults, and once more for the other set-ups together; see selection_test.go.
+// These cells are the part "base". Four smaller parts have values that fit only some cells:
+//
+//   - transaction: a team's middleware runs each request in one transaction; see transaction_cells_test.go.
+//   - purge and missing: a drop with a purge, and the drop of a missing table; see drop_cells_test.go.
+//   - rollout: one node has the guard, and another node does not; see rollout_test.go.
+//
 // limits_test.go lists the kinds of cells that no response can save, each with its reason.
 package matrix

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"testing"
+	"testing/synctest"
 )
 
 // This file has the cells of two special drops: one with a purge, and one of a table that does not exist.
@@ -52,3 +54,16 @@ var entriesBehindLogin = func() (all []*entry) {
 	}
 	return all
 }()
+
+// TestMissingTableIsReplayed checks that the retry gets the stored 404. The matrix would also accept an unknown state.
+func TestMissingTableIsReplayed(t *testing.T) {
+	s := scenario{dropMissing, engines[0], find(faults, func(f *fault) bool { return f.name == "lost-after" }), nameTaken}
+	for _, e := range entriesBehindLogin {
+		synctest.Test(t, func(t *testing.T) {
+			got := e.deploy(t, defaults, e.backends[0]).run(s)
+			if last := got.serverResponses[len(got.serverResponses)-1]; !got.last.is(404) || !strings.HasSuffix(last, "replayed") || got.harm != 0 {
+				t.Errorf("%s/defaults/%s/%v: responses %q, harm %v; want a replayed 404", e.name, e.backends[0].name, s, got.serverResponses, got.harm)
+			}
+		})
+	}
+}

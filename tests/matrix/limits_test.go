@@ -169,7 +169,7 @@ func (c cell) hidesHandler() bool {
 // seesSuccess reports whether the handler's success reaches code of onceberg that knows of the request.
 func (c cell) seesSuccess() bool {
 	return c.entry.name != "proxy" && !c.hidesHandler() &&
-		!oneOf(c.fault.name, "500-after 500-sent-after 502-after 503-after 504-after deadline-after panic-after crash-after")
+		!oneOf(c.fault.name, "500-after 500-sent-after 502-after 503-after 504-after deadline-after panic-after crash-after commit-fails-after")
 }
 
 // findLimit returns the limit that excuses the harm of a cell, or nil.

@@ -21,7 +21,7 @@ func newPool(size int) *pool { return &pool{slots: make(chan struct{}, size)} }
 
 // acquire waits for a connection, and returns the function that releases it. It returns nil if ctx ends first.
 func (p *pool) acquire(ctx context.Context, w *world, requestID string) (release func()) {
-	if ctx.Err() != nil {
+	if hasEnded(ctx) {
 		return nil
 	}
 	select {
@@ -41,6 +41,12 @@ func (p *pool) acquire(ctx context.Context, w *world, requestID string) (release
 		p.holders = slices.Delete(p.holders, i, i+1)
 		<-p.slots
 	}
+}
+
+// hasEnded reports whether a context has ended. Timers of the same instant fire in a random order, so it also looks at the clock.
+func hasEnded(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return ctx.Err() != nil || hasDeadline && !time.Now().Before(deadline)
 }
 
 // wait takes a slot of a full pool, and records whether the request has waited for its own connection.
@@ -63,7 +69,7 @@ func (p *pool) wait(ctx context.Context, w *world, requestID string) (hasSlot bo
 	check.Stop()
 	// The request that has released the connection continues first. At the same instant, their order would be random.
 	sleep(time.Microsecond)
-	if hasSlot && ctx.Err() != nil {
+	if hasSlot && hasEnded(ctx) {
 		<-p.slots
 		return false
 	}

@@ -55,7 +55,7 @@ func (n *node) beginRequest(r *http.Request) (*http.Request, *requestTransaction
 }
 
 func (tx *requestTransaction) isOpen() bool {
-	return !tx.isOver.Load() && tx.ctx.Err() == nil && !tx.node.hasCrashed.Load()
+	return !tx.isOver.Load() && !hasEnded(tx.ctx) && !tx.node.hasCrashed.Load()
 }
 
 // commit returns the failure of the commit, or the zero reply.
@@ -106,7 +106,7 @@ func (n *node) query(ctx context.Context, w *world, in call) reply {
 	var draft *catalog
 	w.locked(func() { draft = tx.draft })
 	switch {
-	case !tx.isOpen() || ctx.Err() != nil:
+	case !tx.isOpen() || hasEnded(ctx):
 		return serviceFailure
 	case draft != nil:
 		return w.serveFrom(draft, in)

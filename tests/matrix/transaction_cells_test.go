@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -121,4 +123,45 @@ func (b backend) describe(part string) string {
 		return fmt.Sprintf("%s %s the guard", part, b.tx.side)
 	}
 	return part
+}
+
+// TestTransactionsKeepRefusals checks that a client gets the refusal of a handler whose writes are rolled back, as in
+// the control. The matrix would also accept an unknown state.
+func TestTransactionsKeepRefusals(t *testing.T) {
+	for _, test := range []struct {
+		op, fault, event string
+		want             int
+	}{
+		{"append", "400-after", "nothing", 400},
+		{"drop-table", "400-after", "nothing", 400},
+		{"overwrite", "none", "rival-commits", 409},
+		{"create-table", "none", "name-reused", 409},
+	} {
+		t.Run(test.op+"/"+test.fault, func(t *testing.T) {
+			var failures []string
+			scenarios := where(transactionScenarios(transactionEntries[0]), func(s scenario) bool {
+				hasClient := s.engine == engines[0] || s.engine == pyIceberg // with and without a key
+				return hasClient && s.op.name == test.op && s.fault.name == test.fault && s.event.name == test.event
+			})
+			for _, r := range (family{entries: transactionEntries}).rows(defaults) {
+				if r.backend.tx.poolSize > 1 || r.backend.isStock {
+					continue
+				}
+				synctest.Test(t, func(t *testing.T) {
+					ours, control := r.entry.deploy(t, defaults, r.backend), r.entry.deployControl(t, defaults, r.backend)
+					for _, s := range scenarios {
+						if got := control.run(s); !got.last.is(test.want) || got.harm != 0 {
+							t.Fatalf("the control of %v/%v gets %d, harm %v", r, s, got.last.status, got.harm)
+						}
+						if got := ours.run(s); !got.last.is(test.want) || got.harm != 0 {
+							failures = append(failures, fmt.Sprintf("%v/%v gets %d, harm %v", r, s, got.last.status, got.harm))
+						}
+					}
+				})
+			}
+			if len(failures) > 0 {
+				t.Errorf("want %d and no harm in %d cells:\n%s", test.want, len(failures), strings.Join(failures, "\n"))
+			}
+		})
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"time"
 
 	echo4 "github.com/labstack/echo/v4"
 	echo5 "github.com/labstack/echo/v5"
@@ -56,6 +57,9 @@ func (n *node) runInTransaction(w http.ResponseWriter, r *http.Request, next fun
 	held.Code = 0 // until the handler writes a response
 	maps.Copy(held.Header(), w.Header())
 	err := next(held, r)
+	if hasEnded(r.Context()) {
+		sleep(time.Microsecond) // all timers of this instant fire first, because their order is random
+	}
 	if err == nil && (held.Code < 400 || n.backend.tx.usesErrors) {
 		if failure := tx.commit(); failure.status != 0 {
 			return fail(failure)
