@@ -49,11 +49,12 @@ func findCell(t *testing.T, name string) cell {
 	s := find(setups, func(s *setup) bool { return s.name == parts[1] })
 	for _, f := range families {
 		for _, r := range where(f.rows(s), func(r row) bool { return r.entry.name == parts[0] && r.backend.name == parts[2] }) {
-			for _, found := range f.scenarios(r.entry) {
-				if found.op.name == parts[3] && found.engine.name == parts[4] && found.fault.name == parts[5] && found.event.name == parts[6] {
-					return cell{part: f.part, entry: r.entry, setup: s, backend: r.backend, scenario: found}
-				}
-			}
+			return cell{entry: r.entry, setup: s, backend: r.backend, scenario: scenario{
+				find(append([]*operation{purge, dropMissing}, operations...), func(op *operation) bool { return op.name == parts[3] }),
+				find(append([]*engine{goProgram}, engines...), func(e *engine) bool { return e.name == parts[4] }),
+				find(slices.Concat(faults, transactionFaults, slowFailures), func(f *fault) bool { return f.name == parts[5] }),
+				find(append([]*event{nameTaken}, events...), func(e *event) bool { return e.name == parts[6] }),
+			}}
 		}
 	}
 	t.Fatalf("there is no cell %s", name)

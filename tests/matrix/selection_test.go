@@ -99,7 +99,8 @@ func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total in
 				for i := range rows {
 					rows[i].scenarios = rows[i].match(all, pattern)
 				}
-			} else {
+			} else if f.part == basePart || s == defaults || share >= 1 {
+				// In a smaller selection, the other parts would start most servers for only one or two cells.
 				deal(rows, all, s, f.share*share)
 			}
 			selected = append(selected, slices.DeleteFunc(rows, func(r row) bool { return len(r.scenarios) == 0 })...)
@@ -186,6 +187,7 @@ func (e *entry) combine(operations []*operation, faults []*fault, events []*even
 }
 
 // TestShortSelection checks that -short runs each row, and each operation, client, fault and event with each set-up.
+// Of the smaller parts, it runs each row with the defaults.
 func TestShortSelection(t *testing.T) {
 	if *runAll || *onlyCells != "" || *onlyParts != "" {
 		t.Skip("the flags replace the selection")
@@ -213,7 +215,7 @@ func TestShortSelection(t *testing.T) {
 			rows := f.rows(s)
 			if f.part == basePart {
 				rows[0].scenarios = all
-			} else if s != defaults { // the other parts are too small to reach each of their rows with each set-up
+			} else if s != defaults { // -short runs the other parts only with the defaults
 				continue
 			}
 			for v := range valuesOf(rows) {
