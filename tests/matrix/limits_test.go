@@ -154,17 +154,22 @@ var limits = []*limit{
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
 	},
+	{
+		reason: "during a rolling deploy, a node without the guard responds as the control does",
+		harm:   filesLost | appliedTwice | falseRefusal | falseSuccess,
+		covers: func(c cell) bool { return c.backend.rollout.oldNodeGets != noRequest },
+	},
 }
 
 // hidesHandler reports whether http.TimeoutHandler responds while the handler continues.
 func (c cell) hidesHandler() bool {
-	return oneOf(c.fault.name, "slow-before slow-after") && c.backend.isStock && oneOf(c.entry.name, "http http-first handler")
+	return oneOf(c.fault.name, "slow-before slow-after") && c.backend.isStock && oneOf(c.entry.name, "http http-first http-group handler")
 }
 
 // seesSuccess reports whether the handler's success reaches code of onceberg that knows of the request.
 func (c cell) seesSuccess() bool {
 	return c.entry.name != "proxy" && !c.hidesHandler() &&
-		!oneOf(c.fault.name, "500-after 500-sent-after 502-after 503-after 504-after deadline-after panic-after crash-after")
+		!oneOf(c.fault.name, "500-after 500-sent-after 502-after 503-after 504-after deadline-after panic-after crash-after commit-fails-after")
 }
 
 // findLimit returns the limit that excuses the harm of a cell, or nil.
