@@ -78,9 +78,7 @@ func (k *keyedRequest) unlessAbandoned() Handler {
 		return k.handler
 	}
 	return func(http.ResponseWriter, *http.Request) error {
-		e := unavailableError("waited-too-long", "The request has waited too long, and was not executed", nil)
-		e.response.NotApplied = true
-		return e
+		return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
 	}
 }
 

@@ -30,9 +30,16 @@ type exchange struct {
 	outer     *entry.Point // shared with the outer layer; nil if the request has passed none
 	isCounted bool         // an event has ended the request
 
-	chain       *chain            // nil if the request has passed no outer layer
-	leftToChain []func(*chainEnd) // see afterChain
-	handlerErr  error             // the error or panic of an existing server's handler; see returnHandlerError
+	chain        *chain                // nil if the request has passed no outer layer
+	afterChain   func(*chainEnd) error // the work that waits for the end of the chain; see sendJudged
+	cleanups     []func()              // see finally
+	hasLeftChain bool
+	handlerErr   error // the error or panic of an existing server's handler; see passResponseOn
+
+	// postponed sends a read that the open request has blocked; see postponedRead. The client then gets nothing of this pass.
+	postponed func(*chainEnd) error
+	usedReads int  // of chain.reads
+	hasRun    bool // a handler has run in this pass
 
 	keyed        *keyedRequest // nil without a key
 	caller       *callerID     // see callerID
@@ -61,14 +68,22 @@ func (x *exchange) detachedContext(timeout time.Duration) (context.Context, cont
 	return context.WithTimeout(context.WithoutCancel(x.r.Context()), timeout)
 }
 
-// executionContext returns the context in which the handler of a mutation runs, with and without a key.
+// executionContext returns the context in which the handler of a mutation runs.
 // Like that of detachedContext, it continues when the client disconnects.
 //
 // The handlers of an existing server were written without a deadline, and a purge may need minutes. So unless the
 // team has set Config.ExecutionTimeout, their time begins to count only when the client has disconnected.
+//
+// Without a key, such a handler keeps its own context in two-phase mode. No retry can ask for its result, and the
+// server may rely on the disconnect to roll back a change whose client has given up and deleted its files.
 func (x *exchange) executionContext() (context.Context, context.CancelFunc) {
-	timeout := x.g.cfg.ExecutionTimeout
-	if x.g.hasOwnTimeout || !x.state.position.wrapsServer() {
+	timeout, wrapsServer := x.g.cfg.ExecutionTimeout, x.state.position.wrapsServer()
+	switch keepsContext := wrapsServer && x.keyed == nil && x.g.transactional == nil; {
+	case keepsContext && x.g.hasOwnTimeout:
+		return context.WithTimeout(x.r.Context(), timeout)
+	case keepsContext:
+		return x.r.Context(), func() {}
+	case x.g.hasOwnTimeout || !wrapsServer:
 		return x.detachedContext(timeout)
 	}
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(x.r.Context()))
@@ -181,6 +196,10 @@ func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
+	if x.postponed != nil {
+		return x.failedAttempt(ctx, notExecutedError("waited-too-long", "The request has waited too long, and was not executed"))
+	}
+	x.hasRun = true
 	a := &attempt{header: x.w.Header().Clone()}
 	ctx = x.withRequestDeadline(ctx)
 	if x.state.position.wrapsServer() {
@@ -303,10 +322,13 @@ func (x *exchange) sendResponse(a *attempt) error {
 	if a.aborted {
 		panic(http.ErrAbortHandler)
 	}
-	if x.passErrorOn(a) {
+	if a.status < http.StatusInternalServerError && x.passErrorOn(a) { // a middleware might turn a 5xx into a false 4xx
 		return nil
 	}
-	x.returnHandlerError(a)
+	return x.writeResponse(a)
+}
+
+func (x *exchange) writeResponse(a *attempt) error {
 	parts := [][]byte{a.body.Bytes()}
 	if a.encode != nil {
 		body, err := a.encode()
@@ -332,28 +354,30 @@ func (x *exchange) sendError(err error) {
 	if isAbort(err) {
 		panic(http.ErrAbortHandler)
 	}
+	ctx := x.r.Context()
+	if x.handlerErr != nil && x.afterChain == nil && !x.w.started { // the middlewares must get a panic as an error
+		_ = x.sendUnchecked(ctx, x.failedAttempt(ctx, err)) // only a success can fail
+		return
+	}
 	e := toError(err)
-	x.report(ruleOf(err), e.Status, e, errorLevel(x.r.Context(), e))
+	x.report(ruleOf(err), e.Status, e, errorLevel(ctx, e))
 	if x.w.started {
 		panic(http.ErrAbortHandler) // close the connection, so that the client notices
-	}
-	if x.handlerErr != nil {
-		x.returnHandlerError(x.failedAttempt(x.r.Context(), err))
 	}
 	writeError(x.w, x.r, x.state.op, e)
 }
 
-// sendUnknownOutcome responds to a request whose outcome is unknown. It sends the response of the
+// withUnknownOutcome returns the response to a request whose outcome is unknown. That is the response of the
 // attempt, or "commit state unknown" if that response looks like a failure.
-func (k *keyedRequest) sendUnknownOutcome(a *attempt) error {
+func (k *keyedRequest) withUnknownOutcome(ctx context.Context, a *attempt) *attempt {
 	k.observe(EventUnknown)
 	k.shareOutcome(nil)
 	v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status})
 	if v.Action == verdict.Keep || v.Action == verdict.KeepUnknown {
-		return k.sendResponse(a)
+		return a
 	}
 	k.logUnsentError(a)
-	return verdictError(v, a.failure())
+	return k.failedAttempt(ctx, verdictError(v, a.failure()))
 }
 
 // logUnsentError logs the error of an attempt whose response is not sent. a may be nil.

@@ -28,8 +28,9 @@ var icebergFiles = []string{
 var gates = map[string][]string{
 	"newRecovery": {"guard.go"},
 
-	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go", "unproven_routes.go"},
+	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go"},
 	"newEndpoint": {"guard.go", "middleware_routes.go"},
+	"route":       {"protect.go"},
 	"hasRule":     {"guard.go"},
 	"escapedPath": {"guard.go", "ignored_keys.go", "middleware.go", "protect.go"},
 
@@ -38,9 +39,6 @@ var gates = map[string][]string{
 	"serveOuterLayer":   {"protect.go"},
 	"correctRefusal":    {"screening.go"},
 	"hasInner":          {"protect.go"},
-	"hasMiddleware":     {"protect.go"},
-	"wasReached":        {"protect.go"},
-	"markReached":       {"guard.go"},
 	"servedOperations":  {"guard.go"},
 	"add":               {"guard.go", "middleware.go"},
 	"list":              {"protect.go"},

@@ -2,27 +2,32 @@ package runtime
 
 import (
 	"context"
+	"net/http"
 	"strings"
 	"sync"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// chain stands for the middlewares between the outer layer and the guard, for one request. A middleware can still
-// fail after the handler, for example when it commits a transaction. So the guard leaves work for the end of the chain.
+// chain stands for the middlewares between the outer layer and the guard, for one request. One of them may hold a
+// transaction, which it commits or rolls back after the handler. So the guard leaves work for the end of the chain.
 //
 // Behind a timeout middleware, the guard runs in another goroutine, and the chain can end first.
 type chain struct {
 	guard *Guard
 	point *entry.Point
+	// lifetime is the context of the request at the outer layer. Middlewares cancel their own contexts when they return.
+	lifetime context.Context
+	// header has the response headers that were set before the outer layer.
+	header http.Header
+	// reads is set if the request passes the middlewares again; see postponedRead.
+	reads []postponedRead
 
 	mu                   sync.Mutex
 	hasStarted, hasEnded bool // hasStarted is about the response
-	holds, holdsSuccess  bool
+	holds                bool
 	err                  error
-	waiting              []func(*chainEnd)
-	// onReach is called when the request reaches Middleware or a generated handler. It is set before the request is passed on.
-	onReach func()
+	waiting              func(*chainEnd)
 }
 
 // chainEnd is the result of the middlewares.
@@ -33,6 +38,9 @@ type chainEnd struct {
 	err error
 	// replacement is sent instead of a response that was held back.
 	replacement *attempt
+	// If reads is set, the request passes the middlewares again, with this body.
+	reads []postponedRead
+	body  []byte
 }
 
 type chainKey struct{}
@@ -47,87 +55,50 @@ func chainOf(ctx context.Context) *chain {
 func (c *chain) hold() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.holds = !c.hasStarted && !c.hasEnded
+	c.holds = c.holds || !c.hasStarted && !c.hasEnded
 	return c.holds
 }
 
-// holdUnguardedSuccess is like hold, but only for the success of a request that does not reach the guard.
-func (c *chain) holdUnguardedSuccess() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.holdsSuccess = true
-}
-
-// reach records that the request has reached the guard in a layer. c may be nil.
-func (c *chain) reach(l layer) {
-	if c != nil && isOneOf(l, inHandler, inMiddleware) && c.onReach != nil {
-		c.onReach()
-	}
-}
-
 // start records that the response begins, and reports whether the outer layer must hold it back.
-func (c *chain) start(status int) (isHeld bool) {
+func (c *chain) start() (isHeld bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.hasStarted = true
-	return c.holds || c.holdsSuccess && isSuccess(status) && !c.point.IsClaimed()
+	return c.holds
 }
 
 // fail records the error of a middleware, if some work waits for the end.
 func (c *chain) fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.waiting) > 0 {
+	if c.waiting != nil {
 		c.err = err
 	}
 }
 
-// atEnd calls f when the middlewares have returned. If that has already happened, or if c is nil, it calls f(nil) at once.
-func (c *chain) atEnd(f func(*chainEnd)) {
-	if c != nil {
-		c.mu.Lock()
-		isWaiting := !c.hasEnded
-		c.waiting = append(c.waiting, f)
-		if c.mu.Unlock(); isWaiting {
-			return
-		}
-	}
-	f(nil)
-}
-
-// end does the work that has waited for the middlewares. It returns the response to send instead of theirs, or nil.
-func (c *chain) end(response *attempt) (replacement *attempt) {
+// atEnd arranges that f is called when the middlewares have returned. It returns false if one of them has already responded.
+func (c *chain) atEnd(f func(*chainEnd)) bool {
 	c.mu.Lock()
-	c.hasEnded = true
-	waiting, err := c.waiting, c.err
-	c.mu.Unlock()
-	if len(waiting) == 0 {
-		return nil
+	defer c.mu.Unlock()
+	if c.hasEnded || !c.holds {
+		return false
 	}
-	end := &chainEnd{response: response, err: err}
-	for _, f := range waiting {
-		f(end)
-	}
-	return end.replacement
+	c.waiting = f
+	return true
 }
 
-// confirms reports whether the middlewares have kept a success with this status. If they have returned
-// before the handler, end is nil, and the handler's success is the only fact.
-func (end *chainEnd) confirms(status int) bool {
-	return end == nil || end.err == nil && (end.response.status == status || isSuccess(end.response.status))
+// end does the work that has waited for the middlewares.
+func (c *chain) end(end *chainEnd) {
+	c.mu.Lock()
+	c.hasEnded, end.err = true, c.err
+	waiting := c.waiting
+	if c.mu.Unlock(); waiting != nil {
+		waiting(end)
+	}
 }
 
 // describesResponse reports whether a header must go when its response is replaced.
 func describesResponse(name string, _ []string) bool {
 	return strings.HasPrefix(name, "Content-") && name != "Content-Security-Policy" ||
 		isOneOf(name, "Www-Authenticate", "Location", "Retry-After", "ETag", "Etag", "Idempotency-Replayed")
-}
-
-// afterChain calls f when the middlewares before the guard have returned, and the guard has left the request.
-func (x *exchange) afterChain(f func(*chainEnd)) { x.leftToChain = append(x.leftToChain, f) }
-
-// holdResponse reports whether the outer layer keeps the response until the middlewares have returned. In transactional
-// mode the guard commits the change itself, so no middleware can undo it.
-func (x *exchange) holdResponse() bool {
-	return x.chain != nil && x.g.store != nil && x.g.transactional == nil && x.chain.hold()
 }

@@ -25,17 +25,17 @@ type Guard struct {
 	createdAt     time.Time
 	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
 
-	served         servedOperations
-	hasWarned      atomic.Bool // see warnOfPosition
-	hasIgnoredKey  atomic.Bool // see warnOfIgnoredKeys
-	hasCostlyReads atomic.Bool // see warnOfReads
-	seesReads      atomic.Bool // a GET request has reached the guard within the server
-	callers        callers
-	provenRoutes   callerSet // the routes that have Middleware, by routeIDOf
-	arrivals       arrivals
-	commits        recentCommits
-	calls          inFlightCalls
-	waiting        atomic.Int64
+	served          servedOperations
+	hasWarned       atomic.Bool // see warnOfPosition
+	hasIgnoredKey   atomic.Bool // see warnOfIgnoredKeys
+	hasCostlyReads  atomic.Bool // see warnOfReads
+	hasBlockedReads atomic.Bool // see readPastMiddlewares
+	seesReads       atomic.Bool // a GET request has reached the guard within the server
+	callers         callers
+	arrivals        arrivals
+	commits         recentCommits
+	calls           inFlightCalls
+	waiting         atomic.Int64
 
 	mu       sync.Mutex
 	closed   bool
@@ -188,13 +188,12 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) {
 	x := g.newExchange(w, r, state)
 	x.handler = h
-	defer func() {
-		for _, f := range x.leftToChain {
-			x.chain.atEnd(f)
-		}
-	}()
+	defer x.leave()
 	if err := x.serve(); err != nil {
 		x.sendError(err)
+	}
+	if x.postponed != nil {
+		x.afterChain = x.postponed
 	}
 }
 
@@ -215,14 +214,7 @@ func (x *exchange) serve() (err error) {
 		}
 	}()
 	markReachedGuard(x.r.Context())
-	x.chain.reach(state.position.layer)
 	state.position = g.locate(x.r, state, state.hasRule())
-	if g.store != nil && op.Idempotent && !state.position.isBeforeAuthentication() {
-		g.served.markReached(state.endpoint, state.position.layer)
-		if !state.position.isProtected {
-			g.served.markReached(state.endpoint, withoutProtect)
-		}
-	}
 	x.recovery = newRecovery(x)
 	x.r = x.r.WithContext(context.WithValue(withRequestHeader(x.r), requestStateKey{}, state))
 	g.warnOfPosition(x.r, state)

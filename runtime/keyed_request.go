@@ -19,6 +19,7 @@ import (
 //	runOrAwaitOtherNode   wait if another node holds the key
 //	tryTwoPhase           two-phase mode: reserve the key, run the handler, store the outcome
 //	tryTransactional      transactional mode: the same, with the changes and the outcome in one transaction
+//	sendJudged            wait until the server's middlewares have returned
 //	recovery              after a failure, find the true outcome
 //	sendResponse          send the response, or replay the response of an earlier attempt
 //
@@ -56,7 +57,7 @@ func (x *exchange) serveKeyed() error {
 	if !g.startWork() {
 		return unavailableError("shutting-down", "The server is shutting down", nil)
 	}
-	defer g.endWork()
+	defer x.finally(g.endWork)
 	authorized, err := g.authorize(r, state)
 	if err != nil {
 		return g.refuse(r, state.op, ruled("not-authorized", err))
@@ -93,7 +94,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 		call, first := k.g.calls.join(k.callID)
 		if first {
 			k.call = call
-			defer k.shareOutcome(nil)
+			defer k.finally(func() { k.shareOutcome(nil) })
 			break
 		}
 		if !k.waitUntil(k.waitDeadline(), call.done) {

@@ -32,7 +32,7 @@ func (x *exchange) runWithoutKey() error {
 	if !isCorrected && !x.needsTransaction(ctx) {
 		return x.runUnbuffered(x.withRequestDeadline(ctx))
 	}
-	return x.sendResponse(x.recovery.runWithoutKey(ctx))
+	return x.recovery.runWithoutKey(ctx)
 }
 
 // isGuardedMutation reports whether the request changes data, and would get a transaction or a deadline

@@ -43,17 +43,17 @@ func (k *keyedRequest) discardEvidence() {
 	k.claim.Audit, k.wasLost, k.wasUnobserved, k.hasFalseEvidence = "", true, true, true
 }
 
-// runAfterLostAttempt runs a request after its earlier attempt was lost. onlyAttempt is true if the
-// earlier attempt was not applied and never will be.
-func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) (a *attempt, onlyAttempt bool) {
+// judgeLostAttempt returns the response to a request whose earlier attempt was lost, or nil if the handler runs again.
+func (k *keyedRequest) judgeLostAttempt(ctx context.Context) *attempt {
 	found := k.recovery.findLostAttempt(ctx, k)
 	switch v := k.decideRerun(ctx, found.Evidence); v.Action {
 	case verdict.Succeed:
-		return found.success.byRule(v.Rule), false
+		return found.success.byRule(v.Rule)
 	case verdict.Run, verdict.RunAsFirst:
-		return k.rerun(ctx, v.Action == verdict.RunAsFirst)
+		k.state.takenOver = v.Action == verdict.Run
+		return nil
 	default:
-		return k.failedAttempt(ctx, verdictError(v, nil)), false
+		return k.failedAttempt(ctx, verdictError(v, nil))
 	}
 }
 
@@ -67,10 +67,8 @@ func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidenc
 	return verdict.AfterLoss(facts)
 }
 
-// rerun runs the handler after a lost attempt. Its results are those of runAfterLostAttempt.
-func (k *keyedRequest) rerun(ctx context.Context, isRuledOut bool) (a *attempt, onlyAttempt bool) {
-	k.state.takenOver = !isRuledOut
-	a = k.runHandler(ctx, k.handler)
+// judgeRerun returns the response to a second run. onlyAttempt is true if the earlier attempt was not applied and never will be.
+func (k *keyedRequest) judgeRerun(ctx context.Context, a *attempt) (_ *attempt, onlyAttempt bool) {
 	var found finding
 	if isClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
 		found = k.recovery.findLostAttempt(ctx, k)
@@ -79,7 +77,7 @@ func (k *keyedRequest) rerun(ctx context.Context, isRuledOut bool) (a *attempt, 
 		if a = sent; stored != sent { // the handler has failed after its change, and this retry gets the success at once
 			a = k.replaceBySuccess("failed-attempt-applied", sent, stored)
 		}
-		if isRuledOut {
+		if !k.state.takenOver {
 			found.Trace = verdict.RuledOut
 		}
 	}

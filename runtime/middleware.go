@@ -42,10 +42,6 @@ type middleware struct {
 	routes routeTable
 	// isLeftToInner reports whether a later layer does the work for an operation. It is optional.
 	isLeftToInner func(*endpoint) bool
-	// isUnproven reports whether the key of a request may miss that later layer. It is optional.
-	isUnproven func(*http.Request, *endpoint) bool
-	// noteMissingLayer is called if such a request has succeeded without that layer.
-	noteMissingLayer func(*endpoint, *entry.Point)
 }
 
 func (g *Guard) newMiddleware(operations []*Operation, l layer) *middleware {
@@ -96,13 +92,11 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.next.ServeHTTP(w, r)
 	case h.isFiber:
 		g.sendError(w, r, route.op, fiberMiddlewareError())
-	case h.isUnproven != nil && h.isUnproven(r, route):
-		h.serveUnproven(w, r, route, pathValues)
 	case h.isLeftToInner != nil && h.isLeftToInner(route):
 		h.notePosition(r, route)
 		h.next.ServeHTTP(w, r)
 	case h.layer == inProtect || !g.endsHere(r):
-		h.serveGuarded(w, r, route, pathValues, h.next)
+		h.serveGuarded(w, r, route, pathValues)
 	}
 }
 
@@ -113,13 +107,13 @@ func (h *wrappedHandler) notePosition(r *http.Request, route *endpoint) {
 	}
 }
 
-// serveGuarded does the work for a request in this layer, with next as its handler.
-func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue, next http.Handler) {
+// serveGuarded does the work for a request in this layer.
+func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue) {
 	g := h.g
 	e := g.served.prefer(*route)
 	state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op)}
 	r, state.position = h.enter(g.withErrorForm(r, route.op))
-	g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, next)
+	g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, h.next)
 }
 
 // enter returns the request with an entry point if this layer can be one, and the position of this layer.

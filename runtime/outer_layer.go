@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"hash/maphash"
 	"io"
@@ -37,7 +36,8 @@ func (g *Guard) wrapServer(server http.Handler) http.Handler {
 }
 
 // serveOuterLayer passes a mutation with an entry point to the server, and returns the status of a response that has not passed the guard, or zero.
-func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler) (status int) {
+// reads is empty at the first pass; see postponedRead.
+func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler, reads ...postponedRead) (status int) {
 	point := entry.Of(r.Context())
 	if !op.Idempotent || point == nil {
 		server.ServeHTTP(w, r)
@@ -45,7 +45,8 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	}
 	r, leave := g.arrive(r, op)
 	defer leave()
-	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, point: point, coding: w.Header()["Content-Encoding"], chain: chain{guard: g, point: point}}
+	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, point: point}
+	outer.chain = chain{guard: g, point: point, lifetime: r.Context(), header: w.Header().Clone(), reads: reads}
 	outer.r = r.WithContext(context.WithValue(r.Context(), chainKey{}, &outer.chain))
 	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
 		finish := g.commits.start(routeID(r))
@@ -56,15 +57,20 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	defer func() {
 		if !hasReturned {
 			outer.chain.fail(errMiddlewarePanicked)
-			outer.chain.end(&attempt{status: http.StatusOK, header: http.Header{}})
+			outer.chain.end(&chainEnd{response: &attempt{status: http.StatusOK, header: http.Header{}}})
 		}
 	}()
 	server.ServeHTTP(outer, outer.r)
 	hasReturned = true
 	isGuarded := point.IsClaimed()
-	outer.finish()
-	if a := outer.amended; a != nil {
-		(*point.Amend.Load())(w, a.status, a.header, a.body.Bytes())
+	if end := outer.finish(); end.reads != nil {
+		again := point.Request.WithContext(r.Context())
+		again.Body = io.NopCloser(bytes.NewReader(end.body))
+		again = entry.Mark(again, point.Server)
+		entry.Of(again.Context()).IsProtected = point.IsProtected
+		clear(w.Header())
+		maps.Copy(w.Header(), outer.chain.header)
+		g.serveOuterLayer(w, again, op, server, end.reads...)
 	}
 	if isGuarded {
 		return 0
@@ -72,20 +78,17 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	return outer.status
 }
 
-var errMiddlewarePanicked = errors.New("a middleware has panicked")
-
 // routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.
 func routeID(r *http.Request) commitID { return commitID(maphash.String(commitSeed, r.URL.Path)) &^ 1 }
 
 // refusalWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
 type refusalWriter struct {
 	http.ResponseWriter
-	g      *Guard
-	op     *Operation
-	r      *http.Request
-	point  *entry.Point
-	coding []string // Content-Encoding before the server ran
-	leave  func()   // ends the request's count under its routeID; optional
+	g     *Guard
+	op    *Operation
+	r     *http.Request
+	point *entry.Point
+	leave func() // ends the request's count under its routeID; optional
 
 	chain    chain
 	response attempt // it has the body if isHeld is true
@@ -93,14 +96,13 @@ type refusalWriter struct {
 
 	status   int
 	replaced bool
-	amended  *attempt // the response that a middleware has made of a handler's error
 }
 
 func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // Flush implements http.Flusher.
 func (w *refusalWriter) Flush() {
-	if w.start(http.StatusOK); w.amended == nil && !w.isHeld {
+	if w.start(http.StatusOK); !w.isHeld {
 		_ = http.NewResponseController(w.ResponseWriter).Flush()
 	}
 }
@@ -108,24 +110,27 @@ func (w *refusalWriter) Flush() {
 // start begins the response, unless it has begun.
 func (w *refusalWriter) start(status int) {
 	if w.response.status == 0 && status >= http.StatusOK {
-		w.response.status, w.isHeld = status, w.chain.start(status)
+		w.response.status, w.isHeld = status, w.chain.start()
 	}
 }
 
-// finish ends the chain, and sends a response that was held back.
-func (w *refusalWriter) finish() {
-	a, isUnsent := &w.response, w.isHeld || w.response.status == 0
+// finish ends the chain, and sends a response that was held back, unless the request must pass the chain again.
+func (w *refusalWriter) finish() *chainEnd {
+	a := &w.response
 	a.header, a.status = w.Header(), cmp.Or(a.status, http.StatusOK)
-	if replacement := w.chain.end(a); replacement != nil && isUnsent {
+	end := &chainEnd{response: a}
+	switch w.chain.end(end); {
+	case end.replacement != nil:
 		w.discardResponse()
-		replacement.copyTo(w.ResponseWriter)
-	} else if w.isHeld {
+		end.replacement.copyTo(w.ResponseWriter)
+	case w.isHeld && end.reads == nil:
 		w.isHeld = false
 		w.WriteHeader(a.status)
 		if a.body.Len() > 0 {
 			_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected
 		}
 	}
+	return end
 }
 
 func (w *refusalWriter) WriteHeader(status int) {
@@ -139,14 +144,11 @@ func (w *refusalWriter) WriteHeader(status int) {
 		return
 	}
 	w.status = status
-	switch isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther); {
-	case isClientError(status) && !isTimeout(status) && w.point.Amend.Load() != nil:
-		w.amended = &attempt{status: status, header: w.Header().Clone()}
-		w.discardResponse()
-	case !w.op.StateUnknown, !isTimeout(status) && (!isRefusal || w.point.IsClaimed()):
-		w.ResponseWriter.WriteHeader(status)
-	default:
+	isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
+	if w.op.StateUnknown && (isTimeout(status) || isRefusal && !w.point.IsClaimed()) {
 		w.correct(status)
+	} else {
+		w.ResponseWriter.WriteHeader(status)
 	}
 }
 
@@ -179,8 +181,8 @@ func (w *refusalWriter) correct(status int) {
 func (w *refusalWriter) discardResponse() {
 	w.replaced = true
 	maps.DeleteFunc(w.Header(), describesResponse)
-	if w.coding != nil {
-		w.Header()["Content-Encoding"] = w.coding
+	if coding := w.chain.header["Content-Encoding"]; coding != nil {
+		w.Header()["Content-Encoding"] = coding
 	}
 }
 
@@ -188,8 +190,6 @@ func (w *refusalWriter) Write(p []byte) (int, error) {
 	switch w.start(http.StatusOK); {
 	case w.isHeld:
 		return w.response.Write(p)
-	case w.amended != nil:
-		return w.amended.Write(p)
 	case w.replaced:
 		return len(p), nil
 	case w.status == 0:

@@ -23,6 +23,8 @@ type position struct {
 	// inner routes a read from the guard's own position, so that it passes no earlier middleware and uses up
 	// no quota and no token. It is nil if the guard knows only the entry point.
 	inner *entry.Point
+	// isInnerDirect is false if inner is the position of an earlier layer, from which a read passes the middlewares of a group.
+	isInnerDirect bool
 	// isProtected is true if the server has Protect.
 	isProtected bool
 }
@@ -35,8 +37,6 @@ const (
 	inMiddleware              // Middleware, after the authentication of an existing server
 	inRouter                  // the middleware that the Protect of an adapter adds to its router
 	inProtect                 // Protect, around a whole server
-	// withoutProtect stands for any inner layer in servedOperations, if a request has reached it without a sign of Protect.
-	withoutProtect
 )
 
 // wrapsServer reports whether the handler is an existing server, with its own routing, errors and content codings.
@@ -48,7 +48,7 @@ func (p position) isBeforeAuthentication() bool { return p.layer == inProtect }
 // locate completes the position of the guard for a request that has reached it.
 func (g *Guard) locate(r *http.Request, state *requestState, hasRule bool) position {
 	p, point := state.position, entry.Of(r.Context())
-	p.isProtected = p.layer == inProtect || p.layer == inRouter
+	p.isProtected, p.isInnerDirect = p.layer == inProtect || p.layer == inRouter, p.inner != nil
 	if point != nil {
 		point.Claim()
 		p.isProtected = p.isProtected || point.IsProtected
@@ -66,7 +66,7 @@ func (g *Guard) locate(r *http.Request, state *requestState, hasRule bool) posit
 		point = pointAt(r)
 	}
 	if p.entry, p.canRead = point, point.Server != nil || httpServerOf(r) != nil; !p.canRead {
-		p.inner = nil
+		p.inner, p.isInnerDirect = nil, false
 	}
 	return p
 }

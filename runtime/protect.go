@@ -1,13 +1,15 @@
 package runtime
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/store"
 )
 
 // Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would give
@@ -40,13 +42,12 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	served := g.served.list() // before middleware adds the operations
 	if pass, ok := server.(*entry.SecondPass); ok {
 		p.hasRouterLayer = true
-		pass.Inner, pass.Log = p.fallbackLayer(operations, inRouter), g.cfg.Logger
+		pass.Inner, pass.Log = g.routerLayer(operations), g.cfg.Logger
 	} else {
 		g.checkOutermost(operations, served)
 	}
 	if g.cfg.Authorize == nil {
 		p.outermost = g.middleware(operations, inProtect)(server)
-		p.beforeInner = p.fallbackLayer(operations, inProtect)(server)
 	}
 	p.routes = newRoutes(slices.Concat(operations, served, []*Operation{configOperation}))
 	return withSafeReads(g.warnOfIgnoredKeys(p), server)
@@ -80,16 +81,11 @@ type protection struct {
 	server http.Handler
 	routes routeTable
 	// outermost runs the guard before the server. It is nil if Config.Authorize forbids that.
-	outermost http.Handler
-	// beforeInner passes a request to the server while its route is unproven.
-	beforeInner    http.Handler
+	outermost      http.Handler
 	hasRouterLayer bool
-
-	// A guard knows that the team has made a Middleware, but not which routes have it. If a mutation succeeds
-	// without passing the expected layer, the next outer layer takes over.
-	missesInner, missesRouterLayer atomic.Bool
-	// partlyGuarded has the operations of which only some routes have the inner layer.
-	partlyGuarded sync.Map
+	// unguarded has the operations, by endpoint.route, of which a request has missed the inner layer. A guard knows
+	// that the team has made a Middleware, but not which routes have it.
+	unguarded sync.Map
 }
 
 func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -97,88 +93,60 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case route == nil || !route.op.isMutation() && !isConfig(route.op) || p.g.isWrapping(r, route.op):
 		p.server.ServeHTTP(w, r)
-	case !p.hasRouterLayer && routerOf(p.server, r) != nil && p.isUnproven(r, route):
-		p.serveOuterLayer(w, r, route, p.beforeInner)
 	case p.runsOutermost(r, route):
 		p.outermost.ServeHTTP(w, r)
 	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // these get no entry point
 		p.server.ServeHTTP(w, r)
 	default:
-		p.serveOuterLayer(w, r, route, p.server)
+		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
+		entry.Of(r.Context()).IsProtected = true
+		if status := p.g.serveOuterLayer(w, r, route.op, p.server); isSuccess(status) && !isPage(status, w.Header()) {
+			p.checkUnguardedSuccess(r, route)
+		}
 	}
-}
-
-func (p *protection) serveOuterLayer(w http.ResponseWriter, r *http.Request, route *endpoint, next http.Handler) {
-	r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
-	point := entry.Of(r.Context())
-	point.IsProtected = true
-	if status := p.g.serveOuterLayer(w, r, route.op, next); isSuccess(status) && !isPage(status, w.Header()) {
-		p.noteMissingLayer(route, point)
-	}
-}
-
-// isUnproven reports whether a request has a key, and no earlier request has shown that its route has the team's Middleware.
-func (p *protection) isUnproven(r *http.Request, route *endpoint) bool {
-	g, op := p.g, route.op
-	if p.outermost == nil || g.store == nil || !op.Idempotent || op.needsPrincipal() || isOneOf(op.Method, http.MethodGet, http.MethodHead) ||
-		r.Header.Get(op.KeyHeader) == "" || !g.served.hasMiddleware(*route) {
-		return false
-	}
-	_, isProven := g.provenRoutes.addedAt(routeIDOf(r, op))
-	return !isProven && !g.served.wasReached(*route, withoutProtect)
 }
 
 // runsOutermost reports whether no layer within the server does the work for an operation.
 func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
-	switch {
-	case p.outermost == nil, route.op.needsPrincipal():
-		return false
-	case p.hasRouterLayer:
-		if !p.missesRouterLayer.Load() || p.g.served.wasReached(*route, inHandler, inMiddleware, inRouter) {
-			return false
-		}
-	case isConfig(route.op): // the team may serve it without the generated handler
-	case routerOf(p.server, r) != nil && p.hasInner(route): // around a single route, Protect is itself the inner layer
+	if p.outermost == nil || route.op.needsPrincipal() {
 		return false
 	}
-	return true
+	if _, isUnguarded := p.unguarded.Load(route.route); isUnguarded || p.hasRouterLayer {
+		return isUnguarded
+	}
+	// The team may serve the configuration without the generated handler. Around a single route, Protect is itself the inner layer.
+	return isConfig(route.op) || routerOf(p.server, r) == nil || !p.g.served.hasInner(*route)
 }
 
-// hasInner reports whether the team's Middleware or a generated handler does the work for an operation.
-func (p *protection) hasInner(route *endpoint) bool {
-	_, isPartlyGuarded := p.partlyGuarded.Load(route.op)
-	return p.g.served.hasInner(*route) && !isPartlyGuarded && (!p.missesInner.Load() || p.g.served.wasReached(*route, inHandler, inMiddleware))
-}
-
-// fallbackLayer returns the guard as a middleware for Protect, or for an adapter's router. It leaves a mutation to a later
-// layer, such as Middleware on a group, but never with Config.Authorize: a route without that layer would be open.
-func (p *protection) fallbackLayer(operations []*Operation, l layer) func(http.Handler) http.Handler {
-	m := p.g.newMiddleware(operations, l)
-	m.isUnproven, m.noteMissingLayer = p.isUnproven, p.noteMissingLayer
+// routerLayer returns the guard as a middleware for an adapter's router. It leaves a mutation to a later layer,
+// such as Middleware on a group, but never with Config.Authorize: a route without that layer would be open.
+func (g *Guard) routerLayer(operations []*Operation) func(http.Handler) http.Handler {
+	m := g.newMiddleware(operations, inRouter)
 	m.isLeftToInner = func(route *endpoint) bool {
-		return p.g.cfg.Authorize == nil && !isConfig(route.op) && p.hasInner(route)
+		return g.cfg.Authorize == nil && !isConfig(route.op) && g.served.hasInner(*route)
 	}
 	return m.wrap
 }
 
-// noteMissingLayer handles a mutation that has succeeded without the guard.
-func (p *protection) noteMissingLayer(route *endpoint, point *entry.Point) {
-	misses := &p.missesInner
-	if p.hasRouterLayer && point.Inner.Load() == nil {
-		misses = &p.missesRouterLayer
+// checkUnguardedSuccess handles a mutation that has succeeded without a sign of an inner layer. If its key has
+// no record, the route lacks that layer, and Protect serves the operation from now on. If the key has a record,
+// a middleware has only replaced the context, and two layers would wait for the same key.
+func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
+	g, op := p.g, route.op
+	if _, isKnown := p.unguarded.Load(route.route); isKnown || g.store == nil || r.Header.Get(op.KeyHeader) == "" {
+		return
 	}
-	switch served := &p.g.served; {
-	case p.g.store == nil, served.wasReached(*route, withoutProtect):
-		return // a middleware may have replaced the context, and two layers would then wait for the same key
-	case served.wasReached(*route, inHandler, inMiddleware, inRouter):
-		if misses != &p.missesInner {
+	if key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), true); err == nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), storeTimeout)
+		defer cancel()
+		if _, err := g.store.Load(ctx, key); !errors.Is(err, store.ErrNotFound) {
 			return
 		}
-		p.partlyGuarded.Store(route.op, true)
 	}
-	if !misses.Swap(true) {
-		p.g.cfg.Logger.Warn("a mutation has not passed the guard after the authentication; "+
-			"add Middleware to all routes, before you register them (logged once)", "operation", route.op.ID)
+	if _, isKnown := p.unguarded.LoadOrStore(route.route, true); !isKnown {
+		g.cfg.Logger.Error("a mutation with a key has succeeded without the guard, so its retry may run again; "+
+			"add Middleware to all routes, before you register them (logged once for each operation)",
+			"operation", op.ID, "route", logText(r.Method+" "+r.URL.EscapedPath()), "protect-takes-over", p.outermost != nil && !op.needsPrincipal())
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 type recentCommits struct {
 	mu           sync.Mutex
 	running      map[commitID]int
-	newer, older map[commitID]commitRuns // older is dropped when newer is full
+	newer, older map[commitID]commitHistory // older is dropped when newer is full
 }
 
 const maxRecentCommits = 1 << 15
@@ -23,12 +23,6 @@ const maxRecentCommits = 1 << 15
 type commitID uint64
 
 type commitHistory struct{ mayBeApplied, succeeded bool }
-
-// commitRuns is the history of a commit, with the number of finished runs that may have applied it.
-type commitRuns struct {
-	commitHistory
-	count int
-}
 
 var commitSeed = maphash.MakeSeed()
 
@@ -40,16 +34,6 @@ func (x *exchange) commitID(body []byte) commitID {
 func (x *exchange) commitIDOfHash(body uint64) commitID {
 	r := x.entryRequest()
 	return commitID(maphash.String(commitSeed, r.Host+fullPath(r)+"?"+r.URL.RawQuery+x.g.tenantOf(r))^body) | 1
-}
-
-// retractUnknownRun forgets the run of this request, whose 5xx has become a refusal.
-func (x *exchange) retractUnknownRun() {
-	c, id := &x.g.commits, x.commitID(x.state.body)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if runs := c.newer[id]; runs.count == 1 && !runs.succeeded {
-		delete(c.newer, id)
-	}
 }
 
 // start records that a commit runs. The caller must call finish with its result.
@@ -70,9 +54,9 @@ func (c *recentCommits) start(id commitID) (finish func(commitHistory)) {
 			return
 		}
 		if c.newer == nil || len(c.newer) == maxRecentCommits {
-			c.newer, c.older = map[commitID]commitRuns{}, c.newer
+			c.newer, c.older = map[commitID]commitHistory{}, c.newer
 		}
-		c.newer[id] = commitRuns{commitHistory{true, result.succeeded || c.newer[id].succeeded}, c.newer[id].count + 1}
+		c.newer[id] = commitHistory{true, result.succeeded || c.newer[id].succeeded}
 	}
 }
 

@@ -39,14 +39,19 @@ type recovery interface {
 
 	// runWithKey calls run, which sends the response to a request with a key or returns its error.
 	runWithKey(run func() error) error
-	// runWithoutKey calls exchange.runBuffered, and returns the response to send.
-	runWithoutKey(ctx context.Context) *attempt
+	// runWithoutKey calls exchange.runBuffered, and sends the response.
+	runWithoutKey(ctx context.Context) error
 	// refuseWithoutKey returns the error to send for a request without a key that Config.Authorize has
 	// refused. It returns nil if it has sent a success instead.
 	refuseWithoutKey(refusal error) error
 	// correct returns the response to send instead of one that would make the client delete live files, or
 	// else a. The attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
 	correct(a *attempt, isFirst bool) *attempt
+
+	// confirmConflict may read while the request is still open, so that correct needs no read for an ordinary conflict.
+	confirmConflict()
+	// showsSuccess reports whether a read shows the change that the handler has reported in a.
+	showsSuccess(a *attempt) bool
 
 	// findSecrets returns the parts of a successful response that must not be stored, and adds the facts
 	// about its object to note. If omit is true, a replay loads the whole body instead.
@@ -87,6 +92,8 @@ type reading struct {
 	// isUnverified is true if the server has denied the read behind the guard, although the caller's own request
 	// might pass. For example, its signature is valid only for that request.
 	isUnverified bool
+	// isBlocked is true if the read has not passed the middlewares before the guard in time; see postponedRead.
+	isBlocked bool
 }
 
 // refusesCaller reports whether the response asks for a login.

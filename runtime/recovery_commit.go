@@ -22,37 +22,23 @@ func (r *ruleRecovery) isCheckedCommit() bool {
 func (r *ruleRecovery) runWithKey(run func() error) error {
 	if r.isCheckedCommit() && r.engine().DeletesAfterAnyError() {
 		finish := r.g.commits.start(r.commitID(r.state.body))
-		defer func() {
-			if isSuccess(r.w.status) {
-				r.finishAfterChain(finish)
-			} else {
-				finish(commitHistory{})
-			}
-		}()
+		defer r.finally(func() {
+			finish(commitHistory{mayBeApplied: isSuccess(r.w.status) || r.hasLeftChain && r.w.status >= http.StatusInternalServerError, succeeded: isSuccess(r.w.status)})
+		})
 	}
 	return run()
 }
 
 // runWithoutKey remembers each commit, because no record shows that a later request repeats it.
-func (r *ruleRecovery) runWithoutKey(ctx context.Context) *attempt {
+func (r *ruleRecovery) runWithoutKey(ctx context.Context) error {
 	if !r.isCheckedCommit() {
-		return r.runBuffered(ctx)
+		return r.sendUnchecked(ctx, r.runBuffered(ctx))
 	}
 	r.commit = r.commitID(r.state.body)
 	finish := r.g.commits.start(r.commit)
-	a := r.runBuffered(ctx)
-	if a.reportsSuccess() {
-		r.finishAfterChain(finish)
-	} else {
-		finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown})
-	}
-	return r.correct(a, false)
-}
-
-// finishAfterChain remembers a commit as a success, unless a middleware fails after the handler.
-func (r *ruleRecovery) finishAfterChain(finish func(commitHistory)) {
-	r.afterChain(func(end *chainEnd) {
-		finish(commitHistory{mayBeApplied: true, succeeded: r.g.transactional != nil || end.confirms(http.StatusOK)})
+	return r.sendJudged(ctx, r.runBuffered(ctx), func(_ context.Context, a *attempt) *attempt {
+		finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown, succeeded: a.reportsSuccess()})
+		return r.correct(a, false)
 	})
 }
 
@@ -105,6 +91,19 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 	}
 }
 
+// confirmConflict reads from the guard's own position, which uses up no quota of the caller. That read may see the
+// request's own uncommitted writes. So it counts only if it shows that the tables have moved on without the commit.
+func (r *ruleRecovery) confirmConflict() {
+	if !r.isCheckedCommit() || !r.state.position.isInnerDirect || r.state.takenOver {
+		return
+	}
+	if request := r.parseCommit(); request != nil && request.IsRecognizable() {
+		if state := r.findCommitBy(request, r.readDirectly); state.failsRequirement() {
+			r.conflict = state
+		}
+	}
+}
+
 // searchCommit returns the facts about the commit in the catalog and on this node, and the last table
 // that it has loaded.
 func (r *ruleRecovery) searchCommit() (verdict.Search, jsonObject) {
@@ -112,7 +111,10 @@ func (r *ruleRecovery) searchCommit() (verdict.Search, jsonObject) {
 	if request == nil || !request.IsRecognizable() {
 		return verdict.Search{Presence: verdict.Unrecognizable}, nil
 	}
-	state := r.findCommit(request)
+	state := r.conflict
+	if state.request == nil {
+		state = r.findCommit(request)
+	}
 	if !state.InEffect && r.engine().DeletesAfterAnyError() && r.g.awaitOtherAttempts(r.r.Context(), r.commit) {
 		state = r.findCommit(request)
 	}
@@ -152,13 +154,17 @@ var errNotRead = errors.New("the table cannot be read")
 
 // findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
 func (r *ruleRecovery) findCommit(request *commitcheck.Request) commitState {
+	return r.findCommitBy(request, r.readPatiently)
+}
+
+func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path string) reading) commitState {
 	state := commitState{request: request, tables: map[*commitcheck.Commit][]byte{}}
 	state.Resolution, _ = request.Resolve(func(change commitcheck.Change) ([]byte, error) {
 		path := r.rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
 		if change.Name == "" {
 			_, path = r.objectPaths()
 		}
-		switch state.last = r.readPatiently(path); {
+		switch state.last = read(path); {
 		case state.last.result == verdict.ReadFailed, state.last.status == http.StatusUnauthorized:
 			return nil, errNotRead
 		case !state.last.object.isCommitted(): // the other tables of a transaction may still have a proof

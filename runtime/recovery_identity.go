@@ -32,11 +32,6 @@ func (r *ruleRecovery) isDrop() bool {
 	return r.rule.Effect == iceberg.Drop && r.r.Method == http.MethodDelete && isOneOf(r.rule.Kind, iceberg.Namespace, iceberg.Table, iceberg.View)
 }
 
-// isPlainDrop reports whether the request is a DELETE without purge.
-func (r *ruleRecovery) isPlainDrop() bool {
-	return r.r.Method == http.MethodDelete && !strings.EqualFold(r.r.URL.Query().Get("purgeRequested"), "true")
-}
-
 // failsToLoad reports whether the server could not load an object. A 429 says nothing about the object.
 func failsToLoad(found reading) bool {
 	return found.result == verdict.ReadFailed && found.status != http.StatusTooManyRequests
@@ -59,7 +54,7 @@ func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (fou
 	isOld := r.rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.object["metadata"], start)
 	switch fingerprint := r.fingerprint(k, now); {
 	case fingerprint != "" && isOld:
-		if found.Trace = verdict.Unchanged; r.isPlainDrop() && now.object.isCommitted() {
+		if found.Trace = verdict.Unchanged; now.object.isCommitted() {
 			found.Trace = verdict.SameFile
 		}
 		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})

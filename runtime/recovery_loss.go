@@ -145,6 +145,34 @@ func (r *ruleRecovery) verifyChange(
 	return a, a, facts.LeavesUnobserved()
 }
 
+// showsSuccess needs less proof than inspect, because the handler has made its change. The only question is
+// whether that change was rolled back a moment ago.
+func (r *ruleRecovery) showsSuccess(a *attempt) bool {
+	if r.isHarmless() {
+		return true
+	}
+	if request := r.parseCommit(); request != nil {
+		request.Start = r.g.cfg.Now().Add(-time.Since(r.startedAt))
+		state := r.findCommit(request)
+		return state.State == commitcheck.Applied
+	}
+	k := r.keyed
+	if k == nil { // nothing is stored
+		return true
+	}
+	before, after := r.objectPaths()
+	switch first := firstStateOf(k); {
+	case r.rule.Effect == iceberg.Create:
+		body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
+		now, created := r.readPatiently(after), splitObject(body)
+		return now.result == verdict.ReadFound && (created == nil || r.uuidOf(now.object) == r.uuidOf(created))
+	case r.rule.Effect == iceberg.Drop:
+		now := r.readPatiently(before)
+		return now.result == verdict.ReadMissing || first.before != "" && !isOneOf(r.fingerprint(k, now), "", first.before) && r.isDrop()
+	}
+	return r.successOfChange(k, firstStateOf(k).before, r.readPatiently(before)) != nil
+}
+
 func (r *ruleRecovery) lossFacts(*keyedRequest) verdict.LossFacts {
 	return verdict.LossFacts{SafeToRepeat: r.isSafeToRepeat()}
 }
@@ -239,7 +267,7 @@ func (r *ruleRecovery) inspectObject(ctx context.Context, k *keyedRequest, first
 		if success := r.successOfChange(k, first.before, now); success != nil {
 			found.Trace, found.success = verdict.ResultShown, r.whenDurable(ctx, success)
 		}
-	case r.isPlainDrop() && now.object.isCommitted() && (fileDigest(k, now) == first.file || isVersionBefore(now, first.start)):
+	case r.r.Method == http.MethodDelete && now.object.isCommitted() && (fileDigest(k, now) == first.file || isVersionBefore(now, first.start)):
 		found.Trace = verdict.SameFile
 	default:
 		found.Trace = verdict.Unchanged

@@ -43,11 +43,17 @@ func (o opaqueRecovery) isEarlierCode() bool { return o.state.op.Rule == nil }
 
 func (opaqueRecovery) runWithKey(run func() error) error { return run() }
 
-func (o opaqueRecovery) runWithoutKey(ctx context.Context) *attempt { return o.runBuffered(ctx) }
+func (o opaqueRecovery) runWithoutKey(ctx context.Context) error {
+	return o.sendUnchecked(ctx, o.runBuffered(ctx))
+}
 
 func (opaqueRecovery) refuseWithoutKey(refusal error) error { return refusal }
 
 func (opaqueRecovery) correct(a *attempt, _ bool) *attempt { return a }
+
+func (opaqueRecovery) confirmConflict() {}
+
+func (opaqueRecovery) showsSuccess(*attempt) bool { return false }
 
 func (o opaqueRecovery) findSecrets(body []byte, _ *replayNote) (secrets []Secret, omit bool) {
 	if o.isEarlierCode() {

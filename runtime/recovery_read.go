@@ -49,7 +49,7 @@ func (r reader) readPatiently(path string) reading {
 	start := time.Now()
 	for pause := 20 * time.Millisecond; ; pause *= 5 {
 		found := r.read(path)
-		if found.result != verdict.ReadFailed || time.Since(start)+pause > time.Second/2 || wait.For(r.r.Context(), pause) != nil {
+		if found.result != verdict.ReadFailed || found.isBlocked || time.Since(start)+pause > time.Second/2 || wait.For(r.r.Context(), pause) != nil {
 			return found
 		}
 	}
@@ -71,6 +71,8 @@ const (
 	forCredentials
 	// forAuthentication ends at the guard, so that it needs no connection to the catalog's database.
 	forAuthentication
+	// forConflict is optional, so it gets little time; see confirmConflict.
+	forConflict
 )
 
 // maxDeniedReads bounds the reads for a caller whom the server has not accepted, because a transaction can name any number of tables.
@@ -95,15 +97,47 @@ func (r reader) readFor(purpose readPurpose, path string) reading {
 	return found
 }
 
+// readDirectly sends a read only to the guard's own position.
+func (r reader) readDirectly(path string) reading {
+	return r.readAt(targetAt(r.state.position.inner), &entry.Read{Layer: int(r.state.position.layer)}, forConflict, path, 0)
+}
+
 // readVia sends a read to the guard's own position, and then to an entry point if it has found no route there.
 // inner may be nil. If point is nil or path is empty, it sends no read.
-func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) (found reading) {
-	if point == nil || path == "" {
-		return found
+//
+// When the middlewares have returned, the context at the guard's position may have a transaction that has ended. So the
+// read then begins at the entry point. It goes to inner only if a middleware refuses it, such as a rate limit.
+func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) reading {
+	switch {
+	case point == nil || path == "":
+		return reading{}
+	case r.hasLeftChain:
+		return r.readAlong(nil, point, inner, purpose, path)
+	case r.postponed != nil:
+		return blockedRead
 	}
+	return r.readAlong(inner, point, nil, purpose, path)
+}
+
+// readAlong implements readVia. inner and fallback may be nil.
+func (r reader) readAlong(inner, point, fallback *entry.Point, purpose readPurpose, path string) (found reading) {
+	isDirect := inner != nil && r.state.position.isInnerDirect
 	for target := range r.targetsOf(inner, point) {
 		mark := &entry.Read{EndsAtGuard: purpose == forAuthentication, Layer: int(r.state.position.layer)}
-		next := r.readAt(target, mark, purpose, path)
+		send := func(limit time.Duration) reading { return r.readAt(target, mark, purpose, path, limit) }
+		var next reading
+		if isDirect || !r.isWithinChain() || r.g.transactional != nil {
+			next, isDirect = send(0), false
+		} else {
+			next = r.readPastMiddlewares(path, send, func() reading { return r.readVia(inner, point, purpose, path) })
+			if next.isBlocked || r.chain.reads != nil { // the result of an earlier pass is complete
+				return next
+			}
+		}
+		isRefused := next.result == verdict.ReadDenied || next.refusesCaller() || next.status == http.StatusTooManyRequests
+		if fallback != nil && isRefused && !mark.HasReachedGuard.Load() {
+			return r.readAlong(fallback, point, nil, purpose, path)
+		}
 		if last, isRefused := r.afterUselessRefusal(found, next, mark, point.Request); isRefused {
 			return last
 		}
@@ -137,9 +171,10 @@ func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, cal
 	return reading{}, false
 }
 
-func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose, path string) reading {
+// readAt sends one read. If limit is not zero, the read must reach the guard within that time.
+func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose, path string, limit time.Duration) reading {
 	timeout := readTimeout
-	if purpose == forAuthentication {
+	if isOneOf(purpose, forAuthentication, forConflict) {
 		timeout = recheckTimeout
 	}
 	ctx, cancel := context.WithTimeout(entry.WithRead(target.ctx, mark), timeout)
@@ -151,7 +186,7 @@ func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose,
 	if purpose != forCredentials {
 		request.Header.Del(delegationHeader)
 	}
-	return r.g.sendRead(target.server, request)
+	return r.g.sendRead(target.server, request, limit)
 }
 
 // isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing
@@ -178,15 +213,15 @@ type readTarget struct {
 	url    *url.URL
 }
 
+func targetAt(p *entry.Point) readTarget {
+	return readTarget{routers.WithoutChiRoute(context.WithoutCancel(p.Request.Context())), p.Server, p.Request, p.Request.URL}
+}
+
 // targetsOf returns the routers of both points, and then the handler of the http.Server. Each may be only a part of the next.
 func (r reader) targetsOf(inner, point *entry.Point) iter.Seq[readTarget] {
 	return func(yield func(readTarget) bool) {
 		for _, p := range []*entry.Point{inner, point} {
-			if p == nil || p.Server == nil {
-				continue
-			}
-			ctx := routers.WithoutChiRoute(context.WithoutCancel(p.Request.Context()))
-			if !yield(readTarget{ctx, p.Server, p.Request, p.Request.URL}) {
+			if p != nil && p.Server != nil && !yield(targetAt(p)) {
 				return
 			}
 		}
@@ -235,8 +270,8 @@ func (r reader) newRead(ctx context.Context, caller *http.Request, original *url
 }
 
 // sendRead returns when the context of r ends, also if a middleware waits for a lock that the
-// caller's request holds. Guard.Close waits for the handler.
-func (g *Guard) sendRead(server http.Handler, r *http.Request) reading {
+// caller's request holds. Guard.Close waits for the handler. For limit, see readAt.
+func (g *Guard) sendRead(server http.Handler, r *http.Request, limit time.Duration) reading {
 	ctx, principal := watchPrincipal(r.Context())
 	done, isCounted := make(chan reading, 1), g.startWork()
 	go func() {
@@ -259,11 +294,21 @@ func (g *Guard) sendRead(server http.Handler, r *http.Request) reading {
 		}
 		done <- found
 	}()
-	select {
-	case found := <-done:
-		return found
-	case <-ctx.Done():
-		return reading{result: verdict.ReadFailed}
+	var blocked <-chan time.Time
+	if limit > 0 {
+		blocked = time.After(limit)
+	}
+	for {
+		select {
+		case found := <-done:
+			return found
+		case <-ctx.Done():
+			return reading{result: verdict.ReadFailed}
+		case <-blocked:
+			if !entry.ReadOf(ctx).HasReachedGuard.Load() {
+				return blockedRead
+			}
+		}
 	}
 }
 

@@ -29,9 +29,10 @@ func newRecovery(x *exchange) recovery {
 //	recovery_secrets.go  the parts of a response that are not stored, and their return in a replay
 type ruleRecovery struct {
 	reader
-	rule   *iceberg.Rule
-	commit commitID // set for a commit without a key
-	before reading  // the object before this attempt; see collectEvidence
+	rule     *iceberg.Rule
+	commit   commitID    // set for a commit without a key
+	before   reading     // the object before this attempt; see collectEvidence
+	conflict commitState // see confirmConflict
 }
 
 func (r *ruleRecovery) traits() traits {

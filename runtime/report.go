@@ -44,6 +44,13 @@ func unavailableError(rule, message string, cause error) *ruledError {
 	return &ruledError{rule, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
 }
 
+// notExecutedError is like unavailableError, for a request that already holds its key. The guard then releases the key.
+func notExecutedError(rule, message string) *ruledError {
+	e := unavailableError(rule, message, nil)
+	e.response.NotApplied = true
+	return e
+}
+
 // stateUnknownError returns the 500 after which clients keep their files.
 func stateUnknownError(rule, message string, cause error) *ruledError {
 	return &ruledError{rule, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
@@ -64,7 +71,7 @@ func verdictError(v verdict.Verdict, cause error) *ruledError {
 // If rule is empty, the response is the handler's, and report only logs its error.
 func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 	switch {
-	case rule == "" && e == nil:
+	case rule == "" && e == nil, x.postponed != nil:
 	case rule == "":
 		logError(x.r, x.g.cfg.Logger, level, x.state, e)
 	case e == nil:
@@ -91,6 +98,9 @@ func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 // protocol can report a precise event before report adds a general one. The outer layer shares this count: if it
 // has responded to a timeout, the later outcome of the handler is no further event.
 func (x *exchange) observe(event Event) {
+	if x.postponed != nil {
+		return
+	}
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {
 		isFirst := !x.isCounted && (x.outer == nil || x.outer.CountOnce())
 		if x.isCounted = true; !isFirst {

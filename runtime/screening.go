@@ -223,7 +223,9 @@ func (x *exchange) screenRefusal(ctx context.Context, a *attempt) {
 		return
 	}
 	errorType, hasReadBody := a.errorType(), a.request.wasRead.Load()
-	a.isForeign = !hasReadBody && errorType == "" || isRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge
+	// If anybody may read, no read shows that the server accepts the caller, and the response may be the router's.
+	mayBeRouters := !isAccepted && !hasReadBody && errorType == "" && x.g.callers.hasPublicReads.Load()
+	a.isForeign = mayBeRouters || isRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge
 	if !isAccepted && x.isRefusalOfCaller(ctx, a, strings.HasPrefix(errorType, "NoSuch")) {
 		x.noteRefused()
 		a.isForeign, a.isFromStranger = true, !hasReadBody || x.withheldLimit > 0
@@ -252,9 +254,7 @@ func (x *exchange) forgiveUsedToken(ctx context.Context, a *attempt) {
 	}
 	setNow(&x.g.callers.lastUsedToken)
 	x.g.warnOfReads()
-	e := unavailableError("token-used-by-read", "The request was not executed; send it again with a new token", nil)
-	e.response.NotApplied = true
-	x.fail(ctx, a, e)
+	x.fail(ctx, a, notExecutedError("token-used-by-read", "The request was not executed; send it again with a new token"))
 }
 
 // mayReadFirst reports whether a read before the attempt leaves the caller's own request unharmed, as far as the guard knows.

@@ -18,7 +18,6 @@ type servedOperations struct {
 	// These maps have the operations by endpoint.route.
 	inMiddleware map[string]bool
 	inHandler    map[string]*Operation
-	reached      sync.Map // by reachedKey
 	// implemented has the endpoints whose generated handlers have a function.
 	implemented map[string]bool
 }
@@ -49,31 +48,6 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	defer s.mu.RUnlock()
 	op := s.inHandler[e.route]
 	return s.inMiddleware[e.route] || op != nil && (op.needsPrincipal() || s.implemented[op.Endpoint()])
-}
-
-func (s *servedOperations) hasMiddleware(e endpoint) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.inMiddleware[e.route]
-}
-
-type reachedKey struct {
-	route string
-	layer layer
-}
-
-func (s *servedOperations) markReached(e endpoint, l layer) {
-	if !s.wasReached(e, l) {
-		s.reached.Store(reachedKey{e.route, l}, true)
-	}
-}
-
-// wasReached reports whether one of the layers has served a request of the operation.
-func (s *servedOperations) wasReached(e endpoint, layers ...layer) bool {
-	return slices.ContainsFunc(layers, func(l layer) bool {
-		_, ok := s.reached.Load(reachedKey{e.route, l})
-		return ok
-	})
 }
 
 func (s *servedOperations) add(e endpoint, l layer) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
@@ -70,7 +71,7 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 	})
 	switch {
 	case a != nil:
-		return nil, k.respondAfterTransaction(a, outcome, holder, storeFailure(err))
+		return nil, k.respondAfterTransaction(ctx, a, outcome, holder, storeFailure(err))
 	case err != nil || holder == nil:
 		return nil, k.handleStoreError(err)
 	}
@@ -98,7 +99,7 @@ func (x *exchange) isAbandoned() bool {
 
 // respondAfterTransaction responds to a request whose handler has run. holder and err are the
 // results of Transact.
-func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcome, holder *store.Record, err error) error {
+func (k *keyedRequest) respondAfterTransaction(ctx context.Context, a *attempt, outcome *store.Outcome, holder *store.Record, err error) error {
 	if err == nil && holder == nil && a.looksLikeFailure() && !a.isFinal() {
 		// The client may clean up after this response. Check that no other attempt was applied.
 		holder, err = k.loadRecord(k.r.Context())
@@ -114,7 +115,7 @@ func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcom
 			return err
 		}
 		if holder.LeaseExpired && !a.succeeded {
-			return k.sendUnknownOutcome(a)
+			return k.sendResponse(k.withUnknownOutcome(ctx, a))
 		}
 		return k.inProgressError()
 	}
@@ -123,12 +124,30 @@ func (k *keyedRequest) respondAfterTransaction(a *attempt, outcome *store.Outcom
 		event, outcome = EventReleased, nil
 	}
 	k.shareOutcome(outcome)
-	sent := k.recovery.correct(a, k.isKeyFresh())
-	if sent != a && !sent.succeeded { // the transaction is rolled back, but an earlier attempt may have been applied
-		event = EventUnknown
+	return k.sendJudged(ctx, a, func(_ context.Context, result *attempt) *attempt {
+		sent := k.recovery.correct(result, result == a && k.isKeyFresh())
+		if sent != result && !sent.succeeded { // the transaction is rolled back, but an earlier attempt may have been applied
+			event = EventUnknown
+		} else if sent == result && result != a && result.isFinal() {
+			k.storeRefusal(result)
+		}
+		k.observe(event)
+		return sent
+	})
+}
+
+// storeRefusal stores the 4xx that a middleware has made of the handler's error. If that fails, a retry runs the handler again.
+func (k *keyedRequest) storeRefusal(a *attempt) {
+	ctx, cancel := k.detachedContext(storeTimeout)
+	defer cancel()
+	k.claim.Token, k.claim.NoTakeover = store.NewToken(), false
+	reservation, err := k.g.store.Reserve(ctx, k.claim)
+	if err == nil && reservation.Acquired {
+		err = k.g.store.Finalize(ctx, k.claim.Key, k.claim.Token, *k.outcomeOf(a), k.claim.Retain)
 	}
-	k.observe(event)
-	return k.sendResponse(sent)
+	if err != nil {
+		k.log().Warn("cannot store the response that a middleware has written for an error", slog.Any("cause", err))
+	}
 }
 
 // holdKeyWhileHandlerMayRun reserves the key again if a timeout middleware has responded for the handler, so

@@ -36,39 +36,45 @@ func (k *keyedRequest) tryReserve() (store.Reservation, error) {
 	return reservation, err
 }
 
+// result is the end of an attempt that holds its key.
+type result struct {
+	sent, stored *attempt // usually the same attempt
+	onlyAttempt  bool     // no earlier attempt can have been applied
+}
+
 // runWithReservation runs the handler while this request holds the key.
 func (k *keyedRequest) runWithReservation(takenOver bool) error {
-	lease := k.renewLeaseInBackground(k.claim.Lease)
-	isKept := false
-	defer func() {
-		if !isKept {
-			lease.stop()
-		}
-	}()
+	lease, reserved := k.renewLeaseInBackground(k.claim.Lease), k.claim.Audit
+	defer k.finally(func() { lease.stop() })
 	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.key = k.claim.Key
+	conclude := func(ctx context.Context, res result) *attempt {
+		if k.storeResult(res, reserved, lease.stop()) {
+			return k.withUnknownOutcome(ctx, res.sent)
+		}
+		return res.sent
+	}
 
-	res := result{onlyAttempt: true, reserved: k.claim.Audit}
 	if takenOver {
 		k.observe(EventTakenOver)
 		if !k.wasLost {
 			k.discardEvidence()
 		}
 	}
-	if takenOver || k.keyPredatesGuard() {
-		res.sent, res.onlyAttempt = k.runAfterLostAttempt(ctx)
-		res.stored = res.sent
-	} else {
-		res.sent, res.stored = k.verify(ctx, k.runHandler(ctx, k.unlessAbandoned()))
+	if !takenOver && !k.keyPredatesGuard() {
+		return k.sendJudged(ctx, k.runHandler(ctx, k.unlessAbandoned()), func(ctx context.Context, a *attempt) *attempt {
+			sent, stored := k.verify(ctx, a)
+			return conclude(ctx, result{sent, stored, true})
+		})
 	}
-	if isKept = res.stored.succeeded && k.holdResponse(); isKept {
-		return k.sendAndStoreLater(res, lease)
+	if a := k.judgeLostAttempt(ctx); a != nil {
+		return k.sendResponse(conclude(ctx, result{a, a, false}))
 	}
-	if k.storeResult(res, nil, lease.stop()) {
-		return k.sendUnknownOutcome(res.sent)
-	}
-	return k.sendResponse(res.sent)
+	return k.sendJudged(ctx, k.runHandler(ctx, k.handler), func(ctx context.Context, a *attempt) *attempt {
+		a, onlyAttempt := k.judgeRerun(ctx, a)
+		return conclude(ctx, result{a, a, onlyAttempt})
+	})
 }
 
 // verify checks an attempt right after its end. It returns the response to send, and the attempt to store
@@ -79,24 +85,23 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 	return sent, stored
 }
 
-// storeResult stores the result for retries, and reports whether another attempt may have been applied. If the outcome
-// of res.stored is not known yet, outcome is nil.
-func (k *keyedRequest) storeResult(res result, outcome *store.Outcome, hasLostLease bool) (isUnknown bool) {
+// storeResult stores the result for retries, and reports whether another attempt may have been applied.
+// reserved is the evidence that the reservation has.
+func (k *keyedRequest) storeResult(res result, reserved string, hasLostLease bool) (isUnknown bool) {
+	var outcome *store.Outcome
 	key, token := k.claim.Key, k.claim.Token
 	var write func(context.Context) error
 	kind := res.stored.classify(res.onlyAttempt)
 	switch kind {
 	case resultFinal:
-		if outcome == nil {
-			outcome = k.outcomeOf(res.stored)
-		}
+		outcome = k.outcomeOf(res.stored)
 		write = func(ctx context.Context) error {
 			return k.g.store.Finalize(ctx, key, token, *outcome, k.claim.Retain)
 		}
 	case resultNotApplied:
 		write = func(ctx context.Context) error { return k.g.store.Release(ctx, key, token) }
 	case resultUnknown:
-		write = func(ctx context.Context) error { return k.endLease(ctx, res.reserved) }
+		write = func(ctx context.Context) error { return k.endLease(ctx, reserved) }
 	}
 	err := store.ErrLeaseLost
 	if !hasLostLease {

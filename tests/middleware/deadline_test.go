@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -54,10 +55,13 @@ func TestHandlerEndsAfterClientHasLeft(t *testing.T) {
 			server.ServeHTTP(w, r.WithContext(ctx))
 		})
 		for _, key := range []string{"", newKey()} {
-			start := time.Now()
+			start, want := time.Now(), 10*time.Second+time.Minute
+			if key == "" && strings.HasSuffix(t.Name(), string(runtime.ModeTwoPhase)) { // the handler's context is its own
+				want = 10 * time.Second
+			}
 			wantError(t, send(impatient, purge, key), 500, runtime.TypeStateUnknown)
-			if got := time.Since(start); got != 70*time.Second {
-				t.Errorf("key %q: the handler has run for %v, want 10 seconds and one minute", key, got)
+			if got := time.Since(start); got != want {
+				t.Errorf("key %q: the handler has run for %v, want %v", key, got, want)
 			}
 		}
 	})

@@ -3,6 +3,7 @@ package middleware
 import (
 	"context"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -44,75 +45,45 @@ const (
 	unguardedDrop   = "DELETE /other" + tableURL
 )
 
-// forEachPartlyGuarded runs a test with a function that starts another node on the same store.
-func forEachPartlyGuarded(t *testing.T, test func(t *testing.T, newNode func(catalog http.Handler) http.Handler)) {
+// After one success without Middleware, the log names the route, and Protect serves that operation.
+func TestProtectServesOperationThatHasMissedMiddleware(t *testing.T) {
 	t.Parallel()
 	for name, build := range partlyGuarded {
-		t.Run(name, func(t *testing.T) {
+		for _, request := range []string{unguardedCommit, unguardedDrop} {
 			synctest.Test(t, func(t *testing.T) {
-				records := newRecords(t)
-				test(t, func(catalog http.Handler) http.Handler { return build(guardOn(t, records, runtime.Config{}), catalog) })
+				var log strings.Builder
+				catalog := &stubCatalog{}
+				node := build(loggedGuard(t, nil, &log), catalog)
+				send(node, updateTable, newKey())
+				if send(node, request, ""); log.Len() > 0 {
+					t.Errorf("%s: no key has missed the guard, but the log has %s", name, &log)
+				}
+				send(node, request, newKey())
+				for _, request := range []string{request, strings.Replace(request, "/other", "", 1)} {
+					key, before := newKey(), catalog.mutations.Load()
+					first := send(node, request, key)
+					wantResponse(t, send(node, request, key), first.Code, first.Body.String(), true)
+					if runs := catalog.mutations.Load() - before; first.Code > 204 || runs != 1 {
+						t.Errorf("%s, %s: got %d after %d runs", name, request, first.Code, runs)
+					}
+				}
+				if text := log.String(); strings.Count(text, "level=ERROR") != 1 || !strings.Contains(text, request) {
+					t.Errorf("%s: want one error with the route %s, got %s", name, request, text)
+				}
 			})
-		})
+		}
 	}
 }
 
-func TestFirstRequestWithoutMiddlewareIsAppliedOnce(t *testing.T) {
-	forEachPartlyGuarded(t, func(t *testing.T, newNode func(http.Handler) http.Handler) {
-		for _, request := range []string{unguardedCommit, unguardedDrop} {
-			catalog := &stubCatalog{}
-			node := newNode(catalog)
-			send(node, updateTable, newKey()) // this shows nothing about the other route
-			for i := range int32(2) {         // the node knows of the missing Middleware at the second key
-				key := newKey()
-				first := send(node, request, key)
-				wantResponse(t, send(node, request, key), first.Code, first.Body.String(), true)
-				if runs := catalog.mutations.Load() - 1; first.Code > 204 || runs != i+1 {
-					t.Errorf("%s: got %d, and %d keys have caused %d runs", request, first.Code, i+1, runs)
-				}
-			}
-		}
-	})
-}
-
-func TestFirstRequestWithoutMiddlewareInTransactionalMode(t *testing.T) {
+func TestProtectServesOperationThatHasMissedMiddlewareInTransactionalMode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		catalog, key := &stubCatalog{}, newKey()
 		node := partlyGuarded["echo4"](newGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), catalog)
+		send(node, unguardedDrop, newKey())
 		for _, isReplay := range []bool{false, true} {
 			wantResponse(t, send(node, unguardedDrop, key), 204, "", isReplay)
 		}
-	})
-}
-
-func TestDuplicateOfFirstRequestWithoutMiddlewareWaits(t *testing.T) {
-	forEachPartlyGuarded(t, func(t *testing.T, newNode func(http.Handler) http.Handler) {
-		catalog, key, proceed, statuses := &stubCatalog{}, newKey(), make(chan struct{}), make(chan int)
-		slow := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			<-proceed
-			catalog.ServeHTTP(w, r)
-		})
-		node := newNode(slow)
-		for range 2 {
-			go func() { statuses <- send(node, unguardedDrop, key).Code }()
-			synctest.Wait()
-		}
-		close(proceed)
-		if a, b := <-statuses, <-statuses; a != 204 || b != 204 || catalog.mutations.Load() != 1 {
-			t.Errorf("got %d and %d after %d drops", a, b, catalog.mutations.Load())
-		}
-	})
-}
-
-// A node that has noticed the missing Middleware replays the first success of another node.
-func TestFirstSuccessWithoutMiddlewareIsShared(t *testing.T) {
-	forEachPartlyGuarded(t, func(t *testing.T, newNode func(http.Handler) http.Handler) {
-		catalog, key := &stubCatalog{}, newKey()
-		other := newNode(catalog)
-		send(other, unguardedDrop, newKey())
-		send(newNode(catalog), unguardedDrop, key)
-		wantResponse(t, send(other, unguardedDrop, key), 204, "", true)
 	})
 }
 

@@ -214,7 +214,7 @@ func TestProtectTakesOverFromMissingMiddleware(t *testing.T) {
 		group.POST("/namespaces/n/tables/t", echo.WrapHandler(catalog))
 		group.Use(echov4.Middleware(guard, runtime.IcebergOperations()))
 		echov4.Protect(e, guard)
-		send(e, updateTable, "")
+		send(e, updateTable, newKey())
 		send(e, updateTable, key)
 		if got := send(e, updateTable, key); got.Header().Get("Idempotency-Replayed") != "true" || !strings.Contains(log.String(), "add Middleware to all routes") {
 			t.Errorf("got %d %v, log: %s", got.Code, got.Header(), &log)

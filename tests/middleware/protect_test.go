@@ -127,22 +127,26 @@ func TestUndeclaredSecretsAreNotStored(t *testing.T) {
 	})
 }
 
-// During a slow attempt, somebody may have registered the dropped table again.
+// After a slow attempt, the table may be one that somebody has registered again. Only the same metadata file lets the drop run again.
 func TestPurgeNeedsProof(t *testing.T) {
-	for query, want := range map[string]int{"": 2, "?purgeRequested=true": 1} {
+	for _, c := range []struct {
+		query, laterFile string
+		want             int
+	}{{"", "m.json", 2}, {"?purgeRequested=true", "m.json", 2}, {"?purgeRequested=true", "other.json", 1}} {
 		synctest.Test(t, func(t *testing.T) {
-			drops, key := 0, newKey()
+			drops, key, file := 0, newKey(), "m.json"
 			server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r.Method == http.MethodDelete {
-					drops++
+					drops, file = drops+1, c.laterFile
 					<-r.Context().Done()
 					return
 				}
-				io.WriteString(w, `{"metadata":{"table-uuid":"a","last-updated-ms":1},"metadata-location":"m.json"}`)
+				updated := map[string]string{"m.json": "1", "other.json": "2000000000000"}[file]
+				io.WriteString(w, `{"metadata":{"table-uuid":"a","last-updated-ms":`+updated+`},"metadata-location":"`+file+`"}`)
 			}), guardOn(t, newRecords(t), runtime.Config{ExecutionTimeout: time.Minute}))
-			send(server, "DELETE "+tableURL+query, key)
-			if send(server, "DELETE "+tableURL+query, key); drops != want {
-				t.Errorf("%q: %d drops, want %d", query, drops, want)
+			send(server, "DELETE "+tableURL+c.query, key)
+			if send(server, "DELETE "+tableURL+c.query, key); drops != c.want {
+				t.Errorf("%+v: %d drops", c, drops)
 			}
 		})
 	}

@@ -199,7 +199,7 @@ func TestChangeThatIsRolledBackIsNoSuccess(t *testing.T) {
 	})
 }
 
-// The guard writes the response after a panic, and after an error of a second run. The middleware must still roll back.
+// The guard writes the response after a panic. The middleware must still roll back, also in a second run.
 func TestMiddlewareGetsFailureThatTheGuardHasReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -216,9 +216,9 @@ func TestMiddlewareGetsFailureThatTheGuardHasReplaced(t *testing.T) {
 						if body := got.Body.String(); got.Code != 500 || c.commits != 0 || strings.Count(body, "message") != 1 || !strings.Contains(body, want) {
 							t.Errorf("key %q: got %d %s after %d commits, want %s", key, got.Code, body, c.commits, want)
 						}
-						if key != "" {
-							want = runtime.TypeStateUnknown
-						}
+					}
+					if c.runs != 2 { // the reads must not see the namespace that was rolled back
+						t.Errorf("key %q: %d runs, want 2", key, c.runs)
 					}
 				}
 			}
@@ -237,7 +237,7 @@ func TestCommitThatIsRolledBackIsNotRemembered(t *testing.T) {
 		commit := func(h http.Handler) *httptest.ResponseRecorder {
 			return serve(h, newRequest(updateTable, "", []byte(firstAppend), "User-Agent", "duckdb/v1.4.1(linux_amd64) cli"))
 		}
-		wantResponse(t, commit(server(guard, c)), 502, "commit failed", false)
+		wantError(t, commit(server(guard, c)), 500, runtime.TypeStateUnknown) // after a 502, DuckDB would delete its files at once
 		wantError(t, commit(forbidding), 500, runtime.TypeStateUnknown)
 	})
 }

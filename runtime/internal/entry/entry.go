@@ -19,8 +19,6 @@ type Point struct {
 	IsProtected bool
 	// Inner is the position of the router's layer, if that layer has left the request to a later one.
 	Inner atomic.Pointer[Point]
-	// Amend is set if the guard has passed on a Failure that it has judged as a 5xx.
-	Amend atomic.Pointer[Amendment]
 
 	claimed, counted atomic.Bool
 }

@@ -70,9 +70,6 @@ func IsDirect(w http.ResponseWriter) bool {
 	return ok && direct.IsDirect()
 }
 
-// Amendment sends a 4xx that a middleware has written for a Failure, which the guard has judged as a 5xx.
-type Amendment func(w http.ResponseWriter, status int, header http.Header, body []byte)
-
 // DeclareEndpoints tells a *runtime.Guard which generated operations have a function. Package runtime sets it, so
 // that package codec needs no exported method for this.
 var DeclareEndpoints func(guard any, endpoints []string)

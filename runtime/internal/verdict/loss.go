@@ -62,7 +62,7 @@ const (
 	// UUID, so a rival's commit to the table does not count as a change. If no read has returned the object of a
 	// drop before the attempt, it counts as unchanged unless its metadata shows that it was created since.
 	Unchanged
-	// SameFile is like Unchanged, for the drop of a table or view without purge. The object also has the
+	// SameFile is like Unchanged, for the drop of a table or view. The object also has the
 	// same metadata file as before the attempt. If the read before it has failed or lagged, its age decides.
 	SameFile
 	// NeverLoads means that the object of a drop could not be loaded before the attempt, or at any time since.
@@ -130,7 +130,7 @@ func AfterLoss(f LossFacts) Verdict {
 		return Verdict{Action: Run, Rule: "object-unchanged"}
 
 	// It is exactly the table or view that the client wants to drop. Somebody may have registered its file
-	// again, but a drop without purge deletes no data.
+	// again since, but a client without a key repeats its drop too.
 	case f.Trace == SameFile:
 		return Verdict{Action: Run, Rule: "same-metadata-file"}
 
