@@ -160,6 +160,12 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	if err := op.checkKey(); err != nil && op.Idempotent && g.store != nil {
 		panic(err)
 	}
+	if own := h; g.cfg.HideLifetime && isConfig(op) { // the team's function may set a lifetime
+		h = func(w http.ResponseWriter, r *http.Request) (err error) {
+			g.serveConfig(w, r, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { err = own(w, r) }))
+			return err
+		}
+	}
 	e := newEndpoint(op)
 	g.served.add(e, inHandler)
 	return &guardedHandler{endpoint: e, g: g, template: strings.Split(path, "/"), handler: h}

@@ -35,7 +35,7 @@ func TestHiddenLifetimeInGeneratedHandlers(t *testing.T) {
 	if got := guard.Lifetime(); got != 0 {
 		t.Errorf("the lifetime is %v, which a team's handler would advertise", got)
 	}
-	for _, own := range []*string{nil} {
+	for _, own := range []*string{nil, new("P1D"), new(runtime.FormatDuration(guard.Lifetime()))} {
 		mux := http.NewServeMux()
 		for _, route := range generated.Routes(generated.API{GetConfig: func(context.Context, generated.GetConfigInput) (*generated.CatalogConfig, error) {
 			return &generated.CatalogConfig{IdempotencyKeyLifetime: own}, nil
