@@ -62,8 +62,8 @@ func (x *exchange) runBuffered(ctx context.Context) *attempt {
 
 // runUnbuffered lets the handler write to the client, so that it can stream.
 func (x *exchange) runUnbuffered(ctx context.Context) error {
-	w := &responseWriter{ResponseWriter: x.w}
-	if err := x.handler(lateWriter{w, ctx, x}, x.requestWithContext(ctx)); err != nil || w.started {
+	w := &lateWriter{responseWriter: responseWriter{ResponseWriter: x.w}, ctx: ctx, x: x}
+	if err := x.handler(w, x.requestWithContext(ctx)); err != nil || w.started || w.hasPassedError {
 		return err
 	}
 	return x.misleadingResponse(ctx, 0)
@@ -71,15 +71,19 @@ func (x *exchange) runUnbuffered(ctx context.Context) error {
 
 // lateWriter sends a 200 after the end of ctx only if a body follows; see mayBeSilence.
 type lateWriter struct {
-	*responseWriter
-	ctx context.Context
-	x   *exchange
+	responseWriter
+	ctx            context.Context
+	x              *exchange
+	hasPassedError bool // the router will write the response
 }
 
-// IsDirect is for entry.IsDirect. Without Protect, earlier middlewares never get the error of a mutation.
-func (w lateWriter) IsDirect() bool { return w.x.state.position.isProtected && w.ctx.Err() == nil }
+// PassError is for entry.PassError. Without Protect, earlier middlewares never get the error of a mutation.
+func (w *lateWriter) PassError() bool {
+	w.hasPassedError = w.x.state.position.isProtected && w.ctx.Err() == nil
+	return w.hasPassedError
+}
 
-func (w lateWriter) WriteHeader(status int) {
+func (w *lateWriter) WriteHeader(status int) {
 	if w.ctx.Err() == nil || !w.x.mayBeSilence(status) {
 		w.responseWriter.WriteHeader(status)
 	}

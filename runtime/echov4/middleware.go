@@ -49,7 +49,7 @@ func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.Handl
 			defer c.SetResponse(response)
 			defer c.SetRequest(request) // the context of r ends with its transaction
 		}
-		if err = next(c); err == nil || !runtime.RecordError(r.Context(), err) || entry.IsDirect(w) {
+		if err = next(c); err == nil || !runtime.RecordError(r.Context(), err) || entry.PassError(w) {
 			return
 		}
 		if !c.Response().Committed {

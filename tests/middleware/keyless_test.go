@@ -10,9 +10,12 @@ import (
 	"testing/synctest"
 
 	echo4 "github.com/labstack/echo/v4"
-
+	echo5 "github.com/labstack/echo/v5"
 	"github.com/onceberg/onceberg/generated"
+
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/runtime/echov5"
 )
 
 // After a 401, Java deletes the files of its commit. Other clients need the 401 to renew their token.
@@ -59,4 +62,20 @@ func TestRepetitionWithoutKeyAndToken(t *testing.T) {
 			}
 		}
 	})
+}
+
+// PyIceberg sends no key, and needs the 409 of a creation for create_table_if_not_exists.
+func TestErrorOfKeylessCreationReachesEcho(t *testing.T) {
+	t.Parallel()
+	guard := guardOn(t, newRecords(t), runtime.Config{})
+	e4, e5 := echo4.New(), echo5.New()
+	echov4.Protect(e4, guard)
+	echov5.Protect(e5, guard)
+	e4.Any("/v1/*", func(echo4.Context) error { return echo4.NewHTTPError(409, "exists") })
+	e5.Any("/v1/*", func(*echo5.Context) error { return echo5.NewHTTPError(409, "exists") })
+	for _, server := range []http.Handler{e4, e5} {
+		for _, request := range []string{createTable, "POST /v1/namespaces/n/views", "POST /v1/namespaces/n/register"} {
+			wantResponse(t, send(server, request, ""), 409, `{"message":"exists"}`, false)
+		}
+	}
 }

@@ -64,10 +64,11 @@ func FailureOf(ctx context.Context) *Failure {
 	return f
 }
 
-// IsDirect reports whether the guard lets a handler write to the client, and needs no response for its error.
-func IsDirect(w http.ResponseWriter) bool {
-	direct, ok := w.(interface{ IsDirect() bool })
-	return ok && direct.IsDirect()
+// PassError tells the guard that a handler has returned an error. If the result is true, the guard needs no response
+// for that error, and the adapter must return it to the router.
+func PassError(w http.ResponseWriter) bool {
+	direct, ok := w.(interface{ PassError() bool })
+	return ok && direct.PassError()
 }
 
 // DeclareEndpoints tells a *runtime.Guard which generated operations have a function. Package runtime sets it, so
