@@ -63,7 +63,8 @@ var limits = []*limit{
 		reason: "newer snapshots expire during a commit without a key; its 409 has no proof, and becomes an unknown state",
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
-			return !c.ours.hasKey && c.fault.name == "slow-before" && c.event.name == "snapshots-expire"
+			isLate := c.fault.name == "slow-before" || c.backend.rollout.oldNodeGets != noRequest // Java then retries without a key
+			return !c.ours.hasKey && (isLate || oneOf(c.fault.name, "409-after commit-conflicts-before")) && c.event.name == "snapshots-expire"
 		},
 	},
 	{
@@ -87,7 +88,7 @@ var limits = []*limit{
 		harm: appliedTwice, mayExceedControl: true,
 		covers: func(c cell) bool {
 			isRestored := c.op.creates && c.event.name == "renamed" || c.op.route.kind == namespaces && c.event.name == "name-reused"
-			return isRestored && oneOf(c.fault.name, "500-after 502-after 503-after 504-after panic-after")
+			return isRestored && oneOf(c.fault.name, "500-after 502-after 503-after 504-after panic-after commit-fails-after")
 		},
 	},
 	{
@@ -101,10 +102,11 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "after a crash or a timeout, the drop of a namespace does not run again: no UUID shows that it is still the same",
+		reason: "after a crash, a timeout or a slow rollback, the drop of a namespace does not run again: no UUID shows that it is still the same",
 		harm:   blocked, mayExceedControl: true,
 		covers: func(c cell) bool {
-			return c.ours.hasKey && c.op.name == "drop-namespace" && oneOf(c.fault.name, "crash-before deadline-before slow-before")
+			isRolledBack := c.backend.hasTransactions() && oneOf(c.fault.name, "disconnect-before disconnect-after crash-after deadline-after slow-after")
+			return c.ours.hasKey && c.op.name == "drop-namespace" && (isRolledBack || oneOf(c.fault.name, "crash-before deadline-before slow-before"))
 		},
 	},
 	{
@@ -159,6 +161,30 @@ var limits = []*limit{
 		harm:   filesLost | appliedTwice | falseRefusal | falseSuccess,
 		covers: func(c cell) bool { return c.backend.rollout.oldNodeGets != noRequest },
 	},
+	{
+		reason: "a generated handler hangs after its drop; Java repeats the drop without a key after the guard's timeout, but not after its own",
+		harm:   appliedTwice | falseRefusal, mayExceedControl: true,
+		covers: func(c cell) bool {
+			isGenerated := oneOf(c.entry.name, "register handler") && c.backend.rollout.oldNodeGets != noRequest
+			return isGenerated && !c.backend.isStock && c.op.route.method == "DELETE" && c.fault.name == "deadline-after"
+		},
+	},
+	{
+		reason: "the caller loses its token or right during a commit that is rolled back; no read can confirm the refusal, so it becomes an unknown state",
+		harm:   blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.backend.hasTransactions() && c.backend.tx.side == beforeGuard && oneOf(c.event.name, "token-expires right-revoked") &&
+				oneOf(c.fault.name, "409-after commit-conflicts-before")
+		},
+	},
+	briefWaits,
+}
+
+// briefWaits can occur beside any other limit, so findLimit treats it separately.
+var briefWaits = &limit{
+	reason: "a read must pass a transaction middleware before the guard; it waits 100 ms for the connection of its own request, which then makes way",
+	harm:   briefSelfWait, mayExceedControl: true,
+	covers: func(c cell) bool { return c.backend.hasTransactions() && c.backend.tx.side == beforeGuard },
 }
 
 // hidesHandler reports whether http.TimeoutHandler responds while the handler continues.
@@ -174,6 +200,9 @@ func (c cell) seesSuccess() bool {
 
 // findLimit returns the limit that excuses the harm of a cell, or nil.
 func (c cell) findLimit() *limit {
+	if c.ours.harm != briefSelfWait && briefWaits.covers(c) {
+		c.ours.harm &^= briefSelfWait
+	}
 	for _, l := range limits {
 		if c.ours.harm&^l.harm == 0 && (l.mayExceedControl || !c.isWorse()) && l.covers(c) {
 			return l

@@ -51,22 +51,26 @@ func hasEnded(ctx context.Context) bool {
 
 // wait takes a slot of a full pool, and records whether the request has waited for its own connection.
 func (p *pool) wait(ctx context.Context, w *world, requestID string) (hasSlot bool) {
-	// A connection whose context has just ended returns at the same instant, so the check comes a moment later.
-	check := time.AfterFunc(time.Microsecond, func() {
-		p.mu.Lock()
-		isOwn := slices.Contains(p.holders, requestID)
-		p.mu.Unlock()
-		if isOwn {
-			w.logf("    pool: request %s waits for its own connection", requestID)
-			w.locked(func() { w.hasWaitedForItself = true })
-		}
-	})
+	noteOwnWait := func(after time.Duration, kind harm) *time.Timer {
+		return time.AfterFunc(after, func() {
+			p.mu.Lock()
+			isOwn := slices.Contains(p.holders, requestID)
+			p.mu.Unlock()
+			if isOwn {
+				w.logf("    pool: request %s has waited %v for its own connection", requestID, after)
+				w.locked(func() { w.ownWaits |= kind })
+			}
+		})
+	}
+	// A connection whose context has just ended returns at the same instant, so each check comes a moment later.
+	brief, long := noteOwnWait(time.Microsecond, briefSelfWait), noteOwnWait(100*time.Millisecond+time.Microsecond, selfWait)
 	select {
 	case p.slots <- struct{}{}:
 		hasSlot = true
 	case <-ctx.Done():
 	}
-	check.Stop()
+	brief.Stop()
+	long.Stop()
 	// The request that has released the connection continues first. At the same instant, their order would be random.
 	sleep(time.Microsecond)
 	if hasSlot && hasEnded(ctx) {

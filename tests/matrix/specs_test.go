@@ -91,16 +91,13 @@ func (s *ownSpec) operationsOr(usual []*runtime.Operation) []*runtime.Operation 
 	return s.operations
 }
 
-// listNamespaces shows the guard whether the handlers still accept the caller of an operation without a rule.
+// listNamespaces shows the guard whether the handlers still accept a caller.
 var listNamespaces = &route{"GET", "/v1/{prefix}/namespaces", namespaces, func(*catalog, call) reply { return success(`"namespaces":[["n"]]`) }}
 
 // routes returns the routes of the server by their paths, such as "GET /v1/config".
 func (s *ownSpec) routes() map[string]*route {
-	served, all := map[string]*route{}, slices.Collect(maps.Values(routes))
-	if s != nil {
-		all = append(all, listNamespaces)
-	}
-	for _, rt := range all {
+	served := map[string]*route{}
+	for _, rt := range append(slices.Collect(maps.Values(routes)), listNamespaces) {
 		if s == nil || !slices.Contains(s.unimplemented, rt) {
 			served[rt.method+" "+strings.Replace(rt.path, "/v1/{prefix}", s.base()+"/{prefix}", 1)] = rt
 		}

@@ -23,12 +23,13 @@ const (
 	slowConflict                      // an ordinary conflict between two writers takes more than a second
 	defect                            // onceberg has panicked, or has sent a 500 for an internal error
 	failureCommitted                  // the team's middleware has committed the writes of a handler that has failed or refused
-	selfWait                          // a read of the guard has waited for the connection that its own request holds
+	selfWait                          // a read of the guard has waited more than 100 ms for the connection that its own request holds
+	briefSelfWait                     // it has waited for that connection at all
 )
 
 func (h harm) String() string {
 	var names []string
-	for i, name := range strings.Fields("files-lost applied-twice false-success useless-success false-refusal leak overlap blocked slow-conflict defect failure-committed self-wait") {
+	for i, name := range strings.Fields("files-lost applied-twice false-success useless-success false-refusal leak overlap blocked slow-conflict defect failure-committed self-wait brief-self-wait") {
 		if h&(1<<i) != 0 {
 			names = append(names, name)
 		}
@@ -75,7 +76,7 @@ func (d *deployment) run(s scenario) result {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.hasEvent && !w.hasWaitedForItself {
+	if !w.hasEvent && w.ownWaits&selfWait == 0 {
 		panic("the request has not reached the fault: " + d.backend.name + "/" + s.String())
 	}
 	r.harm |= w.judge(r.report)
@@ -93,7 +94,7 @@ func (w *world) judge(r report) harm {
 	isRefused := !r.isSuccess && (r.last.is(400, 404, 409, 422) || w.op.addsFile && r.last.is(401, 403))
 	return filesLost.when(r.deletedFiles && usesFile) |
 		appliedTwice.when(w.changes() > 1 || w.op.isMissing && w.changes() > 0) |
-		failureCommitted.when(w.hasCommittedFailure) | selfWait.when(w.hasWaitedForItself) |
+		failureCommitted.when(w.hasCommittedFailure) | w.ownWaits |
 		uselessSuccess.when(r.isSuccess && len(w.history) > 0 && !w.isUsable(r.last)) |
 		falseRefusal.when(isRefused && w.changes() > 0 && !(r.deletedFiles && usesFile)) |
 		leak.when(w.hasLeaked) | overlap.when(w.hasOverlapped) | defect.when(len(w.defects) > 0)

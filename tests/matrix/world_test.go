@@ -34,7 +34,7 @@ type world struct {
 	running              map[string]int // handlers by key
 	hasOverlapped        bool
 	hasCommittedFailure  bool // see failureCommitted
-	hasWaitedForItself   bool // see selfWait
+	ownWaits             harm // selfWait and briefSelfWait
 	forwardedMutations   int
 	hasFailedOnPurpose   bool // see check500
 	firstRequest         *http.Request
