@@ -36,7 +36,7 @@ func (x *exchange) readPastMiddlewares(path string, send func(limit time.Duratio
 	// A middleware may have unpacked the body, and would fail on the result.
 	hasSameBody := entered.ContentLength == int64(len(x.state.body)) || entered.ContentLength < 0 && contentCoding(entered.Header) == ""
 	isNeeded := x.state.bodyRead && !x.hasRun // the other reads only test the caller, whom these middlewares have just accepted
-	if isNeeded && (!hasSameBody || len(reads) == maxPostponedReads) {
+	if isNeeded && (!hasSameBody || len(reads) == maxPostponedReads) || isWithin(&x.g.callers.lastRefusedPass, callerMemory) {
 		return send(0)
 	}
 	found := blockedRead
@@ -49,8 +49,15 @@ func (x *exchange) readPastMiddlewares(path string, send func(limit time.Duratio
 				"if that middleware holds a transaction or a lock, move it behind the guard (logged once)")
 		}
 		x.postponed = func(end *chainEnd) error {
-			if end != nil && !errors.Is(end.err, errMiddlewarePanicked) && x.chain.lifetime.Err() == nil {
-				end.reads, end.body = append(reads[:x.usedReads], postponedRead{path, sendLater()}), x.state.body
+			if end == nil || errors.Is(end.err, errMiddlewarePanicked) || x.chain.lifetime.Err() != nil {
+				return nil
+			}
+			later := sendLater()
+			if later.status == 0 && later.result == verdict.ReadUnsupported || isUnauthenticated(later.status) || later.status == http.StatusTooManyRequests {
+				// A token that is valid once would fail in the second pass too. The client's retry must not make way again.
+				setNow(&x.g.callers.lastRefusedPass)
+			} else {
+				end.reads, end.body = append(reads[:x.usedReads], postponedRead{path, later}), x.state.body
 			}
 			return nil
 		}

@@ -37,7 +37,8 @@ func (r *ruleRecovery) runWithoutKey(ctx context.Context) error {
 	r.commit = r.commitID(r.state.body)
 	finish := r.g.commits.start(r.commit)
 	return r.sendJudged(ctx, r.runBuffered(ctx), func(_ context.Context, a *attempt) *attempt {
-		finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown, succeeded: a.reportsSuccess()})
+		hasLostRace := a.followsSuccess && a.status == http.StatusConflict // a middleware could not commit its transaction
+		finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown && !hasLostRace, succeeded: a.reportsSuccess()})
 		return r.correct(a, false)
 	})
 }

@@ -153,24 +153,28 @@ func (r *ruleRecovery) showsSuccess(a *attempt) bool {
 	}
 	if request := r.parseCommit(); request != nil {
 		request.Start = r.g.cfg.Now().Add(-time.Since(r.startedAt))
-		state := r.findCommit(request)
-		return state.State == commitcheck.Applied
+		return r.findCommit(request).State == commitcheck.Applied
 	}
 	k := r.keyed
 	if k == nil { // nothing is stored
 		return true
 	}
-	before, after := r.objectPaths()
-	switch first := firstStateOf(k); {
-	case r.rule.Effect == iceberg.Create:
-		body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-		now, created := r.readPatiently(after), splitObject(body)
-		return now.result == verdict.ReadFound && (created == nil || r.uuidOf(now.object) == r.uuidOf(created))
-	case r.rule.Effect == iceberg.Drop:
-		now := r.readPatiently(before)
-		return now.result == verdict.ReadMissing || first.before != "" && !isOneOf(r.fingerprint(k, now), "", first.before) && r.isDrop()
+	// These changes have no random ID, so a rival may have made a similar one after a rollback. If there was a
+	// transaction, the context at the guard's position still has it, and a read from there fails.
+	path, _ := r.objectPaths()
+	if r.state.position.isInnerDirect && r.readDirectly(path).result == verdict.ReadFailed {
+		return false
 	}
-	return r.successOfChange(k, firstStateOf(k).before, r.readPatiently(before)) != nil
+	switch now := r.readPatiently(path); {
+	case r.rule.Effect == iceberg.Create || r.creates(nil):
+		body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
+		created := splitObject(body)
+		return now.result == verdict.ReadFound && (created == nil || r.uuidOf(now.object) == r.uuidOf(created)) && hasPropertiesOf(now.object, created)
+	case r.rule.Effect == iceberg.Drop: // the object may also have been renamed, so a transaction must be ruled out
+		return now.result == verdict.ReadMissing && r.state.position.isInnerDirect
+	default:
+		return r.successOfChange(k, firstStateOf(k).before, now) != nil
+	}
 }
 
 func (r *ruleRecovery) lossFacts(*keyedRequest) verdict.LossFacts {

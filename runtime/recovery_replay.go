@@ -41,8 +41,12 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 // only sign that the response shows nothing of another tenant's namespace with the same name.
 func showsProperties(namespace jsonObject, o *store.Outcome) bool {
 	body, _ := storedBody(o)
+	return hasPropertiesOf(namespace, splitObject(body))
+}
+
+func hasPropertiesOf(namespace, response jsonObject) bool {
 	loaded := propertiesOf(namespace)
-	for name, value := range propertiesOf(splitObject(body)) {
+	for name, value := range propertiesOf(response) {
 		if loaded[name] != value {
 			return false
 		}

@@ -123,6 +123,11 @@ func (k *keyedRequest) respondAfterTransaction(ctx context.Context, a *attempt, 
 	if !a.isFinal() {
 		event, outcome = EventReleased, nil
 	}
+	// Within the transaction, no read could test whether this 404 has refused the caller.
+	if a.isFromStranger && a.status == http.StatusNotFound && !k.isRefusalOfCaller(ctx, a, false) {
+		event, a.isFromStranger = EventExecuted, false
+		k.storeRefusal(a)
+	}
 	k.shareOutcome(outcome)
 	return k.sendJudged(ctx, a, func(_ context.Context, result *attempt) *attempt {
 		sent := k.recovery.correct(result, result == a && k.isKeyFresh())
@@ -136,7 +141,7 @@ func (k *keyedRequest) respondAfterTransaction(ctx context.Context, a *attempt, 
 	})
 }
 
-// storeRefusal stores the 4xx that a middleware has made of the handler's error. If that fails, a retry runs the handler again.
+// storeRefusal stores a 4xx that has turned out to be final after the rollback. If that fails, a retry runs the handler again.
 func (k *keyedRequest) storeRefusal(a *attempt) {
 	ctx, cancel := k.detachedContext(storeTimeout)
 	defer cancel()
@@ -146,7 +151,7 @@ func (k *keyedRequest) storeRefusal(a *attempt) {
 		err = k.g.store.Finalize(ctx, k.claim.Key, k.claim.Token, *k.outcomeOf(a), k.claim.Retain)
 	}
 	if err != nil {
-		k.log().Warn("cannot store the response that a middleware has written for an error", slog.Any("cause", err))
+		k.log().Warn("cannot store a refusal after the rollback, so its retry runs again", slog.Any("cause", err))
 	}
 }
 

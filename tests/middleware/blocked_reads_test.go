@@ -1,0 +1,108 @@
+package middleware
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
+)
+
+// onGroup returns a server whose group has a middleware before the guard. The guard's reads pass that middleware too.
+func onGroup(guard *runtime.Guard, before middlewareFunc, catalog http.Handler) http.Handler {
+	e := echo.New()
+	e.Group("/v1", echo.WrapMiddleware(before), echov4.Middleware(guard, runtime.IcebergOperations())).Any("/*", echo.WrapHandler(catalog))
+	echov4.Protect(e, guard)
+	return e
+}
+
+// withPool lets each request hold one of a few connections.
+func withPool(size int) middlewareFunc {
+	connections := make(chan struct{}, size)
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			select {
+			case connections <- struct{}{}:
+				defer func() { <-connections }()
+				w.Header().Add("Vary", "Origin")
+				time.Sleep(time.Millisecond) // so that the requests fill the pool
+				next.ServeHTTP(w, r)
+			case <-r.Context().Done():
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+		})
+	}
+}
+
+// A drop, a rename and each replay need a read before the handler, while the request holds its connection.
+func TestRequestMakesWayForItsRead(t *testing.T) {
+	t.Parallel()
+	const rename = `{"source":{"namespace":["n"],"name":"t"},"destination":{"namespace":["n"],"name":"u"}}`
+	for request, body := range map[string]string{"DELETE " + tableURL: "", "POST /v1/tables/rename": rename, updateTable: firstAppend} {
+		for _, size := range []int{1, 10} {
+			synctest.Test(t, func(t *testing.T) {
+				var log strings.Builder
+				catalog, start := &stubCatalog{}, time.Now()
+				server := onGroup(loggedGuard(t, nil, &log), withPool(size), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if got, _ := io.ReadAll(r.Body); r.Method != http.MethodGet && string(got) != body {
+						t.Errorf("%s: the handler got the body %q", request, got)
+					}
+					catalog.ServeHTTP(w, r)
+				}))
+				var writers sync.WaitGroup
+				for range 3 * size {
+					writers.Go(func() {
+						key := newKey()
+						for _, replayed := range []string{"", "true"} {
+							got := serve(server, newRequest(request, key, []byte(body), "Authorization", "alice"))
+							if h := got.Header(); got.Code > 204 || h.Get("Idempotency-Replayed") != replayed || h["Retry-After"] != nil || len(h["Vary"]) != 1 {
+								t.Errorf("%s, pool of %d: got %d %v", request, size, got.Code, h)
+							}
+						}
+					})
+				}
+				writers.Wait()
+				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > time.Second {
+					t.Errorf("%s, pool of %d: %d runs in %v", request, size, runs, time.Since(start))
+				}
+				if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "move it behind the guard") {
+					t.Errorf("%s: the log has %s", request, text)
+				}
+			})
+		}
+	}
+}
+
+// A slow authentication looks like a full pool. Its token is valid once, so a second pass of the request would fail.
+func TestRequestWithUsedTokenIsNotSentAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		catalog, key, used := &stubCatalog{}, newKey(), []string{}
+		server := onGroup(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
+			time.Sleep(300 * time.Millisecond)
+			mu.Lock()
+			defer mu.Unlock()
+			if token := r.Header.Get("Authorization"); !slices.Contains(used, token) {
+				used = append(used, token)
+				return 0
+			}
+			return http.StatusUnauthorized
+		}), catalog)
+		if got := send(server, "DELETE "+tableURL, key, "Authorization", "first"); got.Code != 503 || got.Header().Get("Retry-After") == "" {
+			t.Errorf("got %d %v", got.Code, got.Header())
+		}
+		wantResponse(t, send(server, "DELETE "+tableURL, key, "Authorization", "second"), 204, "", false)
+		if runs := catalog.mutations.Load(); runs != 1 {
+			t.Errorf("%d drops", runs)
+		}
+	})
+}
