@@ -34,11 +34,14 @@ func TestEngines(t *testing.T) {
 
 // TestProxy runs conform engine with cmd/proxy in front of our server.
 func TestProxy(t *testing.T) {
-	interop.SkipIfShort(t)
 	t.Parallel()
-	for _, e := range []interop.Engine{interop.DuckDB, interop.PyIceberg, interop.Spark} {
-		e.RunThroughProxy(t, interop.Subject{Name: "sqlite", Start: startOnSQLite})
-	}
+	sqlite := interop.Subject{Name: "sqlite", Start: startOnSQLite}
+	interop.DuckDB.RunThroughProxy(t, sqlite)
+	t.Run("other engines", func(t *testing.T) {
+		interop.SkipIfShort(t)
+		interop.PyIceberg.RunThroughProxy(t, sqlite)
+		interop.Spark.RunThroughProxy(t, sqlite)
+	})
 }
 
 // TestConflict runs conform engine with a catalog that responds 409 to a repeated commit, as many
