@@ -3,6 +3,8 @@
 // Iceberg's and Polaris' specs use some constructs that oapi-codegen does not support, or for which it generates code
 // that loses data. A repair replaces such a construct by an equivalent that is supported. If there is none, the smallest
 // schema that contains the construct becomes raw JSON.
+//
+// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package repair
 
 import (
