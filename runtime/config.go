@@ -36,7 +36,8 @@ type Config struct {
 	// ExecutionTimeout is how long the handler of an operation that accepts keys may run. Its
 	// context ends then, or at an earlier deadline of the request's context, but not when the client
 	// disconnects. The default is 60 seconds. For the handlers of an existing server, behind Protect or
-	// Middleware, the default begins to count only when the client has disconnected.
+	// Middleware, the default begins to count only when the client has disconnected. Without a key, such a
+	// handler keeps its own context in two-phase mode, so it also ends when the client disconnects.
 	ExecutionTimeout time.Duration
 	// ConsistentReads declares that loads such as loadTable never come from a replica or a cache that lags.
 	// In two-phase mode, an unchanged object then proves that a failed attempt was not applied, so the retry

@@ -13,15 +13,16 @@ import (
 )
 
 // Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would give
-// to http.Server. Put Middleware around your router, after your authentication:
+// to http.Server. Put Middleware after your authentication, and before a middleware that begins a transaction:
 //
-//	handler := runtime.Middleware(guard, runtime.IcebergOperations())(router)
+//	handler := transaction(router) // without a transaction middleware: http.Handler(router)
+//	handler = runtime.Middleware(guard, runtime.IcebergOperations())(handler)
 //	handler = authenticate(handler) // and your other middlewares
 //	handler = runtime.Protect(handler, guard)
 //
 // Middleware applies each request with a key once, and GET /v1/config advertises keys. Generated handlers
 // need no Middleware. Protect replaces the refusal of a commit that may have been applied, because clients
-// would delete its files. It also lets the guard store a success only after your middlewares have returned.
+// would delete its files. It also lets the guard check and store a response only after your middlewares have returned.
 //
 // If server has neither for an operation, Protect does their work itself, before your authentication. Replays
 // then skip your middlewares, and the guard's reads count against your rate limits. Protect panics if that

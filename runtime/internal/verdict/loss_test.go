@@ -98,7 +98,7 @@ func TestAfterLoss(t *testing.T) {
 			},
 			exceptions: map[string]func(situation) bool{
 				"Config.RefuseRerun has allowed the run": func(s situation) bool { return s.hasHook && !s.hookRefuses },
-				"a drop without purge deletes no data, and would otherwise fail for good after each crash": func(s situation) bool {
+				"the drop meets the same metadata file, and would otherwise fail for good after each crash": func(s situation) bool {
 					return s.Trace == SameFile
 				},
 				"a damaged table must still be dropped": func(s situation) bool { return s.Trace == NeverLoads },
