@@ -77,9 +77,11 @@ func (k *keyedRequest) unlessAbandoned() Handler {
 	if !isCounted || time.Since(at) < lateAfter || k.r.Context().Err() == nil && !k.hasLostRight() {
 		return k.handler
 	}
-	return func(http.ResponseWriter, *http.Request) error {
-		return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
-	}
+	return func(http.ResponseWriter, *http.Request) error { return waitedTooLongError() }
+}
+
+func waitedTooLongError() error {
+	return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
 }
 
 func (k *keyedRequest) hasLostRight() bool {

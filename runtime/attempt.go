@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -30,16 +31,18 @@ type exchange struct {
 	outer     *entry.Point // shared with the outer layer; nil if the request has passed none
 	isCounted bool         // an event has ended the request
 
-	chain        *chain                // nil if the request has passed no outer layer
-	afterChain   func(*chainEnd) error // the work that waits for the end of the chain; see sendJudged
-	cleanups     []func()              // see finally
-	hasLeftChain bool
-	handlerErr   error // the error or panic of an existing server's handler; see passResponseOn
+	chain          *chain                // nil if the request has passed no outer layer
+	afterChain     func(*chainEnd) error // the work that waits for the end of the chain; see sendJudged
+	cleanups       []func()              // see finally
+	hasLeftChain   bool
+	hasClosedChain bool        // in addition, all middlewares have returned for certain
+	panicked       *panicError // of the handler, if the middlewares must get it; see passResponseOn
+	handlerErr     error       // the error or panic of an existing server's handler; see passResponseOn
 
 	// postponed sends a read that the open request has blocked; see postponedRead. The client then gets nothing of this pass.
-	postponed func(*chainEnd) error
-	usedReads int  // of chain.reads
-	hasRun    bool // a handler has run in this pass
+	postponed   func(*chainEnd) error
+	unusedReads []postponedRead // of chain.reads
+	hasRun      bool            // a handler has run in this pass
 
 	keyed        *keyedRequest // nil without a key
 	caller       *callerID     // see callerID
@@ -57,7 +60,7 @@ func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *reque
 	state.sentKeys = r.Header.Values(state.op.KeyHeader)
 	x := &exchange{g: g, w: &responseWriter{ResponseWriter: w}, r: r, state: state, startedAt: time.Now(), outer: entry.Of(r.Context())}
 	if c := chainOf(r.Context()); c != nil && c.point == x.outer && c.guard == g {
-		x.chain = c
+		x.chain, x.unusedReads = c, c.reads
 	}
 	return x
 }
@@ -128,7 +131,8 @@ type attempt struct {
 	isSilent  bool // the handler has returned without a response
 	timedOut  bool
 	// followsSuccess is true for the failure of a middleware after the handler has succeeded.
-	followsSuccess bool
+	followsSuccess  bool
+	hasLaterFailure bool // an error status was written after the first status
 	// isForeign is true if a middleware or the router may have sent the response, and isFromStranger if the server
 	// has refused the caller before its handler. request is the body that the server has got; see exchange.screen.
 	isForeign, isFromStranger bool
@@ -197,7 +201,7 @@ func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if x.postponed != nil {
-		return x.failedAttempt(ctx, notExecutedError("waited-too-long", "The request has waited too long, and was not executed"))
+		return x.failedAttempt(ctx, waitedTooLongError())
 	}
 	x.hasRun = true
 	a := &attempt{header: x.w.Header().Clone()}
@@ -216,6 +220,10 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 		x.fail(ctx, a, err)
 	}
 	x.handlerErr = a.state.cause
+	// A middleware behind the guard commits after the handler's response. If that fails, it can only add an error.
+	if isSuccess(a.status) && (a.hasLaterFailure || a.recorded.Load() != nil && !errors.Is(a.state.cause, http.ErrBodyNotAllowed)) {
+		x.fail(ctx, a, failedAfterHandlerError(a.state.cause))
+	}
 	if elapsed := time.Since(start); x.state.position.wrapsServer() && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
 		a.mayRunFor = x.g.overrunAfter(elapsed)
 	}
@@ -276,6 +284,8 @@ func (a *attempt) Header() http.Header { return a.header }
 func (a *attempt) WriteHeader(status int) {
 	if a.status == 0 && status >= http.StatusOK {
 		a.status = status
+	} else if status >= http.StatusBadRequest {
+		a.hasLaterFailure = true
 	}
 }
 
@@ -356,7 +366,7 @@ func (x *exchange) sendError(err error) {
 	}
 	ctx := x.r.Context()
 	if x.handlerErr != nil && x.afterChain == nil && !x.w.started { // the middlewares must get a panic as an error
-		_ = x.sendUnchecked(ctx, x.failedAttempt(ctx, err)) // only a success can fail
+		_ = x.sendUnchecked(ctx, x.failedAttempt(ctx, err)) // it returns an error only for a success whose body cannot be encoded
 		return
 	}
 	e := toError(err)

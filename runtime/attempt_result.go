@@ -131,11 +131,15 @@ func (a *attempt) asksForRetry() bool {
 // isFromTimeoutMiddleware reports whether the response looks like that of http.TimeoutHandler or a similar
 // middleware, whose handler continues in another goroutine. elapsed is the duration of the attempt.
 func (a *attempt) isFromTimeoutMiddleware(elapsed time.Duration) bool {
-	if a.state.cause != nil || !isOneOf(a.status, http.StatusRequestTimeout, http.StatusServiceUnavailable, http.StatusGatewayTimeout) {
+	if a.state.cause != nil || !a.hasTimeoutStatus() {
 		return false
 	}
 	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
 	return elapsed >= time.Second || len(body) > 0 && splitObject(body) == nil
+}
+
+func (a *attempt) hasTimeoutStatus() bool {
+	return isOneOf(a.status, http.StatusRequestTimeout, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
 }
 
 // looksLikeFailure reports whether clients conclude from the response that the request was not

@@ -45,7 +45,7 @@ func newBinding(r *http.Request, state *requestState) (store.Binding, error) {
 	}
 	request, err := hashRequest(r, state, version, body)
 	if parts := hashParts(r.Header.Get("Content-Type"), body); parts != nil {
-		form, _ := hashRequest(r, state, version, parts) // err has the same error
+		form, _ := hashRequest(r, state, version, parts) // it can fail only if the first hash has failed
 		version += formPrefix + form.String()
 	}
 	return store.Binding{

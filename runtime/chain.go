@@ -2,9 +2,11 @@ package runtime
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
@@ -22,6 +24,8 @@ type chain struct {
 	header http.Header
 	// reads is set if the request passes the middlewares again; see postponedRead.
 	reads []postponedRead
+	// hasHandlerPanic is true if the guard has passed a panic of the handler on to the middlewares.
+	hasHandlerPanic atomic.Bool
 
 	mu                   sync.Mutex
 	hasStarted, hasEnded bool // hasStarted is about the response
@@ -42,6 +46,11 @@ type chainEnd struct {
 	reads []postponedRead
 	body  []byte
 }
+
+var (
+	errMiddlewarePanicked = errors.New("a middleware has panicked")
+	errMiddlewareRepeats  = errors.New("a middleware has sent the request to the guard again")
+)
 
 type chainKey struct{}
 
@@ -92,8 +101,27 @@ func (c *chain) end(end *chainEnd) {
 	c.mu.Lock()
 	c.hasEnded, end.err = true, c.err
 	waiting := c.waiting
+	c.waiting = nil
 	if c.mu.Unlock(); waiting != nil {
 		waiting(end)
+	}
+}
+
+// rejoinChain handles a middleware that runs its transaction again, for example after a serialization failure.
+// It concludes the earlier attempt, which still holds the key, and lets this attempt take its place in the chain.
+func (x *exchange) rejoinChain() {
+	ctx := x.r.Context()
+	c := chainOf(ctx)
+	if x.chain != nil || c == nil || c.guard != x.g || requestStateOf(ctx) != nil ||
+		x.r.Method != c.point.Request.Method || x.r.RequestURI != c.point.Request.RequestURI {
+		return
+	}
+	c.mu.Lock()
+	waiting := c.waiting
+	c.waiting, c.err = nil, nil
+	if c.mu.Unlock(); waiting != nil {
+		waiting(&chainEnd{response: &attempt{status: http.StatusInternalServerError, header: http.Header{}}, err: errMiddlewareRepeats})
+		x.chain, x.outer = c, c.point
 	}
 }
 

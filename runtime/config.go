@@ -98,7 +98,8 @@ type Config struct {
 	// Reconcile finds out whether a lost attempt was applied, and returns the response body if
 	// it was. It can set headers with SetHeader and call Summarize. It is called in two-phase
 	// mode before the request runs again, and once more if the request then fails. It is optional:
-	// the guard itself looks for Iceberg's operations with reads.
+	// the guard itself looks for Iceberg's operations with reads. The second call comes after your middlewares
+	// have returned, so it must not use a transaction that one of them has put into the context.
 	Reconcile func(ctx context.Context, req *Request) (result ReconcileResult, body any, err error)
 	// RefuseRerun reports whether a request must not run again after a lost attempt. For example,
 	// a second dropTable could drop a new table of the same name. The client then gets "commit

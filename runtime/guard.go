@@ -29,7 +29,7 @@ type Guard struct {
 	hasWarned       atomic.Bool // see warnOfPosition
 	hasIgnoredKey   atomic.Bool // see warnOfIgnoredKeys
 	hasCostlyReads  atomic.Bool // see warnOfReads
-	hasBlockedReads atomic.Bool // see readPastMiddlewares
+	hasBlockedReads atomic.Bool // see readOrMakeWay
 	seesReads       atomic.Bool // a GET request has reached the guard within the server
 	callers         callers
 	arrivals        arrivals
@@ -194,12 +194,16 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) {
 	x := g.newExchange(w, r, state)
 	x.handler = h
+	x.rejoinChain()
 	defer x.leave()
 	if err := x.serve(); err != nil {
 		x.sendError(err)
 	}
 	if x.postponed != nil {
 		x.afterChain = x.postponed
+	}
+	if x.panicked != nil {
+		panic(x.panicked.value)
 	}
 }
 
@@ -220,7 +224,7 @@ func (x *exchange) serve() (err error) {
 		}
 	}()
 	markReachedGuard(x.r.Context())
-	state.position = g.locate(x.r, state, state.hasRule())
+	state.position = g.locate(x.r, x.outer, state, state.hasRule())
 	x.recovery = newRecovery(x)
 	x.r = x.r.WithContext(context.WithValue(withRequestHeader(x.r), requestStateKey{}, state))
 	g.warnOfPosition(x.r, state)

@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -24,20 +25,30 @@ func (x *exchange) sendJudged(ctx context.Context, a *attempt, decide judge) err
 		return x.sendResponse(decide(ctx, a))
 	}
 	x.chain.hold()
-	isPassedOn := x.passErrorOn(a)
+	isPassedOn, isIntact, handlerErr := x.passErrorOn(a), false, x.handlerErr
+	x.afterChain = func(end *chainEnd) error {
+		// The response of a timeout middleware does not show that the middlewares behind it have returned.
+		x.hasClosedChain = end != nil && (end.response.status == a.status || !end.response.hasTimeoutStatus() || handlerErr != nil && errors.Is(end.err, handlerErr))
+		ctx := x.r.Context()
+		if !a.reportsSuccess() {
+			var cancel context.CancelFunc
+			ctx, cancel = x.detachedContext(x.g.cfg.ExecutionTimeout)
+			defer cancel()
+		}
+		sent := decide(ctx, x.resultOf(a, isPassedOn, end))
+		if isSent := end == nil || sent == end.response || sent == a && isIntact && !a.aborted; !isSent {
+			return x.sendResponse(sent)
+		}
+		x.w.status = sent.status
+		x.report(sent.rule, sent.status, sent.err, sent.errLevel)
+		return nil
+	}
 	if isPassedOn || a.status == http.StatusConflict {
 		x.recovery.confirmConflict()
 	}
-	isIntact := isPassedOn || x.passResponseOn(a)
-	x.afterChain = func(end *chainEnd) error {
-		result := x.resultOf(a, isPassedOn, end)
-		sent := decide(x.r.Context(), result)
-		if end == nil || sent == end.response || sent == a && isIntact && !a.aborted {
-			x.w.status = sent.status
-			x.report(sent.rule, sent.status, sent.err, sent.errLevel)
-			return nil
-		}
-		return x.sendResponse(sent)
+	isCodedLater := x.w.Header()["Content-Encoding"] != nil
+	if isIntact = isPassedOn || x.passResponseOn(a); isCodedLater { // the body that the guard stores or sends again is not compressed
+		delete(a.header, "Content-Encoding")
 	}
 	return nil
 }
@@ -76,32 +87,34 @@ func (x *exchange) passErrorOn(a *attempt) bool {
 	return true
 }
 
-// passResponseOn writes the response of a to the middlewares. It returns false if the guard must send that response
-// again at the end. That is so if the router also gets the handler's error, without which a middleware would commit
-// the half of a change: the router may then write a second response.
+// passResponseOn gives the middlewares the response of a, and reports whether the client can get that copy.
+// They also get the handler's error or panic, because they might otherwise commit the half of a change. The
+// router then writes a response of its own, so the guard must send a again.
 func (x *exchange) passResponseOn(a *attempt) (isIntact bool) {
-	isCodedLater := x.w.Header()["Content-Encoding"] != nil
-	isIntact = x.writeResponse(a) == nil
-	if isCodedLater { // the body that the guard stores or sends again is not compressed
-		delete(a.header, "Content-Encoding")
+	if x.handlerErr == nil || a.succeeded || !x.state.position.wrapsServer() {
+		return x.writeResponse(a) == nil
 	}
-	if f := entry.FailureOf(x.r.Context()); f != nil && x.handlerErr != nil && !a.succeeded && x.state.position.wrapsServer() {
+	if f := entry.FailureOf(x.r.Context()); f != nil {
 		f.Err = x.handlerErr
+	} else if errors.As(x.handlerErr, &x.panicked) {
+		x.chain.hasHandlerPanic.Store(true)
 		return false
 	}
-	return isIntact
+	_ = x.writeResponse(a) // it returns an error only for a success
+	return false
 }
 
 // resultOf returns what the middlewares have made of the attempt a. end is nil if a timeout middleware has responded first.
 func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *chainEnd) *attempt {
-	const message = "The server has failed after the handler; it is unknown whether the request was applied"
 	var cause error
 	switch {
+	case end == nil && (!a.succeeded || x.awaitCommit(a)):
+		return a
 	case end == nil:
-		// The middlewares behind the timeout have committed or rolled back, and only a read shows which.
-		if !a.succeeded || x.g.cfg.isReadOnly(x.state.op) || x.recovery.showsSuccess(a) {
-			return a
-		}
+	case errors.Is(end.err, errMiddlewareRepeats): // it has rolled this attempt back
+		x.state.position, x.isCounted = position{layer: x.state.position.layer}, true // no read and no event is needed
+		end.response.state.cause = &Error{NotApplied: true}
+		return end.response
 	case !a.succeeded:
 		if left := end.response; isPassedOn && a.status >= http.StatusInternalServerError && isClientError(left.status) && !isTimeout(left.status) {
 			left.timedOut = a.timedOut
@@ -121,9 +134,22 @@ func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *chainEnd) *attempt
 			return failed
 		}
 	}
-	failed := x.failedAttempt(x.r.Context(), stateUnknownError("failed-after-handler", message, cause))
+	// The handler's success is unconfirmed, and the server has no usable response for that.
+	failed := x.failedAttempt(x.r.Context(), failedAfterHandlerError(cause))
 	failed.followsSuccess = true
 	return failed
+}
+
+func failedAfterHandlerError(cause error) error {
+	return stateUnknownError("failed-after-handler", "The server has failed after the handler; it is unknown whether the request was applied", cause)
+}
+
+// A middleware behind a timeout usually ends its transaction within commitDelay. A slow commit gets more time.
+const commitDelay, slowCommitDelay = 100 * time.Millisecond, 3 * time.Second
+
+// awaitCommit reports whether the middlewares behind a timeout have kept the success a. Only a read can show that.
+func (x *exchange) awaitCommit(a *attempt) bool {
+	return x.g.cfg.isReadOnly(x.state.op) || x.recovery.showsSuccess(a) || wait.For(x.r.Context(), slowCommitDelay) == nil && x.recovery.showsSuccess(a)
 }
 
 // finally calls f at once, or after the work that waits for the end of the chain.
@@ -134,9 +160,6 @@ func (x *exchange) finally(f func()) {
 		x.cleanups = append(x.cleanups, f)
 	}
 }
-
-// commitDelay is the time that a middleware gets to end its transaction, if the guard cannot see when it returns.
-const commitDelay = 100 * time.Millisecond
 
 // leave hands the remaining work to the outer layer. If a timeout middleware has already responded, that work
 // runs in the background, because the other middlewares end their transaction only after the guard has returned.

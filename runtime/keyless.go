@@ -11,6 +11,9 @@ import (
 // runWithoutKey runs the handler of a request without a record. A mutation gets the same body,
 // context and transaction as with a key.
 func (x *exchange) runWithoutKey() error {
+	if x.postponed != nil {
+		return waitedTooLongError()
+	}
 	ctx, isCorrected := x.r.Context(), x.recovery.traits().isCorrectedWithoutKey
 	if !isCorrected && !x.isGuardedMutation() {
 		if x.state.body != nil { // Config.Authorize has read it

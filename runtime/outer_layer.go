@@ -55,7 +55,9 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	}
 	hasReturned := false
 	defer func() {
-		if !hasReturned {
+		if !hasReturned && outer.chain.hasHandlerPanic.Load() && recover() != nil {
+			outer.finish()
+		} else if !hasReturned {
 			outer.chain.fail(errMiddlewarePanicked)
 			outer.chain.end(&chainEnd{response: &attempt{status: http.StatusOK, header: http.Header{}}})
 		}
@@ -75,7 +77,7 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	if isGuarded {
 		return 0
 	}
-	return outer.status
+	return outer.response.status
 }
 
 // routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.
@@ -94,7 +96,6 @@ type refusalWriter struct {
 	response attempt // it has the body if isHeld is true
 	isHeld   bool
 
-	status   int
 	replaced bool
 }
 
@@ -143,7 +144,6 @@ func (w *refusalWriter) WriteHeader(status int) {
 	if w.replaced {
 		return
 	}
-	w.status = status
 	isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
 	if w.op.StateUnknown && (isTimeout(status) || isRefusal && !w.point.IsClaimed()) {
 		w.correct(status)
@@ -192,8 +192,6 @@ func (w *refusalWriter) Write(p []byte) (int, error) {
 		return w.response.Write(p)
 	case w.replaced:
 		return len(p), nil
-	case w.status == 0:
-		w.status = http.StatusOK
 	}
 	return w.ResponseWriter.Write(p)
 }

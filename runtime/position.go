@@ -45,9 +45,9 @@ func (p position) wrapsServer() bool { return p.layer != inHandler }
 // isBeforeAuthentication reports whether all of the server's middlewares run within the handler.
 func (p position) isBeforeAuthentication() bool { return p.layer == inProtect }
 
-// locate completes the position of the guard for a request that has reached it.
-func (g *Guard) locate(r *http.Request, state *requestState, hasRule bool) position {
-	p, point := state.position, entry.Of(r.Context())
+// locate completes the position of the guard for a request that has reached it. point may be nil.
+func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState, hasRule bool) position {
+	p := state.position
 	p.isProtected, p.isInnerDirect = p.layer == inProtect || p.layer == inRouter, p.inner != nil
 	if point != nil {
 		point.Claim()

@@ -92,8 +92,8 @@ type reading struct {
 	// isUnverified is true if the server has denied the read behind the guard, although the caller's own request
 	// might pass. For example, its signature is valid only for that request.
 	isUnverified bool
-	// isBlocked is true if the read has not passed the middlewares before the guard in time; see postponedRead.
-	isBlocked bool
+	// isStopped is true if a middleware before the guard has refused the read. For isBlocked, see postponedRead.
+	isStopped, isBlocked bool
 }
 
 // refusesCaller reports whether the response asks for a login.

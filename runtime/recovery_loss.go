@@ -159,8 +159,8 @@ func (r *ruleRecovery) showsSuccess(a *attempt) bool {
 	if k == nil { // nothing is stored
 		return true
 	}
-	// These changes have no random ID, so a rival may have made a similar one after a rollback. If there was a
-	// transaction, the context at the guard's position still has it, and a read from there fails.
+	// These changes have no random ID, so a rival may have made a similar one after a rollback. A transaction
+	// that has ended usually shows itself: a read from the guard's position has it in its context, and fails.
 	path, _ := r.objectPaths()
 	if r.state.position.isInnerDirect && r.readDirectly(path).result == verdict.ReadFailed {
 		return false

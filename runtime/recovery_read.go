@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -104,41 +105,48 @@ func (r reader) readDirectly(path string) reading {
 
 // readVia sends a read to the guard's own position, and then to an entry point if it has found no route there.
 // inner may be nil. If point is nil or path is empty, it sends no read.
-//
-// When the middlewares have returned, the context at the guard's position may have a transaction that has ended. So the
-// read then begins at the entry point. It goes to inner only if a middleware refuses it, such as a rate limit.
 func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) reading {
+	send := func(patience time.Duration) reading {
+		if !r.hasLeftChain {
+			return r.readAlong(inner, point, purpose, path, patience)
+		}
+		// The context at the guard's position may have a transaction, so the read enters like a new request. If a rate
+		// limit or the authentication stops it, that position is the last resort, provided that the transaction has ended.
+		found := r.readAlong(nil, point, purpose, path, 0)
+		if found.isStopped && inner != nil && r.hasClosedChain {
+			return r.readAlong(inner, point, purpose, path, 0)
+		}
+		return found
+	}
 	switch {
 	case point == nil || path == "":
 		return reading{}
-	case r.hasLeftChain:
-		return r.readAlong(nil, point, inner, purpose, path)
 	case r.postponed != nil:
 		return blockedRead
+	case !r.isWithinChain() || r.g.transactional != nil:
+		return send(0)
+	case r.state.bodyRead && !r.hasRun && purpose != forAuthentication:
+		return r.readOrMakeWay(strconv.Itoa(int(purpose))+strconv.FormatBool(inner == nil)+path, send)
+	case r.state.position.isInnerDirect: // the read only tests the caller, and a slow authentication may still follow the guard
+		return send(readTimeout)
 	}
-	return r.readAlong(inner, point, nil, purpose, path)
+	return send(blockedAfter)
 }
 
-// readAlong implements readVia. inner and fallback may be nil.
-func (r reader) readAlong(inner, point, fallback *entry.Point, purpose readPurpose, path string) (found reading) {
+// readAlong tries the targets of a read in turn. For patience, see sendRead.
+func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path string, patience time.Duration) (found reading) {
 	isDirect := inner != nil && r.state.position.isInnerDirect
 	for target := range r.targetsOf(inner, point) {
 		mark := &entry.Read{EndsAtGuard: purpose == forAuthentication, Layer: int(r.state.position.layer)}
-		send := func(limit time.Duration) reading { return r.readAt(target, mark, purpose, path, limit) }
-		var next reading
-		if isDirect || !r.isWithinChain() || r.g.transactional != nil {
-			next, isDirect = send(0), false
-		} else {
-			next = r.readPastMiddlewares(path, send, func() reading { return r.readVia(inner, point, purpose, path) })
-			if next.isBlocked || r.chain.reads != nil { // the result of an earlier pass is complete
-				return next
-			}
+		mark.HasReachedGuard.Store(isDirect)
+		isDirect = false
+		next := r.readAt(target, mark, purpose, path, patience)
+		if next.isBlocked {
+			return next
 		}
-		isRefused := next.result == verdict.ReadDenied || next.refusesCaller() || next.status == http.StatusTooManyRequests
-		if fallback != nil && isRefused && !mark.HasReachedGuard.Load() {
-			return r.readAlong(fallback, point, nil, purpose, path)
-		}
+		next.isStopped = !mark.HasReachedGuard.Load() && (next.result == verdict.ReadDenied || next.refusesCaller() || next.status == http.StatusTooManyRequests)
 		if last, isRefused := r.afterUselessRefusal(found, next, mark, point.Request); isRefused {
+			last.isStopped = next.isStopped
 			return last
 		}
 		if next.result != verdict.ReadUnsupported || next.refusesCaller() || found.status == 0 || found.result == verdict.ReadFailed {
@@ -158,7 +166,9 @@ func (r reader) readAlong(inner, point, fallback *entry.Point, purpose readPurpo
 func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, caller *http.Request) (_ reading, isRefused bool) {
 	switch {
 	case r.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
-		r.g.warnOfReads()
+		if !r.hasLeftChain { // otherwise the guard's position is not the cause
+			r.g.warnOfReads()
+		}
 		if earlier.status == 0 && next.result == verdict.ReadFailed {
 			return next, true
 		}
@@ -171,8 +181,7 @@ func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, cal
 	return reading{}, false
 }
 
-// readAt sends one read. If limit is not zero, the read must reach the guard within that time.
-func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose, path string, limit time.Duration) reading {
+func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose, path string, patience time.Duration) reading {
 	timeout := readTimeout
 	if isOneOf(purpose, forAuthentication, forConflict) {
 		timeout = recheckTimeout
@@ -186,7 +195,7 @@ func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose,
 	if purpose != forCredentials {
 		request.Header.Del(delegationHeader)
 	}
-	return r.g.sendRead(target.server, request, limit)
+	return r.g.sendRead(target.server, request, patience)
 }
 
 // isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing
@@ -270,8 +279,9 @@ func (r reader) newRead(ctx context.Context, caller *http.Request, original *url
 }
 
 // sendRead returns when the context of r ends, also if a middleware waits for a lock that the
-// caller's request holds. Guard.Close waits for the handler. For limit, see readAt.
-func (g *Guard) sendRead(server http.Handler, r *http.Request, limit time.Duration) reading {
+// caller's request holds. Guard.Close waits for the handler.
+// If patience is not zero, the read counts as blocked after that time, or if it does not reach the guard quickly.
+func (g *Guard) sendRead(server http.Handler, r *http.Request, patience time.Duration) reading {
 	ctx, principal := watchPrincipal(r.Context())
 	done, isCounted := make(chan reading, 1), g.startWork()
 	go func() {
@@ -295,8 +305,8 @@ func (g *Guard) sendRead(server http.Handler, r *http.Request, limit time.Durati
 		done <- found
 	}()
 	var blocked <-chan time.Time
-	if limit > 0 {
-		blocked = time.After(limit)
+	if patience > 0 {
+		blocked = time.After(blockedInMiddlewareAfter)
 	}
 	for {
 		select {
@@ -305,9 +315,10 @@ func (g *Guard) sendRead(server http.Handler, r *http.Request, limit time.Durati
 		case <-ctx.Done():
 			return reading{result: verdict.ReadFailed}
 		case <-blocked:
-			if !entry.ReadOf(ctx).HasReachedGuard.Load() {
+			if patience == 0 || !entry.ReadOf(ctx).HasReachedGuard.Load() {
 				return blockedRead
 			}
+			blocked, patience = time.After(patience), 0
 		}
 	}
 }

@@ -258,11 +258,11 @@ func (x *exchange) forgiveUsedToken(ctx context.Context, a *attempt) {
 }
 
 // mayReadFirst reports whether a read before the attempt leaves the caller's own request unharmed, as far as the guard knows.
-func (x *exchange) mayReadFirst() bool {
-	if !x.mayPrecedeAuthentication() {
-		return true
-	}
-	return !isWithin(&x.g.callers.lastUsedToken, callerMemory) && !x.g.callers.throttled.has(x.callerID())
+func (x *exchange) mayReadFirst() bool { return !x.mayPrecedeAuthentication() || !x.hasCostlyReads() }
+
+// hasCostlyReads reports whether a read has recently used up a token, or the quota of this caller.
+func (x *exchange) hasCostlyReads() bool {
+	return isWithin(&x.g.callers.lastUsedToken, callerMemory) || x.g.callers.throttled.has(x.callerID())
 }
 
 func isUnauthenticated(status int) bool {

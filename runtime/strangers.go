@@ -84,8 +84,6 @@ type callers struct {
 	// lastRefusal is when the server has last refused a request that the guard had let through, and lastUsedToken is
 	// when a read of the guard has last used up a token.
 	lastRefusal, lastUsedToken atomic.Pointer[time.Time]
-	// lastRefusedPass is when the middlewares have last refused a postponedRead.
-	lastRefusedPass atomic.Pointer[time.Time]
 
 	// hasPublicReads is true if the server has allowed the read of a caller whose mutation got a 401.
 	// Anybody may read on such a server, so a successful read does not show that it accepts a caller.

@@ -121,7 +121,7 @@ func (k *keyedRequest) storeResult(res result, reserved string, hasLostLease boo
 		return true
 	}
 	if kind == resultUnknown && res.sent.err == nil { // the handler has written its own failure, which sendResponse does not log
-		k.log().Warn("outcome unknown", slog.Int("status", res.sent.status))
+		k.log().Warn("outcome unknown", slog.Int("status", res.sent.status), slog.Any("cause", res.sent.failure()))
 	}
 	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[kind])
 	k.shareOutcome(outcome)

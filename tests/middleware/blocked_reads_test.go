@@ -1,11 +1,14 @@
 package middleware
 
 import (
+	"context"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +17,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/store"
 )
 
 // onGroup returns a server whose group has a middleware before the guard. The guard's reads pass that middleware too.
@@ -24,17 +28,30 @@ func onGroup(guard *runtime.Guard, before middlewareFunc, catalog http.Handler) 
 	return e
 }
 
+// connectionKey marks the context of a request that has a connection.
+type connectionKey struct{}
+
 // withPool lets each request hold one of a few connections.
 func withPool(size int) middlewareFunc {
-	connections := make(chan struct{}, size)
+	return withConnection(make(chan struct{}, size), anyRequest)
+}
+
+func anyRequest(*http.Request) bool { return true }
+
+// withConnection takes a connection of the pool for each request that needs one.
+func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !needsOne(r) {
+				next.ServeHTTP(w, r)
+				return
+			}
 			select {
-			case connections <- struct{}{}:
-				defer func() { <-connections }()
+			case pool <- struct{}{}:
+				defer func() { <-pool }()
 				w.Header().Add("Vary", "Origin")
 				time.Sleep(time.Millisecond) // so that the requests fill the pool
-				next.ServeHTTP(w, r)
+				next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), connectionKey{}, true)))
 			case <-r.Context().Done():
 				w.WriteHeader(http.StatusInternalServerError)
 			}
@@ -103,6 +120,90 @@ func TestRequestWithUsedTokenIsNotSentAgain(t *testing.T) {
 		wantResponse(t, send(server, "DELETE "+tableURL, key, "Authorization", "second"), 204, "", false)
 		if runs := catalog.mutations.Load(); runs != 1 {
 			t.Errorf("%d drops", runs)
+		}
+	})
+}
+
+type brokenStore struct{ store.Store }
+
+func (brokenStore) Reserve(context.Context, store.Claim) (store.Reservation, error) {
+	return store.Reservation{}, errors.New("down")
+}
+
+func TestRequestThatMakesWayRunsOnceWithoutStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := &stubCatalog{}
+		s := onGroup(guardOn(t, brokenStore{newRecords(t)}, runtime.Config{OnStoreError: runtime.StoreErrorBypass}), withPool(1), c)
+		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "alice"))
+		if n := c.mutations.Load(); n != 1 {
+			t.Errorf("one request: status %d, %d drops", got.Code, n)
+		}
+	})
+}
+
+// Only mutations get a transaction. A GET handler takes a connection from the pool, unless its context has one.
+func TestRequestMakesWayForHandlerOfItsRead(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, pool := &stubCatalog{}, make(chan struct{}, 1)
+		h := withConnection(pool, func(r *http.Request) bool { return r.Context().Value(connectionKey{}) == nil })(c)
+		s := onGroup(guardOn(t, newRecords(t), runtime.Config{}), withConnection(pool, func(r *http.Request) bool { return r.Method != "GET" }), h)
+		for request, body := range map[string]string{"DELETE " + tableURL: "", updateTable: firstAppend} {
+			key := newKey()
+			for i := range 2 {
+				start := time.Now()
+				got := serve(s, newRequest(request, key, []byte(body), "Authorization", "alice"))
+				if d := time.Since(start); d > 3*time.Second || got.Code > 204 { // a replayed drop has two reads
+					t.Errorf("%s, attempt %d: %d after %v", request, i, got.Code, d)
+				}
+			}
+		}
+	})
+}
+
+// A commit waits 600 ms for its connection, so the guard rechecks its caller.
+func TestLateCommitDoesNotDelayOtherRequests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, pool := &stubCatalog{}, make(chan struct{}, 1)
+		s := onGroup(guardOn(t, newRecords(t), runtime.Config{}), withConnection(pool, anyRequest), c)
+		pool <- struct{}{}
+		time.AfterFunc(600*time.Millisecond, func() { <-pool })
+		if got := serve(s, newRequest(updateTable, newKey(), []byte(firstAppend), "Authorization", "alice")); got.Code != 200 {
+			t.Errorf("the commit got %d %s", got.Code, got.Body)
+		}
+		start := time.Now()
+		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
+		if d := time.Since(start); d > time.Second || got.Code != 204 {
+			t.Errorf("bob's drop got %d after %v", got.Code, d)
+		}
+	})
+}
+
+func TestThrottledCallerDoesNotDelayOtherRequests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, pool := &stubCatalog{}, make(chan struct{}, 1)
+		var used atomic.Int32
+		s := onGroup(guardOn(t, newRecords(t), runtime.Config{}), func(next http.Handler) http.Handler {
+			next = withConnection(pool, anyRequest)(next)
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Header.Get("Authorization") == "alice" && used.Add(1) > 2 {
+					w.WriteHeader(429)
+					return
+				}
+				next.ServeHTTP(w, r)
+			})
+		}, c)
+		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "alice"))
+		if got.Code != 503 || c.mutations.Load() != 0 {
+			t.Errorf("alice got %d after %d drops", got.Code, c.mutations.Load())
+		}
+		start := time.Now()
+		got = serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
+		if d := time.Since(start); d > time.Second || got.Code != 204 {
+			t.Errorf("bob's drop got %d after %v", got.Code, d)
 		}
 	})
 }
