@@ -50,18 +50,15 @@ func readsOf(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
 	}
-	names, ok := routers.ValueNames(c)
+	values, ok := routers.ValuesOf(c, entry.ContextName)
 	if !ok {
 		return nil
 	}
-	e, values := c.Echo(), make([]any, len(names))
-	for i, name := range names {
-		values[i] = c.Get(name)
-	}
+	e := c.Echo()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		read := e.NewContext(r, w)
-		for i, name := range names {
-			read.Set(name, values[i])
+		for _, v := range values {
+			read.Set(v.Name, v.Value)
 		}
 		router := e.Routers()[r.Host]
 		if router == nil {

@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // IsRouter reports whether a handler certainly chooses a route by the method and the path of each request. Any other
@@ -35,21 +36,46 @@ func IsRouter(h http.Handler) bool {
 	return false
 }
 
-// ValueNames returns the names of the values in a context of Echo, which has no method for this. It returns false if the
-// context has another type, such as a team's own context, or if Echo has changed its fields.
-func ValueNames(c any) (names []string, ok bool) {
+// Value is a named value in a context of Echo.
+type Value struct {
+	Name  string
+	Value any
+}
+
+// ValuesOf returns the values in a context of Echo, which has no method for this. It may omit the value with the name unneeded.
+// It returns false if the context has another type, such as a team's own context, or if Echo has changed its fields.
+func ValuesOf(c interface{ Get(name string) any }, unneeded string) (values []Value, ok bool) {
 	v := reflect.ValueOf(c)
-	if v.Kind() != reflect.Pointer || !strings.HasPrefix(v.Type().Elem().PkgPath(), "github.com/labstack/echo/") {
+	index := storeIndex(v.Type())
+	if index == nil {
 		return nil, false
 	}
-	store := v.Elem().FieldByName("store")
-	if store.Kind() != reflect.Map || store.Type().Key().Kind() != reflect.String {
-		return nil, false
+	store := v.Elem().FieldByIndex(index)
+	if store.Len() == 1 && c.Get(unneeded) != nil {
+		return nil, true
 	}
 	for _, name := range store.MapKeys() {
-		names = append(names, name.String())
+		values = append(values, Value{name.String(), c.Get(name.String())})
 	}
-	return names, true
+	return values, true
+}
+
+// storeIndexes has the results of storeIndex, because the search for a field is slow. A program has few types of contexts.
+var storeIndexes sync.Map
+
+// storeIndex returns the index of the field with the values, or nil if t is not the type of Echo's contexts.
+func storeIndex(t reflect.Type) (index []int) {
+	if known, ok := storeIndexes.Load(t); ok {
+		index, _ = known.([]int)
+		return index
+	}
+	if t.Kind() == reflect.Pointer && strings.HasPrefix(t.Elem().PkgPath(), "github.com/labstack/echo/") {
+		if field, ok := t.Elem().FieldByName("store"); ok && field.Type.Kind() == reflect.Map && field.Type.Key().Kind() == reflect.String {
+			index = field.Index
+		}
+	}
+	storeIndexes.Store(t, index)
+	return index
 }
 
 // WithoutChiRoute returns a context that hides the result of an outer chi router. An inner chi router would
