@@ -27,43 +27,59 @@ func Middleware(guard *runtime.Guard, operations []*runtime.Operation) echo.Midd
 }
 
 // serve lets a request pass the guard on its way to next. reads is optional; see entry.Chain.
-func serve(c *echo.Context, wrap func(http.Handler) http.Handler, next echo.HandlerFunc, reads http.Handler) (err error) {
+func serve(c *echo.Context, wrap func(http.Handler) http.Handler, next echo.HandlerFunc, reads http.Handler) error {
 	if passed, ok := c.Get(entry.ContextName).(context.Context); ok {
 		c.SetRequest(entry.Restore(passed, c.Request()))
 	}
-	var failure entry.Failure
-	var failed error
-	var header http.Header // before the error handler ran
-	request, response := entry.Mark(c.Request(), c.Echo()), c.Response()
-	request = request.WithContext(entry.WithFailure(request.Context(), &failure))
-	wrap(&entry.Chain{Reads: reads, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r == request { // the guard passes the request on
-			if err = next(c); err != nil {
-				runtime.RecordError(r.Context(), err)
-			}
-			return
-		}
-		c.SetRequest(r)
-		inner := echo.NewResponse(w, c.Logger())
-		c.SetResponse(inner)
-		defer c.SetResponse(response)
-		defer c.SetRequest(request) // the context of r ends with its transaction
-		if err = next(c); err == nil || !runtime.RecordError(r.Context(), err) || entry.PassError(w) {
-			return
-		}
-		if !inner.Committed {
-			failure.Writer, failed, header = w, err, w.Header().Clone()
-		}
-		c.Echo().HTTPErrorHandler(c, err)
-		HandleError(c, err) // if the error handler has written no response
-		err = nil
-	})}).ServeHTTP(response, request)
-	if failure.IsPassedOn {
-		maps.Copy(response.Header(), header)
-		return failed
+	p := &passage{c: c, next: next, response: c.Response()}
+	p.request = p.failure.Attach(entry.Mark(c.Request(), c.Echo()))
+	p.chain = entry.Chain{Handler: p, Reads: reads}
+	wrap(&p.chain).ServeHTTP(p.response, p.request)
+	if p.failure.IsPassedOn {
+		maps.Copy(p.response.Header(), p.header)
+		return p.failed
 	}
-	if failure.Err != nil {
-		return failure.Err
+	if p.failure.Err != nil {
+		return p.failure.Err
 	}
-	return err
+	return p.err
+}
+
+// passage is the state of serve for one request. It is one struct, so that a request needs one allocation.
+type passage struct {
+	c        *echo.Context
+	next     echo.HandlerFunc
+	request  *http.Request
+	response http.ResponseWriter
+	chain    entry.Chain
+	failure  entry.Failure
+
+	err    error       // the error of next, if the error handler has not got it
+	failed error       // the error for which the error handler has written a response
+	header http.Header // before the error handler ran
+}
+
+// ServeHTTP calls next with the writer and the request that the guard has chosen.
+func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	c := p.c
+	if r == p.request { // the guard passes the request on
+		if p.err = p.next(c); p.err != nil {
+			runtime.RecordError(r.Context(), p.err)
+		}
+		return
+	}
+	c.SetRequest(r)
+	inner := echo.NewResponse(w, c.Logger())
+	c.SetResponse(inner)
+	defer c.SetResponse(p.response)
+	defer c.SetRequest(p.request) // the context of r ends with its transaction
+	if p.err = p.next(c); p.err == nil || !runtime.RecordError(r.Context(), p.err) || entry.PassError(w) {
+		return
+	}
+	if !inner.Committed {
+		p.failure.Writer, p.failed, p.header = w, p.err, w.Header().Clone()
+	}
+	c.Echo().HTTPErrorHandler(c, p.err)
+	HandleError(c, p.err) // if the error handler has written no response
+	p.err = nil
 }

@@ -31,7 +31,23 @@ func Mark(r *http.Request, server http.Handler) *http.Request {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead || Of(r.Context()) != nil {
 		return r
 	}
-	return r.WithContext(context.WithValue(r.Context(), pointKey{}, &Point{Server: server, Request: r.Clone(r.Context())}))
+	m := &marked{Context: r.Context(), point: Point{Server: server, Request: r.Clone(r.Context())}}
+	m.request = *r.WithContext(m)
+	return &m.request
+}
+
+// marked is a request with its context and its point, in one allocation.
+type marked struct {
+	context.Context
+	point   Point
+	request http.Request
+}
+
+func (m *marked) Value(key any) any {
+	if key == (pointKey{}) {
+		return &m.point
+	}
+	return m.Context.Value(key)
 }
 
 // Of returns the entry point of a request that has not reached the guard yet, or nil.
@@ -74,8 +90,23 @@ type SecondPass struct {
 
 // ServeHTTP implements http.Handler.
 func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	ctx := context.WithValue(r.Context(), passedKey{}, true)
-	s.Router.ServeHTTP(w, r.WithContext(context.WithValue(ctx, s, true)))
+	p := &passed{Context: r.Context(), pass: s}
+	p.request = *r.WithContext(p)
+	s.Router.ServeHTTP(w, &p.request)
+}
+
+// passed is the request of a second pass with its context, in one allocation.
+type passed struct {
+	context.Context
+	pass    *SecondPass
+	request http.Request
+}
+
+func (p *passed) Value(key any) any {
+	if key == (passedKey{}) || key == p.pass {
+		return true
+	}
+	return p.Context.Value(key)
 }
 
 // HasSent reports whether a request has passed ServeHTTP.

@@ -49,13 +49,30 @@ type Failure struct {
 	IsPassedOn bool
 	// Err is set if the guard has sent another failure. The adapter returns it, so that a middleware can roll back.
 	Err error
+
+	ctx     failureContext
+	request http.Request
 }
 
 type failureKey struct{}
 
-// WithFailure returns a context through which the guard finds the failure of its handler.
-func WithFailure(ctx context.Context, f *Failure) context.Context {
-	return context.WithValue(ctx, failureKey{}, f)
+type failureContext struct {
+	context.Context
+	failure *Failure
+}
+
+func (c *failureContext) Value(key any) any {
+	if key == (failureKey{}) {
+		return c.failure
+	}
+	return c.Context.Value(key)
+}
+
+// Attach returns a copy of r through which the guard finds f. The copy is a part of f, so call Attach only once.
+func (f *Failure) Attach(r *http.Request) *http.Request {
+	f.ctx = failureContext{r.Context(), f}
+	f.request = *r.WithContext(&f.ctx)
+	return &f.request
 }
 
 // FailureOf returns nil if the router's handlers return no errors.
