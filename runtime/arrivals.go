@@ -31,34 +31,37 @@ func (a *arrivals) add(key string, n int) (count int) {
 	return a.byKey[key]
 }
 
-// arrivalKey is the context key for the time at which a commit was counted.
-type arrivalKey struct {
-	guard *Guard
-	key   string
+// arrivalKey is the context key for the arrival that a guard has counted.
+type arrivalKey struct{ guard *Guard }
+
+// arrival is a commit in this process. at is zero if the commit is not counted.
+type arrival struct {
+	key string
+	at  time.Time
 }
 
-func (g *Guard) arrivalOf(r *http.Request, op *Operation) (id arrivalKey, at time.Time, isCounted bool) {
-	id = arrivalKey{g, strings.ToLower(r.Header.Get(op.KeyHeader))}
-	if id.key != "" {
-		at, isCounted = r.Context().Value(id).(time.Time)
+func (g *Guard) arrivalOf(ctx context.Context, header http.Header, op *Operation) (_ arrival, isCounted bool) {
+	key := strings.ToLower(header.Get(op.KeyHeader))
+	if counted, ok := ctx.Value(arrivalKey{g}).(arrival); ok && counted.key == key {
+		return counted, true
 	}
-	return id, at, isCounted
+	return arrival{key: key}, false
 }
 
 // arrive counts a commit with a key until leave is called, unless an outer layer counts it.
-func (g *Guard) arrive(r *http.Request, op *Operation) (_ *http.Request, leave func()) {
-	id, _, isCounted := g.arrivalOf(r, op)
-	if !op.StateUnknown || id.key == "" || isCounted {
-		return r, func() {}
+func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (_ context.Context, leave func()) {
+	commit, isCounted := g.arrivalOf(ctx, header, op)
+	if !op.StateUnknown || commit.key == "" || isCounted {
+		return ctx, func() {}
 	}
-	g.arrivals.add(id.key, 1)
-	return r.WithContext(context.WithValue(r.Context(), id, time.Now())), func() { g.arrivals.add(id.key, -1) }
+	g.arrivals.add(commit.key, 1)
+	return context.WithValue(ctx, arrivalKey{g}, arrival{commit.key, time.Now()}), func() { g.arrivals.add(commit.key, -1) }
 }
 
 // hasDuplicate reports whether another commit with the key of r is in this process.
 func (g *Guard) hasDuplicate(r *http.Request, op *Operation) bool {
-	id, _, isCounted := g.arrivalOf(r, op)
-	count := g.arrivals.add(id.key, 0)
+	commit, isCounted := g.arrivalOf(r.Context(), r.Header, op)
+	count := g.arrivals.add(commit.key, 0)
 	return count > 1 || count == 1 && !isCounted
 }
 
@@ -73,8 +76,8 @@ const (
 // have refused the retry of a late commit. Such a commit runs only if its client still waits, and
 // still has the right.
 func (k *keyedRequest) unlessAbandoned() Handler {
-	_, at, isCounted := k.g.arrivalOf(k.r, k.state.op)
-	if !isCounted || time.Since(at) < lateAfter || k.r.Context().Err() == nil && !k.hasLostRight() {
+	commit, isCounted := k.g.arrivalOf(k.r.Context(), k.r.Header, k.state.op)
+	if !isCounted || time.Since(commit.at) < lateAfter || k.r.Context().Err() == nil && !k.hasLostRight() {
 		return k.handler
 	}
 	return func(http.ResponseWriter, *http.Request) error {

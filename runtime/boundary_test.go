@@ -38,7 +38,7 @@ var gates = map[string][]string{
 	"wrapServer":        {"protect.go"},
 	"serveOuterLayer":   {"protect.go"},
 	"correctRefusal":    {"screening.go"},
-	"hasInner":          {"protect.go"},
+	"hasInner":          {"middleware.go", "protect.go"},
 	"servedOperations":  {"guard.go"},
 	"add":               {"guard.go", "middleware.go"},
 	"list":              {"protect.go"},

@@ -222,11 +222,10 @@ func (x *exchange) serve() (err error) {
 	markReachedGuard(x.r.Context())
 	state.position = g.locate(x.r, state, state.hasRule())
 	x.recovery = newRecovery(x)
-	x.r = x.r.WithContext(context.WithValue(withRequestHeader(x.r), requestStateKey{}, state))
 	g.warnOfPosition(x.r, state)
-	var leave func()
-	x.r, leave = g.arrive(x.r, op)
+	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)
 	defer leave()
+	x.r = x.r.WithContext(ctx)
 	if hasKey {
 		return x.serveKeyed()
 	}

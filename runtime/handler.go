@@ -61,12 +61,6 @@ func WithRawBody(ctx context.Context, body []byte) context.Context {
 	return context.WithValue(ctx, requestStateKey{}, state)
 }
 
-type requestHeaderKey struct{}
-
-func withRequestHeader(r *http.Request) context.Context {
-	return context.WithValue(r.Context(), requestHeaderKey{}, r.Header)
-}
-
 // RequestHeader returns the first value of a header of the request, or an empty string. It is for headers that the spec
 // does not declare, such as User-Agent. Headers do not belong to the key, so a retry may have other values.
 func RequestHeader(ctx context.Context, name string) string {

@@ -27,12 +27,7 @@ import (
 //
 // Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {
-	return g.middleware(operations, inMiddleware)
-}
-
-// middleware implements Middleware, and Protect if l is inProtect.
-func (g *Guard) middleware(operations []*Operation, l layer) func(next http.Handler) http.Handler {
-	return g.newMiddleware(operations, l).wrap
+	return g.newMiddleware(operations, inMiddleware).wrap
 }
 
 // middleware is the guard in a layer of an existing server.
@@ -40,8 +35,6 @@ type middleware struct {
 	g      *Guard
 	layer  layer
 	routes routeTable
-	// isLeftToInner reports whether a later layer does the work for an operation. It is optional.
-	isLeftToInner func(*endpoint) bool
 }
 
 func (g *Guard) newMiddleware(operations []*Operation, l layer) *middleware {
@@ -92,64 +85,54 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.next.ServeHTTP(w, r)
 	case h.isFiber:
 		g.sendError(w, r, route.op, fiberMiddlewareError())
-	case h.isLeftToInner != nil && h.isLeftToInner(route):
-		h.notePosition(r, route)
+	case h.isLeftToInner(route):
+		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its reads to this position
+			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
+		}
 		h.next.ServeHTTP(w, r)
 	case h.layer == inProtect || !g.endsHere(r):
 		h.serveGuarded(w, r, route, pathValues)
 	}
 }
 
-// notePosition lets a later layer send its reads to the position of the router's layer.
-func (h *wrappedHandler) notePosition(r *http.Request, route *endpoint) {
-	if point := entry.Of(r.Context()); point != nil && route.op.isMutation() && h.layer == inRouter {
-		point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
-	}
+// isLeftToInner reports whether the layer in an adapter's router leaves an operation to a later layer, such as
+// Middleware on a group. It never does with Config.Authorize: a route without that layer would be open.
+func (m *middleware) isLeftToInner(route *endpoint) bool {
+	return m.layer == inRouter && m.g.cfg.Authorize == nil && !isConfig(route.op) && m.g.served.hasInner(*route)
 }
 
-// serveGuarded does the work for a request in this layer.
+// serveGuarded does the work for a request in this layer. If the layer can be an entry point, the request gets one.
 func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue) {
-	g := h.g
-	e := g.served.prefer(*route)
-	state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op)}
-	r, state.position = h.enter(g.withErrorForm(r, route.op))
-	g.serveWrapped(w, r.WithContext(context.WithValue(r.Context(), wrappingKey{}, wrapping{g, e.op, route.op})), state, h.next)
-}
-
-// enter returns the request with an entry point if this layer can be one, and the position of this layer.
-func (h *wrappedHandler) enter(r *http.Request) (*http.Request, position) {
-	reads := h.reads
+	g, e, reads := h.g, h.g.served.prefer(*route), h.reads
+	r = g.withErrorForm(r, route.op)
 	if h.layer == inProtect {
 		r = entry.Mark(r, routerOf(h.next, r))
 	} else if h.nextIsRouter {
 		reads = routerOf(h, r)
 		r = entry.Mark(r, reads)
 	}
-	p := position{layer: h.layer}
-	if reads != nil {
-		p.inner = &entry.Point{Server: reads, Request: r}
-	}
-	return r, p
-}
-
-func (g *Guard) serveWrapped(w http.ResponseWriter, r *http.Request, state *requestState, next http.Handler) {
-	if state.op.isMutation() {
+	state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), wrapper: g, matched: route.op}
+	state.position.layer = h.layer
+	if e.op.isMutation() {
+		if reads != nil {
+			state.position.inner = &entry.Point{Server: reads, Request: r}
+		}
 		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
-			next.ServeHTTP(w, withSupportedCodings(r))
+			h.next.ServeHTTP(w, withSupportedCodings(r))
 			return nil
 		})
 		g.serveOperation(outer, r, state, handler)
 		return
 	}
 	// A read keeps its writer, so that it can stream, and the server handles its panics.
-	authorized, err := g.authorize(r.WithContext(context.WithValue(withRequestHeader(r), requestStateKey{}, state)), state)
+	authorized, err := g.authorize(r.WithContext(&stateContext{r.Context(), state, r.Header}), state)
 	switch {
 	case err != nil:
-		g.sendError(w, r, state.op, err)
-	case isConfig(state.op) && (g.Lifetime() > 0 || g.cfg.HideLifetime):
-		g.serveConfig(w, withSupportedCodings(authorized), next)
+		g.sendError(w, r, e.op, err)
+	case isConfig(e.op) && (g.Lifetime() > 0 || g.cfg.HideLifetime):
+		g.serveConfig(w, withSupportedCodings(authorized), h.next)
 	default:
-		next.ServeHTTP(w, authorized)
+		h.next.ServeHTTP(w, authorized)
 	}
 }
 
@@ -183,19 +166,11 @@ func RecordError(ctx context.Context, err error) bool {
 	return true
 }
 
-type wrappingKey struct{}
-
-// wrapping is in the context of a request that has passed Middleware.
-type wrapping struct {
-	guard       *Guard
-	op, matched *Operation // they differ after servedOperations.prefer
-}
-
 // isWrapping reports whether the guard already serves the request in Middleware. A second pass
 // through the guard would wait for the request's own key.
 func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
-	outer, _ := r.Context().Value(wrappingKey{}).(wrapping)
-	return outer.guard == g && (isSameOperation(outer.op, op) || outer.matched == op)
+	outer, _ := r.Context().Value(wrappingKey{}).(*requestState)
+	return outer != nil && outer.wrapper == g && (isSameOperation(outer.op, op) || outer.matched == op)
 }
 
 // serveBehindMiddleware runs a generated handler for a request that Middleware already guards.

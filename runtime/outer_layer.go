@@ -43,11 +43,11 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 		server.ServeHTTP(w, r)
 		return 0
 	}
-	r, leave := g.arrive(r, op)
+	ctx, leave := g.arrive(r.Context(), r.Header, op)
 	defer leave()
 	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, point: point}
-	outer.chain = chain{guard: g, point: point, lifetime: r.Context(), header: w.Header().Clone(), reads: reads}
-	outer.r = r.WithContext(context.WithValue(r.Context(), chainKey{}, &outer.chain))
+	outer.chain = chain{guard: g, point: point, lifetime: ctx, header: w.Header().Clone(), reads: reads}
+	outer.r = r.WithContext(context.WithValue(ctx, chainKey{}, &outer.chain))
 	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
 		finish := g.commits.start(routeID(r))
 		outer.leave = sync.OnceFunc(func() { finish(commitHistory{}) })
@@ -64,7 +64,7 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	hasReturned = true
 	isGuarded := point.IsClaimed()
 	if end := outer.finish(); end.reads != nil {
-		again := point.Request.WithContext(r.Context())
+		again := point.Request.WithContext(ctx)
 		again.Body = io.NopCloser(bytes.NewReader(end.body))
 		again = entry.Mark(again, point.Server)
 		entry.Of(again.Context()).IsProtected = point.IsProtected

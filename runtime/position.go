@@ -170,7 +170,7 @@ func (g *Guard) warnOfPosition(r *http.Request, state *requestState) {
 	if g.store == nil || state.position.isProtected || state.position.entry == nil || !state.op.StateUnknown || r.Header.Get("Authorization") == "" {
 		return
 	}
-	if id, _, hasOuterLayer := g.arrivalOf(r, state.op); id.key != "" && !hasOuterLayer && !g.hasWarned.Swap(true) {
+	if commit, hasOuterLayer := g.arrivalOf(r.Context(), r.Header, state.op); commit.key != "" && !hasOuterLayer && !g.hasWarned.Swap(true) {
 		g.cfg.Logger.Warn("wrap the server in Protect: if your authentication refuses the retry of a commit, clients delete files of the table")
 	}
 }

@@ -43,12 +43,12 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	served := g.served.list() // before middleware adds the operations
 	if pass, ok := server.(*entry.SecondPass); ok {
 		p.hasRouterLayer = true
-		pass.Inner, pass.Log = g.routerLayer(operations), g.cfg.Logger
+		pass.Inner, pass.Log = g.newMiddleware(operations, inRouter).wrap, g.cfg.Logger
 	} else {
 		g.checkOutermost(operations, served)
 	}
 	if g.cfg.Authorize == nil {
-		p.outermost = g.middleware(operations, inProtect)(server)
+		p.outermost = g.newMiddleware(operations, inProtect).wrap(server)
 	}
 	p.routes = newRoutes(slices.Concat(operations, served, []*Operation{configOperation}))
 	return withSafeReads(g.warnOfIgnoredKeys(p), server)
@@ -117,16 +117,6 @@ func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
 	}
 	// The team may serve the configuration without the generated handler. Around a single route, Protect is itself the inner layer.
 	return isConfig(route.op) || routerOf(p.server, r) == nil || !p.g.served.hasInner(*route)
-}
-
-// routerLayer returns the guard as a middleware for an adapter's router. It leaves a mutation to a later layer,
-// such as Middleware on a group, but never with Config.Authorize: a route without that layer would be open.
-func (g *Guard) routerLayer(operations []*Operation) func(http.Handler) http.Handler {
-	m := g.newMiddleware(operations, inRouter)
-	m.isLeftToInner = func(route *endpoint) bool {
-		return g.cfg.Authorize == nil && !isConfig(route.op) && g.served.hasInner(*route)
-	}
-	return m.wrap
 }
 
 // checkUnguardedSuccess handles a mutation that has succeeded without a sign of an inner layer. If its key has

@@ -58,6 +58,9 @@ type requestState struct {
 	pathValues []pathValue
 	maxBody    int64
 	position   position
+	// wrapper is set if Middleware serves the request. matched differs from op after servedOperations.prefer.
+	wrapper *Guard
+	matched *Operation
 
 	bodyRead bool
 	body     []byte
@@ -90,7 +93,28 @@ func (s *requestState) operation() *Operation {
 	return s.op
 }
 
-type requestStateKey struct{}
+type (
+	requestStateKey  struct{}
+	requestHeaderKey struct{}
+	wrappingKey      struct{} // for the state of the innermost request that Middleware serves
+)
+
+// stateContext has the values that the guard gives each request. A context for each value would cost more.
+type stateContext struct {
+	context.Context
+	state  *requestState
+	header http.Header
+}
+
+func (c *stateContext) Value(key any) any {
+	switch {
+	case key == requestStateKey{}, key == wrappingKey{} && c.state.wrapper != nil:
+		return c.state
+	case key == requestHeaderKey{}:
+		return c.header
+	}
+	return c.Context.Value(key)
+}
 
 func requestStateOf(ctx context.Context) *requestState {
 	state, _ := ctx.Value(requestStateKey{}).(*requestState)
@@ -177,12 +201,11 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 		return nil, bodyTooLargeError(limit)
 	}
 	body, err := readAll(io.LimitReader(r.Body, limit+1), r.ContentLength)
-	var maxBytes *http.MaxBytesError
-	var refusal *Error
-	switch {
-	case errors.As(err, &refusal): // of a middleware that has replaced the body
+	if refusal, ok := errors.AsType[*Error](err); ok { // of a middleware that has replaced the body
 		return nil, refusal
-	case errors.As(err, &maxBytes):
+	}
+	switch maxBytes, isTooLarge := errors.AsType[*http.MaxBytesError](err); {
+	case isTooLarge:
 		return nil, bodyTooLargeError(maxBytes.Limit)
 	case err != nil:
 		e := Errorf(http.StatusBadRequest, "", "Request body could not be read to its end")
