@@ -13,22 +13,25 @@ import (
 // This file covers the time before a commit has reserved its key. If a retry is refused in that time,
 // its client deletes the commit's files. So either the retry gets no 4xx, or the commit must not run.
 
-// arrivals counts the commits that are in this process, by key.
-type arrivals struct {
-	mu    sync.Mutex
-	byKey map[string]int
+// counter counts the requests that are in this process, by an ID.
+type counter[ID comparable] struct {
+	mu   sync.Mutex
+	byID map[ID]int
 }
 
-func (a *arrivals) add(key string, n int) (count int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.byKey == nil {
-		a.byKey = map[string]int{}
+// add changes the count of an ID, and returns the new count.
+func (c *counter[ID]) add(id ID, n int) (count int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byID == nil {
+		c.byID = map[ID]int{}
 	}
-	if a.byKey[key] += n; a.byKey[key] == 0 {
-		delete(a.byKey, key)
+	if count = c.byID[id] + n; count == 0 {
+		delete(c.byID, id)
+	} else {
+		c.byID[id] = count
 	}
-	return a.byKey[key]
+	return count
 }
 
 // arrivalKey is the context key for the arrival that a guard has counted.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -257,17 +258,9 @@ func callHandler(h Handler, w http.ResponseWriter, r *http.Request) (err error) 
 // requestWithContext returns a copy of the request with the context ctx and an unread body.
 func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
 	r := x.r.WithContext(ctx)
-	body := &memoryBody{}
-	body.Reset(x.state.body)
-	r.Body = body
+	r.Body = io.NopCloser(bytes.NewReader(x.state.body))
 	return r
 }
-
-// memoryBody is a request body that the guard has read.
-type memoryBody struct{ bytes.Reader }
-
-// Close implements io.Closer.
-func (*memoryBody) Close() error { return nil }
 
 // Header implements http.ResponseWriter.
 func (a *attempt) Header() http.Header { return a.header }

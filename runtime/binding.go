@@ -88,6 +88,9 @@ func hashRequest(r *http.Request, state *requestState, version string, body []by
 
 // hashParts returns the hash of the parts of a multipart form. It returns nil for other bodies and for malformed forms.
 func hashParts(contentType string, body []byte) []byte {
+	if !bytes.HasSuffix(bytes.TrimSpace(body), []byte("--")) { // this spares other bodies the parser of media types
+		return nil
+	}
 	mediaType, parameters, _ := mime.ParseMediaType(contentType)
 	// The reader does not notice that a body ends within the headers of a part.
 	if mediaType != "multipart/form-data" || !bytes.HasSuffix(bytes.TrimSpace(body), []byte("\n--"+parameters["boundary"]+"--")) {

@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -132,11 +133,11 @@ const statusAuthenticationTimeout = 419
 // or to slog.Default. It is for middlewares and routers; handlers return their errors. Within the
 // generated Register and Handler, it applies Config.ErrorBody.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	state, e := requestStateOf(r.Context()), toError(err)
+	state, e := cmp.Or(requestStateOf(r.Context()), newState(nil)), toError(err)
 	if _, isLogged := errors.AsType[loggedCause](e.Cause); !isLogged {
 		logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), state, e)
 	}
-	writeError(w, r, state.operation(), e)
+	writeError(w, r, state.op, e)
 }
 
 // toError returns err as an Error with an error status.

@@ -32,7 +32,7 @@ type Guard struct {
 	hasBlockedReads atomic.Bool // see readPastMiddlewares
 	seesReads       atomic.Bool // a GET request has reached the guard within the server
 	callers         callers
-	arrivals        arrivals
+	arrivals        counter[string] // the commits, by key
 	commits         recentCommits
 	calls           inFlightCalls
 	waiting         atomic.Int64
@@ -61,6 +61,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		store:     withObserver(s, cfg.Observer),
 		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of the time in keys
 		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
+		served:    newServedOperations(),
 		closing:   make(chan struct{}),
 		callers:   callers{unknownLane: make(chan struct{}, 1), refusedLane: make(chan struct{}, 1)},
 	}
@@ -179,8 +180,11 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case !ok:
 		g.sendError(w, r, op, RouteNotFound(r))
 	case g.endsHere(r):
-	case g.isWrapping(r, op):
-		g.serveBehindMiddleware(w, r, op, h.handler)
+	case g.isWrapping(r, op): // Middleware already guards the request
+		if err := callHandler(h.handler, w, r); err != nil {
+			RecordError(r.Context(), err)
+			g.sendError(w, r, op, err)
+		}
 	default:
 		state := &requestState{endpoint: h.endpoint, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}
 		if h.reads != nil && op.Idempotent {
@@ -219,7 +223,9 @@ func (x *exchange) serve() (err error) {
 			}
 		}
 	}()
-	markReachedGuard(x.r.Context())
+	if reached, ok := x.r.Context().Value(reachedGuardKey{}).(*atomic.Bool); ok {
+		reached.Store(true)
+	}
 	state.position = g.locate(x.r, state, state.hasRule())
 	x.recovery = newRecovery(x)
 	g.warnOfPosition(x.r, state)

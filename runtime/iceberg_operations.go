@@ -13,10 +13,7 @@ import (
 
 // IcebergOperations returns the operations of Iceberg's REST spec, for a server without a generated
 // package. The operations must not be changed.
-func IcebergOperations() []*Operation { return slices.Clone(icebergOperations()) }
-
-// icebergOperations returns the table that go generate writes from the spec.
-func icebergOperations() []*Operation { return icebergTable }
+func IcebergOperations() []*Operation { return slices.Clone(icebergTable) }
 
 // endpoint is an operation of a server.
 type endpoint struct {

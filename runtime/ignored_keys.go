@@ -10,13 +10,6 @@ import (
 // reachedGuardKey is the context key for an *atomic.Bool, which is true once a guard has served the request.
 type reachedGuardKey struct{}
 
-// markReachedGuard records for warnOfIgnoredKeys that a guard serves the request.
-func markReachedGuard(ctx context.Context) {
-	if reached, ok := ctx.Value(reachedGuardKey{}).(*atomic.Bool); ok {
-		reached.Store(true)
-	}
-}
-
 // warnOfIgnoredKeys wraps a protected server, and logs a warning for the first mutation whose key no guard
 // handles. It decides after the request, because the server may rewrite the path or have another guard.
 func (g *Guard) warnOfIgnoredKeys(server http.Handler) http.Handler {

@@ -97,7 +97,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 			defer k.finally(func() { k.shareOutcome(nil) })
 			break
 		}
-		if !k.waitUntil(k.waitDeadline(), call.done) {
+		if !k.waitFor(k.waitTimeLeft(), call.done) {
 			return k.inProgressError()
 		}
 		if call.outcome != nil {
@@ -143,8 +143,7 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 			}
 			continue
 		}
-		next := time.Now().Add(jitter(delay))
-		if !time.Now().Before(k.waitDeadline()) || !k.waitUntil(minTime(next, k.waitDeadline()), nil) {
+		if left := k.waitTimeLeft(); left <= 0 || !k.waitFor(min(jitter(delay), left), nil) {
 			return k.inProgressError()
 		}
 	}
@@ -186,14 +185,11 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 		return true, k.notReplayableError("a newer release has written it", err)
 	}
 	mayHaveOtherPosition := !same && (k.state.position.isBeforeAuthentication() || !record.Final() || noteOf(record.Outcome).principal != "")
-	if same && !hasSameTenant(record.Binding.Operation, k.entryRequest()) {
-		return true, k.keyReusedError()
-	}
 	if mayHaveOtherPosition && record.Binding.Request == k.claim.Binding.Request {
 		// While a server moves from Middleware to Protect, only some of its nodes know the principal.
 		return true, k.g.refuse(k.r, k.state.op, k.keyReusedError())
 	}
-	if !same {
+	if !same || !hasSameTenant(record.Binding.Operation, k.entryRequest()) {
 		return true, k.keyReusedError()
 	}
 	if !record.Final() {
@@ -291,13 +287,15 @@ func (k *keyedRequest) keyPredatesGuard() bool {
 	return ok && k.g.cfg.Volatile && k.isKeyFresh() && createdAt.Before(k.g.createdAt)
 }
 
-// waitDeadline returns when the request stops waiting for a concurrent duplicate.
-func (k *keyedRequest) waitDeadline() time.Time { return k.startedAt.Add(k.g.cfg.WaitTimeout) }
+// waitTimeLeft returns how long the request may still wait for a concurrent duplicate.
+func (k *keyedRequest) waitTimeLeft() time.Duration {
+	return k.g.cfg.WaitTimeout - time.Since(k.startedAt)
+}
 
-// waitUntil waits until done is closed, or until the time t if done is nil. It returns false if the
-// request cannot wait so long: done is still open at the time t, the client disconnects, the guard
+// waitFor waits until done is closed, or for the duration d if done is nil. It returns false if the
+// request cannot wait so long: done is still open after d, the client disconnects, the guard
 // is closed, or too many requests wait.
-func (k *keyedRequest) waitUntil(t time.Time, done <-chan struct{}) bool {
+func (k *keyedRequest) waitFor(d time.Duration, done <-chan struct{}) bool {
 	if !k.waited {
 		k.waited = true
 		k.observe(EventWaited)
@@ -306,7 +304,7 @@ func (k *keyedRequest) waitUntil(t time.Time, done <-chan struct{}) bool {
 	if int(k.g.waiting.Add(1)) > k.g.cfg.MaxWaiters {
 		return false
 	}
-	timer := time.NewTimer(time.Until(t))
+	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-done:
@@ -321,10 +319,3 @@ func (k *keyedRequest) waitUntil(t time.Time, done <-chan struct{}) bool {
 
 // jitter returns a random duration between d/2 and d, so that nodes do not retry at the same time.
 func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
-
-func minTime(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}

@@ -84,7 +84,8 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case route == nil || g.isWrapping(r, route.op):
 		h.next.ServeHTTP(w, r)
 	case h.isFiber:
-		g.sendError(w, r, route.op, fiberMiddlewareError())
+		g.sendError(w, r, route.op, ruled("wrong-set-up", Errorf(http.StatusInternalServerError, "",
+			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; serve runtime.Protect(adaptor.FiberApp(app), guard)")))
 	case h.isLeftToInner(route):
 		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its reads to this position
 			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
@@ -171,12 +172,4 @@ func RecordError(ctx context.Context, err error) bool {
 func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
 	outer, _ := r.Context().Value(wrappingKey{}).(*requestState)
 	return outer != nil && outer.wrapper == g && (isSameOperation(outer.op, op) || outer.matched == op)
-}
-
-// serveBehindMiddleware runs a generated handler for a request that Middleware already guards.
-func (g *Guard) serveBehindMiddleware(w http.ResponseWriter, r *http.Request, op *Operation, h Handler) {
-	if err := callHandler(h, w, r); err != nil {
-		RecordError(r.Context(), err)
-		g.sendError(w, r, op, err)
-	}
 }

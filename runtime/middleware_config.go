@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
-	"maps"
 	"net/http"
 	"strconv"
 )
@@ -25,11 +24,7 @@ func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Ha
 		}
 	}
 	clear(w.Header())
-	maps.Copy(w.Header(), a.header)
-	if a.status != 0 { // otherwise the router may still write an error
-		w.WriteHeader(a.status)
-		_, _ = a.body.WriteTo(w) // fails only if the client has disconnected
-	}
+	a.copyTo(w)
 }
 
 // setLifetime changes the response in a. It replaces or removes a lifetime that the server has set, because

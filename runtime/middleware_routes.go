@@ -29,7 +29,8 @@ type routeTable []route
 func newRoutes(operations []*Operation) (routes routeTable) {
 	for _, op := range operations {
 		r := route{endpoint: newEndpoint(op), tail: strings.Split(op.Path, "/")[1:]}
-		r.variableSegments, r.textLength = countVariableSegments(op.Path), mixedpath.TextLength(op.Path)
+		r.textLength = mixedpath.TextLength(op.Path)
+		r.variableSegments = len(slices.DeleteFunc(slices.Clone(r.tail), func(segment string) bool { return !strings.Contains(segment, "{") }))
 		if i := slices.Index(r.tail, "{prefix}"); i >= 0 {
 			r.hasPrefix, r.head, r.tail = true, r.tail[:i], r.tail[i+1:]
 		}
@@ -43,11 +44,6 @@ func newRoutes(operations []*Operation) (routes routeTable) {
 		)
 	})
 	return routes
-}
-
-// countVariableSegments returns the number of segments with parameters.
-func countVariableSegments(template string) int {
-	return len(slices.DeleteFunc(strings.Split(template, "/"), func(segment string) bool { return !strings.Contains(segment, "{") }))
 }
 
 // find returns the operation of a request and its path parameters, or nil. It also accepts the
@@ -102,42 +98,21 @@ func (r *route) match(segments []string) ([]pathValue, bool) {
 	return nil, false
 }
 
-// matchEnd compares a part of a template with the last segments of a path.
-func matchEnd(template, segments []string) (values []pathValue, ok bool) {
+// matchEnd compares a part of a template with the last segments of a path. Most routes differ from a request
+// in a segment without a parameter, and matchEnd allocates nothing for them.
+func matchEnd(template, segments []string) ([]pathValue, bool) {
 	if len(segments) < len(template) {
 		return nil, false
 	}
 	segments = segments[len(segments)-len(template):]
-	parameters, ok := matchText(template, segments)
-	if !ok || parameters == 0 {
-		return nil, ok
-	}
-	values = make([]pathValue, 0, parameters)
-	for i, segment := range segments {
-		name, isParameter := parameterName(template[i])
-		switch {
-		case mixedpath.IsMixed(template[i]):
-			if values, ok = appendMixedValues(values, template[i], segment); !ok {
+	for i, text := range template {
+		if strings.Contains(text, "{") {
+			if segments[i] == "" {
 				return nil, false
 			}
-		case isParameter && segment != "":
-			values = append(values, pathValue{name, segment})
-		case isParameter:
+		} else if decoded, _ := url.PathUnescape(segments[i]); decoded != text {
 			return nil, false
 		}
 	}
-	return values, true
-}
-
-// matchText compares the segments of a template that have no parameter, and counts the others. Most routes
-// differ from a request in these segments, so matchEnd allocates nothing for them.
-func matchText(template, segments []string) (parameters int, ok bool) {
-	for i, text := range template {
-		if _, isParameter := parameterName(text); isParameter || mixedpath.IsMixed(text) {
-			parameters++
-		} else if decoded, _ := url.PathUnescape(segments[i]); decoded != text {
-			return 0, false
-		}
-	}
-	return parameters, true
+	return parametersIn(template, segments)
 }

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
-	"slices"
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
@@ -20,20 +19,6 @@ import (
 
 // This file replaces the refusals of commits that do not reach the protocol, such as the 401 of an authentication.
 // It also holds a response back while the guard waits for the middlewares; see chain.
-
-// wrapServer returns the outer layer for a server in which the guard runs after the authentication.
-// The layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
-func (g *Guard) wrapServer(server http.Handler) http.Handler {
-	routes := newRoutes(slices.DeleteFunc(g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		route, _ := routes.find(r.Method, escapedPath(r))
-		if route == nil || g.isWrapping(r, route.op) {
-			server.ServeHTTP(w, r)
-			return
-		}
-		g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server)
-	})
-}
 
 // serveOuterLayer passes a mutation with an entry point to the server, and returns the status of a response that has not passed the guard, or zero.
 // reads is empty at the first pass; see postponedRead.
@@ -45,7 +30,7 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	}
 	ctx, leave := g.arrive(r.Context(), r.Header, op)
 	defer leave()
-	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, point: point}
+	outer := &refusalWriter{ResponseWriter: w, op: op}
 	outer.chain = chain{guard: g, point: point, lifetime: ctx, header: w.Header().Clone(), reads: reads}
 	outer.r = r.WithContext(context.WithValue(ctx, chainKey{}, &outer.chain))
 	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
@@ -84,10 +69,8 @@ func routeID(r *http.Request) commitID { return commitID(maphash.String(commitSe
 // refusalWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
 type refusalWriter struct {
 	http.ResponseWriter
-	g     *Guard
 	op    *Operation
 	r     *http.Request
-	point *entry.Point
 	leave func() // ends the request's count under its routeID; optional
 
 	chain    chain
@@ -137,15 +120,12 @@ func (w *refusalWriter) WriteHeader(status int) {
 	if isSuccess(w.response.status) && status >= http.StatusBadRequest {
 		w.chain.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
 	}
-	if w.start(status); w.isHeld {
-		return
-	}
-	if w.replaced {
+	if w.start(status); w.isHeld || w.replaced {
 		return
 	}
 	w.status = status
 	isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
-	if w.op.StateUnknown && (isTimeout(status) || isRefusal && !w.point.IsClaimed()) {
+	if w.op.StateUnknown && (isTimeout(status) || isRefusal && !w.chain.point.IsClaimed()) {
 		w.correct(status)
 	} else {
 		w.ResponseWriter.WriteHeader(status)
@@ -153,11 +133,11 @@ func (w *refusalWriter) WriteHeader(status int) {
 }
 
 func (w *refusalWriter) correct(status int) {
-	x := w.g.newExchange(w.ResponseWriter, w.point.Request.WithContext(w.r.Context()), newState(w.op))
-	x.outer = w.point
+	x := w.chain.guard.newExchange(w.ResponseWriter, w.chain.point.Request.WithContext(w.r.Context()), newState(w.op))
+	x.outer = w.chain.point
 	if w.leave != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
 		w.leave()
-		w.g.awaitOtherAttempts(w.r.Context(), routeID(w.r))
+		w.chain.guard.awaitOtherAttempts(w.r.Context(), routeID(w.r))
 	}
 	err := timeoutError()
 	if !isTimeout(status) {

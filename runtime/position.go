@@ -76,9 +76,6 @@ func (g *Guard) locate(r *http.Request, state *requestState, hasRule bool) posit
 // context, so no client can forge it. The request has the headers of a client, so you must still check its rights.
 func IsGuardRequest(ctx context.Context) bool { return entry.ReadOf(ctx) != nil }
 
-// withOwnRequest returns the context for a request of the guard that is no read.
-func withOwnRequest(ctx context.Context) context.Context { return entry.WithRead(ctx, &entry.Read{}) }
-
 // endsHere records that a read has reached the guard within the server. It reports whether that is all that the read checks.
 func (g *Guard) endsHere(r *http.Request) bool {
 	if r.Method != http.MethodGet {
@@ -123,17 +120,9 @@ func routerOf(server http.Handler, r *http.Request) http.Handler {
 }
 
 // protectedServer is the result of Protect for a handler that may not be a router. The method Use of a
-// router passes the handler of a single route, and a read that reached dropTable would drop the table.
+// router passes the handler of a single route, and a read that reached dropTable would drop the table. So the
+// guard's reads go to the http.Server, unless the protectedServer is itself the handler of that server.
 type protectedServer struct{ guarded http.Handler }
-
-// withSafeReads returns guarded, which wraps server. Unless the result is the handler of the http.Server,
-// or server is certainly a router, the guard's reads go to the http.Server.
-func withSafeReads(guarded, server http.Handler) http.Handler {
-	if _, isAdapter := server.(*entry.SecondPass); isAdapter || routers.IsRouter(server) {
-		return guarded
-	}
-	return &protectedServer{guarded}
-}
 
 func (p *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if server := httpServerOf(r); server != nil && server.Handler != p {
@@ -141,13 +130,6 @@ func (p *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	p.guarded.ServeHTTP(w, r)
 }
-
-func fiberMiddlewareError() error {
-	return ruled("wrong-set-up", Errorf(http.StatusInternalServerError, "",
-		"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; serve runtime.Protect(adaptor.FiberApp(app), guard)"))
-}
-
-var errBypassed = errors.New("the handler has written its response past the guard; serve runtime.Protect(router, guard)")
 
 // detectBypass changes a handler so that it fails if it responds through w, and not through the guard. The
 // outcome is then unknown. Otherwise the guard would store an empty 200.
@@ -159,7 +141,8 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 	return outer, func(w http.ResponseWriter, r *http.Request) error {
 		err := h(w, r)
 		if a, isBuffered := w.(*attempt); isBuffered && a.status == 0 && outer.DetectBypass() {
-			return stateUnknownError("wrong-set-up", "The response is lost", errBypassed)
+			return stateUnknownError("wrong-set-up", "The response is lost",
+				errors.New("the handler has written its response past the guard; serve runtime.Protect(router, guard)"))
 		}
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/routers"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -37,7 +38,7 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 		return server
 	}
 	if len(operations) == 0 {
-		operations = icebergOperations()
+		operations = icebergTable
 	}
 	p := &protection{g: g, server: server}
 	served := g.served.list() // before middleware adds the operations
@@ -51,7 +52,10 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 		p.outermost = g.newMiddleware(operations, inProtect).wrap(server)
 	}
 	p.routes = newRoutes(slices.Concat(operations, served, []*Operation{configOperation}))
-	return withSafeReads(g.warnOfIgnoredKeys(p), server)
+	if p.hasRouterLayer || routers.IsRouter(server) {
+		return g.warnOfIgnoredKeys(p)
+	}
+	return &protectedServer{g.warnOfIgnoredKeys(p)}
 }
 
 // needsPrincipal reports whether the guard must run after the authentication. That is so for other specs than
@@ -151,13 +155,20 @@ type guardedHandler struct {
 	reads http.Handler
 }
 
-// WrapServer implements entry.Guarded.
+// WrapServer implements entry.Guarded. The outer layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
 func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 	if pass, ok := server.(*entry.SecondPass); ok {
 		pass.Log = h.g.cfg.Logger
 	}
-	server = h.g.warnOfIgnoredKeys(h.g.wrapServer(server))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { server.ServeHTTP(w, h.WithErrorForm(r)) })
+	routes := newRoutes(slices.DeleteFunc(h.g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
+	outer := h.g.warnOfIgnoredKeys(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if route, _ := routes.find(r.Method, escapedPath(r)); route == nil || h.g.isWrapping(r, route.op) {
+			server.ServeHTTP(w, r)
+		} else {
+			h.g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server)
+		}
+	}))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { outer.ServeHTTP(w, h.WithErrorForm(r)) })
 }
 
 // WithErrorForm implements entry.Guarded.

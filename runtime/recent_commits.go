@@ -12,8 +12,8 @@ import (
 // recentCommits remembers the commits of this node that may be repeated without a key. The table usually
 // shows that a commit is repeated, but not after a rename or an expiry of snapshots.
 type recentCommits struct {
+	running      counter[commitID]
 	mu           sync.Mutex
-	running      map[commitID]int
 	newer, older map[commitID]commitHistory // older is dropped when newer is full
 }
 
@@ -38,21 +38,14 @@ func (x *exchange) commitIDOfHash(body uint64) commitID {
 
 // start records that a commit runs. The caller must call finish with its result.
 func (c *recentCommits) start(id commitID) (finish func(commitHistory)) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.running == nil {
-		c.running = map[commitID]int{}
-	}
-	c.running[id]++
+	c.running.add(id, 1)
 	return func(result commitHistory) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.running[id]--; c.running[id] == 0 {
-			delete(c.running, id)
-		}
+		defer c.running.add(id, -1) // last, so that others always finds the attempt in one of both places
 		if !result.mayBeApplied {
 			return
 		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		if c.newer == nil || len(c.newer) == maxRecentCommits {
 			c.newer, c.older = map[commitID]commitHistory{}, c.newer
 		}
@@ -65,14 +58,10 @@ func (c *recentCommits) others(id commitID) commitHistory {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	newer, older := c.newer[id], c.older[id]
-	return commitHistory{c.running[id] > 0 || newer.mayBeApplied || older.mayBeApplied, newer.succeeded || older.succeeded}
+	return commitHistory{c.isRunning(id) || newer.mayBeApplied || older.mayBeApplied, newer.succeeded || older.succeeded}
 }
 
-func (c *recentCommits) isRunning(id commitID) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.running[id] > 0
-}
+func (c *recentCommits) isRunning(id commitID) bool { return c.running.add(id, 0) > 0 }
 
 // awaitOtherAttempts waits while this node runs the same commit, and reports whether it has waited.
 // DuckDB would use up its retries within a second.

@@ -136,7 +136,7 @@ func logText(text string) string {
 	return text
 }
 
-// logError logs an error response. state is nil if the request has reached no operation.
+// logError logs an error response. state.op is nil if the request has reached no operation.
 func logError(r *http.Request, log *slog.Logger, level slog.Level, state *requestState, e *Error, more ...slog.Attr) {
 	if !log.Enabled(r.Context(), level) {
 		return
@@ -144,10 +144,10 @@ func logError(r *http.Request, log *slog.Logger, level slog.Level, state *reques
 	attrs := []slog.Attr{
 		slog.String("method", r.Method),
 		slog.Int("status", e.Status),
-		slog.String("type", e.typeName(state.operation())),
+		slog.String("type", e.typeName(state.op)),
 		slog.String("message", e.Message),
 	}
-	if state != nil {
+	if state.op != nil {
 		attrs = append(attrs, state.logAttrs()...)
 	}
 	attrs = append(attrs, more...)

@@ -85,14 +85,6 @@ type responseState struct {
 // newState returns the state of a request of which only the operation is known.
 func newState(op *Operation) *requestState { return &requestState{endpoint: endpoint{op: op}} }
 
-// operation returns nil if s is nil.
-func (s *requestState) operation() *Operation {
-	if s == nil {
-		return nil
-	}
-	return s.op
-}
-
 type (
 	requestStateKey  struct{}
 	requestHeaderKey struct{}
@@ -130,33 +122,34 @@ func matchPath(template []string, path string) ([]pathValue, bool) {
 	if len(segments) < len(template) {
 		return nil, false
 	}
+	template = template[1:] // the text before the first slash is the base path
 	segments = segments[len(segments)-len(template):]
-	var values []pathValue
-	for i, want := range template {
-		name, isParameter := strings.CutPrefix(want, "{")
-		switch {
-		case i == 0: // the text before the first slash
-		case mixedpath.IsMixed(want):
-			var ok bool
-			if values, ok = appendMixedValues(values, want, segments[i]); !ok {
-				return nil, false
-			}
-		case isParameter:
-			values = append(values, pathValue{strings.TrimSuffix(name, "}"), segments[i]})
-		case want != segments[i]:
+	for i, text := range template {
+		if !strings.Contains(text, "{") && text != segments[i] {
 			return nil, false
 		}
 	}
-	return values, true
+	return parametersIn(template, segments)
 }
 
-// appendMixedValues appends the path parameters of a segment such as {name}.json. It reports whether the segment matches.
-func appendMixedValues(values []pathValue, template, segment string) ([]pathValue, bool) {
-	names, found := mixedpath.Names(template), mixedpath.Match(template, segment)
-	for i, raw := range found {
-		values = append(values, pathValue{names[i], raw})
+// parametersIn returns the path parameters of segments, which has the same length as template. It returns false if
+// a segment does not match a mixed one, such as {name}.json.
+func parametersIn(template, segments []string) ([]pathValue, bool) {
+	values := make([]pathValue, 0, len(template)/2) // in most paths, every second segment is a parameter
+	for i, text := range template {
+		if mixedpath.IsMixed(text) {
+			names, found := mixedpath.Names(text), mixedpath.Match(text, segments[i])
+			if found == nil {
+				return nil, false
+			}
+			for j, raw := range found {
+				values = append(values, pathValue{names[j], raw})
+			}
+		} else if name, isParameter := parameterName(text); isParameter {
+			values = append(values, pathValue{name, segments[i]})
+		}
 	}
-	return values, found != nil
+	return values, true
 }
 
 func (s *requestState) rawPathValue(name string) (string, bool) {

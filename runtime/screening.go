@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"sync/atomic"
 
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -94,7 +96,7 @@ func (x *exchange) denyLargeRequest(probe reading) error {
 // The handler cannot change anything without the body. If the server tries to read it, the request continues.
 // Otherwise its response does not depend on the body, and the caller gets it.
 func (x *exchange) tryWithoutBody(probe reading) (done bool, err error) {
-	a := x.runWithoutBody(withOwnRequest(x.r.Context()))
+	a := x.runWithoutBody(entry.WithRead(x.r.Context(), &entry.Read{})) // a request of the guard, although it is no read
 	if !a.request.wasRead.Load() && (isRedirect(a.status) || isClientError(a.status) || isPage(a.status, a.header) && probe.isLoginPage()) {
 		// The team's log and rate limit may ignore the guard's requests, and must count each refusal that a caller gets.
 		a = x.runWithoutBody(x.r.Context())
@@ -277,10 +279,8 @@ func (a *attempt) errorType() string {
 
 // copyTo writes the response of an attempt.
 func (a *attempt) copyTo(w http.ResponseWriter) {
-	for name, values := range a.header {
-		w.Header()[name] = values
-	}
-	if a.status != 0 {
+	maps.Copy(w.Header(), a.header)
+	if a.status != 0 { // otherwise a router may still write an error
 		w.WriteHeader(a.status)
 		_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected or the status has no body
 	}

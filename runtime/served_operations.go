@@ -22,22 +22,22 @@ type servedOperations struct {
 	implemented map[string]bool
 }
 
-func init() {
-	entry.DeclareEndpoints = func(guard any, endpoints []string) {
-		if g, _ := guard.(*Guard); g != nil {
-			g.served.implement(endpoints)
-		}
+func newServedOperations() servedOperations {
+	return servedOperations{
+		generated: map[*Operation]endpoint{}, inHandler: map[string]*Operation{},
+		inMiddleware: map[string]bool{}, implemented: map[string]bool{},
 	}
 }
 
-func (s *servedOperations) implement(endpoints []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.implemented == nil {
-		s.implemented = map[string]bool{}
-	}
-	for _, text := range endpoints {
-		s.implemented[text] = true
+func init() {
+	entry.DeclareEndpoints = func(guard any, endpoints []string) {
+		if g, _ := guard.(*Guard); g != nil {
+			g.served.mu.Lock()
+			defer g.served.mu.Unlock()
+			for _, text := range endpoints {
+				g.served.implemented[text] = true
+			}
+		}
 	}
 }
 
@@ -53,9 +53,6 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 func (s *servedOperations) add(e endpoint, l layer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.inHandler == nil {
-		s.inHandler, s.inMiddleware = map[string]*Operation{}, map[string]bool{}
-	}
 	switch l {
 	case inHandler:
 		s.inHandler[e.route] = e.op
@@ -69,10 +66,7 @@ func (s *servedOperations) add(e endpoint, l layer) {
 	if isStandard(e.op) || !e.op.Idempotent {
 		return
 	}
-	if s.generated == nil {
-		s.generated = map[*Operation]endpoint{}
-	}
-	for _, standard := range icebergOperations() {
+	for _, standard := range icebergTable {
 		_, hasOne := s.generated[standard]
 		isMoved := standard.ID == e.standard.ID // it may have another base path
 		if isMoved && !hasOne || standard.Method == e.op.Method && iceberg.IsSamePath(standard.Path, e.op.Path) {
@@ -108,7 +102,7 @@ func (s *servedOperations) prefer(e endpoint) endpoint {
 	return e
 }
 
-func isStandard(op *Operation) bool { return slices.Contains(icebergOperations(), op) }
+func isStandard(op *Operation) bool { return slices.Contains(icebergTable, op) }
 
 // isSameOperation reports whether two operations are equal, or if one is the other's counterpart in
 // IcebergOperations.

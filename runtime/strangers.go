@@ -61,18 +61,13 @@ func (s *callerSet) remove(id callerID) {
 }
 
 func (s *callerSet) has(id callerID) bool {
-	at, ok := s.addedAt(id)
-	return ok && time.Since(at) < callerMemory
-}
-
-func (s *callerSet) addedAt(id callerID) (time.Time, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at, ok := s.newer[id]
 	if !ok {
 		at, ok = s.older[id]
 	}
-	return at, ok
+	return ok && time.Since(at) < callerMemory
 }
 
 // callers has the facts about the recent callers of a guard. The sets are separate, so that a flood of

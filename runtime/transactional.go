@@ -165,10 +165,7 @@ func (k *keyedRequest) holdKeyWhileHandlerMayRun(a *attempt) {
 	}
 	k.claim.Lease += a.mayRunFor
 	k.claim.NoTakeover = true
-	k.claim.Token = store.NewToken()
-	ctx, cancel := k.detachedContext(storeTimeout)
-	defer cancel()
-	if reservation, err := k.g.store.Reserve(ctx, k.claim); err != nil || reservation.Acquired {
+	if reservation, err := k.reserve(); err != nil || reservation.Acquired {
 		k.releaseInBackground(a.mayRunFor)
 	}
 }

@@ -11,7 +11,10 @@ import (
 // tryTwoPhase reserves the key, runs the handler and stores the outcome. If a record holds the key,
 // it only returns that record.
 func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
-	reservation, err := k.tryReserve()
+	reservation, err := k.reserve()
+	if errors.Is(err, context.DeadlineExceeded) {
+		k.releaseInBackground(0)
+	}
 	switch {
 	case err != nil:
 		return nil, k.handleStoreError(err)
@@ -23,23 +26,13 @@ func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
 	return reservation.Existing, nil
 }
 
-// tryReserve reserves the key in the store. It continues if the client disconnects, so that it
+// reserve reserves the key in the store. It continues if the client disconnects, so that it
 // knows whether the key was reserved.
-func (k *keyedRequest) tryReserve() (store.Reservation, error) {
+func (k *keyedRequest) reserve() (store.Reservation, error) {
 	k.claim.Token = store.NewToken()
 	ctx, cancel := k.detachedContext(storeTimeout)
 	defer cancel()
-	reservation, err := k.g.store.Reserve(ctx, k.claim)
-	if errors.Is(err, context.DeadlineExceeded) {
-		k.releaseInBackground(0)
-	}
-	return reservation, err
-}
-
-// result is the end of an attempt that holds its key.
-type result struct {
-	sent, stored *attempt // usually the same attempt
-	onlyAttempt  bool     // no earlier attempt can have been applied
+	return k.g.store.Reserve(ctx, k.claim)
 }
 
 // runWithReservation runs the handler while this request holds the key.
@@ -49,11 +42,11 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.key = k.claim.Key
-	conclude := func(ctx context.Context, res result) *attempt {
-		if k.storeResult(res, reserved, lease.stop()) {
-			return k.withUnknownOutcome(ctx, res.sent)
+	conclude := func(ctx context.Context, sent, stored *attempt, onlyAttempt bool) *attempt {
+		if k.storeResult(sent, stored, onlyAttempt, reserved, lease.stop()) {
+			return k.withUnknownOutcome(ctx, sent)
 		}
-		return res.sent
+		return sent
 	}
 
 	if takenOver {
@@ -65,15 +58,15 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	if !takenOver && !k.keyPredatesGuard() {
 		return k.sendJudged(ctx, k.runHandler(ctx, k.unlessAbandoned()), func(ctx context.Context, a *attempt) *attempt {
 			sent, stored := k.verify(ctx, a)
-			return conclude(ctx, result{sent, stored, true})
+			return conclude(ctx, sent, stored, true)
 		})
 	}
 	if a := k.judgeLostAttempt(ctx); a != nil {
-		return k.sendResponse(conclude(ctx, result{a, a, false}))
+		return k.sendResponse(conclude(ctx, a, a, false))
 	}
 	return k.sendJudged(ctx, k.runHandler(ctx, k.handler), func(ctx context.Context, a *attempt) *attempt {
 		a, onlyAttempt := k.judgeRerun(ctx, a)
-		return conclude(ctx, result{a, a, onlyAttempt})
+		return conclude(ctx, a, a, onlyAttempt)
 	})
 }
 
@@ -86,15 +79,16 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 }
 
 // storeResult stores the result for retries, and reports whether another attempt may have been applied.
+// sent and stored are usually the same attempt. onlyAttempt is true if no earlier attempt can have been applied.
 // reserved is the evidence that the reservation has.
-func (k *keyedRequest) storeResult(res result, reserved string, hasLostLease bool) (isUnknown bool) {
+func (k *keyedRequest) storeResult(sent, stored *attempt, onlyAttempt bool, reserved string, hasLostLease bool) (isUnknown bool) {
 	var outcome *store.Outcome
 	key, token := k.claim.Key, k.claim.Token
 	var write func(context.Context) error
-	kind := res.stored.classify(res.onlyAttempt)
+	kind := stored.classify(onlyAttempt)
 	switch kind {
 	case resultFinal:
-		outcome = k.outcomeOf(res.stored)
+		outcome = k.outcomeOf(stored)
 		write = func(ctx context.Context) error {
 			return k.g.store.Finalize(ctx, key, token, *outcome, k.claim.Retain)
 		}
@@ -116,12 +110,12 @@ func (k *keyedRequest) storeResult(res result, reserved string, hasLostLease boo
 		k.observe(EventStoreError)
 		k.retryWriteInBackground(write, outcome, err)
 	}
-	if isUnknown || !res.onlyAttempt && kind == resultUnknown {
+	if isUnknown || !onlyAttempt && kind == resultUnknown {
 		k.observe(EventUnknown)
 		return true
 	}
-	if kind == resultUnknown && res.sent.err == nil { // the handler has written its own failure, which sendResponse does not log
-		k.log().Warn("outcome unknown", slog.Int("status", res.sent.status))
+	if kind == resultUnknown && sent.err == nil { // the handler has written its own failure, which sendResponse does not log
+		k.log().Warn("outcome unknown", slog.Int("status", sent.status))
 	}
 	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[kind])
 	k.shareOutcome(outcome)
