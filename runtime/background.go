@@ -14,30 +14,21 @@ import (
 // storeTimeout limits calls of the store that do not depend on the client's connection.
 const storeTimeout = 5 * time.Second
 
-// lease renews the reservation of a running handler until stop is called.
-type lease struct {
-	first *time.Timer // starts the renewals; most handlers end before it
-
-	mu        sync.Mutex
-	isStopped bool
-	cancel    context.CancelFunc // nil before the first renewal
-	renewals  sync.WaitGroup
-	lost      bool
-}
-
-// renewLeaseInBackground keeps the key reserved. initial is the lease that the reservation begins with.
-func (k *keyedRequest) renewLeaseInBackground(initial time.Duration) *lease {
-	l, key, token, period := &lease{}, k.claim.Key, k.claim.Token, k.g.cfg.Lease/4
-	l.first = time.AfterFunc(initial-3*period, func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if !l.isStopped {
-			var ctx context.Context
-			ctx, l.cancel = context.WithCancel(k.g.backgroundContext)
-			l.renewals.Go(func() { l.lost = k.renewUntilDone(ctx, key, token, period) })
+// renewLeaseInBackground keeps the key reserved. initial is the lease that the reservation begins with. stop ends
+// the renewal and reports whether another attempt has taken over the key. It may be called more than once.
+func (k *keyedRequest) renewLeaseInBackground(initial time.Duration) (stop func() (lost bool)) {
+	key, token, period := k.claim.Key, k.claim.Token, k.g.cfg.Lease/4
+	stopRenewals := make(chan func() (lost bool), 1)
+	first := time.AfterFunc(initial-3*period, func() { // most handlers end before it
+		ctx, cancel := context.WithCancel(k.g.backgroundContext)
+		result := make(chan bool, 1)
+		stopRenewals <- func() bool {
+			cancel()
+			return <-result
 		}
+		result <- k.renewUntilDone(ctx, key, token, period)
 	})
-	return l
+	return sync.OnceValue(func() bool { return !first.Stop() && (<-stopRenewals)() })
 }
 
 // renewUntilDone renews a lease once in each period, until ctx ends or another attempt has taken over the key.
@@ -51,19 +42,6 @@ func (k *keyedRequest) renewUntilDone(ctx context.Context, key string, token sto
 		}
 	}
 	return lost
-}
-
-// stop ends the renewal and reports whether another attempt has taken over the key. It may be
-// called more than once.
-func (l *lease) stop() (lost bool) {
-	l.first.Stop()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.isStopped = true; l.cancel != nil {
-		l.cancel()
-	}
-	l.renewals.Wait()
-	return l.lost
 }
 
 // retryWriteInBackground repeats a failed call of the store in the background, after the handler

@@ -63,13 +63,13 @@ func newDecoder(coding string, body []byte) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("unsupported content coding %q", coding)
 }
 
-// removeUnsupportedCodings removes the codings that decodeResponse does not support, such as br,
-// from the header Accept-Encoding of a request.
-func removeUnsupportedCodings(header http.Header) {
-	if header.Get("Accept-Encoding") == "" {
-		return
+// withSupportedCodings returns a deep copy of a request, which accepts only the codings that decodeResponse
+// supports, and so not br. A handler may change its copy, and still run again after a deadlock.
+func withSupportedCodings(r *http.Request) *http.Request {
+	if r = r.Clone(r.Context()); r.Header.Get("Accept-Encoding") == "" {
+		return r
 	}
-	offers := strings.Split(strings.Join(header["Accept-Encoding"], ","), ",")
+	offers := strings.Split(strings.Join(r.Header["Accept-Encoding"], ","), ",")
 	offers = slices.DeleteFunc(offers, func(offer string) bool {
 		coding, _, _ := strings.Cut(strings.ToLower(offer), ";")
 		return !isOneOf(strings.TrimSpace(coding), "identity", "gzip", "x-gzip", "deflate", "zstd")
@@ -77,5 +77,6 @@ func removeUnsupportedCodings(header http.Header) {
 	if len(offers) == 0 {
 		offers = []string{"identity"}
 	}
-	header.Set("Accept-Encoding", strings.TrimSpace(strings.Join(offers, ",")))
+	r.Header.Set("Accept-Encoding", strings.TrimSpace(strings.Join(offers, ",")))
+	return r
 }

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -177,29 +178,23 @@ const DefaultMaxRequestBody = 64 << 20
 const maxStoredBody = 1 << 30
 
 func (cfg Config) withDefaults() Config {
-	setDefault(&cfg.Lifetime, 30*time.Minute)
-	setDefault(&cfg.Grace, 5*time.Minute)
-	setDefault(&cfg.Lease, 30*time.Second)
-	setDefault(&cfg.WaitTimeout, 2*time.Second)
-	setDefault(&cfg.MaxWaiters, 1000)
-	setDefault(&cfg.ExecutionTimeout, time.Minute)
-	setDefault(&cfg.InProgressStatus, InProgressAuto)
-	setDefault(&cfg.StaleKey, StaleKeyExecute)
-	setDefault(&cfg.OnStoreError, StoreErrorFail)
-	setDefault(&cfg.MaxStoredBody, 16<<20)
-	setDefault(&cfg.MaxRequestBody, DefaultMaxRequestBody)
-	setDefault(&cfg.Mode, ModeTwoPhase)
-	setDefault(&cfg.Logger, slog.Default())
+	cfg.Lifetime = cmp.Or(cfg.Lifetime, 30*time.Minute)
+	cfg.Grace = cmp.Or(cfg.Grace, 5*time.Minute)
+	cfg.Lease = cmp.Or(cfg.Lease, 30*time.Second)
+	cfg.WaitTimeout = cmp.Or(cfg.WaitTimeout, 2*time.Second)
+	cfg.MaxWaiters = cmp.Or(cfg.MaxWaiters, 1000)
+	cfg.ExecutionTimeout = cmp.Or(cfg.ExecutionTimeout, time.Minute)
+	cfg.InProgressStatus = cmp.Or(cfg.InProgressStatus, InProgressAuto)
+	cfg.StaleKey = cmp.Or(cfg.StaleKey, StaleKeyExecute)
+	cfg.OnStoreError = cmp.Or(cfg.OnStoreError, StoreErrorFail)
+	cfg.MaxStoredBody = cmp.Or(cfg.MaxStoredBody, 16<<20)
+	cfg.MaxRequestBody = cmp.Or(cfg.MaxRequestBody, DefaultMaxRequestBody)
+	cfg.Mode = cmp.Or(cfg.Mode, ModeTwoPhase)
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
 	return cfg
-}
-
-func setDefault[T comparable](field *T, value T) {
-	if *field == *new(T) {
-		*field = value
-	}
 }
 
 func (cfg *Config) isReadOnly(op *Operation) bool { return containsOperation(cfg.ReadOnly, op) }

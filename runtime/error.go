@@ -1,10 +1,8 @@
 package runtime
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // Types of the errors that a Guard returns. All other errors have the names of Iceberg's own
@@ -94,11 +94,8 @@ func (e *Error) typeName(op *Operation) string {
 	if e.Type != "" {
 		return e.Type
 	}
-	if op != nil && op.StateUnknown {
-		switch e.Status {
-		case http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout:
-			return TypeStateUnknown
-		}
+	if op != nil && op.StateUnknown && isOneOf(e.Status, http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout) {
+		return TypeStateUnknown
 	}
 	if name, ok := typeNames[e.Status]; ok {
 		return name
@@ -198,11 +195,8 @@ func errorBody(op *Operation, e *Error) []byte {
 	if op != nil && op.OAuthErrors {
 		body = oauthError{oauthCode(e), strings.Map(toOAuthCharacter, e.Message)}
 	}
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(body) // cannot fail on these types
-	return bytes.TrimSuffix(text.Bytes(), []byte("\n"))
+	text, _ := jsoncodec.Marshal(body) // cannot fail on these types
+	return text
 }
 
 // oauthCode returns an error code of RFC 6749, sections 5.2 and 4.1.2.1.

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 )
@@ -83,8 +84,7 @@ func PathValue(ctx context.Context, name string) (value string, ok bool, err err
 // url.QueryUnescape.
 func RawPathValue(ctx context.Context, name string) string {
 	if state := requestStateOf(ctx); state != nil {
-		raw, _ := state.rawPathValue(name)
-		return raw
+		return state.findPathValue(name).raw
 	}
 	return ""
 }
@@ -130,14 +130,10 @@ func ReadBody(r *http.Request) ([]byte, error) {
 // ResponseStatus returns the status of the success response: that of SetStatus, or
 // Operation.Status by default.
 func ResponseStatus(ctx context.Context) int {
-	state := requestStateOf(ctx)
-	switch {
-	case state == nil || state.response.status == 0 && state.op.Status == 0:
-		return http.StatusOK
-	case state.response.status != 0:
-		return state.response.status
+	if state := requestStateOf(ctx); state != nil {
+		return cmp.Or(state.response.status, state.op.Status, http.StatusOK)
 	}
-	return state.op.Status
+	return http.StatusOK
 }
 
 // WriteResponse writes the success response of a Handler, with the status and the headers that

@@ -141,14 +141,6 @@ func (op *Operation) isMutation() bool {
 	return op.Idempotent || !isOneOf(op.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
 }
 
-// withSupportedCodings returns a deep copy of a request, which accepts only the codings that the
-// guard can decode. A handler may change its copy, and still run again after a deadlock.
-func withSupportedCodings(r *http.Request) *http.Request {
-	r = r.Clone(r.Context())
-	removeUnsupportedCodings(r.Header)
-	return r
-}
-
 // RecordError is for routers whose handlers return errors, behind Middleware. It gives the error to
 // the guard, which repeats a transaction after a deadlock. If the result is true, the caller must
 // write the error response before it returns to the middleware. Otherwise the guard would take the

@@ -108,10 +108,7 @@ func (w *refusalWriter) finish() *chainEnd {
 		end.replacement.copyTo(w.ResponseWriter)
 	case w.isHeld && end.reads == nil:
 		w.isHeld = false
-		w.WriteHeader(a.status)
-		if a.body.Len() > 0 {
-			_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected
-		}
+		a.copyTo(w)
 	}
 	return end
 }

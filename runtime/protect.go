@@ -176,28 +176,25 @@ func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
 	return h.g.withErrorForm(r, h.op)
 }
 
-// SetSiblings implements entry.Guarded.
+// SetSiblings implements entry.Guarded. A read goes to the GET handler with the longest template that matches its
+// path. It has a prefix only if the request of h has one.
 func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 	h.reads = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if best := h.findRead(siblings, escapedPath(r)); best != nil {
-			best.ServeHTTP(w, r)
-		} else {
+		var best *guardedHandler
+		path, hasPrefix := escapedPath(r), slices.Contains(h.template, "{prefix}")
+		for _, sibling := range siblings {
+			s, ok := sibling.(*guardedHandler)
+			if !ok || s.op.Method != http.MethodGet || slices.Contains(s.template, "{prefix}") != hasPrefix {
+				continue
+			}
+			if _, matches := matchPath(s.template, path); matches && (best == nil || len(s.template) > len(best.template)) {
+				best = s
+			}
+		}
+		if best == nil {
 			w.WriteHeader(http.StatusNotImplemented)
+			return
 		}
+		best.ServeHTTP(w, r)
 	})
-}
-
-// findRead returns the GET handler with the longest template that matches a path, or nil. A read has a prefix
-// only if the request of h has one.
-func (h *guardedHandler) findRead(siblings []entry.Guarded, path string) (best *guardedHandler) {
-	for _, sibling := range siblings {
-		s, ok := sibling.(*guardedHandler)
-		if !ok || s.op.Method != http.MethodGet || slices.Contains(s.template, "{prefix}") != slices.Contains(h.template, "{prefix}") {
-			continue
-		}
-		if _, matches := matchPath(s.template, path); matches && (best == nil || len(s.template) > len(best.template)) {
-			best = s
-		}
-	}
-	return best
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
@@ -33,10 +34,7 @@ func (r *Request) PathValue(name string) (value string, ok bool, err error) {
 }
 
 // RawPathValue returns a path parameter before decoding; see the function RawPathValue.
-func (r *Request) RawPathValue(name string) string {
-	raw, _ := r.state.rawPathValue(name)
-	return raw
-}
+func (r *Request) RawPathValue(name string) string { return r.state.findPathValue(name).raw }
 
 // Query returns the first value of a query parameter, or an empty string.
 func (r *Request) Query(name string) string { return r.http.URL.Query().Get(name) }
@@ -152,25 +150,20 @@ func parametersIn(template, segments []string) ([]pathValue, bool) {
 	return values, true
 }
 
-func (s *requestState) rawPathValue(name string) (string, bool) {
-	for _, v := range s.pathValues {
-		if v.name == name {
-			return v.raw, true
-		}
+// findPathValue returns the zero value if the path has no such parameter.
+func (s *requestState) findPathValue(name string) pathValue {
+	if i := slices.IndexFunc(s.pathValues, func(v pathValue) bool { return v.name == name }); i >= 0 {
+		return s.pathValues[i]
 	}
-	return "", false
+	return pathValue{}
 }
 
 func (s *requestState) pathValue(name string) (value string, ok bool, err error) {
-	raw, ok := s.rawPathValue(name)
-	if !ok {
-		return "", false, nil
+	found := s.findPathValue(name)
+	if value, err = url.QueryUnescape(found.raw); err != nil {
+		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, found.raw)
 	}
-	value, err = url.QueryUnescape(raw)
-	if err != nil {
-		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, raw)
-	}
-	return value, true, nil
+	return value, found != pathValue{}, nil
 }
 
 // readBody reads the body at the first call. Later calls return the same result.

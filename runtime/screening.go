@@ -282,6 +282,8 @@ func (a *attempt) copyTo(w http.ResponseWriter) {
 	maps.Copy(w.Header(), a.header)
 	if a.status != 0 { // otherwise a router may still write an error
 		w.WriteHeader(a.status)
+	}
+	if a.body.Len() > 0 {
 		_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected or the status has no body
 	}
 }

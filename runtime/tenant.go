@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -13,22 +12,21 @@ import (
 // the records of all releases match each other, also while only some nodes have a new Config.TenantHeaders.
 const tenantPrefix = " tenant="
 
-// knownTenantHeaders select a tenant in Polaris, in Lakekeeper and in many gateways.
+// knownTenantHeaders select a tenant in Polaris, in Lakekeeper and in many gateways. The names have the canonical form.
 var knownTenantHeaders = []string{"Polaris-Realm", "X-Project-Id", "X-Tenant", "X-Tenant-Id"}
 
 // tenantOf returns the text that binds a key to the tenant of a request. It is empty if there is no tenant.
 func (g *Guard) tenantOf(r *http.Request) string {
-	var digests url.Values
-	for _, name := range slices.Concat(g.cfg.TenantHeaders, knownTenantHeaders) {
-		if len(r.Header.Values(name)) == 0 && !slices.Contains(g.cfg.TenantHeaders, name) {
-			continue
-		}
-		if digests == nil {
-			digests = url.Values{}
-		}
+	digests := url.Values{}
+	for _, name := range g.cfg.TenantHeaders {
 		digests.Set(http.CanonicalHeaderKey(name), headerDigest(r, name))
 	}
-	if digests == nil {
+	for _, name := range knownTenantHeaders {
+		if len(r.Header[name]) > 0 {
+			digests.Set(name, headerDigest(r, name))
+		}
+	}
+	if len(digests) == 0 {
 		return ""
 	}
 	return tenantPrefix + digests.Encode()

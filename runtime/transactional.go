@@ -47,7 +47,7 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 		// A store without heartbeats holds the key until the deadline. Without a deadline it needs a lease. That
 		// lease is long, because a renewal conflicts with the transaction at the isolation level REPEATABLE READ.
 		claim.Lease = max(claim.Lease, k.g.cfg.ExecutionTimeout)
-		defer k.renewLeaseInBackground(claim.Lease).stop()
+		defer k.renewLeaseInBackground(claim.Lease)()
 	}
 	holder, err = k.g.transactional.Transact(ctx, claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
 		if !k.g.cfg.isReadOnly(k.state.op) {

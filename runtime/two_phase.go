@@ -37,13 +37,13 @@ func (k *keyedRequest) reserve() (store.Reservation, error) {
 
 // runWithReservation runs the handler while this request holds the key.
 func (k *keyedRequest) runWithReservation(takenOver bool) error {
-	lease, reserved := k.renewLeaseInBackground(k.claim.Lease), k.claim.Audit
-	defer k.finally(func() { lease.stop() })
+	stopLease, reserved := k.renewLeaseInBackground(k.claim.Lease), k.claim.Audit
+	defer k.finally(func() { stopLease() })
 	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.key = k.claim.Key
 	conclude := func(ctx context.Context, sent, stored *attempt, onlyAttempt bool) *attempt {
-		if k.storeResult(sent, stored, onlyAttempt, reserved, lease.stop()) {
+		if k.storeResult(sent, stored, onlyAttempt, reserved, stopLease()) {
 			return k.withUnknownOutcome(ctx, sent)
 		}
 		return sent
