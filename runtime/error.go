@@ -201,12 +201,9 @@ func errorBody(op *Operation, e *Error) []byte {
 
 // oauthCode returns an error code of RFC 6749, sections 5.2 and 4.1.2.1.
 func oauthCode(e *Error) string {
-	switch e.Type {
-	case "invalid_request", "invalid_client", "invalid_grant",
-		"unauthorized_client", "unsupported_grant_type", "invalid_scope":
-		return e.Type
-	}
 	switch {
+	case isOneOf(e.Type, "invalid_request", "invalid_client", "invalid_grant", "unauthorized_client", "unsupported_grant_type", "invalid_scope"):
+		return e.Type
 	case e.Status == http.StatusUnauthorized:
 		return "invalid_client"
 	case e.Status == http.StatusForbidden:

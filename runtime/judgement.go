@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
-	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // The guard believes only what leaves the server. While a middleware's transaction is open, a read would see changes
@@ -62,7 +61,7 @@ func (x *exchange) isWithinChain() bool { return x.chain != nil && !x.hasLeftCha
 
 // canPassErrorOn reports whether a is the response of a router's error handler to the error of the handler; see entry.Failure.
 func (x *exchange) canPassErrorOn(a *attempt) bool {
-	f := entry.FailureOf(x.r.Context())
+	f := x.state.failure
 	return f != nil && f.Writer == http.ResponseWriter(a) && a.rule == "" && !a.succeeded && x.isWithinChain() && x.outer.IsProtected
 }
 
@@ -72,7 +71,7 @@ func (x *exchange) passErrorOn(a *attempt) bool {
 	if !x.canPassErrorOn(a) {
 		return false
 	}
-	entry.FailureOf(x.r.Context()).IsPassedOn = true
+	x.state.failure.IsPassedOn = true
 	return true
 }
 
@@ -85,7 +84,7 @@ func (x *exchange) passResponseOn(a *attempt) (isIntact bool) {
 	if isCodedLater { // the body that the guard stores or sends again is not compressed
 		delete(a.header, "Content-Encoding")
 	}
-	if f := entry.FailureOf(x.r.Context()); f != nil && x.handlerErr != nil && !a.succeeded && x.state.position.wrapsServer() {
+	if f := x.state.failure; f != nil && x.handlerErr != nil && !a.succeeded {
 		f.Err = x.handlerErr
 		return false
 	}

@@ -14,7 +14,10 @@ func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool)
 	if op.CheckKey == nil || len(values) != 1 {
 		return parseKey(op.KeyHeader, values, anyVersion)
 	}
-	key := unquoteKey(values[0])
+	key := values[0]
+	if quotedKey.MatchString(key) {
+		key = keyEscapes.Replace(key[1 : len(key)-1])
+	}
 	if key == "" {
 		return "", Errorf(http.StatusBadRequest, "", "%s must not be empty", op.KeyHeader)
 	}
@@ -32,13 +35,6 @@ var (
 	quotedKey  = regexp.MustCompile(`^"([^"\\]|\\["\\])*"$`)
 	keyEscapes = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 )
-
-func unquoteKey(key string) string {
-	if !quotedKey.MatchString(key) {
-		return key
-	}
-	return keyEscapes.Replace(key[1 : len(key)-1])
-}
 
 // deriveKey returns a text in the form of a UUID for a key such as order-1234, because stores keep only
 // that form. Several principals may choose the same key, so each gets another result. Records depend

@@ -167,9 +167,9 @@ const (
 	maxPollDelay = 250 * time.Millisecond
 )
 
-// loadRecord returns the record of the key, or nil if the store has no record.
-func (k *keyedRequest) loadRecord(ctx context.Context) (*store.Record, error) {
-	record, err := k.g.store.Load(ctx, k.claim.Key)
+// loadRecord returns the record of a key, or nil if the store has no record.
+func (g *Guard) loadRecord(ctx context.Context, key string) (*store.Record, error) {
+	record, err := g.store.Load(ctx, key)
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, nil //nolint:nilnil // documented
 	}
@@ -257,7 +257,7 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 	if k.g.cfg.StaleKey != StaleKeyReject || k.isKeyFresh() {
 		return false, nil
 	}
-	record, err := k.loadRecord(k.r.Context())
+	record, err := k.g.loadRecord(k.r.Context(), k.claim.Key)
 	if err != nil {
 		return true, k.handleStoreError(err)
 	}

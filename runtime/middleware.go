@@ -59,7 +59,7 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 	}
 	h := &wrappedHandler{middleware: m, next: next}
 	if chain, isChain := next.(*entry.Chain); isChain {
-		h.reads = chain.Reads
+		h.reads, h.failure = chain.Reads, &chain.Failure
 	} else if h.isFiber = routers.IsFiberMiddleware(); m.layer != inProtect && routers.IsRouter(next) {
 		h.reads, h.nextIsRouter = h, true // the reads need Config.Authorize
 	}
@@ -70,7 +70,8 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 type wrappedHandler struct {
 	*middleware
 	next                  http.Handler
-	reads                 http.Handler // see position.inner
+	reads                 http.Handler   // see position.inner
+	failure               *entry.Failure // see requestState.failure
 	isFiber, nextIsRouter bool
 }
 
@@ -113,7 +114,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		r = entry.Mark(r, reads)
 	}
 	state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), wrapper: g, matched: route.op}
-	state.position.layer = h.layer
+	state.position.layer, state.failure = h.layer, h.failure
 	if e.op.isMutation() {
 		if reads != nil {
 			state.position.inner = &entry.Point{Server: reads, Request: r}

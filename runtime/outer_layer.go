@@ -30,9 +30,9 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	}
 	ctx, leave := g.arrive(r.Context(), r.Header, op)
 	defer leave()
-	outer := &refusalWriter{ResponseWriter: w, op: op}
+	outer := &refusalWriter{ResponseWriter: w, op: op, r: r}
 	outer.chain = chain{guard: g, point: point, lifetime: ctx, header: w.Header().Clone(), reads: reads}
-	outer.r = r.WithContext(context.WithValue(ctx, chainKey{}, &outer.chain))
+	outer.ctx = context.WithValue(ctx, chainKey{}, &outer.chain)
 	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
 		finish := g.commits.start(routeID(r))
 		outer.leave = sync.OnceFunc(func() { finish(commitHistory{}) })
@@ -45,7 +45,7 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 			outer.chain.end(&chainEnd{response: &attempt{status: http.StatusOK, header: http.Header{}}})
 		}
 	}()
-	server.ServeHTTP(outer, outer.r)
+	entry.ServeWith(outer.ctx, server, outer, r)
 	hasReturned = true
 	isGuarded := point.IsClaimed()
 	if end := outer.finish(); end.reads != nil {
@@ -71,7 +71,8 @@ type refusalWriter struct {
 	http.ResponseWriter
 	op    *Operation
 	r     *http.Request
-	leave func() // ends the request's count under its routeID; optional
+	ctx   context.Context // that of r, with the chain
+	leave func()          // ends the request's count under its routeID; optional
 
 	chain    chain
 	response attempt // it has the body if isHeld is true
@@ -130,11 +131,11 @@ func (w *refusalWriter) WriteHeader(status int) {
 }
 
 func (w *refusalWriter) correct(status int) {
-	x := w.chain.guard.newExchange(w.ResponseWriter, w.chain.point.Request.WithContext(w.r.Context()), newState(w.op))
+	x := w.chain.guard.newExchange(w.ResponseWriter, w.chain.point.Request.WithContext(w.ctx), newState(w.op))
 	x.outer = w.chain.point
 	if w.leave != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
 		w.leave()
-		w.chain.guard.awaitOtherAttempts(w.r.Context(), routeID(w.r))
+		w.chain.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
 	}
 	err := timeoutError()
 	if !isTimeout(status) {

@@ -2,7 +2,6 @@ package runtime
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
-	"github.com/onceberg/onceberg/store"
 )
 
 // Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would give
@@ -134,7 +132,7 @@ func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
 	if key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), true); err == nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), storeTimeout)
 		defer cancel()
-		if _, err := g.store.Load(ctx, key); !errors.Is(err, store.ErrNotFound) {
+		if record, err := g.loadRecord(ctx, key); record != nil || err != nil {
 			return
 		}
 	}

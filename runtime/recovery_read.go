@@ -273,6 +273,7 @@ func (r reader) newRead(ctx context.Context, caller *http.Request, original *url
 // caller's request holds. Guard.Close waits for the handler. For limit, see readAt.
 func (g *Guard) sendRead(server http.Handler, r *http.Request, limit time.Duration) reading {
 	ctx, principal := watchPrincipal(r.Context())
+	*r = *r.WithContext(ctx) // the guard has made r, so it needs no copy
 	done, isCounted := make(chan reading, 1), g.startWork()
 	go func() {
 		a := &attempt{header: http.Header{}}
@@ -280,7 +281,7 @@ func (g *Guard) sendRead(server http.Handler, r *http.Request, limit time.Durati
 		err := callHandler(func(w http.ResponseWriter, r *http.Request) error {
 			server.ServeHTTP(w, r)
 			return nil
-		}, a, r.WithContext(ctx))
+		}, a, r)
 		found := reading{result: verdict.ReadFailed}
 		if hasTimedOut := a.status == 0 && time.Since(start) > lateAfter; err == nil && !hasTimedOut {
 			found = a.toReading()

@@ -3,12 +3,10 @@ package runtime
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
-	"github.com/onceberg/onceberg/store"
 )
 
 // Refuse returns the error to send for a request that is refused before its handler. Protect and the
@@ -74,11 +72,9 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 	ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
 	defer cancel()
 	hasDuplicate := g.hasDuplicate(r, op) // first, because a duplicate writes its record before it leaves
-	record, err := g.store.Load(ctx, key)
-	if errors.Is(err, store.ErrNotFound) {
-		return hasDuplicate, nil
-	} else if err != nil {
-		return false, err
+	record, err := g.loadRecord(ctx, key)
+	if record == nil || err != nil {
+		return hasDuplicate, err
 	}
 	if name := Principal(ctx); name != "" && !isOneOf(record.Binding.Principal, sha256.Sum256([]byte(name)), sha256.Sum256(nil)) {
 		return false, nil

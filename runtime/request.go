@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
@@ -59,6 +60,7 @@ type requestState struct {
 	// wrapper is set if Middleware serves the request. matched differs from op after servedOperations.prefer.
 	wrapper *Guard
 	matched *Operation
+	failure *entry.Failure // nil if the router's handlers return no errors
 
 	bodyRead bool
 	body     []byte

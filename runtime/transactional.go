@@ -28,7 +28,7 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 		// Such a store may run the handler although the key has a record, and replaces the reservation of a lost
 		// attempt without a sign. So the guard reads the record itself, and the store need not read it again.
 		k.claim.Retry, k.claim.NoTakeover = false, false
-		if holder, err = k.loadRecord(ctx); err != nil {
+		if holder, err = k.g.loadRecord(ctx, k.claim.Key); err != nil {
 			return nil, k.handleStoreError(err)
 		}
 		if holder != nil && !(k.wasLost && holder.LeaseExpired) {
@@ -102,7 +102,7 @@ func (x *exchange) isAbandoned() bool {
 func (k *keyedRequest) respondAfterTransaction(ctx context.Context, a *attempt, outcome *store.Outcome, holder *store.Record, err error) error {
 	if err == nil && holder == nil && a.looksLikeFailure() && !a.isFinal() {
 		// The client may clean up after this response. Check that no other attempt was applied.
-		holder, err = k.loadRecord(k.r.Context())
+		holder, err = k.g.loadRecord(k.r.Context(), k.claim.Key)
 	}
 	k.holdKeyWhileHandlerMayRun(a)
 	switch {

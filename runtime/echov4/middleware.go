@@ -31,16 +31,15 @@ func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.Handl
 	if passed, ok := c.Get(entry.ContextName).(context.Context); ok {
 		c.SetRequest(entry.Restore(passed, c.Request()))
 	}
-	p := &passage{c: c, next: next, response: c.Response()}
-	p.request = p.failure.Attach(entry.Mark(c.Request(), c.Echo()))
+	p := &passage{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
 	p.chain = entry.Chain{Handler: p, Reads: reads}
 	wrap(&p.chain).ServeHTTP(p.response, p.request)
-	if p.failure.IsPassedOn {
+	if p.chain.Failure.IsPassedOn {
 		maps.Copy(p.response.Header(), p.header)
 		return p.failed
 	}
-	if p.failure.Err != nil {
-		return p.failure.Err
+	if p.chain.Failure.Err != nil {
+		return p.chain.Failure.Err
 	}
 	return p.err
 }
@@ -52,7 +51,6 @@ type passage struct {
 	request  *http.Request
 	response *echo.Response
 	chain    entry.Chain
-	failure  entry.Failure
 
 	err    error       // the error of next, if the error handler has not got it
 	failed error       // the error for which the error handler has written a response
@@ -78,7 +76,7 @@ func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !c.Response().Committed {
-		p.failure.Writer, p.failed, p.header = w, p.err, w.Header().Clone()
+		p.chain.Failure.Writer, p.failed, p.header = w, p.err, w.Header().Clone()
 	}
 	c.Error(p.err)
 	HandleError(p.err, c) // if the error handler has written no response

@@ -90,9 +90,19 @@ type SecondPass struct {
 
 // ServeHTTP implements http.Handler.
 func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	p := &passed{Context: r.Context(), pass: s}
+	ServeWith(r.Context(), s, w, r)
+}
+
+// ServeWith gives a server a copy of r with another context. If the server is a SecondPass, it needs no further copy.
+func ServeWith(ctx context.Context, server http.Handler, w http.ResponseWriter, r *http.Request) {
+	pass, ok := server.(*SecondPass)
+	if !ok {
+		server.ServeHTTP(w, r.WithContext(ctx))
+		return
+	}
+	p := &passed{Context: ctx, pass: pass}
 	p.request = *r.WithContext(p)
-	s.Router.ServeHTTP(w, &p.request)
+	pass.Router.ServeHTTP(w, &p.request)
 }
 
 // passed is the request of a second pass with its context, in one allocation.

@@ -11,6 +11,8 @@ type Chain struct {
 	http.Handler
 	// Reads routes a read of the guard from the same position. It is nil if the adapter cannot do that.
 	Reads http.Handler
+	// Failure tells the guard about the error of the handler, and the adapter about the guard's decision.
+	Failure Failure
 }
 
 // Read is in the context of a request that the guard has sent itself.
@@ -49,36 +51,6 @@ type Failure struct {
 	IsPassedOn bool
 	// Err is set if the guard has sent another failure. The adapter returns it, so that a middleware can roll back.
 	Err error
-
-	ctx     failureContext
-	request http.Request
-}
-
-type failureKey struct{}
-
-type failureContext struct {
-	context.Context
-	failure *Failure
-}
-
-func (c *failureContext) Value(key any) any {
-	if key == (failureKey{}) {
-		return c.failure
-	}
-	return c.Context.Value(key)
-}
-
-// Attach returns a copy of r through which the guard finds f. The copy is a part of f, so call Attach only once.
-func (f *Failure) Attach(r *http.Request) *http.Request {
-	f.ctx = failureContext{r.Context(), f}
-	f.request = *r.WithContext(&f.ctx)
-	return &f.request
-}
-
-// FailureOf returns nil if the router's handlers return no errors.
-func FailureOf(ctx context.Context) *Failure {
-	f, _ := ctx.Value(failureKey{}).(*Failure)
-	return f
 }
 
 // PassError tells the guard that a handler has returned an error. If the result is true, the guard needs no response
