@@ -13,52 +13,58 @@ import (
 // This file covers the time before a commit has reserved its key. If a retry is refused in that time,
 // its client deletes the commit's files. So either the retry gets no 4xx, or the commit must not run.
 
-// arrivals counts the commits that are in this process, by key.
-type arrivals struct {
-	mu    sync.Mutex
-	byKey map[string]int
+// counter counts the requests that are in this process, by an ID.
+type counter[ID comparable] struct {
+	mu   sync.Mutex
+	byID map[ID]int
 }
 
-func (a *arrivals) add(key string, n int) (count int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.byKey == nil {
-		a.byKey = map[string]int{}
+// add changes the count of an ID, and returns the new count.
+func (c *counter[ID]) add(id ID, n int) (count int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byID == nil {
+		c.byID = map[ID]int{}
 	}
-	if a.byKey[key] += n; a.byKey[key] == 0 {
-		delete(a.byKey, key)
+	if count = c.byID[id] + n; count == 0 {
+		delete(c.byID, id)
+	} else {
+		c.byID[id] = count
 	}
-	return a.byKey[key]
+	return count
 }
 
-// arrivalKey is the context key for the time at which a commit was counted.
-type arrivalKey struct {
-	guard *Guard
-	key   string
+// arrivalKey is the context key for the arrival that a guard has counted.
+type arrivalKey struct{ guard *Guard }
+
+// arrival is a commit in this process. at is zero if the commit is not counted.
+type arrival struct {
+	key string
+	at  time.Time
 }
 
-func (g *Guard) arrivalOf(r *http.Request, op *Operation) (id arrivalKey, at time.Time, isCounted bool) {
-	id = arrivalKey{g, strings.ToLower(r.Header.Get(op.KeyHeader))}
-	if id.key != "" {
-		at, isCounted = r.Context().Value(id).(time.Time)
+func (g *Guard) arrivalOf(ctx context.Context, header http.Header, op *Operation) (_ arrival, isCounted bool) {
+	key := strings.ToLower(header.Get(op.KeyHeader))
+	if counted, ok := ctx.Value(arrivalKey{g}).(arrival); ok && counted.key == key {
+		return counted, true
 	}
-	return id, at, isCounted
+	return arrival{key: key}, false
 }
 
 // arrive counts a commit with a key until leave is called, unless an outer layer counts it.
-func (g *Guard) arrive(r *http.Request, op *Operation) (_ *http.Request, leave func()) {
-	id, _, isCounted := g.arrivalOf(r, op)
-	if !op.StateUnknown || id.key == "" || isCounted {
-		return r, func() {}
+func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (_ context.Context, leave func()) {
+	commit, isCounted := g.arrivalOf(ctx, header, op)
+	if !op.StateUnknown || commit.key == "" || isCounted {
+		return ctx, func() {}
 	}
-	g.arrivals.add(id.key, 1)
-	return r.WithContext(context.WithValue(r.Context(), id, time.Now())), func() { g.arrivals.add(id.key, -1) }
+	g.arrivals.add(commit.key, 1)
+	return context.WithValue(ctx, arrivalKey{g}, arrival{commit.key, time.Now()}), func() { g.arrivals.add(commit.key, -1) }
 }
 
 // hasDuplicate reports whether another commit with the key of r is in this process.
 func (g *Guard) hasDuplicate(r *http.Request, op *Operation) bool {
-	id, _, isCounted := g.arrivalOf(r, op)
-	count := g.arrivals.add(id.key, 0)
+	commit, isCounted := g.arrivalOf(r.Context(), r.Header, op)
+	count := g.arrivals.add(commit.key, 0)
 	return count > 1 || count == 1 && !isCounted
 }
 
@@ -73,8 +79,8 @@ const (
 // have refused the retry of a late commit. Such a commit runs only if its client still waits, and
 // still has the right.
 func (k *keyedRequest) unlessAbandoned() Handler {
-	_, at, isCounted := k.g.arrivalOf(k.r, k.state.op)
-	if !isCounted || time.Since(at) < lateAfter || k.r.Context().Err() == nil && !k.hasLostRight() {
+	commit, isCounted := k.g.arrivalOf(k.r.Context(), k.r.Header, k.state.op)
+	if !isCounted || time.Since(commit.at) < lateAfter || k.r.Context().Err() == nil && !k.hasLostRight() {
 		return k.handler
 	}
 	return func(http.ResponseWriter, *http.Request) error { return waitedTooLongError() }

@@ -1,9 +1,8 @@
 package runtime
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // Types of the errors that a Guard returns. All other errors have the names of Iceberg's own
@@ -93,11 +94,8 @@ func (e *Error) typeName(op *Operation) string {
 	if e.Type != "" {
 		return e.Type
 	}
-	if op != nil && op.StateUnknown {
-		switch e.Status {
-		case http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout:
-			return TypeStateUnknown
-		}
+	if op != nil && op.StateUnknown && isOneOf(e.Status, http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout) {
+		return TypeStateUnknown
 	}
 	if name, ok := typeNames[e.Status]; ok {
 		return name
@@ -132,11 +130,11 @@ const statusAuthenticationTimeout = 419
 // or to slog.Default. It is for middlewares and routers; handlers return their errors. Within the
 // generated Register and Handler, it applies Config.ErrorBody.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	state, e := requestStateOf(r.Context()), toError(err)
+	state, e := cmp.Or(requestStateOf(r.Context()), newState(nil)), toError(err)
 	if _, isLogged := errors.AsType[loggedCause](e.Cause); !isLogged {
 		logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), state, e)
 	}
-	writeError(w, r, state.operation(), e)
+	writeError(w, r, state.op, e)
 }
 
 // toError returns err as an Error with an error status.
@@ -197,21 +195,15 @@ func errorBody(op *Operation, e *Error) []byte {
 	if op != nil && op.OAuthErrors {
 		body = oauthError{oauthCode(e), strings.Map(toOAuthCharacter, e.Message)}
 	}
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(body) // cannot fail on these types
-	return bytes.TrimSuffix(text.Bytes(), []byte("\n"))
+	text, _ := jsoncodec.Marshal(body) // cannot fail on these types
+	return text
 }
 
 // oauthCode returns an error code of RFC 6749, sections 5.2 and 4.1.2.1.
 func oauthCode(e *Error) string {
-	switch e.Type {
-	case "invalid_request", "invalid_client", "invalid_grant",
-		"unauthorized_client", "unsupported_grant_type", "invalid_scope":
-		return e.Type
-	}
 	switch {
+	case isOneOf(e.Type, "invalid_request", "invalid_client", "invalid_grant", "unauthorized_client", "unsupported_grant_type", "invalid_scope"):
+		return e.Type
 	case e.Status == http.StatusUnauthorized:
 		return "invalid_client"
 	case e.Status == http.StatusForbidden:

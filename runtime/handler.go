@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 )
@@ -61,12 +62,6 @@ func WithRawBody(ctx context.Context, body []byte) context.Context {
 	return context.WithValue(ctx, requestStateKey{}, state)
 }
 
-type requestHeaderKey struct{}
-
-func withRequestHeader(r *http.Request) context.Context {
-	return context.WithValue(r.Context(), requestHeaderKey{}, r.Header)
-}
-
 // RequestHeader returns the first value of a header of the request, or an empty string. It is for headers that the spec
 // does not declare, such as User-Agent. Headers do not belong to the key, so a retry may have other values.
 func RequestHeader(ctx context.Context, name string) string {
@@ -89,8 +84,7 @@ func PathValue(ctx context.Context, name string) (value string, ok bool, err err
 // url.QueryUnescape.
 func RawPathValue(ctx context.Context, name string) string {
 	if state := requestStateOf(ctx); state != nil {
-		raw, _ := state.rawPathValue(name)
-		return raw
+		return state.findPathValue(name).raw
 	}
 	return ""
 }
@@ -136,14 +130,10 @@ func ReadBody(r *http.Request) ([]byte, error) {
 // ResponseStatus returns the status of the success response: that of SetStatus, or
 // Operation.Status by default.
 func ResponseStatus(ctx context.Context) int {
-	state := requestStateOf(ctx)
-	switch {
-	case state == nil || state.response.status == 0 && state.op.Status == 0:
-		return http.StatusOK
-	case state.response.status != 0:
-		return state.response.status
+	if state := requestStateOf(ctx); state != nil {
+		return cmp.Or(state.response.status, state.op.Status, http.StatusOK)
 	}
-	return state.op.Status
+	return http.StatusOK
 }
 
 // WriteResponse writes the success response of a Handler, with the status and the headers that

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
-	"slices"
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
@@ -21,20 +20,6 @@ import (
 // This file replaces the refusals of commits that do not reach the protocol, such as the 401 of an authentication.
 // It also holds a response back while the guard waits for the middlewares; see chain.
 
-// wrapServer returns the outer layer for a server in which the guard runs after the authentication.
-// The layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
-func (g *Guard) wrapServer(server http.Handler) http.Handler {
-	routes := newRoutes(slices.DeleteFunc(g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		route, _ := routes.find(r.Method, escapedPath(r))
-		if route == nil || g.isWrapping(r, route.op) {
-			server.ServeHTTP(w, r)
-			return
-		}
-		g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server)
-	})
-}
-
 // serveOuterLayer passes a mutation with an entry point to the server, and returns the status of a response that has not passed the guard, or zero.
 // reads is empty at the first pass; see postponedRead.
 func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler, reads ...postponedRead) (status int) {
@@ -43,11 +28,11 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 		server.ServeHTTP(w, r)
 		return 0
 	}
-	r, leave := g.arrive(r, op)
+	ctx, leave := g.arrive(r.Context(), r.Header, op)
 	defer leave()
-	outer := &refusalWriter{ResponseWriter: w, g: g, op: op, point: point}
-	outer.chain = chain{guard: g, point: point, lifetime: r.Context(), header: w.Header().Clone(), reads: reads}
-	outer.r = r.WithContext(context.WithValue(r.Context(), chainKey{}, &outer.chain))
+	outer := &refusalWriter{ResponseWriter: w, op: op, r: r}
+	outer.chain = chain{guard: g, point: point, lifetime: ctx, header: w.Header().Clone(), reads: reads}
+	outer.ctx = context.WithValue(ctx, chainKey{}, &outer.chain)
 	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
 		finish := g.commits.start(routeID(r))
 		outer.leave = sync.OnceFunc(func() { finish(commitHistory{}) })
@@ -62,11 +47,11 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 			outer.chain.end(&chainEnd{response: &attempt{status: http.StatusOK, header: http.Header{}}})
 		}
 	}()
-	server.ServeHTTP(outer, outer.r)
+	entry.ServeWith(outer.ctx, server, outer, r)
 	hasReturned = true
 	isGuarded := point.IsClaimed()
 	if end := outer.finish(); end.reads != nil {
-		again := point.Request.WithContext(r.Context())
+		again := point.Request.WithContext(ctx)
 		again.Body = io.NopCloser(bytes.NewReader(end.body))
 		again = entry.Mark(again, point.Server)
 		entry.Of(again.Context()).IsProtected = point.IsProtected
@@ -86,11 +71,10 @@ func routeID(r *http.Request) commitID { return commitID(maphash.String(commitSe
 // refusalWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
 type refusalWriter struct {
 	http.ResponseWriter
-	g     *Guard
 	op    *Operation
 	r     *http.Request
-	point *entry.Point
-	leave func() // ends the request's count under its routeID; optional
+	ctx   context.Context // that of r, with the chain
+	leave func()          // ends the request's count under its routeID; optional
 
 	chain    chain
 	response attempt // it has the body if isHeld is true
@@ -126,10 +110,7 @@ func (w *refusalWriter) finish() *chainEnd {
 		end.replacement.copyTo(w.ResponseWriter)
 	case w.isHeld && end.reads == nil:
 		w.isHeld = false
-		w.WriteHeader(a.status)
-		if a.body.Len() > 0 {
-			_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected
-		}
+		a.copyTo(w)
 	}
 	return end
 }
@@ -138,14 +119,11 @@ func (w *refusalWriter) WriteHeader(status int) {
 	if isSuccess(w.response.status) && status >= http.StatusBadRequest {
 		w.chain.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
 	}
-	if w.start(status); w.isHeld {
-		return
-	}
-	if w.replaced {
+	if w.start(status); w.isHeld || w.replaced {
 		return
 	}
 	isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
-	if w.op.StateUnknown && (isTimeout(status) || isRefusal && !w.point.IsClaimed()) {
+	if w.op.StateUnknown && (isTimeout(status) || isRefusal && !w.chain.point.IsClaimed()) {
 		w.correct(status)
 	} else {
 		w.ResponseWriter.WriteHeader(status)
@@ -153,11 +131,11 @@ func (w *refusalWriter) WriteHeader(status int) {
 }
 
 func (w *refusalWriter) correct(status int) {
-	x := w.g.newExchange(w.ResponseWriter, w.point.Request.WithContext(w.r.Context()), newState(w.op))
-	x.outer = w.point
+	x := w.chain.guard.newExchange(w.ResponseWriter, w.chain.point.Request.WithContext(w.ctx), newState(w.op))
+	x.outer = w.chain.point
 	if w.leave != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
 		w.leave()
-		w.g.awaitOtherAttempts(w.r.Context(), routeID(w.r))
+		w.chain.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
 	}
 	err := timeoutError()
 	if !isTimeout(status) {

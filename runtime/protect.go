@@ -2,14 +2,13 @@ package runtime
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"sync"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
-	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
 // Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would give
@@ -37,21 +36,24 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 		return server
 	}
 	if len(operations) == 0 {
-		operations = icebergOperations()
+		operations = icebergTable
 	}
 	p := &protection{g: g, server: server}
 	served := g.served.list() // before middleware adds the operations
 	if pass, ok := server.(*entry.SecondPass); ok {
 		p.hasRouterLayer = true
-		pass.Inner, pass.Log = g.routerLayer(operations), g.cfg.Logger
+		pass.Inner, pass.Log = g.newMiddleware(operations, inRouter).wrap, g.cfg.Logger
 	} else {
 		g.checkOutermost(operations, served)
 	}
 	if g.cfg.Authorize == nil {
-		p.outermost = g.middleware(operations, inProtect)(server)
+		p.outermost = g.newMiddleware(operations, inProtect).wrap(server)
 	}
 	p.routes = newRoutes(slices.Concat(operations, served, []*Operation{configOperation}))
-	return withSafeReads(g.warnOfIgnoredKeys(p), server)
+	if p.hasRouterLayer || routers.IsRouter(server) {
+		return g.warnOfIgnoredKeys(p)
+	}
+	return &protectedServer{g.warnOfIgnoredKeys(p)}
 }
 
 // needsPrincipal reports whether the guard must run after the authentication. That is so for other specs than
@@ -119,16 +121,6 @@ func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
 	return isConfig(route.op) || routerOf(p.server, r) == nil || !p.g.served.hasInner(*route)
 }
 
-// routerLayer returns the guard as a middleware for an adapter's router. It leaves a mutation to a later layer,
-// such as Middleware on a group, but never with Config.Authorize: a route without that layer would be open.
-func (g *Guard) routerLayer(operations []*Operation) func(http.Handler) http.Handler {
-	m := g.newMiddleware(operations, inRouter)
-	m.isLeftToInner = func(route *endpoint) bool {
-		return g.cfg.Authorize == nil && !isConfig(route.op) && g.served.hasInner(*route)
-	}
-	return m.wrap
-}
-
 // checkUnguardedSuccess handles a mutation that has succeeded without a sign of an inner layer. If its key has
 // no record, the route lacks that layer, and Protect serves the operation from now on. If the key has a record,
 // a middleware has only replaced the context, and two layers would wait for the same key.
@@ -140,7 +132,7 @@ func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
 	if key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), true); err == nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), storeTimeout)
 		defer cancel()
-		if _, err := g.store.Load(ctx, key); !errors.Is(err, store.ErrNotFound) {
+		if record, err := g.loadRecord(ctx, key); record != nil || err != nil {
 			return
 		}
 	}
@@ -161,13 +153,20 @@ type guardedHandler struct {
 	reads http.Handler
 }
 
-// WrapServer implements entry.Guarded.
+// WrapServer implements entry.Guarded. The outer layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
 func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 	if pass, ok := server.(*entry.SecondPass); ok {
 		pass.Log = h.g.cfg.Logger
 	}
-	server = h.g.warnOfIgnoredKeys(h.g.wrapServer(server))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { server.ServeHTTP(w, h.WithErrorForm(r)) })
+	routes := newRoutes(slices.DeleteFunc(h.g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
+	outer := h.g.warnOfIgnoredKeys(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if route, _ := routes.find(r.Method, escapedPath(r)); route == nil || h.g.isWrapping(r, route.op) {
+			server.ServeHTTP(w, r)
+		} else {
+			h.g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server)
+		}
+	}))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { outer.ServeHTTP(w, h.WithErrorForm(r)) })
 }
 
 // WithErrorForm implements entry.Guarded.
@@ -175,28 +174,25 @@ func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
 	return h.g.withErrorForm(r, h.op)
 }
 
-// SetSiblings implements entry.Guarded.
+// SetSiblings implements entry.Guarded. A read goes to the GET handler with the longest template that matches its
+// path. It has a prefix only if the request of h has one.
 func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 	h.reads = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if best := h.findRead(siblings, escapedPath(r)); best != nil {
-			best.ServeHTTP(w, r)
-		} else {
+		var best *guardedHandler
+		path, hasPrefix := escapedPath(r), slices.Contains(h.template, "{prefix}")
+		for _, sibling := range siblings {
+			s, ok := sibling.(*guardedHandler)
+			if !ok || s.op.Method != http.MethodGet || slices.Contains(s.template, "{prefix}") != hasPrefix {
+				continue
+			}
+			if _, matches := matchPath(s.template, path); matches && (best == nil || len(s.template) > len(best.template)) {
+				best = s
+			}
+		}
+		if best == nil {
 			w.WriteHeader(http.StatusNotImplemented)
+			return
 		}
+		best.ServeHTTP(w, r)
 	})
-}
-
-// findRead returns the GET handler with the longest template that matches a path, or nil. A read has a prefix
-// only if the request of h has one.
-func (h *guardedHandler) findRead(siblings []entry.Guarded, path string) (best *guardedHandler) {
-	for _, sibling := range siblings {
-		s, ok := sibling.(*guardedHandler)
-		if !ok || s.op.Method != http.MethodGet || slices.Contains(s.template, "{prefix}") != slices.Contains(h.template, "{prefix}") {
-			continue
-		}
-		if _, matches := matchPath(s.template, path); matches && (best == nil || len(s.template) > len(best.template)) {
-			best = s
-		}
-	}
-	return best
 }

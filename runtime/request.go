@@ -7,8 +7,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
@@ -33,10 +35,7 @@ func (r *Request) PathValue(name string) (value string, ok bool, err error) {
 }
 
 // RawPathValue returns a path parameter before decoding; see the function RawPathValue.
-func (r *Request) RawPathValue(name string) string {
-	raw, _ := r.state.rawPathValue(name)
-	return raw
-}
+func (r *Request) RawPathValue(name string) string { return r.state.findPathValue(name).raw }
 
 // Query returns the first value of a query parameter, or an empty string.
 func (r *Request) Query(name string) string { return r.http.URL.Query().Get(name) }
@@ -58,6 +57,10 @@ type requestState struct {
 	pathValues []pathValue
 	maxBody    int64
 	position   position
+	// wrapper is set if Middleware serves the request. matched differs from op after servedOperations.prefer.
+	wrapper *Guard
+	matched *Operation
+	failure *entry.Failure // nil if the router's handlers return no errors
 
 	bodyRead bool
 	body     []byte
@@ -82,15 +85,28 @@ type responseState struct {
 // newState returns the state of a request of which only the operation is known.
 func newState(op *Operation) *requestState { return &requestState{endpoint: endpoint{op: op}} }
 
-// operation returns nil if s is nil.
-func (s *requestState) operation() *Operation {
-	if s == nil {
-		return nil
-	}
-	return s.op
+type (
+	requestStateKey  struct{}
+	requestHeaderKey struct{}
+	wrappingKey      struct{} // for the state of the innermost request that Middleware serves
+)
+
+// stateContext has the values that the guard gives each request. A context for each value would cost more.
+type stateContext struct {
+	context.Context
+	state  *requestState
+	header http.Header
 }
 
-type requestStateKey struct{}
+func (c *stateContext) Value(key any) any {
+	switch {
+	case key == requestStateKey{}, key == wrappingKey{} && c.state.wrapper != nil:
+		return c.state
+	case key == requestHeaderKey{}:
+		return c.header
+	}
+	return c.Context.Value(key)
+}
 
 func requestStateOf(ctx context.Context) *requestState {
 	state, _ := ctx.Value(requestStateKey{}).(*requestState)
@@ -106,54 +122,50 @@ func matchPath(template []string, path string) ([]pathValue, bool) {
 	if len(segments) < len(template) {
 		return nil, false
 	}
+	template = template[1:] // the text before the first slash is the base path
 	segments = segments[len(segments)-len(template):]
-	var values []pathValue
-	for i, want := range template {
-		name, isParameter := strings.CutPrefix(want, "{")
-		switch {
-		case i == 0: // the text before the first slash
-		case mixedpath.IsMixed(want):
-			var ok bool
-			if values, ok = appendMixedValues(values, want, segments[i]); !ok {
+	for i, text := range template {
+		if !strings.Contains(text, "{") && text != segments[i] {
+			return nil, false
+		}
+	}
+	return parametersIn(template, segments)
+}
+
+// parametersIn returns the path parameters of segments, which has the same length as template. It returns false if
+// a segment does not match a mixed one, such as {name}.json.
+func parametersIn(template, segments []string) ([]pathValue, bool) {
+	values := make([]pathValue, 0, len(template)/2) // in most paths, every second segment is a parameter
+	for i, text := range template {
+		if mixedpath.IsMixed(text) {
+			names, found := mixedpath.Names(text), mixedpath.Match(text, segments[i])
+			if found == nil {
 				return nil, false
 			}
-		case isParameter:
-			values = append(values, pathValue{strings.TrimSuffix(name, "}"), segments[i]})
-		case want != segments[i]:
-			return nil, false
+			for j, raw := range found {
+				values = append(values, pathValue{names[j], raw})
+			}
+		} else if name, isParameter := parameterName(text); isParameter {
+			values = append(values, pathValue{name, segments[i]})
 		}
 	}
 	return values, true
 }
 
-// appendMixedValues appends the path parameters of a segment such as {name}.json. It reports whether the segment matches.
-func appendMixedValues(values []pathValue, template, segment string) ([]pathValue, bool) {
-	names, found := mixedpath.Names(template), mixedpath.Match(template, segment)
-	for i, raw := range found {
-		values = append(values, pathValue{names[i], raw})
+// findPathValue returns the zero value if the path has no such parameter.
+func (s *requestState) findPathValue(name string) pathValue {
+	if i := slices.IndexFunc(s.pathValues, func(v pathValue) bool { return v.name == name }); i >= 0 {
+		return s.pathValues[i]
 	}
-	return values, found != nil
-}
-
-func (s *requestState) rawPathValue(name string) (string, bool) {
-	for _, v := range s.pathValues {
-		if v.name == name {
-			return v.raw, true
-		}
-	}
-	return "", false
+	return pathValue{}
 }
 
 func (s *requestState) pathValue(name string) (value string, ok bool, err error) {
-	raw, ok := s.rawPathValue(name)
-	if !ok {
-		return "", false, nil
+	found := s.findPathValue(name)
+	if value, err = url.QueryUnescape(found.raw); err != nil {
+		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, found.raw)
 	}
-	value, err = url.QueryUnescape(raw)
-	if err != nil {
-		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, raw)
-	}
-	return value, true, nil
+	return value, found != pathValue{}, nil
 }
 
 // readBody reads the body at the first call. Later calls return the same result.
@@ -177,12 +189,11 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 		return nil, bodyTooLargeError(limit)
 	}
 	body, err := readAll(io.LimitReader(r.Body, limit+1), r.ContentLength)
-	var maxBytes *http.MaxBytesError
-	var refusal *Error
-	switch {
-	case errors.As(err, &refusal): // of a middleware that has replaced the body
+	if refusal, ok := errors.AsType[*Error](err); ok { // of a middleware that has replaced the body
 		return nil, refusal
-	case errors.As(err, &maxBytes):
+	}
+	switch maxBytes, isTooLarge := errors.AsType[*http.MaxBytesError](err); {
+	case isTooLarge:
 		return nil, bodyTooLargeError(maxBytes.Limit)
 	case err != nil:
 		e := Errorf(http.StatusBadRequest, "", "Request body could not be read to its end")
