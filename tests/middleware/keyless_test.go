@@ -11,8 +11,8 @@ import (
 
 	echo4 "github.com/labstack/echo/v4"
 	echo5 "github.com/labstack/echo/v5"
-	"github.com/onceberg/onceberg/generated"
 
+	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/runtime/echov5"
