@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -221,9 +220,8 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 		x.fail(ctx, a, err)
 	}
 	x.handlerErr = a.state.cause
-	// A middleware behind the guard commits after the handler's response. If that fails, it can only add an error.
-	if isSuccess(a.status) && (a.hasLaterFailure || a.recorded.Load() != nil && !errors.Is(a.state.cause, http.ErrBodyNotAllowed)) {
-		x.fail(ctx, a, failedAfterHandlerError(a.state.cause))
+	if a.failsAfterSuccess() {
+		return x.unconfirmedSuccess(a.state.cause)
 	}
 	if elapsed := time.Since(start); x.state.position.wrapsServer() && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
 		a.mayRunFor = x.g.overrunAfter(elapsed)
@@ -238,6 +236,11 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	a.WriteHeader(http.StatusOK)
 	a.succeeded = x.isSuccessStatus(a.status)
 	x.screen(ctx, a)
+	a.normalizeHeader()
+	return a
+}
+
+func (a *attempt) normalizeHeader() {
 	if etag, ok := a.header["Etag"]; ok {
 		delete(a.header, "Etag")
 		a.header["ETag"] = etag // the only spelling that Iceberg's Java client finds
@@ -245,7 +248,6 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if !bodyAllowed(a.status) {
 		delete(a.header, "Content-Type")
 	}
-	return a
 }
 
 // overrunAfter returns how long a handler may still run, after a timeout middleware has waited for elapsed.

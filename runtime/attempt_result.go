@@ -77,6 +77,12 @@ func timeoutError() error {
 // reportsSuccess reports whether the handler itself has sent a success.
 func (a *attempt) reportsSuccess() bool { return a.succeeded && !a.isSilent }
 
+// failsAfterSuccess reports whether an error has followed a success response. That is how a middleware behind
+// the guard reports that it could not commit. Echo also returns an error if a 204 gets a body, which is harmless.
+func (a *attempt) failsAfterSuccess() bool {
+	return isSuccess(a.status) && (a.hasLaterFailure || a.state.cause != nil && !errors.Is(a.state.cause, http.ErrBodyNotAllowed))
+}
+
 // isFinal reports whether the response of the only attempt is stored.
 func (a *attempt) isFinal() bool {
 	return a.succeeded || IsFinal(a.status) && !a.timedOut && !a.isForeign

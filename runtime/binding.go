@@ -100,7 +100,7 @@ func hashParts(contentType string, body []byte) []byte {
 	h.add("charset", parameters["charset"])
 	for {
 		part, err := parts.NextRawPart()
-		if err == io.EOF { // a wrapped io.EOF means that the body is incomplete
+		if err == io.EOF { //nolint:errorlint // a wrapped io.EOF means that the body is incomplete
 			return h.hash.Sum(nil)
 		} else if err != nil {
 			return nil

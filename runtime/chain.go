@@ -107,6 +107,12 @@ func (c *chain) end(end *chainEnd) {
 	}
 }
 
+// follows reports whether all middlewares have returned after a handler with this result. The response of a timeout
+// middleware does not show that, unless it stems from that result.
+func (end *chainEnd) follows(status int, handlerErr error) bool {
+	return !end.response.hasTimeoutStatus() || end.response.status == status || handlerErr != nil && errors.Is(end.err, handlerErr)
+}
+
 // rejoinChain handles a middleware that runs its transaction again, for example after a serialization failure.
 // It concludes the earlier attempt, which still holds the key, and lets this attempt take its place in the chain.
 func (x *exchange) rejoinChain() {

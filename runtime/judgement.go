@@ -26,8 +26,7 @@ func (x *exchange) sendJudged(ctx context.Context, a *attempt, decide judge) err
 	x.chain.hold()
 	isPassedOn, isIntact, handlerErr := x.passErrorOn(a), false, x.handlerErr
 	x.afterChain = func(end *chainEnd) error {
-		// The response of a timeout middleware does not show that the middlewares behind it have returned.
-		x.hasClosedChain = end != nil && (end.response.status == a.status || !end.response.hasTimeoutStatus() || handlerErr != nil && errors.Is(end.err, handlerErr))
+		x.hasClosedChain = end != nil && end.follows(a.status, handlerErr)
 		ctx := x.r.Context()
 		if !a.reportsSuccess() {
 			var cancel context.CancelFunc
@@ -105,42 +104,43 @@ func (x *exchange) passResponseOn(a *attempt) (isIntact bool) {
 
 // resultOf returns what the middlewares have made of the attempt a. end is nil if a timeout middleware has responded first.
 func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *chainEnd) *attempt {
-	var cause error
 	switch {
-	case end == nil && (!a.succeeded || x.awaitCommit(a)):
-		return a
+	case end == nil && a.succeeded && !x.awaitCommit(a):
+		return x.unconfirmedSuccess(nil)
 	case end == nil:
 	case errors.Is(end.err, errMiddlewareRepeats): // it has rolled this attempt back
 		x.state.position, x.isCounted = position{layer: x.state.position.layer}, true // no read and no event is needed
 		end.response.state.cause = &Error{NotApplied: true}
 		return end.response
-	case !a.succeeded:
-		if left := end.response; isPassedOn && a.status >= http.StatusInternalServerError && isClientError(left.status) && !isTimeout(left.status) {
-			left.timedOut = a.timedOut
-			return left
-		}
-		return a
-	case end.err == nil && (end.response.status == a.status || isSuccess(end.response.status)):
-		return a
-	default:
-		failed := end.response
-		failed.followsSuccess, cause = true, end.err
-		if elapsed := time.Since(x.startedAt); failed.isFromTimeoutMiddleware(elapsed) {
-			failed.mayRunFor = x.g.overrunAfter(elapsed)
-		}
-		// After any other refusal than a conflict, the client would delete the files of a commit that may be applied.
-		if !isSuccess(failed.status) && (!x.state.op.StateUnknown || !failed.looksLikeFailure() || failed.status == http.StatusConflict) {
-			return failed
-		}
+	case a.succeeded && (end.err != nil || end.response.status != a.status && !isSuccess(end.response.status)):
+		return x.failureAfterSuccess(end)
+	case isPassedOn && a.status >= http.StatusInternalServerError && isClientError(end.response.status) && !isTimeout(end.response.status):
+		end.response.timedOut = a.timedOut // a middleware has turned the handler's error into a refusal
+		return end.response
 	}
-	// The handler's success is unconfirmed, and the server has no usable response for that.
-	failed := x.failedAttempt(x.r.Context(), failedAfterHandlerError(cause))
+	return a
+}
+
+// failureAfterSuccess returns the result of a request in which a middleware has failed after the handler's success.
+func (x *exchange) failureAfterSuccess(end *chainEnd) *attempt {
+	failed := end.response
+	// After any other refusal than a conflict, the client would delete the files of a commit that may be applied.
+	if isSuccess(failed.status) || x.state.op.StateUnknown && failed.looksLikeFailure() && failed.status != http.StatusConflict {
+		return x.unconfirmedSuccess(end.err)
+	}
+	if elapsed := time.Since(x.startedAt); failed.isFromTimeoutMiddleware(elapsed) {
+		failed.mayRunFor = x.g.overrunAfter(elapsed)
+	}
 	failed.followsSuccess = true
 	return failed
 }
 
-func failedAfterHandlerError(cause error) error {
-	return stateUnknownError("failed-after-handler", "The server has failed after the handler; it is unknown whether the request was applied", cause)
+// unconfirmedSuccess returns the result in place of a success that a middleware may have rolled back.
+func (x *exchange) unconfirmedSuccess(cause error) *attempt {
+	failed := x.failedAttempt(x.r.Context(), stateUnknownError("failed-after-handler",
+		"The server has failed after the handler; it is unknown whether the request was applied", cause))
+	failed.followsSuccess = true
+	return failed
 }
 
 // A middleware behind a timeout usually ends its transaction within commitDelay. A slow commit gets more time.

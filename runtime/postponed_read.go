@@ -29,6 +29,14 @@ const (
 // blockedRead is like a read that a rate limit has stopped: it shows nothing about its object.
 var blockedRead = reading{result: verdict.ReadFailed, status: http.StatusTooManyRequests, isBlocked: true}
 
+// canPassAgain reports whether the middlewares would accept the request a second time. One of them may have
+// unpacked the body, and would fail on the result.
+func (x *exchange) canPassAgain() bool {
+	sent := x.outer.Request
+	hasSameBody := sent.ContentLength == int64(len(x.state.body)) || sent.ContentLength < 0 && contentCoding(sent.Header) == ""
+	return hasSameBody && len(x.chain.reads) < maxPostponedReads && !x.hasCostlyReads()
+}
+
 // readOrMakeWay returns the result of a read that must precede the handler. send sends it, and gives up if it is blocked
 // for longer than its argument, unless that is zero. If so, this pass ends with a 503, and send runs again after it.
 func (x *exchange) readOrMakeWay(id string, send func(patience time.Duration) reading) reading {
@@ -37,10 +45,8 @@ func (x *exchange) readOrMakeWay(id string, send func(patience time.Duration) re
 		x.unusedReads = slices.Concat(x.unusedReads[:i], x.unusedReads[i+1:])
 		return found
 	}
-	c, entered, callers := x.chain, x.outer.Request, &x.g.callers
-	// A middleware may have unpacked the body, and would fail on the result.
-	hasSameBody := entered.ContentLength == int64(len(x.state.body)) || entered.ContentLength < 0 && contentCoding(entered.Header) == ""
-	if !hasSameBody || len(c.reads) == maxPostponedReads || x.hasCostlyReads() {
+	c, callers := x.chain, &x.g.callers
+	if !x.canPassAgain() {
 		return send(0)
 	}
 	if found := send(blockedAfter); !found.isBlocked || !c.hold() {

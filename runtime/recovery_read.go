@@ -144,7 +144,7 @@ func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path s
 		if next.isBlocked {
 			return next
 		}
-		next.isStopped = !mark.HasReachedGuard.Load() && (next.result == verdict.ReadDenied || next.refusesCaller() || next.status == http.StatusTooManyRequests)
+		next.isStopped = !mark.HasReachedGuard.Load() && (next.refusesCaller() || isOneOf(next.status, http.StatusForbidden, http.StatusTooManyRequests))
 		if last, isRefused := r.afterUselessRefusal(found, next, mark, point.Request); isRefused {
 			last.isStopped = next.isStopped
 			return last

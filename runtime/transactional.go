@@ -119,6 +119,11 @@ func (k *keyedRequest) respondAfterTransaction(ctx context.Context, a *attempt, 
 		}
 		return k.inProgressError()
 	}
+	return k.sendOwnResponse(ctx, a, outcome)
+}
+
+// sendOwnResponse responds to a request whose transaction has ended as its attempt has asked.
+func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome *store.Outcome) error {
 	event := EventExecuted
 	if !a.isFinal() {
 		event, outcome = EventReleased, nil

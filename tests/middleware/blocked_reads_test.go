@@ -50,7 +50,7 @@ func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middl
 			case pool <- struct{}{}:
 				defer func() { <-pool }()
 				w.Header().Add("Vary", "Origin")
-				time.Sleep(time.Millisecond) // so that the requests fill the pool
+				<-time.After(time.Millisecond) // so that the requests fill the pool
 				next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), connectionKey{}, true)))
 			case <-r.Context().Done():
 				w.WriteHeader(http.StatusInternalServerError)
@@ -105,7 +105,7 @@ func TestRequestWithUsedTokenIsNotSentAgain(t *testing.T) {
 		var mu sync.Mutex
 		catalog, key, used := &stubCatalog{}, newKey(), []string{}
 		server := onGroup(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
-			time.Sleep(300 * time.Millisecond)
+			<-time.After(300 * time.Millisecond)
 			mu.Lock()
 			defer mu.Unlock()
 			if token := r.Header.Get("Authorization"); !slices.Contains(used, token) {

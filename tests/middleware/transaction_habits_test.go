@@ -115,7 +115,7 @@ func (d *slowDatabase) server(guard *runtime.Guard, limit func(*http.Request) bo
 			first := d.runs == 1
 			d.mu.Unlock()
 			if first {
-				time.Sleep(6 * time.Second)
+				<-time.After(6 * time.Second)
 			}
 			tx.table = tableWithFirstAppend
 			tx.wrote.Store(true)
@@ -134,7 +134,7 @@ func (d *slowDatabase) server(guard *runtime.Guard, limit func(*http.Request) bo
 		defer tx.done.Store(true)
 		buffer := httptest.NewRecorder()
 		if inner.ServeHTTP(buffer, r.WithContext(context.WithValue(r.Context(), slowTransactionKey{}, tx))); tx.wrote.Load() && buffer.Code < 300 {
-			time.Sleep(2 * time.Second)
+			<-time.After(2 * time.Second)
 			if d.failsCommit {
 				w.WriteHeader(500)
 				return
@@ -157,9 +157,9 @@ func TestSlowCommitBehindTimeoutRunsOnce(t *testing.T) {
 			d, key := &slowDatabase{table: emptyTable}, newKey()
 			s := d.server(guardOn(t, newRecords(t), runtime.Config{}), func(*http.Request) bool { return false })
 			first := serve(s, newRequest(request, key, []byte(body)))
-			time.Sleep(1500 * time.Millisecond)
+			<-time.After(1500 * time.Millisecond)
 			retry := serve(s, newRequest(request, key, []byte(body)))
-			time.Sleep(time.Minute)
+			<-time.After(time.Minute)
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			if d.runs != 1 || d.commits != 1 {
@@ -176,7 +176,7 @@ func TestRefusedReadDoesNotUseOpenTransaction(t *testing.T) {
 		var n atomic.Int32
 		s := d.server(guardOn(t, newRecords(t), runtime.Config{}), func(*http.Request) bool { return n.Add(1) > 1 && time.Since(start) < 10*time.Second })
 		serve(s, newRequest(updateTable, key, []byte(firstAppend)))
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		if got := serve(s, newRequest(updateTable, key, []byte(firstAppend))); got.Code != 500 {
 			t.Errorf("no commit succeeds, but the retry got %d %v", got.Code, got.Header())
 		}
