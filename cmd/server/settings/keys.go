@@ -190,6 +190,7 @@ func (s *Settings) catalogKeys() []Key {
 	}
 }
 
+//nolint:funlen // a table
 func (s *Settings) idempotencyKeys() []Key {
 	i := &s.Idempotency
 	return []Key{
