@@ -153,7 +153,9 @@ func TestTransactionsKeepRefusals(t *testing.T) {
 						if got := control.run(s); !got.last.is(test.want) || got.harm != 0 {
 							t.Fatalf("the control of %v/%v gets %d, harm %v", r, s, got.last.status, got.harm)
 						}
-						if got := ours.run(s); !got.last.is(test.want) || got.harm != 0 {
+						// On a group, a read before a drop or a test of the caller must pass the transaction middleware; see briefWaits.
+						allowed := briefSelfWait.when(strings.HasSuffix(r.entry.name, "-group") && test.want != 409)
+						if got := ours.run(s); !got.last.is(test.want) || got.harm&^allowed != 0 {
 							failures = append(failures, fmt.Sprintf("%v/%v gets %d, harm %v", r, s, got.last.status, got.harm))
 						}
 					}

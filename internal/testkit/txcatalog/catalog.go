@@ -32,8 +32,8 @@ type Catalog struct {
 	dsn, folder string
 	db          *sql.DB
 	afterWrite  atomic.Pointer[func(context.Context) error]
-	// writers has the header Authorization of each mutation that holds a connection. The guard's reads have the
-	// same header, so concurrent clients need different tokens.
+	// writers has the header Authorization of each mutation that holds a connection, and whether its handler has run.
+	// The guard's reads have the same header, so concurrent clients need different tokens.
 	writers           sync.Map
 	secondConnections atomic.Int64
 }
@@ -58,8 +58,9 @@ func New(t testing.TB) *Catalog {
 // If f returns an error, the handler responds with 400.
 func (c *Catalog) AfterNextWrite(f func(context.Context) error) { c.afterWrite.Store(&f) }
 
-// SecondConnections returns how often a read has asked for a connection while a mutation with its token held one.
-// Such a read fails at once.
+// SecondConnections returns how often a read has asked for a connection after a handler, while the mutation with its token
+// still held one. Such a read fails at once. So does a read before the handler, but it is not counted: the guard sends
+// one for a commit that has waited long, which depends on the machine.
 func (c *Catalog) SecondConnections() int64 { return c.secondConnections.Load() }
 
 type txKey struct{}
@@ -68,10 +69,12 @@ type txKey struct{}
 func (c *Catalog) transact(r *http.Request, serve func(*http.Request) (status int)) error {
 	token := r.Header.Get("Authorization")
 	if r.Method != http.MethodGet {
-		c.writers.Store(token, true)
+		c.writers.Store(token, false)
 		defer c.writers.Delete(token)
-	} else if _, isWriting := c.writers.Load(token); isWriting {
-		c.secondConnections.Add(1)
+	} else if hasRun, isWriting := c.writers.Load(token); isWriting {
+		if hasRun.(bool) {
+			c.secondConnections.Add(1)
+		}
 		return errors.New("the request already holds a connection") // a wait could last until the guard's timeout
 	}
 	tx, err := c.db.BeginTx(r.Context(), nil)
@@ -101,6 +104,9 @@ func (c *Catalog) routes(tables map[plaincatalog.Name]*metadata.Table) []plainca
 func (c *Catalog) handle(r *http.Request, route int, name plaincatalog.Name) (int, plaincatalog.Object) {
 	ctx := r.Context()
 	tx := ctx.Value(txKey{}).(*sql.Tx)
+	if r.Method != http.MethodGet {
+		c.writers.Store(r.Header.Get("Authorization"), true)
+	}
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return failure(err)
