@@ -58,8 +58,9 @@ func TestAdoption(t *testing.T) {
 	for name, test := range map[string]struct{ modules, imports, routes, handler, prepare, flags string }{
 		"net/http and generated package": {
 			routes: `router := http.NewServeMux(); router.HandleFunc("POST /v1/namespaces", count)
-				authenticate := func(next http.Handler) http.Handler { return next }`,
-			handler: "authenticate(router); _ = handler", flags: "--generate",
+				authenticate := func(next http.Handler) http.Handler { return next }
+				transaction := authenticate`,
+			handler: "authenticate(transaction(router)); _ = handler", flags: "--generate",
 		},
 		"Echo 4 and old dialect of bun": {
 			modules: "github.com/labstack/echo/v4@v4.13.4 " + bun + "@v1.2.18",
