@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -28,13 +29,13 @@ const (
 )
 
 // Error is an error response in Iceberg's form. A handler returns it, wrapped or not, to
-// choose the status, the type and the message. Any other error becomes a 500, and its text is
-// only logged.
+// choose the status, the type and the message. An *echo.HTTPError keeps its status and message too.
+// Any other error becomes a 500, and its text is only logged.
 type Error struct {
 	// Status is the HTTP status.
 	Status int
-	// Type is the name of the exception, by which clients distinguish errors. If it is empty,
-	// the status determines it.
+	// Type is the name of the exception, by which clients distinguish errors. If it is empty, the status and the
+	// operation determine it: for example, a 404 of loadTable gets NoSuchTableException.
 	Type string
 	// Message is sent to the client.
 	Message string
@@ -53,8 +54,8 @@ type Error struct {
 	MediaType string
 }
 
-// Errorf returns an Error with a formatted message. If typ is empty, the status determines the
-// type.
+// Errorf returns an Error with a formatted message. If typ is empty, the response has the type that clients
+// expect for the status and the operation.
 func Errorf(status int, typ, format string, args ...any) *Error {
 	return &Error{Status: status, Type: typ, Message: fmt.Sprintf(format, args...)}
 }
@@ -96,6 +97,11 @@ func (e *Error) typeName(op *Operation) string {
 	}
 	if op != nil && op.StateUnknown && isOneOf(e.Status, http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout) {
 		return TypeStateUnknown
+	}
+	if op != nil {
+		if contract, _ := iceberg.ContractOf(op.Method, op.Path); contract.DefaultType(e.Status) != "" {
+			return contract.DefaultType(e.Status)
+		}
 	}
 	if name, ok := typeNames[e.Status]; ok {
 		return name

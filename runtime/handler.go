@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 )
 
 // Handler serves an operation. If it returns an error, the guard sends the error in Iceberg's
@@ -97,6 +98,18 @@ func SetHeader(ctx context.Context, name, value string) {
 			state.response.header = http.Header{}
 		}
 		state.response.header[name] = []string{value}
+		state.response.added.Del(name)
+	}
+}
+
+// AddHeader adds a value to a header of the success response. Unlike SetHeader, it keeps the values that the handler
+// and the middlewares have set. Use it to send two cookies, for example.
+func AddHeader(ctx context.Context, name, value string) {
+	if state := requestStateOf(ctx); state != nil {
+		if state.response.added == nil {
+			state.response.added = http.Header{}
+		}
+		state.response.added.Add(name, value)
 	}
 }
 
@@ -137,12 +150,15 @@ func ResponseStatus(ctx context.Context) int {
 }
 
 // WriteResponse writes the success response of a Handler, with the status and the headers that
-// SetStatus and SetHeader have set. Generated code calls it.
+// SetStatus, SetHeader and AddHeader have set. Generated code calls it.
 func WriteResponse(w http.ResponseWriter, r *http.Request, contentType string, body []byte) {
 	if state := requestStateOf(r.Context()); state != nil {
 		for name, values := range state.response.header {
 			w.Header().Del(name)
 			w.Header()[name] = values
+		}
+		for name, values := range state.response.added {
+			w.Header()[name] = slices.Concat(w.Header()[name], values)
 		}
 	}
 	status := ResponseStatus(r.Context())

@@ -73,9 +73,10 @@ type requestState struct {
 	response responseState // set by the handler, and cleared before it runs again
 }
 
-// responseState has the values that SetHeader, SetStatus and Summarize have set.
+// responseState has the values that SetHeader, AddHeader, SetStatus and Summarize have set.
 type responseState struct {
 	header     http.Header
+	added      http.Header // see AddHeader
 	status     int
 	summary    []byte
 	summarized bool
@@ -104,6 +105,8 @@ func (c *stateContext) Value(key any) any {
 		return c.state
 	case key == requestHeaderKey{}:
 		return c.header
+	case key == entry.OperationKey{}:
+		return c.state.op
 	}
 	return c.Context.Value(key)
 }

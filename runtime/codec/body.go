@@ -122,4 +122,7 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 	default:
 		c.request.fail(invalidBody(decode(c.text, shape, dest)))
 	}
+	if c.request.err == nil {
+		c.request.fail(c.request.checkProperties(c.text))
+	}
 }

@@ -72,14 +72,21 @@ func setConfigDefaults(config reflect.Value, endpoints []string, guard *runtime.
 // fieldOfMember returns the struct field that holds an optional JSON member. If the struct has no
 // such field, it returns the zero Value.
 func fieldOfMember(structPointer reflect.Value, member string) reflect.Value {
-	t := structPointer.Type().Elem()
-	for i := range t.NumField() {
-		tag, option, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
-		if tag == member && (t.Field(i).Type.Kind() == reflect.Pointer || option == "omitzero") {
-			return structPointer.Elem().Field(i)
-		}
+	if field, option := findMember(structPointer, member); field.Kind() == reflect.Pointer || option == "omitzero" {
+		return field
 	}
 	return reflect.Value{}
+}
+
+// findMember returns the struct field for a JSON member and the option in its tag, or the zero Value.
+func findMember(structPointer reflect.Value, member string) (_ reflect.Value, option string) {
+	t := structPointer.Type().Elem()
+	for i := range t.NumField() {
+		if name, option, _ := strings.Cut(t.Field(i).Tag.Get("json"), ","); name == member {
+			return structPointer.Elem().Field(i), option
+		}
+	}
+	return reflect.Value{}, ""
 }
 
 // setIfMissing stores the value in a pointer or slice field if the field is nil.

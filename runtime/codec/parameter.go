@@ -80,7 +80,9 @@ func (p *Parameter) appendTexts(texts []string, isList bool) []string {
 		}
 		return append(texts, value)
 	case inQuery:
-		return append(texts, p.queryTexts(isList)...)
+		if found := p.queryTexts(isList); !p.isEmptyParent(found) {
+			return append(texts, found...)
+		}
 	case inHeader:
 		if fields := r.Header[http.CanonicalHeaderKey(p.name)]; len(fields) > 0 {
 			joined := strings.Join(fields, ",") // RFC 9110 section 5.3

@@ -36,7 +36,7 @@ func respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, resu
 	if op.FilterResponse != nil {
 		toJSON = filtered(toJSON, op, status)
 	}
-	mediaType, encode := resultEncoder(result, mediaTypes, toJSON)
+	mediaType, encode := resultEncoder(withEmptyList(op, result), mediaTypes, toJSON)
 	if runtime.DeferBodyParts(w, r, encode) {
 		runtime.WriteResponse(w, r, mediaType, nil)
 		return nil

@@ -1,0 +1,110 @@
+package iceberg
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// Contract has what Iceberg's clients expect of an operation, beyond the schemas of the spec. The facts come from
+// the spec's prose and examples, and from the source of the clients.
+type Contract struct {
+	// Errors lists the errors that clients recognise. The first error of each status is the default for that status.
+	Errors []ExpectedError
+	// List names an optional member of the response that must be an array also if it is empty. PyIceberg fails without it.
+	List string
+	// HasParent is true if the query parameter "parent" names a namespace. An empty value counts as absent.
+	HasParent bool
+	// ChangesProperties is true if the body has "updates" and "removals", which must not share a key.
+	ChangesProperties bool
+}
+
+// ExpectedError is an error response that clients recognise.
+type ExpectedError struct {
+	Status int
+	Type   string
+	// Condition completes a sentence that begins with "if".
+	Condition string
+}
+
+// DefaultType returns the type of the usual error with a status, or an empty string.
+func (c Contract) DefaultType(status int) string {
+	if i := slices.IndexFunc(c.Errors, func(e ExpectedError) bool { return e.Status == status }); i >= 0 {
+		return c.Errors[i].Type
+	}
+	return ""
+}
+
+// ContractOf returns the contract of an operation of Iceberg's spec, under any version or base path. It returns false
+// for any other operation.
+func ContractOf(method, template string) (contract Contract, ok bool) {
+	if method == http.MethodGet && template == "/v1/config" {
+		return Contract{Errors: []ExpectedError{missing("Warehouse", "the warehouse")}}, true
+	}
+	_, path, hasPrefix := strings.Cut(template, "/{prefix}")
+	if hasPrefix {
+		contract, ok = contracts[method+" "+withoutNames(path)]
+	}
+	return contract, ok
+}
+
+// HasNamespace reports whether a path template has a namespace as Iceberg's spec encodes it, also for an extension of that spec.
+func HasNamespace(template string) bool { return strings.Contains(template, "/{prefix}"+namespace) }
+
+func missing(kind, object string) ExpectedError {
+	return ExpectedError{http.StatusNotFound, "NoSuch" + kind + "Exception", object + " does not exist"}
+}
+
+// contracts has the operations by their method and their path after the prefix, without the names of parameters.
+var contracts = func() map[string]Contract {
+	const get, head = http.MethodGet, http.MethodHead
+	var (
+		noNamespace   = missing("Namespace", "the namespace")
+		noDestination = missing("Namespace", "the namespace of the destination")
+		noParent      = missing("Namespace", "the parent")
+		noTable       = missing("Table", "the table")
+		noView        = missing("View", "the view")
+		noPlan        = missing("PlanId", "the plan")
+		nameInUse     = ExpectedError{http.StatusConflict, "AlreadyExistsException", "the name is in use"}
+		notEmpty      = ExpectedError{http.StatusConflict, "NamespaceNotEmptyException", "the namespace is not empty"}
+		commitFailed  = ExpectedError{http.StatusConflict, "CommitFailedException", "a requirement is not met, or another commit has come first"}
+	)
+	byRoute := map[string]Contract{}
+	add := func(method, path string, contract Contract, errors ...ExpectedError) {
+		contract.Errors = errors
+		byRoute[method+" "+withoutNames(path)] = contract
+	}
+	add(get, NamespacesPath, Contract{List: "namespaces", HasParent: true}, noParent)
+	add(post, NamespacesPath, Contract{}, nameInUse)
+	add(del, namespace, Contract{}, noNamespace, notEmpty)
+	add(post, namespace+"/properties", Contract{List: "missing", ChangesProperties: true}, noNamespace)
+	for _, path := range []string{"/tables", "/views", "/functions"} {
+		add(get, namespace+path, Contract{List: "identifiers"}, noNamespace)
+	}
+	for _, path := range []string{"/tables", "/register", "/views", "/register-view"} {
+		add(post, namespace+path, Contract{}, noNamespace, nameInUse)
+	}
+	for _, method := range []string{get, head} {
+		add(method, namespace, Contract{}, noNamespace)
+	}
+	for _, method := range []string{get, head, del} {
+		add(method, table, Contract{}, noTable)
+		add(method, view, Contract{}, noView)
+	}
+	add(get, namespace+"/functions/{function}", Contract{}, missing("Function", "the function"))
+
+	add(post, table, Contract{}, noTable, commitFailed)
+	add(post, "/transactions/commit", Contract{}, missing("Table", "one of the tables"), commitFailed)
+	add(post, view, Contract{}, noView, commitFailed)
+	add(post, "/tables/rename", Contract{}, noTable, noDestination, nameInUse)
+	add(post, "/views/rename", Contract{}, noView, noDestination, nameInUse)
+
+	for _, path := range []string{"/unregister", "/metrics", "/sign", "/plan"} {
+		add(post, table+path, Contract{}, noTable)
+	}
+	add(get, table+"/credentials", Contract{}, noTable)
+	add(get, table+"/plan/{plan-id}", Contract{}, noPlan, noTable)
+	add(del, table+"/plan/{plan-id}", Contract{}, noPlan, noTable)
+	add(post, table+"/tasks", Contract{}, missing("PlanTask", "the plan task"), noTable)
+	return byRoute
+}()
