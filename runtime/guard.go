@@ -154,6 +154,7 @@ func (g *Guard) Waiting() int {
 // optional prefix. The path of a request must end with it. Handler panics if op accepts keys
 // but has no valid KeyHeader, because retries would be applied again.
 func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
+	h = withRouterErrors(h)
 	if g == nil {
 		unguarded := &guardedHandler{endpoint: endpoint{op: op}, g: &Guard{cfg: Config{}.withDefaults()}, template: strings.Split(path, "/"), handler: h}
 		return http.HandlerFunc(unguarded.ServeHTTP)

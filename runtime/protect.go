@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"sync"
@@ -174,9 +175,15 @@ func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
 	return h.g.withErrorForm(r, h.op)
 }
 
+// Logger implements entry.Guarded.
+func (h *guardedHandler) Logger() *slog.Logger { return h.g.cfg.Logger }
+
 // SetSiblings implements entry.Guarded. A read goes to the GET handler with the longest template that matches its
 // path. It has a prefix only if the request of h has one.
 func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
+	if h.reads = nil; siblings == nil {
+		return
+	}
 	h.reads = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var best *guardedHandler
 		path, hasPrefix := escapedPath(r), slices.Contains(h.template, "{prefix}")

@@ -2,7 +2,10 @@
 package echov4
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
+	"net/http"
 
 	"github.com/labstack/echo/v4"
 
@@ -11,19 +14,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Register adds the routes to e, and sets its HTTPErrorHandler to HandleError. The routes get the
-// protection that Protect describes.
+// Register is like Mount for an API at the root of e, behind the middlewares of e. The middlewares of a group do
+// not run for its routes. So if a group has your authentication, use Mount.
 func Register(e *echo.Echo, routes []codec.Route) {
-	e.HTTPErrorHandler = HandleError
-	for _, route := range codec.JoinRoutes(routes) {
-		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(route.Handler))
-	}
-	for _, route := range routes {
-		if guarded, ok := route.Handler.(entry.Guarded); ok {
-			pass := &entry.SecondPass{Router: e}
-			wrapEcho(e, pass, guarded.WrapServer(pass))
-			return
-		}
+	if guarded := newMounted(e, e, routes, nil).Guarded; guarded != nil {
+		pass := &entry.SecondPass{Router: e}
+		wrapEcho(e, pass, guarded.WrapServer(pass))
 	}
 }
 
@@ -32,10 +28,29 @@ func HandleError(err error, c echo.Context) {
 	if c.Response().Committed {
 		return
 	}
-	var e *echo.HTTPError
-	if errors.As(err, &e) {
-		message, _ := e.Message.(string)
-		err = codec.RouterError(c.Request(), e.Code, message, err)
+	if status, message := statusOf(err); status != 0 {
+		err = codec.RouterError(c.Request(), status, message, err)
 	}
 	runtime.WriteError(c.Response(), c.Request(), err)
+}
+
+func init() { entry.AddRouterErrors(statusOf) }
+
+// statusOf returns the status and the message of an *echo.HTTPError. The status is zero for other errors.
+func statusOf(err error) (status int, message string) {
+	e, ok := errors.AsType[*echo.HTTPError](err)
+	if !ok || e == nil {
+		return 0, ""
+	}
+	switch value := e.Message.(type) {
+	case string:
+		message = value
+	case error:
+		message = value.Error()
+	case nil:
+	default: // Echo would send the value as JSON
+		text, _ := json.Marshal(value)
+		message = string(text)
+	}
+	return e.Code, cmp.Or(message, http.StatusText(e.Code))
 }

@@ -60,11 +60,7 @@ func readsOf(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http
 		for _, v := range values {
 			read.Set(v.Name, v.Value)
 		}
-		router := e.Routers()[r.Host]
-		if router == nil {
-			router = e.Router()
-		}
-		router.Find(r.Method, echo.GetPath(r), read)
+		routerFor(e, r).Find(r.Method, echo.GetPath(r), read)
 		read.Set(readHandlerName, read.Handler())
 		read.SetRequest(r.WithContext(context.WithValue(r.Context(), readHandlerKey{}, read.Handler())))
 		read.Set(entry.ContextName, read.Request().Context())

@@ -2,7 +2,10 @@
 package echov5
 
 import (
+	"cmp"
 	"errors"
+	"net/http"
+	"reflect"
 
 	"github.com/labstack/echo/v5"
 
@@ -11,34 +14,39 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Register adds the routes to e, and sets its HTTPErrorHandler to HandleError. The routes get the
-// protection that Protect describes.
-func Register(e *echo.Echo, routes []codec.Route) {
-	e.HTTPErrorHandler = HandleError
-	for _, route := range codec.JoinRoutes(routes) {
-		e.Add(route.Operation.Method, route.ColonPath(), echo.WrapHandler(route.Handler))
-	}
-	for _, route := range routes {
-		if guarded, ok := route.Handler.(entry.Guarded); ok {
-			pass := &entry.SecondPass{Router: e}
-			wrapEcho(e, pass, guarded.WrapServer(pass))
-			return
-		}
-	}
-}
+// Register is like Mount for an API at the root of e, behind the middlewares of e. The middlewares of a group do
+// not run for its routes. So if a group has your authentication, use Mount.
+func Register(e *echo.Echo, routes []codec.Route) { mountOn(e, e, routes, nil) }
 
 // HandleError writes an error of the router or of a middleware in Iceberg's form.
 func HandleError(c *echo.Context, err error) {
-	if response, _ := echo.UnwrapResponse(c.Response()); response != nil && response.Committed {
+	if isCommitted(c) {
 		return
 	}
 	if status := echo.StatusCode(err); status != 0 {
-		var e *echo.HTTPError
-		message := ""
-		if errors.As(err, &e) {
-			message = e.Message
-		}
+		_, message := statusOf(err)
 		err = codec.RouterError(c.Request(), status, message, err)
 	}
 	runtime.WriteError(c.Response(), c.Request(), err)
+}
+
+func isCommitted(c *echo.Context) bool {
+	response, _ := echo.UnwrapResponse(c.Response())
+	return response != nil && response.Committed
+}
+
+func init() { entry.AddRouterErrors(statusOf) }
+
+// statusOf returns the status and the message of an *echo.HTTPError, or of one of Echo's errors such as echo.ErrNotFound.
+// The status is zero for other errors, also if they have the method StatusCode. The clients of other services return
+// such errors, and their 404 does not mean that a table is missing.
+func statusOf(err error) (status int, message string) {
+	if e, ok := errors.AsType[*echo.HTTPError](err); ok && e != nil {
+		return e.Code, cmp.Or(e.Message, http.StatusText(e.Code))
+	}
+	var coder echo.HTTPStatusCoder
+	if errors.As(err, &coder) && reflect.TypeOf(coder) == reflect.TypeOf(echo.ErrNotFound) { // Echo does not export this type
+		return coder.StatusCode(), http.StatusText(coder.StatusCode())
+	}
+	return 0, ""
 }

@@ -29,7 +29,7 @@ func TestHandleError(t *testing.T) {
 		{errors.New("secret"), 500, `{"error":{"message":"Internal server error","type":"InternalServerException","code":500}}`},
 	} {
 		e := echo.New()
-		Register(e, nil)
+		e.HTTPErrorHandler = HandleError
 		e.Use(func(echo.HandlerFunc) echo.HandlerFunc { return func(*echo.Context) error { return test.err } })
 		w := httptest.NewRecorder()
 		e.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
@@ -42,7 +42,7 @@ func TestHandleError(t *testing.T) {
 func TestHandleErrorAfterResponse(t *testing.T) {
 	t.Parallel()
 	e := echo.New()
-	Register(e, nil)
+	e.HTTPErrorHandler = HandleError
 	e.GET("/", func(c *echo.Context) error { return errors.Join(c.String(http.StatusOK, "sent"), errors.New("failed")) })
 	w := httptest.NewRecorder()
 	e.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))

@@ -76,7 +76,10 @@ type Guarded interface {
 	// WithErrorForm returns a request for which runtime.WriteError writes the errors of this handler's spec.
 	WithErrorForm(r *http.Request) *http.Request
 	// SetSiblings names all handlers of the API, so that the guard's reads need not pass the server's middlewares.
+	// After a call with nil, they do pass them.
 	SetSiblings(siblings []Guarded)
+	// Logger returns the logger of the guard.
+	Logger() *slog.Logger
 }
 
 // SecondPass sends requests to a router again. With it, the first middleware of a router can wrap

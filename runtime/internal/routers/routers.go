@@ -51,7 +51,7 @@ func ValuesOf(c interface{ Get(name string) any }, unneeded string) (values []Va
 		return nil, false
 	}
 	store := v.Elem().FieldByIndex(index)
-	if store.Len() == 1 && c.Get(unneeded) != nil {
+	if store.Len() == 0 || store.Len() == 1 && c.Get(unneeded) != nil {
 		return nil, true
 	}
 	for _, name := range store.MapKeys() {

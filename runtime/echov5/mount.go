@@ -1,0 +1,108 @@
+package echov5
+
+import (
+	"net/http"
+
+	"github.com/labstack/echo/v5"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/mount"
+)
+
+// Middlewares has middlewares for single operations, such as a check of rights. They run after those of the group and before the
+// guard, so they also run for a retry.
+type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
+
+// Mount adds a generated API to a group of e, below the group's path and behind its middlewares. Call it after you have added
+// the group's authentication:
+//
+//	group := e.Group("/api", authenticate)
+//	echov5.Mount(e, group, catalog.Routes(api, guard))
+//
+// The routes get the protection that Protect describes, and their errors have Iceberg's form, also those of your middlewares.
+// Your own routes stay as they are, with your HTTPErrorHandler. A function of the API gets the value of c.Set(name, value)
+// as ctx.Value(name), and may return an *echo.HTTPError.
+//
+// Mount panics if middlewares has an operation that is not among the routes.
+func Mount(e *echo.Echo, group *echo.Group, routes []codec.Route, middlewares ...Middlewares) {
+	mountOn(e, group, routes, middlewares)
+}
+
+func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares []Middlewares) {
+	m := mounted{mount.Add[*echo.Context](router{e, group}, routes, mount.Wrappers[*echo.Context, echo.HandlerFunc](middlewares)), e}
+	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c *echo.Context) error {
+			if !m.Covers(c.Request()) {
+				return next(c)
+			}
+			m.serve(c, next)
+			return nil
+		}
+	})
+	// Loggers call the error handler themselves, and a middleware of e.Pre may rewrite a path to one of the API.
+	teams := e.HTTPErrorHandler
+	e.HTTPErrorHandler = func(c *echo.Context, err error) {
+		if !isCommitted(c) && !mount.HasErrorWriter(c.Response()) && m.Owns(c.Request()) {
+			m.serve(c, func(*echo.Context) error { return err })
+		} else if !m.HandleError(c, err, isCommitted(c)) {
+			teams(c, err)
+		}
+	}
+	if m.Guarded != nil {
+		pass := &entry.SecondPass{Router: e}
+		wrapEcho(e, pass, m.Guarded.WrapServer(pass))
+	}
+}
+
+// mounted is a generated API in an Echo application.
+type mounted struct {
+	*mount.API[*echo.Context]
+	e *echo.Echo
+}
+
+// serve runs the remaining middlewares and the handler, and writes the response for their error.
+func (m mounted) serve(c *echo.Context, next echo.HandlerFunc) {
+	original, ctx := c.Response(), c.Request().Context()
+	w := m.NewErrorWriter(original, c.Request())
+	c.SetResponse(echo.NewResponse(w, c.Logger()))
+	defer c.SetResponse(original)
+	defer w.Finish()
+	if err := next(c); err != nil {
+		runtime.RecordError(ctx, err)
+		if !m.HandleError(c, err, isCommitted(c)) {
+			m.e.HTTPErrorHandler(c, err)
+		}
+	}
+}
+
+// routeAdder is an *echo.Echo or an *echo.Group.
+type routeAdder interface {
+	Add(method, path string, handler echo.HandlerFunc, middlewares ...echo.MiddlewareFunc) echo.RouteInfo
+}
+
+// router implements mount.Router.
+type router struct {
+	e     *echo.Echo
+	group routeAdder
+}
+
+func (r router) Add(route mount.Route, handler func(*echo.Context) error) string {
+	return r.group.Add(route.Method, route.Path, handler).Path
+}
+
+func (r router) Routes() (routes []mount.Route) {
+	for _, route := range r.e.Router().Routes() {
+		routes = append(routes, mount.Route{Method: route.Method, Path: route.Path})
+	}
+	return routes
+}
+
+func (r router) Find(request *http.Request) (path string, isSameRouter bool) {
+	c := r.e.NewContext(request.WithContext(request.Context()), nil) // Route sets the field Pattern of the request
+	r.e.Router().Route(c)
+	return c.Path(), true
+}
+
+func (r router) Response(c *echo.Context) http.ResponseWriter { return c.Response() }

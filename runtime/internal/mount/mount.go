@@ -1,0 +1,200 @@
+// Package mount puts the routes of a generated API into a team's Echo application, and keeps them apart from the
+// team's own routes. It has the code that the adapters for Echo v4 and v5 share, and imports neither version.
+package mount
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+)
+
+// Context has the methods that the contexts of both versions share.
+type Context interface {
+	Request() *http.Request
+	Get(name string) any
+}
+
+// Route is a route as Echo lists it. Its path has a colon before each parameter.
+type Route struct{ Method, Path string }
+
+// Router is a group of one version of Echo, whose contexts have the type C.
+type Router[C Context] interface {
+	// Add adds a route to the group, and returns its whole path.
+	Add(route Route, handler func(C) error) string
+	// Routes returns all routes of the router, also those of other groups.
+	Routes() []Route
+	// Find returns the path of the route that Echo chooses for a request. That route may have another method.
+	// isSameRouter is false if the request is for another host, which has its own routes.
+	Find(r *http.Request) (path string, isSameRouter bool)
+	// Response returns the writer of a request.
+	Response(c C) http.ResponseWriter
+}
+
+// Wrapper applies the team's middlewares for one operation to its handler.
+type Wrapper[C Context] func(handler func(C) error) func(C) error
+
+// Wrappers returns a Wrapper for each operation that has middlewares. H and M are Echo's types of handlers and middlewares.
+func Wrappers[C Context, H ~func(C) error, M ~func(H) H, ByOperation ~map[*runtime.Operation][]M](lists []ByOperation) map[*runtime.Operation]Wrapper[C] {
+	joined, wrappers := ByOperation{}, map[*runtime.Operation]Wrapper[C]{}
+	for _, list := range lists {
+		for op, middlewares := range list {
+			joined[op] = append(joined[op], middlewares...)
+			wrappers[op] = func(handler func(C) error) func(C) error {
+				for _, middleware := range slices.Backward(joined[op]) {
+					handler = middleware(handler)
+				}
+				return handler
+			}
+		}
+	}
+	return wrappers
+}
+
+// API is a generated API whose routes Add has added to a router.
+type API[C Context] struct {
+	// Guarded is the handler of one of the routes. It is nil without a guard.
+	Guarded entry.Guarded
+
+	router Router[C]
+	base   string // the path of the group
+	routes map[Route]bool
+	// roots has the segments of each path that is below no other path of the API.
+	roots [][]string
+	// hasIcebergErrors is true if the API has operations of Iceberg's spec, and the team has chosen no other form for errors.
+	hasIcebergErrors bool
+}
+
+// Add adds routes to a router. It panics if wrappers has an operation without a route, because a
+// middleware that checks rights would then never run.
+func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtime.Operation]Wrapper[C]) *API[C] {
+	a := &API[C]{router: router, routes: map[Route]bool{}}
+	hasWrappedRead := false
+	for op := range wrappers {
+		if !slices.ContainsFunc(routes, func(route codec.Route) bool { return route.Operation == op }) {
+			panic(fmt.Sprintf("Mount has middlewares for the operation %s, which is not among its routes", op.ID))
+		}
+		hasWrappedRead = hasWrappedRead || op.Method == http.MethodGet
+	}
+	routes = slices.Clone(routes)
+	for i, route := range routes {
+		if guarded, ok := route.Handler.(entry.Guarded); ok {
+			if a.Guarded = guarded; hasWrappedRead { // the guard's reads must pass these middlewares, which may check rights
+				guarded.SetSiblings(nil)
+			}
+		}
+		_, isIceberg := iceberg.ContractOf(route.Operation.Method, route.Operation.Path)
+		a.hasIcebergErrors = a.hasIcebergErrors || isIceberg
+		routes[i].Handler = a.operationHandler(route.Handler, wrappers[route.Operation])
+	}
+	if probe := new(http.Request); a.Guarded != nil && a.Guarded.WithErrorForm(probe) != probe {
+		a.hasIcebergErrors = false
+	}
+	a.addRoutes(codec.JoinRoutes(routes))
+	return a
+}
+
+// addRoutes adds the routes that the team does not have yet. It replaces a route of the team only for an operation
+// with a key, because the configuration advertises keys, and clients would retry that operation.
+func (a *API[C]) addRoutes(routes []codec.Route) {
+	// Echo shows the path and the host of a group only in the result of Add. So the route that a team is least likely to have comes first.
+	slices.SortStableFunc(routes, func(a, b codec.Route) int { return len(b.Path) - len(a.Path) })
+	existing := map[Route]bool{}
+	for i, route := range routes {
+		op, path := route.Operation, route.ColonPath()
+		exists := existing[withoutNames(op.Method, a.base+path)]
+		if exists {
+			a.Logger().Warn("your router already has a route of the generated API; remove your route, or add it after the API to replace the generated one",
+				"route", op.Method+" "+a.base+path, "your-route-is-replaced", op.Idempotent)
+		}
+		if !exists || op.Idempotent {
+			a.base = strings.TrimSuffix(a.router.Add(Route{op.Method, path}, a.routeHandler(path, route.Handler)), path)
+			a.routes[Route{op.Method, a.base + path}] = true
+			a.addRoot(strings.Split(a.base+path, "/"))
+		}
+		if i == 0 {
+			for _, route := range a.router.Routes() {
+				existing[withoutNames(route.Method, route.Path)] = true
+			}
+		}
+	}
+}
+
+var parameterName = regexp.MustCompile(`/:[^/]*`)
+
+func withoutNames(method, path string) Route {
+	return Route{method, parameterName.ReplaceAllString(path, "/:")}
+}
+
+// addRoot adds a path to roots, and removes the paths below it. Longer paths must come first.
+func (a *API[C]) addRoot(path []string) {
+	a.roots = append(slices.DeleteFunc(a.roots, func(root []string) bool {
+		return len(root) >= len(path) && slices.Equal(root[:len(path)], path)
+	}), path)
+}
+
+// Logger returns the logger of the guard, or the default logger.
+func (a *API[C]) Logger() *slog.Logger {
+	if a.Guarded == nil {
+		return slog.Default()
+	}
+	return a.Guarded.Logger()
+}
+
+// Covers reports whether the path of a request is a path of the API, or is below one. It does not use the router, so
+// the request may still be for a route of the team.
+func (a *API[C]) Covers(r *http.Request) bool {
+	path := routedPath(r)
+	return slices.ContainsFunc(a.roots, func(root []string) bool {
+		rest, hasMore := path, true
+		for _, want := range root {
+			if !hasMore {
+				return false
+			}
+			var segment string
+			if segment, rest, hasMore = strings.Cut(rest, "/"); segment != want && !strings.Contains(want, ":") {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// routedPath returns the form of a request's path that Echo compares with its routes.
+func routedPath(r *http.Request) string { return cmp.Or(r.URL.RawPath, r.URL.Path) }
+
+// owner says who responds to a request.
+type owner int
+
+const (
+	ownerTeam owner = iota
+	ownerAPI
+	// ownerNobody means that no route matches a request that the API covers. The client then expects an error of the API.
+	ownerNobody
+)
+
+func (a *API[C]) ownerOf(r *http.Request) owner {
+	if !a.Covers(r) {
+		return ownerTeam
+	}
+	path, isSameRouter := a.router.Find(r)
+	matches := func(route Route) bool { return route == Route{r.Method, path} || route == Route{anyMethod, path} }
+	switch {
+	case isSameRouter && a.routes[Route{r.Method, path}]:
+		return ownerAPI
+	case !isSameRouter || slices.ContainsFunc(a.router.Routes(), matches):
+		return ownerTeam
+	}
+	return ownerNobody
+}
+
+// anyMethod is the method of a route for all methods in Echo v5.
+const anyMethod = "echo_route_any"
