@@ -156,8 +156,8 @@ func FindOperation(id string) *runtime.Operation {
 	return nil
 }
 
-// Routes returns the routes of all operations. Use it if your server adds them to its
-// router itself. The guard authorizes each request before the handler runs.
+// Routes returns the routes of all operations. Pass them to Mount of package echov4, or add them to your
+// router yourself. The guard authorizes each request before the handler runs.
 func Routes(api API, guard *runtime.Guard) []codec.Route {
 	api.GetConfig = codec.WithConfigDefaults(api.GetConfig, api.endpoints(), guard)
 	table := codec.NewRouteTable(Operations)
@@ -245,8 +245,8 @@ func Handler(api API, guard *runtime.Guard) http.Handler {
 	return codec.NewRouter(Routes(api, guard))
 }
 
-// Register adds the routes of all operations to e, and gives all error responses of e
-// Iceberg's form. A nil guard ignores idempotency keys.
+// Register adds the routes of all operations at the root of e, behind the middlewares of e. If a group has
+// your authentication, pass Routes to Mount instead. A nil guard ignores idempotency keys.
 func Register(e *echo.Echo, api API, guard *runtime.Guard) {
 	adapter.Register(e, Routes(api, guard))
 }

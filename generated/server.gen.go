@@ -4,122 +4,244 @@ package generated
 
 import (
 	"context"
+	"strings"
 )
 
 // API has a function for each operation. If a function is nil, the server responds to the
-// operation with status 501. A function can return a *runtime.Error to choose the status.
+// operation with status 501. To choose the status of an error, a function returns
+// a *runtime.Error or an *echo.HTTPError.
+// Clients recognise the errors that the comments below name. An error without a type gets the first type of its status.
 type API struct {
 	// Returns settings for clients and the list of supported endpoints.
 	// GET /v1/config
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchWarehouseException if the warehouse does not exist
 	GetConfig func(context.Context, GetConfigInput) (*CatalogConfig, error)
 	// Exchanges credentials or a token for an access token; new servers use an identity provider instead.
 	// POST /v1/oauth/tokens
+	// The spec declares these 4xx errors: 400, 401.
 	//
 	// Deprecated: the spec marks it as deprecated.
 	GetToken func(context.Context, GetTokenInput) (*OAuthTokenResponse, error)
 	// Lists the namespaces at the top level or directly below a parent, page by page.
 	// GET /v1/{prefix}/namespaces
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the parent does not exist
 	ListNamespaces func(context.Context, ListNamespacesInput) (*ListNamespacesResponse, error)
 	// Creates a namespace, with optional properties.
 	// POST /v1/{prefix}/namespaces
+	//
+	// Clients expect these errors:
+	//   - 409 AlreadyExistsException if the name is in use
 	CreateNamespace func(context.Context, CreateNamespaceInput) (*CreateNamespaceResponse, error)
 	// Returns a namespace's properties.
 	// GET /v1/{prefix}/namespaces/{namespace}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
 	LoadNamespaceMetadata func(context.Context, LoadNamespaceMetadataInput) (*GetNamespaceResponse, error)
 	// Deletes an empty namespace.
 	// DELETE /v1/{prefix}/namespaces/{namespace}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
+	//   - 409 NamespaceNotEmptyException if the namespace is not empty
 	DropNamespace func(context.Context, DropNamespaceInput) error
 	// Checks whether a namespace exists; only the status of the response matters.
 	// HEAD /v1/{prefix}/namespaces/{namespace}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
 	NamespaceExists func(context.Context, NamespaceExistsInput) error
 	// Sets and deletes properties of a namespace in one step.
 	// POST /v1/{prefix}/namespaces/{namespace}/properties
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
 	UpdateProperties func(context.Context, UpdatePropertiesInput) (*UpdateNamespacePropertiesResponse, error)
 	// Lists the tables of a namespace, page by page.
 	// GET /v1/{prefix}/namespaces/{namespace}/tables
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
 	ListTables func(context.Context, ListTablesInput) (*ListTablesResponse, error)
 	// Creates a table, or stages a table that a later commit creates.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
+	//   - 409 AlreadyExistsException if the name is in use
 	CreateTable func(context.Context, CreateTableInput) (*LoadTableResult, error)
 	// Lists the functions of a namespace, page by page.
 	// GET /v1/{prefix}/namespaces/{namespace}/functions
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
 	ListFunctions func(context.Context, ListFunctionsInput) (*ListFunctionsResponse, error)
 	// Returns a function with all its overloads.
 	// GET /v1/{prefix}/namespaces/{namespace}/functions/{function}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchFunctionException if the function does not exist
 	LoadFunction func(context.Context, LoadFunctionInput) (*LoadFunctionResult, error)
 	// Plans a scan on the server; the response has the plan, or an id to fetch it later.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
 	PlanTableScan func(context.Context, PlanTableScanInput) (*PlanTableScanResult, error)
 	// Returns the status of a plan, and its tasks when it is finished.
 	// GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchPlanIdException if the plan does not exist
+	//   - 404 NoSuchTableException if the table does not exist
 	FetchPlanningResult func(context.Context, FetchPlanningResultInput) (*FetchPlanningResult, error)
 	// Cancels a plan, so that the server can release its resources.
 	// DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchPlanIdException if the plan does not exist
+	//   - 404 NoSuchTableException if the table does not exist
 	CancelPlanning func(context.Context, CancelPlanningInput) error
 	// Returns the file scan tasks of a plan task.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/tasks
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchPlanTaskException if the plan task does not exist
+	//   - 404 NoSuchTableException if the table does not exist
 	FetchScanTasks func(context.Context, FetchScanTasksInput) (*FetchScanTasksResult, error)
 	// Adds an existing table to the catalog, by its metadata file.
 	// POST /v1/{prefix}/namespaces/{namespace}/register
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
+	//   - 409 AlreadyExistsException if the name is in use
 	RegisterTable func(context.Context, RegisterTableInput) (*LoadTableResult, error)
 	// Returns the metadata of a table, and the settings to read its files.
 	// GET /v1/{prefix}/namespaces/{namespace}/tables/{table}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
 	LoadTable func(context.Context, LoadTableInput) (*LoadTableResult, error)
 	// Commits changes to a table if all requirements of the request are met.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
+	//   - 409 CommitFailedException if a requirement is not met, or another commit has come first
 	UpdateTable func(context.Context, UpdateTableInput) (*CommitTableResponse, error)
 	// Removes a table, and deletes its files if the client requests it.
 	// DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
 	DropTable func(context.Context, DropTableInput) error
 	// Checks whether a table exists; only the status of the response matters.
 	// HEAD /v1/{prefix}/namespaces/{namespace}/tables/{table}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
 	TableExists func(context.Context, TableExistsInput) error
 	// Removes a table and keeps its files.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/unregister
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
 	UnregisterTable func(context.Context, UnregisterTableInput) (*UnregisterTableResult, error)
 	// Returns storage credentials for a table's files.
 	// GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
 	LoadCredentials func(context.Context, LoadCredentialsInput) (*LoadCredentialsResponse, error)
 	// Signs a client's request to object storage.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/sign
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
 	SignRequest func(context.Context, SignRequestInput) (*RemoteSignResult, error)
 	// Changes the name of a table, and its namespace if necessary.
 	// POST /v1/{prefix}/tables/rename
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
+	//   - 404 NoSuchNamespaceException if the namespace of the destination does not exist
+	//   - 409 AlreadyExistsException if the name is in use
 	RenameTable func(context.Context, RenameTableInput) error
 	// Receives measurements of a scan or a commit from a client.
 	// POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/metrics
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if the table does not exist
 	ReportMetrics func(context.Context, ReportMetricsInput) error
 	// Commits changes to several tables: either all or none of them.
 	// POST /v1/{prefix}/transactions/commit
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchTableException if one of the tables does not exist
+	//   - 409 CommitFailedException if a requirement is not met, or another commit has come first
 	CommitTransaction func(context.Context, CommitTransactionInput) error
 	// Lists the views of a namespace, page by page.
 	// GET /v1/{prefix}/namespaces/{namespace}/views
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
 	ListViews func(context.Context, ListViewsInput) (*ListTablesResponse, error)
 	// Creates a view with its first version and schema.
 	// POST /v1/{prefix}/namespaces/{namespace}/views
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
+	//   - 409 AlreadyExistsException if the name is in use
 	CreateView func(context.Context, CreateViewInput) (*LoadViewResult, error)
 	// Returns the metadata of a view, and the settings to use it.
 	// GET /v1/{prefix}/namespaces/{namespace}/views/{view}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchViewException if the view does not exist
 	LoadView func(context.Context, LoadViewInput) (*LoadViewResult, error)
 	// Commits changes to a view if all requirements of the request are met.
 	// POST /v1/{prefix}/namespaces/{namespace}/views/{view}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchViewException if the view does not exist
+	//   - 409 CommitFailedException if a requirement is not met, or another commit has come first
 	ReplaceView func(context.Context, ReplaceViewInput) (*LoadViewResult, error)
 	// Removes a view.
 	// DELETE /v1/{prefix}/namespaces/{namespace}/views/{view}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchViewException if the view does not exist
 	DropView func(context.Context, DropViewInput) error
 	// Checks whether a view exists; only the status of the response matters.
 	// HEAD /v1/{prefix}/namespaces/{namespace}/views/{view}
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchViewException if the view does not exist
 	ViewExists func(context.Context, ViewExistsInput) error
 	// Changes the name of a view, and its namespace if necessary.
 	// POST /v1/{prefix}/views/rename
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchViewException if the view does not exist
+	//   - 404 NoSuchNamespaceException if the namespace of the destination does not exist
+	//   - 409 AlreadyExistsException if the name is in use
 	RenameView func(context.Context, RenameViewInput) error
 	// Adds an existing view to the catalog, by its metadata file.
 	// POST /v1/{prefix}/namespaces/{namespace}/register-view
+	//
+	// Clients expect these errors:
+	//   - 404 NoSuchNamespaceException if the namespace does not exist
+	//   - 409 AlreadyExistsException if the name is in use
 	RegisterView func(context.Context, RegisterViewInput) (*LoadViewResult, error)
 }
 
 // GetConfigInput is the input of GetConfig.
 type GetConfigInput struct {
+	// warehouse names the warehouse that the client wants to use.
 	Warehouse *string `query:"warehouse"`
 }
 
@@ -130,142 +252,291 @@ type GetTokenInput struct {
 
 // ListNamespacesInput is the input of ListNamespaces.
 type ListNamespacesInput struct {
-	Prefix    string  `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// pageToken is empty for the first page, and then the last next-page-token; if it is nil, send all entries.
 	PageToken *string `query:"pageToken"`
-	PageSize  *int64  `query:"pageSize"`
-	Parent    *string `query:"parent"`
+	// pageSize limits the entries in a page; it counts only together with a pageToken.
+	PageSize *int64 `query:"pageSize"`
+	// parent names the namespace whose children the client wants; it is nil for the top level.
+	Parent *string `query:"parent"`
+}
+
+// ParentLevels returns the levels of Parent, beginning with the outermost. It returns nil for the top level.
+func (t ListNamespacesInput) ParentLevels() []string {
+	if t.Parent == nil {
+		return nil
+	}
+	return strings.Split(*t.Parent, "\x1f")
 }
 
 // CreateNamespaceInput is the input of CreateNamespace.
 type CreateNamespaceInput struct {
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string                 `path:"prefix"`
 	Body   CreateNamespaceRequest `shape:"CreateNamespaceRequest"`
 }
 
 // LoadNamespaceMetadataInput is the input of LoadNamespaceMetadata.
 type LoadNamespaceMetadataInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t LoadNamespaceMetadataInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // DropNamespaceInput is the input of DropNamespace.
 type DropNamespaceInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t DropNamespaceInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // NamespaceExistsInput is the input of NamespaceExists.
 type NamespaceExistsInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t NamespaceExistsInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // UpdatePropertiesInput is the input of UpdateProperties.
 type UpdatePropertiesInput struct {
-	Prefix    string                           `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string                           `path:"namespace"`
 	Body      UpdateNamespacePropertiesRequest `shape:"UpdateNamespacePropertiesRequest"`
 }
 
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t UpdatePropertiesInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
+}
+
 // ListTablesInput is the input of ListTables.
 type ListTablesInput struct {
-	Prefix    string  `path:"prefix"`
-	Namespace string  `path:"namespace"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// pageToken is empty for the first page, and then the last next-page-token; if it is nil, send all entries.
 	PageToken *string `query:"pageToken"`
-	PageSize  *int64  `query:"pageSize"`
+	// pageSize limits the entries in a page; it counts only together with a pageToken.
+	PageSize *int64 `query:"pageSize"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t ListTablesInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // CreateTableInput is the input of CreateTable.
 type CreateTableInput struct {
-	Prefix                   string             `path:"prefix"`
-	Namespace                string             `path:"namespace"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []string           `header:"X-Iceberg-Access-Delegation"`
 	Body                     CreateTableRequest `shape:"CreateTableRequest"`
 }
 
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t CreateTableInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
+}
+
 // ListFunctionsInput is the input of ListFunctions.
 type ListFunctionsInput struct {
-	Prefix    string  `path:"prefix"`
-	Namespace string  `path:"namespace"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// pageToken is empty for the first page, and then the last next-page-token; if it is nil, send all entries.
 	PageToken *string `query:"pageToken"`
-	PageSize  *int64  `query:"pageSize"`
+	// pageSize limits the entries in a page; it counts only together with a pageToken.
+	PageSize *int64 `query:"pageSize"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t ListFunctionsInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // LoadFunctionInput is the input of LoadFunction.
 type LoadFunctionInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
-	Function  string `path:"function"`
+	// function names the function within its namespace.
+	Function string `path:"function"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t LoadFunctionInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // PlanTableScanInput is the input of PlanTableScan.
 type PlanTableScanInput struct {
-	Prefix                   string                `path:"prefix"`
-	Namespace                string                `path:"namespace"`
-	Table                    string                `path:"table"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string `path:"table"`
+	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []string              `header:"X-Iceberg-Access-Delegation"`
 	Body                     *PlanTableScanRequest `shape:"PlanTableScanRequest"`
 }
 
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t PlanTableScanInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
+}
+
 // FetchPlanningResultInput is the input of FetchPlanningResult.
 type FetchPlanningResultInput struct {
-	Prefix                   string   `path:"prefix"`
-	Namespace                string   `path:"namespace"`
-	Table                    string   `path:"table"`
-	PlanId                   string   `path:"plan-id"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string `path:"table"`
+	// plan-id identifies a plan that planTableScan has started.
+	PlanId string `path:"plan-id"`
+	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []string `header:"X-Iceberg-Access-Delegation"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t FetchPlanningResultInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // CancelPlanningInput is the input of CancelPlanning.
 type CancelPlanningInput struct {
-	Prefix                   string   `path:"prefix"`
-	Namespace                string   `path:"namespace"`
-	Table                    string   `path:"table"`
-	PlanId                   string   `path:"plan-id"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string `path:"table"`
+	// plan-id identifies a plan that planTableScan has started.
+	PlanId string `path:"plan-id"`
+	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []string `header:"X-Iceberg-Access-Delegation"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t CancelPlanningInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // FetchScanTasksInput is the input of FetchScanTasks.
 type FetchScanTasksInput struct {
-	Prefix    string                 `path:"prefix"`
-	Namespace string                 `path:"namespace"`
-	Table     string                 `path:"table"`
-	Body      *FetchScanTasksRequest `shape:"FetchScanTasksRequest"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string                 `path:"table"`
+	Body  *FetchScanTasksRequest `shape:"FetchScanTasksRequest"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t FetchScanTasksInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // RegisterTableInput is the input of RegisterTable.
 type RegisterTableInput struct {
-	Prefix                   string               `path:"prefix"`
-	Namespace                string               `path:"namespace"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []string             `header:"X-Iceberg-Access-Delegation"`
 	Body                     RegisterTableRequest `shape:"RegisterTableRequest"`
 }
 
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t RegisterTableInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
+}
+
 // LoadTableInput is the input of LoadTable.
 type LoadTableInput struct {
-	Prefix                   string   `path:"prefix"`
-	Namespace                string   `path:"namespace"`
-	Table                    string   `path:"table"`
-	Snapshots                *string  `query:"snapshots"`
-	ReferencedBy             *string  `query:"referenced-by"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string `path:"table"`
+	// snapshots selects all snapshots of the table (the default), or only those of its branches and tags.
+	Snapshots *string `query:"snapshots"`
+	// referenced-by lists the views through which the client has reached this object, beginning with the outermost.
+	ReferencedBy *string `query:"referenced-by"`
+	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []string `header:"X-Iceberg-Access-Delegation"`
-	IfNoneMatch              *string  `header:"If-None-Match"`
+	// If-None-Match has the ETag of the version that the client knows; runtime.NotModified compares it.
+	IfNoneMatch *string `header:"If-None-Match"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t LoadTableInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // UpdateTableInput is the input of UpdateTable.
 type UpdateTableInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
-	Table     string `path:"table"`
-	Body      CommitTableRequest
+	// table names the table within its namespace.
+	Table string `path:"table"`
+	Body  CommitTableRequest
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t UpdateTableInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // DropTableInput is the input of DropTable.
 type DropTableInput struct {
-	Prefix         string `path:"prefix"`
-	Namespace      string `path:"namespace"`
-	Table          string `path:"table"`
-	PurgeRequested *bool  `query:"purgeRequested"` // defaults to false.
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string `path:"table"`
+	// purgeRequested is true if the client also wants the table's files to be deleted.
+	PurgeRequested *bool `query:"purgeRequested"` // defaults to false.
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t DropTableInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // GetPurgeRequested returns PurgeRequested, or the default false if it is absent.
@@ -278,109 +549,210 @@ func (t DropTableInput) GetPurgeRequested() bool {
 
 // TableExistsInput is the input of TableExists.
 type TableExistsInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
-	Table     string `path:"table"`
+	// table names the table within its namespace.
+	Table string `path:"table"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t TableExistsInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // UnregisterTableInput is the input of UnregisterTable.
 type UnregisterTableInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
-	Table     string `path:"table"`
+	// table names the table within its namespace.
+	Table string `path:"table"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t UnregisterTableInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // LoadCredentialsInput is the input of LoadCredentials.
 type LoadCredentialsInput struct {
-	Prefix       string  `path:"prefix"`
-	Namespace    string  `path:"namespace"`
-	Table        string  `path:"table"`
-	PlanId       *string `query:"planId"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string `path:"table"`
+	// planId identifies the plan whose files the client wants to read.
+	PlanId *string `query:"planId"`
+	// referenced-by lists the views through which the client has reached this object, beginning with the outermost.
 	ReferencedBy *string `query:"referenced-by"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t LoadCredentialsInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // SignRequestInput is the input of SignRequest.
 type SignRequestInput struct {
-	Prefix    string            `path:"prefix"`
-	Namespace string            `path:"namespace"`
-	Table     string            `path:"table"`
-	Body      RemoteSignRequest `shape:"RemoteSignRequest"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string            `path:"table"`
+	Body  RemoteSignRequest `shape:"RemoteSignRequest"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t SignRequestInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // RenameTableInput is the input of RenameTable.
 type RenameTableInput struct {
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string             `path:"prefix"`
 	Body   RenameTableRequest `shape:"RenameTableRequest"`
 }
 
 // ReportMetricsInput is the input of ReportMetrics.
 type ReportMetricsInput struct {
-	Prefix    string               `path:"prefix"`
-	Namespace string               `path:"namespace"`
-	Table     string               `path:"table"`
-	Body      ReportMetricsRequest `shape:"ReportMetricsRequest"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// table names the table within its namespace.
+	Table string               `path:"table"`
+	Body  ReportMetricsRequest `shape:"ReportMetricsRequest"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t ReportMetricsInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // CommitTransactionInput is the input of CommitTransaction.
 type CommitTransactionInput struct {
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
 	Body   CommitTransactionRequest
 }
 
 // ListViewsInput is the input of ListViews.
 type ListViewsInput struct {
-	Prefix    string  `path:"prefix"`
-	Namespace string  `path:"namespace"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// pageToken is empty for the first page, and then the last next-page-token; if it is nil, send all entries.
 	PageToken *string `query:"pageToken"`
-	PageSize  *int64  `query:"pageSize"`
+	// pageSize limits the entries in a page; it counts only together with a pageToken.
+	PageSize *int64 `query:"pageSize"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t ListViewsInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // CreateViewInput is the input of CreateView.
 type CreateViewInput struct {
-	Prefix    string            `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string            `path:"namespace"`
 	Body      CreateViewRequest `shape:"CreateViewRequest"`
 }
 
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t CreateViewInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
+}
+
 // LoadViewInput is the input of LoadView.
 type LoadViewInput struct {
-	Prefix       string  `path:"prefix"`
-	Namespace    string  `path:"namespace"`
-	View         string  `path:"view"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
+	Namespace string `path:"namespace"`
+	// view names the view within its namespace.
+	View string `path:"view"`
+	// referenced-by lists the views through which the client has reached this object, beginning with the outermost.
 	ReferencedBy *string `query:"referenced-by"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t LoadViewInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // ReplaceViewInput is the input of ReplaceView.
 type ReplaceViewInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
-	View      string `path:"view"`
-	Body      CommitViewRequest
+	// view names the view within its namespace.
+	View string `path:"view"`
+	Body CommitViewRequest
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t ReplaceViewInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // DropViewInput is the input of DropView.
 type DropViewInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
-	View      string `path:"view"`
+	// view names the view within its namespace.
+	View string `path:"view"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t DropViewInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // ViewExistsInput is the input of ViewExists.
 type ViewExistsInput struct {
-	Prefix    string `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
-	View      string `path:"view"`
+	// view names the view within its namespace.
+	View string `path:"view"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t ViewExistsInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }
 
 // RenameViewInput is the input of RenameView.
 type RenameViewInput struct {
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string             `path:"prefix"`
 	Body   RenameTableRequest `shape:"RenameTableRequest"`
 }
 
 // RegisterViewInput is the input of RegisterView.
 type RegisterViewInput struct {
-	Prefix    string              `path:"prefix"`
+	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	Prefix string `path:"prefix"`
+	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string              `path:"namespace"`
 	Body      RegisterViewRequest `shape:"RegisterViewRequest"`
+}
+
+// NamespaceLevels returns the levels of Namespace, beginning with the outermost.
+func (t RegisterViewInput) NamespaceLevels() []string {
+	return strings.Split(t.Namespace, "\x1f")
 }

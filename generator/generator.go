@@ -196,7 +196,7 @@ func (c Config) replaceDescriptions(d *document.Document) error {
 	if c.DocComments == NoComments {
 		return nil
 	}
-	var summaries struct{ Operations, Schemas map[string]string }
+	var summaries struct{ Operations, Parameters, Schemas map[string]string }
 	if err := readYAML(c.Summaries, &summaries); err != nil {
 		return fmt.Errorf("summaries: %w", err)
 	}
@@ -208,6 +208,11 @@ func (c Config) replaceDescriptions(d *document.Document) error {
 			}
 		}
 	}
+	d.WalkStructure(func(_ document.Pointer, n *document.Node) {
+		if text := summaries.Parameters[n.Get("name").Str()]; text != "" && n.Has("in") {
+			n.Set("description", document.NewString(n.Get("name").Str()+" "+text))
+		}
+	})
 	for name, schema := range d.Root.At("components", "schemas").Members() {
 		if text := summaries.Schemas[name]; text != "" && !schema.Has("$ref") {
 			schema.Set("description", document.NewString(text))

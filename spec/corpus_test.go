@@ -34,7 +34,7 @@ func TestCorpusSummariesAreOurOwnWords(t *testing.T) {
 	for _, name := range upstream.Files {
 		source := upstream.Spec(t, name)
 		theirs := " " + strings.Join(words(string(source)), " ") + " "
-		for _, group := range []map[string]string{ours.Operations, ours.Schemas} {
+		for _, group := range []map[string]string{ours.Operations, ours.Parameters, ours.Schemas} {
 			for key, text := range group {
 				run := words(text)
 				for i := 0; i+5 <= len(run); i++ {

@@ -38,7 +38,7 @@ func (d openAPI) operations(t *testing.T) map[string]bool {
 	return found
 }
 
-type summaries struct{ Operations, Schemas map[string]string }
+type summaries struct{ Operations, Parameters, Schemas map[string]string }
 
 func decode[T any](t *testing.T, source []byte) T {
 	t.Helper()
@@ -73,7 +73,7 @@ var summaryForm = regexp.MustCompile(`^[a-z]+s [^\n]{5,108}[^ .\n]\.$`)
 func TestSummariesCompleteASentence(t *testing.T) {
 	t.Parallel()
 	ours := decode[summaries](t, spec.Summaries())
-	for _, group := range []map[string]string{ours.Operations, ours.Schemas} {
+	for _, group := range []map[string]string{ours.Operations, ours.Parameters, ours.Schemas} {
 		seen := map[string]string{}
 		for _, name := range slices.Sorted(maps.Keys(group)) {
 			text := group[name]

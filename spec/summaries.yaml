@@ -2,7 +2,7 @@
 # Each text completes a sentence that begins with the name:
 # "createNamespace creates a namespace, with optional properties."
 #
-# Every operation has a summary. A schema needs a summary only if its name and its
+# Every operation has a summary, and so has every parameter except the key. A schema needs a summary only if its name and its
 # fields do not explain it.
 
 operations:
@@ -52,6 +52,24 @@ operations:
   dropView: removes a view.
   viewExists: checks whether a view exists; only the status of the response matters.
   renameView: changes the name of a view, and its namespace if necessary.
+
+parameters:
+  warehouse: names the warehouse that the client wants to use.
+  prefix: selects a catalog on a server that has several; it is empty if the path has no prefix.
+  namespace: contains the levels of the namespace, with the byte 0x1F between them.
+  parent: names the namespace whose children the client wants; it is nil for the top level.
+  table: names the table within its namespace.
+  view: names the view within its namespace.
+  function: names the function within its namespace.
+  pageToken: is empty for the first page, and then the last next-page-token; if it is nil, send all entries.
+  pageSize: limits the entries in a page; it counts only together with a pageToken.
+  purgeRequested: is true if the client also wants the table's files to be deleted.
+  snapshots: selects all snapshots of the table (the default), or only those of its branches and tags.
+  referenced-by: lists the views through which the client has reached this object, beginning with the outermost.
+  If-None-Match: has the ETag of the version that the client knows; runtime.NotModified compares it.
+  X-Iceberg-Access-Delegation: lists the ways in which the client can get access to files; the server may ignore them.
+  plan-id: identifies a plan that planTableScan has started.
+  planId: identifies the plan whose files the client wants to read.
 
 schemas:
   # Shared by many operations

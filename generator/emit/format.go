@@ -17,7 +17,7 @@ import (
 // possibleImports returns the import path of each package that generated code may use, by package name.
 func possibleImports(opts Options) map[string]string {
 	paths := map[string]string{
-		"context": "context", "json": "encoding/json", "errors": "errors", "http": "net/http", "url": "net/url",
+		"context": "context", "json": "encoding/json", "errors": "errors", "http": "net/http", "url": "net/url", "strings": "strings",
 		"nullable":  "github.com/oapi-codegen/nullable",
 		"runtime":   opts.RuntimeImport,
 		"codec":     opts.RuntimeImport + "/codec",

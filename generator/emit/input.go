@@ -16,6 +16,8 @@ type field struct {
 	Name, Type string
 	// Tag and Comment show where the value comes from.
 	Tag, Comment string
+	// Description is the parameter's description in the spec. It may be empty.
+	Description string
 	// Read is the Go expression with which the handler reads the value.
 	Read string
 	// Default is the JSON of the value that the field's getter returns for nil, or "".
@@ -50,7 +52,7 @@ func removeUntypedInputs(d *document.Document, p *plan.Plan) {
 // parameterField returns the field of the input struct for a parameter. Its tag names the parameter, and has an
 // option for each difference from OpenAPI's defaults.
 func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
-	f := field{Name: p.GoName(), Type: p.TypeDef()}
+	f := field{Name: p.GoName(), Type: p.TypeDef(), Description: p.Spec.Description}
 	tag, source := p.ParamName, parameterSource(p, style)
 	switch {
 	case style.Type == plan.AsStrings:

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
@@ -144,23 +143,6 @@ func (o operation) StructTag() string {
 		return ""
 	}
 	return fmt.Sprintf("response:%q", strings.Join(o.MediaTypes, " "))
-}
-
-// DocComment returns the doc comment of the operation's field in API: summary, method and path.
-func (o operation) DocComment() string {
-	var lines []string
-	if o.Summary != "" {
-		first, size := utf8.DecodeRuneInString(o.Summary)
-		lines = append(lines, string(unicode.ToUpper(first))+strings.TrimSuffix(o.Summary[size:], ".")+".")
-	}
-	lines = append(lines, o.Method+" "+o.Path)
-	if len(o.Results) > 1 {
-		lines = append(lines, "The result is one of "+strings.Join(o.Results, ", ")+", or a pointer to it.")
-	}
-	if o.Deprecation != "" {
-		lines = append(lines, "", o.Deprecation)
-	}
-	return "// " + strings.Join(lines, "\n// ") + "\n"
 }
 
 // Getters returns the methods of the input struct for parameters with a default.

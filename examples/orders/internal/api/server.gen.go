@@ -9,10 +9,12 @@ import (
 )
 
 // API has a function for each operation. If a function is nil, the server responds to the
-// operation with status 501. A function can return a *runtime.Error to choose the status.
+// operation with status 501. To choose the status of an error, a function returns
+// a *runtime.Error or an *echo.HTTPError.
 type API struct {
 	// Order an item.
 	// POST /orders
+	// The spec declares these 4xx errors: 409.
 	CreateOrder func(context.Context, CreateOrderInput) (*Order, error)
 	// Read an order.
 	// GET /orders/{id}

@@ -1,0 +1,75 @@
+package emit
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+// DocComment returns the doc comment of the operation's field in API: summary, method, path and errors.
+func (o operation) DocComment() string {
+	var lines []string
+	if o.Summary != "" {
+		first, size := utf8.DecodeRuneInString(o.Summary)
+		lines = append(lines, string(unicode.ToUpper(first))+strings.TrimSuffix(o.Summary[size:], ".")+".")
+	}
+	lines = append(lines, o.Method+" "+o.Path)
+	if len(o.Results) > 1 {
+		lines = append(lines, "The result is one of "+strings.Join(o.Results, ", ")+", or a pointer to it.")
+	}
+	lines = append(lines, o.expectedErrors()...)
+	if o.Deprecation != "" {
+		lines = append(lines, "", o.Deprecation)
+	}
+	return comment(lines)
+}
+
+// expectedErrors returns the lines of a comment that name the errors of the operation.
+func (o operation) expectedErrors() (lines []string) {
+	contract, isIceberg := iceberg.ContractOf(o.Method, o.Path)
+	for _, e := range contract.Errors {
+		lines = append(lines, fmt.Sprintf("  - %d %s if %s", e.Status, e.Type, e.Condition))
+	}
+	if isIceberg {
+		return slices.Insert(lines, 0, "", "Clients expect these errors:")
+	}
+	if statuses := slices.DeleteFunc(slices.Clone(o.Statuses), func(status string) bool { return status[0] != '4' }); len(statuses) > 0 {
+		return []string{"The spec declares these 4xx errors: " + strings.Join(statuses, ", ") + "."}
+	}
+	return nil
+}
+
+// HasContracts reports whether the spec has operations of Iceberg, whose comments name types of errors.
+func (d templateData) HasContracts() bool {
+	return slices.ContainsFunc(d.Operations, func(o operation) bool {
+		_, isIceberg := iceberg.ContractOf(o.Method, o.Path)
+		return isIceberg
+	})
+}
+
+// DocComment returns the doc comment of a field of an input struct. It is empty if the spec has no description.
+func (f field) DocComment() string {
+	// Go source must not contain a byte order mark or the character NUL.
+	text := strings.Map(func(r rune) rune {
+		if r != '\n' && !unicode.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}, f.Description)
+	if text = strings.TrimSpace(text); text == "" {
+		return ""
+	}
+	return comment(strings.Split(text, "\n"))
+}
+
+// buildConstraint matches the start of a line that gofmt would turn into a build constraint of the file.
+var buildConstraint = regexp.MustCompile(`(?m)^// +\+build`)
+
+func comment(lines []string) string {
+	return buildConstraint.ReplaceAllString("// "+strings.Join(lines, "\n// ")+"\n", `// "+build"`)
+}

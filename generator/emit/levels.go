@@ -1,0 +1,27 @@
+package emit
+
+import (
+	"slices"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+// levelsMethod is a method of an input struct that splits a namespace into its levels.
+type levelsMethod struct {
+	Name, Field string
+	IsOptional  bool
+}
+
+// Levels returns a method for each parameter that is a namespace of Iceberg.
+func (o operation) Levels() (methods []levelsMethod) {
+	contract, _ := iceberg.ContractOf(o.Method, o.Path)
+	for _, f := range o.Input {
+		isNamespace := f.Tag == `path:"namespace"` && f.Type == "string" && iceberg.HasNamespace(o.Path)
+		isParent := f.Tag == `query:"parent"` && f.Type == "*string" && contract.HasParent
+		name := f.Name + "Levels"
+		if (isNamespace || isParent) && !slices.ContainsFunc(o.Input, func(other field) bool { return other.Name == name }) {
+			methods = append(methods, levelsMethod{name, f.Name, isParent})
+		}
+	}
+	return methods
+}
