@@ -33,8 +33,8 @@ func TestDependencies(t *testing.T) {
 	const (
 		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/secretname internal/wait store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
-		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect"
-		engine    = "commitcheck internal/isotime internal/metadata/... internal/work "
+		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect internal/rollback"
+		engine    = "commitcheck internal/isotime internal/metadata/... internal/paging internal/rollback internal/work "
 		catalog   = engine + "cmd/server/internal/audit cmd/server/catalog/internal/... "
 	)
 	tests := []struct {

@@ -56,7 +56,7 @@ func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, 
 	if err := s.save(ctx, e, &next.File); err != nil {
 		return nil, err
 	}
-	s.reader.CacheCommit(ctx, current, next)
+	s.files.CacheCommit(ctx, current, next)
 	return next, nil
 }
 
@@ -73,6 +73,6 @@ func (s *server) lockTable(ctx context.Context, e entry, mayCreate bool) (*metad
 	case err != nil:
 		return nil, err
 	default:
-		return s.reader.LoadTableForCommit(ctx, location)
+		return s.files.LoadTableForCommit(ctx, location)
 	}
 }

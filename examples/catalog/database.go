@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"path/filepath"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -34,11 +33,10 @@ type namespaceRow struct {
 	Properties map[string]string
 }
 
-// openDatabase opens a database and creates its tables. An empty DSN means SQLite in the folder.
-func openDatabase(ctx context.Context, folder, dsn string) (*bun.DB, error) {
+// openDatabase opens a database and creates its tables. An empty DSN means SQLite in the file.
+func openDatabase(ctx context.Context, file, dsn string) (*bun.DB, error) {
 	if dsn == "" {
-		file := url.URL{Path: filepath.Join(folder, sqliteFile)}
-		dsn = "sqlite:" + file.EscapedPath() + "?_pragma=foreign_keys(1)"
+		dsn = "sqlite:" + (&url.URL{Path: file}).EscapedPath() + "?_pragma=foreign_keys(1)"
 	}
 	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Pgx: true})
 	if err != nil {

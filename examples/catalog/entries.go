@@ -80,7 +80,7 @@ func (s *server) reserveName(ctx context.Context, e entry, mayExist bool) error 
 
 // save writes a metadata file and calls setFile.
 func (s *server) save(ctx context.Context, e entry, file *metadata.File) error {
-	if err := s.files.write(ctx, file); err != nil {
+	if err := s.files.Write(ctx, file); err != nil {
 		return err
 	}
 	return s.setFile(ctx, e, file)
@@ -88,9 +88,6 @@ func (s *server) save(ctx context.Context, e entry, file *metadata.File) error {
 
 // setFile sets the current metadata file. The request must have locked the entry or reserved its name.
 func (s *server) setFile(ctx context.Context, e entry, file *metadata.File) error {
-	if _, _, err := s.files.locate(file.Location()); err != nil {
-		return err
-	}
 	return s.exec(ctx, `INSERT INTO ? (namespace, name, metadata_location) VALUES (?, ?, ?)
 		ON CONFLICT (namespace, name) DO UPDATE SET metadata_location = excluded.metadata_location`,
 		e.kind.sqlTable(), e.namespace, e.name, file.FileLocation())
@@ -109,8 +106,8 @@ func (s *server) list(ctx context.Context, k kind, namespace string, token *stri
 	if err != nil {
 		return nil, err
 	}
-	page, next, err := selectPage(names, token, size)
-	identifiers := []catalog.TableIdentifier{}
+	page, next, err := metadata.SelectPage(names, token, size)
+	var identifiers []catalog.TableIdentifier
 	for _, name := range page {
 		identifiers = append(identifiers, catalog.TableIdentifier{Namespace: strings.Split(namespace, separator), Name: name})
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/oapi-codegen/nullable"
 
+	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 
 	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
@@ -60,8 +61,8 @@ func (s *server) listNamespaces(ctx context.Context, in catalog.ListNamespacesIn
 	if err != nil {
 		return nil, err
 	}
-	page, next, err := selectPage(names, in.PageToken, in.PageSize)
-	namespaces := []catalog.Namespace{}
+	page, next, err := metadata.SelectPage(names, in.PageToken, in.PageSize)
+	var namespaces []catalog.Namespace
 	for _, name := range page {
 		namespaces = append(namespaces, strings.Split(name, separator))
 	}
@@ -87,10 +88,10 @@ func (s *server) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMeta
 		return nil, err
 	}
 	// Without a location, Trino does not stage new tables, and a failed query leaves an empty table.
-	properties := map[string]string{"location": s.files.root()}
+	properties := map[string]string{"location": s.files.Location()}
 	maps.Copy(properties, row.Properties)
 	return &catalog.GetNamespaceResponse{
-		Namespace: strings.Split(row.Name, separator), Properties: nullable.NewNullableWithValue(properties),
+		Namespace: in.NamespaceLevels(), Properties: nullable.NewNullableWithValue(properties),
 	}, nil
 }
 
@@ -104,11 +105,8 @@ func (s *server) updateProperties(ctx context.Context, in catalog.UpdateProperti
 	if err != nil {
 		return nil, err
 	}
-	updates, removed, missing := in.Body.Updates, []string{}, []string{}
+	var removed, missing []string
 	for _, name := range in.Body.Removals {
-		if _, ok := updates[name]; ok {
-			return nil, runtime.Errorf(http.StatusUnprocessableEntity, "", "Property is in both updates and removals: %s", name)
-		}
 		if _, ok := row.Properties[name]; ok {
 			removed = append(removed, name)
 		} else {
@@ -116,12 +114,12 @@ func (s *server) updateProperties(ctx context.Context, in catalog.UpdateProperti
 		}
 		delete(row.Properties, name)
 	}
-	if err := row.setProperties(updates); err != nil {
+	if err := row.setProperties(in.Body.Updates); err != nil {
 		return nil, err
 	}
 	_, err = s.conn(ctx).NewUpdate().Model(row).WherePK().Exec(ctx)
 	return &catalog.UpdateNamespacePropertiesResponse{
-		Updated: slices.Sorted(maps.Keys(updates)), Removed: removed, Missing: nullable.NewNullableWithValue(missing),
+		Updated: slices.Sorted(maps.Keys(in.Body.Updates)), Removed: removed, Missing: nullable.NewNullableWithValue(missing),
 	}, timeoutAs503(ctx, err)
 }
 
@@ -148,7 +146,7 @@ func (s *server) dropNamespace(ctx context.Context, in catalog.DropNamespaceInpu
 		children = append(children, names...)
 	}
 	if len(children) > 0 {
-		return runtime.Errorf(http.StatusConflict, "NamespaceNotEmptyException", "Namespace is not empty: %s", withDots(in.Namespace))
+		return runtime.Errorf(http.StatusConflict, "", "Namespace is not empty: %s", withDots(in.Namespace))
 	}
 	return s.exec(ctx, "DELETE FROM namespaces WHERE name = ?", in.Namespace)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"path/filepath"
 
 	"github.com/uptrace/bun"
 
@@ -20,22 +21,22 @@ type server struct {
 	//
 	// The server has no field for the pool. A statement on the pool would survive a rollback, or wait
 	// for the locks of its own request.
-	conn  func(context.Context) bun.IDB
-	files *warehouse
-	// reader reads and caches the metadata files.
-	reader  *metadata.Reader
+	conn func(context.Context) bun.IDB
+	// files reads, caches and writes the metadata files.
+	files   *metadata.Warehouse
 	guard   *runtime.Guard
 	closeDB func() error
 }
 
 // openServer opens the warehouse and the database of a catalog. It creates both if they are new.
+// Clients may choose locations in all folders. The first one has the new tables, and the database of SQLite.
 func openServer(ctx context.Context, dsn string, folders ...string) (s *server, err error) {
 	s = &server{}
-	if s.files, err = openWarehouse(folders); err != nil {
+	file := filepath.Join(folders[0], sqliteFile)
+	if s.files, err = metadata.OpenWarehouse(folders, file); err != nil { // no client may choose the database as a location
 		return nil, err
 	}
-	s.reader = metadata.NewReader(s.files.open)
-	db, err := openDatabase(ctx, s.files.folders[0], dsn)
+	db, err := openDatabase(ctx, file, dsn)
 	if err != nil {
 		return nil, err
 	}

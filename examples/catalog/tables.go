@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"net/http"
-	"strings"
 
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
@@ -12,7 +10,7 @@ import (
 )
 
 func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
-	table, err := metadata.CreateTable(in.Body, s.files.newLocation())
+	table, err := metadata.CreateTable(in.Body, s.files.NewLocation())
 	if err != nil {
 		return nil, err
 	}
@@ -21,7 +19,7 @@ func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (
 		return nil, err
 	}
 	if valueOf(in.Body.StageCreate) { // the client writes its files, and creates the table with a commit
-		return &catalog.LoadTableResult{Metadata: table.JSON()}, s.files.createFolders(table.Location())
+		return &catalog.LoadTableResult{Metadata: table.JSON()}, s.files.Write(ctx, &table.File)
 	}
 	return tableResult(ctx, table), s.save(ctx, e, &table.File)
 }
@@ -31,7 +29,7 @@ func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInpu
 	if err := s.reserveName(ctx, e, valueOf(in.Body.Overwrite)); err != nil {
 		return nil, err
 	}
-	table, err := s.reader.ParseTable(ctx, in.Body.MetadataLocation)
+	table, err := s.files.ParseTable(ctx, in.Body.MetadataLocation)
 	if err != nil {
 		return nil, err
 	}
@@ -51,18 +49,13 @@ func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cat
 	if err != nil {
 		return nil, err
 	}
-	table, err := s.reader.LoadTable(ctx, location)
+	table, err := s.files.LoadTable(ctx, location)
 	if err != nil {
 		return nil, err
 	}
 	text, etag, err := table.SelectSnapshots(string(valueOf(in.Snapshots)))
-	if err != nil {
+	if err != nil || runtime.NotModified(ctx, etag) {
 		return nil, err
-	}
-	runtime.SetHeader(ctx, "ETag", etag)
-	if strings.Contains(valueOf(in.IfNoneMatch), etag) {
-		runtime.SetStatus(ctx, http.StatusNotModified)
-		return nil, nil
 	}
 	result := &catalog.LoadTableResult{Metadata: text}
 	result.MetadataLocation.Set(location)

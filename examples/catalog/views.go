@@ -9,7 +9,7 @@ import (
 )
 
 func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*catalog.LoadViewResult, error) {
-	view, err := metadata.CreateView(in.Body, s.files.newLocation())
+	view, err := metadata.CreateView(in.Body, s.files.NewLocation())
 	if err != nil {
 		return nil, err
 	}
@@ -25,7 +25,7 @@ func (s *server) registerView(ctx context.Context, in catalog.RegisterViewInput)
 	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
-	view, err := s.reader.ParseView(ctx, in.Body.MetadataLocation)
+	view, err := s.files.ParseView(ctx, in.Body.MetadataLocation)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (s *server) findView(ctx context.Context, e entry) (*metadata.View, error) 
 	if err != nil {
 		return nil, err
 	}
-	return s.reader.LoadView(ctx, location)
+	return s.files.LoadView(ctx, location)
 }
 
 func viewResult(view *metadata.View) *catalog.LoadViewResult {

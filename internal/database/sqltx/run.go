@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/rollback"
 )
 
 // Result tells how a transaction has ended.
@@ -95,7 +96,7 @@ func (t *Tx) run() error {
 		}
 	}()
 	d := t.pool.Dialect
-	err := t.work.Do(context.WithValue(t.ctx, txKey{}, t))
+	err := t.work.Do(context.WithValue(t.ctx, rollback.Key{}, t))
 	if err == nil && !t.pool.CanCommit() && t.work.Finish != nil {
 		_, _ = t.Begin() // endUse returns the error
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/rollback"
 )
 
 // Tx is the transaction of a single run of Work.Do. It is safe for concurrent use.
@@ -56,11 +57,9 @@ type Tx struct {
 	failing   *bun.DB
 }
 
-type txKey struct{}
-
 // From returns the transaction in the context of Work.Do. For other contexts it returns nil.
 func From(ctx context.Context) *Tx {
-	t, _ := ctx.Value(txKey{}).(*Tx)
+	t, _ := ctx.Value(rollback.Key{}).(*Tx)
 	return t
 }
 
