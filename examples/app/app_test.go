@@ -1,0 +1,119 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/labstack/echo/v4"
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
+)
+
+func TestMain(m *testing.M) { os.Exit(testdb.Main(m).Run()) }
+
+var secret = []byte("only for tests")
+
+func newTestApp(t *testing.T, hasCatalog bool) (*echo.Echo, *bun.DB) {
+	t.Helper()
+	db, err := openDatabase(t.Context(), testdb.Postgres(t).Database(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	e, group := newApp(db, secret)
+	if hasCatalog {
+		closeCatalog, err := mountCatalog(t.Context(), e, group, db, t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { closeCatalog() })
+	}
+	return e, db
+}
+
+func tokenOf(t *testing.T, user string) string {
+	t.Helper()
+	token, err := newToken(secret, user)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return token
+}
+
+// send sends a request such as "GET /path" or "POST /path BODY".
+func send(e *echo.Echo, request, token string) *httptest.ResponseRecorder {
+	parts := append(strings.SplitN(request, " ", 3), "")
+	w, r := httptest.NewRecorder(), httptest.NewRequest(parts[0], parts[1], strings.NewReader(parts[2]))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Authorization", "Bearer "+token)
+	e.ServeHTTP(w, r)
+	return w
+}
+
+func TestOwnRoutesAreUnchanged(t *testing.T) {
+	t.Parallel()
+	without, _ := newTestApp(t, false)
+	with, _ := newTestApp(t, true)
+	statuses := map[int]bool{}
+	for _, token := range []string{tokenOf(t, "ana"), "invalid"} {
+		for _, request := range []string{
+			"GET /healthz", "POST /healthz", "GET /missing", "GET /api", "GET /api/v1/missing", "GET /v1/namespaces",
+			`POST /api/v1/reports {"title":"sales"}`, "POST /api/v1/reports/ {", "GET /api/v1/reports/1", "GET /api/v1/reports/7",
+			"GET /api/v1/reports/namespaces", "DELETE /api/v1/reports/1", "HEAD /api/v1/reports/1",
+		} {
+			want, got := send(without, request, token), send(with, request, token)
+			if describe(got) != describe(want) {
+				t.Errorf("%s: with the catalog %s, without it %s", request, describe(got), describe(want))
+			}
+			statuses[want.Code] = true
+		}
+	}
+	for _, status := range []int{200, 201, 400, 401, 404, 405} {
+		if !statuses[status] {
+			t.Errorf("no request has got %d", status)
+		}
+	}
+}
+
+func describe(w *httptest.ResponseRecorder) string { return fmt.Sprint(w.Code, w.Header(), w.Body) }
+
+func TestCatalogIsBehindTheToken(t *testing.T) {
+	t.Parallel()
+	e, db := newTestApp(t, true)
+	const refusal = `{"error":{"message":"invalid or expired jwt","type":"NotAuthorizedException","code":401}}`
+	if w := send(e, "GET /api/v1/namespaces", "invalid"); w.Code != http.StatusUnauthorized || w.Body.String() != refusal {
+		t.Errorf("without a valid token: %s", describe(w))
+	}
+	send(e, `POST /api/v1/namespaces {"namespace":["sales"]}`, tokenOf(t, "ana"))
+	w := send(e, `POST /api/v1/namespaces/sales/tables {"name":"orders","schema":{"type":"struct","fields":[]}}`, tokenOf(t, "ben"))
+	var creator string
+	if err := db.NewRaw("SELECT created_by FROM tables").Scan(t.Context(), &creator); err != nil || creator != "ben" {
+		t.Errorf("the creator is %q, want ben: %v; %s", creator, err, describe(w))
+	}
+}
+
+func TestConformance(t *testing.T) {
+	t.Parallel()
+	e, _ := newTestApp(t, true)
+	listener := httptest.NewServer(e)
+	defer listener.Close()
+	target := conformance.Target{URL: listener.URL + "/api", Token: tokenOf(t, "ana"), SecondToken: tokenOf(t, "ben")}
+	t.Run("keys", func(t *testing.T) { conformance.Test(t, target, conformance.Options{Strict: true}) })
+	t.Run("catalog", func(t *testing.T) {
+		options := conformance.Options{Strict: true}
+		repeatsOthers := regexp.MustCompile(`^(v\d|omit|values|sequence)-`)
+		for _, c := range conformance.CatalogCases() {
+			if !testing.Short() || !repeatsOthers.MatchString(c.ID) {
+				options.Only = append(options.Only, c.Operation+"/"+c.ID)
+			}
+		}
+		conformance.TestCatalog(t, target, options)
+	})
+}

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	echojwt "github.com/labstack/echo-jwt/v4"
+	"github.com/labstack/echo/v4"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// authenticate accepts the tokens that secret has signed. echo-jwt stores each token with c.Set("user", token).
+func authenticate(secret []byte) echo.MiddlewareFunc {
+	return echojwt.WithConfig(echojwt.Config{
+		SigningKey: secret,
+		// An idempotency key belongs to its principal, also if the user gets a new token before a retry.
+		SuccessHandler: func(c echo.Context) {
+			r := c.Request()
+			c.SetRequest(r.WithContext(runtime.WithPrincipal(r.Context(), nameOf(c.Get("user").(*jwt.Token)))))
+		},
+	})
+}
+
+// userOf returns the name of the user in a function of the catalog.
+func userOf(ctx context.Context) string { return nameOf(ctx.Value("user").(*jwt.Token)) }
+
+func nameOf(token *jwt.Token) string {
+	name, _ := token.Claims.GetSubject() // newToken always sets it
+	return name
+}
+
+func newToken(secret []byte, user string) (string, error) {
+	claims := jwt.RegisteredClaims{Subject: user, ExpiresAt: jwt.NewNumericDate(time.Now().Add(24 * time.Hour))}
+	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+}
+
+func printToken(secret []byte, user string) error {
+	token, err := newToken(secret, user)
+	if err == nil {
+		fmt.Println(token)
+	}
+	return err
+}

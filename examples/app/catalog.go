@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"net/http"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/labstack/echo/v4"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/driver/pgdriver"
+
+	"github.com/onceberg/onceberg/metadata"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/bunguard"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/store/bunstore"
+
+	"github.com/onceberg/onceberg/examples/app/internal/catalog"
+)
+
+// mountCatalog adds Iceberg's API to a group. Call closeCatalog after the server has stopped.
+func mountCatalog(ctx context.Context, e *echo.Echo, group *echo.Group, db *bun.DB, folder string) (closeCatalog func() error, err error) {
+	files, err := metadata.OpenWarehouse([]string{folder})
+	if err != nil {
+		return nil, err
+	}
+	guard, closeGuard, err := bunguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional})
+	if err != nil {
+		return nil, err
+	}
+	s := &store{files: files, conn: func(ctx context.Context) bun.IDB { return bunstore.DB(ctx, db) }}
+	api := catalog.API{
+		CreateNamespace:       s.createNamespace,
+		ListNamespaces:        s.listNamespaces,
+		LoadNamespaceMetadata: s.loadNamespace,
+		NamespaceExists:       s.namespaceExists,
+		UpdateProperties:      s.updateProperties,
+		DropNamespace:         s.dropNamespace,
+		CreateTable:           s.createTable,
+		ListTables:            s.listTables,
+		LoadTable:             s.loadTable,
+		TableExists:           s.tableExists,
+		UpdateTable:           s.updateTable,
+		RenameTable:           s.renameTable,
+		DropTable:             s.dropTable,
+	}
+	echov4.Mount(e, group, catalog.Routes(api, guard))
+	return closeGuard, nil
+}
+
+// store has a function for each operation of the catalog.
+type store struct {
+	// conn returns the transaction of a request that changes the catalog, and the pool for other requests.
+	// The guard commits that transaction together with the response.
+	conn  func(context.Context) bun.IDB
+	files *metadata.Warehouse
+}
+
+// The codes of PostgreSQL's errors.
+const (
+	foreignKeyViolation = "23503"
+	uniqueViolation     = "23505"
+)
+
+func hasCode(err error, code string) bool {
+	e, ok := errors.AsType[pgdriver.Error](err)
+	return ok && e.Field('C') == code
+}
+
+// orNotFound returns a 404 with a type for a missing row, and other errors unchanged.
+func orNotFound(err error, kind, name string) error {
+	if errors.Is(err, sql.ErrNoRows) {
+		return runtime.Errorf(http.StatusNotFound, "NoSuch"+kind+"Exception", "%s does not exist: %s", kind, name)
+	}
+	return err
+}
+
+// checkNames returns a 400 for a name that a path or an index of PostgreSQL cannot contain.
+func checkNames(names ...string) error {
+	for _, name := range names {
+		if name == "" || name == "." || name == ".." || len(name) > 255 || strings.ContainsAny(name, "\x00\x1f") || !utf8.ValidString(name) {
+			return runtime.Errorf(http.StatusBadRequest, "", "Invalid name: %.100q", name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+// Command app is an ordinary Echo application that also serves an Iceberg catalog from its own tables in PostgreSQL.
+// docs/library/handlers.md explains it.
+package main
+
+//go:generate go run ../../cmd/gen
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/pgdialect"
+	"github.com/uptrace/bun/driver/pgdriver"
+)
+
+func main() {
+	listen := flag.String("listen", "127.0.0.1:8080", "address to listen on")
+	folder := flag.String("folder", "data", "folder for the tables")
+	user := flag.String("token-for", "", "print a token for this user, and exit")
+	flag.Parse()
+	var err error
+	switch secret := []byte(os.Getenv("APP_SECRET")); {
+	case len(secret) == 0:
+		err = errors.New("set APP_SECRET to the key that signs tokens")
+	case *user != "":
+		err = printToken(secret, *user)
+	case os.Getenv("APP_DSN") == "":
+		err = errors.New("set APP_DSN to a database, such as postgres://user@host/app")
+	default:
+		err = run(context.Background(), *listen, *folder, os.Getenv("APP_DSN"), secret)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, listen, folder, dsn string, secret []byte) error {
+	db, err := openDatabase(ctx, dsn)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	e, group := newApp(db, secret)
+	closeCatalog, err := mountCatalog(ctx, e, group, db, folder)
+	if err != nil {
+		return err
+	}
+	defer closeCatalog()
+
+	listener, err := net.Listen("tcp", listen)
+	if err != nil {
+		return err
+	}
+	fmt.Println("http://" + listener.Addr().String())
+	return (&http.Server{Handler: e, ReadHeaderTimeout: 10 * time.Second}).Serve(listener)
+}
+
+const schema = `
+CREATE TABLE IF NOT EXISTS reports (id BIGSERIAL PRIMARY KEY, title TEXT NOT NULL);
+CREATE TABLE IF NOT EXISTS namespaces (levels TEXT[] PRIMARY KEY, parent TEXT[] REFERENCES namespaces, properties JSONB NOT NULL);
+CREATE TABLE IF NOT EXISTS tables (
+	namespace TEXT[] REFERENCES namespaces, name TEXT, metadata_location TEXT NOT NULL, created_by TEXT NOT NULL,
+	PRIMARY KEY (namespace, name))`
+
+func openDatabase(ctx context.Context, dsn string) (*bun.DB, error) {
+	connector, err := pgdriver.NewDriver().OpenConnector(dsn)
+	if err != nil {
+		return nil, errors.New("APP_DSN is not a URL of PostgreSQL") // the driver's error may contain the password
+	}
+	db := bun.NewDB(sql.OpenDB(connector), pgdialect.New())
+	db.SetMaxOpenConns(20)
+	db.SetMaxIdleConns(20)
+	if _, err := db.ExecContext(ctx, schema); err != nil {
+		return nil, errors.Join(fmt.Errorf("create the tables: %w", err), db.Close())
+	}
+	return db, nil
+}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+	"github.com/oapi-codegen/nullable"
+	"github.com/uptrace/bun/dialect/pgdialect"
+
+	"github.com/onceberg/onceberg/metadata"
+
+	"github.com/onceberg/onceberg/examples/app/internal/catalog"
+)
+
+type namespace struct {
+	Levels     []string `bun:",pk,array"`
+	Parent     []string `bun:",array,nullzero"`
+	Properties map[string]string
+}
+
+// findNamespace returns a namespace or a 404. lock is empty, or a clause such as "UPDATE".
+func (s *store) findNamespace(ctx context.Context, levels []string, lock string) (*namespace, error) {
+	row := &namespace{Levels: levels}
+	query := s.conn(ctx).NewSelect().Model(row).WherePK()
+	if lock != "" {
+		query = query.For(lock)
+	}
+	return row, orNotFound(query.Scan(ctx), "Namespace", strings.Join(levels, "."))
+}
+
+func (s *store) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
+	row := &namespace{Levels: in.Body.Namespace, Properties: map[string]string{}}
+	maps.Copy(row.Properties, in.Body.Properties)
+	if err := checkNames(row.Levels...); err != nil {
+		return nil, err
+	}
+	if len(row.Levels) > 1 {
+		row.Parent = row.Levels[:len(row.Levels)-1]
+	}
+	switch _, err := s.conn(ctx).NewInsert().Model(row).Exec(ctx); {
+	case hasCode(err, uniqueViolation):
+		return nil, echo.NewHTTPError(http.StatusConflict, "Namespace already exists: "+strings.Join(row.Levels, "."))
+	case hasCode(err, foreignKeyViolation):
+		return nil, echo.NewHTTPError(http.StatusBadRequest, "Parent namespace does not exist: "+strings.Join(row.Parent, "."))
+	case err != nil:
+		return nil, err
+	}
+	return &catalog.CreateNamespaceResponse{Namespace: row.Levels, Properties: row.Properties}, nil
+}
+
+func (s *store) listNamespaces(ctx context.Context, in catalog.ListNamespacesInput) (*catalog.ListNamespacesResponse, error) {
+	parent := in.ParentLevels()
+	if parent != nil {
+		if _, err := s.findNamespace(ctx, parent, ""); err != nil {
+			return nil, err
+		}
+	}
+	var names []string
+	const children = "SELECT levels[cardinality(levels)] FROM namespaces WHERE parent IS NOT DISTINCT FROM ?"
+	if err := s.conn(ctx).NewRaw(children, pgdialect.Array(parent)).Scan(ctx, &names); err != nil {
+		return nil, err
+	}
+	page, next, err := metadata.SelectPage(names, in.PageToken, in.PageSize)
+	response := &catalog.ListNamespacesResponse{NextPageToken: next}
+	for _, name := range page {
+		response.Namespaces = append(response.Namespaces, slices.Concat(parent, []string{name}))
+	}
+	return response, err
+}
+
+func (s *store) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMetadataInput) (*catalog.GetNamespaceResponse, error) {
+	row, err := s.findNamespace(ctx, in.NamespaceLevels(), "")
+	return &catalog.GetNamespaceResponse{Namespace: row.Levels, Properties: nullable.NewNullableWithValue(row.Properties)}, err
+}
+
+func (s *store) namespaceExists(ctx context.Context, in catalog.NamespaceExistsInput) error {
+	_, err := s.findNamespace(ctx, in.NamespaceLevels(), "")
+	return err
+}
+
+func (s *store) updateProperties(ctx context.Context, in catalog.UpdatePropertiesInput) (*catalog.UpdateNamespacePropertiesResponse, error) {
+	row, err := s.findNamespace(ctx, in.NamespaceLevels(), "NO KEY UPDATE")
+	if err != nil {
+		return nil, err
+	}
+	var removed, missing []string
+	for _, name := range in.Body.Removals {
+		if _, ok := row.Properties[name]; ok {
+			removed = append(removed, name)
+		} else {
+			missing = append(missing, name)
+		}
+		delete(row.Properties, name)
+	}
+	maps.Copy(row.Properties, in.Body.Updates)
+	_, err = s.conn(ctx).NewUpdate().Model(row).Column("properties").WherePK().Exec(ctx)
+	return &catalog.UpdateNamespacePropertiesResponse{
+		Updated: slices.Sorted(maps.Keys(in.Body.Updates)), Removed: removed, Missing: nullable.NewNullableWithValue(missing),
+	}, err
+}
+
+func (s *store) dropNamespace(ctx context.Context, in catalog.DropNamespaceInput) error {
+	row, err := s.findNamespace(ctx, in.NamespaceLevels(), "UPDATE")
+	if err != nil {
+		return err
+	}
+	if _, err = s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx); hasCode(err, foreignKeyViolation) {
+		return echo.NewHTTPError(http.StatusConflict, "Namespace is not empty: "+strings.Join(row.Levels, "."))
+	}
+	return err
+}

@@ -1,0 +1,13 @@
+# These are the settings that "gen init --generate" writes. examples/catalog/onceberg.yaml explains them.
+spec: ../../spec/rest-catalog-open-api.yaml
+out: internal/catalog
+package: catalog
+router: echo
+models: 2
+raw: [TableMetadata, ViewMetadata]
+validate: true
+also: [createView]
+except: [getToken, reportMetrics, signRequest]
+optional: [CreateViewRequest.properties]
+doc-comments: summaries
+summaries: ../../spec/summaries.yaml
