@@ -99,6 +99,17 @@ func TestCatalogIsBehindTheToken(t *testing.T) {
 	}
 }
 
+func TestNameWithNULIsAnotherName(t *testing.T) {
+	t.Parallel()
+	e, _ := newTestApp(t, true)
+	send(e, `POST /api/v1/namespaces {"namespace":["sales"]}`, tokenOf(t, "ana"))
+	for _, request := range []string{"DELETE /api/v1/namespaces/sales%00", "GET /api/v1/namespaces/sales/tables/t%00"} {
+		if w := send(e, request, tokenOf(t, "ana")); w.Code != http.StatusNotFound {
+			t.Errorf("%s: %s", request, describe(w))
+		}
+	}
+}
+
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	e, _ := newTestApp(t, true)

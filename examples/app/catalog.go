@@ -70,6 +70,18 @@ func hasCode(err error, code string) bool {
 	return ok && e.Field('C') == code
 }
 
+// find loads a row by its primary key, which consists of names. lock is empty, or a clause such as "UPDATE".
+func (s *store) find(ctx context.Context, row any, names []string, lock string) error {
+	if checkNames(names...) != nil { // bun would omit the character NUL, and find another row
+		return sql.ErrNoRows
+	}
+	query := s.conn(ctx).NewSelect().Model(row).WherePK()
+	if lock != "" {
+		query = query.For(lock)
+	}
+	return query.Scan(ctx)
+}
+
 // orNotFound returns a 404 with a type for a missing row, and other errors unchanged.
 func orNotFound(err error, kind, name string) error {
 	if errors.Is(err, sql.ErrNoRows) {

@@ -22,14 +22,10 @@ type namespace struct {
 	Properties map[string]string
 }
 
-// findNamespace returns a namespace or a 404. lock is empty, or a clause such as "UPDATE".
+// findNamespace returns a namespace or a 404.
 func (s *store) findNamespace(ctx context.Context, levels []string, lock string) (*namespace, error) {
 	row := &namespace{Levels: levels}
-	query := s.conn(ctx).NewSelect().Model(row).WherePK()
-	if lock != "" {
-		query = query.For(lock)
-	}
-	return row, orNotFound(query.Scan(ctx), "Namespace", strings.Join(levels, "."))
+	return row, orNotFound(s.find(ctx, row, levels, lock), "Namespace", strings.Join(levels, "."))
 }
 
 func (s *store) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/labstack/echo/v4"
@@ -23,17 +24,19 @@ type table struct {
 	CreatedBy        string
 }
 
-func (t *table) String() string { return strings.Join(t.Namespace, ".") + "." + t.Name }
+func (t *table) names() []string { return slices.Concat(t.Namespace, []string{t.Name}) }
+
+func (t *table) String() string { return strings.Join(t.names(), ".") }
 
 // findTable returns a table or a 404.
 func (s *store) findTable(ctx context.Context, levels []string, name string) (*table, error) {
 	row := &table{Namespace: levels, Name: name}
-	return row, orNotFound(s.conn(ctx).NewSelect().Model(row).WherePK().Scan(ctx), "Table", row.String())
+	return row, orNotFound(s.find(ctx, row, row.names(), ""), "Table", row.String())
 }
 
 // lockTable loads a row, and locks it until the request ends. So the changes of a table run one after another.
 func (s *store) lockTable(ctx context.Context, row *table) error {
-	return s.conn(ctx).NewSelect().Model(row).WherePK().For("UPDATE").Scan(ctx)
+	return s.find(ctx, row, row.names(), "UPDATE")
 }
 
 // reserveName returns a 409 if a table has the name of row. It locks the namespace, so that the name stays free until the request ends.
