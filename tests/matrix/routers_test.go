@@ -33,6 +33,7 @@ const (
 	middleware   // after the middlewares of the router, and before those of a group
 	generatedHandlers
 	protectedHandlers // generated handlers, and Protect around the middlewares
+	mounted           // generated handlers on a group
 )
 
 func (r reply) write(w http.ResponseWriter) {
@@ -171,9 +172,14 @@ func onEcho4(a adoption) builder {
 		if n.backend.isStock {
 			e.Use(middleware4.RecoverWithConfig(middleware4.RecoverConfig{DisablePrintStack: true}), middleware4.ContextTimeout(serverTimeout))
 		}
-		e.Pre(login(beforeRouter))
 		e.Use(login(onRouter))
 		e.Use(n.transaction4(onRouter, beforeGuard)...)
+		if a == mounted {
+			echov4.Mount(e, e.Group("", append([]echo4.MiddlewareFunc{login(onGroup)}, n.transaction4(onGroup, beforeGuard)...)...), n.mountedRoutes())
+		}
+		if e.Pre(login(beforeRouter)); a == mounted {
+			return e
+		}
 		if a == generatedHandlers {
 			n.register(e)
 			return e
@@ -233,6 +239,10 @@ func onEcho5(a adoption) builder {
 		e.Pre(login(beforeRouter))
 		e.Use(login(onRouter))
 		e.Use(n.transaction5(onRouter, beforeGuard)...)
+		if a == mounted {
+			echov5.Mount(e, e.Group("", append([]echo5.MiddlewareFunc{login(onGroup)}, n.transaction5(onGroup, beforeGuard)...)...), n.mountedRoutes())
+			return e
+		}
 		group := e.Group(n.spec.base(), login(onGroup))
 		group.Use(n.transaction5(onGroup, beforeGuard)...)
 		if a == protectGroup {

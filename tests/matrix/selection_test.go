@@ -52,6 +52,8 @@ var families = []family{
 	{"purge", proxyEntries, purgeScenarios, 0.05},
 	{"purge", clientEntries, purgeScenarios, 0.1},
 	{"missing", entriesBehindLogin, missingTableScenarios, 5},
+	{"mount", mountEntries, (*entry).scenarios, 0.1},
+	{"mount", mountTransactionEntries, centralTransactionScenarios, 0.5},
 	{"rollout", rolloutEntries, rolloutScenarios, 0.1},
 }
 
