@@ -55,7 +55,7 @@ func TestAdoption(t *testing.T) {
 		bun   = "github.com/uptrace/bun/dialect/mssqldialect"
 		otel  = "go.opentelemetry.io/otel/sdk/log"
 	)
-	for name, test := range map[string]struct{ modules, imports, routes, handler, prepare, flags string }{
+	for name, test := range map[string]struct{ modules, imports, routes, handler, prepare, flags, function string }{
 		"net/http and generated package": {
 			routes: `router := http.NewServeMux(); router.HandleFunc("POST /v1/namespaces", count)
 				authenticate := func(next http.Handler) http.Handler { return next }
@@ -65,6 +65,15 @@ func TestAdoption(t *testing.T) {
 		"Echo 4 and old dialect of bun": {
 			modules: "github.com/labstack/echo/v4@v4.13.4 " + bun + "@v1.2.18",
 			imports: `"github.com/labstack/echo/v4"; _ "` + bun + `"`, routes: echo, handler: "e",
+		},
+		"Echo 4, bun and generated package": {
+			modules: "github.com/labstack/echo/v4@v4.13.4 github.com/uptrace/bun/dialect/sqlitedialect@v1.2.18 modernc.org/sqlite",
+			imports: `"database/sql"; "github.com/labstack/echo/v4"; "github.com/uptrace/bun"; "github.com/uptrace/bun/dialect/sqlitedialect"; _ "modernc.org/sqlite"`,
+			routes: `pool, _ := sql.Open("sqlite", "file:app.db?_txlock=immediate"); db := bun.NewDB(pool, sqlitedialect.New())
+				e := echo.New(); group := e.Group(""); _, _ = db, group`,
+			handler: "e", flags: "--generate",
+			function: `CreateNamespace: func(context.Context, catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
+				calls++; return &catalog.CreateNamespaceResponse{Namespace: []string{fmt.Sprint(calls)}}, nil },`,
 		},
 		"Echo 5 and old OpenTelemetry": {
 			modules: "github.com/labstack/echo/v5@v5.4.7 " + otel + "@v0.8.0",
@@ -94,11 +103,12 @@ func TestAdoption(t *testing.T) {
 			if packages := run(t, folder, "go list -export ./..."); (packages == "acme/lake") != (test.flags == "") {
 				t.Errorf("the module has the packages %s", packages)
 			}
-			write(strings.NewReplacer("// IMPORTS", printed[1], "// LINES", printed[2]).Replace(source))
+			lines := strings.Replace(printed[2], ".API{", ".API{"+test.function, 1)
+			write(strings.NewReplacer("// IMPORTS", printed[1], "// LINES", lines).Replace(source))
 			run(t, folder, "go build -ldflags=-s -o server .")
 			url, _ := testproc.Serve(t, shell(t, folder, "exec ./server"))
 			if got := run(t, folder, `for key in 1 1 2; do curl -fsS `+url+`/v1/namespaces -H 'Content-Type: application/json' \
-				-H "Idempotency-Key: 0199c82c-c000-7000-8000-00000000000$key" -d '{"namespace":["a"]}'; done`); got != "112" {
+				-H "Idempotency-Key: 0199c82c-c000-7000-8000-00000000000$key" -d '{"namespace":["a"]}'; done | tr -cd 0-9`); got != "112" {
 				t.Errorf("a request, its retry and another request got %q", got)
 			}
 		})

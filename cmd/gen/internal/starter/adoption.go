@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/mod/modfile"
 )
 
 // adoption describes the lines that a team adds to an existing server.
@@ -17,6 +19,19 @@ type adoption struct {
 	Driver string
 	// Generated is nil if the server needs no generated package.
 	Generated *values
+	// HasBun is true if the team uses bun, so that the keys can be in its database.
+	HasBun bool
+	// ServesGenerated is true if the team has asked for generated handlers. Unlike its existing handlers, these
+	// can use the guard's transaction.
+	ServesGenerated bool
+}
+
+// Mounts reports whether the lines serve the generated package on Echo. Mount then does the work of Protect.
+func (a *adoption) Mounts() bool { return a.ServesGenerated && a.Echo() != "" }
+
+// requiresDirectly reports whether the team's own code uses a module, according to go.mod.
+func (m *module) requiresDirectly(path string) bool {
+	return slices.ContainsFunc(m.Require, func(r *modfile.Require) bool { return r.Mod.Path == path && !r.Indirect })
 }
 
 // Echo returns the package of the adapter for Echo. It is empty for other routers.
@@ -45,10 +60,12 @@ func (a *adoption) libraryImports() (imports []string) {
 	if a == nil {
 		return nil
 	}
-	switch a.Driver {
-	case "":
+	switch {
+	case a.HasBun:
+		imports = append(imports, onceberg+"/runtime/bunguard")
+	case a.Driver == "":
 		imports = append(imports, onceberg+"/runtime/sqlguard")
-	case "sqlite":
+	case a.Driver == "sqlite":
 		imports = append(imports, "database/sql")
 		fallthrough
 	default:

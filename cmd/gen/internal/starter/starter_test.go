@@ -44,7 +44,7 @@ func TestPlan(t *testing.T) {
 			"onceberg.yaml": "models: 2", summariesFile: "createTable", specFile: "openapi", next: "go run .",
 		}},
 		"only the generated package": {generate: true, want: files{
-			"main.go": "", "onceberg.yaml": "also: [createView]", specFile: "openapi", next: "catalog.Register(e, api, guard)",
+			"main.go": "", "onceberg.yaml": "also: [createView]", specFile: "openapi", next: "echov4.Mount(e, group, catalog.Routes(api, guard))",
 			"catalog/generate.go": "package catalog\n\n//go:generate go tool gen --config ../onceberg.yaml\n",
 		}},
 		"only the generated package, again": {
@@ -96,7 +96,19 @@ func TestPlan(t *testing.T) {
 		},
 		"existing server in subfolders, with a package catalog": {
 			files: files{"go.mod": goMod, "catalog/routes.go": "package catalog\nimport \"github.com/labstack/echo/v5\""}, generate: true,
-			want: files{"main.go": "", "onceberg.yaml": "out: catalogapi", next: "echov5.Protect(e, guard, catalogapi.Operations...)"},
+			want: files{"main.go": "", "onceberg.yaml": "out: catalogapi", next: "echov5.Mount(e, group, catalogapi.Routes(api, guard))\n\nAll nodes"},
+		},
+		"existing server with bun, and generated handlers": {
+			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18\n", "app.go": program}, generate: true,
+			want: files{next: "bunguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional})"},
+		},
+		"existing server with bun, whose handlers use the pool": {
+			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18\n", "app.go": program},
+			want:  files{next: "bunguard.New(ctx, db, runtime.Config{})"},
+		},
+		"bun only in a dependency": {
+			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18 // indirect\n", "app.go": program}, generate: true,
+			want: files{next: "sqlguard.Open("},
 		},
 		"existing server with a spec from before the keys": {
 			files: files{"go.mod": goMod, "app.go": program, specFile: "openapi: 3.0.3"}, generate: true,

@@ -25,9 +25,11 @@ var generateLine = regexp.MustCompile(`(?m)^//go:generate (gen|go tool gen|.*/cm
 
 // stubs describes the lines with which a team serves the generated package.
 type stubs struct {
-	values
+	*adoption
 	// NeedsGuard is true if the folder has no server yet, so that no other instructions create the guard.
 	NeedsGuard bool
+	// IsMounted is true if other instructions serve the generated package.
+	IsMounted bool
 }
 
 // addStubs adds the generator and its go:generate line, and the instructions for the generated package.
@@ -43,10 +45,11 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 	if code.imports[v.GeneratedPath] {
 		return nil
 	}
+	lines := &adoption{Router: v.Router, Generated: &v, HasBun: p.module.requiresDirectly(bunModule), ServesGenerated: true}
 	if !code.found {
-		p.imports = []string{onceberg + "/runtime/sqlguard"}
+		p.imports = lines.libraryImports()
 	}
-	text, err := render("stubs.txt", stubs{v, !code.found})
+	text, err := render("stubs.txt", stubs{lines, !code.found, p.adoption != nil && p.adoption.Mounts()})
 	p.NextSteps += string(text)
 	return err
 }
