@@ -63,11 +63,11 @@ SLOW   := ./tests/golden ./tests ./store/bunstore ./conformance
 JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))
 
 # These groups divide the library's packages among the targets of test-full. test-race has all other packages.
-GUARD  := ./tests/matrix ./tests/middleware ./tests/handlers ./runtime/... ./commitcheck
+GUARD  := ./tests/matrix ./tests/middleware ./tests/handlers ./tests/mount ./runtime/... ./commitcheck
 STORES := ./store/... ./tests/guardmodel ./internal/database/... ./internal/testkit/testdb
 # These packages have no concurrency. The parallel tests of package generator run their code with the race detector.
 SERIAL := ./tests/golden $(addprefix ./generator/,document emit plan repair report)
-STARTER := ./examples/catalog
+STARTER := ./examples/catalog ./examples/app
 # Other targets run the excluded packages below tests. Package bench has only benchmarks.
 SERVER  = $$(go list ./cmd/server/... | grep -vE 'tests/(faulty|deployments|chaos|attacks|bench)')
 
@@ -148,6 +148,7 @@ check: ## compare the generated code with spec/
 	go run ./cmd/gen check
 	go run ./cmd/gen check --config examples/orders/onceberg.yaml
 	go run ./cmd/gen check --config examples/catalog/onceberg.yaml
+	go run ./cmd/gen check --config examples/app/onceberg.yaml
 
 .PHONY: report
 report: ## list the operations, their idempotency keys, and the repairs

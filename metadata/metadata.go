@@ -1,12 +1,13 @@
 // Package metadata parses and creates the metadata of Iceberg tables and views, and applies commits to it. It follows the
-// rules of Iceberg's Java library, and keeps the members that it does not know. It uses no database, and
-// gets files only through the function that you give to [NewReader]. [LimitRequests] limits the memory of a catalog.
+// rules of Iceberg's Java library, and keeps the members that it does not know. It uses no database.
+// A [Warehouse] keeps the files in local folders, and a [Reader] reads them from any other storage. [SelectPage] divides
+// lists into pages, and [LimitRequests] limits the memory of a catalog.
 //
 // To commit to a table, a catalog
 //
 //   - calls [Reader.LoadTableForCommit], or reads the current metadata file itself and calls [LoadTable],
 //   - calls [ParseCommit] and [Commit.Apply],
-//   - writes [File.Content] to [File.FileLocation],
+//   - calls [Warehouse.Write], or writes [File.Content] to [File.FileLocation] itself,
 //   - stores that location in its database, under a lock or by compare-and-swap.
 //
 // # Requests

@@ -48,7 +48,7 @@ func send(h http.Handler, method, path, token, body string) {
 	if w.Header().Get("Idempotency-Replayed") == "true" {
 		replayed = "replayed "
 	}
-	fmt.Println(w.Code, replayed+strings.TrimSpace(w.Body.String()))
+	fmt.Println(strings.TrimSpace(fmt.Sprint(w.Code, " ", replayed, w.Body)))
 }
 
 func createNamespace(_ context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -96,6 +97,29 @@ func TestCatalogIsBehindTheToken(t *testing.T) {
 	var creator string
 	if err := db.NewRaw("SELECT created_by FROM tables").Scan(t.Context(), &creator); err != nil || creator != "ben" {
 		t.Errorf("the creator is %q, want ben: %v; %s", creator, err, describe(w))
+	}
+}
+
+// The database refuses the row of the first creation, after its metadata file was written.
+func TestRollbackDeletesTheFile(t *testing.T) {
+	t.Parallel()
+	e, db := newTestApp(t, false)
+	folder := t.TempDir()
+	closeCatalog, err := mountCatalog(t.Context(), e, e.Group("/api", authenticate(secret)), db, folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeCatalog()
+	if _, err := db.ExecContext(t.Context(), "ALTER TABLE tables ADD CHECK (created_by <> 'ben')"); err != nil {
+		t.Fatal(err)
+	}
+	send(e, `POST /api/v1/namespaces {"namespace":["sales"]}`, tokenOf(t, "ana"))
+	for _, user := range []string{"ben", "ana"} {
+		send(e, `POST /api/v1/namespaces/sales/tables {"name":"orders","schema":{"type":"struct","fields":[]}}`, tokenOf(t, user))
+	}
+	folders, _ := filepath.Glob(folder + "/*/metadata")
+	if files, _ := filepath.Glob(folder + "/*/metadata/*"); len(folders) != 2 || len(files) != 1 {
+		t.Errorf("two creations have left the folders %v with the files %v, want one file", folders, files)
 	}
 }
 

@@ -1,0 +1,96 @@
+package metadata_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/metadata"
+)
+
+func tableAt(location string, isStaged bool) *metadata.Table {
+	return must(metadata.CreateTable(fmt.Appendf(nil, `{"name": "t", "stage-create": %t, %s}`, isStaged, schema), location))
+}
+
+func TestWarehouseWritesAndReads(t *testing.T) {
+	t.Parallel()
+	w := must(metadata.OpenWarehouse([]string{filepath.Join(t.TempDir(), "new")}))
+	for _, isStaged := range []bool{false, true} {
+		table := tableAt(w.NewLocation(), isStaged)
+		if err := w.Write(t.Context(), &table.File); err != nil {
+			t.Fatal(err)
+		}
+		folder := strings.TrimPrefix(table.Location(), "file://")
+		if files := must(os.ReadDir(folder + "/metadata")); len(files) == 0 != isStaged || len(must(os.ReadDir(folder+"/data"))) != 0 {
+			t.Errorf("staged is %t, and the table has the metadata files %v", isStaged, files)
+		}
+		if isStaged {
+			continue
+		}
+		if got := must(w.LoadTable(t.Context(), table.FileLocation())); got.UUID() != table.UUID() {
+			t.Errorf("read the table %s, want %s", got.UUID(), table.UUID())
+		}
+		if w.Write(t.Context(), &table.File) == nil {
+			t.Error("a file was replaced")
+		}
+	}
+}
+
+func TestWarehouseStaysInItsFolders(t *testing.T) {
+	t.Parallel()
+	folder, outside := t.TempDir(), t.TempDir()
+	w := must(metadata.OpenWarehouse([]string{folder}, filepath.Join(folder, "catalog.db")))
+	foreign := tableAt("file://"+outside, false)
+	for _, err := range []error{
+		os.Symlink(outside, folder+"/link"), os.WriteFile(outside+"/t.json", tableAt(w.NewLocation(), false).Content(), 0o600),
+		os.WriteFile(folder+"/foreign.json", foreign.Content(), 0o600),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, location := range []string{
+		outside + "/t", folder, folder + "2/t", folder + "/../t", folder + "/link/t", folder + "/CATALOG.db-journal", "s3://bucket/t",
+		folder + "/" + strings.Repeat("long/", 300),
+	} {
+		if got := status(0, w.Write(t.Context(), &tableAt(location, false).File)); got != 400 {
+			t.Errorf("write to %.100s: status %d, want 400", location, got)
+		}
+	}
+	for _, location := range []string{outside + "/t.json", folder + "/link/t.json", folder + "/foreign.json"} {
+		if got := status(w.ParseTable(t.Context(), location)); got != 400 {
+			t.Errorf("register %s: status %d, want 400", location, got)
+		}
+	}
+	if files := must(os.ReadDir(outside)); len(files) != 1 {
+		t.Errorf("the other folder has %v", files)
+	}
+}
+
+func TestSelectPage(t *testing.T) {
+	t.Parallel()
+	names, size := []string{"d", "b", "a", "c", "e"}, new(int64(2))
+	if all, next, err := metadata.SelectPage(names, nil, size); fmt.Sprint(all, next.IsNull(), err) != "[a b c d e] true <nil>" {
+		t.Errorf("without a token: %v, %v, %v", all, next, err)
+	}
+	var pages [][]string
+	for token := ""; len(pages) < 10; {
+		page, next, err := metadata.SelectPage(names, &token, size)
+		if pages = append(pages, page); err != nil || next.IsNull() {
+			break
+		}
+		token = next.MustGet()
+		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(page, name) }) // a client drops each name that it gets
+	}
+	if got := fmt.Sprint(pages); got != "[[a b] [c d] [e]]" {
+		t.Errorf("the pages are %s", got)
+	}
+	for token, size := range map[string]int64{"": 0, "invented": 2} {
+		if _, _, err := metadata.SelectPage(names, &token, &size); status(0, err) != 400 {
+			t.Errorf("token %q and size %d: %v", token, size, err)
+		}
+	}
+}

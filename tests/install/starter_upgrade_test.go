@@ -1,0 +1,58 @@
+//go:build install
+
+package install
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"syscall"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+// TestStarterUpgrade follows docs/upgrade.md with the servers that "gen init" of earlier releases has written.
+func TestStarterUpgrade(t *testing.T) {
+	gen := testproc.Build(t, "../..", "./cmd/gen")
+	page, err := os.ReadFile("../../docs/upgrade.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	steps := regexp.MustCompile("(?s)### If gen init of 0.4 or 0.5.*?```sh\n(.*?)```").FindSubmatch(page)
+	if steps == nil {
+		t.Fatal("the page has no steps")
+	}
+	for release, commit := range map[string]string{"0.4": "86d6441", "0.5": "53398fde"} {
+		t.Run(release, func(t *testing.T) {
+			folder := t.TempDir()
+			t.Setenv("TEAM", folder)
+			t.Setenv("GEN", gen)
+			t.Setenv("CLONE", run(t, "../..", "pwd"))
+			t.Setenv("GOWORK", "off")
+			run(t, folder, "go mod init acme/lake")
+			run(t, "../..", `"$GEN" init --generate --dir "$TEAM"; rm "$TEAM/catalog/generate.go"
+				for file in $(git ls-tree --name-only `+commit+` examples/catalog/ | grep '\.go$'); do
+					git show `+commit+`:$file | sed 's#`+module+`/examples/catalog/internal/catalog#acme/lake/catalog#' > "$TEAM/$(basename $file)"
+				done`)
+			createTable := func(name, location string) string {
+				run(t, folder, "go mod tidy; go build -ldflags=-s -o server .")
+				url, server := testproc.Serve(t, shell(t, folder, "exec ./server -listen 127.0.0.1:0"))
+				defer server.Stop(syscall.SIGTERM)
+				return run(t, folder, `post() { curl -s -o /dev/null -w '%{http_code} ' -H 'Content-Type: application/json' "`+url+`/v1/namespaces$1" -d "$2"; }
+					post '' '{"namespace":["sales"]}'
+					post /sales/tables '{"name":"`+name+`","location":"`+location+`","schema":{"type":"struct","fields":[]}}'
+					curl -s -o /dev/null -w '%{http_code}' "`+url+`/v1/namespaces/sales/tables/old"`)
+			}
+			if got := createTable("old", filepath.Join(folder, "data/old")); got != "200 200 200" {
+				t.Fatalf("the old server has responded with %s", got)
+			}
+			// A gen from "go build" finds the library only if it runs in the clone.
+			run(t, folder, `gen() { (project=$PWD; cd "$CLONE"; "$GEN" "$@" --dir "$project"); }`+"\n"+string(steps[1])+
+				`go vet .; mkdir outside; ln -s "$PWD/outside" data/link`)
+			if got := createTable("new", filepath.Join(folder, "data/link/t")); got != "409 400 200" {
+				t.Errorf("the namespace, a table behind the link, and the load of the old table have got %s", got)
+			}
+		})
+	}
+}
