@@ -24,9 +24,10 @@ var icebergFiles = []string{
 }
 
 // gates lists the names of icebergFiles that other files may use, with these files. Apart from newRecovery,
-// they only route a request to its operation.
+// they only route a request to its operation, or name an error.
 var gates = map[string][]string{
-	"newRecovery": {"guard.go"},
+	"newRecovery":       {"guard.go"},
+	"expectedErrorType": {"error.go"},
 
 	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go"},
 	"newEndpoint": {"guard.go", "middleware_routes.go"},

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -98,12 +97,7 @@ func (e *Error) typeName(op *Operation) string {
 	if op != nil && op.StateUnknown && isOneOf(e.Status, http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout) {
 		return TypeStateUnknown
 	}
-	if op != nil {
-		if contract, _ := iceberg.ContractOf(op.Method, op.Path); contract.DefaultType(e.Status) != "" {
-			return contract.DefaultType(e.Status)
-		}
-	}
-	if name, ok := typeNames[e.Status]; ok {
+	if name := cmp.Or(expectedErrorType(op, e.Status), typeNames[e.Status]); name != "" {
 		return name
 	}
 	if e.Status >= http.StatusInternalServerError {

@@ -27,7 +27,7 @@ func TestErrorResponses(t *testing.T) {
 		retryAfter string
 	}{
 		"own type":            {failWith(runtime.Errorf(404, "NoSuchTableException", "m")), tablesPath, 404, "NoSuchTableException", ""},
-		"wrapped":             {failWith(fmt.Errorf("%w: %w", secret, runtime.Errorf(409, "", "m"))), tablesPath, 409, "ConflictException", ""},
+		"wrapped":             {failWith(fmt.Errorf("%w: %w", secret, runtime.Errorf(409, "", "m"))), tablesPath, 409, "AlreadyExistsException", ""},
 		"request too large":   {failWith(&http.MaxBytesError{Limit: 7}), tablesPath, 413, "PayloadTooLargeException", ""},
 		"other error":         {failWith(secret), tablesPath, 500, "InternalServerException", ""},
 		"other error, commit": {failWith(secret), tablePath, 500, "CommitStateUnknownException", ""},

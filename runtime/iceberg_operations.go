@@ -72,3 +72,12 @@ func escapedPath(r *http.Request) string {
 	}
 	return path
 }
+
+// expectedErrorType returns the type that Iceberg's clients expect for an error of an operation, or an empty string. op may be nil.
+func expectedErrorType(op *Operation, status int) string {
+	if op == nil {
+		return ""
+	}
+	contract, _ := iceberg.ContractOf(op.Method, op.Path)
+	return contract.DefaultType(status)
+}

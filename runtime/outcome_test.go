@@ -34,7 +34,7 @@ func TestOutcomes(t *testing.T) {
 		{"204", respondWith(204, ""), 204, "", executed},
 		{"302", respondWith(302, ""), 302, "", unknown},
 		{"409 written by the handler", respondWith(409, `{"error":{"message":"m","type":"ConflictException","code":409}}`), 409, "ConflictException", executed},
-		{"wrapped 409", failWith(fmt.Errorf("commit: %w", runtime.Errorf(409, "", "m"))), 409, "ConflictException", executed},
+		{"wrapped 409", failWith(fmt.Errorf("commit: %w", runtime.Errorf(409, "", "m"))), 409, "AlreadyExistsException", executed},
 		{"nothing written", func(http.ResponseWriter, *http.Request) error { return nil }, 200, "", executed},
 		{"not implemented", failWith(runtime.NotImplemented(createTable)), 501, "UnsupportedOperationException", released},
 		{"500, not applied", failWith(&runtime.Error{Status: 500, Message: "m", NotApplied: true}), 500, internal, released},
@@ -242,8 +242,8 @@ func TestSummary(t *testing.T) {
 			return runtime.Errorf(409, "", "conflict")
 		})
 		r.key = newKey()
-		server.send(r).wantError(409, "ConflictException")
-		server.send(r).wantReplay(409, `{"error":{"message":"conflict","type":"ConflictException","code":409}}`)
+		server.send(r).wantError(409, "CommitFailedException")
+		server.send(r).wantReplay(409, `{"error":{"message":"conflict","type":"CommitFailedException","code":409}}`)
 		server.wantRuns(2)
 	})
 }

@@ -3,6 +3,9 @@ package handlers
 import (
 	"context"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -187,4 +190,24 @@ func TestHeaderWithTwoValues(t *testing.T) {
 			t.Errorf("with the headers %v: %s", headers, got)
 		}
 	}
+}
+
+func TestParametersHaveComments(t *testing.T) {
+	t.Parallel()
+	file, err := parser.ParseFile(token.NewFileSet(), "../../generated/server.gen.go", nil, parser.ParseComments)
+	if err != nil {
+		t.Fatal(err)
+	}
+	isParameter, count := regexp.MustCompile("^`(path|query|header):"), 0
+	for node := range ast.Preorder(file) {
+		if field, ok := node.(*ast.Field); ok && field.Tag != nil && isParameter.MatchString(field.Tag.Value) {
+			if count++; field.Doc == nil {
+				t.Errorf("the field %s with the tag %s has no comment", field.Names[0], field.Tag.Value)
+			}
+		}
+	}
+	if count == 0 {
+		t.Error("no input has a parameter")
+	}
+	t.Log(count, "parameters")
 }

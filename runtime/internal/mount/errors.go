@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Owns reports whether the errors of a request must have the form of the API.
-func (a *API[C]) Owns(r *http.Request) bool { return a.ownerOf(r) != ownerTeam }
+// Owns reports whether the API covers a request, and the team has no route for it.
+func (a *API[C]) Owns(r *http.Request) bool { return a.Covers(r) && a.ownerOf(r) != ownerTeam }
 
 // HandleError writes the response for an error of a middleware or of the router. It returns false if the team's error handler
 // must get the error instead. That is so on the team's routes, and for the team's own types of errors: only that handler knows

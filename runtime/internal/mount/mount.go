@@ -177,12 +177,15 @@ type owner int
 const (
 	ownerTeam owner = iota
 	ownerAPI
-	// ownerNobody means that no route matches a request that the API covers. The client then expects an error of the API.
+	// ownerNobody means that no route matches a request whose client expects an error of the API.
 	ownerNobody
 )
 
 func (a *API[C]) ownerOf(r *http.Request) owner {
 	if !a.Covers(r) {
+		if len(a.router.Routes()) == len(a.routes) { // the router has nothing but the API
+			return ownerNobody
+		}
 		return ownerTeam
 	}
 	path, isSameRouter := a.router.Find(r)
