@@ -10,7 +10,8 @@ import (
 // API has a function for each operation. If a function is nil, the server responds to the
 // operation with status 501. To choose the status of an error, a function returns
 // a *runtime.Error or an *echo.HTTPError.
-// Clients recognise the errors that the comments below name. An error without a type gets the first type of its status.
+// Clients recognise the errors that the comments below name. An error without a type gets the type of the first
+// listed error with its status.
 type API struct {
 	// Returns settings for clients and the list of supported endpoints.
 	// GET /v1/config

@@ -38,6 +38,7 @@ var gates = map[string][]string{
 	"icebergTable":        {"protect.go"},
 	"serveOuterLayer":     {"protect.go"},
 	"correctRefusal":      {"screening.go"},
+	"lacksFunction":       {"protect.go"},
 	"hasInner":            {"middleware.go", "protect.go"},
 	"newServedOperations": {"guard.go"},
 	"servedOperations":    {"guard.go"},

@@ -175,6 +175,9 @@ func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
 	return h.g.withErrorForm(r, h.op)
 }
 
+// LacksFunction implements entry.Guarded.
+func (h *guardedHandler) LacksFunction() bool { return h.g.served.lacksFunction(h.op) }
+
 // Logger implements entry.Guarded.
 func (h *guardedHandler) Logger() *slog.Logger { return h.g.cfg.Logger }
 

@@ -50,6 +50,13 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	return s.inMiddleware[e.route] || op != nil && (op.needsPrincipal() || s.implemented[op.Endpoint()])
 }
 
+// lacksFunction reports whether generated code has declared its functions, and has none for an operation.
+func (s *servedOperations) lacksFunction(op *Operation) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.implemented) > 0 && !s.implemented[op.Endpoint()]
+}
+
 func (s *servedOperations) add(e endpoint, l layer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

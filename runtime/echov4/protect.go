@@ -60,7 +60,7 @@ func readsOf(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http
 		for _, v := range values {
 			read.Set(v.Name, v.Value)
 		}
-		routerFor(e, r).Find(r.Method, echo.GetPath(r), read)
+		route(e, read)
 		read.Set(readHandlerName, read.Handler())
 		read.SetRequest(r.WithContext(context.WithValue(r.Context(), readHandlerKey{}, read.Handler())))
 		read.Set(entry.ContextName, read.Request().Context())

@@ -15,8 +15,9 @@ import (
 )
 
 // Register is like Mount for an API at the root of e, behind the middlewares of e. The middlewares of a group do
-// not run for its routes. So if a group has your authentication, use Mount.
-func Register(e *echo.Echo, routes []codec.Route) { mountOn(e, e, routes, nil) }
+// not run for its routes. So if a group has your authentication, use Mount. If a function of the API
+// replaces one of your routes, Register logs a warning.
+func Register(e *echo.Echo, routes []codec.Route) { mountOn(e, e, routes, nil).LogConflicts() }
 
 // HandleError writes an error of the router or of a middleware in Iceberg's form.
 func HandleError(c *echo.Context, err error) {

@@ -25,35 +25,29 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 // Your own routes stay as they are, with your HTTPErrorHandler. A function of the API gets the value of c.Set(name, value)
 // as ctx.Value(name), and may return an *echo.HTTPError.
 //
-// Mount panics if middlewares has an operation that is not among the routes.
+// Mount panics if the group already has a route that a function of the API would replace, or if middlewares has an
+// operation that is not among the routes.
 func Mount(e *echo.Echo, group *echo.Group, routes []codec.Route, middlewares ...Middlewares) {
-	mountOn(e, group, routes, middlewares)
+	mountOn(e, group, routes, middlewares).RefuseConflicts()
 }
 
-func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares []Middlewares) {
+func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares []Middlewares) mounted {
 	m := mounted{mount.Add[*echo.Context](router{e, group}, routes, mount.Wrappers[*echo.Context, echo.HandlerFunc](middlewares)), e}
-	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
-		return func(c *echo.Context) error {
-			if !m.Covers(c.Request()) {
-				return next(c)
-			}
-			m.serve(c, next)
-			return nil
-		}
-	})
-	// Loggers call the error handler themselves, and a middleware of e.Pre may rewrite a path to one of the API.
+	e.Pre(m.layer)
 	teams := e.HTTPErrorHandler
 	e.HTTPErrorHandler = func(c *echo.Context, err error) {
-		if !isCommitted(c) && !mount.HasErrorWriter(c.Response()) && m.Owns(c.Request()) {
+		if !isCommitted(c) && m.NeedsErrorWriter(c) {
 			m.serve(c, func(*echo.Context) error { return err })
 		} else if !m.HandleError(c, err, isCommitted(c)) {
 			teams(c, err)
 		}
 	}
 	if m.Guarded != nil {
+		prepend(e, m.layer) // for the refusals of earlier middlewares in e.Pre
 		pass := &entry.SecondPass{Router: e}
 		wrapEcho(e, pass, m.Guarded.WrapServer(pass))
 	}
+	return m
 }
 
 // mounted is a generated API in an Echo application.
@@ -62,7 +56,18 @@ type mounted struct {
 	e *echo.Echo
 }
 
-// serve runs the remaining middlewares and the handler, and writes the response for their error.
+// layer is a middleware for e.Pre. It calls serve for the requests that the API covers.
+func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c *echo.Context) error {
+		if mount.HasErrorWriter(c.Response()) || !m.Covers(c.Request()) {
+			return next(c)
+		}
+		m.serve(c, next)
+		return nil
+	}
+}
+
+// serve runs the remaining middlewares and the handler, and gives an error response the form of the API.
 func (m mounted) serve(c *echo.Context, next echo.HandlerFunc) {
 	original, ctx := c.Response(), c.Request().Context()
 	w := m.NewErrorWriter(original, c.Request())
@@ -71,9 +76,8 @@ func (m mounted) serve(c *echo.Context, next echo.HandlerFunc) {
 	defer w.Finish()
 	if err := next(c); err != nil {
 		runtime.RecordError(ctx, err)
-		if !m.HandleError(c, err, isCommitted(c)) {
-			m.e.HTTPErrorHandler(c, err)
-		}
+		w.Fail(err)
+		m.e.HTTPErrorHandler(c, err)
 	}
 }
 
@@ -88,8 +92,8 @@ type router struct {
 	group routeAdder
 }
 
-func (r router) Add(route mount.Route, handler func(*echo.Context) error) string {
-	return r.group.Add(route.Method, route.Path, handler).Path
+func (r router) Add(method, path string, handler func(*echo.Context) error) mount.Route {
+	return mount.Route{Method: method, Path: r.group.Add(method, path, handler).Path}
 }
 
 func (r router) Routes() (routes []mount.Route) {
@@ -99,10 +103,10 @@ func (r router) Routes() (routes []mount.Route) {
 	return routes
 }
 
-func (r router) Find(request *http.Request) (path string, isSameRouter bool) {
+func (r router) Find(request *http.Request) mount.Route {
 	c := r.e.NewContext(request.WithContext(request.Context()), nil) // Route sets the field Pattern of the request
 	r.e.Router().Route(c)
-	return c.Path(), true
+	return mount.Route{Method: request.Method, Path: c.Path()}
 }
 
 func (r router) Response(c *echo.Context) http.ResponseWriter { return c.Response() }

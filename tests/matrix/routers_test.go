@@ -172,12 +172,11 @@ func onEcho4(a adoption) builder {
 		if n.backend.isStock {
 			e.Use(middleware4.RecoverWithConfig(middleware4.RecoverConfig{DisablePrintStack: true}), middleware4.ContextTimeout(serverTimeout))
 		}
+		e.Pre(login(beforeRouter))
 		e.Use(login(onRouter))
 		e.Use(n.transaction4(onRouter, beforeGuard)...)
 		if a == mounted {
 			echov4.Mount(e, e.Group("", append([]echo4.MiddlewareFunc{login(onGroup)}, n.transaction4(onGroup, beforeGuard)...)...), n.mountedRoutes())
-		}
-		if e.Pre(login(beforeRouter)); a == mounted {
 			return e
 		}
 		if a == generatedHandlers {

@@ -47,7 +47,7 @@ type app struct {
 	// routes has the team's own routes, such as "GET /reports/:id". Each returns a 404 of Echo.
 	routes []string
 	// With logs, a middleware calls the error handler itself, as Echo's loggers do.
-	logs, compresses bool
+	logs, compresses, recoversInPre bool
 	// setsHandlerLater is true if the team sets its error handler after the catalog is added.
 	setsHandlerLater bool
 	// errorStatus is the status of all responses of the team's error handler. Zero keeps the status of the error.
@@ -126,6 +126,9 @@ func build4(a app, base string) http.Handler {
 		}
 	}
 	e.HTTPErrorHandler = handleError
+	if a.recoversInPre {
+		e.Pre(middleware4.RecoverWithConfig(middleware4.RecoverConfig{DisablePrintStack: true}))
+	}
 	e.Pre(a.pre.on4)
 	if a.compresses {
 		e.Use(middleware4.Gzip())
@@ -164,6 +167,9 @@ func build5(a app, base string) http.Handler {
 		}
 	}
 	e.HTTPErrorHandler = handleError
+	if a.recoversInPre {
+		e.Pre(middleware5.Recover())
+	}
 	e.Pre(a.pre.on5)
 	if a.compresses {
 		e.Use(middleware5.Gzip())

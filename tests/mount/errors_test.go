@@ -104,7 +104,7 @@ func TestErrorHandlerThatRespondsWith200(t *testing.T) {
 func TestOwnRoutesAreUnchanged(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		guard, log := newGuard(t)
-		a := app{routes: []string{"GET /v1/users/:id", "POST /v1/namespaces/:ns/audit", "POST /v1/oauth/tokens"}}
+		a := app{routes: []string{"GET /v1/users/:id", "POST /v1/namespaces/:ns/audit", "POST /v1/oauth/tokens", "POST /v1/namespaces"}}
 		for _, a.auth = range []check{nil, returns(errSuspended), writes(401, "text/plain", "who?")} {
 			for _, a.logs = range []bool{false, true} {
 				a.api, a.guard = nil, nil
@@ -112,7 +112,8 @@ func TestOwnRoutesAreUnchanged(t *testing.T) {
 				a.api, a.guard = &generated.API{}, guard
 				with := v.build(a, v.base)
 				for _, request := range []string{
-					"GET /v1/users/7", "PUT /v1/users/7", "POST /v1/namespaces/n/audit", "POST /v1/oauth/tokens", "GET /", "GET /v1", "GET /v1/missing",
+					"GET /v1/users/7", "PUT /v1/users/7", "POST /v1/namespaces/n/audit", "POST /v1/oauth/tokens", "POST /v1/namespaces",
+					"GET /", "GET /v1", "GET /v1/missing",
 				} {
 					if got, want := icebergError(v.send(with, request)), icebergError(v.send(without, request)); got != want {
 						t.Errorf("%s:\n got %s\nwant %s", request, got, want)
@@ -120,20 +121,55 @@ func TestOwnRoutesAreUnchanged(t *testing.T) {
 				}
 			}
 		}
-		if !strings.Contains(log.String(), `/v1/oauth/tokens" your-route-is-replaced=false`) {
-			t.Errorf("the log does not name the route that both have: %s", log)
+		if !strings.Contains(log.String(), `needs Protect; otherwise its retry runs again" operation=createNamespace`) {
+			t.Errorf("the log does not name the own route without the guard: %s", log)
 		}
 	})
 }
 
-// Clients would retry the team's handler, because the configuration advertises keys.
-func TestOwnRouteOfOperationWithKeyIsReplaced(t *testing.T) {
+func TestOwnRouteThatFunctionWouldReplace(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
-		guard, log := newGuard(t)
 		api := &generated.API{DropNamespace: func(context.Context, generated.DropNamespaceInput) error { return nil }}
-		h := v.build(app{api: api, guard: guard, routes: []string{"DELETE /v1/namespaces/:ns"}}, v.base)
-		if w := v.send(h, "DELETE /v1/namespaces/n"); w.Code != 204 || !strings.Contains(log.String(), "your-route-is-replaced=true") {
-			t.Errorf("%s\n%s", icebergError(w), log)
+		for own, want := range map[string]string{
+			"DELETE /v1/namespaces/:ns": "/v1/namespaces/:namespace", "GET /v1/config": "/v1/config",
+			"GET /v1/:p/namespaces/:n/tables/:t/credentials": "/credentials", "GET /v1/:p/namespaces/:n/tables/:t/plan/:id": "/plan/:plan-id",
+		} {
+			guard, log := newGuard(t)
+			var refusal any
+			func() {
+				defer func() { refusal = recover() }()
+				v.build(app{api: api, guard: guard, routes: []string{own}}, v.base)
+			}()
+			report := log.String() // Register keeps working, and only logs the route
+			if v.base != "" {
+				report = fmt.Sprint(refusal)
+			}
+			if isKept := want == "/credentials"; strings.Contains(report, want) == isKept {
+				t.Errorf("%s: the report is %q", own, report)
+			}
+		}
+	})
+}
+
+func TestTeamsErrorHandlerChoosesTheStatus(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, isLater := range []bool{false, true} {
+			a := app{api: &generated.API{}, auth: returns(v.httpError(400, "missing key")), errorStatus: 401, setsHandlerLater: isLater}
+			if got := icebergError(v.send(v.build(a, v.base), "GET /v1/config")); got != "401 NotAuthorizedException: missing key" {
+				t.Error(got)
+			}
+		}
+	})
+}
+
+func TestPanicOfMiddleware(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		guard, _ := newGuard(t)
+		for _, guard := range []*runtime.Guard{guard, nil} {
+			a := app{api: &generated.API{}, guard: guard, recoversInPre: true, auth: func(step) (bool, error) { panic("secret") }}
+			if got := icebergError(v.send(v.build(a, v.base), "DELETE /v1/namespaces/n")); got != "500 InternalServerException: Internal Server Error" {
+				t.Errorf("with a guard: %t: %s", guard != nil, got)
+			}
 		}
 	})
 }

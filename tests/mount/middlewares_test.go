@@ -146,6 +146,7 @@ func TestRefusedRetryOfCommit(t *testing.T) {
 		}{
 			"error on the group":    {false, returns(v.httpError(401, "expired"))},
 			"response on the group": {false, writes(401, "text/plain", "expired")},
+			"response in Pre":       {true, writes(401, "text/plain", "expired")},
 			"error in Pre":          {true, returns(v.httpError(401, "expired"))},
 		} {
 			guard, _ := newGuard(t)
@@ -174,14 +175,19 @@ func TestMiddlewaresOfPreStillChangeTheRoute(t *testing.T) {
 	for _, isLater := range []bool{false, true} {
 		guard, _ := newGuard(t)
 		e, pre := echo4.New(), []echo4.MiddlewareFunc{
-			middleware4.RemoveTrailingSlash(), middleware4.MethodOverride(), middleware4.Rewrite(map[string]string{"/old/*": "/api/$1"}),
+			middleware4.RemoveTrailingSlash(), middleware4.MethodOverride(),
+			middleware4.Rewrite(map[string]string{"^/old/*": "/api/$1", "/api/v1/namespaces/old/*": "/api/v1/namespaces/new/$1"}),
 		}
 		if !isLater {
 			e.Pre(pre...)
 		}
 		var dropped []string
-		echov4.Mount(e, e.Group("/api"), generated.Routes(generated.API{DropTable: func(_ context.Context, in generated.DropTableInput) error {
-			dropped = append(dropped, in.Table)
+		checkRights := check(func(s step) (bool, error) {
+			dropped = append(dropped, s.param("namespace"))
+			return false, nil
+		})
+		echov4.Mount(e, e.Group("/api", checkRights.on4), generated.Routes(generated.API{DropTable: func(_ context.Context, in generated.DropTableInput) error {
+			dropped = append(dropped, in.Namespace+"."+in.Table)
 			return nil
 		}}, guard))
 		e.DELETE("/own", func(c echo4.Context) error { return c.NoContent(http.StatusNoContent) })
@@ -190,7 +196,9 @@ func TestMiddlewaresOfPreStillChangeTheRoute(t *testing.T) {
 		}
 		version{}.send(e, "DELETE /api/v1/namespaces/n/tables/a/")
 		version{}.send(e, "DELETE /old/v1/namespaces/n/tables/b")
-		if w := (version{}).send(e, "POST /own", "X-HTTP-Method-Override", "DELETE"); w.Code != http.StatusNoContent || fmt.Sprint(dropped) != "[a b]" {
+		version{}.send(e, "DELETE /api/v1/namespaces/old/tables/c")
+		version{}.send(e, "POST /api/v1/namespaces/n/tables/d", "X-HTTP-Method-Override", "DELETE")
+		if w := (version{}).send(e, "POST /own", "X-HTTP-Method-Override", "DELETE"); w.Code != http.StatusNoContent || fmt.Sprint(dropped) != "[n n.a n n.b new new.c n n.d]" {
 			t.Errorf("e.Pre after Mount is %t: dropped %v, and the own route has sent %d", isLater, dropped, w.Code)
 		}
 	}

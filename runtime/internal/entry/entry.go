@@ -78,6 +78,8 @@ type Guarded interface {
 	// SetSiblings names all handlers of the API, so that the guard's reads need not pass the server's middlewares.
 	// After a call with nil, they do pass them.
 	SetSiblings(siblings []Guarded)
+	// LacksFunction reports whether the generated API is known to have no function for the operation.
+	LacksFunction() bool
 	// Logger returns the logger of the guard.
 	Logger() *slog.Logger
 }

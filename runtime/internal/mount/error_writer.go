@@ -5,26 +5,31 @@ import (
 	"cmp"
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// maxHeldBody is the size of the largest body that an ErrorWriter looks at. A larger response passes unchanged.
+// maxHeldBody is the size of the largest body that an ErrorWriter looks at. A larger response passes unchanged,
+// unless a middleware has returned an error.
 const maxHeldBody = 64 << 10
 
 // ErrorWriter gives Iceberg's form to an error response that a middleware or the team's error handler writes for
-// a route of the API. It holds such a response back until Finish. The responses of the API's handlers pass directly.
+// a route of the API. It holds such a response back until Finish. A handler of the API marks its own response, which then passes
+// directly. It cannot do that behind a writer without the method Unwrap, so Finish also recognises Iceberg's form.
 type ErrorWriter struct {
 	http.ResponseWriter
 	r   *http.Request
 	api interface{ ownerOf(*http.Request) owner } // nil if all responses pass
 
-	// A handler behind a timeout middleware sets these values from another goroutine.
+	// A handler behind a timeout middleware uses these values from another goroutine.
 	hasReachedHandler atomic.Bool
+	isFinished        atomic.Bool
 	cause             atomic.Pointer[error] // the error that a middleware has returned
 
 	status int
@@ -49,7 +54,10 @@ func findErrorWriter(w http.ResponseWriter) *ErrorWriter {
 	for {
 		switch writer := w.(type) {
 		case *ErrorWriter:
-			return writer
+			if !writer.isFinished.Load() {
+				return writer
+			}
+			w = writer.ResponseWriter
 		case interface{ Unwrap() http.ResponseWriter }:
 			w = writer.Unwrap()
 		default:
@@ -66,20 +74,27 @@ func (w *ErrorWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 func (w *ErrorWriter) WriteHeader(status int) {
 	if w.status == 0 && status >= http.StatusOK {
 		isForeign := !w.hasReachedHandler.Load() || w.cause.Load() != nil
-		w.status, w.isHeld = status, isForeign && w.api != nil && w.api.ownerOf(w.r) != ownerTeam
+		w.status, w.isHeld = status, isForeign && w.mayReplace()
 	}
 	if !w.isHeld {
 		w.ResponseWriter.WriteHeader(status)
 	}
 }
 
+func (w *ErrorWriter) mayReplace() bool {
+	return w.api != nil && !w.isFinished.Load() && w.api.ownerOf(w.r) != ownerTeam
+}
+
+// Fail records the error that a middleware has returned.
+func (w *ErrorWriter) Fail(err error) { w.cause.Store(&err) }
+
 // Write implements http.ResponseWriter.
 func (w *ErrorWriter) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.WriteHeader(http.StatusOK)
 	}
-	if w.isHeld && len(w.body)+len(p) <= maxHeldBody {
-		w.body = append(w.body, p...)
+	if free := maxHeldBody - len(w.body); w.isHeld && (len(p) <= free || w.cause.Load() != nil) {
+		w.body = append(w.body, p[:min(len(p), free)]...)
 		return len(p), nil
 	}
 	w.release()
@@ -104,9 +119,11 @@ func (w *ErrorWriter) release() {
 	}
 }
 
-// Finish sends the response that is held back, or its replacement in Iceberg's form.
+// Finish sends the response that is held back, or its replacement in Iceberg's form. Later responses pass directly,
+// such as that of an earlier middleware that recovers a panic.
 func (w *ErrorWriter) Finish() {
-	if !w.isHeld {
+	defer w.isFinished.Store(true)
+	if isMissing := w.status == 0 && w.cause.Load() != nil && w.mayReplace(); !w.isHeld && !isMissing {
 		return
 	}
 	if err := w.replacement(); err != nil {
@@ -125,20 +142,21 @@ func (w *ErrorWriter) replacement() error {
 	}
 	owner := w.api.ownerOf(w.r)
 	message, staysUnchanged := w.readBody()
-	isError := w.status >= http.StatusBadRequest
-	switch known := responseTo(w.r, owner, cause); {
-	case isError && staysUnchanged:
+	routerStatus, routerMessage := entry.RouterStatus(cause)
+	_, hasForm := errors.AsType[*runtime.Error](cause)
+	switch {
+	case w.status < http.StatusBadRequest:
+		return responseTo(w.r, owner, cause)
+	case staysUnchanged:
 		return nil
-	case known != nil:
-		return known
-	case !isError:
-		return cause // a 500, if there is one
+	case hasForm, routerStatus != 0 && w.status == http.StatusInternalServerError: // the team's handler does not know this error
+		return responseTo(w.r, owner, cause)
 	}
-	return statusError(w.r, owner, w.status, cmp.Or(message, http.StatusText(w.status)), cause)
+	return statusError(w.r, owner, w.status, cmp.Or(routerMessage, message, http.StatusText(w.status)), cause)
 }
 
 // readBody returns the message in a body of text or JSON. staysUnchanged is true if the body has Iceberg's form already,
-// or an unknown content coding.
+// or an unknown content coding. It is also true for the endpoint for tokens, whose errors have the form of OAuth.
 func (w *ErrorWriter) readBody() (message string, staysUnchanged bool) {
 	body := w.body
 	switch w.Header().Get("Content-Encoding") {
@@ -151,7 +169,7 @@ func (w *ErrorWriter) readBody() (message string, staysUnchanged bool) {
 		return "", true
 	}
 	var iceberg struct{ Error struct{ Type string } }
-	if json.Unmarshal(body, &iceberg) == nil && iceberg.Error.Type != "" {
+	if json.Unmarshal(body, &iceberg) == nil && iceberg.Error.Type != "" || strings.HasSuffix(w.r.URL.Path, "/oauth/tokens") {
 		return "", true
 	}
 	if strings.HasPrefix(w.Header().Get("Content-Type"), "text/plain") {

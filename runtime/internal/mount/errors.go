@@ -9,48 +9,48 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Owns reports whether the API covers a request, and the team has no route for it.
-func (a *API[C]) Owns(r *http.Request) bool { return a.Covers(r) && a.ownerOf(r) != ownerTeam }
+// NeedsErrorWriter reports whether an error handler must add an ErrorWriter. A request for the API has none if a middleware of e.Pre has
+// failed before the adapter's own, or has rewritten the path after it.
+func (a *API[C]) NeedsErrorWriter(c C) bool {
+	return !HasErrorWriter(a.router.Response(c)) && a.Covers(c.Request()) && a.ownerOf(c.Request()) != ownerTeam
+}
 
-// HandleError writes the response for an error of a middleware or of the router. It returns false if the team's error handler
-// must get the error instead. That is so on the team's routes, and for the team's own types of errors: only that handler knows
-// their status. On a route of the API, the ErrorWriter then replaces its response.
+// HandleError handles an error of a middleware or of the router. It returns false if the team's error handler must get the error.
 //
-// isCommitted is true if Echo has begun the response.
+// That handler also gets most errors on the routes of Iceberg's API, because it may log them, choose their status or add headers. The
+// ErrorWriter then replaces its body. isCommitted is true if Echo has begun the response.
 func (a *API[C]) HandleError(c C, err error, isCommitted bool) bool {
 	w, r := a.router.Response(c), c.Request()
 	owner := a.ownerOf(r)
 	if owner == ownerTeam {
 		return false
 	}
-	response := responseTo(r, owner, err)
-	if writer := findErrorWriter(w); writer != nil && a.hasIcebergErrors {
-		if writer.cause.Store(&err); response == nil && !isCommitted {
-			return false
-		}
+	writer := findErrorWriter(w)
+	if writer != nil {
+		writer.Fail(err)
 	}
 	if isCommitted {
 		return true
 	}
+	if _, hasForm := errors.AsType[*runtime.Error](err); !hasForm && writer != nil && a.hasIcebergErrors {
+		return false
+	}
 	if a.Guarded != nil {
 		r = a.Guarded.WithErrorForm(r)
 	}
-	if response != nil {
-		err = response
-	}
-	runtime.WriteError(w, r, err)
+	runtime.WriteError(w, r, responseTo(r, owner, err))
 	return true
 }
 
-// responseTo returns the error to send for an error of the runtime or of Echo. It returns nil for other errors.
+// responseTo returns the error to send for an error of a middleware or of the router.
 func responseTo(r *http.Request, owner owner, err error) error {
-	if _, ok := errors.AsType[*runtime.Error](err); ok {
+	if _, hasForm := errors.AsType[*runtime.Error](err); hasForm {
 		return err
 	}
 	if status, message := entry.RouterStatus(err); status != 0 {
 		return statusError(r, owner, status, message, err)
 	}
-	return nil
+	return err
 }
 
 // statusError returns the error with a status that a middleware or the router has chosen.

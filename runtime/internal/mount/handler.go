@@ -45,9 +45,8 @@ func (a *API[C]) operationHandler(h http.Handler, wrap Wrapper[C]) http.Handler 
 		switch values, ok := routers.ValuesOf(c, entry.ContextName); {
 		case !ok:
 			live := &liveValues{Context: r.Context(), get: c.Get}
-			if r = r.WithContext(live); a.Guarded == nil { // with a guard, c is not from Echo's pool
-				defer live.end()
-			}
+			defer live.end()
+			r = r.WithContext(live)
 		case len(values) > 0:
 			r = r.WithContext(&copiedValues{r.Context(), values})
 		}

@@ -23,18 +23,18 @@ type Context interface {
 	Get(name string) any
 }
 
-// Route is a route as Echo lists it. Its path has a colon before each parameter.
-type Route struct{ Method, Path string }
+// Route is a route as Echo lists it. Its path has a colon before each parameter. Host is empty for the routes
+// of the default router.
+type Route struct{ Host, Method, Path string }
 
 // Router is a group of one version of Echo, whose contexts have the type C.
 type Router[C Context] interface {
-	// Add adds a route to the group, and returns its whole path.
-	Add(route Route, handler func(C) error) string
-	// Routes returns all routes of the router, also those of other groups.
+	// Add adds a route to the group, and returns it with its whole path.
+	Add(method, path string, handler func(C) error) Route
+	// Routes returns all routes of the application, also those of other groups.
 	Routes() []Route
-	// Find returns the path of the route that Echo chooses for a request. That route may have another method.
-	// isSameRouter is false if the request is for another host, which has its own routes.
-	Find(r *http.Request) (path string, isSameRouter bool)
+	// Find returns the method of a request, with the host and the path of the route that Echo chooses for it.
+	Find(r *http.Request) Route
 	// Response returns the writer of a request.
 	Response(c C) http.ResponseWriter
 }
@@ -65,8 +65,11 @@ type API[C Context] struct {
 	Guarded entry.Guarded
 
 	router Router[C]
-	base   string // the path of the group
-	routes map[Route]bool
+	// host and base are the host and the path of the group.
+	host, base string
+	routes     map[Route]bool
+	// conflicts has the team's routes that routes of the API have replaced, such as "GET /v1/config".
+	conflicts []string
 	// roots has the segments of each path that is below no other path of the API.
 	roots [][]string
 	// hasIcebergErrors is true if the API has operations of Iceberg's spec, and the team has chosen no other form for errors.
@@ -77,7 +80,7 @@ type API[C Context] struct {
 // middleware that checks rights would then never run.
 func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtime.Operation]Wrapper[C]) *API[C] {
 	a := &API[C]{router: router, routes: map[Route]bool{}}
-	hasWrappedRead := false
+	hasWrappedRead, lacksFunction := false, map[*runtime.Operation]bool{}
 	for op := range wrappers {
 		if !slices.ContainsFunc(routes, func(route codec.Route) bool { return route.Operation == op }) {
 			panic(fmt.Sprintf("Mount has middlewares for the operation %s, which is not among its routes", op.ID))
@@ -87,7 +90,8 @@ func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtim
 	routes = slices.Clone(routes)
 	for i, route := range routes {
 		if guarded, ok := route.Handler.(entry.Guarded); ok {
-			if a.Guarded = guarded; hasWrappedRead { // the guard's reads must pass these middlewares, which may check rights
+			a.Guarded, lacksFunction[route.Operation] = guarded, guarded.LacksFunction()
+			if hasWrappedRead { // the guard's reads must pass these middlewares, which may check rights
 				guarded.SetSiblings(nil)
 			}
 		}
@@ -98,40 +102,55 @@ func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtim
 	if probe := new(http.Request); a.Guarded != nil && a.Guarded.WithErrorForm(probe) != probe {
 		a.hasIcebergErrors = false
 	}
-	a.addRoutes(codec.JoinRoutes(routes))
+	a.addRoutes(codec.JoinRoutes(routes), lacksFunction)
 	return a
 }
 
-// addRoutes adds the routes that the team does not have yet. It replaces a route of the team only for an operation
-// with a key, because the configuration advertises keys, and clients would retry that operation.
-func (a *API[C]) addRoutes(routes []codec.Route) {
-	// Echo shows the path and the host of a group only in the result of Add. So the route that a team is least likely to have comes first.
-	slices.SortStableFunc(routes, func(a, b codec.Route) int { return len(b.Path) - len(a.Path) })
+// addRoutes adds the routes to the group. If the team has the same route for an operation without a function, that route stays.
+func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Operation]bool) {
 	existing := map[Route]bool{}
+	for _, route := range a.router.Routes() {
+		existing[withoutNames(route)] = true
+	}
+	// Echo shows the path and the host of a group only when a route is added, so the first route is added without a check.
+	// That is the longest one, which a team is least likely to have.
+	slices.SortStableFunc(routes, func(a, b codec.Route) int { return len(b.Path) - len(a.Path) })
 	for i, route := range routes {
 		op, path := route.Operation, route.ColonPath()
-		exists := existing[withoutNames(op.Method, a.base+path)]
-		if exists {
-			a.Logger().Warn("your router already has a route of the generated API; remove your route, or add it after the API to replace the generated one",
-				"route", op.Method+" "+a.base+path, "your-route-is-replaced", op.Idempotent)
-		}
-		if !exists || op.Idempotent {
-			a.base = strings.TrimSuffix(a.router.Add(Route{op.Method, path}, a.routeHandler(path, route.Handler)), path)
-			a.routes[Route{op.Method, a.base + path}] = true
-			a.addRoot(strings.Split(a.base+path, "/"))
-		}
-		if i == 0 {
-			for _, route := range a.router.Routes() {
-				existing[withoutNames(route.Method, route.Path)] = true
+		if i > 0 && lacksFunction[op] && existing[withoutNames(Route{a.host, op.Method, a.base + path})] {
+			if op.Idempotent {
+				a.logger().Warn("your own route serves an operation that accepts keys, so it needs Protect; otherwise its retry runs again", "operation", op.ID)
 			}
+			continue
 		}
+		added := a.router.Add(op.Method, path, a.routeHandler(path, route.Handler))
+		a.host, a.base, a.routes[added] = added.Host, strings.TrimSuffix(added.Path, path), true
+		a.addRoot(strings.Split(added.Path, "/"))
+		if existing[withoutNames(added)] {
+			a.conflicts = append(a.conflicts, added.Method+" "+added.Path)
+		}
+	}
+}
+
+// RefuseConflicts panics if the API has replaced a route of the team.
+func (a *API[C]) RefuseConflicts() {
+	if len(a.conflicts) > 0 {
+		panic("Mount would replace your routes " + strings.Join(a.conflicts, ", ") + "; remove them, or choose a group with another path")
+	}
+}
+
+// LogConflicts logs a warning if the API has replaced a route of the team.
+func (a *API[C]) LogConflicts() {
+	if len(a.conflicts) > 0 {
+		a.logger().Warn("the generated API has replaced routes of your own", "routes", strings.Join(a.conflicts, ", "))
 	}
 }
 
 var parameterName = regexp.MustCompile(`/:[^/]*`)
 
-func withoutNames(method, path string) Route {
-	return Route{method, parameterName.ReplaceAllString(path, "/:")}
+func withoutNames(route Route) Route {
+	route.Path = parameterName.ReplaceAllString(route.Path, "/:")
+	return route
 }
 
 // addRoot adds a path to roots, and removes the paths below it. Longer paths must come first.
@@ -141,8 +160,7 @@ func (a *API[C]) addRoot(path []string) {
 	}), path)
 }
 
-// Logger returns the logger of the guard, or the default logger.
-func (a *API[C]) Logger() *slog.Logger {
+func (a *API[C]) logger() *slog.Logger {
 	if a.Guarded == nil {
 		return slog.Default()
 	}
@@ -188,12 +206,12 @@ func (a *API[C]) ownerOf(r *http.Request) owner {
 		}
 		return ownerTeam
 	}
-	path, isSameRouter := a.router.Find(r)
-	matches := func(route Route) bool { return route == Route{r.Method, path} || route == Route{anyMethod, path} }
-	switch {
-	case isSameRouter && a.routes[Route{r.Method, path}]:
+	found := a.router.Find(r)
+	if a.routes[found] {
 		return ownerAPI
-	case !isSameRouter || slices.ContainsFunc(a.router.Routes(), matches):
+	}
+	forAnyMethod := Route{found.Host, anyMethod, found.Path}
+	if routes := a.router.Routes(); found.Host != a.host || slices.Contains(routes, found) || slices.Contains(routes, forAnyMethod) {
 		return ownerTeam
 	}
 	return ownerNobody
