@@ -60,8 +60,10 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 	isCatalog := hasRule || !state.op.needsPrincipal() && (p.isProtected || state.op.Rule != nil)
 	hasAllHooks := g.cfg.Authorize != nil && g.cfg.Reconcile != nil && g.cfg.Replay != nil
 	switch {
-	case !isCatalog, !state.op.isMutation(), isInTransaction(r.Context()), point == nil && hasAllHooks:
+	case !state.op.isMutation(), isInTransaction(r.Context()), point == nil && hasAllHooks:
 		return position{layer: p.layer, isProtected: p.isProtected}
+	case !isCatalog: // only the check before a replay reads, and only from this position
+		return position{layer: p.layer, isProtected: p.isProtected, inner: p.inner}
 	case point == nil:
 		point = pointAt(r)
 	}
