@@ -28,8 +28,8 @@ type Operation struct {
 	// Statuses are all declared statuses, sorted; a range reads "5XX".
 	Statuses []string
 	// FinalStatuses are the declared statuses of responses that are stored and replayed. After
-	// ReleasedStatuses, a retry runs the operation again. Both are empty if the operation is
-	// not idempotent.
+	// ReleasedStatuses, a retry runs the operation again. A 5xx or a 408 leaves the outcome unknown, and is
+	// in neither list. Both are empty if the operation is not idempotent.
 	FinalStatuses, ReleasedStatuses []string
 	// StateUnknown is true if the spec declares the status 500, 502 or 504. Iceberg's spec
 	// does so for commits, and they mean "the state of the commit is unknown". It is also true for a
@@ -181,7 +181,7 @@ func (b *builder) setStatuses(op *Operation, node *document.Node) {
 		switch final, known := isFinal(status); {
 		case known && final, status[0] == '3' && !b.isIceberg:
 			op.FinalStatuses = append(op.FinalStatuses, status)
-		case known:
+		case slices.Contains([]string{"301", "307", "308", "401", "403", "419", "421", "425", "429"}, status):
 			op.ReleasedStatuses = append(op.ReleasedStatuses, status)
 		}
 	}

@@ -109,8 +109,9 @@ func TestFinalStatuses(t *testing.T) {
 			}
 		}
 	}
-	if got := len(p.Operations[0].FinalStatuses) + len(p.Operations[0].ReleasedStatuses); got != 400 {
-		t.Errorf("the plan has %d statuses, want 400", got)
+	// After a 5xx, a 408 or a 499, the outcome is unknown.
+	if op := p.Operations[0]; len(op.FinalStatuses) != 292 || strings.Join(op.ReleasedStatuses, " ") != "401 403 419 421 425 429" {
+		t.Errorf("the plan has %d final statuses, and releases %v", len(op.FinalStatuses), op.ReleasedStatuses)
 	}
 }
 
