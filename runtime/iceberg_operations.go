@@ -36,8 +36,8 @@ func newEndpoint(op *Operation) endpoint {
 	return endpoint{op, &standard, op.routeWithoutNames()}
 }
 
-// hasRule reports whether the guard knows the effect of the operation.
-func (e endpoint) hasRule() bool { return e.standard != nil && e.standard.IsKnown() }
+// hasRule reports whether the guard knows the load of the operation's object. It may not know the effect.
+func (e endpoint) hasRule() bool { return e.standard != nil && e.standard.Read != "" }
 
 // splitPath splits the escaped path of a request after its prefix.
 func (e endpoint) splitPath(u *url.URL) (base string, segments []string, ok bool) {

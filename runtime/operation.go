@@ -66,8 +66,8 @@ type Operation struct {
 // out whether a failed attempt was applied and whether a caller may see a replay.
 //
 // The generator writes the rules; the setting "rules" corrects them. A rule that is empty or invalid gets the
-// strictest treatment, as the effect "unknown" does: the request never runs again without proof, and only its
-// first caller gets a replay.
+// strictest treatment, as the effect "unknown" without a load does: the request never runs again without proof, and
+// only its first caller gets a replay, unless the nearest GET operation up the path refuses that caller.
 type Rule struct {
 	// Effect is "create", "register", "commit", "replace", "update", "set-properties", "rename", "drop", "plan",
 	// "none" or "unknown".
@@ -75,7 +75,7 @@ type Rule struct {
 	// Name says where a request has the name of its object: "path", "body", "source-and-destination" or "table-changes".
 	Name string
 	// Load is the path template of the GET operation that returns the object. It has the version and the base
-	// path of Operation.Path.
+	// path of Operation.Path. With the effect "unknown" it is optional, and serves only for replays.
 	Load string
 	// UUID is the member of the load's "metadata" that identifies the object, such as "function-uuid". Namespaces,
 	// tables and views do not need it.

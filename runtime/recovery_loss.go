@@ -1,7 +1,6 @@
 package runtime
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -211,7 +210,11 @@ func isLossUnobserved(k *keyedRequest) bool {
 // no result, and reads may find one. path loads the object of the request, and may be empty.
 func (r reader) askReconcile(ctx context.Context, k *keyedRequest, path string) (_ finding, isFinal bool) {
 	if r.g.cfg.Reconcile != nil && r.g.cfg.Authorize == nil { // the hook's response needs the same right as a replay
-		if found := r.read(cmp.Or(path, iceberg.NamespacesPath)); found.result == verdict.ReadFailed || r.mayBeRefused(found) {
+		found := r.read(path)
+		if path == "" || r.state.standard.IsPartial() {
+			found, _ = r.readRights(found, true)
+		}
+		if found.result == verdict.ReadFailed || r.mayBeRefused(found) {
 			return finding{Evidence: verdict.Evidence{Read: found.result}}, true
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // opaqueRecovery is the recovery of an operation whose effect the guard does not know. No read can show
-// the outcome of such a request. A read can still show that the server accepts the caller.
+// the outcome of such a request. A read can still show the caller's rights; see recovery_rights.go.
 type opaqueRecovery struct{ reader }
 
 func (o opaqueRecovery) traits() traits { return o.engineTraits() }
@@ -63,12 +63,17 @@ func (o opaqueRecovery) findSecrets(body []byte, _ *replayNote) (secrets []Secre
 }
 
 func (o opaqueRecovery) checkReplay(k *keyedRequest, outcome *store.Outcome) replayCheck {
-	var found reading
+	return o.checkReplayAfter(reading{}, k, outcome)
+}
+
+// checkReplayAfter is checkReplay if the guard has already sent the load of a rule. loaded may be the zero value.
+func (o opaqueRecovery) checkReplayAfter(loaded reading, k *keyedRequest, outcome *store.Outcome) replayCheck {
+	found, readsObject := reading{}, false
 	if !o.isAuthorized() {
-		found = o.probe()
+		found, readsObject = o.readRights(loaded, hasData(outcome))
 	}
 	facts := o.replayFacts(k, outcome, noteOf(outcome), found)
-	facts.IsOpaque, facts.ListsNamespaces = true, o.listsNamespaces
+	facts.IsOpaque, facts.ReadsObject, facts.ListsNamespaces = true, readsObject, o.listsNamespaces
 	facts.HandlerMayAuthenticate = !o.isEarlierCode() && !o.state.op.needsPrincipal() &&
 		len(o.credentials()) > 0 && Principal(o.r.Context()) == "" && found.principal == ""
 	return replayCheck{Verdict: verdict.OnReplay(facts), read: found}

@@ -10,8 +10,8 @@ import (
 )
 
 // partialRecovery is the recovery of an operation whose rule describes only its shape, such as the drop of a
-// function; see iceberg.Rule.IsPartial. It must never be less safe than opaqueRecovery, also if the object has no UUID
-// or the server lacks the load. So it keeps the limits of that recovery, unless a read shows the object with its UUID.
+// function, or only its load; see iceberg.Rule.IsPartial. It must never be less safe than opaqueRecovery, also if the object has
+// no UUID or the server lacks the load. So it keeps the limits of that recovery, unless a read shows the object with its UUID.
 type partialRecovery struct{ *ruleRecovery }
 
 func (p partialRecovery) opaque() opaqueRecovery { return opaqueRecovery{p.reader} }
@@ -29,7 +29,7 @@ func (p partialRecovery) lossFacts(k *keyedRequest) verdict.LossFacts { return p
 // collectEvidence sends no read that could prove nothing. A creation may leave an existing object unchanged, and
 // add its own object under another name.
 func (p partialRecovery) collectEvidence(k *keyedRequest) string {
-	if p.rule.Effect == iceberg.Create || p.rule.Kind == iceberg.Other && p.rule.UUID == "" {
+	if isOneOf(p.rule.Effect, iceberg.Opaque, iceberg.Create) || p.rule.Kind == iceberg.Other && p.rule.UUID == "" {
 		return ""
 	}
 	return p.ruleRecovery.collectEvidence(k)
@@ -48,14 +48,14 @@ func (p partialRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) f
 func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCheck {
 	check := p.ruleRecovery.checkReplay(k, o)
 	if check.Action == verdict.NotReplayable { // without new secrets from the load, the caller gets the same as without a rule
-		return p.opaque().checkReplay(k, o)
+		return p.opaque().checkReplayAfter(check.read, k, o)
 	}
 	uuid := noteOf(o).uuid
 	loadsSameData := p.rule.ReturnsObject() && uuid != "" && uuid == p.uuidOf(check.read.object)
 	if loadsSameData || !isOneOf(check.Action, verdict.Replay, verdict.Rebuild) {
 		return check
 	}
-	if strict := p.opaque().checkReplay(k, o); strict.Action != verdict.Replay {
+	if strict := p.opaque().checkReplayAfter(check.read, k, o); strict.Action != verdict.Replay {
 		return strict
 	}
 	return check

@@ -94,12 +94,14 @@ func (r reader) listsNamespaces() bool { return r.probe().result == verdict.Read
 
 // replayFacts returns the facts that do not depend on the rule of the operation. found is the caller's read.
 func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, found reading) verdict.ReplayFacts {
+	// A caller may have the right to an unknown operation without the right to the read. It would take a 403 for a failure.
+	mayBeCommit := !r.state.standard.IsKnown() && found.status == http.StatusForbidden
 	facts := verdict.ReplayFacts{
 		Status:            o.Status,
-		HasData:           isSuccess(o.Status) && (len(o.Payload) > 0 || o.Kind == store.KindOmitted),
+		HasData:           hasData(o),
 		IsOmitted:         o.Kind == store.KindOmitted,
 		HadSecrets:        note.hadSecrets,
-		IsCommit:          r.state.op.StateUnknown,
+		IsCommit:          r.state.op.StateUnknown || mayBeCommit,
 		IsDelete:          r.r.Method == http.MethodDelete,
 		IsAuthorized:      r.isAuthorized(),
 		Caller:            r.callerOf(k, note, found),
@@ -111,6 +113,11 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 		facts.Read, facts.ReadStatus = verdict.ReadDenied, http.StatusUnauthorized
 	}
 	return facts
+}
+
+// hasData reports whether a stored response is a success with a body.
+func hasData(o *store.Outcome) bool {
+	return isSuccess(o.Status) && (len(o.Payload) > 0 || o.Kind == store.KindOmitted)
 }
 
 // callerOf compares the sender of a retry with that of the first attempt.

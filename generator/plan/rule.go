@@ -112,19 +112,19 @@ func (f ruleFinder) state(op Operation, stated StatedRule) (Rule, error) {
 		return Rule{}, fmt.Errorf("it is a %s, and reads need no rule", op.Method)
 	case effect == iceberg.NoChange && op.Idempotent:
 		return Rule{}, errors.New("effect: none is for operations without a key; also list the operation under except")
-	case effect != iceberg.Opaque && effect != iceberg.NoChange:
-		return f.stateWithLoad(op, effect, stated)
-	case stated != StatedRule{Effect: stated.Effect}:
-		return Rule{}, fmt.Errorf("effect: %s allows no load, name or uuid", effect)
+	case stated == StatedRule{Effect: stated.Effect} && (effect == iceberg.Opaque || effect == iceberg.NoChange):
+		return Rule{Effect: stated.Effect, Source: sourceStated}, nil
+	case effect == iceberg.NoChange:
+		return Rule{}, errors.New("effect: none allows no load, name or uuid")
 	}
-	return Rule{Effect: stated.Effect, Source: sourceStated}, nil
+	return f.stateWithLoad(op, effect, stated)
 }
 
 func (f ruleFinder) stateWithLoad(op Operation, effect iceberg.Effect, stated StatedRule) (Rule, error) {
 	load, exists := f.plan.Find(stated.Load)
 	switch {
 	case !f.isIceberg:
-		return Rule{}, errors.New("effect: the guard reads only the objects of Iceberg's spec and its extensions; set runtime.Config.Reconcile instead")
+		return Rule{}, errors.New("effect: only Iceberg's spec and its extensions have rules with a load; set runtime.Config.Reconcile instead")
 	case stated.Load == "":
 		return Rule{}, errors.New("load: missing; name the GET operation that returns the object")
 	case !exists:

@@ -76,12 +76,16 @@ func (f ruleFinder) recognized(op Operation, standard iceberg.Operation, base st
 	return rule, nil
 }
 
-// derive returns the rule for the three plain shapes of an operation.
+// derive returns the rule for the three plain shapes of an operation. It guesses an effect only if that can change a
+// response: a drop needs a UUID for its second run, and a creation never runs again.
 func (f ruleFinder) derive(op Operation) (Rule, error) {
 	body := f.requestMembers(op)
 	switch {
 	case op.Method == http.MethodDelete:
 		load, err := f.loadAt(op.Path)
+		if err == nil && f.uuidMember(load) == "" {
+			err = fmt.Errorf("the metadata that %s returns has no UUID of the object", load.ID)
+		}
 		return f.newRule(op, iceberg.Drop, iceberg.InPath, load), err
 	case slices.Contains(body, "requirements") && slices.Contains(body, "updates"):
 		load, err := f.loadAt(op.Path)
@@ -95,7 +99,7 @@ func (f ruleFinder) derive(op Operation) (Rule, error) {
 	if err == nil && parameter != "" && !isNamedAfter(path.Base(op.Path), parameter) {
 		err = fmt.Errorf("the last parameter of %s may not be the name in the body", load.ID)
 	}
-	return f.newRule(op, iceberg.Create, iceberg.InBody, load), err
+	return f.newRule(op, iceberg.Opaque, iceberg.InBody, load), err
 }
 
 // isNamedAfter reports whether a collection such as "policies" has objects of a kind such as "policy". The kind may be
@@ -121,8 +125,9 @@ func (f ruleFinder) loadAt(template string) (Operation, error) {
 func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Naming, load Operation) Rule {
 	rule := Rule{Effect: effect.String(), Name: name.String(), Load: load.Path, LoadID: load.ID}
 	_, read := iceberg.SplitBase(load.Path)
-	isOther := iceberg.KindOf(read) == iceberg.Other
-	if isOther {
+	kind := iceberg.KindOf(read)
+	isPartial := iceberg.Rule{Effect: effect, Kind: kind, Read: read}.IsPartial()
+	if kind == iceberg.Other {
 		rule.UUID = f.uuidMember(load)
 	}
 	returned, loaded := f.success(op).propertyNames(), f.success(load).propertyNames()
@@ -131,17 +136,18 @@ func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Na
 	case effect == iceberg.Drop, effect == iceberg.Plan, !slices.Contains(shared, "metadata"):
 	case slices.Equal(returned, loaded):
 		rule.Returns = []string{iceberg.AllMembers}
-	case slices.Equal(returned, shared), !isOther && effect != iceberg.Update: // else the right to the load does not cover the response
+	case slices.Equal(returned, shared), !isPartial: // else the right to the load does not cover the response
 		rule.Returns = shared
 	}
 	return rule
 }
 
-// uuidMember returns the member of a load's metadata that is named after the object, as "function-uuid" for
+// uuidMember returns the member of a load's metadata that is "uuid", or is named after the object, as "function-uuid" for
 // /functions/{function}. Other UUIDs may belong to a parent, and stay the same if the object is created again.
 func (f ruleFinder) uuidMember(load Operation) string {
 	for _, member := range f.metadataMembers(load) {
-		if kind, ok := strings.CutSuffix(member, "-uuid"); ok && strings.HasSuffix(load.Path, "}") && isNamedAfter(path.Base(path.Dir(load.Path)), kind) {
+		kind, hasKind := strings.CutSuffix(member, "-uuid")
+		if strings.HasSuffix(load.Path, "}") && (member == "uuid" || hasKind && isNamedAfter(path.Base(path.Dir(load.Path)), kind)) {
 			return member
 		}
 	}

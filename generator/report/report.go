@@ -5,12 +5,9 @@
 package report
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
-	"strings"
-	"text/tabwriter"
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
@@ -53,6 +50,8 @@ type Operation struct {
 	Rule *plan.Rule `json:"rule,omitempty"`
 	// ComparedHeaders are the headers and cookies that a retry must repeat.
 	ComparedHeaders []string `json:"compared_headers,omitempty"`
+
+	isOtherAPI bool // the operation has a key, and belongs to no catalog
 }
 
 // New returns the report on an analysed spec.
@@ -70,7 +69,7 @@ func New(a *generator.Analysis) Report {
 		r.Operations = append(r.Operations, Operation{
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
-			SecretFields: secrets, ComparedHeaders: compared, Rule: ruleOf(op),
+			SecretFields: secrets, ComparedHeaders: compared, Rule: ruleOf(op), isOtherAPI: op.KeyShape != "",
 		})
 	}
 	return r
@@ -120,50 +119,3 @@ func WriteJSON(w io.Writer, value any) error {
 	return encoder.Encode(value)
 }
 
-// WriteText writes the report for a terminal.
-func (r Report) WriteText(w io.Writer) error {
-	fmt.Fprintf(w, "%s\n%s, OpenAPI %s, sha256 %s\n\n", r.Spec, r.Spec.File, r.Spec.OpenAPI, r.Spec.SHA256)
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "METHOD\tPATH\tOPERATION\tKEY\tFINAL\tRELEASED\tSTATE UNKNOWN\tSECRETS\tRULE")
-	for _, op := range r.Operations {
-		unknown, rule := "-", "-"
-		if op.Idempotent {
-			rule = describeRule(op.Rule)
-		}
-		if op.StateUnknown {
-			unknown = "possible"
-		}
-		fmt.Fprintln(table, strings.Join([]string{
-			op.Method, op.Path, op.ID, op.describeKey(), joinOrDash(op.FinalStatuses), joinOrDash(op.ReleasedStatuses), unknown, joinOrDash(op.SecretFields), rule,
-		}, "\t"))
-	}
-	if err := table.Flush(); err != nil {
-		return err
-	}
-	for _, op := range r.Operations {
-		if op.ComparedHeaders != nil {
-			fmt.Fprintf(w, "A retry of %s must repeat %s\n", op.ID, strings.Join(op.ComparedHeaders, ", "))
-		}
-	}
-	fmt.Fprintf(w, "\nRepairs: %d\n", len(r.Repairs))
-	for _, repair := range r.Repairs {
-		fmt.Fprintf(w, "  %s at %s: %s\n", repair.Name, repair.Pointer, repair.Reason)
-	}
-	return nil
-}
-
-// describeKey returns whether the operation accepts a key, and why, for the column KEY.
-func (op Operation) describeKey() string {
-	switch {
-	case op.DeclaredAt == plan.DeclaredByConfig:
-		return "added by also"
-	case op.Idempotent:
-		return "declared"
-	case op.DeclaredAt != "":
-		return "declared, ignored"
-	}
-	return "-"
-}
-
-// joinOrDash joins values with commas. It returns "-" if there are none.
-func joinOrDash(values []string) string { return cmp.Or(strings.Join(values, ","), "-") }

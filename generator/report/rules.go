@@ -10,7 +10,7 @@ import (
 // RuleChange is an operation that gains the key, or whose rule changes.
 type RuleChange struct {
 	Operation string `json:"operation"`
-	// Old and New are as in the column RULE of a report. Old is empty if the old spec lacks the operation or its key.
+	// Old and New are as in the line "rule" of a report. Old is empty if the old spec lacks the operation or its key.
 	Old string `json:"old"`
 	New string `json:"new"`
 }

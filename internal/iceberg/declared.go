@@ -48,7 +48,7 @@ func (d Declared) Resolve(method, template string, status int) (Operation, error
 	_, path := SplitBase(template)
 	unknown := Operation{Method: method, Path: path}
 	effect, err := ParseEffect(d.Effect)
-	if err != nil || effect == Opaque || effect == NoChange {
+	if err != nil || effect == Opaque && d.Load == "" || effect == NoChange {
 		unknown.Effect = effect
 		return unknown, err
 	}
@@ -88,7 +88,7 @@ func (r *Rule) setResponse(returns []string, status int) {
 func (r Rule) checkEffect() error {
 	isOther := r.Kind == Other && (r.Effect == Create && r.Name == InBody || r.Effect == Drop && r.Name == InPath ||
 		r.Effect == Rename && r.Name == InSourceAndDestination)
-	if isOther || r.Effect == Update && r.Name == InPath || r.StandardID() != "" {
+	if isOther || r.Effect == Opaque || r.Effect == Update && r.Name == InPath || r.StandardID() != "" {
 		return nil
 	}
 	return fmt.Errorf("effect: %s with the name in %s is not possible for the object at %s", r.Effect, r.Name, r.Read)

@@ -29,13 +29,7 @@ func escape(name string) string { return strings.ReplaceAll(url.QueryEscape(name
 
 // PathOf returns the escaped path that loads a table or view, after the prefix.
 func (r Rule) PathOf(id Identifier, separator Separator) string {
-	values := []string{separator.join(id.Namespace), id.Name}
-	return parameter.ReplaceAllStringFunc(r.Read, func(string) (value string) {
-		if len(values) > 0 {
-			value, values = values[0], values[1:]
-		}
-		return escape(value)
-	})
+	return Fill(r.Read, []string{escape(separator.join(id.Namespace)), escape(id.Name)})
 }
 
 // ObjectPaths returns the escaped paths that load the object of a request before and after the request.
@@ -93,4 +87,28 @@ func firstSegments(segments []string, n int) string {
 func decode[T any](body []byte) (members T) {
 	_ = json.Unmarshal(body, &members)
 	return members
+}
+
+// PathsUp returns a path template and the templates above it, the nearest first. The first step from /tables/{table}:undrop
+// leads to /tables/{table}. A GET operation with such a path shows whether a caller still has its rights.
+func PathsUp(template string) (templates []string) {
+	for strings.HasPrefix(template, "/") {
+		templates = append(templates, template)
+		last := strings.LastIndexByte(template, '/')
+		if i := strings.LastIndex(template, "}:"); i > last {
+			last = i + 1
+		}
+		template = template[:last]
+	}
+	return templates
+}
+
+// Fill returns a path template with escaped values in place of its first parameters.
+func Fill(template string, values []string) string {
+	return parameter.ReplaceAllStringFunc(template, func(string) (value string) {
+		if len(values) > 0 {
+			value, values = values[0], values[1:]
+		}
+		return value
+	})
 }

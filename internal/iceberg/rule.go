@@ -13,7 +13,7 @@ type Rule struct {
 	Kind Kind
 	// Name says where a request has the name of that object.
 	Name Naming
-	// Read is the path template of the operation that loads the object, after the prefix.
+	// Read is the path template of the operation that loads the object, after the prefix. An unknown effect may have one too.
 	Read string
 	// Response says how much of the object a success returns.
 	Response Response
@@ -98,9 +98,11 @@ const (
 // IsKnown reports whether the effect of the operation is known.
 func (r Rule) IsKnown() bool { return r.Effect != Opaque }
 
-// IsPartial reports whether the rule describes only the shape of an operation. Iceberg's rules for namespaces, tables
-// and views need not hold for it: for example, a second creation may succeed.
-func (r Rule) IsPartial() bool { return r.Kind == Other || r.Effect == Update }
+// IsPartial reports whether the rule describes only the shape of an operation, or only its load. Iceberg's rules for
+// namespaces, tables and views need not hold for it: for example, a second creation may succeed.
+func (r Rule) IsPartial() bool {
+	return r.Kind == Other || r.Effect == Update || r.Effect == Opaque && r.Read != ""
+}
 
 // IsTransaction reports whether the operation commits to several tables. Its success has no body.
 func (r Rule) IsTransaction() bool { return r.Effect == Commit && r.Name == InChanges }

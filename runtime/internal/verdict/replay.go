@@ -25,7 +25,8 @@ type ReplayFacts struct {
 	// HandlerMayAuthenticate is true for such an operation of a catalog if the retry has credentials, but no
 	// middleware has named its principal. The check of the credentials may then be in the handler.
 	HandlerMayAuthenticate bool
-	// IsCommit is true for a commit to tables or to a view. Clients delete its files after a 4xx.
+	// IsCommit is true for a commit to tables or to a view. Clients delete its files after a 4xx. It is also true
+	// if the effect of the operation is unknown, and the read has got a 403.
 	IsCommit bool
 	// IsDelete is true if the method is DELETE, as for a drop.
 	IsDelete bool
@@ -48,7 +49,7 @@ type ReplayFacts struct {
 	Read       Read
 	ReadStatus int
 	// ReadsObject is true if that read loads the table, view or namespace of the request, after a rename
-	// under its new name. If the request has no such object, the read lists the namespaces.
+	// under its new name. For other operations, it is the nearest GET up the path. Otherwise the read lists the namespaces.
 	ReadsObject bool
 	// IsSameObject is true if the read has returned an object with the UUID of the stored response. For a
 	// namespace, it is enough that the read has returned it.
@@ -130,7 +131,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.Read == ReadDenied && (f.ReadsObject || !isForbidden):
 		return f.refuse(f.ReadStatus, "read-denied", fmt.Sprintf("%d %s", f.ReadStatus, http.StatusText(f.ReadStatus)))
 
-	// No read shows the right to an operation without a rule. So the caller must at least have access to the catalog.
+	// No GET up its path shows the right to this operation. So the caller must at least have access to the catalog.
 	case f.IsOpaque && f.Read == ReadDenied && f.Caller == FirstCaller:
 		return f.withhold()
 

@@ -1,0 +1,93 @@
+package report
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+// This file says in words what the guard does with the retry of an operation. docs/library/semantics.md has the rare cases.
+
+// resolve returns the rule as the guard understands it.
+func (op Operation) resolve() iceberg.Rule {
+	switch r := op.Rule; {
+	case r == nil:
+		return iceberg.Rule{}
+	case r.IsByID:
+		return iceberg.Identify(op.ID, op.Method, op.Path).Rule
+	default:
+		resolved, _ := iceberg.Declared{Effect: r.Effect, Name: r.Name, Load: r.Load, UUID: r.UUID}.Resolve(op.Method, op.Path, 0) // an invalid rule is opaque
+		return resolved.Rule
+	}
+}
+
+// loadName returns the name of the load in the operation's rule.
+func (op Operation) loadName() string {
+	return cmp.Or(op.Rule.LoadID, "GET "+cmp.Or(op.Rule.Load, op.resolve().Read))
+}
+
+// describeRetry says what the retry of a lost attempt gets in two-phase mode, without the team's hooks.
+func (op Operation) describeRetry() string {
+	const otherwise = `; otherwise gets "state unknown"`
+	rule := op.resolve()
+	switch {
+	case !rule.IsKnown():
+		return `gets "state unknown", because the effect of the operation is unknown`
+	case rule.IsPartial():
+		return op.describePartialRetry(rule)
+	}
+	load := op.loadName()
+	switch rule.Effect {
+	case iceberg.Plan:
+		return "runs again, because the operation leaves the table unchanged"
+	case iceberg.Create:
+		return "runs again if " + load + " shows that the name is still free" + otherwise
+	case iceberg.Register:
+		return "runs again if " + load + " shows that the name is still free; with overwrite, succeeds if it shows the registered file" + otherwise
+	case iceberg.Drop:
+		return "runs again if " + load + " shows the same object as before" + otherwise
+	case iceberg.Rename:
+		return "succeeds if " + load + " shows the object under its new name; runs again if it still has the old name" + otherwise
+	case iceberg.Commit:
+		return "succeeds if " + load + " shows the commit; runs again if the commit is absent and cannot undo newer work" + otherwise
+	}
+	return "succeeds if " + load + " shows the new state; with ConsistentReads, runs again if the object is unchanged" + otherwise
+}
+
+func (op Operation) describePartialRetry(rule iceberg.Rule) string {
+	const unknown = `gets "state unknown"`
+	switch load := op.loadName(); {
+	case rule.Effect == iceberg.Create:
+		return unknown + ", because a second creation of this kind of object may succeed"
+	case rule.Kind == iceberg.Namespace, rule.Kind == iceberg.Other && rule.UUID == "":
+		return unknown + ", because " + load + " returns no UUID of the object"
+	case rule.Effect == iceberg.Rename:
+		return "succeeds if " + load + " shows the object under its new name; with ConsistentReads, runs again if it is unchanged; otherwise " + unknown
+	case rule.Effect == iceberg.Update:
+		return unknown + "; with ConsistentReads, runs again if " + load + " returns a metadata-location, and the same UUID and metadata as before"
+	default:
+		return unknown + "; with ConsistentReads, runs again if " + load + " returns the same UUID and metadata as before"
+	}
+}
+
+// describeRights names the read with which the guard checks the caller before a replay.
+func (r Report) describeRights(op Operation) string {
+	const checked = "checked before a replay with "
+	if op.resolve().Read != "" {
+		return checked + op.loadName()
+	}
+	base, own := iceberg.SplitBase(op.Path)
+	for _, template := range iceberg.PathsUp(own) {
+		for _, read := range r.Operations {
+			if read.Method == http.MethodGet && iceberg.IsSamePath(read.Path, base+template) && (!op.isOtherAPI || strings.HasSuffix(template, "}")) {
+				return checked + read.ID
+			}
+		}
+	}
+	if op.isOtherAPI {
+		return "no GET up the path loads one object, so only your middlewares and Config.Authorize check them before a replay"
+	}
+	return "no generated GET is up the path, so they are " + checked + "Iceberg's nearest GET, or else the list of namespaces"
+}

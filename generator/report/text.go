@@ -1,0 +1,87 @@
+package report
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/plan"
+)
+
+// reportWidth is the greatest length of a line in the text of a report.
+const reportWidth = 120
+
+// WriteText writes the report for a terminal: a paragraph for each operation with a key, and a line for each other one.
+func (r Report) WriteText(w io.Writer) error {
+	var text strings.Builder
+	writeWrapped(&text, "", r.Spec.String())
+	writeWrapped(&text, "", fmt.Sprintf("%s, OpenAPI %s, sha256 %s", r.Spec.File, r.Spec.OpenAPI, r.Spec.SHA256))
+	if r.Spec.Idempotent > 0 {
+		text.WriteString("\nThe lines \"two-phase\" and \"transactional\" say what a retry gets in that mode after a 5xx, a timeout or a crash.\n")
+	}
+	for _, op := range r.Operations {
+		if op.Idempotent {
+			r.writeKeyed(&text, op)
+		}
+	}
+	fmt.Fprintf(&text, "\nOperations without a key: %d\n", r.Spec.Operations-r.Spec.Idempotent)
+	for _, op := range r.Operations {
+		if op.Idempotent {
+			continue
+		}
+		line := op.ID + ": " + op.Method + " " + op.Path
+		if op.DeclaredAt != "" {
+			line += " (ignores the declared key)"
+		}
+		writeWrapped(&text, "  ", line)
+	}
+	fmt.Fprintf(&text, "\nRepairs: %d\n", len(r.Repairs))
+	for _, repair := range r.Repairs {
+		writeWrapped(&text, "  ", fmt.Sprintf("%s at %s: %s", repair.Name, repair.Pointer, repair.Reason))
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}
+
+// writeKeyed writes the paragraph of an operation with a key.
+func (r Report) writeKeyed(text *strings.Builder, op Operation) {
+	key := "declared"
+	if op.DeclaredAt == plan.DeclaredByConfig {
+		key = "added by also"
+	}
+	refusal := ""
+	if op.StateUnknown {
+		refusal = `gets "state unknown" instead of a 4xx if the request was applied`
+	}
+	text.WriteString("\n")
+	writeWrapped(text, "", op.ID+": "+op.Method+" "+op.Path)
+	for _, line := range [][2]string{
+		{"key", key},
+		{"rule", describeRule(op.Rule)},
+		{"two-phase", op.describeRetry()},
+		{"transactional", "runs again if the attempt was rolled back, and otherwise gets the replay"},
+		{"refused retry", refusal},
+		{"rights", r.describeRights(op)},
+		{"stored", strings.Join(op.FinalStatuses, ", ")},
+		{"released", strings.Join(op.ReleasedStatuses, ", ")},
+		{"secrets", strings.Join(op.SecretFields, ", ")},
+		{"must repeat", strings.Join(op.ComparedHeaders, ", ")},
+	} {
+		if line[1] != "" {
+			writeWrapped(text, fmt.Sprintf("  %-15s", line[0]), line[1])
+		}
+	}
+}
+
+// writeWrapped writes a text after a label, in lines of at most reportWidth characters. It cuts a word only if it needs more than a line.
+func writeWrapped(text *strings.Builder, label, words string) {
+	indent := strings.Repeat(" ", max(len(label), 4))
+	for rest := []rune(words); len(rest) > 0; label = indent {
+		line := string(rest[:min(len(rest), reportWidth-len(label))])
+		if i := strings.LastIndexByte(line, ' '); i > 0 && len(label)+len(rest) > reportWidth {
+			line = line[:i+1]
+		}
+		text.WriteString(label + strings.TrimRight(line, " ") + "\n")
+		rest = rest[len([]rune(line)):]
+	}
+}
