@@ -39,10 +39,14 @@ type addedComponent struct {
 	node            *Node
 }
 
+func newBundler(d *Document) *bundler {
+	return &bundler{files: newFiles(d), spec: d, components: map[componentKey]Pointer{}, taken: map[Pointer]bool{}}
+}
+
 // bundle changes the spec so that each $ref leads to one of its components. Other targets, in the same file or in other
 // files, become components. Targets that cannot be components, such as path items, replace their $ref.
 func (d *Document) bundle() {
-	b := &bundler{files: newFiles(d), spec: d, components: map[componentKey]Pointer{}, taken: map[Pointer]bool{}}
+	b := newBundler(d)
 	b.registerComponents()
 	b.rewrite("spec", d.Root, 0)
 	for i := 0; i < len(b.added); i++ { // rewrite adds further components
@@ -64,13 +68,15 @@ func (b *bundler) registerComponents() {
 			b.taken[p] = true
 			original, _ := b.find(b.spec.File, p, 0)
 			b.components[componentKey{valueType, original}] = p
-			if len(n.Fields) != 1 || !hasRef(n) {
+			if !hasRef(n) || slices.ContainsFunc(n.Fields, func(f Field) bool { return f.Name != "$ref" && !f.isUpdate() }) {
 				continue
 			}
 			target, _ := b.resolve(n.Get("$ref"), 0)
 			if key := (componentKey{valueType, target}); target != nil && target.File != n.File && target.File != b.spec.File && b.components[key] == "" {
 				b.components[key] = p
+				update := n.takeUpdate()
 				*n = *target.Clone()
+				n.merge(update)
 			}
 		}
 	}
@@ -87,7 +93,7 @@ func (b *bundler) rewrite(valueType string, n *Node, depth int) {
 		n.Fields, n.Items = nil, nil
 		n.setFault("the spec is nested deeper than %d levels", maxDepth)
 	}
-	if sections[valueType] == "" {
+	if sections[valueType] == "" || hidesUpdate(valueType, n) {
 		b.inline(n)
 	} else if hasRef(n) {
 		b.rewriteRef(valueType, n.Get("$ref"))
@@ -103,11 +109,12 @@ func (b *bundler) rewrite(valueType string, n *Node, depth int) {
 	}
 }
 
-// inline replaces the $ref of a node by the content of its target. Fields beside the $ref remain.
+// inline replaces the $ref of a node by the content of its target. The spec's own fields beside the $ref remain, and
+// those of an overlay are merged into the content.
 func (b *bundler) inline(n *Node) {
 	const maxInlined = 20_000
 	for hops := 0; hasRef(n); hops++ {
-		ref := n.Get("$ref")
+		ref, update := n.Get("$ref"), n.takeUpdate()
 		n.Delete("$ref")
 		target, _ := b.resolve(ref, 0)
 		if b.inlined++; hops == maxRefs || b.inlined > maxInlined {
@@ -121,6 +128,9 @@ func (b *bundler) inline(n *Node) {
 		default:
 			n.addMissingFields(target.Clone())
 		}
+		if len(update.Fields) > 0 {
+			n.merge(update)
+		}
 	}
 }
 
@@ -128,7 +138,7 @@ func (b *bundler) inline(n *Node) {
 func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	target, at := b.resolve(ref, 0)
 	// Only schemas keep their chains of $ref, because each has a Go name.
-	for hops := 0; valueType != "schema" && hasRef(target); hops++ {
+	for hops := 0; valueType != "schema" && hasRef(target) && !hidesUpdate(valueType, target); hops++ {
 		next := target.Get("$ref")
 		if target, at = b.resolve(next, 0); target == nil {
 			ref.fault = next.fault

@@ -53,6 +53,7 @@ type Node struct {
 	RawReason string
 
 	overlay string // the overlay file that has added the node; File is then the main file of the spec
+	isCopy  bool   // an overlay has copied the node from another place of the spec
 	fault   *Error // why the node could not be read; Check reports it, unless the node is in an example
 }
 

@@ -119,6 +119,9 @@ func (d *Document) applyAction(action *Node) *Error {
 			return query.errorf("copy must match one value, but %q matches %d", query.Text, len(sources))
 		}
 		update = sources[0].Clone()
+		for _, value := range update.Members() { // a $ref of the target must not hide them
+			value.isCopy = true
+		}
 	}
 	for _, target := range targets {
 		switch {
@@ -130,6 +133,8 @@ func (d *Document) applyAction(action *Node) *Error {
 			target.merge(update.Clone())
 		}
 	}
+	// A later action must see the whole path item. The bundler applies the updates beside other references.
+	d.inlinePathItems(func(item *Node) bool { return slices.ContainsFunc(item.Fields, Field.isUpdate) })
 	return nil
 }
 
@@ -138,20 +143,53 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 	if query.fault != nil {
 		return nil, query.fault
 	}
-	path, err := jsonpath.Parse(strings.TrimSpace(query.Str()))
+	path, err := jsonpath.Parse(bracketHyphenatedNames(strings.TrimSpace(query.Str())))
 	if err != nil {
 		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as $.paths['/v1/config'].get: %v", query.Text, err)
 	}
+	// JSONPath does not follow a $ref. But a spec in several files may have all its operations behind one.
+	whole := d.Clone()
+	whole.inlinePathItems(func(*Node) bool { return true })
+	for _, match := range whole.match(path) {
+		if tokens := match.Tokens(); len(tokens) > 1 && tokens[0] == "paths" && d.Lookup(match) == nil {
+			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", tokens[1]) })
+		}
+	}
 	var nodes []*Node
-	matches := path.SelectLocated(d.Root.plain()).Deduplicate()
-	matches.Sort()
-	for _, match := range matches {
-		nodes = append(nodes, d.Lookup(Pointer(match.Path.Pointer())))
+	for _, match := range d.match(path) {
+		nodes = append(nodes, d.Lookup(match))
 	}
 	if len(nodes) == 0 {
 		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, query.errorf("%q matches nothing in %s", query.Text, d.File))
 	}
 	return nodes, nil
+}
+
+// match returns the pointers to the nodes that a query matches, in a fixed order.
+func (d *Document) match(path *jsonpath.Path) (pointers []Pointer) {
+	matches := path.SelectLocated(d.Root.plain()).Deduplicate()
+	matches.Sort()
+	for _, match := range matches {
+		pointers = append(pointers, Pointer(match.Path.Pointer()))
+	}
+	return pointers
+}
+
+// hyphenatedName matches a string, or a name with a hyphen after one or two dots.
+var hyphenatedName = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\.\.?[\pL_][\pL\d_]*(?:-+[\pL\d_]+)+`)
+
+// bracketHyphenatedNames changes @.x-internal to @['x-internal']. RFC 9535 needs the brackets, but many overlays omit them.
+func bracketHyphenatedNames(query string) string {
+	return hyphenatedName.ReplaceAllStringFunc(query, func(match string) string {
+		name := strings.TrimLeft(match, ".")
+		switch len(match) - len(name) {
+		case 0:
+			return match
+		case 1:
+			return "['" + name + "']"
+		}
+		return "..['" + name + "']"
+	})
 }
 
 // plain returns the node as a value of encoding/json, which package jsonpath needs.

@@ -67,7 +67,7 @@ func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document,
 	d.bundle()
 	d.normalize()
 	d.completeMappings()
-	return d, d.nameOperations(), nil
+	return d, append(d.nameOperations(), d.findIgnoredFields()...), nil
 }
 
 // parseDocument parses the main file of a spec. Its nodes may have faults.
