@@ -19,7 +19,7 @@ type Options struct {
 	Package string
 	// RuntimeImport is the import path of onceberg's runtime.
 	RuntimeImport string
-	// Router is the router that the generated code uses: echo, echo5 or http.
+	// Router is the router that the generated code uses: echo, echo5 or http. With none, the code has only the table of operations.
 	Router string
 	// Idiomatic is true if the spec was repaired with the option of this name.
 	Idiomatic bool
@@ -34,6 +34,9 @@ type File struct {
 // Render returns the generated files, sorted by name. It does not change the document.
 // It is safe for concurrent use.
 func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
+	if opts.Router == "none" {
+		return renderTable(p, opts)
+	}
 	models, operations, err := renderModels(d, p, opts.Idiomatic)
 	if err != nil {
 		return nil, err
