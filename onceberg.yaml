@@ -3,6 +3,9 @@ spec: spec/rest-catalog-open-api.yaml
 out: generated
 package: generated
 
+# Programs use the Go types of this version.
+models: 1
+
 # Clients send a key with createView, although the spec does not declare it.
 also: [createView]
 

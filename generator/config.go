@@ -16,13 +16,16 @@ import (
 // ConfigFile is the name of the configuration file. gen reads it from the working folder.
 const ConfigFile = "onceberg.yaml"
 
+// noRouter is the value of Config.Router for code without handlers and models.
+const noRouter = "none"
+
 // Config is the configuration of the generator. Each field is a key in ConfigFile.
 type Config struct {
 	Spec         string      `yaml:"spec"`          // path of the spec; "-" is standard input
 	Out          string      `yaml:"out"`           // folder for the generated code
 	Package      string      `yaml:"package"`       // name of the generated package
 	Runtime      string      `yaml:"runtime"`       // import path of onceberg's runtime
-	Router       string      `yaml:"router"`        // router of the generated code: echo, echo5 or http
+	Router       string      `yaml:"router"`        // echo, echo5 or http; none generates only the table of operations
 	Header       string      `yaml:"header"`        // request header that carries the idempotency key
 	Only         []string    `yaml:"only"`          // operations to generate; empty selects all
 	Also         []string    `yaml:"also"`          // operations that accept a key although the spec does not declare it
@@ -113,8 +116,8 @@ func (c Config) Validate() error {
 		return errors.New("out: missing")
 	case !token.IsIdentifier(c.Package):
 		return fmt.Errorf("package: %q is not a Go package name", c.Package)
-	case !slices.Contains([]string{"echo", "echo5", "http"}, c.Router):
-		return fmt.Errorf("router: %q is not one of echo, echo5, http", c.Router)
+	case !slices.Contains([]string{"echo", "echo5", "http", noRouter}, c.Router):
+		return fmt.Errorf("router: %q is not one of echo, echo5, http, none", c.Router)
 	case !headerName.MatchString(c.Header):
 		return fmt.Errorf("header: %q is not a header name", c.Header)
 	case c.DocComments != FromSpec && c.DocComments != FromSummaries && c.DocComments != NoComments:

@@ -66,15 +66,15 @@ func ParseSpec(file string, spec []byte) (*document.Document, error) {
 func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c, false) }
 
 // AnalyzeForComparison is like Analyze, for one of two versions of a spec. It uses only the settings that select operations and
-// Go types, the rules, the header and the overlays. The version need not have all operations in c.Only, nor all targets of the overlays.
+// Go types, the keys, the rules and the overlays. The version need not have all operations in c.Only, nor all targets of the overlays.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	used := DefaultConfig()
 	used.Spec, used.Header, used.Only, used.Raw, used.Optional = c.Spec, c.Header, c.Only, c.Raw, c.Optional
-	used.Rules = c.Rules
+	used.Rules, used.Also, used.Except = c.Rules, c.Also, c.Except
 	used.Models, used.GoNames, used.Renames = c.Models, c.GoNames, maps.Clone(c.Renames)
 	used.Overlays = c.Overlays
-	if len(c.Only) > 0 { // for warnAboutUnlistedKeys
-		used.Except = slices.DeleteFunc(slices.Clone(c.Except), func(id string) bool { return slices.Contains(c.Only, id) })
+	if c.Router == noRouter {
+		used.Router = noRouter
 	}
 	if err := used.checkModels(); err != nil {
 		return nil, err
@@ -103,6 +103,9 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		maps.DeleteFunc(c.Renames, func(name, _ string) bool { return read.Lookup(document.SchemaPointer(name)) == nil })
 	}
 	a.warn(slices.DeleteFunc(renamed, func(e *document.Error) bool { return read.Lookup(e.Pointer) == nil })...)
+	if c.Router != noRouter {
+		a.warnAboutExtensions()
+	}
 	if err := c.replaceDescriptions(read); err != nil {
 		return nil, err
 	}
@@ -128,7 +131,9 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		return nil, err
 	}
 	a.warnAboutPaths()
-	a.warnAboutRawSchemas()
+	if c.Router != noRouter {
+		a.warnAboutRawSchemas()
+	}
 	a.warn(a.Plan.Warnings...)
 	return a, nil
 }

@@ -48,6 +48,7 @@ func newGenerateCommand(c *config) *cobra.Command {
 			warnAboutKeys(cmd.ErrOrStderr(), a.Plan, settings)
 			warnAboutErrors(cmd.ErrOrStderr(), a.Plan, settings)
 			warnAboutJavaClient(cmd.ErrOrStderr(), a, settings)
+			warnAboutModels(cmd.ErrOrStderr(), settings)
 			return nil
 		},
 	}
@@ -92,10 +93,10 @@ func newReportCommand(c *config) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
 		Use:   "report",
-		Short: "List the operations, their keys and statuses, and the repairs",
-		Long: "report lists the operations of a spec: whether they accept a key, which statuses are\n" +
-			"stored, which release the key, their rules, and which response fields are never stored. It also\n" +
-			"lists what the generator repaired in the spec.",
+		Short: "List the operations, what their retries get, and the repairs",
+		Long: "report describes each operation that accepts a key: what a retry after a failure gets in each\n" +
+			"mode, how the caller's rights are checked, which statuses are stored, and which response fields\n" +
+			"are never stored. It also lists the other operations, and what the generator repaired in the spec.",
 		Example: "  gen report\n" +
 			"  gen report --spec openapi.yaml --format json | jq '.operations[] | select(.idempotent)'",
 		Args: cobra.NoArgs,
@@ -126,7 +127,7 @@ func newDiffCommand(c *config) *cobra.Command {
 		Long: "diff lists the operations that gain or lose the key, then each Go symbol that is added,\n" +
 			"removed, or changes its type or value, and then the changes of the spec. It marks those\n" +
 			"that may break clients or servers. It ignores descriptions and examples.\n" +
-			"Of the configuration it uses overlays, rules, header, models, go-names, only, raw, optional, also and except.",
+			"Of the configuration it uses only the settings whose flags are listed below.",
 		Example: "  gen diff rest-catalog-1.10.yaml rest-catalog-1.11.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -154,6 +155,7 @@ func newDiffCommand(c *config) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&format, "format", "text", "text or json")
+	showOnlySharedFlags(cmd, "config", "overlays", "rules", "header", "router", "models", "go-names", "only", "raw", "optional", "also", "except")
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 1 if the specs differ")
 	return cmd
 }
@@ -258,12 +260,24 @@ func warnAboutJavaClient(w io.Writer, a *generator.Analysis, c generator.Config)
 	if !found || a.Read.Lookup(document.SchemaPointer("CreateViewRequest")) == nil {
 		return
 	}
-	if repair.CheckOptional(a.Read, properties) == nil && !slices.Contains(c.Optional, properties) && !slices.Contains(c.Raw, "CreateViewRequest") {
+	isChecked := hasModels(c) && !slices.Contains(c.Optional, properties) && !slices.Contains(c.Raw, "CreateViewRequest")
+	if isChecked && repair.CheckOptional(a.Read, properties) == nil {
 		fmt.Fprintf(w, "gen: warning: Iceberg's Java client omits empty properties in createView, and would get a 400; "+
 			"add \"optional: [%s]\" to %s, or start with gen init --generate\n", properties, generator.ConfigFile)
 	}
 	if !op.Idempotent && a.Plan.CountMutationsWithKey() > 0 && !slices.Contains(c.Except, op.ID) {
 		fmt.Fprintf(w, "gen: warning: Iceberg's Java client sends a key with createView, and retries it; add \"also: [createView]\" to %s\n", generator.ConfigFile)
+	}
+}
+
+// hasModels reports whether the generated code has more than the table of operations.
+func hasModels(c generator.Config) bool { return c.Router != "none" }
+
+// warnAboutModels warns if the team has not chosen a version of the Go types.
+func warnAboutModels(w io.Writer, c generator.Config) {
+	if c.Models == 0 && hasModels(c) {
+		fmt.Fprintf(w, "gen: warning: models is not set, so the Go types drop the members that the spec does not declare; "+
+			"add \"models: 2\" to %s, or \"models: 1\" to keep the types of existing code\n", generator.ConfigFile)
 	}
 }
 
@@ -276,7 +290,7 @@ func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Config) {
 		return
 	}
 	hint := ""
-	if c.Models != 2 {
+	if c.Models != 2 && hasModels(c) {
 		hint = ", and models: 2 for their Go types"
 	}
 	fmt.Fprintf(w, "gen: note: the spec has its own error bodies; set runtime.Config.ErrorBody to give all errors this form%s\n", hint)

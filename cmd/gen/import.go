@@ -28,6 +28,7 @@ func newCopyWithoutDescriptionsCommand() *cobra.Command {
 	cmd.Flags().StringVar(&from, "from", "", "the spec to copy; - reads standard input")
 	cmd.Flags().StringVar(&source, "source", "", "where the spec comes from, for the first lines of the copy")
 	cmd.Flags().StringVar(&out, "out", "spec/rest-catalog-open-api.yaml", "the file to write; - writes standard output")
+	showOnlySharedFlags(cmd)
 	for _, name := range []string{"from", "source"} {
 		if err := cmd.MarkFlagRequired(name); err != nil {
 			panic(err) // the flag exists
@@ -86,6 +87,7 @@ func newSpecCommand() *cobra.Command {
 		panic(err) // the flag exists
 	}
 	spec := &cobra.Command{Use: "spec", Hidden: true}
+	showOnlySharedFlags(spec)
 	spec.AddCommand(cmd)
 	return spec
 }

@@ -7,7 +7,6 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/onceberg/onceberg/cmd/gen/internal/starter"
 	"github.com/onceberg/onceberg/generator"
@@ -22,8 +21,8 @@ func newInitCommand() *cobra.Command {
 			"In a folder with Go code, it prints the lines to add to the server.\n" +
 			"With --generate, it writes no server, but the spec, the settings, the generated package and\n" +
 			"its go:generate line. Beside Go code, --spec or an existing configuration has the same effect.\n" +
-			"It adds onceberg to go.mod, and keeps your other files. Only --spec replaces a file:\n" +
-			"the copy of the spec. To choose the name of the module, run \"go mod init\" first.",
+			"It adds onceberg to go.mod, and lists the versions that it changes there. It keeps your other\n" +
+			"files; only --spec replaces the copy of the spec. To choose the name of the module, run \"go mod init\" first.",
 		Example: "  gen init --dir catalog-server && cd catalog-server && go run .\n" +
 			"  gen init --generate                     only the generated package, for your own server",
 		Args: cobra.NoArgs,
@@ -34,27 +33,24 @@ func newInitCommand() *cobra.Command {
 		"echo, echo5, or http for net/http (default: the router of "+generator.ConfigFile+" or of the existing code, or else echo)")
 	cmd.Flags().StringVar(&options.Spec, "spec", "", "spec of Iceberg 1.11.0 or later (default: the spec that gen contains)")
 	cmd.Flags().BoolVar(&options.Generate, "generate", false, "write the generated package without a server, in an empty folder or beside existing code")
+	showOnlySharedFlags(cmd)
 	return cmd
 }
 
-func runInit(cmd *cobra.Command, options starter.Options) (err error) {
-	cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Changed {
-			err = fmt.Errorf("init has no flag --%s; change %s afterwards", f.Name, generator.ConfigFile)
-		}
-	})
-	if err != nil {
-		return err
+func runInit(cmd *cobra.Command, options starter.Options) error {
+	if err := refuseSharedFlags(cmd); err != nil {
+		return fmt.Errorf("%w; change %s afterwards", err, generator.ConfigFile)
 	}
 	project, err := starter.Plan(cmd.Context(), options)
 	if err != nil {
 		return err
 	}
-	if err := project.Write(cmd.Context(), func() error { return generateHandlers(cmd, project.ConfigFile) }); err != nil {
-		return err
+	err = project.Write(cmd.Context(), func() error { return generateHandlers(cmd, project.ConfigFile) })
+	if err == nil {
+		fmt.Fprint(cmd.OutOrStdout(), project.NextSteps)
 	}
-	fmt.Fprint(cmd.OutOrStdout(), project.NextSteps)
-	return nil
+	fmt.Fprint(cmd.OutOrStdout(), project.DescribeModule()) // go.mod may have changed also after an error
+	return err
 }
 
 // generateHandlers runs the command generate with a configuration file.

@@ -50,7 +50,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root.CompletionOptions.DisableDefaultCmd = true
 	c.addFlags(root)
 	root.AddCommand(generate, newCheckCommand(c), newReportCommand(c), newDiffCommand(c), newCopyWithoutDescriptionsCommand(), newInitCommand())
-	root.AddCommand(newSpecCommand())
+	root.AddCommand(newVendorCommand(), newSpecCommand())
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
@@ -80,7 +80,7 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.StringVar(&c.flags.Out, "out", "", "folder for the generated code (default generated)")
 	f.StringVar(&c.flags.Package, "package", "", "name of the generated package (default generated)")
 	f.StringVar(&c.flags.Runtime, "runtime", "", "import path of onceberg's runtime")
-	f.StringVar(&c.flags.Router, "router", "", "router of the generated code: echo, echo5 or http (default echo)")
+	f.StringVar(&c.flags.Router, "router", "", "router of the generated code: echo, echo5, http, or none for only the table of operations (default echo)")
 	f.StringVar(&c.flags.Header, "header", "", "request header that carries the key (default Idempotency-Key)")
 	f.StringSliceVar(&c.flags.Only, "only", nil, "generate only these operations; '' selects all")
 	f.StringSliceVar(&c.flags.Also, "also", nil, "operations that accept a key although the spec does not declare it; '' empties the list")

@@ -14,14 +14,17 @@ func (n *Node) takeUpdate() *Node {
 	return update
 }
 
-// isIgnoredBesideRef reports whether a field of an object would have no effect beside a $ref. A schema combines both.
-func isIgnoredBesideRef(object, field string) bool {
-	return object != "schema" && field != "$ref" && !isProse(field) && fieldType(object, field) != ""
+// markAsCopy makes a node and all nodes in it count as updates.
+func (n *Node) markAsCopy() {
+	n.isCopy = true
+	for _, value := range n.Members() {
+		value.markAsCopy()
+	}
 }
 
-// hidesUpdate reports whether a node has a $ref that would make the update of an overlay ineffective.
+// hidesUpdate reports whether a node has a $ref that would make the update of an overlay ineffective. A schema combines both.
 func hidesUpdate(object string, n *Node) bool {
-	return hasRef(n) && slices.ContainsFunc(n.Fields, func(f Field) bool { return f.isUpdate() && isIgnoredBesideRef(object, f.Name) })
+	return object != "schema" && hasRef(n) && slices.ContainsFunc(n.Fields, func(f Field) bool { return f.isUpdate() && !isProse(f.Name) })
 }
 
 // inlinePathItems replaces the $ref of each selected path item by its target.
@@ -42,7 +45,7 @@ func (d *Document) inlinePathItems(isSelected func(item *Node) bool) {
 func (d *Document) findIgnoredFields() (warnings []*Error) {
 	walkObjects("spec", "", d.Root, func(object string, p Pointer, n *Node) {
 		for name := range n.Members() {
-			if hasRef(n) && isIgnoredBesideRef(object, name) {
+			if object != "schema" && hasRef(n) && name != "$ref" && !isProse(name) && fieldType(object, name) != "" {
 				warnings = append(warnings, d.Errorf(p.To(name), "%s is ignored, because it stands beside a $ref; move it into the %s that the $ref names", name, object))
 			}
 		}

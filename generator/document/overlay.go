@@ -119,9 +119,7 @@ func (d *Document) applyAction(action *Node) *Error {
 			return query.errorf("copy must match one value, but %q matches %d", query.Text, len(sources))
 		}
 		update = sources[0].Clone()
-		for _, value := range update.Members() { // a $ref of the target must not hide them
-			value.isCopy = true
-		}
+		update.markAsCopy()
 	}
 	for _, target := range targets {
 		switch {
@@ -145,13 +143,18 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 	}
 	path, err := jsonpath.Parse(bracketHyphenatedNames(strings.TrimSpace(query.Str())))
 	if err != nil {
-		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as $.paths['/v1/config'].get: %v", query.Text, err)
+		example := "$.paths['/v1/config'].get"
+		if strings.Contains(query.Text, "[*] ==") { // older tools compare each element of a list in this way
+			example = "$.paths.*[?@.tags[?@ == 'internal']]"
+		}
+		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)
 	}
 	// JSONPath does not follow a $ref. But a spec in several files may have all its operations behind one.
 	whole := d.Clone()
 	whole.inlinePathItems(func(*Node) bool { return true })
+	visible := d.match(path)
 	for _, match := range whole.match(path) {
-		if tokens := match.Tokens(); len(tokens) > 1 && tokens[0] == "paths" && d.Lookup(match) == nil {
+		if tokens := match.Tokens(); len(tokens) > 1 && tokens[0] == "paths" && !slices.Contains(visible, match) {
 			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", tokens[1]) })
 		}
 	}
@@ -160,7 +163,11 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 		nodes = append(nodes, d.Lookup(match))
 	}
 	if len(nodes) == 0 {
-		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, query.errorf("%q matches nothing in %s", query.Text, d.File))
+		hint := ""
+		if strings.Contains(query.Text, "[?") { // older tools apply it to that value itself
+			hint = "; a filter tests the members of the value before it, so $.paths[?@.x-internal] matches path items"
+		}
+		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, query.errorf("%q matches nothing in %s%s", query.Text, d.File, hint))
 	}
 	return nodes, nil
 }

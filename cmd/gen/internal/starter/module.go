@@ -20,11 +20,15 @@ import (
 )
 
 // module is the go.mod of a project.
-type module struct{ *modfile.File }
+type module struct {
+	*modfile.File
+	// original is the file before the command has changed it. It is nil for a new module.
+	original *modfile.File
+}
 
-// findModule reads the go.mod of a folder or of its nearest parent, and adds onceberg to the result.
+// findModule reads the go.mod of a folder or of its nearest parent.
 // If there is no go.mod, it returns a new one for the folder. It does not write the file.
-func findModule(ctx context.Context, folder string) (*module, error) {
+func findModule(folder string) (*module, error) {
 	file := filepath.Join(folder, "go.mod")
 	for parent := folder; !exists(file) && parent != filepath.Dir(parent); {
 		parent = filepath.Dir(parent)
@@ -48,8 +52,20 @@ func findModule(ctx context.Context, folder string) (*module, error) {
 	case parsed.Module.Mod.Path == onceberg:
 		return nil, fmt.Errorf("%s is in a checkout of onceberg; choose a folder outside with --dir", folder)
 	}
-	m := &module{parsed}
-	return m, m.requireOnceberg(ctx)
+	m := &module{File: parsed}
+	if exists(file) {
+		m.original, err = m.reread()
+	}
+	return m, err
+}
+
+// reread returns the go.mod that is on the disk now.
+func (m *module) reread() (*modfile.File, error) {
+	text, err := os.ReadFile(m.Syntax.Name)
+	if err != nil {
+		return nil, err
+	}
+	return modfile.Parse(m.Syntax.Name, text, nil)
 }
 
 // requireOnceberg requires onceberg in at least the version of this program, which the generated code
@@ -82,7 +98,7 @@ func findCheckout(ctx context.Context) (string, error) {
 	around, source := strings.TrimSpace(string(listed)), version.Checkout()
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return "", fmt.Errorf("init needs Go: %w", err)
+		return "", fmt.Errorf("gen needs Go: %w", err)
 	case err == nil && around != "":
 		return around, nil
 	case version.Module() != "":
@@ -90,7 +106,7 @@ func findCheckout(ctx context.Context) (string, error) {
 	case source == "":
 		return "", errors.New(`gen was built with -trimpath, so it cannot find its clone of onceberg; run "make install" in the clone`)
 	}
-	if text, _ := os.ReadFile(filepath.Join(source, "go.mod")); modfile.ModulePath(text) != onceberg {
+	if !isOnceberg(source) {
 		return "", fmt.Errorf(`gen was built from a clone of onceberg in %s, which is no longer there; run "make install" in your clone`, source)
 	}
 	return source, nil

@@ -1,10 +1,12 @@
 // Package starter prepares the files of "gen init": a new catalog server, which is a copy of
-// examples/catalog, or the requirements and instructions for an existing server.
+// examples/catalog, or the requirements and instructions for an existing server. It also
+// writes the copy of onceberg for "gen vendor".
 package starter
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -51,7 +53,10 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 		return nil, err
 	}
 	p := &Project{folder: folder, ConfigFile: filepath.Join(folder, generator.ConfigFile), files: map[string][]byte{}}
-	if p.module, err = findModule(ctx, folder); err != nil {
+	if p.module, err = findModule(folder); err != nil {
+		return nil, err
+	}
+	if err := p.module.requireOnceberg(ctx); err != nil {
 		return nil, err
 	}
 	code, err := scanCode(folder)
@@ -113,6 +118,8 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 	switch {
 	case config.Spec == "" || config.Spec == "-":
 		err = fmt.Errorf("spec must name a file; add the line \"spec: %s\"", specFile)
+	case config.Router == "none":
+		err = errors.New("router is none, so init has nothing to add; run gen instead")
 	case router != "" && router != config.Router:
 		err = fmt.Errorf("router is %s; change it, or omit --router %s", config.Router, router)
 	case config.Out == p.folder && !code.found:

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 
-	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/semver"
 )
 
@@ -27,7 +26,7 @@ func runGo(ctx context.Context, folder string, env []string, args ...string) (st
 	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("\"go %s\" failed in %s: %w\n%s", strings.Join(args, " "), folder, err, &problems)
+		return string(out), fmt.Errorf("\"go %s\" failed in %s: %w\n%s", strings.Join(args, " "), folder, err, &problems)
 	}
 	return string(out), nil
 }
@@ -62,11 +61,7 @@ func (m *module) tidy(ctx context.Context) error {
 	if _, err := m.runGo(ctx, "mod", "tidy"); err != nil {
 		return err
 	}
-	text, err := os.ReadFile(m.Syntax.Name)
-	if err != nil {
-		return err
-	}
-	tidied, err := modfile.Parse(m.Syntax.Name, text, nil)
+	tidied, err := m.reread()
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,156 @@
+package starter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+)
+
+// copyFolder is the place of the copy of onceberg in a module.
+const copyFolder = "third_party/onceberg"
+
+// copyNotice begins the README of the copy. Vendor replaces only a folder that has it.
+const copyNotice = "# A copy of onceberg\n\n`gen vendor` has written this folder, and replaces it when it runs again. Do not change its files.\n"
+
+// Vendor copies onceberg from a clone into the module of the working folder, and points go.mod to the copy. clone may
+// be empty. The result is the text for the user, and may be set also after an error.
+func Vendor(ctx context.Context, clone string) (string, error) {
+	folder, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	m, err := findModule(folder)
+	if err != nil {
+		return "", err
+	}
+	if m.original == nil {
+		return "", fmt.Errorf(`%s is in no Go module; run "gen init" or "go mod init" first`, folder)
+	}
+	if clone, err = m.chooseClone(ctx, clone); err != nil {
+		return "", err
+	}
+	files, err := libraryFiles(ctx, clone)
+	if err != nil {
+		return "", err
+	}
+	files["README.md"] = []byte(copyNotice + describeCommit(ctx, clone))
+	files[".gitignore"] = []byte("# The copy needs all its files, whatever the repository ignores.\n!*\n")
+	if err := replaceCopy(filepath.Join(m.folder(), copyFolder), files); err != nil {
+		return "", err
+	}
+	size := 0
+	for _, text := range files {
+		size += len(text)
+	}
+	text := fmt.Sprintf("Copied %d files (%.1f MB) from %s to %s. Commit that folder with go.mod and go.sum.\n", len(files), float64(size)/1e6, clone, copyFolder)
+	err = m.useCopy(ctx)
+	if now, unreadable := m.reread(); unreadable == nil {
+		text += describeChanges(m.original, now)
+	}
+	return text, err
+}
+
+// chooseClone returns the absolute path of the clone to copy. named is the argument of the command.
+func (m *module) chooseClone(ctx context.Context, named string) (clone string, err error) {
+	own, replaced := filepath.Join(m.folder(), copyFolder), filepath.FromSlash(replacement(m.File))
+	if replaced != "" && !filepath.IsAbs(replaced) {
+		replaced = filepath.Join(m.folder(), replaced)
+	}
+	switch {
+	case named != "":
+		clone = named
+	case replaced != own && replaced != "" && isOnceberg(replaced):
+		clone = replaced
+	default:
+		if clone, err = findCheckout(ctx); err != nil {
+			return "", fmt.Errorf("%w, or name the clone: gen vendor ../onceberg", err)
+		}
+	}
+	switch {
+	case clone == "":
+		return "", errors.New("this gen is a published version, which Go downloads on each machine; to use a clone instead, name it: gen vendor ../onceberg")
+	case !isOnceberg(clone):
+		return "", fmt.Errorf("%s is no clone of onceberg", clone)
+	case isCopy(clone):
+		return "", fmt.Errorf("%s is itself a copy; name your clone of onceberg: gen vendor ../onceberg", clone)
+	}
+	return filepath.Abs(clone)
+}
+
+func isOnceberg(folder string) bool {
+	text, _ := os.ReadFile(filepath.Join(folder, "go.mod")) // a missing file has no module path
+	return modfile.ModulePath(text) == onceberg
+}
+
+func isCopy(folder string) bool {
+	text, _ := os.ReadFile(filepath.Join(folder, "README.md")) // a missing file has no notice
+	title, _, _ := strings.Cut(copyNotice, "\n")
+	return strings.HasPrefix(string(text), title)
+}
+
+// describeCommit returns a sentence with the commit of a clone. It is empty if git does not know the commit.
+func describeCommit(ctx context.Context, clone string) string {
+	commit, err := exec.CommandContext(ctx, "git", "-C", clone, "describe", "--always", "--dirty", "--abbrev=12").Output()
+	if err != nil || !exists(filepath.Join(clone, ".git")) {
+		return ""
+	}
+	return fmt.Sprintf("\nIts source is the commit `%s`.\n", strings.TrimSpace(string(commit)))
+}
+
+// replaceCopy replaces a folder by files with relative paths. The earlier copy remains until the new one is complete.
+func replaceCopy(folder string, files map[string][]byte) error {
+	if exists(folder) && !isCopy(folder) {
+		return fmt.Errorf("%s exists, and gen vendor has not written it; remove it first", folder)
+	}
+	next, absolute := filepath.Join(filepath.Dir(folder), ".onceberg.new"), map[string][]byte{}
+	if err := os.RemoveAll(next); err != nil { // an interrupted run may have left it
+		return err
+	}
+	for name, text := range files {
+		absolute[filepath.Join(next, name)] = text
+	}
+	return writeFiles(absolute, func() error {
+		if err := os.RemoveAll(folder); err != nil {
+			return err
+		}
+		return os.Rename(next, folder)
+	})
+}
+
+// useCopy points go.mod to the copy.
+func (m *module) useCopy(ctx context.Context) error {
+	if !slices.ContainsFunc(m.Require, func(r *modfile.Require) bool { return r.Mod.Path == onceberg }) {
+		m.AddNewRequire(onceberg, "v0.0.0", false)
+	}
+	if err := m.AddReplace(onceberg, "", "./"+copyFolder, ""); err != nil {
+		return err
+	}
+	m.Cleanup()
+	if err := os.WriteFile(m.Syntax.Name, m.text(), 0o644); err != nil {
+		return err
+	}
+	if err := m.tidyForCopy(ctx); err != nil {
+		return fmt.Errorf("the copy is written, but %w", err)
+	}
+	return m.updateVendorAndWorkspace(ctx)
+}
+
+// tidyForCopy adds the modules that the copy needs. If there are none, it removes only the checksums for onceberg's tests.
+// The team may be yet to add the lines that "gen init" has printed, so their requirements must stay.
+func (m *module) tidyForCopy(ctx context.Context) error {
+	if _, err := m.runGo(ctx, "list", "-mod=readonly", "-deps", "./...", "tool"); err != nil {
+		return m.tidy(ctx)
+	}
+	// With -diff, the command fails if a file would change. It prints no differences if it cannot download a module.
+	if diff, _ := m.runGo(ctx, "mod", "tidy", "-diff"); strings.Contains(diff, "tidy/go.sum") && !strings.Contains(diff, "tidy/go.mod") {
+		return m.tidy(ctx)
+	}
+	return nil
+}
