@@ -78,18 +78,24 @@ func TestRules(t *testing.T) {
 	for name, c := range map[string]struct {
 		replacements []string
 		settings     string
-		want         map[string]string // the column RULE of the report
+		want         map[string]string // the line "rule" of the report
 	}{
 		"plain shapes": {want: map[string]string{
 			"makeTable": "create, reads getTable", "commit": "commit, reads getTable", "removeTable": "drop, reads getTable",
-			"createIndex": "create, reads loadIndex by index-uuid (derived)", "updateIndex": "update, reads loadIndex by index-uuid (derived)",
-			"dropIndex": "drop, reads loadIndex by index-uuid (derived)", "dropJob": "drop, reads loadJob (derived)",
+			"createIndex": "unknown, reads loadIndex by index-uuid (derived)", "updateIndex": "update, reads loadIndex by index-uuid (derived)",
+			"dropIndex": "drop, reads loadIndex by index-uuid (derived)", "dropJob": none,
 			"purgeTable": none, "createJob": none,
 		}},
 		"another base path": {replacements: []string{"/v2/", "/api/catalog/v3/"}, want: map[string]string{"commit": "commit, reads getTable"}},
 		"raw schemas":       {settings: "raw: [Index, Commit]", want: map[string]string{"updateIndex": "update, reads loadIndex by index-uuid (derived)"}},
 		"only the UUID of a parent": {
-			replacements: []string{"index-uuid", "other"}, want: map[string]string{"dropIndex": "drop, reads loadIndex (derived)"},
+			replacements: []string{"index-uuid", "other"}, want: map[string]string{"dropIndex": none, "updateIndex": "update, reads loadIndex (derived)"},
+		},
+		"a member named uuid": {
+			replacements: []string{"index-uuid", "uuid"}, want: map[string]string{"dropIndex": "drop, reads loadIndex by uuid (derived)"},
+		},
+		"a stated load without an effect": {
+			settings: "rules: {purgeTable: {effect: unknown, load: getTable}}", want: map[string]string{"purgeTable": "unknown, reads getTable (stated)"},
 		},
 		"the loads are left out": {
 			settings: "only: [makeTable, removeTable, dropIndex]", want: map[string]string{"makeTable": none, "removeTable": none, "dropIndex": none},
@@ -107,7 +113,7 @@ func TestRules(t *testing.T) {
 		},
 		"segments after the prefix": {
 			replacements: []string{"/{prefix}/namespaces", "/{prefix}/trash/namespaces", "components:\n  schemas:", "components:\n  schemas:\n    IcebergErrorResponse: {type: object}"},
-			want:         map[string]string{"removeTable": "drop, reads getTable (derived)"},
+			want:         map[string]string{"removeTable": none, "dropIndex": "drop, reads loadIndex by index-uuid (derived)"},
 		},
 		"another API with the same shape": {
 			replacements: []string{"/{prefix}", "", "[PREFIX, ", "[", "[PREFIX]", "[]"}, want: map[string]string{"removeTable": none, "dropIndex": none},
@@ -119,7 +125,7 @@ func TestRules(t *testing.T) {
 			},
 		},
 		"stated for an operation that is left out": {
-			settings: "only: [dropJob, loadJob, getTable]\nrules: {purgeTable: {effect: drop, load: getTable}}", want: map[string]string{"dropJob": "drop, reads loadJob (derived)"},
+			settings: "only: [dropJob, loadJob, getTable]\nrules: {purgeTable: {effect: drop, load: getTable}}", want: map[string]string{"dropJob": none},
 		},
 	} {
 		a, err := generator.Analyze(catalogSpec(c.replacements...), catalogConfig(t, c.settings))
@@ -128,16 +134,50 @@ func TestRules(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		for id, want := range c.want {
-			hasRule := func(line string) bool {
-				return strings.Contains(line, " "+id+" ") && strings.HasSuffix(line, "  "+want)
-			}
-			if !slices.ContainsFunc(strings.Split(text.String(), "\n"), hasRule) {
+			if reportLine(text.String(), id, "rule") != want {
 				t.Errorf("%s: want the rule %q for %s in\n%s", name, want, id, &text)
 			}
 			isNamed := strings.Contains(strings.Join(a.Warnings, "\n"), id+" has no rule, because ")
 			if isNamed != (want == none && !strings.HasPrefix(name, "another API")) {
 				t.Errorf("%s: %s has the rule %q, and the warnings are %q", name, id, want, a.Warnings)
 			}
+		}
+	}
+}
+
+// reportLine returns the text after a label in the paragraph of an operation, in one line.
+func reportLine(text, id, label string) string {
+	_, paragraph, _ := strings.Cut(text, "\n"+id+": ")
+	paragraph, _, _ = strings.Cut(paragraph, "\n\n")
+	_, line, _ := strings.Cut(strings.ReplaceAll(paragraph, "\n"+strings.Repeat(" ", 17), " "), "\n  "+label+" ")
+	line, _, _ = strings.Cut(line, "\n")
+	return strings.TrimSpace(line)
+}
+
+func TestReportDescribesRetries(t *testing.T) {
+	t.Parallel()
+	spec := catalogSpec("operationId: purgeTable", "operationId: purgeTable"+strings.Repeat("Now", 50))
+	a, err := generator.Analyze(spec, catalogConfig(t, "rules: {dropJob: {effect: drop, load: loadJob}, updateIndex: {effect: unknown}}"))
+	var text strings.Builder
+	if err != nil || report.New(a).WriteText(&text) != nil {
+		t.Fatal(err)
+	}
+	for _, c := range [][3]string{
+		{"removeTable", "two-phase", `runs again if getTable shows the same object as before; otherwise gets "state unknown"`},
+		{"dropIndex", "two-phase", `gets "state unknown"; with ConsistentReads, runs again if loadIndex returns the same UUID and metadata as before`},
+		{"dropJob", "two-phase", `gets "state unknown", because loadJob returns no UUID of the object`},
+		{"createIndex", "two-phase", `gets "state unknown", because the effect of the operation is unknown`},
+		{"createIndex", "transactional", "runs again if the attempt was rolled back, and otherwise gets the replay"},
+		{"createIndex", "rights", "checked before a replay with loadIndex"},
+		{"updateIndex", "rights", "checked before a replay with loadIndex"},
+	} {
+		if got := reportLine(text.String(), c[0], c[1]); got != c[2] {
+			t.Errorf("%s, %s: got %q, want %q", c[0], c[1], got, c[2])
+		}
+	}
+	for line := range strings.SplitSeq(text.String(), "\n") {
+		if len(line) > 120 {
+			t.Errorf("this line has %d columns: %s", len(line), line)
 		}
 	}
 }
@@ -151,7 +191,7 @@ func TestGeneratedCodeHasTheRules(t *testing.T) {
 	code := string(files[slices.IndexFunc(files, func(f emit.File) bool { return f.Name == "operations.gen.go" })].Text)
 	for _, want := range []string{
 		`{Effect: "commit", Name: "path", Load: "/v2/{prefix}/namespaces/{ns}/tables/{name}", Returns: []string{"metadata", "table-location"}}`,
-		`{Effect: "create", Name: "body", Load: "/v2/{prefix}/namespaces/{ns}/indexes/{name}", UUID: "index-uuid", Returns: []string{"*"}}`,
+		`{Effect: "unknown", Name: "body", Load: "/v2/{prefix}/namespaces/{ns}/indexes/{name}", UUID: "index-uuid", Returns: []string{"*"}}`,
 		`{Effect: "unknown"}`,
 	} {
 		if !strings.Contains(code, "Rule: &runtime.Rule"+want) {
@@ -178,7 +218,8 @@ func TestInvalidRules(t *testing.T) {
 		"purgeTable: {}":                                          `rules: purgeTable: effect: "" is not one of unknown, create,`,
 		"purgeTable: {effect: delete}":                            `rules: purgeTable: effect: "delete" is not one of`,
 		"purgeTable: {effect: none}":                              "rules: purgeTable: effect: none is for operations without a key",
-		"purgeTable: {effect: unknown, load: getTable}":           "rules: purgeTable: effect: unknown allows no load",
+		"purgeTable: {effect: unknown, uuid: id}":                 "rules: purgeTable: load: missing",
+		"purgeTable: {effect: unknown, load: loadIndex}":          "rules: purgeTable: load: a request to",
 		"getTable: {effect: unknown}":                             "rules: getTable: it is a GET",
 		"purgeTable: {effect: drop}":                              "rules: purgeTable: load: missing",
 		"purgeTable: {effect: drop, load: gettable}":              `rules: purgeTable: load: the spec has no operation "gettable"`,
@@ -203,15 +244,18 @@ func TestInvalidRules(t *testing.T) {
 func TestDiffShowsRules(t *testing.T) {
 	t.Parallel()
 	config := catalogConfig(t, "rules: {purgeTable: {effect: drop, load: getTable}}")
-	old, oldErr := generator.AnalyzeForComparison(catalogSpec("purgeTable", "wipe", "createJob", "start", "get: {operationId: loadJob, returns(Named)}", ""), config)
+	old, oldErr := generator.AnalyzeForComparison(catalogSpec("purgeTable", "wipe", "createJob", "start", "index-uuid", "other"), config)
 	updated, err := generator.AnalyzeForComparison(catalogSpec(), config)
 	var text strings.Builder
 	if oldErr != nil || err != nil || report.Compare(old, updated).WriteText(&text) != nil {
 		t.Fatal(oldErr, err)
 	}
-	const want = "Rules:\npurgeTable: drop, reads getTable (stated)\ncreateJob: no rule\ndropJob: no rule -> drop, reads loadJob (derived)\n\n"
-	if !strings.Contains(text.String(), want) {
-		t.Errorf("want %q in\n%s", want, &text)
+	for _, want := range []string{
+		"Rules:\npurgeTable: drop, reads getTable (stated)\n", "\ndropIndex: no rule -> drop, reads loadIndex by index-uuid (derived)\ncreateJob: no rule\n\n",
+	} {
+		if !strings.Contains(text.String(), want) {
+			t.Errorf("want %q in\n%s", want, &text)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -188,18 +189,23 @@ func TestDiff(t *testing.T) {
 	if r.code != exitOK || r.stderr != "gen: warning: the new spec has no Idempotency-Key for refund, so a retry runs it again\n" {
 		t.Errorf("a new mutation without a key: %+v", r)
 	}
-	r = gen("", "diff", "--also", "createPayment,refund", payments, payments)
+	r = gen("", "diff", "--also", "createPayment", payments, payments)
 	if r.code != exitOK || r.stderr != "gen: warning: the spec declares Idempotency-Key for createPayment; remove createPayment from also\n" {
 		t.Errorf("a needless entry of also: %+v", r)
 	}
-	if r = gen("", "diff", "--except", "createPayment", payments, payments); r.code != exitOK || !strings.Contains(r.stderr, "except hides") {
+	if r = gen("", "diff", "--except", "createPayment", payments, payments); r.code != exitOK || !strings.Contains(r.stderr, "except hides") ||
+		strings.Count(r.stdout, "0 idempotent (1 declares Idempotency-Key, but the configuration excludes 1)") != 2 {
 		t.Errorf("except hides a key: %+v", r)
+	}
+	r = gen(strings.Replace(string(spec), "paths:\n", added, 1), "diff", "--also", "refund", payments, "-")
+	if r.stderr != "" || !strings.Contains(r.stdout, "new  Payments 1: 3 operations, 2 idempotent") || !strings.Contains(r.stdout, "refund is new and has the key") {
+		t.Errorf("also gives a key to a new mutation: %+v", r)
 	}
 }
 
 func TestHelp(t *testing.T) {
 	t.Parallel()
-	names := []string{"generate", "check", "report", "diff", "import", "init"}
+	names := []string{"generate", "check", "report", "diff", "import", "init", "vendor"}
 	config := reflect.TypeFor[generator.Config]()
 	for i := range config.NumField() {
 		if name := config.Field(i).Tag.Get("yaml"); name != "renames" {
@@ -211,6 +217,60 @@ func TestHelp(t *testing.T) {
 		if !strings.Contains(r.stdout, "  "+name+" ") && !strings.Contains(r.stdout, "  "+name+"[") {
 			t.Errorf("--help does not list %s:\n%s", name, r.stdout)
 		}
+	}
+}
+
+func TestHelpListsOnlyFlagsWithAnEffect(t *testing.T) {
+	t.Parallel()
+	for command, want := range map[string]string{
+		"init": "dir generate help router spec", "vendor": "help", "import": "from help out source", "spec import": "from help out path repository revision",
+		"diff": "exit-code format help also config except go-names header models only optional overlays raw router rules",
+	} {
+		for _, args := range []string{command + " --help", "help " + command} {
+			var listed []string
+			_, flags, _ := strings.Cut(gen("", strings.Fields(args)...).stdout, "\nFlags:")
+			for _, match := range regexp.MustCompile(`(?m)^ +(?:-h, )?--([a-z-]+)`).FindAllStringSubmatch(flags, -1) {
+				listed = append(listed, match[1])
+			}
+			if got := strings.Join(listed, " "); got != want {
+				t.Errorf("gen %s lists the flags %q, want %q", args, got, want)
+			}
+		}
+	}
+}
+
+func TestWarningsAboutLostData(t *testing.T) {
+	t.Parallel()
+	extended := strings.NewReplacer("{type: integer}", "{type: integer, x-go-type: Days, x-go-name: D}, b: {x-go-type: B, x-omitempty: false}").Replace(desk)
+	for name, c := range map[string]struct{ spec, flags, want string }{
+		"no version of the models": {desk, "", "models is not set, so the Go types drop"},
+		"version 1":                {desk, "--models=1", ""},
+		"extensions":               {extended, "--models=2", "-:10:72: these extensions of oapi-codegen are ignored: x-go-type, x-go-name, x-omitempty; to apply"},
+		"without doc comments":     {extended, "--models=2 --go-names --doc-comments=none", "are ignored: x-go-type, x-omitempty; to keep"},
+		"a property of that name":  {strings.Replace(desk, "days", "x-go-type", 1), "--models=2", ""},
+		"an unused schema":         {desk + "    Unused: {x-go-type: T}\n", "--models=2", ""},
+		"only the table":           {extended, "--router=none", ""},
+	} {
+		r := gen(c.spec, append(strings.Fields(c.flags), "--spec", "-", "--out", t.TempDir())...)
+		if r.code != exitOK || !strings.Contains(r.stderr, c.want) || strings.Count(r.stderr, "\n") != min(len(c.want), 1) {
+			t.Errorf("%s: %+v, want %q", name, r, c.want)
+		}
+	}
+}
+
+// TestStarterManualKeepsOapiCodegen compiles and serves such a table.
+func TestRouterNoneWritesOnlyTheTable(t *testing.T) {
+	t.Parallel()
+	out := t.TempDir()
+	for _, router := range []string{"echo", "none"} {
+		if r := gen("", "--spec", payments, "--out", out, "--router", router); r.code != exitOK {
+			t.Fatalf("%+v", r)
+		}
+	}
+	files, _ := os.ReadDir(out)
+	code, err := os.ReadFile(filepath.Join(out, "operations.gen.go"))
+	if len(files) != 1 || err != nil || !bytes.Contains(code, []byte("\tOperationCreatePayment,\n")) || bytes.Contains(code, []byte("\ntype ")) {
+		t.Errorf("files %v, error %v, code:\n%s", files, err, code)
 	}
 }
 
@@ -247,7 +307,7 @@ func TestWarnings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for _, command := range []string{"generate", "report"} {
-				args := append([]string{command, "--spec", "-", "--out", filepath.Join(t.TempDir(), "out")}, c.args...)
+				args := append([]string{command, "--spec", "-", "--models", "2", "--out", filepath.Join(t.TempDir(), "out")}, c.args...)
 				r := gen(head+c.item, args...)
 				if r.code != exitOK || strings.Count(r.stderr, "\n") != len(c.want) {
 					t.Errorf("%s: exit %d, stderr %q", command, r.code, r.stderr)

@@ -50,7 +50,7 @@ func compareKeys(old, new *plan.Plan) []KeyChange {
 			return ""
 		case op.KeyRequired:
 			return "required"
-		case op.Idempotent:
+		case op.Idempotent, op.DeclaresKey(): // the setting except must not hide a new key
 			return "optional"
 		}
 		return "none"

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/report"
@@ -55,13 +56,34 @@ func TestReport(t *testing.T) {
 	want := `Shop 1: 3 operations, 2 idempotent (1 declares Idempotency-Key, and the configuration adds 1)
 shop.yaml, OpenAPI 3.1.0, sha256 ` + r.Spec.SHA256 + `
 
-METHOD  PATH     OPERATION    KEY                FINAL    RELEASED  STATE UNKNOWN  SECRETS   RULE
-GET     /orders  listOrders   declared, ignored  -        -         -              /*/token  -
-POST    /orders  createOrder  declared           201,409  502       possible       /token    no rule
-POST    /login   logIn        added by also      200      -         -              -         no rule
+The lines "two-phase" and "transactional" say what a retry gets in that mode after a 5xx, a timeout or a crash.
+
+createOrder: POST /orders
+  key            declared
+  rule           no rule
+  two-phase      gets "state unknown", because the effect of the operation is unknown
+  transactional  runs again if the attempt was rolled back, and otherwise gets the replay
+  refused retry  gets "state unknown" instead of a 4xx if the request was applied
+  rights         no GET up the path loads one object, so only your middlewares and Config.Authorize check them before a
+                 replay
+  stored         201, 409
+  secrets        /token
+
+logIn: POST /login
+  key            added by also
+  rule           no rule
+  two-phase      gets "state unknown", because the effect of the operation is unknown
+  transactional  runs again if the attempt was rolled back, and otherwise gets the replay
+  rights         no GET up the path loads one object, so only your middlewares and Config.Authorize check them before a
+                 replay
+  stored         200
+
+Operations without a key: 1
+  listOrders: GET /orders (ignores the declared key)
 
 Repairs: 1
-  nullable at /components/schemas/Order/properties/token: OpenAPI 3.1 has no keyword nullable; the schema has the type null now
+  nullable at /components/schemas/Order/properties/token: OpenAPI 3.1 has no keyword nullable; the schema has the type
+    null now
 `
 	if diff := cmp.Diff(want, text.String()); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
@@ -75,7 +97,7 @@ Repairs: 1
 	if err := json.Unmarshal(text.Bytes(), &decoded); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(r, decoded); diff != "" || strings.Contains(text.String(), ": null") {
+	if diff := cmp.Diff(r, decoded, cmpopts.IgnoreUnexported(report.Operation{})); diff != "" || strings.Contains(text.String(), ": null") {
 		t.Errorf("JSON (-want +got)\n%s\n%s", diff, &text)
 	}
 }

@@ -90,7 +90,15 @@ func TestAdoption(t *testing.T) {
 			source := fmt.Sprintf(teamServer, test.imports, test.routes, test.handler)
 			write(source)
 			run(t, folder, "go mod init acme/lake; go mod edit -go=1.25.0; go get "+test.modules+"; go mod tidy; "+test.prepare)
-			printed := strings.Split(run(t, "../..", `"$GEN" init --dir "$TEAM" `+test.flags), "\n\n")
+			before := directRequirements(t, folder)
+			output := run(t, "../..", `"$GEN" init --dir "$TEAM" `+test.flags)
+			for name, now := range directRequirements(t, folder) {
+				old, existed := before[name]
+				if isListed := strings.Contains(output, "\n  "+name+" "+old+" -> "+now+"\n"); existed && isListed != (old != now) {
+					t.Errorf("%s had the version %s, and now has %s, but init has printed:\n%s", name, old, now, output)
+				}
+			}
+			printed := strings.Split(output, "\n\n")
 			if packages := run(t, folder, "go list -export ./..."); (packages == "acme/lake") != (test.flags == "") {
 				t.Errorf("the module has the packages %s", packages)
 			}
@@ -103,6 +111,16 @@ func TestAdoption(t *testing.T) {
 			}
 		})
 	}
+}
+
+// directRequirements returns the versions of Go and of the direct requirements of a module.
+func directRequirements(t *testing.T, folder string) map[string]string {
+	versions := map[string]string{}
+	for line := range strings.Lines(run(t, folder, `GOWORK=off go list -m -f '{{if not (or .Main .Indirect)}}{{.Path}} {{.Version}}{{end}}' go all`)) {
+		name, version, _ := strings.Cut(strings.TrimSpace(line), " ")
+		versions[name] = version
+	}
+	return versions
 }
 
 // keepsWorkingModule checks that init restores a module that cannot compile with the versions that onceberg needs.

@@ -100,6 +100,9 @@ var routes = map[string]*route{
 	"loadIndex":         {"GET", inNamespace + "/indexes/{name}", indexes, (*catalog).load},
 	"updateIndex":       {"POST", inNamespace + "/indexes/{name}", indexes, (*catalog).update},
 	"dropIndex":         {"DELETE", inNamespace + "/indexes/{name}", indexes, (*catalog).drop},
+	"putTable":          {"PUT", inNamespace + "/tables/{name}", tables, (*catalog).act},
+	"patchTable":        {"PATCH", inNamespace + "/tables/{name}", tables, (*catalog).act},
+	"compactTable":      {"POST", inNamespace + "/tables/{name}/compact", tables, (*catalog).act},
 }
 
 func fromJSON[T any](text []byte) (value T) {
@@ -183,6 +186,17 @@ func (c *catalog) drop(in call) reply {
 		return success(o.members())
 	}
 	return noContent
+}
+
+// act is an operation that Iceberg's spec does not have. Each run changes the table, and returns it.
+func (c *catalog) act(in call) reply {
+	o := c.objects[in.name]
+	if o == nil {
+		return notFound[tables]
+	}
+	o.appendFile()
+	c.history = append(c.history, application{o.uuid, true})
+	return c.load(in)
 }
 
 func (c *catalog) rename(in call) reply {

@@ -72,7 +72,7 @@ func (x exchange) copyRequest() *http.Request {
 func (x exchange) forward() *httptest.ResponseRecorder {
 	r := x.copyRequest()
 	token, key := r.Header.Get("Authorization"), r.Header.Get("Idempotency-Key")
-	hasRight := x.checkToken(token).status == 0
+	hasRight := x.checkToken(token).status == 0 && x.hasRightToObject()
 	x.logf("  server gets %s %s, %q, key %q", r.Method, r.URL, token, key)
 	n, response, isComplete := x.server.liveNode(x.goesToOldNode()), httptest.NewRecorder(), make(chan bool, 1)
 	r = r.WithContext(context.WithValue(r.Context(), http.ServerContextKey, &http.Server{Handler: n.handler}))

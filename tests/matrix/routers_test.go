@@ -55,7 +55,7 @@ func (r reply) write(w http.ResponseWriter) {
 func (n *node) serve(w http.ResponseWriter, r *http.Request, rt *route, parameter func(string) string) error {
 	in := call{route: rt, name: cmp.Or(parameter("name"), parameter("namespace")), token: r.Header.Get("Authorization")}
 	in.requestID = r.Header.Get(requestIDHeader)
-	if rt.method == "POST" {
+	if oneOf(rt.method, "POST PUT PATCH") {
 		in.body = must(io.ReadAll(r.Body))
 	}
 	result := n.world.Load().handle(r.Context(), n, in, r.Header.Get("Idempotency-Key"))

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/spec"
 )
 
@@ -81,7 +83,25 @@ var newOperations = []*operation{
 	{name: "drop-index", route: routes["dropIndex"], body: fixed("")},
 }
 
+// newActions are mutations of a table whose effect no shape shows.
+var newActions = []*operation{
+	{name: "put-table", route: routes["putTable"], body: fixed("{}")},
+	{name: "patch-table", route: routes["patchTable"], body: fixed("{}")},
+	{name: "compact-table", route: routes["compactTable"], body: fixed("{}")},
+}
+
+// objectRightRevoked takes away only the right to the object, which the handlers check.
+var objectRightRevoked = &event{name: "object-right-revoked", happen: func(w *world) { w.isObjectRevoked = true }}
+
 const (
+	tablePath   = "  /v1/{prefix}/namespaces/{namespace}/tables/{table}:\n"
+	actionPaths = `  /v1/{prefix}/namespaces/{namespace}/tables/{table}/compact:
+    parameters: [$ref: '#/components/parameters/prefix', $ref: '#/components/parameters/namespace', $ref: '#/components/parameters/table']
+    post: {operationId: compactTable, parameters: &key [$ref: '#/components/parameters/idempotency-key'],
+      responses: &table {'200': {$ref: '#/components/responses/LoadTableResponse'}}}
+` + tablePath + `    put: {operationId: putTable, parameters: *key, responses: *table}
+    patch: {operationId: patchTable, parameters: *key, responses: *table}
+`
 	indexPaths = `paths:
   /v1/{prefix}/namespaces/{namespace}/indexes:
     parameters: [$ref: '#/components/parameters/prefix', $ref: '#/components/parameters/namespace']
@@ -95,7 +115,7 @@ const (
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/CommitViewRequest'}}}}}
     delete: {operationId: dropIndex, parameters: *key, responses: {'204': {description: ok}}}
 `
-	// newOperationsShare is the part of the scenarios with newOperations that runs on each spec.
+	// newOperationsShare is the part of the scenarios with newOperations or newActions that runs on each spec.
 	newOperationsShare = 0.5
 )
 
@@ -117,15 +137,35 @@ func TestNewOperations(t *testing.T) {
 		"no-uuid":       newSpec(t, "/v1", strings.Replace(text, "index-uuid", "table-uuid", 1), withLoad),
 		"no-rule":       newSpec(t, "/v1", text, withoutLoad),
 	}
-	var cells atomic.Int64
-	t.Cleanup(func() { t.Logf("%d cells have run", cells.Load()) })
-	for i, name := range slices.Sorted(maps.Keys(specs)) {
-		for _, op := range specs[name].operations {
-			if op.Idempotent && (op.Rule.Effect == "unknown") != (name == "no-rule") {
+	for name, s := range specs {
+		for _, op := range s.operations {
+			if op.Idempotent && (op.Rule.Load == "") != (name == "no-rule" || name == "no-uuid" && op.ID == "dropIndex") {
 				t.Fatalf("%s: %s has the rule %+v", name, op.ID, op.Rule)
 			}
 		}
-		for _, r := range rowsOfNewOperations(specs[name], i) {
+	}
+	runNewOperations(t, specs, newOperations)
+}
+
+// TestNewActions is like TestNewOperations for a PUT, a PATCH and a POST that return a table.
+func TestNewActions(t *testing.T) {
+	if *runAll || *onlyCells != "" {
+		t.Skip("the flags select cells of TestMatrix")
+	}
+	text := strings.Replace(string(spec.Document()), tablePath, actionPaths, 1)
+	config := generator.Config{Only: strings.Fields("getConfig listNamespaces loadTable putTable patchTable compactTable")}
+	specs := map[string]*ownSpec{"no-rule": newSpec(t, "/v1", text, config)}
+	load := plan.StatedRule{Effect: "unknown", Load: "loadTable"}
+	config.Rules = map[string]plan.StatedRule{"putTable": load, "patchTable": load, "compactTable": load}
+	specs["stated-load"] = newSpec(t, "/v1", text, config)
+	runNewOperations(t, specs, newActions)
+}
+
+func runNewOperations(t *testing.T, specs map[string]*ownSpec, operations []*operation) {
+	var cells atomic.Int64
+	t.Cleanup(func() { t.Logf("%d cells have run", cells.Load()) })
+	for i, name := range slices.Sorted(maps.Keys(specs)) {
+		for _, r := range rowsOfNewOperations(specs[name], operations, i) {
 			t.Run(name+"/"+r.String(), func(t *testing.T) {
 				t.Parallel()
 				for i, got := range r.results(t, specs[name]) {
@@ -140,16 +180,25 @@ func TestNewOperations(t *testing.T) {
 	}
 }
 
+// loadsObjects reports whether the server has a read that shows the right to an object.
+func (s *ownSpec) loadsObjects() bool {
+	return s.unimplemented == nil && slices.ContainsFunc(s.operations, func(op *runtime.Operation) bool { return oneOf(op.ID, "loadTable loadIndex") })
+}
+
 // rowsOfNewOperations deals the scenarios of Java, which sends keys, to the servers with a guard. Each round starts
 // with other scenarios.
-func rowsOfNewOperations(own *ownSpec, round int) (rows []row) {
+func rowsOfNewOperations(own *ownSpec, operations []*operation, round int) (rows []row) {
 	for _, s := range setups {
 		rows = append(rows, family{entries: where(entries, func(e *entry) bool { return !e.isBesideEngine() })}.rows(s)...)
 	}
 	var all []scenario
-	for _, op := range newOperations {
+	ownEvents := events
+	if own.loadsObjects() {
+		ownEvents = append(slices.Clone(events), objectRightRevoked)
+	}
+	for _, op := range operations {
 		for _, f := range faults {
-			for _, ev := range events {
+			for _, ev := range ownEvents {
 				s := scenario{op, engines[0], f, ev}
 				if (f.only == nil || f.only(op)) && ev.fits(op, f) && !ev.onNetwork && !(own.hasConsistentReads && s.readsLag()) {
 					all = append(all, s)

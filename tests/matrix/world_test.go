@@ -25,6 +25,7 @@ type world struct {
 	catalog
 	hasFault, hasEvent   bool // they have happened
 	isExpired, isRevoked bool
+	isObjectRevoked      bool // the client may still list the namespaces
 	failingReads         int
 	readsFailUntil       time.Time
 	silentReads          int
@@ -124,7 +125,12 @@ func (w *world) checkToken(token string) reply {
 }
 
 func (w *world) hasRights(principal string) (ok bool) {
-	w.locked(func() { ok = principal == clientPrincipal && !w.isRevoked })
+	w.locked(func() { ok = principal == clientPrincipal && !w.isRevoked && !w.isObjectRevoked })
+	return ok
+}
+
+func (w *world) hasRightToObject() (ok bool) {
+	w.locked(func() { ok = !w.isObjectRevoked })
 	return ok
 }
 
@@ -154,6 +160,9 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 		if refusal := w.authenticate(n, in.route.method, in.token); refusal.status != 0 {
 			return refusal
 		}
+	}
+	if in.route != listNamespaces && !w.hasRightToObject() {
+		return refuse(403, "ForbiddenException")
 	}
 	if in.route.method == "GET" {
 		w.count(reads)

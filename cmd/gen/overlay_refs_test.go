@@ -1,0 +1,139 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const (
+	splitSpec = `openapi: 3.1.0
+info: {title: Shop, version: '1'}
+paths:
+  /orders: {$ref: 'parts/orders.yaml#/paths/~1orders'}
+  /gifts:
+    post: {operationId: give, parameters: [$ref: '#/components/parameters/gift-note'], responses: {'200': {$ref: '#/components/responses/Gift'}}}
+    put: {operationId: wrap, parameters: [$ref: '#/components/parameters/key'], responses: {'200': {$ref: '#/components/responses/Alias'}}}
+components:
+  parameters:
+    key: {name: Idempotency-Key, in: header, schema: {type: string}}
+    gift-note: {name: note, in: query, schema: {type: string}}
+  responses:
+    Gift: {description: ok, headers: {X-Gift: {schema: {type: string}}}}
+    Alias: {$ref: '#/components/responses/Gift'}
+  schemas:
+    Item: {$ref: 'parts/orders.yaml#/components/schemas/Item'}
+`
+	ordersFile = `paths:
+  /orders:
+    post:
+      operationId: order
+      parameters: [{name: shop, in: query, schema: {type: string}}]
+      requestBody: {$ref: '#/components/requestBodies/Item'}
+      responses: {'201': {$ref: '#/components/responses/Created'}}
+    delete: {operationId: clear, responses: {'204': {description: done}}}
+components:
+  requestBodies:
+    Item: {content: {application/json: {schema: {$ref: '#/components/schemas/Item'}}}}
+  responses:
+    Created: {description: ok, headers: {X-Order: {schema: {type: string}}}}
+  schemas:
+    Item: {type: object, properties: {name: {type: string}}}
+`
+	addKey    = "{parameters: [$ref: '#/components/parameters/key']}"
+	addHeader = "{headers: {X-Ours: {schema: {type: string}}}}"
+)
+
+// generatedCode runs gen with a configuration, and returns all its code, with single spaces.
+func generatedCode(t *testing.T, args ...string) (string, result) {
+	t.Helper()
+	out, code := t.TempDir(), ""
+	r := gen("", append(args, "--out", out)...)
+	files, err := os.ReadDir(out)
+	if r.code != exitOK || err != nil {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	for _, file := range files {
+		text, _ := os.ReadFile(filepath.Join(out, file.Name()))
+		code += strings.Join(strings.Fields(string(text)), " ")
+	}
+	return code, r
+}
+
+func TestOverlaysBehindReferences(t *testing.T) {
+	t.Parallel()
+	const keyedOrder = `ID: "order", Method: "POST", Path: "/orders", Status: 201, Idempotent: true`
+	for name, c := range map[string]struct {
+		actions []string
+		want    []string
+		absent  string
+	}{
+		"a path item": {
+			actions: []string{`{target: "$.paths['/orders']", update: {post: ` + addKey + `}}`},
+			want:    []string{keyedOrder, `query:"shop"`, "Body *Item", `ID: "clear"`},
+		},
+		"the whole spec": {actions: []string{`{target: $, update: {paths: {/orders: {post: ` + addKey + `}}}}`}, want: []string{keyedOrder, "Body *Item"}},
+		"an operation":   {actions: []string{`{target: "$.paths['/orders'].post", update: ` + addKey + `}`}, want: []string{keyedOrder, "Body *Item"}},
+		"a wildcard":     {actions: []string{`{target: $.paths.*.post, update: ` + addKey + `}`}, want: []string{keyedOrder, `Path: "/gifts", Status: 200, Idempotent`}},
+		"a filter":       {actions: []string{`{target: "$.paths[?@.delete]", update: {post: ` + addKey + `}}`}, want: []string{keyedOrder}},
+		"a removal":      {actions: []string{`{target: "$.paths['/orders'].delete", remove: true}`}, want: []string{`ID: "order"`}, absent: `ID: "clear"`},
+		"a header of a response in another file": {
+			actions: []string{`{target: $.paths.*.post, update: ` + addKey + `}`, `{target: "$..responses['201']", update: ` + addHeader + `}`},
+			want:    []string{`Headers: []string{"X-Order", "X-Ours"}`},
+		},
+		"a header of one response": {
+			actions: []string{`{target: $.paths.*.post, update: ` + addKey + `}`, `{target: "$.paths['/gifts'].post.responses.*", update: ` + addHeader + `}`},
+			want:    []string{`Headers: []string{"X-Gift", "X-Ours"}`, `Headers: []string{"X-Gift"}`},
+		},
+		"a component that is a reference": {
+			actions: []string{`{target: $.components.responses.Alias, update: ` + addHeader + `}`}, want: []string{`Headers: []string{"X-Gift", "X-Ours"}`},
+		},
+		"a copy": {
+			actions: []string{
+				`{target: $.components.responses, update: {Ours: ` + addHeader + `}}`, `{target: "$..put.responses.*", copy: $.components.responses.Ours}`,
+			},
+			want: []string{`Headers: []string{"X-Gift", "X-Ours"}`},
+		},
+		"a request body": {actions: []string{`{target: $..requestBody, update: {required: true}}`}, want: []string{"Body Item"}},
+		"a parameter":    {actions: []string{`{target: "$..put.parameters[0]", update: {required: true}}`}, want: []string{"KeyRequired: true"}},
+		"a schema in another file": {
+			actions: []string{`{target: $.components.schemas.Item, update: {properties: {price: {type: integer}}}}`},
+			want:    []string{"Body *Item", `json:"name,omitempty"`, `json:"price,omitempty"`},
+		},
+		"names with hyphens": {
+			actions: []string{
+				`{target: $.components.parameters.gift-note, update: {x-our-own: "a.b-c"}}`, `{target: "$..[?(@.x-our-own == 'a.b-c')]", update: {name: memo}}`,
+				`{target: $..x-our-own, remove: true}`,
+			},
+			want: []string{`query:"memo"`},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			folder, config := newShop(t, overlayHead+"  - "+strings.Join(c.actions, "\n  - ")+"\n")
+			writeFile(t, filepath.Join(folder, "shop.yaml"), splitSpec)
+			writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
+			code, r := generatedCode(t, "--config", config)
+			for _, want := range c.want {
+				if !strings.Contains(code, want) {
+					t.Errorf("the code lacks %s", want)
+				}
+			}
+			if c.absent != "" && strings.Contains(code, c.absent) || strings.Contains(r.stderr, "ignored") {
+				t.Errorf("the code has %s, or a part is ignored: %+v", c.absent, r)
+			}
+		})
+	}
+}
+
+// OpenAPI says that such a field has no effect.
+func TestFieldBesideReferenceGetsWarning(t *testing.T) {
+	t.Parallel()
+	folder, config := newShop(t)
+	writeFile(t, filepath.Join(folder, "shop.yaml"), strings.Replace(splitSpec, "responses/Alias'", "responses/Alias', description: d, headers: {}", 1))
+	writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
+	if _, r := generatedCode(t, "--config", config); strings.Count(r.stderr, "ignored") != 1 || !strings.Contains(r.stderr, "headers is ignored, because it stands beside a $ref") {
+		t.Errorf("%+v", r)
+	}
+}

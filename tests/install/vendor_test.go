@@ -1,0 +1,51 @@
+//go:build install
+
+package install
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestProjectLeavesItsMachine creates a project from a clone that is not published, and uses it where that clone does not exist.
+func TestProjectLeavesItsMachine(t *testing.T) {
+	root := t.TempDir()
+	t.Setenv("ROOT", root)
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath") // without paths in the objects, all runs share the build cache
+	t.Setenv("GOWORK", "off")
+	// The clone has the files of the working tree, so that the test also covers changes that are not committed.
+	run(t, "../..", `mkdir -p "$ROOT"/first/{onceberg,lake} "$ROOT/second"
+		git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -T - -cf - | tar -xf - -C "$ROOT/first/onceberg"
+		cd "$ROOT/first/onceberg"; go build -ldflags "-s -X '`+module+`/internal/version.checkout=$PWD'" -o ../gen ./cmd/gen`)
+	lake, colleague := filepath.Join(root, "first", "lake"), filepath.Join(root, "second", "app")
+	if printed := run(t, lake, "../gen init"); !strings.HasSuffix(printed, "with: gen vendor") {
+		t.Errorf("init does not name the command:\n%s", printed)
+	}
+	t.Log(run(t, lake, `../gen vendor; go mod tidy -diff; echo '*.sql' >> .gitignore; git init -q; git add -A; `+commitAll))
+	if printed := run(t, lake, "../gen init"); strings.Contains(printed, "gen vendor") {
+		t.Errorf("init names the command for a module that has the copy:\n%s", printed)
+	}
+
+	run(t, root, "git clone -q first/lake second/app; mv first hidden")
+	run(t, colleague, `go generate ./...; go tool gen check; go test -vet=off ./...; test -z "$(git status --porcelain)"`)
+	// The team may later import any package, and build for another system.
+	run(t, colleague, `cp -r . ../more; cd ../more; echo 'package main; import (_ "`+module+`/runtime/otelmetrics"; _ "`+module+`/store/storetest")' > more.go
+		go mod edit -tool `+module+`/cmd/proxy -tool `+module+`/cmd/conform; go mod tidy; GOOS=windows go list -deps . tool`)
+
+	// An upgrade replaces the whole copy, but only a copy.
+	const library = "third_party/onceberg"
+	run(t, colleague, `touch `+library+`/runtime/old.txt; echo 'package runtime' > ../../hidden/onceberg/runtime/new.go
+		go tool gen vendor ../../hidden/onceberg; test -f `+library+`/runtime/new.go -a ! -f `+library+`/runtime/old.txt; go tool gen check`)
+	for command, want := range map[string]string{
+		"../../hidden/gen vendor":            "no longer there",
+		"../../hidden/gen vendor " + library: "is itself a copy",
+		"../../hidden/gen vendor ..":         "is no clone of onceberg",
+		"cd ../more; rm " + library + "/README.md; ../../hidden/gen vendor ../../hidden/onceberg": "gen vendor has not written it",
+	} {
+		if printed := run(t, colleague, "("+command+") 2>&1 && exit 1; test -f "+library+"/go.mod"); !strings.Contains(printed, want) {
+			t.Errorf("%s: got %q, want %q", command, printed, want)
+		}
+	}
+}
