@@ -35,7 +35,7 @@ func (a *Analysis) warnAboutExtensions() {
 	}
 	hint := ""
 	if slices.Contains(names, "x-go-name") {
-		hint = "to apply x-go-name, set \"go-names: true\"; "
+		hint = "without \"go-names: true\", x-go-name applies only to names that collide; "
 	}
 	a.warn(a.Read.Errorf(first, "these extensions of oapi-codegen are ignored: %s; %sto keep the code of oapi-codegen, set \"router: none\"",
 		strings.Join(names, ", "), hint))

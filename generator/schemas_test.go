@@ -92,7 +92,7 @@ func TestSchemasWithGoTypes(t *testing.T) {
 		"a renamed variant":                 {`case "API"|AsAPISchema`, "A: {discriminator: {propertyName: x}, oneOf: [{@API}, {@O}]}", "API: {type: object}", object},
 		"colliding properties":              {"AB *S|AB3 *O|AB2 *bool", "A: {properties: {a_b: {@S}, aB: {@O}, aB2: {type: boolean}}}", object, text},
 		"colliding enums":                   {"AB *AAB|AB2 *AABInline", "A: {properties: {a_b: {enum: [x]}, aB: {enum: [y]}}}"},
-		"x-go-name in a collision":          {"Old *S|AB *O|C *S", "A: {properties: {a_b: {@S, x-go-name: Old}, aB: {@O}, c: {@S}}}", object, text},
+		"x-go-name in a collision":          {"Old *S|AB *O|C *S", "A: {properties: {a_b: {@S, x-go-name: Old}, aB: {@O}, c: {@S, x-go-name: D}}}", object, text},
 		"a reserved property":               {"AdditionalProperties2 *S", "A: {additionalProperties: true, properties: {additionalProperties: {@S}}}", text},
 		"names without capitals":            {"Field *Schema `json:\"名", "A: {properties: {名: {@型}}}", "型: {type: string}"},
 		"a name with a space":               {"type A = MyText", "A: {@my%20text}", "my text: {type: string}"},
@@ -106,7 +106,11 @@ func TestSchemasWithGoTypes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			expectCode(t, specWith(c[1:]...), defaultConfig(), c[0])
+			var warnings []string
+			if strings.Contains(c[1], "x-go-name") {
+				warnings = []string{"x-go-name applies only to names that collide"}
+			}
+			expectCode(t, specWith(c[1:]...), defaultConfig(), c[0], warnings...)
 		})
 	}
 }
@@ -141,7 +145,7 @@ func TestGoNamesNeedTheSetting(t *testing.T) {
 	spec := specWith("A: {x-go-name: Loan, properties: {id: {type: string, x-go-name: ID}, next: {@A}}}")
 	spec = strings.Replace(spec, "operationId: ping", "parameters: [{name: url, in: query, x-go-name: URL}]", 1)
 	c := defaultConfig()
-	expectCode(t, spec, c, "type A struct { Id *string|Url *string", "are ignored: x-go-name; to apply")
+	expectCode(t, spec, c, "type A struct { Id *string|Url *string", "are ignored: x-go-name; ")
 	c.GoNames, c.DocComments = true, generator.NoComments
 	expectCode(t, spec, c, "type Loan struct { ID *string|Next *Loan|URL *string")
 }

@@ -245,7 +245,7 @@ func TestWarningsAboutLostData(t *testing.T) {
 	for name, c := range map[string]struct{ spec, flags, want string }{
 		"no version of the models": {desk, "", "models is not set, so the Go types drop"},
 		"version 1":                {desk, "--models=1", ""},
-		"extensions":               {extended, "--models=2", "-:10:72: these extensions of oapi-codegen are ignored: x-go-type, x-go-name, x-omitempty; to apply"},
+		"extensions":               {extended, "--models=2", "-:10:72: these extensions of oapi-codegen are ignored: x-go-type, x-go-name, x-omitempty; without"},
 		"without doc comments":     {extended, "--models=2 --go-names --doc-comments=none", "are ignored: x-go-type, x-omitempty; to keep"},
 		"a property of that name":  {strings.Replace(desk, "days", "x-go-type", 1), "--models=2", ""},
 		"an unused schema":         {desk + "    Unused: {x-go-type: T}\n", "--models=2", ""},

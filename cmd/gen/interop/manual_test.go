@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,14 +24,22 @@ func TestStarterManual(t *testing.T) {
 	if err != nil || len(tasks) == 0 {
 		t.Fatalf("the manual has no tasks: %v", err)
 	}
+	tasks = slices.DeleteFunc(tasks, func(page string) bool { return filepath.Base(page) == oapiCodegenPage })
 	r := newReader(t)
+	r.prepareTutorial()
 	for _, page := range append([]string{filepath.Join(interop.Root, "docs", "tutorial.md")}, tasks...) {
 		t.Log(filepath.Base(page))
 		r.follow(readFile(t, page))
 	}
 }
 
+// TestStarterManualKeepsOapiCodegen follows the only task that starts in a folder of its own.
+func TestStarterManualKeepsOapiCodegen(t *testing.T) {
+	newReader(t).follow(readFile(t, filepath.Join(interop.Root, "docs", "tasks", oapiCodegenPage)))
+}
+
 const (
+	oapiCodegenPage = "keep-oapi-codegen.md"
 	// pageURL and pageDatabase are the addresses in the pages. The test uses free ports instead.
 	pageURL, pageDatabase = "http://127.0.0.1:8181", "127.0.0.1:5432"
 	// startCommand runs until the reader stops it.
@@ -52,8 +61,14 @@ type reader struct {
 }
 
 func newReader(t *testing.T) *reader {
-	bin, admin := t.TempDir(), testdb.NewPostgres(t).Database(t)
+	bin := t.TempDir()
 	runShell(t, interop.Root, `go build -o "$1" -ldflags "-s -X 'github.com/onceberg/onceberg/internal/version.checkout=$PWD'" ./cmd/gen`, bin)
+	return &reader{t: t, folder: testproc.StableDir(t), url: pageURL, exports: "export PATH=" + bin + `:"$PATH"` + "\n", machine: strings.NewReplacer()}
+}
+
+// prepareTutorial starts the database of the tutorial, and installs its Python packages.
+func (r *reader) prepareTutorial() {
+	t, admin := r.t, testdb.NewPostgres(r.t).Database(r.t)
 	python, err := interop.PreparePython(interop.PyIceberg.Requirements)
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +77,6 @@ func newReader(t *testing.T) *reader {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &reader{t: t, folder: testproc.StableDir(t), url: pageURL, exports: "export PATH=" + bin + `:"$PATH"` + "\n"}
 	r.machine = strings.NewReplacer(
 		"mkdir lake && cd lake\n", "",
 		"sudo -u postgres psql", "psql '"+admin+"'",
@@ -71,7 +85,6 @@ func newReader(t *testing.T) *reader {
 		"go test ", "go vet ./...; go test -vet=off ",
 		"python3 -m venv .venv\n.venv/bin/pip install --quiet 'pyiceberg[pyarrow]'\n", "ln -s '"+filepath.Dir(filepath.Dir(python))+"' .venv\n",
 	)
-	return r
 }
 
 // step matches a code block, and the name of a file if the sentence before the block ends with it.
