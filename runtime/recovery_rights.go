@@ -78,7 +78,9 @@ func (r reader) readablePathsUp(received *http.Request, isCatalog bool) (paths [
 	// A team may serve Iceberg's loads with its own code, and give the guard only its additions.
 	base, operations := strings.TrimSuffix(r.state.op.Path, own), slices.Concat(r.g.served.list(), icebergTable)
 	for _, template := range iceberg.PathsUp(own) {
-		isRead := func(op *Operation) bool { return op.Method == http.MethodGet && iceberg.IsSamePath(op.Path, base+template) }
+		isRead := func(op *Operation) bool {
+			return op.Method == http.MethodGet && iceberg.IsSamePath(op.Path, base+template)
+		}
 		if (isCatalog || strings.HasSuffix(template, "}")) && slices.ContainsFunc(operations, isRead) {
 			paths = append(paths, iceberg.Fill(template, values))
 		}
