@@ -58,9 +58,8 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 	}
 	// Without a rule, a read can only show that the catalog still accepts the caller. Other APIs have no such read.
 	isCatalog := hasRule || !state.op.needsPrincipal() && (p.isProtected || state.op.Rule != nil)
-	hasAllHooks := g.cfg.Authorize != nil && g.cfg.Reconcile != nil && g.cfg.Replay != nil
 	switch {
-	case !state.op.isMutation(), isInTransaction(r.Context()), point == nil && hasAllHooks:
+	case !state.op.isMutation(), isInTransaction(r.Context()), point == nil && g.hasAllHooks():
 		return position{layer: p.layer, isProtected: p.isProtected}
 	case !isCatalog: // only the check before a replay reads, and only from this position
 		return position{layer: p.layer, isProtected: p.isProtected, inner: p.inner}
@@ -71,6 +70,11 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 		p.inner, p.isInnerDirect = nil, false
 	}
 	return p
+}
+
+// hasAllHooks reports whether the team's hooks can replace all reads of the guard.
+func (g *Guard) hasAllHooks() bool {
+	return g.cfg.Authorize != nil && g.cfg.Reconcile != nil && g.cfg.Replay != nil
 }
 
 // IsGuardRequest reports whether the guard has sent a request itself, such as the loadTable that looks for a
