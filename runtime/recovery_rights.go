@@ -43,7 +43,7 @@ func (r reader) readNearest(hasData bool) (found reading) {
 		if isCatalog {
 			found = r.read(path)
 		} else {
-			found = r.readAt(targetAt(p.inner), &entry.Read{Layer: int(p.layer)}, forState, path, 0)
+			found = r.readStatus(path)
 		}
 		if found.showsRights() || found.result == verdict.ReadMissing || !isCatalog && found.status == http.StatusNotFound {
 			return found
@@ -51,6 +51,25 @@ func (r reader) readNearest(hasData bool) (found reading) {
 	}
 	return reading{}
 }
+
+// readStatus sends a read only to the guard's own position. It discards the body, which may be a large file.
+func (r reader) readStatus(path string) reading {
+	p := r.state.position
+	target := targetAt(p.inner)
+	target.server = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.inner.Server.ServeHTTP(statusWriter{w}, r) })
+	return r.readAt(target, &entry.Read{Layer: int(p.layer)}, forState, path, 0)
+}
+
+// statusWriter passes on the status and the headers of a response, but not its body.
+type statusWriter struct{ http.ResponseWriter }
+
+func (w statusWriter) Write(p []byte) (int, error) {
+	_, err := w.ResponseWriter.Write(nil)
+	return len(p), err
+}
+
+// Flush implements http.Flusher, without which Echo panics if a handler flushes.
+func (statusWriter) Flush() {}
 
 // hasSignature reports whether a request may be signed, in one of the many ways of other APIs. A read would then be refused.
 func hasSignature(r *http.Request) bool {

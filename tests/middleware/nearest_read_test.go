@@ -3,13 +3,17 @@ package middleware
 import (
 	"context"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	"github.com/labstack/echo/v4"
+
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
 )
 
 // guardedObject is a server whose handlers check the rights. Each GET responds with the status in reads, or else with 200.
@@ -42,7 +46,13 @@ func TestNearestReadChecksTheRights(t *testing.T) {
 		list, listURL   = "/v1/{prefix}/namespaces", "/v1/p/namespaces"
 		table, tableURL = list + "/{namespace}/tables/{table}", listURL + "/a%1Fb/tables/t%20t"
 	)
-	unknown := &runtime.Rule{Effect: "unknown"}
+	unknown, servers := &runtime.Rule{Effect: "unknown"}, maps.Clone(guardPositions)
+	servers["Echo"] = func(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc) http.Handler {
+		e := echo.New()
+		echov4.Protect(e, g, operations...)
+		e.Any("/*", echo.WrapHandler(h))
+		return e
+	}
 	otherAPI := keyed("POST", "/orders/{id}/cancel", 200, unknown)
 	otherAPI.CheckKey = func(string) error { return nil }
 	for name, c := range map[string]struct {
@@ -72,7 +82,7 @@ func TestNearestReadChecksTheRights(t *testing.T) {
 		"code of earlier releases": {operations: withReads(keyed("PUT", table, 200, nil), list, table), request: "PUT " + tableURL, read: tableURL},
 		"another API":              {operations: withReads(otherAPI, "/orders", "/orders/{id}"), request: "POST /orders/1/cancel", read: "/orders/1", notIn: "Protect"},
 	} {
-		for position, serve := range guardPositions {
+		for position, serve := range servers {
 			if strings.Contains(c.notIn, position) {
 				continue
 			}
