@@ -106,7 +106,11 @@ func TestSchemasWithGoTypes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			expectCode(t, specWith(c[1:]...), defaultConfig(), c[0])
+			var warnings []string
+			if strings.Contains(c[1], "x-go-name") {
+				warnings = []string{"x-go-name applies only to names that collide"}
+			}
+			expectCode(t, specWith(c[1:]...), defaultConfig(), c[0], warnings...)
 		})
 	}
 }
@@ -141,7 +145,7 @@ func TestGoNamesNeedTheSetting(t *testing.T) {
 	spec := specWith("A: {x-go-name: Loan, properties: {id: {type: string, x-go-name: ID}, next: {@A}}}")
 	spec = strings.Replace(spec, "operationId: ping", "parameters: [{name: url, in: query, x-go-name: URL}]", 1)
 	c := defaultConfig()
-	expectCode(t, spec, c, "type A struct { Id *string|Url *string")
+	expectCode(t, spec, c, "type A struct { Id *string|Url *string", "are ignored: x-go-name; ")
 	c.GoNames, c.DocComments = true, generator.NoComments
 	expectCode(t, spec, c, "type Loan struct { ID *string|Next *Loan|URL *string")
 }

@@ -119,6 +119,7 @@ func (d *Document) applyAction(action *Node) *Error {
 			return query.errorf("copy must match one value, but %q matches %d", query.Text, len(sources))
 		}
 		update = sources[0].Clone()
+		update.markAsCopy()
 	}
 	for _, target := range targets {
 		switch {
@@ -130,6 +131,8 @@ func (d *Document) applyAction(action *Node) *Error {
 			target.merge(update.Clone())
 		}
 	}
+	// A later action must see the whole path item. The bundler applies the updates beside other references.
+	d.inlinePathItems(func(item *Node) bool { return slices.ContainsFunc(item.Fields, Field.isUpdate) })
 	return nil
 }
 
@@ -138,20 +141,62 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 	if query.fault != nil {
 		return nil, query.fault
 	}
-	path, err := jsonpath.Parse(strings.TrimSpace(query.Str()))
+	path, err := jsonpath.Parse(bracketHyphenatedNames(strings.TrimSpace(query.Str())))
 	if err != nil {
-		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as $.paths['/v1/config'].get: %v", query.Text, err)
+		example := "$.paths['/v1/config'].get"
+		if strings.Contains(query.Text, "[*] ==") { // older tools compare each element of a list in this way
+			example = "$.paths.*[?@.tags[?@ == 'internal']]"
+		}
+		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)
+	}
+	// JSONPath does not follow a $ref. But a spec in several files may have all its operations behind one.
+	whole := d.Clone()
+	whole.inlinePathItems(func(*Node) bool { return true })
+	visible := d.match(path)
+	for _, match := range whole.match(path) {
+		if tokens := match.Tokens(); len(tokens) > 1 && tokens[0] == "paths" && !slices.Contains(visible, match) {
+			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", tokens[1]) })
+		}
 	}
 	var nodes []*Node
+	for _, match := range d.match(path) {
+		nodes = append(nodes, d.Lookup(match))
+	}
+	if len(nodes) == 0 {
+		hint := ""
+		if strings.Contains(query.Text, "[?") { // older tools apply it to that value itself
+			hint = "; a filter tests the members of the value before it, so $.paths[?@.x-internal] matches path items"
+		}
+		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, query.errorf("%q matches nothing in %s%s", query.Text, d.File, hint))
+	}
+	return nodes, nil
+}
+
+// match returns the pointers to the nodes that a query matches, in a fixed order.
+func (d *Document) match(path *jsonpath.Path) (pointers []Pointer) {
 	matches := path.SelectLocated(d.Root.plain()).Deduplicate()
 	matches.Sort()
 	for _, match := range matches {
-		nodes = append(nodes, d.Lookup(Pointer(match.Path.Pointer())))
+		pointers = append(pointers, Pointer(match.Path.Pointer()))
 	}
-	if len(nodes) == 0 {
-		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, query.errorf("%q matches nothing in %s", query.Text, d.File))
-	}
-	return nodes, nil
+	return pointers
+}
+
+// hyphenatedName matches a string, or a name with a hyphen after one or two dots.
+var hyphenatedName = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\.\.?[\pL_][\pL\d_]*(?:-+[\pL\d_]+)+`)
+
+// bracketHyphenatedNames changes @.x-internal to @['x-internal']. RFC 9535 needs the brackets, but many overlays omit them.
+func bracketHyphenatedNames(query string) string {
+	return hyphenatedName.ReplaceAllStringFunc(query, func(match string) string {
+		name := strings.TrimLeft(match, ".")
+		switch len(match) - len(name) {
+		case 0:
+			return match
+		case 1:
+			return "['" + name + "']"
+		}
+		return "..['" + name + "']"
+	})
 }
 
 // plain returns the node as a value of encoding/json, which package jsonpath needs.
