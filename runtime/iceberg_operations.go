@@ -59,19 +59,8 @@ var pathVariants = []func(string) string{
 	slashDecoder.Replace,
 }
 
-// escapedPath returns the encoded path of a request. In the result, "+" means a space and "%2B" a
-// plus. Iceberg's Java client sends paths in this form. In the paths
-// of other clients, "+" means a plus, so escapedPath replaces it with "%2B".
-func escapedPath(r *http.Request) string {
-	path := r.URL.RawPath // as sent, even if net/url considers it invalid
-	if path == "" {
-		path = r.URL.EscapedPath()
-	}
-	if strings.Contains(path, "+") && !iceberg.EngineOf(r.Header).EncodesSpaceAsPlus() {
-		path = strings.ReplaceAll(path, "+", "%2B")
-	}
-	return path
-}
+// escapedPath returns the encoded path of a request, in which "+" means a space; see iceberg.EscapedPath.
+func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }
 
 // expectedErrorType returns the type that Iceberg's clients expect for an error of an operation, or an empty string. op may be nil.
 func expectedErrorType(op *Operation, status int) string {

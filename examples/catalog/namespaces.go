@@ -29,9 +29,6 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 func (s *server) newNamespace(ctx context.Context, request catalog.CreateNamespaceRequest) (*namespaceRow, error) {
 	levels := request.Namespace
 	row := &namespaceRow{Name: strings.Join(levels, separator), Properties: map[string]string{}}
-	if slices.Contains(levels, "") || strings.Count(row.Name, separator) != len(levels)-1 {
-		return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid namespace: %q", levels)
-	}
 	if err := cmp.Or(checkName(row.Name), row.setProperties(request.Properties)); err != nil {
 		return nil, err
 	}

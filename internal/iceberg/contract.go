@@ -17,6 +17,9 @@ type Contract struct {
 	HasParent bool
 	// ChangesProperties is true if the body has "updates" and "removals", which must not share a key.
 	ChangesProperties bool
+	// NewName is the member of the body with the name that the object gets: "namespace", "name" or "destination". A path
+	// must be able to contain that name. It is empty for the creation of a table or view, which package metadata checks.
+	NewName string
 }
 
 // ExpectedError is an error response that clients recognise.
@@ -75,14 +78,16 @@ var contracts = func() map[string]Contract {
 		byRoute[method+" "+withoutNames(path)] = contract
 	}
 	add(get, NamespacesPath, Contract{List: "namespaces", HasParent: true}, noParent)
-	add(post, NamespacesPath, Contract{}, nameInUse)
+	add(post, NamespacesPath, Contract{NewName: "namespace"}, nameInUse)
 	add(del, namespace, Contract{}, noNamespace, notEmpty)
 	add(post, namespace+"/properties", Contract{List: "missing", ChangesProperties: true}, noNamespace)
 	for _, path := range []string{"/tables", "/views", "/functions"} {
 		add(get, namespace+path, Contract{List: "identifiers"}, noNamespace)
 	}
-	for _, path := range []string{"/tables", "/register", "/views", "/register-view"} {
-		add(post, namespace+path, Contract{}, noNamespace, nameInUse)
+	add(post, namespace+"/tables", Contract{}, noNamespace, ExpectedError{nameInUse.Status, nameInUse.Type, "the name is in use, also for a staged table"})
+	add(post, namespace+"/views", Contract{}, noNamespace, nameInUse)
+	for _, path := range []string{"/register", "/register-view"} {
+		add(post, namespace+path, Contract{NewName: "name"}, noNamespace, nameInUse)
 	}
 	for _, method := range []string{get, head} {
 		add(method, namespace, Contract{}, noNamespace)
@@ -96,8 +101,8 @@ var contracts = func() map[string]Contract {
 	add(post, table, Contract{}, noTable, commitFailed)
 	add(post, "/transactions/commit", Contract{}, missing("Table", "one of the tables"), commitFailed)
 	add(post, view, Contract{}, noView, commitFailed)
-	add(post, "/tables/rename", Contract{}, noTable, noDestination, nameInUse)
-	add(post, "/views/rename", Contract{}, noView, noDestination, nameInUse)
+	add(post, "/tables/rename", Contract{NewName: "destination"}, noTable, noDestination, nameInUse)
+	add(post, "/views/rename", Contract{NewName: "destination"}, noView, noDestination, nameInUse)
 
 	for _, path := range []string{"/unregister", "/metrics", "/sign", "/plan"} {
 		add(post, table+path, Contract{}, noTable)

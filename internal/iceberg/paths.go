@@ -3,6 +3,7 @@ package iceberg
 import (
 	"cmp"
 	"encoding/json"
+	"net/http"
 	"net/url"
 	"strings"
 )
@@ -111,4 +112,18 @@ func Fill(template string, values []string) string {
 		}
 		return value
 	})
+}
+
+// EscapedPath returns the encoded path of a request. In the result, "+" means a space and "%2B" a
+// plus. Iceberg's Java client sends paths in this form. In the paths
+// of other clients, "+" means a plus, so EscapedPath replaces it with "%2B".
+func EscapedPath(r *http.Request) string {
+	path := r.URL.RawPath // as sent, even if net/url considers it invalid
+	if path == "" {
+		path = r.URL.EscapedPath()
+	}
+	if strings.Contains(path, "+") && !EngineOf(r.Header).EncodesSpaceAsPlus() {
+		path = strings.ReplaceAll(path, "+", "%2B")
+	}
+	return path
 }

@@ -123,6 +123,6 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 		c.request.fail(invalidBody(decode(c.text, shape, dest)))
 	}
 	if c.request.err == nil {
-		c.request.fail(c.request.checkProperties(c.text))
+		c.request.fail(c.request.checkContract(c.text))
 	}
 }

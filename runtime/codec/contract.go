@@ -1,9 +1,12 @@
 package codec
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime"
@@ -26,16 +29,49 @@ func (p *Parameter) isEmptyParent(texts []string) bool {
 	return len(texts) == 1 && texts[0] == "" && p.name == "parent" && p.request.contract().HasParent
 }
 
-// checkProperties returns a 422 if the valid body of an updateProperties request both sets and removes a property.
-func (r *Request) checkProperties(body []byte) error {
-	if !r.contract().ChangesProperties {
+// checkContract returns the error response for a body that has the form of its schema, but that no catalog may accept.
+func (r *Request) checkContract(body []byte) error {
+	contract := r.contract()
+	if !contract.ChangesProperties && contract.NewName == "" {
 		return nil
 	}
-	var members, updates map[string]json.RawMessage // the fields of a struct would also match names in another case
+	members, _ := membersOf(body) // a body or a member of another type has no members
+	switch contract.NewName {
+	case "namespace":
+		return checkLevels("/namespace", members["namespace"])
+	case "name":
+		return checkName("/name", members["name"])
+	case "destination":
+		destination, _ := membersOf(members["destination"])
+		return cmp.Or(checkLevels("/destination/namespace", destination["namespace"]), checkName("/destination/name", destination["name"]))
+	}
+	return checkProperties(members)
+}
+
+// checkLevels returns a 400 for a namespace that no path can name. Clients could neither load nor drop it.
+func checkLevels(pointer string, text json.RawMessage) error {
+	var levels []string
+	isInvalid := func(level string) bool {
+		return level == "" || strings.Contains(level, string(iceberg.DefaultSeparator))
+	}
+	if json.Unmarshal(text, &levels) == nil && (len(levels) == 0 || slices.ContainsFunc(levels, isInvalid)) {
+		return badRequest(nil, "Field %s must have at least one level, and no level may be empty or contain the byte 0x1F", pointer)
+	}
+	return nil
+}
+
+func checkName(pointer string, text json.RawMessage) error {
+	if string(text) == `""` {
+		return badRequest(nil, "Field %s must not be empty", pointer)
+	}
+	return nil
+}
+
+// checkProperties returns a 422 if an updateProperties request both sets and removes a property.
+func checkProperties(members map[string]json.RawMessage) error {
+	updates, _ := membersOf(members["updates"])
 	var removals []string
-	_ = json.Unmarshal(body, &members) // a member that is missing or has another type stays empty
-	_ = json.Unmarshal(members["updates"], &updates)
-	_ = json.Unmarshal(members["removals"], &removals)
+	_ = json.Unmarshal(members["removals"], &removals) // without the member, the list stays empty
 	for _, name := range removals {
 		if updates[name] != nil {
 			return runtime.Errorf(http.StatusUnprocessableEntity, "", "Property is in both updates and removals: %s", shorten(name))

@@ -1,6 +1,7 @@
 package echov4
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 
@@ -24,12 +25,26 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 //
 // The routes get the protection that Protect describes, and their errors have Iceberg's form, also those of your middlewares.
 // Your own routes stay as they are, with your HTTPErrorHandler. A function of the API gets the value of c.Set(name, value)
-// as ctx.Value(name), and may return an *echo.HTTPError.
+// as ctx.Value(name), and may return an *echo.HTTPError. In the middlewares of the group and of single operations, c.Param
+// returns the same decoded names that the function gets.
 //
 // Mount panics if the group already has a route that a function of the API would replace, or if middlewares has an
 // operation that is not among the routes.
 func Mount(e *echo.Echo, group *echo.Group, routes []codec.Route, middlewares ...Middlewares) {
-	mountOn(e, group, routes, middlewares).RefuseConflicts()
+	m := mountOn(e, group, routes, middlewares)
+	m.RefuseConflicts()
+	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c echo.Context) error {
+			if decoded := m.DecodedParameters(c); decoded != nil {
+				values := c.ParamValues()
+				for i, name := range c.ParamNames() {
+					values[i] = cmp.Or(decoded[name], values[i])
+				}
+				c.SetParamValues(values...)
+			}
+			return next(c)
+		}
+	})
 }
 
 func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares []Middlewares) mounted {

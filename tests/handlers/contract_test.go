@@ -79,7 +79,9 @@ func TestEmptyLists(t *testing.T) {
 	var current generated.API
 	current.ListNamespaces, current.ListTables, current.ListViews, current.ListFunctions, current.UpdateProperties = empty, empty, empty, empty, empty
 	shared := &generated.ListTablesResponse{}
-	current.ListViews = func(context.Context, generated.ListViewsInput) (*generated.ListTablesResponse, error) { return shared, nil }
+	current.ListViews = func(context.Context, generated.ListViewsInput) (*generated.ListTablesResponse, error) {
+		return shared, nil
+	}
 	var earlier catalog.API
 	earlier.ListNamespaces, earlier.ListTables, earlier.ListViews, earlier.ListFunctions, earlier.UpdateProperties = empty, empty, empty, empty, empty
 	for _, h := range []http.Handler{generated.Handler(current, nil), catalog.Handler(earlier, nil)} {
@@ -136,6 +138,33 @@ func TestPropertyInUpdatesAndRemovals(t *testing.T) {
 	} {
 		if w := respond(h, "POST /v1/namespaces/n/properties "+body); w.Code != want {
 			t.Errorf("%s: %d %s, want %d", body, w.Code, w.Body, want)
+		}
+	}
+}
+
+func TestNamesThatNoPathCanHave(t *testing.T) {
+	t.Parallel()
+	var api generated.API
+	api.CreateNamespace, api.RegisterTable, api.RegisterView = accept, accept, accept
+	api.RenameTable = func(context.Context, generated.RenameTableInput) error {
+		return runtime.Errorf(http.StatusBadRequest, "", accepted)
+	}
+	rename := func(namespace, name string) string {
+		return fmt.Sprintf(`POST /v1/tables/rename {"source":{"namespace":["n"],"name":""},"destination":{"namespace":%s,"name":%q}}`, namespace, name)
+	}
+	for request, want := range map[string]string{
+		`POST /v1/namespaces {"namespace":["a.b","c/d"]}`:                         accepted,
+		`POST /v1/namespaces {"namespace":[]}`:                                    "Field /namespace must",
+		`POST /v1/namespaces {"namespace":["a",""]}`:                              "Field /namespace must",
+		`POST /v1/namespaces {"namespace":["a\u001fb"]}`:                          "Field /namespace must",
+		`POST /v1/namespaces/n/register {"name":"","metadata-location":"x"}`:      "Field /name must",
+		`POST /v1/namespaces/n/register-view {"name":"","metadata-location":"x"}`: "Field /name must",
+		rename(`["n"]`, "t"): accepted, // so a table with such a name can be repaired
+		rename(`["n"]`, ""):  "Field /destination/name must",
+		rename(`[""]`, "t"):  "Field /destination/namespace must",
+	} {
+		if w := respond(generated.Handler(api, nil), request); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), `"message":"`+want) {
+			t.Errorf("%s: %d %s, want %s", request, w.Code, w.Body, want)
 		}
 	}
 }

@@ -116,6 +116,31 @@ func TestEachMiddlewareRunsOnce(t *testing.T) {
 	})
 }
 
+func TestMiddlewaresSeeTheNamesThatTheFunctionGets(t *testing.T) {
+	forEach(t, mounts, func(t *testing.T, v version) {
+		var seen []string
+		notes := func(s step) (bool, error) {
+			seen = append(seen, s.param("namespace")+"."+s.param("table"))
+			return false, nil
+		}
+		h := v.build(app{auth: notes, byOperation: map[*runtime.Operation]check{generated.OperationTableExists: notes}, api: &generated.API{
+			TableExists: func(_ context.Context, in generated.TableExistsInput) error {
+				seen = append(seen, in.Namespace+"."+in.Table)
+				return nil
+			},
+		}}, v.base)
+		for _, client := range []string{"PyIceberg 0.12.0", "Apache Iceberg 1.11.0 (commit abc)"} {
+			for _, name := range []string{"secret", "%73ecret", "a%20b", "a+b", "a%2Bb", "a%2Fb", "a%1Fb", "%2541", "%C3%A4"} {
+				seen = nil
+				v.send(h, "HEAD /v1/namespaces/"+name+"/tables/"+name, "X-Client-Version", client)
+				if len(seen) != 3 || seen[0] != seen[2] || seen[1] != seen[2] {
+					t.Errorf("%s sends %s, and the middlewares and the function see %q", client, name, seen)
+				}
+			}
+		}
+	})
+}
+
 func TestReplayNeedsTheMiddlewareOfTheLoad(t *testing.T) {
 	forEach(t, mounts, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)

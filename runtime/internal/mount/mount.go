@@ -21,6 +21,7 @@ import (
 type Context interface {
 	Request() *http.Request
 	Get(name string) any
+	Path() string
 }
 
 // Route is a route as Echo lists it. Its path has a colon before each parameter. Host is empty for the routes

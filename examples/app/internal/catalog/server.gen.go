@@ -73,7 +73,7 @@ type API struct {
 	//
 	// Clients expect these errors:
 	//   - 404 NoSuchNamespaceException if the namespace does not exist
-	//   - 409 AlreadyExistsException if the name is in use
+	//   - 409 AlreadyExistsException if the name is in use, also for a staged table
 	CreateTable func(context.Context, CreateTableInput) (*LoadTableResult, error)
 	// Lists the functions of a namespace, page by page.
 	// GET /v1/{prefix}/namespaces/{namespace}/functions
