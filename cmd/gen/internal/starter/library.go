@@ -41,7 +41,7 @@ func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) 
 			needed = append(needed, path)
 		}
 	}
-	names := []string{"go.mod", "LICENSE", "NOTICE"}
+	names := []string{"go.mod", ".gitattributes", "LICENSE", "NOTICE"}
 	for i := 0; i < len(needed); i++ { // the loop appends the imports
 		p := packages[needed[i]]
 		sources := slices.DeleteFunc(slices.Concat(p.GoFiles, p.IgnoredGoFiles), func(name string) bool { return strings.HasSuffix(name, "_test.go") })

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -30,6 +31,9 @@ import (
 
 // scope is the OpenTelemetry scope of the server's metrics and spans.
 const scope = "github.com/onceberg/onceberg/cmd/server"
+
+// tracesPath is the end of the URL to which OTLP over HTTP sends spans.
+const tracesPath = "/v1/traces"
 
 // Telemetry exports metrics and spans.
 type Telemetry struct {
@@ -63,16 +67,19 @@ func New(ctx context.Context, s *settings.Settings, version string, log *slog.Lo
 
 // startTracing starts to send spans to the endpoint, which may still be unavailable.
 func (t *Telemetry) startTracing(ctx context.Context, endpoint, version string, log *slog.Logger) error {
-	target, err := url.JoinPath(endpoint, "v1/traces")
+	target, err := url.Parse(endpoint)
 	if err != nil {
-		return fmt.Errorf("tracing.otlp-endpoint: %w", err)
+		return errors.New("tracing.otlp-endpoint is not a URL") // the parser's error may contain a password
 	}
-	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(target))
+	// Some people give the address of the collector, and others the whole URL for traces.
+	target.Path = strings.TrimSuffix(strings.TrimSuffix(target.Path, "/"), tracesPath) + tracesPath
+	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(target.String()))
 	if err != nil {
 		return fmt.Errorf("tracing.otlp-endpoint: %w", err)
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		log.Warn("metrics or traces could not be exported", slog.Any("cause", err))
+		log.Warn("metrics or traces could not be exported; tracing.otlp-endpoint must be a port for OTLP over HTTP, usually 4318, and not for gRPC",
+			slog.Any("cause", err))
 	}))
 	batcher := sdktrace.NewBatchSpanProcessor(exporter)
 	provider := sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(batcher), sdktrace.WithResource(

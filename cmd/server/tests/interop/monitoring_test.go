@@ -1,0 +1,172 @@
+//go:build interop
+
+package interop_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+// startServer starts our server on SQLite, without the proxy that checks the spec.
+func startServer(t *testing.T, settings ...string) (address string, server *testproc.Process) {
+	t.Helper()
+	folder := t.TempDir()
+	return testproc.Serve(t, interop.ServerCommand(t, buildServer(t), append([]string{
+		"serve", "--listen=127.0.0.1:0", "--idempotency.enabled", "--catalog.dsn=sqlite:" + folder + "/catalog.db", "--catalog.warehouse=file://" + folder + "/tables",
+	}, settings...)...))
+}
+
+// call sends a request, and returns the status and the body of its response. headers has names and values.
+func call(t *testing.T, method, address, body string, headers ...string) (status int, text string) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), method, address, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	for i := 0; i < len(headers); i += 2 {
+		request.Header.Set(headers[i], headers[i+1])
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	received, err := io.ReadAll(response.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return response.StatusCode, string(received)
+}
+
+func createNamespaceWithKey(t *testing.T, server, name, key string) {
+	t.Helper()
+	call(t, http.MethodPost, server+"/v1/namespaces", fmt.Sprintf(`{"namespace":[%q]}`, name), "Idempotency-Key", key)
+}
+
+// mayBeEmpty matches the queries whose series begin with the first failure, or exist only for the store in memory.
+var mayBeEmpty = regexp.MustCompile(`outcome=~?"(failed|server_error)|onceberg_store_records`)
+
+// TestPrometheus lets Prometheus scrape the server, and evaluate our alerts and the queries of our dashboard.
+func TestPrometheus(t *testing.T) {
+	interop.SkipIfShort(t)
+	server, _ := startServer(t)
+	folder, listen := t.TempDir(), "127.0.0.1:"+testkit.FreePort(t)
+	config := write(t, folder, "prometheus.yaml", fmt.Sprintf(`
+global: {scrape_interval: 1s, evaluation_interval: 1s}
+rule_files: [%q]
+scrape_configs: [{job_name: catalog, static_configs: [{targets: [%q]}]}]
+`, filepath.Join(interop.Root, "deploy", "prometheus-rules.yaml"), strings.TrimPrefix(server, "http://")))
+	testproc.ServeAt(t, interop.ServerCommand(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+folder+"/data", "--web.listen-address="+listen),
+		"http://"+listen+"/-/ready")
+	hasResult := func(query string) bool {
+		status, text := call(t, http.MethodGet, "http://"+listen+"/api/v1/query?query="+url.QueryEscape(query), "")
+		if status != http.StatusOK {
+			t.Fatalf("%s: %d %s", query, status, text)
+		}
+		return !strings.Contains(text, `"result":[]`)
+	}
+	testkit.Wait(t, "the first scrape", func() bool { return hasResult(`up{job="catalog"} == 1`) })
+	key := uuid.Must(uuid.NewV7()).String()
+	for _, name := range []string{"sales", "sales", "other"} {
+		createNamespaceWithKey(t, server, name, key)
+	}
+	testkit.Wait(t, "the replay", func() bool { return hasResult(`onceberg_idempotency_events_total{outcome="replayed"} == 1`) })
+	testkit.Wait(t, "the alert", func() bool { return hasResult(`ALERTS{alertname="OncebergKeysReused",alertstate="firing"}`) })
+	if hasResult(`ALERTS{alertname!="OncebergKeysReused",alertstate="firing"}`) {
+		t.Error("another alert fires too")
+	}
+	for title, query := range dashboardQueries(t) {
+		if hasResult(query) || mayBeEmpty.MatchString(query) {
+			continue
+		}
+		testkit.Wait(t, "data for "+title+": "+query, func() bool {
+			createNamespaceWithKey(t, server, "sales", key) // a rate needs a change between two scrapes
+			return hasResult(query)
+		})
+	}
+	// Prometheus 3 offers to accept names with dots. Our alerts need the names with underscores.
+	const accept = "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.5,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4"
+	if _, text := call(t, http.MethodGet, server+"/metrics", "", "Accept", accept); !strings.Contains(text, "\nonceberg_idempotency_events_total{") {
+		t.Errorf("with the header Accept of Prometheus 3:\n%.1000s", text)
+	}
+}
+
+// dashboardQueries returns the queries of the dashboard by their panels, with values for Grafana's variables.
+func dashboardQueries(t *testing.T) map[string]string {
+	t.Helper()
+	var dashboard struct {
+		Panels []struct {
+			Title   string
+			Targets []struct{ Expr string }
+		}
+	}
+	text, err := os.ReadFile(filepath.Join(interop.Root, "deploy", "grafana-dashboard.json"))
+	if err == nil {
+		err = json.Unmarshal(text, &dashboard)
+	}
+	if err != nil || len(dashboard.Panels) == 0 {
+		t.Fatalf("the dashboard has no panels: %v", err)
+	}
+	queries := map[string]string{}
+	for _, panel := range dashboard.Panels {
+		for i, target := range panel.Targets {
+			queries[fmt.Sprint(panel.Title, " ", i)] = strings.NewReplacer("$__rate_interval", "1m", "$__range", "1m", "$job", "catalog").Replace(target.Expr)
+		}
+	}
+	return queries
+}
+
+// TestCollector exports spans to the OpenTelemetry Collector, with each form of its address that people use.
+func TestCollector(t *testing.T) {
+	interop.SkipIfShort(t)
+	t.Setenv("GOWORK", "off")
+	program := testproc.Build(t, filepath.Join(interop.Root, "tools", "collector"), ".")
+	t.Setenv("GOWORK", "")
+	overHTTP, overGRPC := "127.0.0.1:"+testkit.FreePort(t), "127.0.0.1:"+testkit.FreePort(t)
+	config := write(t, t.TempDir(), "collector.yaml", fmt.Sprintf(`
+receivers: {otlp: {protocols: {http: {endpoint: %q}, grpc: {endpoint: %q}}}}
+exporters: {debug: {verbosity: detailed, use_internal_logger: false}}
+service: {pipelines: {traces: {receivers: [otlp], exporters: [debug]}}}
+`, overHTTP, overGRPC))
+	collector := testproc.Run(t, interop.ServerCommand(t, program, "--config=file:"+config))
+	err := collector.WaitUntil(t.Context(), func() bool {
+		response, err := http.Get("http://" + overHTTP)
+		return err == nil && response.Body.Close() == nil
+	})
+	if err != nil {
+		t.Fatal(err, collector.Log.Tail())
+	}
+	export := func(endpoint string) (log string) {
+		address, server := startServer(t, "--tracing.otlp-endpoint="+endpoint)
+		createNamespaceWithKey(t, address, "sales", uuid.Must(uuid.NewV7()).String())
+		if err := server.Stop(syscall.SIGTERM); err != nil { // the server sends its spans before it stops
+			t.Error(err)
+		}
+		return server.Log.String()
+	}
+	for i, path := range []string{"", "/", "/v1/traces"} {
+		if log := export("http://" + overHTTP + path); strings.Contains(log, "could not be exported") {
+			t.Fatalf("with the path %q: %s", path, log)
+		}
+		testkit.Wait(t, "the span with the path "+path, func() bool { return strings.Count(collector.Log.String(), ": idempotency executed") > i })
+	}
+	if log := export("http://" + overGRPC); !strings.Contains(log, "tracing.otlp-endpoint must be a port for OTLP over HTTP") {
+		t.Errorf("the log does not explain why the port for gRPC fails: %s", log)
+	}
+}

@@ -1,0 +1,57 @@
+"""Runs the snippets of docs/server/clients.md. Each test imports its engine itself, because each engine has its own environment."""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+PAGE = Path(__file__).parents[3] / "docs" / "server" / "clients.md"
+
+
+def snippets(heading, language):
+    """Returns the blocks of a section, with the addresses of the test's servers."""
+    section = PAGE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    for placeholder, variable in {
+        "http://127.0.0.1:8181": "ONCEBERG_TEST_URL",
+        "https://catalog.example.com": "ONCEBERG_TEST_URL",
+        "http://minio:9000": "ONCEBERG_TEST_S3_ENDPOINT",
+        "eu-central-1": "ONCEBERG_TEST_S3_REGION",
+    }.items():
+        section = section.replace(placeholder, os.environ.get(variable, placeholder))
+    return re.findall(f"```{language}\n(.*?)```", section, re.DOTALL)
+
+
+def test_spark(tmp_path):
+    import pyspark
+
+    assert f"pip install pyspark=={pyspark.__version__}" in PAGE.read_text()
+    (program,) = snippets("Spark", "python")
+    on_loopback = os.environ | {"SPARK_LOCAL_IP": "127.0.0.1"}
+    result = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=on_loopback, capture_output=True, text=True, check=False)
+    assert result.stdout.endswith("[Row(id=1), Row(id=2), Row(id=3)]\n"), result.stdout + result.stderr
+
+
+def run_trino(properties):
+    import trino
+
+    cursor = trino.dbapi.connect(os.environ["TRINO_URL"], user="manual").cursor()
+    settings = dict(line.split("=", 1) for line in properties.splitlines() if not line.startswith("#"))
+    connector = settings.pop("connector.name")
+    listed = ", ".join(f"\"{name}\" = '{value}'" for name, value in settings.items())
+    cursor.execute(f"CREATE CATALOG lake USING {connector} WITH ({listed})").fetchall()
+    (statements,) = snippets("Trino", "sql")
+    try:
+        results = [cursor.execute(statement).fetchall() for statement in statements.split(";")[:-1]]
+    finally:
+        cursor.execute("DROP CATALOG lake").fetchall()
+    assert sorted(results[-1]) == [[1], [2], [3]]
+
+
+def test_trino():
+    run_trino(snippets("Trino", "properties")[0])
+
+
+def test_trino_with_login_and_s3():
+    assert os.environ["ONCEBERG_TEST_S3_ENDPOINT"]
+    run_trino(snippets("Trino", "properties")[1])
