@@ -11,13 +11,11 @@ import (
 	"golang.org/x/mod/module"
 
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/routername"
 )
 
 // ConfigFile is the name of the configuration file. gen reads it from the working folder.
 const ConfigFile = "onceberg.yaml"
-
-// noRouter is the value of Config.Router for code without handlers and models.
-const noRouter = "none"
 
 // Config is the configuration of the generator. Each field is a key in ConfigFile.
 type Config struct {
@@ -116,7 +114,7 @@ func (c Config) Validate() error {
 		return errors.New("out: missing")
 	case !token.IsIdentifier(c.Package):
 		return fmt.Errorf("package: %q is not a Go package name", c.Package)
-	case !slices.Contains([]string{"echo", "echo5", "http", noRouter}, c.Router):
+	case !slices.Contains([]string{"echo", "echo5", "http", routername.None}, c.Router):
 		return fmt.Errorf("router: %q is not one of echo, echo5, http, none", c.Router)
 	case !headerName.MatchString(c.Header):
 		return fmt.Errorf("header: %q is not a header name", c.Header)

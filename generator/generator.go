@@ -26,6 +26,7 @@ import (
 	"github.com/onceberg/onceberg/generator/emit"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
+	"github.com/onceberg/onceberg/internal/routername"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/internal/yamlhint"
 )
@@ -73,8 +74,8 @@ func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	used.Rules, used.Also, used.Except = c.Rules, c.Also, c.Except
 	used.Models, used.GoNames, used.Renames = c.Models, c.GoNames, maps.Clone(c.Renames)
 	used.Overlays = c.Overlays
-	if c.Router == noRouter {
-		used.Router = noRouter
+	if c.Router == routername.None {
+		used.Router = routername.None
 	}
 	if err := used.checkModels(); err != nil {
 		return nil, err
@@ -103,7 +104,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		maps.DeleteFunc(c.Renames, func(name, _ string) bool { return read.Lookup(document.SchemaPointer(name)) == nil })
 	}
 	a.warn(slices.DeleteFunc(renamed, func(e *document.Error) bool { return read.Lookup(e.Pointer) == nil })...)
-	if c.Router != noRouter {
+	if c.Router != routername.None {
 		a.warnAboutExtensions()
 	}
 	if err := c.replaceDescriptions(read); err != nil {
@@ -131,7 +132,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		return nil, err
 	}
 	a.warnAboutPaths()
-	if c.Router != noRouter {
+	if c.Router != routername.None {
 		a.warnAboutRawSchemas()
 	}
 	a.warn(a.Plan.Warnings...)

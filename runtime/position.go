@@ -16,8 +16,10 @@ import (
 // position is the place of the guard in the server, for one request.
 type position struct {
 	layer layer
-	// entry is where the guard sends its reads. It is nil if the guard sends none.
+	// entry is where the guard sends its reads to a catalog. It is nil if the guard sends none.
 	entry *entry.Point
+	// statusEntry takes the place of entry in other APIs. They get only the read that checks the right to a replay.
+	statusEntry *entry.Point
 	// canRead is true if these reads reach the server's router.
 	canRead bool
 	// inner routes a read from the guard's own position, so that it passes no earlier middleware and uses up
@@ -56,15 +58,17 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 			p.inner = point.Inner.Load()
 		}
 	}
-	// Without a rule, a read can only show that the catalog still accepts the caller. Other APIs have no such read.
+	// An operation without a rule counts as a catalog's if it belongs to Iceberg's API, and either has the field Rule or runs behind Protect.
 	isCatalog := hasRule || !state.op.needsPrincipal() && (p.isProtected || state.op.Rule != nil)
 	switch {
 	case !state.op.isMutation(), isInTransaction(r.Context()), point == nil && g.hasAllHooks():
 		return position{layer: p.layer, isProtected: p.isProtected}
-	case !isCatalog: // only the check before a replay reads, and only from this position
-		return position{layer: p.layer, isProtected: p.isProtected, inner: p.inner}
 	case point == nil:
 		point = pointAt(r)
+	}
+	if !isCatalog {
+		p.statusEntry = point
+		return p
 	}
 	if p.entry, p.canRead = point, point.Server != nil || httpServerOf(r) != nil; !p.canRead {
 		p.inner, p.isInnerDirect = nil, false

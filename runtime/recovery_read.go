@@ -74,6 +74,8 @@ const (
 	forAuthentication
 	// forConflict is optional, so it gets little time; see confirmConflict.
 	forConflict
+	// forStatus checks the caller's right in an API that is no catalog; see readStatus.
+	forStatus
 )
 
 // maxDeniedReads bounds the reads for a caller whom the server has not accepted, because a transaction can name any number of tables.
@@ -135,6 +137,9 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 
 // readAlong tries the targets of a read in turn. For patience, see sendRead.
 func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path string, patience time.Duration) (found reading) {
+	if purpose == forStatus {
+		return r.readStatus(inner, point, path, patience)
+	}
 	isDirect := inner != nil && r.state.position.isInnerDirect
 	for target := range r.targetsOf(inner, point) {
 		mark := &entry.Read{EndsAtGuard: purpose == forAuthentication, Layer: int(r.state.position.layer)}
@@ -283,12 +288,19 @@ func (r reader) newRead(ctx context.Context, caller *http.Request, original *url
 // If patience is not zero, the read counts as blocked after that time, or if it does not reach the guard quickly.
 func (g *Guard) sendRead(server http.Handler, r *http.Request, patience time.Duration) reading {
 	ctx, principal := watchPrincipal(r.Context())
-	*r = *r.WithContext(ctx) // the guard has made r, so it needs no copy
-	done, isCounted := make(chan reading, 1), g.startWork()
+	*r = *r.WithContext(ctx)                                // the guard has made r, so it needs no copy
+	done, isCounted := make(chan reading, 2), g.startWork() // a statusWriter reports before the handler returns
+	report := func(found reading) {
+		found.principal = principal.name()
+		done <- found
+	}
 	go func() {
 		a := &attempt{header: http.Header{}}
 		start := time.Now()
 		err := callHandler(func(w http.ResponseWriter, r *http.Request) error {
+			if entry.ReadOf(ctx).EndsAtStatus {
+				w = &statusWriter{header: a.header, ctx: ctx, report: report}
+			}
 			server.ServeHTTP(w, r)
 			return nil
 		}, a, r)
@@ -299,11 +311,10 @@ func (g *Guard) sendRead(server http.Handler, r *http.Request, patience time.Dur
 		if err != nil {
 			entry.ReadOf(ctx).HasError.Store(true)
 		}
-		found.principal = principal.name()
 		if isCounted {
 			g.endWork()
 		}
-		done <- found
+		report(found)
 	}()
 	var blocked <-chan time.Time
 	if patience > 0 {

@@ -94,14 +94,15 @@ func (r reader) listsNamespaces() bool { return r.probe().result == verdict.Read
 
 // replayFacts returns the facts that do not depend on the rule of the operation. found is the caller's read.
 func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, found reading) verdict.ReplayFacts {
-	// A caller may have the right to an unknown operation without the right to the read. It would take a 403 for a failure.
-	mayBeCommit := !r.state.standard.IsKnown() && found.status == http.StatusForbidden
+	// A caller may have the right to an unknown operation without the right to the read. It would take a 403 or a 404 for a failure.
+	isHidden := found.status == http.StatusNotFound && found.result == verdict.ReadDenied
+	mayHaveRight := !r.state.standard.IsKnown() && (found.status == http.StatusForbidden || isHidden)
 	facts := verdict.ReplayFacts{
 		Status:            o.Status,
 		HasData:           hasData(o),
 		IsOmitted:         o.Kind == store.KindOmitted,
 		HadSecrets:        note.hadSecrets,
-		IsCommit:          r.state.op.StateUnknown || mayBeCommit,
+		MisreadsRefusal:   r.state.op.StateUnknown || mayHaveRight,
 		IsDelete:          r.r.Method == http.MethodDelete,
 		IsAuthorized:      r.isAuthorized(),
 		Caller:            r.callerOf(k, note, found),

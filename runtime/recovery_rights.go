@@ -2,9 +2,11 @@ package runtime
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
@@ -34,44 +36,82 @@ func (r reading) showsRights() bool {
 // readNearest sends the GET operations up the path, until it finds one that the server implements.
 func (r reader) readNearest(hasData bool) (found reading) {
 	p := r.state.position
-	isCatalog := p.entry != nil
-	// Other servers get a read only to protect data. It skips their middlewares, which have just accepted the retry.
-	if !isCatalog && (!hasData || p.inner == nil || p.inner.Server == nil || r.hasLeftChain || hasSignature(r.r)) {
+	isCatalog, point := p.entry != nil, cmp.Or(p.entry, p.statusEntry)
+	if point == nil || !isCatalog && !hasData { // other servers get a read only to protect data
 		return reading{}
 	}
-	for _, path := range r.readablePathsUp(cmp.Or(p.entry, p.inner).Request, isCatalog) {
+	for _, path := range r.readablePathsUp(point.Request, isCatalog) {
 		if isCatalog {
 			found = r.read(path)
 		} else {
-			found = r.readStatus(path)
+			found = r.readVia(p.inner, point, forStatus, path)
 		}
-		if found.showsRights() || found.result == verdict.ReadMissing || !isCatalog && found.status == http.StatusNotFound {
+		if found.showsRights() || found.result == verdict.ReadMissing {
 			return found
 		}
 	}
 	return reading{}
 }
 
-// readStatus sends a read only to the guard's own position. It discards the body, which may be a large file.
-func (r reader) readStatus(path string) reading {
+// readStatus is readAlong for an API that is no catalog. Its 404 may be the handler's, so only the nearest target gets the read.
+func (r reader) readStatus(inner, point *entry.Point, path string, patience time.Duration) reading {
 	p := r.state.position
-	target := targetAt(p.inner)
-	target.server = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.inner.Server.ServeHTTP(statusWriter{w}, r) })
-	return r.readAt(target, &entry.Read{Layer: int(p.layer)}, forState, path, 0)
+	for target := range r.targetsOf(inner, point) {
+		mark := &entry.Read{EndsAtStatus: true, Layer: int(p.layer)}
+		mark.HasReachedGuard.Store(inner != nil && p.isInnerDirect)
+		found := r.readAt(target, mark, forStatus, path, patience)
+		switch {
+		case isUnauthenticated(found.status) && r.isOnlyReadUnauthenticated(found, mark):
+			return reading{isStopped: !mark.HasReachedGuard.Load()}
+		case found.status == http.StatusGone, found.status == http.StatusNotFound && r.r.Method == http.MethodDelete:
+			found.result = verdict.ReadMissing
+		case found.status == http.StatusNotFound: // many APIs hide an object from a caller without the right to it
+			found.result = verdict.ReadDenied
+		}
+		return found
+	}
+	return reading{}
 }
 
-// statusWriter passes on the status and the headers of a response, but not its body.
-type statusWriter struct{ http.ResponseWriter }
+// isOnlyReadUnauthenticated reports whether a read has got a 401 that the caller's own request would not get. A signature is
+// valid only for its request. An authentication that has just accepted the retry may have removed its token, or used it up.
+func (r reader) isOnlyReadUnauthenticated(found reading, mark *entry.Read) bool {
+	if hasSignature(r.r) || r.isStoppedBeforeGuard(found, mark) {
+		return true
+	}
+	hasPassedAuthentication := Principal(r.r.Context()) != "" || len(credentialsOf(r.r)) == 0
+	return hasPassedAuthentication && !mark.HasReachedGuard.Load() && !r.state.position.isBeforeAuthentication()
+}
 
-func (w statusWriter) Write(p []byte) (int, error) {
-	_, err := w.ResponseWriter.Write(nil)
-	return len(p), err
+// statusWriter reports the status and the headers of a read at once. It discards the body, which may be a large file or an endless stream.
+type statusWriter struct {
+	status int
+	header http.Header
+	ctx    context.Context
+	report func(reading)
+}
+
+func (w *statusWriter) Header() http.Header { return w.header }
+
+func (w *statusWriter) WriteHeader(status int) {
+	if w.status == 0 && status >= http.StatusOK {
+		w.status = status
+		w.report((&attempt{status: status, header: w.header.Clone()}).toReading())
+	}
+}
+
+func (w *statusWriter) Write(p []byte) (int, error) {
+	if err := w.ctx.Err(); err != nil {
+		return 0, err
+	}
+	w.WriteHeader(http.StatusOK)
+	return len(p), nil
 }
 
 // Flush implements http.Flusher, without which Echo panics if a handler flushes.
-func (statusWriter) Flush() {}
+func (w *statusWriter) Flush() { w.WriteHeader(http.StatusOK) }
 
-// hasSignature reports whether a request may be signed, in one of the many ways of other APIs. A read would then be refused.
+// hasSignature reports whether a request may be signed, in one of the many ways of other APIs.
 func hasSignature(r *http.Request) bool {
 	for name := range r.Header {
 		if strings.Contains(name, "Signature") || strings.Contains(name, "Hmac") {
@@ -82,7 +122,7 @@ func hasSignature(r *http.Request) bool {
 }
 
 // readablePathsUp returns the escaped paths of the GET operations up the path of a request, the nearest first. They
-// start after the prefix. In other APIs than a catalog's, it leaves out lists: many let a client add an object, but not list all.
+// start after the prefix. For other APIs, see iceberg.ObjectsUp.
 func (r reader) readablePathsUp(received *http.Request, isCatalog bool) (paths []string) {
 	own := r.state.standard.Path
 	_, segments, ok := r.state.splitPath(received.URL)
@@ -96,11 +136,15 @@ func (r reader) readablePathsUp(received *http.Request, isCatalog bool) (paths [
 	}
 	// A team may serve Iceberg's loads with its own code, and give the guard only its additions.
 	base, operations := strings.TrimSuffix(r.state.op.Path, own), slices.Concat(r.g.served.list(), icebergTable)
-	for _, template := range iceberg.PathsUp(own) {
+	templates := iceberg.PathsUp(own)
+	if !isCatalog {
+		templates = iceberg.ObjectsUp(r.state.op.Method, own)
+	}
+	for _, template := range templates {
 		isRead := func(op *Operation) bool {
 			return op.Method == http.MethodGet && iceberg.IsSamePath(op.Path, base+template)
 		}
-		if (isCatalog || strings.HasSuffix(template, "}")) && slices.ContainsFunc(operations, isRead) {
+		if slices.ContainsFunc(operations, isRead) {
 			paths = append(paths, iceberg.Fill(template, values))
 		}
 	}

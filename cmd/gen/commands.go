@@ -18,6 +18,7 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
 	"github.com/onceberg/onceberg/generator/report"
+	"github.com/onceberg/onceberg/internal/routername"
 )
 
 func newGenerateCommand(c *config) *cobra.Command {
@@ -271,7 +272,7 @@ func warnAboutJavaClient(w io.Writer, a *generator.Analysis, c generator.Config)
 }
 
 // hasModels reports whether the generated code has more than the table of operations.
-func hasModels(c generator.Config) bool { return c.Router != "none" }
+func hasModels(c generator.Config) bool { return c.Router != routername.None }
 
 // warnAboutModels warns if the team has not chosen a version of the Go types.
 func warnAboutModels(w io.Writer, c generator.Config) {

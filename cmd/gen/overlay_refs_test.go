@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -135,5 +137,93 @@ func TestFieldBesideReferenceGetsWarning(t *testing.T) {
 	writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
 	if _, r := generatedCode(t, "--config", config); strings.Count(r.stderr, "ignored") != 1 || !strings.Contains(r.stderr, "headers is ignored, because it stands beside a $ref") {
 		t.Errorf("%+v", r)
+	}
+}
+
+const sharedSpec = `openapi: 3.1.0
+info: {title: Shop, version: '1'}
+paths:
+  /orders: {$ref: 'parts/orders.yaml#/paths/~1orders'}
+  /carts: {$ref: '#/components/pathItems/Carts'}
+  /gifts:
+    post:
+      operationId: give
+      requestBody: {$ref: '#/components/requestBodies/In'}
+      responses: {'200': {$ref: '#/components/responses/Out'}}
+components:
+  pathItems:
+    Carts:
+      x-public: true
+      post: {operationId: cart, parameters: [{name: a, in: query, schema: {type: string}}], responses: {'204': {description: ok}}}
+      put: {operationId: fill, responses: {'204': {description: ok}}}
+  parameters:
+    key: {name: Idempotency-Key, in: header, schema: {type: string}}
+  requestBodies:
+    In: {content: {application/json: {schema: {type: object, properties: {a: {$ref: '#/components/schemas/Item'}}}}}}
+  responses:
+    Out: {description: ok, content: {application/json: {schema: {type: object, properties: {b: {$ref: '#/components/schemas/B'}}}}}}
+  schemas:
+    Item: {$ref: 'parts/orders.yaml#/components/schemas/Item'}
+    B: {$ref: 'parts/orders.yaml#/components/schemas/Item'}
+`
+
+// sharedShop returns the folder and the configuration of sharedSpec with an overlay.
+func sharedShop(t *testing.T, actions ...string) (folder, config string) {
+	t.Helper()
+	folder, config = newShop(t, overlayHead+"  - "+strings.Join(actions, "\n  - ")+"\n")
+	writeFile(t, filepath.Join(folder, "shop.yaml"), sharedSpec)
+	writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
+	return folder, config
+}
+
+func TestOverlaysOnSharedTargets(t *testing.T) {
+	t.Parallel()
+	const (
+		inline, carts = "{target: $.paths.*.post, update: {tags: [shop]}}", "$.components.pathItems.Carts"
+		keyedCart     = `Path: "/carts", Status: 204, Idempotent: true`
+	)
+	for name, c := range map[string]struct {
+		actions      []string
+		want, absent string
+	}{
+		"a later update":          {[]string{inline, "{target: " + carts + ".post, update: " + addKey + "}"}, keyedCart, ""},
+		"a later update above":    {[]string{inline, "{target: $.components, update: {pathItems: {Carts: {post: " + addKey + "}}}}"}, keyedCart, ""},
+		"a later removal":         {[]string{inline, "{target: " + carts + ".post, remove: true}"}, `ID: "fill"`, `ID: "cart"`},
+		"the copy and its source": {[]string{"{target: $..post, update: " + addKey + "}"}, keyedCart, ""},
+		"an element that has moved": {
+			[]string{
+				"{target: $.paths.*.post.parameters, update: {name: own, in: query, schema: {type: string}}}",
+				"{target: " + carts + ".post, update: " + addKey + "}", `{target: "` + carts + `.post.parameters[1]", update: {required: true}}`,
+			},
+			"KeyRequired: true", "Own string",
+		},
+		"a negative filter": {[]string{`{target: "$.paths[?!@.x-public]", remove: true}`}, `ID: "cart"`, `ID: "order"`},
+		"a filter for $ref": {[]string{`{target: "$.paths[?@['$ref']]", remove: true}`}, `ID: "give"`, `ID: "cart"`},
+		"one of two aliases": {
+			[]string{"{target: $.components.schemas.Item, update: {properties: {pin: {type: string}}}}"},
+			`json:"pin,omitempty"`, "type B = Item",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, config := sharedShop(t, c.actions...)
+			if code, _ := generatedCode(t, "--config", config); !strings.Contains(code, c.want) || c.absent != "" && strings.Contains(code, c.absent) {
+				t.Errorf("want code with %q and without %q", c.want, c.absent)
+			}
+		})
+	}
+}
+
+func TestExtensionBesideReferenceKeepsTheNames(t *testing.T) {
+	t.Parallel()
+	typesWith := func(actions ...string) []string {
+		_, config := sharedShop(t, actions...)
+		code, _ := generatedCode(t, "--config", config)
+		return regexp.MustCompile(`type \w+ (struct|=)`).FindAllString(code, -1)
+	}
+	want := typesWith("{target: $.info, update: {x-audited: true}}")
+	got := typesWith(`{target: "$.paths.*.post.responses.*", update: {x-audited: true}}`, "{target: $.paths.*.post.requestBody, update: {x-audited: true}}")
+	if len(want) == 0 || !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

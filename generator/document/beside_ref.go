@@ -22,23 +22,17 @@ func (n *Node) markAsCopy() {
 	}
 }
 
-// hidesUpdate reports whether a node has a $ref that would make the update of an overlay ineffective. A schema combines both.
-func hidesUpdate(object string, n *Node) bool {
-	return object != "schema" && hasRef(n) && slices.ContainsFunc(n.Fields, func(f Field) bool { return f.isUpdate() && !isProse(f.Name) })
+// hasEffectiveUpdate reports whether an overlay has written a field of an object that the generator reads.
+func hasEffectiveUpdate(object string, n *Node) bool {
+	return slices.ContainsFunc(n.Fields, func(f Field) bool {
+		return f.isUpdate() && (fieldType(object, f.Name) != "" && !isProse(f.Name) || object == "parameter" && f.Name == "x-go-name")
+	})
 }
 
-// inlinePathItems replaces the $ref of each selected path item by its target.
-func (d *Document) inlinePathItems(isSelected func(item *Node) bool) {
-	var b *bundler
-	for _, item := range d.PathItems() {
-		if !hasRef(item) || !isSelected(item) {
-			continue
-		}
-		if b == nil { // it copies the spec
-			b = newBundler(d)
-		}
-		b.inline(item)
-	}
+// hidesUpdate reports whether a node has a $ref that would make the update of an overlay ineffective. A schema combines both.
+// Other updates leave the $ref in place, because the names of Go types come from it.
+func hidesUpdate(object string, n *Node) bool {
+	return object != "schema" && hasRef(n) && hasEffectiveUpdate(object, n)
 }
 
 // findIgnoredFields returns a warning for each field that the spec itself has beside a $ref, and that has no effect there.

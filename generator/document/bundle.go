@@ -71,7 +71,10 @@ func (b *bundler) registerComponents() {
 			if !hasRef(n) || slices.ContainsFunc(n.Fields, func(f Field) bool { return f.Name != "$ref" && !f.isUpdate() }) {
 				continue
 			}
-			target, _ := b.resolve(n.Get("$ref"), 0)
+			target, at := b.resolve(n.Get("$ref"), 0)
+			if slices.ContainsFunc(n.Fields, Field.isUpdate) && !b.sharesUpdate(valueType, name, target, at) {
+				continue
+			}
 			if key := (componentKey{valueType, target}); target != nil && target.File != n.File && target.File != b.spec.File && b.components[key] == "" {
 				b.components[key] = p
 				update := n.takeUpdate()
@@ -80,6 +83,21 @@ func (b *bundler) registerComponents() {
 			}
 		}
 	}
+}
+
+// sharesUpdate reports whether the update of a component that is a $ref applies to all references to its target. That is so
+// if the component stands for the target: it has the target's name, and no other component refers to the target.
+func (b *bundler) sharesUpdate(valueType, name string, target *Node, at Pointer) bool {
+	originals, _ := b.find(b.spec.File, Pointer("/components").To(sections[valueType]), 0)
+	for other, n := range originals.Members() {
+		if other == name || !hasRef(n) {
+			continue
+		}
+		if found, _ := b.resolve(n.Get("$ref"), 0); found == target {
+			return false
+		}
+	}
+	return target != nil && strings.EqualFold(name, nameFor(target, at)) && hasEffectiveUpdate(valueType, b.spec.Root.At("components", sections[valueType], name))
 }
 
 func hasRef(n *Node) bool { return n.Has("$ref") && n.Get("$ref").Kind == String }

@@ -106,6 +106,9 @@ func (d *Document) applyAction(action *Node) *Error {
 		if slices.Contains(targets, d.Root) {
 			return action.Get("target").errorf("an action cannot remove the whole spec")
 		}
+		for _, c := range d.withCopies(targets, nil) {
+			targets = append(targets, c.target)
+		}
 		d.Root.removeAll(targets)
 		return nil
 	}
@@ -121,8 +124,8 @@ func (d *Document) applyAction(action *Node) *Error {
 		update = sources[0].Clone()
 		update.markAsCopy()
 	}
-	for _, target := range targets {
-		switch {
+	for _, c := range d.withCopies(targets, update) {
+		switch target, update := c.target, c.update; {
 		case target.Kind == Array && update.Kind != Array:
 			target.Items = append(target.Items, update.Clone())
 		case target.Kind == Object && update.Kind != Object:
@@ -150,17 +153,17 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)
 	}
 	// JSONPath does not follow a $ref. But a spec in several files may have all its operations behind one.
-	whole := d.Clone()
-	whole.inlinePathItems(func(*Node) bool { return true })
-	visible := d.match(path)
-	for _, match := range whole.match(path) {
-		if tokens := match.Tokens(); len(tokens) > 1 && tokens[0] == "paths" && !slices.Contains(visible, match) {
-			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", tokens[1]) })
+	matches := d.withPathItems().match(path)
+	for _, match := range matches {
+		if d.Lookup(match) == nil {
+			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", match.Tokens()[1]) })
 		}
 	}
 	var nodes []*Node
-	for _, match := range d.match(path) {
-		nodes = append(nodes, d.Lookup(match))
+	for _, match := range matches {
+		if n := d.Lookup(match); n != nil { // an inlined path item has lost its $ref
+			nodes = append(nodes, n)
+		}
 	}
 	if len(nodes) == 0 {
 		hint := ""

@@ -26,6 +26,8 @@ type Document struct {
 	Root   *Node
 	// UnmatchedTargets joins an error for each target of an overlay that matches nothing. It is nil if all match.
 	UnmatchedTargets error
+
+	copies []pathItemCopy // only while overlays are applied
 }
 
 // Parse reads a single file in YAML or JSON. It refuses duplicate keys, and values that JSON cannot express.
@@ -61,6 +63,7 @@ func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document,
 			return nil, nil, err
 		}
 	}
+	d.copies = nil
 	if err := d.checkVersion(); err != nil {
 		return nil, nil, err
 	}

@@ -178,11 +178,12 @@ func (b *builder) setStatuses(op *Operation, node *document.Node) {
 		if !op.Idempotent {
 			continue
 		}
-		switch final, known := isFinal(status); {
-		case known && final, status[0] == '3' && !b.isIceberg:
+		switch b.treatmentOf(status) {
+		case stored:
 			op.FinalStatuses = append(op.FinalStatuses, status)
-		case slices.Contains([]string{"301", "307", "308", "401", "403", "419", "421", "425", "429"}, status):
+		case released:
 			op.ReleasedStatuses = append(op.ReleasedStatuses, status)
+		case undecided:
 		}
 	}
 }
@@ -198,18 +199,26 @@ func successStatus(sorted []string) int {
 	return http.StatusOK
 }
 
-// isFinal reports whether responses with a status are stored and replayed. known is false for "default" and
-// 4XX, because only some of these responses are stored. A test checks that runtime.IsFinal has the same rule.
-func isFinal(status string) (final, known bool) {
-	code, err := strconv.Atoi(status)
-	if err != nil {
-		return status == "2XX", status == "2XX" || status == "5XX"
+// treatment is what the guard does with the key after a response.
+type treatment int
+
+const (
+	undecided treatment = iota // the request may have been applied, or the status stands for several, as "default" and 4XX do
+	stored                     // the response is replayed
+	released                   // a retry runs again
+)
+
+// treatmentOf returns the treatment of a declared status. A test checks that runtime.IsFinal has the same rule.
+func (b *builder) treatmentOf(status string) treatment {
+	switch {
+	case status[0] == '2', status[0] == '3' && !b.isIceberg:
+		return stored
+	case slices.Contains([]string{"301", "307", "308", "401", "403", "419", "421", "425", "429"}, status):
+		return released
+	case status[0] == '4' && !slices.Contains([]string{"408", "499", "4XX"}, status):
+		return stored
 	}
-	switch code {
-	case 401, 403, 408, 419, 421, 425, 429, 499:
-		return false, true
-	}
-	return code >= 200 && code < 300 || code >= 400 && code < 500, true
+	return undecided
 }
 
 // storedHeaders returns the names of the declared response headers that are stored with the response.

@@ -52,6 +52,7 @@ type Operation struct {
 	ComparedHeaders []string `json:"compared_headers,omitempty"`
 
 	isOtherAPI bool // the operation has a key, and belongs to no catalog
+	status     int  // of a success
 }
 
 // New returns the report on an analysed spec.
@@ -69,7 +70,7 @@ func New(a *generator.Analysis) Report {
 		r.Operations = append(r.Operations, Operation{
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
-			SecretFields: secrets, ComparedHeaders: compared, Rule: ruleOf(op), isOtherAPI: op.KeyShape != "",
+			SecretFields: secrets, ComparedHeaders: compared, Rule: ruleOf(op), status: op.Status, isOtherAPI: op.KeyShape != "",
 		})
 	}
 	return r

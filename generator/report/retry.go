@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"net/http"
-	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
@@ -75,19 +74,30 @@ func (op Operation) describePartialRetry(rule iceberg.Rule) string {
 // describeRights names the read with which the guard checks the caller before a replay.
 func (r Report) describeRights(op Operation) string {
 	const checked = "checked before a replay with "
+	const unchecked = ", so only your middlewares and Config.Authorize check them before a replay"
 	if op.resolve().Read != "" {
 		return checked + op.loadName()
 	}
 	base, own := iceberg.SplitBase(op.Path)
-	for _, template := range iceberg.PathsUp(own) {
+	templates, prefix := iceberg.PathsUp(own), checked
+	if op.isOtherAPI {
+		if op.status == http.StatusNoContent {
+			return "a 204 has no body to protect" + unchecked
+		}
+		templates, prefix = iceberg.ObjectsUp(op.Method, own), "checked before the replay of a body with "
+	}
+	for _, template := range templates {
 		for _, read := range r.Operations {
-			if read.Method == http.MethodGet && iceberg.IsSamePath(read.Path, base+template) && (!op.isOtherAPI || strings.HasSuffix(template, "}")) {
-				return checked + read.ID
+			if read.Method == http.MethodGet && iceberg.IsSamePath(read.Path, base+template) {
+				return prefix + read.ID
 			}
 		}
 	}
-	if op.isOtherAPI {
-		return "no GET up the path loads one object, so only your middlewares and Config.Authorize check them before a replay"
+	switch {
+	case op.isOtherAPI && op.Method == http.MethodDelete:
+		return "no GET up the path loads an object other than the deleted one" + unchecked
+	case op.isOtherAPI:
+		return "no GET up the path loads one object" + unchecked
 	}
 	return "no generated GET is up the path, so they are " + checked + "Iceberg's nearest GET, or else the list of namespaces"
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -102,6 +103,14 @@ func PathsUp(template string) (templates []string) {
 		template = template[:last]
 	}
 	return templates
+}
+
+// ObjectsUp is PathsUp for an API that is no catalog. It leaves out lists, because many APIs let a client add an object, but
+// not list all. After a DELETE it leaves out the deleted object, whose read says nothing about rights.
+func ObjectsUp(method, template string) []string {
+	return slices.DeleteFunc(PathsUp(template), func(path string) bool {
+		return !strings.HasSuffix(path, "}") || method == http.MethodDelete && path == template
+	})
 }
 
 // Fill returns a path template with escaped values in place of its first parameters.

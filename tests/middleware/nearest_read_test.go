@@ -131,20 +131,14 @@ func TestRightsAreCheckedWithIcebergsLoads(t *testing.T) {
 	}
 }
 
-// These clients could never pass the read, although they have the right to their request.
-func TestOtherAPIsSendNoUselessRead(t *testing.T) {
-	for name, c := range map[string]struct{ path, url, header string }{
-		"a list":      {"/orders", "/orders", "Accept"},
-		"a signature": {"/orders/{id}", "/orders/1", "X-Signature"},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			op, object, key := keyed("POST", c.path, 200, &runtime.Rule{Effect: "unknown"}), &guardedObject{}, newKey()
-			op.CheckKey = func(string) error { return nil }
-			server := guardPositions["generated"](guardOn(t, newRecords(t), runtime.Config{}), withReads(op, c.path), object.serve)
-			send(server, "POST "+c.url, key, c.header, "x")
-			if wantResponse(t, send(server, "POST "+c.url, key, c.header, "x"), 200, `{"data":"private"}`, true); object.seen != nil {
-				t.Errorf("%s: the guard has read %q", name, object.seen)
-			}
-		})
-	}
+// Many clients may add an object, but not list all.
+func TestOtherAPIsReadNoList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		operations, object, key := withReads(shopOperations("POST", "/orders")[0], "/orders"), &guardedObject{}, newKey()
+		server := guardPositions["generated"](guardOn(t, newRecords(t), runtime.Config{}), operations, object.serve)
+		send(server, "POST /orders", key)
+		if wantResponse(t, send(server, "POST /orders", key), 200, privateData, true); object.seen != nil {
+			t.Errorf("the guard has read %q", object.seen)
+		}
+	})
 }

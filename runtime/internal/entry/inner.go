@@ -19,6 +19,8 @@ type Chain struct {
 type Read struct {
 	// EndsAtGuard is true if the read only checks the authentication, and must not reach its handler.
 	EndsAtGuard bool
+	// EndsAtStatus is true if the guard cancels the read as soon as it has a status.
+	EndsAtStatus bool
 	// Layer is the layer of the guard that has sent the read.
 	Layer int
 	// HasReachedGuard is true once the read has passed all middlewares before the guard.

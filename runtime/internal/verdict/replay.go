@@ -25,9 +25,9 @@ type ReplayFacts struct {
 	// HandlerMayAuthenticate is true for such an operation of a catalog if the retry has credentials, but no
 	// middleware has named its principal. The check of the credentials may then be in the handler.
 	HandlerMayAuthenticate bool
-	// IsCommit is true for a commit to tables or to a view. Clients delete its files after a 4xx. It is also true
-	// if the effect of the operation is unknown, and the read has got a 403.
-	IsCommit bool
+	// MisreadsRefusal is true if the client would conclude from a 4xx that its applied request has failed. After a
+	// commit, it would delete live files. For an unknown effect, the caller may lack only the right to the read.
+	MisreadsRefusal bool
 	// IsDelete is true if the method is DELETE, as for a drop.
 	IsDelete bool
 	// IsPlan is true for the planning of a scan, and IsStaged for createTable with "stage-create". Such
@@ -48,8 +48,8 @@ type ReplayFacts struct {
 	// Read is the result of a read with the retry's credentials, and ReadStatus is its HTTP status.
 	Read       Read
 	ReadStatus int
-	// ReadsObject is true if that read loads the table, view or namespace of the request, after a rename
-	// under its new name. For other operations, it is the nearest GET up the path. Otherwise the read lists the namespaces.
+	// ReadsObject is false if that read only lists the namespaces. It is true if the read loads the object of the
+	// request (after a rename, under its new name), or is the nearest GET up the path.
 	ReadsObject bool
 	// IsSameObject is true if the read has returned an object with the UUID of the stored response. For a
 	// namespace, it is enough that the read has returned it.
@@ -101,7 +101,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.Read == ReadFailed:
 		return Verdict{
 			Action: TryLater, Rule: "replay-unchecked",
-			Message: "This request was executed before, but the catalog cannot be read for its replay",
+			Message: "This request was executed before, but a read that its replay needs has failed",
 		}
 
 	// A key belongs to its principal. A copy of the key must give no access.
@@ -204,10 +204,9 @@ func (f ReplayFacts) withhold() Verdict {
 	}
 }
 
-// refuse returns a refusal with a 4xx, unless the request is a commit that was applied.
+// refuse returns a refusal with a 4xx, unless the request was applied and its client would misread that status.
 func (f ReplayFacts) refuse(status int, rule, message string) Verdict {
-	// After a 4xx the client would delete the files of an applied commit.
-	if f.IsCommit && !is4xx(f.Status) {
+	if f.MisreadsRefusal && !is4xx(f.Status) {
 		return Verdict{Action: StateUnknown, Rule: "refused-retry", Message: MessageRefusedRetry + message}
 	}
 	return Verdict{Action: Refuse, Rule: rule, Message: message, Status: status}

@@ -11,8 +11,8 @@ type replaySituation struct {
 func anyReplay(c *chooser) (s replaySituation) {
 	kind := pick(c, "opaque", "commit", "plan", "staged", "other")
 	s.IsOpaque, s.IsPlan, s.IsStaged = kind == "opaque", kind == "plan", kind == "staged"
-	s.IsCommit = kind == "commit" || s.IsOpaque && c.either()
-	s.IsDelete = !s.IsCommit && !s.IsStaged && c.either()
+	s.MisreadsRefusal = kind == "commit" || s.IsOpaque && c.either()
+	s.IsDelete = !s.MisreadsRefusal && !s.IsStaged && c.either()
 	s.DeletesAfterAnyError = kind == "commit" && c.either()
 
 	s.Status = pick(c, 200, 204, 409)
@@ -102,7 +102,7 @@ func TestOnReplay(t *testing.T) {
 		{
 			promise: "rule 4: the retry of an applied commit gets no 4xx",
 			isBroken: func(s situation, v Verdict) bool {
-				return s.IsCommit && is2xx(s.Status) && isOneOf(v.Action, Refuse, KeyReused, Run)
+				return s.MisreadsRefusal && is2xx(s.Status) && isOneOf(v.Action, Refuse, KeyReused, Run)
 			},
 			exceptions: map[string]func(situation) bool{
 				"another principal has not written the commit's files": func(s situation) bool { return s.Caller == OtherPrincipal },

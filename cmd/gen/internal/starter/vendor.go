@@ -142,8 +142,8 @@ func (m *module) useCopy(ctx context.Context) error {
 	return m.updateVendorAndWorkspace(ctx)
 }
 
-// tidyForCopy adds the modules that the copy needs. If there are none, it removes only the checksums for onceberg's tests.
-// The team may be yet to add the lines that "gen init" has printed, so their requirements must stay.
+// tidyForCopy runs "go mod tidy" if the project lacks a module, or if that would change only go.sum. Otherwise the command could
+// remove a requirement that the team needs as soon as it adds the lines that "gen init" has printed.
 func (m *module) tidyForCopy(ctx context.Context) error {
 	if _, err := m.runGo(ctx, "list", "-mod=readonly", "-deps", "./...", "tool"); err != nil {
 		return m.tidy(ctx)

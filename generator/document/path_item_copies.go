@@ -1,0 +1,94 @@
+package document
+
+import "slices"
+
+// This file lets the actions of an overlay reach the path items behind a $ref. Such an item is replaced by a copy of its
+// target, and later actions on the target apply to the copy too.
+
+// pathItemCopy is a path item that has got the content of source, a node of the main file.
+type pathItemCopy struct{ source, item *Node }
+
+// inlinePathItems replaces the $ref of each selected path item by its target.
+func (d *Document) inlinePathItems(isSelected func(item *Node) bool) {
+	var b *bundler
+	for _, item := range d.PathItems() {
+		if !hasRef(item) || !isSelected(item) {
+			continue
+		}
+		if b == nil { // it copies the spec
+			b = newBundler(d)
+		}
+		for n, hops := item, 0; hasRef(n) && hops < maxRefs; hops++ {
+			var at Pointer
+			if n, at = b.resolve(n.Get("$ref"), 0); n != nil && n.File == d.File && d.Lookup(at) != nil {
+				d.copies = append(d.copies, pathItemCopy{d.Lookup(at), item})
+			}
+		}
+		b.inline(item)
+	}
+}
+
+// withPathItems returns the spec as a query sees it: each path item has the content of its $ref beside that $ref.
+func (d *Document) withPathItems() *Document {
+	whole := &Document{File: d.File, Root: d.Root.Clone()}
+	whole.inlinePathItems(func(*Node) bool { return true })
+	for path, item := range d.PathItems() {
+		if inlined := whole.Root.At("paths", path); hasRef(item) && inlined.Kind == Object {
+			inlined.Set("$ref", item.Get("$ref"))
+		}
+	}
+	return whole
+}
+
+// change is the effect of an action on one node. update is nil for a removal.
+type change struct{ target, update *Node }
+
+// withCopies returns the changes of an action: those of its targets, and the same changes in the copies of path items.
+func (d *Document) withCopies(targets []*Node, update *Node) (changes []change) {
+	for _, target := range targets {
+		changes = append(changes, change{target, update})
+	}
+	for i := 0; i < len(changes); i++ { // a copy can be the source of another one
+		for _, copied := range d.copies {
+			c := changes[i]
+			if update == nil && c.target == copied.source { // the path remains, and no longer needs its source
+				continue
+			}
+			same := change{counterpart(copied.source, copied.item, c.target), c.update}
+			if same.target == nil { // the target may contain the source
+				if same = (change{copied.item, counterpart(c.target, c.update, copied.source)}); same.update == nil {
+					continue
+				}
+			}
+			if !slices.Contains(changes, same) {
+				changes = append(changes, same)
+			}
+		}
+	}
+	return changes
+}
+
+// counterpart returns the node that has the same place in other as wanted has in n, or nil. It recognises the element of a
+// list by its place in the file, because an action may have changed only one of the lists.
+func counterpart(n, other, wanted *Node) *Node {
+	if n == wanted || other == nil {
+		return other
+	}
+	for name, value := range n.Members() {
+		if found := counterpart(value, other.Get(name), wanted); found != nil {
+			return found
+		}
+	}
+	for _, item := range n.Items {
+		i := slices.IndexFunc(other.Items, func(o *Node) bool {
+			return o.Source() == item.Source() && o.Line == item.Line && o.Column == item.Column
+		})
+		if i < 0 {
+			continue
+		}
+		if found := counterpart(item, other.Items[i], wanted); found != nil {
+			return found
+		}
+	}
+	return nil
+}

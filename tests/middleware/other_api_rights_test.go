@@ -1,0 +1,159 @@
+package middleware
+
+import (
+	"io"
+	"maps"
+	"net/http"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/labstack/echo/v4"
+	echo5 "github.com/labstack/echo/v5"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/runtime/echov5"
+)
+
+const privateData = `{"data":"private"}`
+
+// shopOperations returns a keyed operation of an API that is no catalog, with the load of an order.
+func shopOperations(method, path string) []*runtime.Operation {
+	op := keyed(method, path, 200, &runtime.Rule{Effect: "unknown"})
+	op.CheckKey = func(string) error { return nil }
+	return withReads(op, "/orders/{id}")
+}
+
+// shopOnGroup returns a server with Middleware on a group, behind the given middlewares.
+func shopOnGroup(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc, before ...echo.MiddlewareFunc) *echo.Echo {
+	e := echo.New()
+	e.Group("", append(before, echov4.Middleware(g, operations))...).Any("/orders/*", echo.WrapHandler(h))
+	return e
+}
+
+func shopPositions() map[string]func(*runtime.Guard, []*runtime.Operation, http.HandlerFunc) http.Handler {
+	servers := maps.Clone(guardPositions)
+	delete(servers, "Protect") // it refuses other APIs
+	servers["a group"] = func(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc) http.Handler {
+		return shopOnGroup(g, operations, h)
+	}
+	servers["a group and Protect"] = func(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc) http.Handler {
+		e := shopOnGroup(g, operations, h)
+		echov4.Protect(e, g, operations...)
+		return e
+	}
+	servers["a group of Echo 5"] = func(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc) http.Handler {
+		e := echo5.New()
+		e.Group("", echov5.Middleware(g, operations)).Any("/orders/*", echo5.WrapHandler(h))
+		return e
+	}
+	return servers
+}
+
+func TestReadDecidesTheReplayInOtherAPIs(t *testing.T) {
+	const cancel, cancelURL, item, itemURL = "/orders/{id}/cancel", "/orders/1/cancel", "/orders/{id}/items/{item}", "/orders/1/items/2"
+	for name, c := range map[string]struct {
+		method, path, url string
+		signedSince       int // the first request with a signature, or 0
+		read, want        int
+	}{
+		"allowed":                       {"POST", cancel, cancelURL, 0, 200, 200},
+		"revoked":                       {"POST", cancel, cancelURL, 0, 403, 500},
+		"logged out":                    {"POST", cancel, cancelURL, 0, 401, 401},
+		"hidden":                        {"POST", cancel, cancelURL, 0, 404, 500},
+		"gone":                          {"POST", cancel, cancelURL, 0, 410, 200},
+		"not implemented":               {"POST", cancel, cancelURL, 0, 501, 200},
+		"signed":                        {"POST", cancel, cancelURL, 1, 401, 200},
+		"signed and revoked":            {"POST", cancel, cancelURL, 1, 403, 500},
+		"signed and hidden":             {"POST", cancel, cancelURL, 1, 404, 500},
+		"revoked, then signed":          {"POST", cancel, cancelURL, 2, 403, 500},
+		"deleted and forbidden":         {"DELETE", "/orders/{id}", "/orders/1", 0, 403, 200},
+		"deleted and failing":           {"DELETE", "/orders/{id}", "/orders/1", 0, 500, 200},
+		"deleted with its parent":       {"DELETE", item, itemURL, 0, 404, 200},
+		"deleted in a forbidden parent": {"DELETE", item, itemURL, 0, 403, 500},
+	} {
+		for position, serve := range shopPositions() {
+			t.Run(name+"/"+position, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					object, key := &guardedObject{reads: map[string]int{"/orders/1": c.read}}, newKey()
+					server := serve(guardOn(t, newRecords(t), runtime.Config{}), shopOperations(c.method, c.path), object.serve)
+					for i, want := range []int{200, c.want} {
+						headers := []string{"Authorization", "Bearer alice"}
+						if c.signedSince != 0 && i+1 >= c.signedSince {
+							headers = append(headers, "X-Signature", "x")
+						}
+						if got := send(server, c.method+" "+c.url, key, headers...); want == 200 {
+							wantResponse(t, got, 200, privateData, i == 1)
+						} else if got.Code != want {
+							t.Errorf("got %d %s, want %d", got.Code, got.Body, want)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestReadOfAStreamEndsAtItsStatus(t *testing.T) {
+	for position, serve := range shopPositions() {
+		t.Run(position, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				key, start := newKey(), time.Now()
+				server := serve(guardOn(t, newRecords(t), runtime.Config{}), shopOperations("POST", "/orders/{id}/cancel"), func(w http.ResponseWriter, r *http.Request) {
+					if io.WriteString(w, privateData); r.Method == http.MethodGet {
+						<-r.Context().Done()
+					}
+				})
+				send(server, "POST /orders/1/cancel", key)
+				if wantResponse(t, send(server, "POST /orders/1/cancel", key), 200, privateData, true); time.Since(start) != 0 {
+					t.Errorf("the retry has waited for %s", time.Since(start))
+				}
+			})
+		})
+	}
+}
+
+// The read passes the middlewares of the group again, which cannot serve it as they have served the retry.
+func TestReplayBehindTheMiddlewaresOfAGroup(t *testing.T) {
+	const request = "POST /orders/1/cancel"
+	for name, newCheck := range map[string]func() func(http.Header) bool{
+		"a token is valid once": func() func(http.Header) bool {
+			var used sync.Map
+			return func(h http.Header) bool {
+				_, isUsed := used.LoadOrStore(h.Get("Authorization"), true)
+				return !isUsed
+			}
+		},
+		"the token is removed": func() func(http.Header) bool {
+			return func(h http.Header) bool {
+				defer h.Del("Authorization")
+				return h.Get("Authorization") != ""
+			}
+		},
+	} {
+		for _, isProtected := range []bool{false, true} {
+			t.Run(name, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					g, operations, key, accepts := guardOn(t, newRecords(t), runtime.Config{}), shopOperations("POST", "/orders/{id}/cancel"), newKey(), newCheck()
+					e := shopOnGroup(g, operations, new(guardedObject).serve, func(next echo.HandlerFunc) echo.HandlerFunc {
+						return func(c echo.Context) error {
+							if !accepts(c.Request().Header) {
+								return echo.ErrUnauthorized
+							}
+							c.SetRequest(c.Request().WithContext(runtime.WithPrincipal(c.Request().Context(), "alice")))
+							return next(c)
+						}
+					})
+					if isProtected {
+						echov4.Protect(e, g, operations...)
+					}
+					for i, token := range []string{"a", "b", "c"} {
+						wantResponse(t, send(e, request, key, "Authorization", "Bearer "+token), 200, privateData, i > 0)
+					}
+				})
+			})
+		}
+	}
+}
