@@ -16,7 +16,8 @@ func TestReadConfigErrors(t *testing.T) {
 		"spec: a\nalso: createView":  "line 2: cannot unmarshal !!str `createView` into []string",
 		"doc-comments: {from: spec}": "line 1: cannot unmarshal !!map into generator.DocComments",
 		`models: "2"`:                "into int for models",
-		"colour: red":                "line 1: field colour not found",
+		"colour: red":                "line 1: field colour not found; the valid keys are spec, ",
+		"rules: {a: {efect: drop}}":  "field efect not found; the valid keys are effect, name, load, uuid",
 		"spec: a\nspec: b":           `line 2: mapping key "spec" already defined at line 1`,
 	} {
 		file := filepath.Join(t.TempDir(), "onceberg.yaml")

@@ -12,11 +12,13 @@
 package generator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -236,9 +238,34 @@ func readYAML(path string, into any) error {
 	decoder := yaml.NewDecoder(strings.NewReader(strings.ToValidUTF8(text, "\ufffd"))) // a comment may have another encoding
 	decoder.KnownFields(true)
 	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
+		if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
+			listKeys(wrong.Errors, reflect.TypeOf(into))
+		}
 		return fmt.Errorf("%s: %w%s%s", path, err, settingOf(err, text), yamlhint.For(text))
 	}
 	return nil
+}
+
+// listKeys changes the decoder's messages about unknown keys. It replaces the name of t, and of each type in t, by the valid keys.
+func listKeys(messages []string, t reflect.Type) {
+	if kind := t.Kind(); kind == reflect.Pointer || kind == reflect.Map {
+		listKeys(messages, t.Elem())
+	}
+	if t.Kind() != reflect.Struct {
+		return
+	}
+	var keys []string
+	for field := range t.Fields() {
+		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); field.IsExported() && key != "-" {
+			keys = append(keys, cmp.Or(key, strings.ToLower(field.Name)))
+			listKeys(messages, field.Type)
+		}
+	}
+	for i, message := range messages {
+		if start, found := strings.CutSuffix(message, " not found in type "+t.String()); found {
+			messages[i] = start + " not found; the valid keys are " + strings.Join(keys, ", ")
+		}
+	}
 }
 
 // settingOf names the key of a value with the wrong type, because the YAML decoder names only its line.

@@ -227,3 +227,15 @@ func TestExtensionBesideReferenceKeepsTheNames(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestBrokenReferenceIsNotBlamedOnTheOverlay(t *testing.T) {
+	t.Parallel()
+	const action = `{target: "$.paths['/orders'].post", update: ` + addKey + `}`
+	for _, broken := range []string{"parts/order.yaml#/paths/~1orders", "parts/orders.yaml#/paths/~1order"} {
+		folder, config := sharedShop(t, action, action)
+		writeFile(t, filepath.Join(folder, "shop.yaml"), strings.Replace(sharedSpec, "parts/orders.yaml#/paths/~1orders", broken, 1))
+		if r := gen("", "--config", config); r.code == exitOK || strings.Count(r.stderr, "shop.yaml:4:") != 1 || strings.Contains(r.stderr, "matches nothing") {
+			t.Errorf("%+v", r)
+		}
+	}
+}

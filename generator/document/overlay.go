@@ -153,7 +153,8 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)
 	}
 	// JSONPath does not follow a $ref. But a spec in several files may have all its operations behind one.
-	matches := d.withPathItems().match(path)
+	whole := d.withPathItems()
+	matches := whole.match(path)
 	for _, match := range matches {
 		if d.Lookup(match) == nil {
 			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", match.Tokens()[1]) })
@@ -165,14 +166,27 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 			nodes = append(nodes, n)
 		}
 	}
-	if len(nodes) == 0 {
-		hint := ""
-		if strings.Contains(query.Text, "[?") { // older tools apply it to that value itself
-			hint = "; a filter tests the members of the value before it, so $.paths[?@.x-internal] matches path items"
-		}
-		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, query.errorf("%q matches nothing in %s%s", query.Text, d.File, hint))
+	if len(nodes) > 0 {
+		return nodes, nil
 	}
-	return nodes, nil
+	if problem := whole.explainNoMatch(query); d.UnmatchedTargets == nil || !strings.Contains(d.UnmatchedTargets.Error(), problem.Error()) {
+		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, problem)
+	}
+	return nil, nil
+}
+
+// explainNoMatch returns the error for a query that matches nothing. If the $ref of a path item is broken, the query may be correct.
+func (d *Document) explainNoMatch(query *Node) *Error {
+	for path, item := range d.PathItems() {
+		if item.fault != nil {
+			return item.fault.at(Pointer("/paths").To(path))
+		}
+	}
+	hint := ""
+	if strings.Contains(query.Text, "[?") { // older tools apply it to that value itself
+		hint = "; a filter tests the members of the value before it, so $.paths[?@.x-internal] matches path items"
+	}
+	return query.errorf("%q matches nothing in %s%s", query.Text, d.File, hint)
 }
 
 // match returns the pointers to the nodes that a query matches, in a fixed order.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -70,7 +71,7 @@ func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document,
 	d.bundle()
 	d.normalize()
 	d.completeMappings()
-	return d, append(d.nameOperations(), d.findIgnoredFields()...), nil
+	return d, slices.Concat(d.nameOperations(), d.findIgnoredFields(), d.findMisspelledFields()), nil
 }
 
 // parseDocument parses the main file of a spec. Its nodes may have faults.

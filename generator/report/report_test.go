@@ -57,6 +57,9 @@ func TestReport(t *testing.T) {
 shop.yaml, OpenAPI 3.1.0, sha256 ` + r.Spec.SHA256 + `
 
 The lines "two-phase" and "transactional" say what a retry gets in that mode after a 5xx, a timeout or a crash.
+A server of "gen init" is transactional. "stored" lists the statuses that a retry gets again, and "released" those
+after which it runs again. "rights" names the read that must accept the caller; with Config.Authorize, that hook
+decides instead. If the read refuses the caller, the retry gets a 401, a 403 or "state unknown"; if it fails, a 503.
 
 createOrder: POST /orders
   key            declared
@@ -205,5 +208,28 @@ func TestSingular(t *testing.T) {
 	got := report.Spec{Title: "Shop", Version: "1", Operations: 1, KeyHeader: "Key"}.String()
 	if want := "Shop 1: 1 operation, 0 declare Key, 0 idempotent"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestReportNamesOnlyReadsThatAreSent(t *testing.T) {
+	t.Parallel()
+	const spec = `openapi: 3.1.0
+info: {title: Shop, version: '1'}
+paths:
+  /orders/{id}:
+    parameters: [{name: id, in: path, required: true, schema: {type: string}}]
+    get: {operationId: load, responses: {'200': {description: ok}}}
+    put: {operationId: change, responses: {'200': {description: ok}}}
+    post: {operationId: touch, responses: {'204': {description: ok}}}
+    delete: {operationId: remove, responses: {'200': {description: ok}}}
+`
+	for id, want := range map[string]string{
+		"change": "checked before the replay of a body with load", "touch": "a 204 has no body", "remove": "other than the deleted one",
+	} {
+		var text bytes.Buffer
+		err := report.New(analyze(t, spec, generator.Config{Spec: "shop.yaml", Also: []string{id}})).WriteText(&text)
+		if err != nil || !bytes.Contains(text.Bytes(), []byte(want)) {
+			t.Errorf("%s: got %v\n%s\nwant %s", id, err, &text, want)
+		}
 	}
 }

@@ -11,13 +11,21 @@ import (
 // reportWidth is the greatest length of a line in the text of a report.
 const reportWidth = 120
 
+// legend explains the lines of an operation with a key.
+const legend = `
+The lines "two-phase" and "transactional" say what a retry gets in that mode after a 5xx, a timeout or a crash.
+A server of "gen init" is transactional. "stored" lists the statuses that a retry gets again, and "released" those
+after which it runs again. "rights" names the read that must accept the caller; with Config.Authorize, that hook
+decides instead. If the read refuses the caller, the retry gets a 401, a 403 or "state unknown"; if it fails, a 503.
+`
+
 // WriteText writes the report for a terminal: a paragraph for each operation with a key, and a line for each other one.
 func (r Report) WriteText(w io.Writer) error {
 	var text strings.Builder
 	writeWrapped(&text, "", r.Spec.String())
 	writeWrapped(&text, "", fmt.Sprintf("%s, OpenAPI %s, sha256 %s", r.Spec.File, r.Spec.OpenAPI, r.Spec.SHA256))
 	if r.Spec.Idempotent > 0 {
-		text.WriteString("\nThe lines \"two-phase\" and \"transactional\" say what a retry gets in that mode after a 5xx, a timeout or a crash.\n")
+		text.WriteString(legend)
 	}
 	for _, op := range r.Operations {
 		if op.Idempotent {

@@ -38,9 +38,14 @@ func TestProjectLeavesItsMachine(t *testing.T) {
 	const library = "third_party/onceberg"
 	run(t, colleague, `touch `+library+`/runtime/old.txt; echo 'package runtime' > ../../hidden/onceberg/runtime/new.go
 		go tool gen vendor ../../hidden/onceberg; test -f `+library+`/runtime/new.go -a ! -f `+library+`/runtime/old.txt; go tool gen check`)
+	upgrade := "echo 'Its source is the commit `0123abcd`.' > note; head -3 " + library + "/README.md | cat - note > next; mv next " + library + "/README.md; rm note; "
+	if printed := run(t, colleague, upgrade+"../../hidden/gen vendor ../../hidden/onceberg"); !strings.Contains(printed, "has changed: 0123abcd -> ") {
+		t.Errorf("the upgrade does not name the commits:\n%s", printed)
+	}
 	for command, want := range map[string]string{
 		"../../hidden/gen vendor":            "no longer there",
 		"../../hidden/gen vendor " + library: "is itself a copy",
+		"../../hidden/gen vendor ../missing": "does not exist",
 		"../../hidden/gen vendor ..":         "is no clone of onceberg",
 		"cd ../more; rm " + library + "/README.md; ../../hidden/gen vendor ../../hidden/onceberg": "gen vendor has not written it",
 	} {

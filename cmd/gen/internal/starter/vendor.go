@@ -1,6 +1,7 @@
 package starter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,10 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	files["README.md"] = []byte(copyNotice + describeCommit(ctx, clone))
+	earlier, commit := commitOfCopy(filepath.Join(m.folder(), copyFolder)), commitOf(ctx, clone)
+	if files["README.md"] = []byte(copyNotice); commit != "" {
+		files["README.md"] = []byte(copyNotice + commitLabel + commit + "`.\n")
+	}
 	files[".gitignore"] = []byte("# The copy needs all its files, whatever the repository ignores.\n!*\n")
 	if err := replaceCopy(filepath.Join(m.folder(), copyFolder), files); err != nil {
 		return "", err
@@ -50,6 +54,9 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 		size += len(text)
 	}
 	text := fmt.Sprintf("Copied %d files (%.1f MB) from %s to %s. Commit that folder with go.mod and go.sum.\n", len(files), float64(size)/1e6, clone, copyFolder)
+	if earlier != "" && earlier != commit {
+		text += fmt.Sprintf("The commit of the copy has changed: %s -> %s\n", earlier, cmp.Or(commit, "unknown"))
+	}
 	err = m.useCopy(ctx)
 	if now, unreadable := m.reread(); unreadable == nil {
 		text += describeChanges(m.original, now)
@@ -76,6 +83,8 @@ func (m *module) chooseClone(ctx context.Context, named string) (clone string, e
 	switch {
 	case clone == "":
 		return "", errors.New("this gen is a published version, which Go downloads on each machine; to use a clone instead, name it: gen vendor ../onceberg")
+	case !exists(clone):
+		return "", fmt.Errorf("the folder %s does not exist", clone)
 	case !isOnceberg(clone):
 		return "", fmt.Errorf("%s is no clone of onceberg", clone)
 	case isCopy(clone):
@@ -95,13 +104,24 @@ func isCopy(folder string) bool {
 	return strings.HasPrefix(string(text), title)
 }
 
-// describeCommit returns a sentence with the commit of a clone. It is empty if git does not know the commit.
-func describeCommit(ctx context.Context, clone string) string {
+// commitLabel precedes the commit in the README of the copy.
+const commitLabel = "\nIts source is the commit `"
+
+// commitOfCopy returns the commit that the README of a copy names, or "".
+func commitOfCopy(folder string) string {
+	text, _ := os.ReadFile(filepath.Join(folder, "README.md")) // a missing file names no commit
+	_, rest, _ := strings.Cut(string(text), strings.TrimSpace(commitLabel))
+	commit, _, _ := strings.Cut(rest, "`")
+	return commit
+}
+
+// commitOf returns the commit of a clone, or "" if git does not know it.
+func commitOf(ctx context.Context, clone string) string {
 	commit, err := exec.CommandContext(ctx, "git", "-C", clone, "describe", "--always", "--dirty", "--abbrev=12").Output()
 	if err != nil || !exists(filepath.Join(clone, ".git")) {
 		return ""
 	}
-	return fmt.Sprintf("\nIts source is the commit `%s`.\n", strings.TrimSpace(string(commit)))
+	return strings.TrimSpace(string(commit))
 }
 
 // replaceCopy replaces a folder by files with relative paths. The earlier copy remains until the new one is complete.
