@@ -1,6 +1,7 @@
 package middleware
 
 import (
+	"context"
 	"io"
 	"maps"
 	"net/http"
@@ -49,6 +50,12 @@ func shopPositions() map[string]func(*runtime.Guard, []*runtime.Operation, http.
 		e.Group("", echov5.Middleware(g, operations)).Any("/orders/*", echo5.WrapHandler(h))
 		return e
 	}
+	servers["no router"] = func(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc) http.Handler {
+		server := &http.Server{Handler: runtime.Middleware(g, operations)(h), ReadHeaderTimeout: time.Second}
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			server.Handler.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), http.ServerContextKey, server)))
+		})
+	}
 	return servers
 }
 
@@ -69,6 +76,7 @@ func TestReadDecidesTheReplayInOtherAPIs(t *testing.T) {
 		"signed and revoked":            {"POST", cancel, cancelURL, 1, 403, 500},
 		"signed and hidden":             {"POST", cancel, cancelURL, 1, 404, 500},
 		"revoked, then signed":          {"POST", cancel, cancelURL, 2, 403, 500},
+		"logged out, then signed":       {"POST", cancel, cancelURL, 2, 401, 500},
 		"deleted and forbidden":         {"DELETE", "/orders/{id}", "/orders/1", 0, 403, 200},
 		"deleted and failing":           {"DELETE", "/orders/{id}", "/orders/1", 0, 500, 200},
 		"deleted with its parent":       {"DELETE", item, itemURL, 0, 404, 200},
@@ -156,4 +164,21 @@ func TestReplayBehindTheMiddlewaresOfAGroup(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The read needs the lock that the retry holds in a middleware of the group.
+func TestReplayBehindTheLockOfAGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, operations, key, lock := guardOn(t, newRecords(t), runtime.Config{}), shopOperations("POST", "/orders/{id}/cancel"), newKey(), make(chan bool, 1)
+		e := shopOnGroup(g, operations, new(guardedObject).serve, func(next echo.HandlerFunc) echo.HandlerFunc {
+			return func(c echo.Context) error {
+				lock <- true
+				defer func() { <-lock }()
+				return next(c)
+			}
+		})
+		echov4.Protect(e, g, operations...)
+		send(e, "POST /orders/1/cancel", key)
+		wantResponse(t, send(e, "POST /orders/1/cancel", key), 200, privateData, true)
+	})
 }
