@@ -12,11 +12,13 @@
 package generator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -26,6 +28,7 @@ import (
 	"github.com/onceberg/onceberg/generator/emit"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
+	"github.com/onceberg/onceberg/internal/routername"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/internal/yamlhint"
 )
@@ -73,8 +76,8 @@ func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	used.Rules, used.Also, used.Except = c.Rules, c.Also, c.Except
 	used.Models, used.GoNames, used.Renames = c.Models, c.GoNames, maps.Clone(c.Renames)
 	used.Overlays = c.Overlays
-	if c.Router == noRouter {
-		used.Router = noRouter
+	if c.Router == routername.None {
+		used.Router = routername.None
 	}
 	if err := used.checkModels(); err != nil {
 		return nil, err
@@ -103,7 +106,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		maps.DeleteFunc(c.Renames, func(name, _ string) bool { return read.Lookup(document.SchemaPointer(name)) == nil })
 	}
 	a.warn(slices.DeleteFunc(renamed, func(e *document.Error) bool { return read.Lookup(e.Pointer) == nil })...)
-	if c.Router != noRouter {
+	if c.Router != routername.None {
 		a.warnAboutExtensions()
 	}
 	if err := c.replaceDescriptions(read); err != nil {
@@ -131,7 +134,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		return nil, err
 	}
 	a.warnAboutPaths()
-	if c.Router != noRouter {
+	if c.Router != routername.None {
 		a.warnAboutRawSchemas()
 	}
 	a.warn(a.Plan.Warnings...)
@@ -235,9 +238,34 @@ func readYAML(path string, into any) error {
 	decoder := yaml.NewDecoder(strings.NewReader(strings.ToValidUTF8(text, "\ufffd"))) // a comment may have another encoding
 	decoder.KnownFields(true)
 	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
+		if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
+			listKeys(wrong.Errors, reflect.TypeOf(into))
+		}
 		return fmt.Errorf("%s: %w%s%s", path, err, settingOf(err, text), yamlhint.For(text))
 	}
 	return nil
+}
+
+// listKeys changes the decoder's messages about unknown keys. It replaces the name of t, and of each type in t, by the valid keys.
+func listKeys(messages []string, t reflect.Type) {
+	if kind := t.Kind(); kind == reflect.Pointer || kind == reflect.Map {
+		listKeys(messages, t.Elem())
+	}
+	if t.Kind() != reflect.Struct {
+		return
+	}
+	var keys []string
+	for field := range t.Fields() {
+		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); field.IsExported() && key != "-" {
+			keys = append(keys, cmp.Or(key, strings.ToLower(field.Name)))
+			listKeys(messages, field.Type)
+		}
+	}
+	for i, message := range messages {
+		if start, found := strings.CutSuffix(message, " not found in type "+t.String()); found {
+			messages[i] = start + " not found; the valid keys are " + strings.Join(keys, ", ")
+		}
+	}
 }
 
 // settingOf names the key of a value with the wrong type, because the YAML decoder names only its line.

@@ -106,6 +106,9 @@ func (d *Document) applyAction(action *Node) *Error {
 		if slices.Contains(targets, d.Root) {
 			return action.Get("target").errorf("an action cannot remove the whole spec")
 		}
+		for _, c := range d.withCopies(targets, nil) {
+			targets = append(targets, c.target)
+		}
 		d.Root.removeAll(targets)
 		return nil
 	}
@@ -121,8 +124,8 @@ func (d *Document) applyAction(action *Node) *Error {
 		update = sources[0].Clone()
 		update.markAsCopy()
 	}
-	for _, target := range targets {
-		switch {
+	for _, c := range d.withCopies(targets, update) {
+		switch target, update := c.target, c.update; {
 		case target.Kind == Array && update.Kind != Array:
 			target.Items = append(target.Items, update.Clone())
 		case target.Kind == Object && update.Kind != Object:
@@ -150,26 +153,40 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)
 	}
 	// JSONPath does not follow a $ref. But a spec in several files may have all its operations behind one.
-	whole := d.Clone()
-	whole.inlinePathItems(func(*Node) bool { return true })
-	visible := d.match(path)
-	for _, match := range whole.match(path) {
-		if tokens := match.Tokens(); len(tokens) > 1 && tokens[0] == "paths" && !slices.Contains(visible, match) {
-			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", tokens[1]) })
+	whole := d.withPathItems()
+	matches := whole.match(path)
+	for _, match := range matches {
+		if d.Lookup(match) == nil {
+			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", match.Tokens()[1]) })
 		}
 	}
 	var nodes []*Node
-	for _, match := range d.match(path) {
-		nodes = append(nodes, d.Lookup(match))
-	}
-	if len(nodes) == 0 {
-		hint := ""
-		if strings.Contains(query.Text, "[?") { // older tools apply it to that value itself
-			hint = "; a filter tests the members of the value before it, so $.paths[?@.x-internal] matches path items"
+	for _, match := range matches {
+		if n := d.Lookup(match); n != nil { // an inlined path item has lost its $ref
+			nodes = append(nodes, n)
 		}
-		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, query.errorf("%q matches nothing in %s%s", query.Text, d.File, hint))
 	}
-	return nodes, nil
+	if len(nodes) > 0 {
+		return nodes, nil
+	}
+	if problem := whole.explainNoMatch(query); d.UnmatchedTargets == nil || !strings.Contains(d.UnmatchedTargets.Error(), problem.Error()) {
+		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, problem)
+	}
+	return nil, nil
+}
+
+// explainNoMatch returns the error for a query that matches nothing. If the $ref of a path item is broken, the query may be correct.
+func (d *Document) explainNoMatch(query *Node) *Error {
+	for path, item := range d.PathItems() {
+		if item.fault != nil {
+			return item.fault.at(Pointer("/paths").To(path))
+		}
+	}
+	hint := ""
+	if strings.Contains(query.Text, "[?") { // older tools apply it to that value itself
+		hint = "; a filter tests the members of the value before it, so $.paths[?@.x-internal] matches path items"
+	}
+	return query.errorf("%q matches nothing in %s%s", query.Text, d.File, hint)
 }
 
 // match returns the pointers to the nodes that a query matches, in a fixed order.

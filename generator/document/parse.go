@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -26,6 +27,8 @@ type Document struct {
 	Root   *Node
 	// UnmatchedTargets joins an error for each target of an overlay that matches nothing. It is nil if all match.
 	UnmatchedTargets error
+
+	copies []pathItemCopy // only while overlays are applied
 }
 
 // Parse reads a single file in YAML or JSON. It refuses duplicate keys, and values that JSON cannot express.
@@ -61,13 +64,14 @@ func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document,
 			return nil, nil, err
 		}
 	}
+	d.copies = nil
 	if err := d.checkVersion(); err != nil {
 		return nil, nil, err
 	}
 	d.bundle()
 	d.normalize()
 	d.completeMappings()
-	return d, append(d.nameOperations(), d.findIgnoredFields()...), nil
+	return d, slices.Concat(d.nameOperations(), d.findIgnoredFields(), d.findMisspelledFields()), nil
 }
 
 // parseDocument parses the main file of a spec. Its nodes may have faults.
