@@ -29,12 +29,14 @@ func TestCheckoutWithCRLF(t *testing.T) {
 		echo '// changed' >> catalog/server.gen.go; if go tool gen check; then exit 1; fi`)
 }
 
-// TestNewestDependencies updates all modules of a project, as the update bots of teams do.
+// TestNewestDependencies updates all modules of a project, as the update bots of teams do. It does what "go get -u" does, except
+// that it looks for no newer version of onceberg, which may not be published.
 func TestNewestDependencies(t *testing.T) {
-	t.Log(run(t, newProject(t), `go get -u -t ./... tool; go mod tidy; go generate; go test -vet=off -short ./... >&2
-		go list -m github.com/labstack/echo/v4 github.com/uptrace/bun github.com/jackc/pgx/v5 github.com/getkin/kin-openapi github.com/oapi-codegen/oapi-codegen/v2
+	const adapters = module + "/runtime/echov4 " + module + "/runtime/echov5 " + module + "/tests/mount"
+	t.Log(run(t, newProject(t), `echo 'package main; import _ "github.com/labstack/echo/v5"' > echo5.go; go mod tidy
+		go get $(go mod edit -json | jq -r '.Require[].Path | select(. != "`+module+`") + "@upgrade"')
+		go mod tidy; go generate; go test -vet=off -short ./... >&2
 		# These tests fail if Echo has changed the private fields that the adapters use.
-		go get -u -t `+module+`/runtime/echov4 `+module+`/runtime/echov5 `+module+`/tests/mount
-		go test -vet=off `+module+`/runtime/echov4 `+module+`/runtime/echov5 `+module+`/tests/mount >&2
-		go list -m github.com/labstack/echo/v5`))
+		go test -mod=mod -vet=off `+adapters+` >&2
+		go list -m github.com/labstack/echo/v{4,5} github.com/{uptrace/bun,jackc/pgx/v5,getkin/kin-openapi,oapi-codegen/oapi-codegen/v2}`))
 }

@@ -21,4 +21,9 @@ var mountTransactionEntries = func() (all []*entry) {
 	return all
 }()
 
-func (n *node) mountedRoutes() []codec.Route { return generated.Routes(n.api(), n.guard) }
+func (n *node) mountedRoutes() []codec.Route {
+	if n.spec == nil {
+		return generated.Routes(n.api(), n.guard)
+	}
+	return n.generatedRoutes()
+}
