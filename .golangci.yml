@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [corpus, interop, chaos, compat, install]
+  build-tags: [corpus, interop, chaos, compat, install, platforms]
 
 linters:
   default: none

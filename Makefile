@@ -26,7 +26,7 @@ MODULE := github.com/onceberg/onceberg
 # The groups of make help. A target without a group is listed under Other.
 HELP := Everyday: demo install build test lint generate; \
 	Code: fmt vet check report tidy deps vuln; \
-	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers routers fuzz compat test-install; \
+	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers routers fuzz compat test-install test-platforms; \
 	Catalog server: demo-server test-server test-server-race conform attacks chaos oceanbase alerts test-minio test-clouds; \
 	Tests with engines and Java: interop differential conform-java; \
 	Measurements: bench bench-handlers weight; \
@@ -190,6 +190,12 @@ compat: deps ## test that programs, settings and databases of RELEASES (all, lat
 test-install: ## install the last commit with go install and from an archive, and use the programs
 	@scripts/library-version check-main
 	go test -vet=off -tags install -count=1 -timeout 1h ./tests/install
+
+.PHONY: test-platforms
+test-platforms: ## vet the library for Windows and macOS, and test a project with CRLF and with the newest modules
+	@scripts/deps quick
+	scripts/vet-for windows darwin
+	go test -vet=off -tags install,platforms -v -count=1 -timeout 1h ./tests/install -run 'TestCheckoutWithCRLF|TestNewestDependencies'
 
 .PHONY: alerts
 alerts: ## test the alert rules with Prometheus

@@ -31,3 +31,27 @@ jobs:
     uses: ./.github/workflows/test.yml
     with:
       part: ${{ matrix.part }}
+
+  # The parts need Linux. This job takes a team's first steps with the library and gen on the other systems.
+  platform:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-2025, macos-15]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: go run ./cmd/gen check
+      - run: go test -short ./runtime/codec ./runtime/echov4 ./runtime/echov5 ./runtime/sqlguard ./store/memory ./tests/handlers ./tests/mount
+      - run: go run ./cmd/gen init --dir "$RUNNER_TEMP/catalog"
+      - run: go generate && go tool gen check && go vet ./...
+        working-directory: ${{ runner.temp }}/catalog

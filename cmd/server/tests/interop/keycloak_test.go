@@ -124,7 +124,7 @@ func TestKeycloak(t *testing.T) {
 	alice, bob, carol, brief := principals[0], principals[1], principals[2], newPrincipal("brief")
 	k := startKeycloak(t, append(principals, brief))
 	k.addCatalogScope()
-	address, server := startServer(t, "--auth.type=oidc", "--auth.oidc.issuer="+k.issuer(), "--auth.oidc.audience="+audience, "--auth.oidc.clock-skew=PT0S",
+	address, server := startServer(t, "--auth.type=oidc", "--auth.oidc.issuer="+k.issuer(), "--auth.oidc.audience="+audience, "--auth.oidc.clock-skew=PT0.001S",
 		"--auth.oidc.principal-claim=azp", "--auth.oidc.groups-claim=realm_access.roles", "--auth.rules-file="+write(t, t.TempDir(), "rules.yaml", keycloakRules))
 	subject := interop.Subject{Name: "keycloak", Start: func(*testing.T, interop.Run) interop.Server { return interop.Server{URL: address} }}
 	list := func(token string) int {
