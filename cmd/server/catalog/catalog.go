@@ -114,7 +114,9 @@ type Catalog struct {
 	planner    *planning.Planner
 	// unusedObjects has the locations of unused metadata files, for RunDeletions.
 	unusedObjects chan string
-	outside       *outside.Finder
+	// deletionsInterrupted has a value if RunDeletions should continue a purge that a request has begun.
+	deletionsInterrupted chan struct{}
+	outside              *outside.Finder
 	// hasRecordedFolders is true after RecordFolders has succeeded.
 	hasRecordedFolders atomic.Bool
 	// hasAuthorizer is for RunDeletions, which may start before Authorize is called.
@@ -150,7 +152,7 @@ func New(config Config) (*Catalog, error) {
 		config: config, separator: s, db: db, files: store, outside: outside.NewFinder(),
 		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
 		planner:       planning.NewPlanner(config.Limits.Manifests),
-		unusedObjects: make(chan string, maxUnusedObjects),
+		unusedObjects: make(chan string, maxUnusedObjects), deletionsInterrupted: make(chan struct{}, 1),
 	}, nil
 }
 

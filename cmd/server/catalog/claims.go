@@ -79,13 +79,27 @@ func (c *Catalog) planClaims(ctx context.Context, r *database.Reader, request cl
 	}
 	if file.written {
 		err = c.planRegistration(ctx, r, p)
-	} else {
+	} else if err = c.awaitPurgesInNewFolders(ctx, p); err == nil {
 		err = c.authorizeFolders(ctx, r, p, p.current)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return p, c.checkCredentialsFit(p)
+}
+
+// awaitPurgesInNewFolders waits for the purges that a plan would stop. A registration must not call it, because its table
+// can be the purged one, or can use the same files.
+func (c *Catalog) awaitPurgesInNewFolders(ctx context.Context, p *claimPlan) error {
+	for _, f := range p.current {
+		if p.held.contains(f.Path) || p.isRandom && f.Purpose == database.ForLocation {
+			continue
+		}
+		if err := c.awaitPurges(ctx, f); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // planRegistration plans the claims for an existing metadata file. A table that was dropped gets its folders back.

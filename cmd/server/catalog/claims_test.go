@@ -241,28 +241,6 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 	}
 }
 
-// A purge also runs if a job has already created the next table in the same folder. It spares a table with older snapshots.
-func TestPurgeBeforeNewTable(t *testing.T) {
-	t.Parallel()
-	c := newTenants(t, "sqlite")
-	for name, isOlder := range map[string]bool{"new": false, "older": true} {
-		folder, table := c.config.Warehouse+"/"+name, "/owner/tables/"+name
-		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(folder)))
-		c.put(folder + "/1")
-		c.expect(200, "", "owner", table, update(setStatistics("statistics", folder+"/1")))
-		c.drop("owner", table+"?purgeRequested=true")
-		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(folder)))
-		if isOlder {
-			c.expect(200, "", "owner", table, appendSnapshot(1))
-		}
-		c.finishPurges()
-		if _, err := c.bucket.Open(folder + "/1"); (err == nil) != isOlder {
-			t.Errorf("%s: open the file of the purged table: %v", name, err)
-		}
-		c.expect(200, "write", "owner", table, "")
-	}
-}
-
 // No spelling and no later setting gives a table files that nobody has checked.
 func TestFoldersThatWereNotChecked(t *testing.T) {
 	t.Parallel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
+	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
@@ -22,6 +23,11 @@ const (
 	// on up to lastRetry.
 	firstRetry = time.Minute
 	lastRetry  = 6 * time.Hour
+	// maxFolderLock is the age at which a failing purge stops keeping new tables out of its folder. It may never succeed, for
+	// example if a manifest is damaged. The limit does not apply while the storage is unavailable.
+	maxFolderLock = 15 * time.Minute
+	// recordTimeout limits the statements that record an attempt, which also run after the attempt's context has ended.
+	recordTimeout = 5 * time.Second
 )
 
 // pollDelays are the delays between checks after this server has scheduled a deletion. There
@@ -47,6 +53,7 @@ func (c *Catalog) RunDeletions(ctx context.Context) {
 		case <-c.db.DeletionsScheduled():
 			delays = pollDelays
 			continue
+		case <-c.deletionsInterrupted:
 		case <-time.After(delay):
 		}
 		if err := c.runDueDeletions(ctx); err != nil && ctx.Err() == nil {
@@ -62,34 +69,56 @@ func (c *Catalog) runDueDeletions(ctx context.Context) error {
 		if err != nil || len(deletions) == 0 {
 			return err
 		}
-		for _, d := range deletions {
-			if err := c.runOrPostponeDeletion(ctx, d); err != nil {
+		for _, d := range deletions { // after a shutdown, the loop still returns the other leases
+			if err := c.recordAttempt(ctx, d, c.runDeletion(ctx, d)); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func (c *Catalog) runOrPostponeDeletion(ctx context.Context, d *database.Deletion) error {
-	var err error
+func (c *Catalog) runDeletion(ctx context.Context, d *database.Deletion) error {
 	switch d.Kind {
 	case database.DeleteFile:
-		err = c.deleteMetadataFile(ctx, d.Location)
+		return c.deleteMetadataFile(ctx, d.Location)
 	case database.DeleteTable, database.DeleteTableBesideDropped:
-		err = c.purgeTable(ctx, d)
-	default:
-		err = fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
+		return c.purgeTable(ctx, d)
 	}
-	if err == nil {
+	return fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
+}
+
+// recordAttempt removes a leased deletion, or schedules its next attempt after a failure.
+func (c *Catalog) recordAttempt(attempt context.Context, d *database.Deletion, failure error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout) // the attempt's context can have the transaction of a request
+	defer cancel()
+	now, isPurge := c.config.Now(), d.Kind != database.DeleteFile
+	if failure == nil {
+		if isPurge {
+			if err := c.openFolder(ctx, d); err != nil {
+				return err
+			}
+		}
 		return c.db.RemoveDeletion(ctx, d)
 	}
-	if ctx.Err() != nil {
-		return ctx.Err()
+	if attempt.Err() != nil {
+		err := c.db.PostponeDeletion(ctx, d, now)
+		select {
+		case c.deletionsInterrupted <- struct{}{}:
+		default:
+		}
+		return err
 	}
 	delay := min(firstRetry<<min(d.Attempts-1, 16), lastRetry)
-	c.config.Logger.WarnContext(ctx, "files could not be deleted; the server will try again",
-		slog.String("location", d.Location), slog.Int("attempt", d.Attempts), slog.Duration("in", delay), slog.Any("cause", err))
-	return c.db.PostponeDeletion(ctx, d, c.config.Now().Add(delay))
+	if scheduled, _ := keytime.Of(d.ID); isPurge && fault.Is(failure, fault.Unavailable) {
+		delay = firstRetry // a new table may wait for the folder
+	} else if isPurge && now.Sub(scheduled) >= maxFolderLock {
+		if err := c.openFolder(ctx, d); err != nil {
+			return err
+		}
+	}
+	c.config.Logger.WarnContext(attempt, "files could not be deleted; the server will try again",
+		slog.String("location", d.Location), slog.Int("attempt", d.Attempts), slog.Duration("in", delay), slog.Any("cause", failure))
+	return c.db.PostponeDeletion(ctx, d, now.Add(delay))
 }
 
 // deleteMetadataFile deletes an old metadata file. It keeps the file if a table or view was
@@ -102,12 +131,16 @@ func (c *Catalog) deleteMetadataFile(ctx context.Context, location string) error
 }
 
 // purgeTable deletes the files that a table's last metadata file refers to, and then that file. If
-// the file is missing, an earlier attempt has deleted everything.
+// the file is missing, an earlier attempt may have deleted everything.
 func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 	metadataLocation := d.Location
 	file, release, err := c.readInBackground(ctx, database.Table, metadataLocation)
 	defer release()
+	onSkip := func(reason string) {
+		c.config.Logger.WarnContext(ctx, "a purge may leave files", slog.String("location", metadataLocation), slog.String("reason", reason))
+	}
 	if fault.Is(err, fault.NotFound) {
+		onSkip("the metadata file is missing")
 		return nil
 	}
 	if err != nil {
@@ -127,8 +160,8 @@ func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 			slog.String("location", metadataLocation))
 		return nil
 	}
-	by := deleter{location: identity.Location, purgeID: d.ID, mayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
-	return purge.Table(ctx, file.table, c.files.IO(ctx), func(useless []string) error {
+	by := deleter{location: identity.Location, mayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
+	return purge.Table(ctx, file.table, c.files.IO(ctx), onSkip, func(useless []string) error {
 		useless, err := c.filterDeletable(ctx, c.db.Read(), by, useless)
 		if err != nil {
 			return err

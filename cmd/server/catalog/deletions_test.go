@@ -2,12 +2,18 @@ package catalog_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/internal/work"
 )
 
@@ -49,4 +55,153 @@ func TestPurgeUnderFullLimit(t *testing.T) {
 	}
 	makeRoom()
 	testkit.Wait(t, "the purge", isDeleted)
+}
+
+// purge creates a table with a file in a folder, and drops it with a purge. It returns the file.
+func (c tenants) purge(folder string, members ...string) string {
+	c.t.Helper()
+	c.expectWithoutCredentials(200, "/owner/tables", newTable("purged", append(members, inFolder(folder))...))
+	c.put(folder + "/data/1")
+	c.expectWithoutCredentials(200, "/owner/tables/purged", update(setStatistics("statistics", folder+"/data/1")))
+	c.drop("owner", "/owner/tables/purged?purgeRequested=true")
+	return folder + "/data/1"
+}
+
+func (c tenants) expectWithoutCredentials(status int, path, body string) response {
+	c.t.Helper()
+	r := send(c.handler, "owner", "POST", "/v1/namespaces"+path, body, newKey()...)
+	if r.status != status {
+		c.t.Fatalf("%s %s: got %d %s; want %d", path, body, r.status, r.text, status)
+	}
+	return r
+}
+
+func (c tenants) withLog() (tenants, *testproc.Log) {
+	log := new(testproc.Log)
+	c.config.Logger = slog.New(slog.NewTextHandler(log, nil))
+	return c.start(), log
+}
+
+// When a request gets a folder, the files of the purged table in it are gone. Trino lists the folder at once.
+func TestNewFolderAfterPurge(t *testing.T) {
+	onAllTenants(t, func(t *testing.T, c tenants) {
+		for n, c := range []tenants{c, c.withoutCredentials()} {
+			for i, request := range [][2]string{
+				{"/tables", newTable("NAME", inFolder("FOLDER/t"))},
+				{"/tables", newTable("NAME", inFolder("FOLDER/t"), stageCreate)},
+				{"/tables", newTable("NAME", inFolder("FOLDER"), stageCreate)},
+				{"/tables", newTable("NAME", inFolder("FOLDER//t/data/"))},
+				{"/tables", newTable("NAME", withProperty("write.data.path", "FOLDER/t/data"))},
+				{"/views", newView("NAME", inFolder("FOLDER/t"))},
+				{"/tables/NAME-live", setLocation("FOLDER/t")},
+			} {
+				name := fmt.Sprint("t", n, i)
+				folder := c.config.Warehouse + "/ü" + name
+				fill := strings.NewReplacer("NAME", name, "FOLDER", folder).Replace
+				c.expectWithoutCredentials(200, "/owner/tables", newTable(name+"-live"))
+				file := c.purge(folder+"/t", withProperty("write.metadata.path", folder+"-metadata"))
+				c.expectWithoutCredentials(200, "/owner/tables", newTable(name+"-beside", inFolder(folder+"2")))
+				if !c.exists(file) {
+					t.Fatal("a table in another folder has waited for the purge")
+				}
+				if c.expectWithoutCredentials(200, fill("/owner"+request[0]), fill(request[1])); c.exists(file) {
+					t.Errorf("%s: the purge has not ended", request)
+				}
+			}
+		}
+		if n, err := c.config.DB.NewSelect().Table("iceberg_folders").Where("metadata_folder LIKE '%.json'").Count(t.Context()); n > 0 || err != nil {
+			t.Errorf("%d folders of purges remain: %v", n, err)
+		}
+	})
+}
+
+// A creation waits for a purge that another node runs, or continues it if that node stops.
+func TestCreationDuringPurge(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	for _, stops := range []bool{false, true} {
+		name := fmt.Sprint("t-", stops)
+		folder := c.config.Warehouse + "/" + name
+		file := c.purge(folder)
+		p := &pause{make(chan struct{}), make(chan struct{})}
+		c.bucket.pause.Store(p)
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		other := c.start()
+		running.Go(func() { other.catalog.RunDeletions(ctx) })
+		<-p.reached
+		c.bucket.pause.Store(nil)
+
+		statements, waiting := new(costCounter), c
+		waiting.config.DB = c.config.DB.WithQueryHook(statements)
+		waiting = waiting.start()
+		done := make(chan response)
+		go func() {
+			r := response{status: 503}
+			for r.status == 503 { // the machine may stall
+				r = send(waiting.handler, "owner", "POST", "/v1/namespaces/owner/tables", newTable(name, inFolder(folder), stageCreate))
+			}
+			done <- r
+		}()
+		testkit.Wait(t, "the wait of the creation", func() bool { return statements.statements.Load() > 10 })
+		if stops {
+			stop()
+			running.Wait()
+		}
+		close(p.resume)
+		if r := <-done; r.status != 200 || c.exists(file) {
+			t.Errorf("stops: %v: got %d %s, and the purged file exists: %v", stops, r.status, r.text, c.exists(file))
+		}
+		stop()
+		running.Wait()
+	}
+}
+
+// A failing purge keeps new tables out. If the storage works and the purge does not, that ends, and the log reports the files.
+func TestCreationAfterFailedPurge(t *testing.T) {
+	t.Parallel()
+	c, log := newTenants(t, "sqlite").withLog()
+	for _, failure := range []error{errUnreachable, os.ErrPermission} {
+		name := map[bool]string{false: "outage", true: "denied"}[errors.Is(failure, os.ErrPermission)]
+		folder := c.config.Warehouse + "/" + name
+		file, table := c.purge(folder), newTable(name, inFolder(folder))
+		c.bucket.fail(failure)
+		for _, node := range []tenants{c, c.after(16 * time.Minute)} {
+			if r := node.expectWithoutCredentials(503, "/owner/tables", table); r.header.Get("Retry-After") == "" || !strings.Contains(r.text, "purged") {
+				t.Errorf("%s: %v %s", name, r.header, r.text)
+			}
+		}
+		c.bucket.fail(nil)
+		later := c.after(time.Hour)
+		later.expectWithoutCredentials(200, "/owner/tables", table)
+		later.finishPurges()
+		if isKept := name == "denied"; c.exists(file) != isKept || strings.Contains(log.String(), "files were not deleted") != isKept {
+			t.Errorf("%s: the file exists: %v; the log is\n%s", name, c.exists(file), log)
+		}
+	}
+}
+
+// The log reports each purge that cannot delete all files. A table that is registered again keeps its files.
+func TestLogOfIncompletePurge(t *testing.T) {
+	t.Parallel()
+	c, log := newTenants(t, "sqlite").withLog()
+	for _, name := range []string{"manifests", "metadata", "registered"} {
+		table := "/owner/tables/" + name
+		c.expectWithoutCredentials(200, "/owner/tables", newTable(name, inFolder(c.config.Warehouse+"/"+name)))
+		file := c.expectWithoutCredentials(200, table, appendSnapshot(1)).metadataLocation() // the manifest list does not exist
+		c.drop("owner", table+"?purgeRequested=true")
+		switch name {
+		case "metadata":
+			c.check(c.bucket.Remove(file))
+		case "registered":
+			c.expectWithoutCredentials(200, "/owner/register", registration(name, file))
+		}
+		c.finishPurges()
+	}
+	c.expect(200, "write", "owner", "/owner/tables/registered", "")
+	for _, want := range []string{"not all manifests can be read", "the metadata file is missing", "another table uses the same files"} {
+		if strings.Count(log.String(), want) != 1 {
+			t.Errorf("the log lacks %q:\n%s", want, log)
+		}
+	}
 }

@@ -10,16 +10,15 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/internal/keytime"
-	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
 // Clients choose the locations of tables and views, and every path in their metadata. So the catalog deletes no file in a
 // folder that another table or view has claimed. It does not know files that an entry has elsewhere.
 
-// deleter is the table whose files are deleted. It has the ID of its entry for a commit, or that of the deletion for a purge.
+// deleter is the table whose files are deleted.
 type deleter struct {
-	location, entryID, purgeID string
+	// entryID is empty for a purge.
+	location, entryID string
 	// mayWriteDropped is true for a purge of the kind database.DeleteTableBesideDropped.
 	mayWriteDropped bool
 }
@@ -50,9 +49,6 @@ func (c *Catalog) filterDeletable(ctx context.Context, r *database.Reader, d del
 			return nil, err
 		} else if yields {
 			continue
-		}
-		if file := c.metadataOfSuccessor(ctx, r, claim, d.purgeID); file != "" {
-			claim.Path = file
 		}
 		foreign = append(foreign, claim)
 	}
@@ -88,7 +84,7 @@ func (c *Catalog) protects(claim database.Claim, location string) bool {
 // yieldsTo reports whether a table may delete its files in a folder that the owner of a claim has left. The claim only guards
 // against forged metadata, and a principal that may write its owner needs no forgery.
 func (c *Catalog) yieldsTo(ctx context.Context, claim database.Claim, d deleter) (bool, error) {
-	if d.purgeID != "" {
+	if d.entryID == "" {
 		return d.mayWriteDropped && claim.State == database.Dropped, nil
 	}
 	if claim.State != database.Dropped && claim.State != database.Earlier {
@@ -124,34 +120,6 @@ func (c *Catalog) kindOfPurge(ctx context.Context, r *database.Reader, e *databa
 	return kind, err
 }
 
-// metadataOfSuccessor returns the resolved metadata file of a claim's owner, if that table and all its snapshots are newer than a purge.
-// A job that purges a table often creates the next one in the same folder, before the purge has run. Otherwise the result is empty.
-func (c *Catalog) metadataOfSuccessor(ctx context.Context, r *database.Reader, claim database.Claim, purgeID string) string {
-	purged, ok := keytime.Of(purgeID)
-	if !ok || !claim.IsLive() || claim.Kind != database.Table || claim.OwnerID < purgeID { // IDs increase with time
-		return ""
-	}
-	e, _ := r.EntryByID(ctx, claim.OwnerID) // after any error, the whole folder stays protected
-	if e == nil {
-		return ""
-	}
-	file, err := c.contentOf(ctx, e)
-	if err != nil {
-		return ""
-	}
-	parts, err := file.table.Parts()
-	if err != nil {
-		return ""
-	}
-	for _, snapshot := range parts.Snapshots.Items() {
-		if made, err := rawjson.AsInt64(rawjson.Member(snapshot.Text, "timestamp-ms")); err != nil || made < purged.UnixMilli() {
-			return ""
-		}
-	}
-	resolved, _ := c.files.Resolve(e.MetadataLocation)
-	return resolved
-}
-
 // isCurrentMetadata reports whether a table or view points to a metadata file.
 func (c *Catalog) isCurrentMetadata(ctx context.Context, location string) (bool, error) {
 	file, err := c.files.Resolve(location)
@@ -174,14 +142,20 @@ func (c *Catalog) storedFolders(file metadataFile) (row database.Folders) {
 	return row
 }
 
+// storedLocation returns the resolved location of an entry, without reading its metadata file.
+func (c *Catalog) storedLocation(ctx context.Context, r *database.Reader, e *database.Entry) (string, error) {
+	location, err := r.LocationOf(ctx, e)
+	if metadata, invalid := c.files.Resolve(e.MetadataLocation); invalid == nil && location == "" { // the first release has stored no locations
+		location = strings.TrimSuffix(files.ParentFolder(metadata), "/metadata")
+	}
+	return location, err
+}
+
 // replaceStoredFolders stores the row of the next version of an entry. It keeps the location in an object store that the entry leaves.
 func (c *Catalog) replaceStoredFolders(ctx context.Context, tx *database.Tx, e, next *database.Entry) error {
-	old, err := tx.LocationOf(ctx, e)
+	old, err := c.storedLocation(ctx, &tx.Reader, e)
 	if err != nil {
 		return err
-	}
-	if metadata, err := c.files.Resolve(e.MetadataLocation); err == nil && old == "" { // the first release has stored no locations
-		old, _ = strings.CutSuffix(files.ParentFolder(metadata), "/metadata")
 	}
 	if old != "" && old != next.Folders.Location && !files.IsLocal(old) && !c.containsWarehouse(database.Claim{Path: old}) {
 		if err := tx.AddEarlierLocation(ctx, e, old); err != nil {

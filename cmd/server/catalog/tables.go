@@ -79,11 +79,7 @@ func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) er
 		if !purge {
 			return nil
 		}
-		kind, err := c.kindOfPurge(ctx, &tx.Reader, e)
-		if err != nil {
-			return err
-		}
-		return tx.ScheduleDeletion(ctx, kind, e.MetadataLocation, c.config.Now())
+		return c.schedulePurge(ctx, tx, e)
 	})
 	return err
 }

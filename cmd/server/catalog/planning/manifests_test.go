@@ -65,7 +65,7 @@ func planAndPurge(t *testing.T, list, manifest []byte) (planned int, planErr, pu
 		}
 		planned = len(*first.FileScanTasks)
 	}
-	return planned, planErr, purge.Table(t.Context(), of, storage, func([]string) error { return nil })
+	return planned, planErr, purge.Table(t.Context(), of, storage, func(string) {}, func([]string) error { return nil })
 }
 
 // TestHarmfulManifests checks that the plan fails with an error, and not with a panic.

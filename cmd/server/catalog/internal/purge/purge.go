@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"strings"
+	"sync"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
@@ -41,8 +42,9 @@ const (
 // If remove returns an error, Table ends before the next of these steps.
 //
 // Table ignores manifests that are missing, or in a location that the catalog may not read. For any other error in
-// reading a manifest it fails, because it cannot find the data files without the manifest.
-func Table(ctx context.Context, t *tables.Table, files iceio.IO, remove func(locations []string) error) (err error) {
+// reading a manifest it fails, because it cannot find the data files without the manifest. It calls onSkip once for
+// each reason why files may remain.
+func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(reason string), remove func(locations []string) error) (err error) {
 	defer func() { // iceberg-go panics for some damaged manifests
 		if value := recover(); value != nil {
 			err = fmt.Errorf("table metadata %s: a manifest cannot be decoded: %v", t.MetadataLocation, value)
@@ -52,17 +54,23 @@ func Table(ctx context.Context, t *tables.Table, files iceio.IO, remove func(loc
 	if err != nil {
 		return err
 	}
-	found, lists, err := allManifests(ctx, s, files)
+	var once sync.Once
+	skip := func(err error) { once.Do(func() { onSkip(fmt.Sprint("not all manifests can be read: ", err)) }) }
+	found, lists, err := allManifests(ctx, s, files, skip)
 	if err != nil {
 		return err
 	}
 	unused := &fileRemover{remove: remove, seen: map[string]bool{}}
 	if s.BoolProperty("gc.enabled", true) {
 		for _, manifest := range found {
-			if err := unused.addListedFiles(ctx, manifest, files); err != nil {
+			if err := unused.addListedFiles(ctx, manifest, files); isUnreadable(err) {
+				skip(err)
+			} else if err != nil {
 				return err
 			}
 		}
+	} else if len(found) > 0 {
+		onSkip("the table has the property gc.enabled=false, so its data files stay")
 	}
 	if err := unused.finishStep(); err != nil {
 		return err
@@ -138,7 +146,8 @@ func withoutSummaries(m iceberg.ManifestFile) iceberg.ManifestFile {
 }
 
 // allManifests returns the manifests of all snapshots without duplicates, and the locations of their manifest lists.
-func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO) (found []iceberg.ManifestFile, lists []string, err error) {
+// It calls skip for a list that is unreadable.
+func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip func(error)) (found []iceberg.ManifestFile, lists []string, err error) {
 	seen, pathBytes := map[string]bool{}, 0
 	for _, snapshot := range s.Snapshots.Items() {
 		if err := ctx.Err(); err != nil {
@@ -147,6 +156,7 @@ func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO) (found [
 		lists = append(lists, pathMember(snapshot.Text, "manifest-list"))
 		some, err := snapshotManifests(ctx, snapshot.ID, snapshot.Text, files)
 		if isUnreadable(err) {
+			skip(err)
 			continue
 		}
 		if err != nil {
@@ -232,7 +242,7 @@ func (f *fileRemover) addListedFiles(ctx context.Context, manifest iceberg.Manif
 		}
 		return ctx.Err()
 	})
-	if err == io.EOF || isUnreadable(err) { //nolint:errorlint // a wrapped io.EOF is an incomplete record or a broken connection
+	if err == io.EOF { //nolint:errorlint // a wrapped io.EOF is an incomplete record or a broken connection
 		return nil
 	}
 	return fmt.Errorf("manifest %s: %w", manifest.FilePath(), err)

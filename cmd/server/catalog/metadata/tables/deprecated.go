@@ -83,7 +83,7 @@ func (t *Table) Iceberg() (table.Metadata, error) {
 
 // Purge calls remove with all files of a dropped table, in several batches.
 func (t *Table) Purge(ctx context.Context, files io.IO, remove func(locations []string) error) error {
-	return purge.Table(ctx, t.engine(), files, remove)
+	return purge.Table(ctx, t.engine(), files, func(string) {}, remove)
 }
 
 // CreateRequest is a parsed createTable request.

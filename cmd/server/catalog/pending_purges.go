@@ -1,0 +1,104 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/wait"
+)
+
+// A purge deletes no file in the folder of another table. So a new table gets a folder only after the purges in it have ended.
+//
+// The folder of a pending purge is stored like an earlier location, with the purged metadata file in place of an entry's ID. It
+// counts only while the deletion exists, so a node of an earlier release can finish the purge too.
+
+const (
+	// maxPurgeWait is how long a request waits for the purges in a folder. It is shorter than the timeouts of all engines.
+	maxPurgeWait = 10 * time.Second
+	// purgePoll is the time between two checks whether another request or node has finished a purge.
+	purgePoll = 50 * time.Millisecond
+)
+
+// schedulePurge schedules the deletion of a table's files. Call it before the entry is deleted.
+func (c *Catalog) schedulePurge(ctx context.Context, tx *database.Tx, e *database.Entry) error {
+	kind, err := c.kindOfPurge(ctx, &tx.Reader, e)
+	if err != nil {
+		return err
+	}
+	location, err := c.storedLocation(ctx, &tx.Reader, e)
+	if err != nil {
+		return err
+	}
+	if err := tx.ScheduleDeletion(ctx, kind, e.MetadataLocation, c.config.Now()); err != nil {
+		return err
+	}
+	return tx.AddEarlierLocation(ctx, &database.Entry{ID: e.MetadataLocation}, location)
+}
+
+// openFolder lets new tables use the folder of a purge.
+func (c *Catalog) openFolder(ctx context.Context, d *database.Deletion) error {
+	return c.db.Write(ctx, func(tx *database.Tx) error { return tx.RemoveEarlierLocation(ctx, d.Location, "") })
+}
+
+// awaitPurges returns when a claim on a folder would stop no purge. It runs a purge that no node has begun, because the queue
+// of deletions can be long. If a purge fails or takes too long, the error has the kind fault.Unavailable.
+func (c *Catalog) awaitPurges(ctx context.Context, f database.Claim) error {
+	ctx, cancel := context.WithTimeout(ctx, maxPurgeWait)
+	defer cancel()
+	for {
+		pending, err := c.pendingPurges(ctx, f)
+		if len(pending) == 0 && ctx.Err() == nil {
+			return err
+		}
+		if i := slices.IndexFunc(pending, func(p pendingPurge) bool { return p.DueAt <= c.config.Now().UnixMilli() }); i >= 0 {
+			err = c.leaseAndRun(ctx, &pending[i].Deletion)
+		} else {
+			err = wait.For(ctx, purgePoll)
+		}
+		if err != nil {
+			return fault.Wrap(fmt.Errorf("wait for a purge in %s: %w", f.Location, err), fault.Unavailable,
+				"Cannot use %s yet: the files of a dropped table there are still being purged. Try again later, or choose another folder", f.Location)
+		}
+	}
+}
+
+// pendingPurge is a scheduled purge with the resolved location of its table.
+type pendingPurge struct {
+	database.Deletion
+	Folder string `bun:"folder"`
+}
+
+// pendingPurges returns the purges whose files a claim on a folder would protect.
+func (c *Catalog) pendingPurges(ctx context.Context, f database.Claim) (pending []pendingPurge, err error) {
+	above, below := append(files.ParentFolders(f.Path), f.Path), f.Path+"/"
+	err = c.config.DB.NewSelect().TableExpr("iceberg_deletions AS d").Join("JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
+		ColumnExpr("d.id, d.what, d.location, d.attempts, d.due_at, f.location AS folder").Where("d.what <> ?", database.DeleteFile).
+		Where("f.location IN (?) OR substr(f.location, 1, ?) = ?", bun.List(above), utf8.RuneCountInString(below), below).Scan(ctx, &pending)
+	if err != nil {
+		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)
+	}
+	return slices.DeleteFunc(pending, func(p pendingPurge) bool { return !c.protects(f, p.Folder) }), nil
+}
+
+// leaseAndRun runs a deletion that is due, unless another request or node is faster.
+func (c *Catalog) leaseAndRun(ctx context.Context, d *database.Deletion) error {
+	isLeased, err := sqlpool.HasChangedRow(c.config.DB.NewUpdate().Table("iceberg_deletions").
+		Set("due_at = ?", c.config.Now().Add(deletionLease).UnixMilli()).Set("attempts = ?", d.Attempts+1).
+		Where("id = ? AND due_at = ? AND attempts = ?", d.ID, d.DueAt, d.Attempts).Exec(ctx))
+	if !isLeased {
+		return err
+	}
+	d.Attempts++
+	failure := c.runDeletion(ctx, d)
+	return cmp.Or(c.recordAttempt(ctx, d, failure), failure)
+}
