@@ -44,6 +44,9 @@ func (c *Catalog) authorizeReadingFile(ctx context.Context, r *database.Reader, 
 	if err != nil {
 		return fault.New(fault.Invalid, "Cannot read file: %s: %w", location, err)
 	}
+	if err := c.awaitRecord(ctx); err != nil {
+		return err
+	}
 	claims, err := c.claimsAbove(ctx, r, file)
 	if err != nil {
 		return err

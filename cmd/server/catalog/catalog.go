@@ -117,13 +117,17 @@ type Catalog struct {
 	// deletionsInterrupted has a value if RunDeletions should continue a purge that a request has begun.
 	deletionsInterrupted chan struct{}
 	outside              *outside.Finder
-	// hasRecordedFolders is true after RecordFolders has succeeded.
-	hasRecordedFolders atomic.Bool
+	// recording has a value while recordOnce runs. isRecorded is true after recordFromDatabase has succeeded.
+	recording  chan struct{}
+	isRecorded atomic.Bool
+	// hasUnreadMetadata is true if an outage has kept the catalog from reading the metadata of a table.
+	hasUnreadMetadata atomic.Bool
+	urgentChecks      chan urgentCheck
 	// hasAuthorizer is for RunDeletions, which may start before Authorize is called.
 	hasAuthorizer atomic.Bool
 }
 
-// New returns a catalog. Call RecordFolders before it serves requests. Call RunDeletions too, or files are never deleted.
+// New returns a catalog. Call RunDeletions too, or files are never deleted and the folders of earlier releases are never checked.
 func New(config Config) (*Catalog, error) {
 	s, err := newSeparator(config.Separator)
 	if err != nil {
@@ -153,6 +157,7 @@ func New(config Config) (*Catalog, error) {
 		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
 		planner:       planning.NewPlanner(config.Limits.Manifests),
 		unusedObjects: make(chan string, maxUnusedObjects), deletionsInterrupted: make(chan struct{}, 1),
+		recording: make(chan struct{}, 1), urgentChecks: make(chan urgentCheck),
 	}, nil
 }
 

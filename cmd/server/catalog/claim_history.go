@@ -111,7 +111,11 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id i
 	if err != nil {
 		return err
 	}
-	held := known.held()
+	if err := distrustOldClaims(ctx, &tx.Reader, known); err != nil {
+		return err
+	}
+	// Only the metadata of a live table can show that the files in such a folder are its own.
+	held := slices.DeleteFunc(known.held(), func(f database.Claim) bool { return c.isUnproven(f) && isDistrusted(f) })
 	above, err := tx.ClaimsAbove(ctx, held.paths()...)
 	if err != nil {
 		return err

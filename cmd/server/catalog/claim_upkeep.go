@@ -9,84 +9,129 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 const (
 	// upkeepBatch is the number of entries in one transaction, and of claims in one review.
 	upkeepBatch = 100
-	// upkeepReads is the number of metadata files that are read at the same time.
+	// upkeepReads is the number of metadata files that are read, and of folders that are checked, at the same time.
 	upkeepReads = 8
+	// maxRecordWait is how long a request waits for recordFromDatabase.
+	maxRecordWait = 10 * time.Second
 )
 
 // RecordFolders adds the claims for tables, views and namespaces that an earlier release has written. With Config.Credentials,
-// it reads the metadata file of each such table and view once, and checks its folders like [Catalog.CheckFolders]. Call it before
-// the catalog serves requests; otherwise [Catalog.RunDeletions] does the same in the background. Several servers may run it at the
-// same time.
+// it reads the metadata file of each such table and view once, and checks its folders like [Catalog.CheckFolders]. The call is
+// optional, because [Catalog.RunDeletions] does the same in the background. Several servers may run it at the same time.
 //
 // If the storage is unavailable or refuses access, RecordFolders leaves the remaining files to RunDeletions.
 func (c *Catalog) RecordFolders(ctx context.Context) error {
-	err := c.recordNamespaces(ctx)
-	if err == nil {
-		err = c.recordEntries(ctx, database.Unclaimed)
-	}
+	err := c.recordFromDatabase(ctx)
 	if err == nil && c.config.Credentials != nil {
-		err = c.readAndCheckFolders(ctx, database.Unread)
+		err = c.checkAfterReading(ctx, c.readMetadata(ctx, database.Unread))
 	}
-	if err != nil && !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Denied) {
+	if err != nil && !isStorageFailure(err) {
 		return fmt.Errorf("catalog: record the folders of tables: %w", err)
 	}
-	c.hasRecordedFolders.Store(true)
+	return nil
+}
+
+// recordFromDatabase adds the claims that the database alone shows.
+func (c *Catalog) recordFromDatabase(ctx context.Context) error {
+	if err := c.recordNamespaces(ctx); err != nil {
+		return err
+	}
+	if err := c.recordEntries(ctx, database.Unclaimed); err != nil {
+		return err
+	}
+	c.isRecorded.Store(true)
+	return nil
+}
+
+// recordOnce calls recordFromDatabase, unless an earlier or a concurrent call succeeds.
+func (c *Catalog) recordOnce(ctx context.Context) error {
+	select {
+	case c.recording <- struct{}{}:
+		defer func() { <-c.recording }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if c.isRecorded.Load() {
+		return nil
+	}
+	return c.recordFromDatabase(ctx)
+}
+
+// awaitRecord returns when all locations have their claims. Call it before a decision that depends on the claims of others, and
+// before the transaction begins.
+func (c *Catalog) awaitRecord(ctx context.Context) error {
+	if c.isRecorded.Load() {
+		return nil
+	}
+	apart, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	if err := c.recordOnce(apart); err != nil {
+		return fault.Wrap(fmt.Errorf("record the folders of tables: %w", err), fault.Unavailable,
+			"The server is still recording the folders of existing tables; nothing was changed")
+	}
 	return nil
 }
 
 // keepClaims completes the claims once, and then ends those without files, until ctx ends.
 func (c *Catalog) keepClaims(ctx context.Context) {
+	var urgent sync.WaitGroup
+	defer urgent.Wait()
+	allowUrgentChecks := sync.OnceFunc(func() { urgent.Go(func() { c.runUrgentChecks(ctx) }) })
+	lags := []database.Lag{database.Unread}
+	if c.config.Credentials != nil { // the database does not show which release has made a commit
+		lags = append(lags, database.Changed)
+	}
 	for isComplete := false; ; {
-		var err error
-		if !isComplete {
-			err = c.completeClaims(ctx)
-			isComplete = err == nil
+		err := c.recordOnce(ctx)
+		if err == nil && !isComplete {
+			var unread []database.Lag
+			for _, lag := range lags {
+				failure := c.readMetadata(ctx, lag)
+				if failure != nil || lag == database.Unread { // the check after it must run again
+					unread = append(unread, lag)
+				}
+				allowUrgentChecks()
+				err = worseFailure(err, c.checkAfterReading(ctx, failure))
+			}
+			lags, isComplete = unread, err == nil
 		}
 		if err = errors.Join(err, c.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
 			c.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, idleInterval) != nil {
 			return
-		case <-time.After(idleInterval):
 		}
 	}
 }
 
-func (c *Catalog) completeClaims(ctx context.Context) error {
-	if !c.hasRecordedFolders.Load() {
-		if err := c.RecordFolders(ctx); err != nil {
-			return err
-		}
-	}
-	if c.config.Credentials == nil {
-		return c.readAndCheckFolders(ctx, database.Unread)
-	}
-	return c.readAndCheckFolders(ctx, database.Changed) // the database does not show which release has made a commit
-}
-
-// readAndCheckFolders records the folders in the metadata files of entries with a lag. It checks them afterwards, because the
-// check compares the folders of all tables.
-func (c *Catalog) readAndCheckFolders(ctx context.Context, lag database.Lag) error {
+// readMetadata records the folders in the metadata files of entries with a lag.
+func (c *Catalog) readMetadata(ctx context.Context, lag database.Lag) error {
 	err := c.recordEntries(ctx, lag)
-	if err != nil && !fault.Is(err, fault.Denied) {
-		return err
+	c.hasUnreadMetadata.Store(err != nil && !fault.Is(err, fault.Denied))
+	return err
+}
+
+// checkAfterReading checks the claims that are due, also if readMetadata has failed. It returns the errors of both.
+func (c *Catalog) checkAfterReading(ctx context.Context, ofReading error) error {
+	if ofReading != nil && !isStorageFailure(ofReading) {
+		return ofReading
 	}
-	_, failed := c.checkClaims(ctx, func(claim database.Claim) bool {
-		return claim.State == database.Unchecked || c.config.Credentials != nil && needsCheck(claim)
-	})
-	return cmp.Or(failed, err)
+	_, err := c.checkFolders(ctx, c.isDue)
+	return worseFailure(err, ofReading)
 }
 
 // recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
@@ -180,7 +225,7 @@ func (c *Catalog) findFolders(ctx context.Context, e *database.Entry, read bool)
 	if err == nil {
 		file, err = stored.metadataFile()
 	}
-	if fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Denied) || ctx.Err() != nil {
+	if isStorageFailure(err) || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
 	if err != nil {

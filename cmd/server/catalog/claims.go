@@ -66,12 +66,17 @@ func (c *Catalog) planClaims(ctx context.Context, r *database.Reader, request cl
 	if name := file.metadataLocation; name != "" && !strings.HasSuffix(name, metadataSuffix) && (c.isolates(name) || c.isolates(file.location)) {
 		return nil, fault.New(fault.Invalid, "Cannot use %s: in a catalog that issues credentials, the name must end with %s", name, metadataSuffix)
 	}
+	if c.authorizer != nil {
+		if err := c.awaitRecord(ctx); err != nil {
+			return nil, err
+		}
+	}
 	p = &claimPlan{claimRequest: request, current: c.foldersOf(file)}
 	if err := c.authorizeUnreachableFolders(ctx, p); err != nil {
 		return nil, err
 	}
 	if request.base != nil && request.base.ID != "" { // without an ID, an earlier commit of the same request creates it
-		known, err := c.knownFolders(ctx, r, request.base, request.baseFile)
+		known, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) { return c.knownFolders(ctx, r, request.base, request.baseFile) })
 		if err != nil {
 			return nil, err
 		}
@@ -161,11 +166,14 @@ func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *
 		if access < writeAccess {
 			continue
 		}
-		claims, err := r.ClaimsOf(ctx, dropped.OwnerID)
+		claims, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) { return r.ClaimsOf(ctx, dropped.OwnerID) })
 		if err != nil {
 			return err
 		}
-		held := folderList(claims).held() // a node of release 0.4 also keeps the refused claims of a table that it drops
+		held := claims.held() // a node of release 0.4 also keeps the refused claims of a table that it drops
+		if i := slices.IndexFunc(held, c.isUnproven); i >= 0 {
+			return unprovenError(held[i])
+		}
 		p.replaced, p.formerIDs = append(p.replaced, held...), append(p.formerIDs, dropped.OwnerID)
 	}
 	return nil
@@ -250,6 +258,10 @@ func (c *Catalog) storeClaims(ctx context.Context, tx *database.Tx, p *claimPlan
 			return err
 		}
 	}
+	held := stored.held()
+	if slices.ContainsFunc(p.held, func(f database.Claim) bool { return c.isUnproven(f) && held.index(f.Location) < 0 }) {
+		return tx.Restart() // the check has refused a folder that the plan keeps
+	}
 	refused := stored.inState(database.Refused) // the plan has checked those that the metadata still names
 	if err := tx.DeleteClaims(ctx, refused...); err != nil {
 		return err
@@ -262,7 +274,7 @@ func (c *Catalog) storeClaims(ctx context.Context, tx *database.Tx, p *claimPlan
 			return err
 		}
 	}
-	owner := database.Claim{OwnerID: next.ID, Kind: p.file.kind, State: database.Current, Version: next.Version, Check: c.checkOf(p)}
+	owner := database.Claim{OwnerID: next.ID, Kind: p.file.kind, State: database.Current, Version: next.Version, Check: c.checkOfNewClaims()}
 	if err := c.putClaims(ctx, tx, owner, claimsExcept(stored, refused), p.current, slices.Concat(p.held, p.unchecked)); err != nil {
 		return err
 	}
@@ -285,18 +297,14 @@ func (c *Catalog) storeStagedClaims(ctx context.Context, tx *database.Tx, p *cla
 	}
 	return c.putClaims(ctx, tx, database.Claim{
 		OwnerID: uuid.NewString(), Kind: database.Table, State: database.Staged, Namespace: p.id.namespace, Name: p.id.name,
-		Principal: principalID(ctx), ReviewAt: c.nextReview(), Check: c.checkOf(p),
+		Principal: principalID(ctx), ReviewAt: c.nextReview(), Check: c.checkOfNewClaims(),
 	}, nil, p.current, nil)
 }
 
-// checkOf returns the check of the new claims of a plan. A plan can rest on a claim that a node of release 0.4 has just written.
-// Its own claims are then checked together with that claim.
-func (c *Catalog) checkOf(p *claimPlan) database.Check {
-	switch {
-	case c.config.Credentials == nil:
+// checkOfNewClaims returns the check of the claims that a request adds.
+func (c *Catalog) checkOfNewClaims() database.Check {
+	if c.config.Credentials == nil {
 		return database.CheckSkipped
-	case slices.ContainsFunc(slices.Concat(p.held.stored(), p.replaced, p.seen), needsCheck):
-		return database.CheckUnknown
 	}
 	return database.CheckPassed
 }

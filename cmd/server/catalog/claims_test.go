@@ -3,7 +3,6 @@ package catalog_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/internal/testkit"
-	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // Of several principals that ask two nodes for overlapping folders at the same time, exactly one succeeds.
@@ -105,9 +103,7 @@ func TestFoldersOfDeniedFile(t *testing.T) {
 	c := newTenants(t, "sqlite")
 	c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", c.config.Warehouse+"/data")))
 	c.forget("iceberg_claims")
-	log := new(testproc.Log)
-	c.config.Logger = slog.New(slog.NewTextHandler(log, nil))
-	c = c.start()
+	c, log := c.withLog()
 	c.bucket.fail(os.ErrPermission)
 	c.check(c.catalog.RecordFolders(t.Context()))
 	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will try again") })

@@ -117,6 +117,11 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 	if err != nil || !result.Changed {
 		return result, change{base: e}, err
 	}
+	if len(result.Expired) > 0 { // scheduleDeletions needs the claims of others
+		if err := c.awaitRecord(ctx); err != nil {
+			return nil, change{}, err
+		}
+	}
 	ch, err := c.prepareSwap(ctx, tx, commit.id, e, base, content{table: result.Table})
 	ch.expired = result.Expired
 	return result, ch, err

@@ -31,14 +31,20 @@ func (c *Catalog) storageOf(ctx context.Context, r *database.Reader, id identifi
 	if access == noAccess {
 		return Storage{}, fault.New(fault.Forbidden, "Not authorized to read table %s", id)
 	}
-	var own folderList
-	if p != nil {
-		own = slices.Concat(p.current, p.held)
-	} else if p, err = c.planOfExisting(ctx, r, id, file); err != nil {
-		return Storage{}, err
-	} else {
-		own = p.held
+	if c.authorizer != nil {
+		if err := c.awaitRecord(ctx); err != nil {
+			return Storage{}, err
+		}
 	}
+	if p == nil {
+		if p, err = c.planOfExisting(ctx, r, id, file); err != nil {
+			return Storage{}, err
+		}
+	}
+	own := slices.DeleteFunc(slices.Concat(p.current, p.held), func(f database.Claim) bool {
+		i := p.held.index(f.Location)
+		return i >= 0 && f.Purpose != database.ForLocation && c.isUnproven(p.held[i])
+	})
 	named := c.foldersOf(file)
 	if p.base != nil { // a property from an earlier release can name a folder that the table has not got
 		named = slices.DeleteFunc(named, func(f database.Claim) bool {
@@ -69,7 +75,8 @@ func (c *Catalog) planOfExisting(ctx context.Context, r *database.Reader, id ide
 	if p.base = e; e.MetadataLocation == file.metadataLocation {
 		p.baseFile = &file
 	}
-	p.held, err = c.heldFolders(ctx, r, e, p.baseFile)
+	known, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) { return c.knownFolders(ctx, r, e, p.baseFile) })
+	p.held = known.held()
 	return p, err
 }
 
@@ -97,13 +104,15 @@ func (c *Catalog) limitBySharing(
 	if slices.ContainsFunc(all, func(f database.Claim) bool { return c.isolates(f.Path) && c.containsWarehouse(f) }) {
 		return nil, noAccess, defaultFolderError(current[0])
 	}
-	others, err := c.claimsAround(ctx, r, isolated...)
+	others, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) {
+		around, err := c.claimsAround(ctx, r, isolated...)
+		return slices.DeleteFunc(around, func(o database.Claim) bool { return isOfNamespace(o) || p.isOwn(o) || !isEffective(o) }), err
+	})
 	if err != nil {
 		return nil, noAccess, err
 	}
-	others = slices.DeleteFunc(others, func(o database.Claim) bool { return isOfNamespace(o) || p.isOwn(o) || !isEffective(o) })
 	// A dropped table gets no new credentials, because they would outlast the reservation of its folders.
-	inUse := folderList(slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.State == database.Dropped }))
+	inUse := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.State == database.Dropped || c.isUnproven(o) })
 	for _, f := range current {
 		if !c.isolates(f.Path) {
 			continue

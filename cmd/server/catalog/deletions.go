@@ -35,7 +35,7 @@ const (
 var pollDelays = []time.Duration{0, 20 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second, 20 * time.Second}
 
 // RunDeletions deletes the files that commits and purges have made useless, until ctx ends. It also
-// ends the claims on folders that have become empty. Several servers may run it at the same time.
+// checks the folders of earlier releases, and ends the claims on folders that have become empty. Several servers may run it at the same time.
 func (c *Catalog) RunDeletions(ctx context.Context) {
 	var others sync.WaitGroup
 	defer others.Wait()
@@ -64,6 +64,9 @@ func (c *Catalog) RunDeletions(ctx context.Context) {
 
 // runDueDeletions runs all deletions that are due. It returns only errors of the database.
 func (c *Catalog) runDueDeletions(ctx context.Context) error {
+	if err := c.recordOnce(ctx); err != nil {
+		return err
+	}
 	for {
 		deletions, err := c.db.LeaseDeletions(ctx, deletionBatch, c.config.Now(), deletionLease)
 		if err != nil || len(deletions) == 0 {

@@ -2,9 +2,10 @@ package catalog
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
@@ -14,24 +15,68 @@ import (
 // maxListedFiles is the number of files after which the search for other tables in a folder gives up.
 const maxListedFiles = 50_000
 
-// isCoveredByChecked reports whether a live table or view has a folder around a claim, and may use it for certain.
-func isCoveredByChecked(claim database.Claim, around folderList) bool {
-	return slices.ContainsFunc(around, func(o database.Claim) bool { return o.IsLive() && !needsCheck(o) && covers(o, claim) })
+const (
+	noOwnFiles    = "it has files, and none of them belongs to the table"
+	notSearchable = "it has too many files, or cannot be searched for other tables"
+)
+
+// folderContent is the result of a search in the storage. Releases without claims kept no record of dropped tables, so only
+// their metadata files show them.
+type folderContent struct {
+	hasFiles, isIncomplete bool
+	// metadata has a metadata file for each resolved folder with such files, inside of the searched folder or around it.
+	metadata map[string]string
 }
 
-// findUnknownTable searches the storage for a table that overlaps with a claim, and that has none of the claims around it.
-func (c *Catalog) findUnknownTable(ctx context.Context, claim database.Claim, around folderList) (reason string, err error) {
-	if isCoveredByChecked(claim, around) {
-		return "", nil
+// search lists a folder, and the usual metadata folders of tables that would contain it.
+func (c *Catalog) search(ctx context.Context, claim database.Claim) (*folderContent, error) {
+	scheme, rest, _ := strings.Cut(claim.Path, "://")
+	name, _, _ := strings.Cut(rest, "/")
+	bucket := scheme + "://" + name + "/"
+	content := &folderContent{metadata: map[string]string{}}
+	list := func(folder database.Claim, isAround bool) error {
+		var mu sync.Mutex // the listing can outlast a call that has timed out
+		listed, metadata := 0, map[string]string{}
+		isCut, err := c.hasFiles(ctx, folder, func(key string) bool {
+			mu.Lock()
+			defer mu.Unlock()
+			if strings.Contains(key, metadataSuffix) {
+				if file, err := c.files.Resolve(bucket + strings.TrimPrefix(key, bucket)); err != nil {
+					metadata[""] = key
+				} else if parent := files.ParentFolder(file); !isAround || parent == folder.Path {
+					metadata[parent] = key
+				}
+			}
+			listed++
+			return listed <= maxListedFiles
+		})
+		mu.Lock()
+		defer mu.Unlock()
+		maps.Copy(content.metadata, metadata)
+		content.hasFiles, content.isIncomplete = listed > 0, content.isIncomplete || isCut
+		return err
 	}
-	known := append(around.held(), claim)
-	reason, err = c.findOtherTable(ctx, claim, func(folder string) bool {
-		return slices.ContainsFunc(known, func(o database.Claim) bool { return hasMetadataIn(o, folder) })
-	})
-	if reason == notSearchable {
-		reason = ""
+	for _, parent := range files.ParentFolders(claim.Path) {
+		if c.files.CheckLocation(parent) == nil && !c.containsWarehouse(database.Claim{Path: parent}) {
+			if err := list(database.Claim{Path: parent + "/metadata", Location: parent + "/metadata"}, true); err != nil {
+				return nil, err
+			}
+		}
 	}
-	return reason, err
+	if err := list(claim, false); err != nil {
+		return nil, err
+	}
+	return content, nil
+}
+
+// otherTable describes a table whose metadata is in a folder for which isKnown returns false. Without one, the result is empty.
+func (f *folderContent) otherTable(isKnown func(folder string) bool) string {
+	for folder, file := range f.metadata {
+		if !isKnown(folder) {
+			return "it overlaps with the table that has the metadata file " + file
+		}
+	}
+	return ""
 }
 
 // hasMetadataIn reports whether a claim explains the metadata files in a resolved folder.
@@ -48,42 +93,23 @@ func hasMetadataIn(claim database.Claim, folder string) bool {
 	}
 }
 
-// checkContent returns the state for an accepted claim, or the reason why the files in the storage forbid the folder. Earlier
-// releases kept no record of dropped tables, so only their metadata files show them.
-func (c *Catalog) checkContent(
-	ctx context.Context, e *database.Entry, claim database.Claim, around folderList,
-) (state database.ClaimState, reason string, err error) {
-	stored, release, err := c.readInBackground(ctx, e.Kind, e.MetadataLocation)
-	defer release()
-	if err != nil {
-		return "", "", err
-	}
-	file, err := stored.metadataFile()
-	if err != nil {
-		return "", "", err
-	}
-	if state = database.Earlier; c.foldersOf(file).index(claim.Location) >= 0 {
-		state = database.Current
-	}
-	if files.IsLocal(claim.Path) || isCoveredByChecked(claim, around) {
-		return state, "", nil
-	}
+// checkContent returns the reason why the content of a folder forbids it for a table or view that no release has checked.
+func (c *Catalog) checkContent(ctx context.Context, file metadataFile, claim database.Claim, content *folderContent) (reason string, err error) {
 	own := c.metadataFolders(file)
-	if reason, err = c.findOtherTable(ctx, claim, func(folder string) bool { return slices.Contains(own, folder) }); reason != "" || err != nil {
-		return state, reason, err
+	switch reason := content.otherTable(func(folder string) bool { return slices.Contains(own, folder) }); {
+	case reason != "":
+		return reason, nil
+	case content.isIncomplete:
+		return notSearchable, nil
+	case !content.hasFiles, slices.ContainsFunc(own, func(folder string) bool { return database.IsWithin(folder, claim.Path) }):
+		return "", nil
 	}
-	if slices.ContainsFunc(own, func(folder string) bool { return database.IsWithin(folder, claim.Path) }) {
-		return state, "", nil
-	}
-	if found, err := c.hasFiles(ctx, claim, nil); !found {
-		return state, "", err
-	}
-	if stored.table != nil {
-		if used, err := c.findFileIn(ctx, outside.NewHistoryFinder(), stored.table, claim, nil); used != "" || err != nil {
-			return state, "", err
+	if t := file.content.table; t != nil {
+		if used, err := c.findFileIn(ctx, outside.NewHistoryFinder(), t, claim, nil); used != "" || err != nil {
+			return "", err
 		}
 	}
-	return state, noOwnFiles, nil
+	return noOwnFiles, nil
 }
 
 // metadataFolders returns the resolved folders of a metadata file and of the files in its log.
@@ -98,43 +124,4 @@ func (c *Catalog) metadataFolders(file metadataFile) (folders []string) {
 		}
 	}
 	return folders
-}
-
-// findOtherTable searches the storage for another table inside of a folder or around it. It ignores the metadata files in the
-// folders for which isKnown returns true. The result describes the other table, or is empty.
-func (c *Catalog) findOtherTable(ctx context.Context, claim database.Claim, isKnown func(folder string) bool) (reason string, err error) {
-	scheme, rest, _ := strings.Cut(claim.Path, "://")
-	name, _, _ := strings.Cut(rest, "/")
-	bucket := scheme + "://" + name + "/"
-	search := func(folder database.Claim, counts func(parent string) bool) (string, error) {
-		var listed atomic.Int64 // the listing can outlast a call that has timed out
-		var other atomic.Pointer[string]
-		found, err := c.hasFiles(ctx, folder, func(key string) bool {
-			if strings.Contains(key, metadataSuffix) {
-				file, err := c.files.Resolve(bucket + strings.TrimPrefix(key, bucket))
-				if err != nil || counts(files.ParentFolder(file)) && !isKnown(files.ParentFolder(file)) {
-					other.Store(&key)
-					return false
-				}
-			}
-			return listed.Add(1) <= maxListedFiles
-		})
-		switch {
-		case !found:
-			return "", err
-		case other.Load() == nil:
-			return notSearchable, nil
-		}
-		return "it overlaps with the table that has the metadata file " + *other.Load(), nil
-	}
-	for _, parent := range files.ParentFolders(claim.Path) {
-		usual := database.Claim{Path: parent + "/metadata", Location: parent + "/metadata"}
-		if reason == "" && err == nil && c.files.CheckLocation(parent) == nil && !c.containsWarehouse(database.Claim{Path: parent}) {
-			reason, err = search(usual, func(folder string) bool { return folder == usual.Path })
-		}
-	}
-	if reason != "" || err != nil {
-		return reason, err
-	}
-	return search(claim, func(string) bool { return true })
 }

@@ -49,6 +49,9 @@ func (c *Catalog) authorizeFolders(ctx context.Context, r *database.Reader, p *c
 
 func (c *Catalog) isHeld(p *claimPlan, f database.Claim) bool {
 	return slices.ContainsFunc(p.held, func(held database.Claim) bool {
+		if c.isUnproven(held) { // the table may keep it, and the claim stays unproven
+			return held.Location == f.Location && held.Purpose == f.Purpose
+		}
 		return covers(held, f) && (held.Path == f.Path || !c.containsWarehouse(held))
 	})
 }
@@ -57,7 +60,7 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 	if c.containsWarehouse(f) {
 		return defaultFolderError(f)
 	}
-	around, err := c.claimsAround(ctx, r, f.Path)
+	around, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) { return c.claimsAround(ctx, r, f.Path) })
 	if err != nil {
 		return err
 	}
@@ -66,7 +69,7 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 		return nil
 	}
 	p.checked, p.seen = append(p.checked, f), append(p.seen, around...)
-	hasOwner := false
+	var owners folderList
 	for _, other := range around {
 		if isOfNamespace(other) {
 			continue
@@ -75,10 +78,15 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 		if err != nil {
 			return err
 		}
-		hasOwner = hasOwner || counts && covers(other, f) && !c.containsWarehouse(other)
+		if counts && covers(other, f) && !c.containsWarehouse(other) {
+			owners = append(owners, other)
+		}
 	}
-	if hasOwner || isRandom {
+	if isRandom || slices.ContainsFunc(owners, func(o database.Claim) bool { return !c.isUnproven(o) }) {
 		return nil
+	}
+	if len(owners) > 0 {
+		return unprovenError(f)
 	}
 	if slices.ContainsFunc(around, func(o database.Claim) bool {
 		return isOfNamespace(o) && o.IsLive() && database.IsWithin(o.Path, f.Path)
@@ -202,6 +210,9 @@ func (c *Catalog) planRename(ctx context.Context, r *database.Reader, from, to i
 	}
 	e, err := findEntry(ctx, r, from)
 	if e == nil {
+		return nil, err
+	}
+	if err := c.awaitRecord(ctx); err != nil {
 		return nil, err
 	}
 	held, err := c.heldFolders(ctx, r, e, nil)

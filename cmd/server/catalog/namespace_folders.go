@@ -27,6 +27,9 @@ func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name
 	if len(claim) == 0 || !c.isolates(claim[0].Path) {
 		return nil
 	}
+	if err := c.awaitRecord(ctx); err != nil {
+		return err
+	}
 	if properties["location"] != "" {
 		if err := c.authorizeNamespaceFolder(ctx, &tx.Reader, name, claim[0]); err != nil {
 			return err

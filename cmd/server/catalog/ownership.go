@@ -100,6 +100,9 @@ func (c *Catalog) kindOfPurge(ctx context.Context, r *database.Reader, e *databa
 	if c.authorizer == nil {
 		return database.DeleteTable, nil
 	}
+	if err := c.awaitRecord(ctx); err != nil {
+		return "", err
+	}
 	location, err := r.LocationOf(ctx, e)
 	if err != nil || location == "" {
 		return database.DeleteTable, err

@@ -92,6 +92,9 @@ func (c *Catalog) pendingPurges(ctx context.Context, f database.Claim) (pending 
 
 // leaseAndRun runs a deletion that is due, unless another request or node is faster.
 func (c *Catalog) leaseAndRun(ctx context.Context, d *database.Deletion) error {
+	if err := c.awaitRecord(ctx); err != nil {
+		return err
+	}
 	isLeased, err := sqlpool.HasChangedRow(c.config.DB.NewUpdate().Table("iceberg_deletions").
 		Set("due_at = ?", c.config.Now().Add(deletionLease).UnixMilli()).Set("attempts = ?", d.Attempts+1).
 		Where("id = ? AND due_at = ? AND attempts = ?", d.ID, d.DueAt, d.Attempts).Exec(ctx))

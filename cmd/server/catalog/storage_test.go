@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net/url"
 	"os"
@@ -26,7 +27,8 @@ type testBucket struct {
 	*iceio.MemFS
 	failure atomic.Pointer[error] // returned by all calls
 	pause   atomic.Pointer[pause]
-	onCall  atomic.Pointer[func(name string)] // runs before each read and write
+	onCall  atomic.Pointer[func(name string)]       // runs before each read and write
+	onList  atomic.Pointer[func(root string) error] // runs before each listing, and can make it fail
 }
 
 // pause stops Open. Open first sends to reached and then waits for resume.
@@ -58,6 +60,15 @@ func (b *testBucket) WriteFile(name string, content []byte) error {
 		return *err
 	}
 	return b.MemFS.WriteFile(name, content)
+}
+
+func (b *testBucket) WalkDir(root string, visit fs.WalkDirFunc) error {
+	if f := b.onList.Load(); f != nil {
+		if err := (*f)(root); err != nil {
+			return err
+		}
+	}
+	return b.MemFS.WalkDir(root, visit)
 }
 
 var buckets sync.Map

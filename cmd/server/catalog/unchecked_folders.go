@@ -3,13 +3,17 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
@@ -17,6 +21,8 @@ import (
 // has named such a folder. So a table gets it only if neither the database nor the storage shows another owner.
 //
 // Release 0.4 has trusted these folders, and a server without credentials trusts all new ones. So their claims get the same check.
+//
+// The check runs in the background. Until a claim has passed it, the claim gives no credentials and no rights.
 
 // RefusedFolder is a folder that the metadata of a table or view names, and that its credentials do not cover.
 type RefusedFolder struct {
@@ -30,196 +36,189 @@ type RefusedFolder struct {
 
 // CheckFolders gives tables and views the folders that they have named under an earlier release, such as write.data.path. It
 // returns the folders that it refuses, because they may have the files of others. Unlike [Catalog.RecordFolders], it checks
-// refused folders again, and fails if the storage fails.
+// refused folders again. If the storage fails for a folder, it checks the others, and then returns that error.
 func (c *Catalog) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
-	if err := c.RecordFolders(ctx); err != nil {
+	if err := c.recordFromDatabase(ctx); err != nil {
 		return nil, err
 	}
-	err := c.recordEntries(ctx, database.Changed)
-	if err != nil && !fault.Is(err, fault.Denied) {
+	err := c.readMetadata(ctx, database.Changed)
+	if err != nil && !isStorageFailure(err) {
 		return nil, err
 	}
-	refused, failed := c.checkClaims(ctx, func(claim database.Claim) bool { return claim.State != database.Released })
-	return refused, cmp.Or(failed, err)
+	refused, failed := c.checkFolders(ctx, func(database.Claim) bool { return true })
+	return refused, worseFailure(failed, err)
 }
 
-// checkClaims accepts or refuses the selected claims. If the storage refuses access to a folder, checkClaims continues with the
-// others, and returns that error at the end.
-func (c *Catalog) checkClaims(ctx context.Context, selects func(database.Claim) bool) (refused []RefusedFolder, denied error) {
-	queue, err := c.prepareChecks(ctx, selects)
-	if err != nil {
-		return nil, err
+const (
+	// maxFailures is the number of failed folders in a row after which a check ends, because the whole storage fails.
+	maxFailures = 16
+	// checkTurns allows a second turn for tables without files, and a third one for the dropped tables that wait for them.
+	checkTurns = 3
+	// maxCheckWait is how long a request waits for the check of the folders that it needs, and maxUrgentChecks limits their number.
+	maxCheckWait, maxUrgentChecks = 2 * time.Second, 8
+)
+
+// worseFailure returns the first error, unless it only reports that the storage refuses the server's keys.
+func worseFailure(a, b error) error {
+	if b != nil && fault.Is(a, fault.Denied) {
+		return b
 	}
-	// A table without files can get a shared folder only after another table has got it. So it has a second turn at the end.
-	for i, count := 0, len(queue); i < len(queue); i++ {
-		claim := queue[i]
-		if i%upkeepBatch == upkeepBatch-1 { // a node that checks many folders would otherwise seem to hang at its start
-			c.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(queue)))
-		}
-		reason, err := c.checkClaim(ctx, claim)
-		switch {
-		case fault.Is(err, fault.Denied):
-			denied = err
-		case err != nil:
-			return refused, err
-		case reason == noOwnFiles && i < count:
-			queue = append(queue, claim)
-		case reason != "" && !files.IsLocal(claim.Path):
-			refused = append(refused, RefusedFolder{ownerName(claim), claim.Location, reason})
-			if claim.State != database.Refused && c.config.Credentials != nil {
-				c.config.Logger.WarnContext(ctx, "a folder from an earlier release was not claimed; credentials will not cover it",
-					slog.String("table", ownerName(claim)), slog.String("folder", claim.Location), slog.String("reason", reason))
-			}
-		}
-	}
-	return refused, denied
+	return cmp.Or(a, b)
 }
 
-// prepareChecks returns the selected claims in the order of their checks. It first withdraws the claims of live tables that nobody
-// has checked, so that they have no effect even if the storage fails during the check.
-func (c *Catalog) prepareChecks(ctx context.Context, selects func(database.Claim) bool) ([]database.Claim, error) {
+// isDue reports whether the server checks a claim by itself. Only an administrator checks refused claims again.
+func (c *Catalog) isDue(claim database.Claim) bool {
+	return claim.State == database.Unchecked || c.config.Credentials != nil && needsCheck(claim)
+}
+
+// newCheck returns the check of a folder. Claims without effect wait until the metadata of all tables is read, because another
+// table may name the same folder.
+func (c *Catalog) newCheck(path string, selects func(database.Claim) bool, isFinal bool) *folderCheck {
+	return &folderCheck{catalog: c, path: path, isFinal: isFinal, selects: func(claim database.Claim) bool {
+		return selects(claim) && (isEffective(claim) || !c.hasUnreadMetadata.Load())
+	}}
+}
+
+// checkFolders accepts or refuses the selected claims. If a folder fails, it continues with the others, and returns that error.
+func (c *Catalog) checkFolders(ctx context.Context, selects func(database.Claim) bool) (refused []RefusedFolder, failure error) {
 	claims, err := c.db.Read().ClaimsWithoutCheck(ctx)
 	if err != nil {
 		return nil, err
 	}
-	oldest, err := c.db.Read().OldestClaimID(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var live, others []database.Claim
+	open := map[string]bool{} // its order is random, so the same failing folders cannot end each check
 	for _, claim := range claims {
-		if !selects(claim) || isEffective(claim) && files.IsLocal(claim.Path) { // no credentials reach a local folder
-			continue
-		}
-		if claim.OwnerID < oldest && claim.Principal == "" { // the table is older than all claims; a staged one has a random ID
-			claim.Check = database.CheckSkipped
-		}
-		if claim.IsLive() && !wasProbablyChecked(claim) {
-			if err := c.withdrawClaim(ctx, claim); err != nil {
-				return nil, err
-			}
-			claim.State = database.Unchecked
-		}
-		if claim.State == database.Dropped || claim.State == database.Staged {
-			others = append(others, claim) // a refusal deletes such a claim, and the checks of live tables must still see it
-		} else {
-			live = append(live, claim)
+		if selects(claim) && awaitsVerdict(claim) {
+			open[claim.Path] = true
 		}
 	}
-	return append(live, others...), nil
+	var mu sync.Mutex
+	var failuresInRow atomic.Int32
+	for turn := 0; turn < checkTurns && len(open) > 0; turn++ {
+		var checks errgroup.Group
+		checks.SetLimit(upkeepReads)
+		paths, reported := slices.Collect(maps.Keys(open)), map[[2]string]bool{}
+		for _, folder := range refused {
+			reported[[2]string{folder.Owner, folder.Location}] = true
+		}
+		isOpen := func(claim database.Claim) bool {
+			return selects(claim) && !reported[[2]string{ownerName(claim), claim.Location}]
+		}
+		for i, path := range paths {
+			if failuresInRow.Load() >= maxFailures || ctx.Err() != nil {
+				break
+			}
+			if i%(10*upkeepBatch) == 0 {
+				c.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(paths)))
+			}
+			checks.Go(func() error {
+				check := c.newCheck(path, isOpen, turn > 0)
+				err := check.run(ctx)
+				mu.Lock()
+				defer mu.Unlock()
+				refused = append(refused, check.refused...)
+				if err != nil || !check.isOpen {
+					delete(open, path)
+				}
+				if failuresInRow.Add(1); err == nil {
+					failuresInRow.Store(0)
+				}
+				failure = worseFailure(failure, err)
+				return nil
+			})
+		}
+		_ = checks.Wait() // the checks return no error
+	}
+	slices.SortFunc(refused, func(a, b RefusedFolder) int {
+		return cmp.Or(cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Location, b.Location))
+	})
+	return refused, cmp.Or(ctx.Err(), failure)
 }
 
 // wasProbablyChecked reports whether release 0.4 has written a claim for a table of its own time. Such a claim is refused only
-// if the folder has another owner. Its table may have very many files there, or none yet.
+// if the folder has another owner. Its table may have very many files there, or none yet. Call distrustOldClaims first.
 func wasProbablyChecked(claim database.Claim) bool { return claim.Check == database.CheckUnknown }
 
-func (c *Catalog) withdrawClaim(ctx context.Context, claim database.Claim) error {
-	return c.changeClaim(ctx, claim, func(tx *database.Tx, stored database.Claim) error {
-		if !stored.IsLive() {
-			return nil
-		}
-		stored.State = database.Unchecked
-		return tx.PutClaim(ctx, stored)
-	})
+// isDistrusted reports whether a live table or view has an effective claim that no release has checked.
+func isDistrusted(claim database.Claim) bool {
+	return claim.IsLive() && needsCheck(claim) && !wasProbablyChecked(claim)
 }
 
-// changeClaim locks a claim, and calls change with its stored version. It does nothing if a request or another node has deleted
-// or accepted the claim.
-func (c *Catalog) changeClaim(ctx context.Context, claim database.Claim, change func(tx *database.Tx, stored database.Claim) error) error {
-	return c.db.Write(ctx, func(tx *database.Tx) error {
-		if err := tx.LockClaims(ctx); err != nil {
-			return err
+// distrustOldClaims marks the claims that release 0.4 has taken over from earlier releases.
+func distrustOldClaims(ctx context.Context, r *database.Reader, claims []database.Claim) error {
+	if !slices.ContainsFunc(claims, func(claim database.Claim) bool { return needsCheck(claim) && wasProbablyChecked(claim) }) {
+		return nil
+	}
+	oldest, err := r.OldestClaimID(ctx)
+	for i, claim := range claims {
+		// The table is older than all claims. A staged one has a random ID.
+		if needsCheck(claim) && claim.OwnerID < oldest && claim.Principal == "" {
+			claims[i].Check = database.CheckSkipped
 		}
-		if _, err := tx.LockEntry(ctx, claim.OwnerID); err != nil {
-			return err
-		}
-		stored, err := tx.ClaimsWithID(ctx, claim.ID)
-		if err != nil || len(stored) == 0 || keepsOthersOut(stored[0]) && !needsCheck(stored[0]) {
-			return err
-		}
-		return change(tx, stored[0])
-	})
+	}
+	return err
 }
 
-const (
-	noOwnFiles    = "it has files, and none of them belongs to the table"
-	notSearchable = "it has too many files, or cannot be searched for other tables"
-)
-
-// checkClaim accepts a claim, or refuses it and returns the reason.
-func (c *Catalog) checkClaim(ctx context.Context, claim database.Claim) (reason string, err error) {
-	e, err := c.db.Read().EntryByID(ctx, claim.OwnerID)
-	if err != nil {
-		return "", err
-	}
-	if e == nil && !isEffective(claim) { // an earlier release has dropped it
-		return "", c.db.Write(ctx, func(tx *database.Tx) error { return tx.DeleteClaims(ctx, claim) })
-	}
-	state, found, err := c.findObjection(ctx, e, claim)
-	if err != nil {
-		return "", err
-	}
-	err = c.changeClaim(ctx, claim, func(tx *database.Tx, stored database.Claim) (err error) {
-		if isEffective(claim) && !isEffective(stored) { // another node has withdrawn or refused it
-			return nil
-		}
-		if reason = found; reason == "" && !isEffective(stored) { // the claim has kept nobody out so far
-			if reason, _, err = c.findOverlap(ctx, &tx.Reader, stored); err != nil {
-				return err
-			}
-			stored.State = state
-		}
-		switch {
-		case reason == "":
-			stored.Check = database.CheckPassed
-		case e == nil:
-			return tx.DeleteClaims(ctx, stored)
-		default:
-			stored.State = database.Refused
-		}
-		return tx.PutClaim(ctx, stored)
-	})
-	return reason, err
+// isUnproven reports whether a stored claim keeps others out, but gives its owner no credentials and no rights before its check.
+func (c *Catalog) isUnproven(claim database.Claim) bool {
+	return claim.ID != "" && needsCheck(claim) && c.isolates(claim.Path)
 }
 
-// findObjection returns the reason why the database or the storage forbids a folder. Without one, it returns the state that a
-// claim without effect gets. e is nil for a staged or dropped owner.
-func (c *Catalog) findObjection(ctx context.Context, e *database.Entry, claim database.Claim) (state database.ClaimState, reason string, err error) {
-	reason, around, err := c.findOverlap(ctx, c.db.Read(), claim)
-	if reason != "" || err != nil {
-		return "", reason, err
-	}
-	if isEffective(claim) {
-		reason, err = c.findUnknownTable(ctx, claim, around)
-	} else {
-		state, reason, err = c.checkContent(ctx, e, claim, around)
-	}
-	if fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Denied) || ctx.Err() != nil {
-		return "", "", errors.Join(err, ctx.Err())
-	}
-	if err != nil {
-		reason = fmt.Sprint("the files of the table cannot be read: ", err)
-	}
-	return state, reason, nil
+func unprovenError(claim database.Claim) error {
+	return fault.New(fault.Unavailable, "Cannot use %s yet: the server has not checked this folder from an earlier release", claim.Location)
 }
 
-// findOverlap returns the reason why the claims of others forbid a folder. Without one, it returns the overlapping claims of the
-// tables and views in the same namespace.
-func (c *Catalog) findOverlap(ctx context.Context, r *database.Reader, claim database.Claim) (reason string, around folderList, err error) {
-	if c.containsWarehouse(claim) {
-		return "it contains the warehouse", nil, nil
-	}
-	if around, err = r.ClaimsAround(ctx, claim.Path); err != nil {
-		return "", nil, err
-	}
-	around = slices.DeleteFunc(around, func(o database.Claim) bool {
-		return o.ID == claim.ID || c.containsWarehouse(o) || isOfNamespace(o) && !database.IsWithin(o.Path, claim.Path)
-	})
-	for _, other := range around {
-		isShared := slices.Equal(other.Namespace, claim.Namespace) && (other.Purpose != database.ForLocation || wasProbablyChecked(claim))
-		if other.OwnerID != claim.OwnerID && !isShared {
-			return fmt.Sprintf("it overlaps with %s of the %s %s", other.Location, other.Kind, cmp.Or(ownerName(other), "that was dropped")), nil, nil
+// urgentCheck asks RunDeletions to check a folder before all others, because a request needs it.
+type urgentCheck struct {
+	path string
+	done chan struct{}
+}
+
+// readAfterChecks returns the result of read. If some of these claims await their check, it first waits a short time for it.
+func (c *Catalog) readAfterChecks(ctx context.Context, read func() ([]database.Claim, error)) (folderList, error) {
+	claims, err := read()
+	var checks []urgentCheck
+	for _, claim := range claims {
+		if len(checks) < maxUrgentChecks && c.isDue(claim) && c.isolates(claim.Path) &&
+			!slices.ContainsFunc(checks, func(check urgentCheck) bool { return check.path == claim.Path }) {
+			checks = append(checks, urgentCheck{claim.Path, make(chan struct{})})
 		}
 	}
-	return "", around, nil
+	if err != nil || len(checks) == 0 {
+		return claims, err
+	}
+	waiting, cancel := context.WithTimeout(ctx, maxCheckWait)
+	defer cancel()
+	for _, check := range checks {
+		select {
+		case c.urgentChecks <- check:
+		case <-waiting.Done():
+		}
+	}
+	for _, check := range checks {
+		select {
+		case <-check.done:
+		case <-waiting.Done():
+		}
+	}
+	return read()
+}
+
+// runUrgentChecks checks the folders of readAfterChecks until ctx ends. It begins each check at once, so that a silent folder
+// delays no other one.
+func (c *Catalog) runUrgentChecks(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	var calls singleflight.Group
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case check := <-c.urgentChecks:
+			running.Go(func() {
+				defer close(check.done)
+				// After a failure the claim stays due, and checkFolders reports it.
+				_, _, _ = calls.Do(check.path, func() (any, error) { return nil, c.newCheck(check.path, c.isDue, false).run(ctx) })
+			})
+		}
+	}
 }

@@ -1,8 +1,10 @@
 package catalog_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -136,4 +138,139 @@ func TestClaimsOfRelease04(t *testing.T) {
 		c.updateClaims("check_result = 'refused' WHERE state = 'dropped' AND purpose = 'data'")
 		c.expect(403, "", "stranger", "/stranger/register", registration("gold", file))
 	})
+}
+
+// covers reports whether the credentials for a table of the principal's namespace cover a folder.
+func (c tenants) covers(who, table, folder string) bool {
+	r := send(c.handler, who, "GET", "/v1/namespaces/"+who+"/tables/"+table, "", wantCredentials...)
+	return slices.Contains(strings.Fields(r.prefixes("")), folder)
+}
+
+// A node serves before the check. Until then, an unchecked claim gives no credentials, and no right to another folder.
+func TestRequestsBeforeCheck(t *testing.T) {
+	t.Parallel()
+	for name, check := range map[string]string{"release 0.4": "", "no credentials": "skipped"} {
+		t.Run(strings.ReplaceAll(name, ".", ""), func(t *testing.T) {
+			t.Parallel()
+			c := newTenants(t, "sqlite")
+			w, trusting, table := c.config.Warehouse, c.withoutCredentials(), "/stranger/tables/t"
+			c.put(w + "/archive/leavers/metadata/1.metadata.json")
+			trusting.expect(200, "", "stranger", "/stranger/tables", newTable("t", withProperty("write.data.path", w+"/archive")))
+			c.updateClaims("check_result = '" + check + "'")
+			expectUncovered := func() {
+				t.Helper()
+				if c.covers("stranger", "t", w+"/archive") {
+					t.Fatal("the credentials reach the dropped table")
+				}
+			}
+			expectUncovered()
+			c.expect(503, "", "stranger", "/stranger/tables", newTable("other", inFolder(w+"/archive/leavers")))
+			c.expect(503, "", "stranger", table, setLocation(w+"/archive"))
+			file := c.expect(200, "", "stranger", table, setLocation(w+"/moved")).metadataLocation()
+			c.expect(200, "", "stranger", "/stranger/register", registration("t", file, `"overwrite":true`))
+			expectUncovered()
+
+			// The check refuses the folder while a commit that keeps it writes its metadata file.
+			c.bucket.onCall.Store(new(func(name string) {
+				if strings.HasPrefix(name, w+"/again") {
+					c.bucket.onCall.Store(nil)
+					c.check(c.catalog.RecordFolders(t.Context()))
+				}
+			}))
+			c.expect(403, "", "stranger", table, setLocation(w+"/again"))
+			expectUncovered()
+		})
+	}
+}
+
+// A drop before the check does not give a table the files that the check would have refused.
+func TestDropBeforeCheck(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	raw := c.config.Warehouse + "/raw"
+	c.put(raw + "/1")
+	file := c.withoutCredentials().expect(200, "", "stranger", "/stranger/tables", newTable("t", withProperty("write.data.path", raw))).metadataLocation()
+	c.drop("stranger", "/stranger/tables/t")
+	c.check(c.catalog.RecordFolders(t.Context()))
+	c.expect(403, "", "stranger", "/stranger/register", registration("t", file))
+}
+
+// A new node protects the locations of a release without claims from its first request on.
+func TestRequestsBeforeRecord(t *testing.T) {
+	onAllTenants(t, func(_ *testing.T, c tenants) {
+		w, before := c.config.Warehouse, c.withoutCredentials()
+		before.expect(200, "", "owner", "/owner/tables", newTable("pay", inFolder(w+"/gold/pay")))
+		before.expect(200, "", "admin", "/stranger/tables", newTable("above", inFolder(w+"/gold")))
+		c.forget("iceberg_claims")
+		c.start().expect(403, "", "stranger", "/stranger/tables/above/credentials", "")
+		c.forget("iceberg_claims")
+		c.start().expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/owner/new")))
+	})
+}
+
+// Folders that fail stop no other folder, and the check reports them.
+func TestCheckWithFailingFolders(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	w, before := c.config.Warehouse, c.withoutCredentials()
+	for _, name := range strings.Fields("fails1 a fails2 b fails3 c") {
+		before.expect(200, "", "owner", "/owner/tables", newTable(name, withProperty("write.data.path", w+"/data/"+name)))
+	}
+	c.bucket.onList.Store(new(func(root string) error { return map[bool]error{true: errUnreachable}[strings.Contains(root, "/fails")] }))
+	if _, err := c.catalog.CheckFolders(t.Context()); err == nil || !strings.Contains(err.Error(), "/data/fails") {
+		t.Errorf("the error is %v", err)
+	}
+	if n := c.countClaims("purpose = 'data' AND check_result = 'passed'"); n != 3 {
+		t.Errorf("%d folders have passed", n)
+	}
+}
+
+// If silent folders occupy the check, a table that a client loads still gets its folder.
+func TestCheckOfRequestedFolder(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	w, before := c.config.Warehouse, c.withoutCredentials()
+	create := func(name string) {
+		before.expect(200, "", "owner", "/owner/tables", newTable(name, withProperty("write.data.path", w+"/"+name)))
+	}
+	for i := range 10 {
+		create(fmt.Sprint("silent", i))
+	}
+	var waiting atomic.Int32
+	c.bucket.onList.Store(new(func(root string) error {
+		if strings.Contains(root, "/silent") {
+			waiting.Add(1)
+			<-t.Context().Done()
+		}
+		return nil
+	}))
+	created := false
+	c.runUntil(func() bool {
+		if !created && waiting.Load() > 0 { // the check has chosen its folders
+			created = true
+			create("small")
+		}
+		return created && c.covers("owner", "small", w+"/small")
+	})
+}
+
+// The check of many tables with one data path lists it once, and does not read all their claims for each table.
+func TestCostOfSharedFolderCheck(t *testing.T) {
+	t.Parallel()
+	const count = 120
+	c := newTenants(t, "sqlite")
+	shared, before := c.config.Warehouse+"/shared", c.withoutCredentials()
+	for i := range count {
+		before.expect(200, "", "owner", "/owner/tables", newTable(fmt.Sprint("t", i), withProperty("write.data.path", shared)))
+	}
+	c.put(shared + "/1")
+	before.expect(200, "", "owner", fmt.Sprint("/owner/tables/t", count-1), update(setStatistics("statistics", shared+"/1")))
+	var listings atomic.Int32
+	c.bucket.onList.Store(new(func(string) error { listings.Add(1); return nil }))
+	cost := new(costCounter)
+	c.config.DB = c.config.DB.WithQueryHook(cost)
+	c.check(c.start().catalog.RecordFolders(t.Context()))
+	if n := c.countClaims("purpose = 'data' AND check_result = 'passed'"); n != count || listings.Load() != 1 || cost.rows.Load() > 10*count {
+		t.Errorf("%d claims have passed after %d listings and %d rows", n, listings.Load(), cost.rows.Load())
+	}
 }

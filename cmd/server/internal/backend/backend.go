@@ -80,9 +80,6 @@ func Open(ctx context.Context, s *settings.Settings, t *telemetry.Telemetry, now
 	if err != nil {
 		return nil, err
 	}
-	if err := c.RecordFolders(ctx); err != nil {
-		return nil, err
-	}
 	return &Backend{Catalog: c, db: db, stopDeleting: runInBackground(context.WithoutCancel(ctx), c.RunDeletions)}, nil
 }
 

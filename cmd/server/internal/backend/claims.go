@@ -2,11 +2,15 @@ package backend
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/work"
 )
 
@@ -15,14 +19,26 @@ func ReleaseClaim(ctx context.Context, s *settings.Settings, idOrFolder string, 
 	return withCatalog(ctx, s, log, func(c *catalog.Catalog) (database.Claim, error) { return c.ReleaseClaim(ctx, idOrFolder) })
 }
 
+// ErrNoStorageAccess means that the process has no keys for the storage, or that the storage refuses them.
+var ErrNoStorageAccess = errors.New("no access to the storage")
+
 // CheckFolders opens the catalog for one call of [catalog.Catalog.CheckFolders]. Without a role for credentials it does nothing,
-// because the settings may then name only the database.
+// because the settings may then name only the database. If the storage fails, the error names its cause.
 func CheckFolders(ctx context.Context, s *settings.Settings, log *slog.Logger) ([]catalog.RefusedFolder, error) {
 	if s.Storage.Vending.Role == "" {
 		return nil, nil
 	}
 	ctx = work.WithLimit(ctx, work.NewLimit(s.MaxWork))
-	return withCatalog(ctx, s, log, func(c *catalog.Catalog) ([]catalog.RefusedFolder, error) { return c.CheckFolders(ctx) })
+	refused, err := withCatalog(ctx, s, log, func(c *catalog.Catalog) ([]catalog.RefusedFolder, error) { return c.CheckFolders(ctx) })
+	problem, ok := errors.AsType[*fault.Error](err)
+	if !ok || problem.Unwrap() == nil {
+		return refused, err
+	}
+	// The SDK has no error value for missing keys.
+	if err = problem.Unwrap(); problem.Kind == fault.Denied || strings.Contains(err.Error(), "get identity: ") {
+		err = fmt.Errorf("%w: %w", ErrNoStorageAccess, err)
+	}
+	return refused, err
 }
 
 func withCatalog[T any](ctx context.Context, s *settings.Settings, log *slog.Logger, use func(*catalog.Catalog) (T, error)) (result T, err error) {

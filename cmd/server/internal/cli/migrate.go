@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -20,7 +21,8 @@ func newMigrateCommand(file *string) *cobra.Command {
 			"catalog's database. Several processes may run it at the same time. With --print it\n" +
 			"prints the SQL and does not connect to a database.\n\n" +
 			"With catalog.vending.role, it also checks the folders that tables have named under an\n" +
-			"earlier release, such as write.data.path. It lists those that credentials will not cover.",
+			"earlier release, such as write.data.path. It lists those that credentials will not cover.\n" +
+			"It fails if the storage is unavailable for a folder, but not if it has no keys for the storage.",
 		Example: "  server migrate --catalog.dsn postgres://catalog@db/catalog\n" +
 			"  server migrate --print --catalog.dsn mysql:",
 		Args: cobra.NoArgs,
@@ -41,8 +43,10 @@ func newMigrateCommand(file *string) *cobra.Command {
 			for _, folder := range refused {
 				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", folder.Location, folder.Owner, folder.Reason)
 			}
-			if err != nil { // a job that migrates often has no keys for the storage
-				log.WarnContext(cmd.Context(), "not all folders were checked; the server checks the rest when it starts", slog.Any("cause", err))
+			if errors.Is(err, backend.ErrNoStorageAccess) { // a job that migrates often has no keys for the storage
+				log.WarnContext(cmd.Context(), "not all folders were checked; the nodes check the rest in the background", slog.Any("cause", err))
+			} else if err != nil {
+				return markFailure(fmt.Errorf("not all folders were checked; run the command again, or let the nodes check the rest: %w", err))
 			}
 			return nil
 		},

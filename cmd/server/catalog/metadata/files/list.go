@@ -5,9 +5,13 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
+
+// maxListTime limits a listing that makes progress.
+const maxListTime = 30 * time.Minute
 
 // HasFiles reports whether there is a file in a folder or below it. It skips the files for whose path or key ignore returns
 // true. ignore is optional.
@@ -50,11 +54,18 @@ func (s *Store) hasObjects(ctx context.Context, folder parsedLocation, counts fu
 		prefix += "/"
 	}
 	connect := s.connector(ctx, folder.bucket)
-	return callWithin(ctx, stallTimeout, func(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stall := time.AfterFunc(stallTimeout, func() { cancel(errStalled) })
+	defer stall.Stop()
+	return callWithin(ctx, maxListTime, func(ctx context.Context) (bool, error) {
 		b, err := connect()
 		if err != nil {
 			return false, err
 		}
-		return b.hasObjects(ctx, prefix, counts)
+		return b.hasObjects(ctx, prefix, func(name string) bool {
+			stall.Reset(stallTimeout)
+			return counts(name)
+		})
 	})
 }

@@ -105,7 +105,7 @@ func (b *s3Bucket) remove(ctx context.Context, key string) error {
 }
 
 func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
-	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix, MaxKeys: aws.Int32(20)}
+	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix}
 	for pages := s3.NewListObjectsV2Paginator(b.client, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
