@@ -190,6 +190,10 @@ func (s *Set) Print(w io.Writer, database string) error {
 	return nil
 }
 
+// printedLockTimeout applies to all printed migrations, because the script also repeats those that a database has already.
+// While a statement waits for a lock, the running nodes wait behind it.
+const printedLockTimeout = "SET LOCAL lock_timeout = '1s';"
+
 func (s *Set) migrationSQL(database string) (string, error) {
 	names, err := fs.Glob(s.Files, "migrations/"+database+"/*.up.sql")
 	if err != nil {
@@ -214,7 +218,11 @@ func (s *Set) migrationSQL(database string) (string, error) {
 		}
 		file := name[strings.LastIndex(name, "/")+1:]
 		number, _, _ := strings.Cut(file, "_")
-		add(file, append(splitStatements(string(text)), s.recordAppliedSQL(number)+";"))
+		statements := append(splitStatements(string(text)), s.recordAppliedSQL(number)+";")
+		if database == sqldialect.Postgres.Name { // it ignores SET LOCAL outside of a transaction
+			statements = slices.Concat([]string{"BEGIN;", printedLockTimeout}, statements, []string{"COMMIT;"})
+		}
+		add(file, statements)
 	}
 	return script.String(), nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"testing/fstest"
@@ -77,5 +78,44 @@ func TestConcurrentMigrations(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// A printed script gives up while a backup reads a table. It then records nothing, also if the client continues after the error.
+func TestPrintedScriptBesideBackup(t *testing.T) {
+	t.Parallel()
+	db, set := open(t, dsns["postgres"](t)), newMigrations()
+	var script strings.Builder
+	if err := set.Print(&script, "postgres"); err != nil {
+		t.Fatal(err)
+	}
+	first, second, _ := strings.Cut(script.String(), "-- 0002")
+	run := func(text string) (failures error) {
+		admin, err := db.Conn(t.Context())
+		if err != nil {
+			return err
+		}
+		defer admin.Close()
+		for statement := range strings.SplitSeq(strings.TrimSpace(text), ";\n") {
+			_, err := admin.ExecContext(t.Context(), statement)
+			failures = errors.Join(failures, err)
+		}
+		return failures
+	}
+	backup, err := db.BeginTx(t.Context(), nil)
+	if err := errors.Join(err, run(first)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := backup.ExecContext(t.Context(), "LOCK TABLE once IN ACCESS SHARE MODE"); err != nil {
+		t.Fatal(err)
+	}
+	if err := run("SET lock_timeout = 0;\n-- " + second); err == nil || !strings.Contains(err.Error(), "lock timeout") {
+		t.Errorf("beside the backup: %v", err)
+	}
+	if err := set.CheckMigrations(t.Context(), db); !errors.Is(err, errNotMigrated) {
+		t.Errorf("after the failure: %v", err)
+	}
+	if err := errors.Join(backup.Rollback(), run("-- "+second), set.CheckMigrations(t.Context(), db)); err != nil {
+		t.Errorf("after the backup: %v", err)
 	}
 }
