@@ -134,6 +134,7 @@ func (e hiddenError) Unwrap() error { return e.cause }
 // openPool opens the pool for a database server, with its connections for heartbeats and probes.
 // Connections are replaced after a while, so that they follow a database that moves to another machine.
 func openPool(d *sqldialect.Dialect, connector driver.Connector, size int, idleTime time.Duration, extras sqlpool.Extras) *sql.DB {
+	connector = outageConnector{connector}
 	extras.Heartbeats, extras.Probes = withSize(sql.OpenDB(connector), 1), withSize(sql.OpenDB(connector), 1)
 	pool := withSize(sqlpool.Open(d, connector, extras), size)
 	for _, db := range []*sql.DB{pool, extras.Heartbeats, extras.Probes} {
@@ -141,6 +142,19 @@ func openPool(d *sqldialect.Dialect, connector driver.Connector, size int, idleT
 		db.SetConnMaxIdleTime(idleTime)
 	}
 	return pool
+}
+
+// outageConnector marks every failure to open a connection as an outage. No statement was sent, so a retry is safe, and the
+// reasons are too many for a list: a locked account, an expired certificate, a missing database.
+type outageConnector struct{ driver.Connector }
+
+// Connect implements driver.Connector.
+func (c outageConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", sqldialect.ErrNoConnection, err)
+	}
+	return conn, nil
 }
 
 func withSize(db *sql.DB, size int) *sql.DB {

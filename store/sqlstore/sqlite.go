@@ -55,7 +55,8 @@ func sqliteConnector(dsn string, readOnly bool) (driver.Connector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sqlite.NewConnector(name)
+	connector, err := sqlite.NewConnector(name)
+	return outageConnector{connector}, err
 }
 
 // probeConnector opens connections that hardly wait for the write lock, and that write changes to the file before

@@ -19,8 +19,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/uptrace/bun/driver/pgdriver"
-
-	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
 // Options configures a connector.
@@ -89,7 +87,7 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 			break
 		}
 	}
-	return nil, fmt.Errorf("%w: %w", sqldialect.ErrNoConnection, errors.Join(problems...))
+	return nil, errors.Join(problems...)
 }
 
 // tryLast makes later calls of Connect begin after h. Otherwise, callers with a short deadline would

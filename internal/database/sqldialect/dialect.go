@@ -45,7 +45,7 @@ type condition int
 const (
 	transient    condition = iota + 1 // the statement or transaction was rolled back and can run again
 	disconnected                      // the server ended the session
-	unavailable                       // the server accepts no connections or no changes, lacks a resource, or has timed out
+	unavailable                       // the server accepts no changes, lacks a resource, or has timed out
 	missingTable
 	tooLarge
 	unprepared // a prepared statement is missing, exists already, or is out of date
@@ -74,7 +74,6 @@ var Postgres = &Dialect{
 		"57P05": disconnected, // idle_session_timeout
 		"25P04": disconnected, // transaction_timeout
 		"08":    unavailable,  // the class of connection errors, which poolers use for their own errors
-		"28":    unavailable,  // the class of refused logins, for example while a password is rotated
 		"53":    unavailable,  // the class of missing resources: connections, memory, disk space
 		"57":    unavailable,  // the class of interventions, such as statement_timeout
 		"58":    unavailable,  // the class of I/O errors
@@ -108,12 +107,9 @@ var MySQL = &Dialect{
 		"1020": transient,    // record changed since last read (MariaDB)
 		"1053": disconnected, // server shutdown
 		"1927": disconnected, // connection was killed
-		"1040": unavailable,  // too many connections
 		"1021": unavailable,  // disk full
 		"1114": unavailable,  // table full
 		"1047": unavailable,  // the node has left its Galera cluster
-		"1203": unavailable,  // too many connections of the user
-		"1226": unavailable,  // the user has exceeded a limit, such as its queries in an hour
 		"1290": unavailable,  // the server is read-only
 		"1792": unavailable,  // the transaction is read-only
 		"1836": unavailable,  // the server is read-only (MySQL)
@@ -121,7 +117,6 @@ var MySQL = &Dialect{
 		"1874": unavailable,  // InnoDB is read-only
 		"1037": unavailable,  // out of memory
 		"1041": unavailable,  // out of resources
-		"1045": unavailable,  // refused login
 		"1206": unavailable,  // the lock table is full
 		"1637": unavailable,  // too many transactions
 		"1317": unavailable,  // the query was killed
@@ -298,14 +293,15 @@ func (d *Dialect) IsRolledBack(err error) bool {
 	return slices.Contains(d.rollbacks, d.code(err)) || hasCause(err, pgxCommitRollback)
 }
 
-// ErrNoConnection means that a statement was not sent, because no connection was available.
+// ErrNoConnection means that a statement was not sent, because no connection was available. Every failure to
+// open a connection has this cause, whatever the database has responded.
 var ErrNoConnection = errors.New("no connection to the database")
 
 // ReportsOutage is like IsUnavailable, but only for errors that certainly come from the database. A
 // handler's network error can belong to any other service.
 func (d *Dialect) ReportsOutage(err error) bool {
 	c := d.condition(err)
-	return c == unavailable || c == disconnected || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrNoConnection) ||
+	return c == unavailable || c == disconnected || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrNoConnection) || d.IsOutOfConnections(err) ||
 		errors.Is(err, ErrNoStandby) || errors.Is(err, driver.ErrBadConn) || hasCause(err, mysqlInvalidConn)
 }
 

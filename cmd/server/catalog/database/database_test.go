@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -227,4 +228,42 @@ func TestDeletions(t *testing.T) {
 			t.Errorf("%+v, %v", rest, err)
 		}
 	})
+}
+
+// Every failure to open a connection is an outage, whatever its code is.
+func TestRefusedConnection(t *testing.T) {
+	t.Parallel()
+	for name, dsn := range dsns {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			at := dsn(t)
+			pool := open(t, at)
+			db, err := database.New(database.Config{DB: pool})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var current string
+			switch name {
+			case "mysql": // the code is 1049
+				err = pool.QueryRowContext(t.Context(), "SELECT DATABASE()").Scan(&current)
+				if err == nil {
+					_, err = pool.ExecContext(t.Context(), "DROP DATABASE ?", bun.Ident(current))
+				}
+			case "postgres": // the code is 55000
+				err = pool.QueryRowContext(t.Context(), "SELECT current_database()").Scan(&current)
+				if err == nil {
+					_, err = open(t, dsn(t)).ExecContext(t.Context(), "ALTER DATABASE ? ALLOW_CONNECTIONS false", bun.Ident(current))
+				}
+			default: // the pool for reads has no connection yet
+				err = os.RemoveAll(filepath.Dir(strings.TrimPrefix(at, "sqlite:")))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			pool.SetMaxIdleConns(0)
+			if _, err := db.Read().EntryByID(t.Context(), "id"); !errors.Is(err, database.ErrUnreachable) {
+				t.Errorf("the error is %v", err)
+			}
+		})
+	}
 }
