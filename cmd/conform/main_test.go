@@ -148,6 +148,8 @@ func TestInvalidArguments(t *testing.T) {
 		"timeout":              {[]string{"--timeout", "0", server}, "--timeout must be positive"},
 		"retry timeout":        {[]string{"--retry-timeout", "-1s", server}, "--retry-timeout must be positive"},
 		"lifetime":             {[]string{"--lifetime-wait", "-1s", server}, "--lifetime-wait must not be negative"},
+		"ISO 8601":             {[]string{"--retry-timeout", "PT30S", "--timeout", "PT0S", server}, "--timeout must be positive"},
+		"invalid duration":     {[]string{"--timeout", "P1M", server}, "such as 90s, 30m, PT30M"},
 		"wait ready":           {[]string{"--wait-ready", "-1s", server}, "--wait-ready must not be negative: -1s"},
 		"same file":            {[]string{"--json", "a", "--html", "./a", server}, "--json and --html write to the same file ./a"},
 		"both standard output": {[]string{"--json", "-", "--junit", "-", server}, "--json and --junit write to the same file -"},

@@ -173,7 +173,7 @@ func TestInvalidSettings(t *testing.T) {
 		"key below a key":              {file: "listen: {port: 1}", want: []string{"listen", "single value"}},
 		"key too short":                {file: "idempotency: true", want: []string{"unknown key idempotency"}},
 		"list for a value":             {file: "listen: [a, b]", want: []string{"listen", "single value"}},
-		"bad value in file":            {file: "idempotency: {key-lifetime: 30m}", want: []string{"idempotency.key-lifetime", `"30m"`, "server.yaml", "PT30M"}},
+		"bad value in file":            {file: "idempotency: {key-lifetime: 30min}", want: []string{"idempotency.key-lifetime", `"30min"`, "server.yaml", "PT30M"}},
 		"twice in file":                {file: "listen: 127.0.0.1:1\nlisten: 127.0.0.1:2", want: []string{"listen", "line 2"}},
 		"twice, with and without dots": {file: "idempotency: {lease: PT1S}\nidempotency.lease: PT2S", want: []string{"duplicate key idempotency.lease"}},
 		"no mapping":                   {file: "- a", want: []string{"mapping"}},

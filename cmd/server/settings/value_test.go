@@ -16,7 +16,7 @@ func TestDurations(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"PT30M": 30 * time.Minute, "PT1M30S": 90 * time.Second, "PT1800S": 30 * time.Minute, "PT168H": 168 * time.Hour,
 		"P7D": 168 * time.Hour, "P1W": 168 * time.Hour, "P1DT12H": 36 * time.Hour, "PT1.5S": 1500 * time.Millisecond,
-		"P366D": 366 * 24 * time.Hour,
+		"P366D": 366 * 24 * time.Hour, "30s": 30 * time.Second, "1h30m": 90 * time.Minute,
 	} {
 		s, err := load(t, "", nil, []string{"--idempotency.key-lifetime", text})
 		if err != nil || s.Idempotency.KeyLifetime != want {
@@ -24,7 +24,7 @@ func TestDurations(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"", "P", "PT", "P1DT", "30m", "30", "PT0S", "PT0.5S", "-PT30M", "PT-30M", "P1Y", "P1M", "P1Y2M", "pt30m", "PT30m", "PT30", "PTM",
+		"", "P", "PT", "P1DT", "30", "-30m", "0s", "7d", "9000h", "PT0S", "PT0.5S", "-PT30M", "PT-30M", "P1Y", "P1M", "P1Y2M", "pt30m", "PT30m", "PT30", "PTM",
 		"PT1M2M", "PT1S1M", "P1H", "P1.5D", "PT1,5S", " PT30M", "PT30M ", "P367D", "P999999999W", "PT999999999H", "PT9999999999S", "PT٣M",
 	} {
 		if _, err := load(t, "", nil, []string{"--idempotency.key-lifetime", text}); err == nil ||

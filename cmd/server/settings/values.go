@@ -4,16 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"net"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/dsntext"
+	"github.com/onceberg/onceberg/internal/isotime"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -238,32 +237,22 @@ func (v sizeValue) set(s string) error {
 	return nil
 }
 
-// durationValue accepts an ISO 8601 duration from min to max, such as "PT30M".
+// durationValue accepts a duration from min to max, such as "PT30M" or "30m".
 type durationValue struct {
 	to       *time.Duration
 	min, max time.Duration
 }
 
-// isoDuration matches ISO 8601 durations. It excludes years and months, because their length
-// depends on the calendar.
-var isoDuration = regexp.MustCompile(`^P(?:(\d{1,9})W)?(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?$`)
-
 func (v durationValue) String() string         { return formatDuration(*v.to) }
 func (v durationValue) describeFormat() string { return "duration" }
 
 func (v durationValue) set(s string) error {
-	match, seconds := isoDuration.FindStringSubmatch(s), 0.0
-	for i, unit := range []time.Duration{7 * day, day, time.Hour, time.Minute, time.Second} {
-		if match != nil && match[i+1] != "" {
-			n, _ := strconv.ParseFloat(match[i+1], 64) // the pattern allows only numbers
-			seconds += n * unit.Seconds()
-		}
-	}
-	if match == nil || s == "P" || strings.HasSuffix(s, "T") || seconds < v.min.Seconds() || seconds > v.max.Seconds() {
-		return fmt.Errorf("an ISO 8601 duration such as PT30M or PT1M30S, without years and months, from %s to %s",
+	d, err := isotime.ParseDuration(s)
+	if err != nil || d < v.min || d > v.max {
+		return fmt.Errorf("a duration such as PT30M or 30m, without years and months, from %s to %s",
 			formatDuration(v.min), runtime.FormatDuration(v.max))
 	}
-	*v.to = time.Duration(math.Round(seconds * float64(time.Second)))
+	*v.to = d
 	return nil
 }
 

@@ -74,7 +74,7 @@ func newRootCommand(build Build) *cobra.Command {
 		Long: "server is an Iceberg REST catalog. Each setting can be in a YAML file, in an environment\n" +
 			"variable (such as ONCEBERG_IDEMPOTENCY_KEY_LIFETIME) or in a flag. A flag overrides a\n" +
 			"variable, and a variable overrides the file. Without a command, server runs serve.\n" +
-			"Durations are ISO 8601, such as PT30S, PT5M or P7D.",
+			"Durations are ISO 8601, such as PT30S or P7D, or have a unit, such as 30s or 5m.",
 		Example: "  server --idempotency.enabled\n" +
 			"  server serve --config server.yaml\n" +
 			"  ONCEBERG_LISTEN=0.0.0.0:8181 server config",
