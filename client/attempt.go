@@ -38,6 +38,20 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	return nil, l.newError(1, l.request.Context().Err(), a.err)
 }
 
+// sendStaged sends a staged creation until it gets a response. It creates no table, so it needs no key. If the catalog fails to
+// the end, the caller gets its last response.
+func (l *retryLoop) sendStaged() (*http.Response, error) {
+	l.isStaged, l.mayHaveApplied, l.unprotected, l.timeout = true, false, false, l.options.AttemptTimeout
+	if l.forDuckDB {
+		l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
+	}
+	response, err := l.sendUntilFinal()
+	if err != nil && l.lastResponse != nil && isTemporary(l.lastResponse.StatusCode) {
+		return l.lastResponse, nil
+	}
+	return response, err
+}
+
 // sendOnce sends a copy of the request once and classifies the result.
 func (l *retryLoop) sendOnce() (a attempt) {
 	l.attempts++
@@ -74,6 +88,10 @@ func (l *retryLoop) sendOnce() (a attempt) {
 
 // record keeps the result of an attempt for later decisions.
 func (l *retryLoop) record(a *attempt) {
+	if l.isStaged {
+		a.mayHaveApplied = false
+		a.retry = a.retry && (a.response == nil || !isDeclined(a.response)) // the engine decides how long it waits
+	}
 	l.lastResponse, l.mayHaveApplied = a.response, l.mayHaveApplied || a.mayHaveApplied
 	if l.attempts == 1 {
 		l.first = *a

@@ -67,7 +67,8 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	l := t.newRetryLoop(r, m.op, config.lifetime)
 	isCommit := t.options.ResolveCommits && l.standard.Effect == iceberg.Commit
 	l.forDuckDB = t.options.ResolveCommits && iceberg.EngineOf(r.Header).RepeatsWithoutKey()
-	if isCommit || l.forDuckDB || l.keyed {
+	isResolved := isCommit || l.forDuckDB || t.options.ResolveCommits && l.standard.Effect == iceberg.Create && !l.keyed
+	if isResolved || l.keyed {
 		if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
 			return nil, l.newError(0, nil, err)
 		}
@@ -78,7 +79,7 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 		l.addKey()
 	}
 	send := l.send
-	if isCommit || l.forDuckDB {
+	if isResolved {
 		send = func() (*http.Response, error) { return t.sendAndResolve(l, config) }
 	}
 	response, err := send()
@@ -120,6 +121,8 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	switch {
 	case isRecognizable:
 		response, err = t.newCommitLoop(l, &commitLookup{r, commit}, digest).resolve()
+	case !l.keyed && l.standard.IsStaged(func() []byte { return body }):
+		return l.sendStaged()
 	case l.forDuckDB:
 		response, err = l.sendForDuckDB(r, body)
 	default:

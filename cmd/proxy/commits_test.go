@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -233,4 +234,36 @@ func TestNoKeysIgnoresInvalidLifetime(t *testing.T) {
 			t.Errorf("got %v", got)
 		}
 	})
+}
+
+// A staged creation creates no table, so the proxy repeats it without a key, and never reports an unknown outcome.
+func TestStagedCreation(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		isPlain      bool
+		mutations    []reply
+		status, sent int
+	}{
+		"lost response":     {mutations: []reply{lost, before}, status: 200, sent: 2},
+		"silence":           {mutations: []reply{late, before}, status: 200, sent: 2},
+		"page of a gateway": {mutations: []reply{{502, "<html>"}, {200, "<html>"}, before}, status: 200, sent: 3},
+		"name is taken":     {mutations: []reply{lost, failure(409)}, status: 409, sent: 2},
+		"token expires":     {mutations: []reply{lost, failure(401)}, status: 401, sent: 2},
+		"rate limit":        {mutations: []reply{failure(429)}, status: 429, sent: 1},
+		"catalog fails":     {mutations: []reply{failure(500)}, status: 500, sent: 3},
+		"all are lost":      {mutations: []reply{lost}, status: 503, sent: 3},
+		"not staged":        {isPlain: true, mutations: []reply{lost}, status: 502, sent: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				catalog := &scriptedCatalog{config: withoutKeys, mutations: c.mutations}
+				body := `{"name":"t","stage-create":` + strconv.FormatBool(!c.isPlain) + `}`
+				got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--attempt-timeout=PT1M")+"/v1/namespaces/n/tables", body)
+				if keys, _ := catalog.requests(); got.status != c.status || len(keys) != c.sent || isStateUnknown(got) != c.isPlain {
+					t.Errorf("%v after %d requests", got, len(keys))
+				}
+			})
+		})
+	}
 }
