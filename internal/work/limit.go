@@ -10,6 +10,7 @@ package work
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -201,10 +202,13 @@ func (r *reservation) end() {
 
 const busyMessage = "The server is busy with other large requests (limits.work); this attempt has changed nothing"
 
+// errLimit is the cause of BusyError. The log shows a 503 only if it has a cause.
+var errLimit = errors.New("large requests have taken all memory that the setting limits.work allows")
+
 // BusyError returns the 503 for a request that does not fit the limit.
 func BusyError() error {
 	return &runtime.Error{
 		Status: http.StatusServiceUnavailable, RetryAfter: time.Second, NotApplied: true,
-		Message: busyMessage,
+		Message: busyMessage, Cause: errLimit,
 	}
 }

@@ -17,7 +17,7 @@ import (
 const Anywhere = "*"
 
 // ErrNotAllowed is the cause of errors for locations that [Store.AllowOnly] excludes.
-var ErrNotAllowed = fmt.Errorf("%w: it is outside of the locations that this catalog may use", ErrInvalidLocation)
+var ErrNotAllowed = fmt.Errorf("%w: it is outside of the locations that this catalog may use (the warehouse and the setting catalog.locations)", ErrInvalidLocation)
 
 // AllowOnly restricts the store to files in the given folders. Otherwise, clients could make the server read and delete
 // any file. Links must also lead to a file in one of the folders. Call it before using the store.
