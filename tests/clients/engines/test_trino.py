@@ -136,6 +136,18 @@ def test_drop_table(table: str) -> None:
     assert ids(table) == [2]
 
 
+def test_drop_and_create_in_one_location(table: str) -> None:
+    """Does what dbt does. Trino refuses a location that still has a file of the dropped table."""
+    run(f"CREATE TABLE {table}_other AS SELECT 1 AS id")
+    location = f"{location_of(f'{table}_other')}-fixed"
+    for n in range(20):
+        run(f"DROP TABLE IF EXISTS {table}")
+        run(f"""CREATE TABLE {table} WITH (location = '{location}', partitioning = ARRAY['part'])
+                AS SELECT {n} AS id, part FROM UNNEST(sequence(1, 40)) AS parts(part)""")
+        run(f"INSERT INTO {table} VALUES ({n}, 0)")
+        assert ids(table) == [n] * 41
+
+
 def test_drop_schema() -> None:
     admin = create_catalog("admin")
     run(f"CREATE SCHEMA {admin}.old")

@@ -35,7 +35,7 @@ func TestTrinoStatements(t *testing.T) {
 	t.Setenv("TRINO_URL", startTrino(t, os.Getenv("TRINO_VERSION")))
 	t.Run("local", func(t *testing.T) {
 		interop.RunSuite(t, interop.Subject{Name: "sqlite", Start: startOnSQLite},
-			interop.Suite{Name: "trino", AtLeast: 8, Run: interop.Pytest("engines", trinoRequirements, "test_trino.py")})
+			interop.Suite{Name: "trino", AtLeast: 9, Run: interop.Pytest("engines", trinoRequirements, "test_trino.py")})
 	})
 	t.Run("minio", func(t *testing.T) {
 		minio, folder := testminio.Start(t), t.TempDir()
@@ -45,7 +45,7 @@ func TestTrinoStatements(t *testing.T) {
 			"--auth.clients-file="+write(t, folder, "clients", fmt.Sprintf("sales %s sales\nadmin %[1]s admin\n", digest("secret"))),
 			"--auth.rules-file="+write(t, folder, "rules.yaml", trinoRules))
 		interop.RunSuite(t, subject,
-			interop.Suite{Name: "trino", AtLeast: 9, Run: interop.Pytest("engines", trinoRequirements, "test_trino.py")})
+			interop.Suite{Name: "trino", AtLeast: 10, Run: interop.Pytest("engines", trinoRequirements, "test_trino.py")})
 	})
 }
 
