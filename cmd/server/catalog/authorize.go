@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -215,7 +216,7 @@ func (c *Catalog) checkAny(ctx context.Context, principal string, accesses []Acc
 // pathAccesses returns the accesses to the name in a request's path. A name or namespace
 // that only the body contains is empty.
 func (c *Catalog) pathAccesses(req *runtime.Request, kind string, actions ...Action) ([]Access, error) {
-	var namespace levels
+	var namespace entry.Levels
 	var name string
 	var err error
 	switch {
@@ -235,7 +236,7 @@ func (c *Catalog) pathAccesses(req *runtime.Request, kind string, actions ...Act
 }
 
 // parentFromQuery returns the namespace in the query parameter parent of listNamespaces.
-func (c *Catalog) parentFromQuery(req *runtime.Request) (levels, error) {
+func (c *Catalog) parentFromQuery(req *runtime.Request) (entry.Levels, error) {
 	query, err := url.ParseQuery(req.HTTP().URL.RawQuery)
 	if err != nil || len(query["parent"]) > 1 {
 		return nil, badRequest("Query parameter parent is given twice, or the query is not validly encoded")
@@ -293,7 +294,7 @@ func (c *Catalog) accessesToCommit(ctx context.Context, req *runtime.Request, ki
 		if commit.Creates() {
 			action = ActionCreate
 		}
-		accesses[i] = Access{action, kind, commit.id.namespace, commit.id.name}
+		accesses[i] = Access{action, kind, commit.id.Namespace, commit.id.Name}
 	}
 	return accesses, nil
 }
@@ -307,8 +308,8 @@ func (c *Catalog) accessesToRename(ctx context.Context, _ *runtime.Request, kind
 	}
 	from, to, err := parseRenameNames(body)
 	return []Access{
-		{ActionDrop, kind, from.namespace, from.name},
-		{ActionRead, kind, from.namespace, from.name},
-		{ActionCreate, kind, to.namespace, to.name},
+		{ActionDrop, kind, from.Namespace, from.Name},
+		{ActionRead, kind, from.Namespace, from.Name},
+		{ActionCreate, kind, to.Namespace, to.Name},
 	}, err
 }

@@ -74,7 +74,7 @@ func (c *Catalog) authorizeLocation(ctx context.Context, r *database.Reader, p *
 	p.checked, p.seen = append(p.checked, f), append(p.seen, around...)
 	isUsual := false
 	if p.namespace != nil {
-		parent, err := c.files.Resolve(c.defaultFolder(p.id.namespace, p.namespace))
+		parent, err := c.files.Resolve(c.defaultFolder(p.id.Namespace, p.namespace))
 		isUsual = err == nil && files.ParentFolder(f.Path) == parent
 	}
 	return c.authorizeReading(ctx, f.Location, slices.DeleteFunc(around, func(other database.Claim) bool {

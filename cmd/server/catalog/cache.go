@@ -2,42 +2,13 @@ package catalog
 
 import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/cache"
-	"github.com/onceberg/onceberg/internal/metadata/tables"
-	"github.com/onceberg/onceberg/internal/metadata/views"
 )
 
 // DefaultCacheSize is the default of Config.CacheSize.
 const DefaultCacheSize = cache.DefaultSize
-
-// content is the content of a metadata file: a table or a view. Requests share it and must not change it.
-type content struct {
-	table *tables.Table
-	view  *views.View
-}
-
-func (c content) text() []byte {
-	if c.table != nil {
-		return c.table.Metadata
-	}
-	return c.view.Metadata
-}
-
-// copySize returns the bytes that a commit reserves for the next version.
-func (c content) copySize() int64 {
-	if c.table != nil {
-		return c.table.CopySize()
-	}
-	return int64(len(c.view.Metadata))
-}
-
-func (c content) size() int64 {
-	if c.table != nil {
-		return c.table.Size()
-	}
-	return int64(cap(c.view.Metadata))
-}
 
 // cacheKey identifies the metadata file of one version of a table or view.
 //
@@ -63,12 +34,12 @@ func (k cacheKey) Slot() cacheSlot { return cacheSlot{k.entryID, k.version%2 != 
 
 // metadataCache holds the most recently used metadata files.
 type metadataCache struct {
-	*cache.Cache[cacheSlot, cacheKey, content]
+	*cache.Cache[cacheSlot, cacheKey, entry.Content]
 }
 
 // newMetadataCache returns a cache for at most limit bytes.
 func newMetadataCache(limit int64) *metadataCache {
-	return &metadataCache{cache.New[cacheSlot, cacheKey](limit, content.size)}
+	return &metadataCache{cache.New[cacheSlot, cacheKey](limit, entry.Content.Size)}
 }
 
 // remove frees the memory of a dropped table or view.

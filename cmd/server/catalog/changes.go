@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 )
 
 // A request changes tables and views in two steps, so that it holds no connection and no lock while it waits for storage.
@@ -14,12 +15,12 @@ import (
 
 // change is a prepared change of a table or view. Its metadata file exists.
 type change struct {
-	id identifier
+	id entry.Identifier
 	// base is the entry before the change, or nil for a new entry.
 	base *database.Entry
 	// next is the entry after the change, or nil if it stays as it is.
 	next *database.Entry
-	file metadataFile
+	file entry.File
 	// claims is nil if the folders stay the same.
 	claims *claimPlan
 	// expired has the metadata files that the table does not need any more.
@@ -28,38 +29,30 @@ type change struct {
 
 // changeSet has the changes of a request, and the entries on which they depend.
 type changeSet struct {
-	ids     []identifier      // sorted, so that concurrent requests do not deadlock
-	read    []*database.Entry // for each ID; nil if the name is free
+	ids     []entry.Identifier // sorted, so that concurrent requests do not deadlock
+	read    []*database.Entry  // for each ID; nil if the name is free
 	changes []change
 }
 
-func compareIdentifiers(a, b identifier) int {
-	return cmp.Or(cmp.Compare(database.EncodeNamespace(a.namespace), database.EncodeNamespace(b.namespace)), cmp.Compare(a.name, b.name))
-}
-
 // entry returns an entry as it will be after the changes so far.
-func (s *changeSet) entry(id identifier) *database.Entry {
+func (s *changeSet) entry(id entry.Identifier) *database.Entry {
 	for _, ch := range slices.Backward(s.changes) {
-		if ch.next != nil && compareIdentifiers(ch.id, id) == 0 {
+		if ch.next != nil && entry.CompareIdentifiers(ch.id, id) == 0 {
 			return ch.next
 		}
 	}
-	i, _ := slices.BinarySearchFunc(s.ids, id, compareIdentifiers)
+	i, _ := slices.BinarySearchFunc(s.ids, id, entry.CompareIdentifiers)
 	return s.read[i]
-}
-
-func isSameVersion(a, b *database.Entry) bool {
-	return a == b || a != nil && b != nil && a.ID == b.ID && a.Version == b.Version
 }
 
 // verify restarts the transaction if an entry has changed since it was read.
 func (s *changeSet) verify(ctx context.Context, tx *database.Tx, lock database.Lock) error {
 	for i, id := range s.ids {
-		e, err := tx.Entry(ctx, id.namespace, id.name, lock)
+		e, err := tx.Entry(ctx, id.Namespace, id.Name, lock)
 		if err != nil {
 			return err
 		}
-		if !isSameVersion(e, s.read[i]) {
+		if !entry.IsSameVersion(e, s.read[i]) {
 			return tx.Restart()
 		}
 	}
@@ -67,18 +60,18 @@ func (s *changeSet) verify(ctx context.Context, tx *database.Tx, lock database.L
 }
 
 // changeEntries reads the entries with some names, calls prepare, and stores the changes that it adds to the set.
-func (c *Catalog) changeEntries(ctx context.Context, ids []identifier, prepare func(*database.Tx, *changeSet) error) error {
-	ids = slices.SortedFunc(slices.Values(ids), compareIdentifiers)
-	ids = slices.CompactFunc(ids, func(a, b identifier) bool { return compareIdentifiers(a, b) == 0 })
+func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, prepare func(*database.Tx, *changeSet) error) error {
+	ids = slices.SortedFunc(slices.Values(ids), entry.CompareIdentifiers)
+	ids = slices.CompactFunc(ids, func(a, b entry.Identifier) bool { return entry.CompareIdentifiers(a, b) == 0 })
 	return c.inTransaction(ctx, func(tx *database.Tx) (err error) {
 		for _, id := range ids {
-			if err := tx.AwaitTurn(ctx, id.namespace, id.name); err != nil {
+			if err := tx.AwaitTurn(ctx, id.Namespace, id.Name); err != nil {
 				return err
 			}
 		}
 		set := &changeSet{ids: ids, read: make([]*database.Entry, len(ids))}
 		for i, id := range ids {
-			if set.read[i], err = findEntry(ctx, &tx.Reader, id); err != nil {
+			if set.read[i], err = entry.Find(ctx, &tx.Reader, id); err != nil {
 				return err
 			}
 		}
@@ -93,8 +86,8 @@ func (c *Catalog) changeEntries(ctx context.Context, ids []identifier, prepare f
 }
 
 // changeEntry is changeEntries for one name. The entry is nil if it does not exist.
-func (c *Catalog) changeEntry(ctx context.Context, id identifier, prepare func(*database.Tx, *database.Entry) (change, error)) error {
-	return c.changeEntries(ctx, []identifier{id}, func(tx *database.Tx, set *changeSet) error {
+func (c *Catalog) changeEntry(ctx context.Context, id entry.Identifier, prepare func(*database.Tx, *database.Entry) (change, error)) error {
+	return c.changeEntries(ctx, []entry.Identifier{id}, func(tx *database.Tx, set *changeSet) error {
 		ch, err := prepare(tx, set.entry(id))
 		ch.id = id
 		set.changes = []change{ch}
@@ -141,8 +134,8 @@ func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, i
 	if stored && err == nil && ch.claims != nil {
 		err = c.storeClaims(ctx, tx, ch.claims, ch.next)
 	}
-	if stored && !ch.file.written {
-		c.cacheWritten(ctx, ch.next, ch.file.content)
+	if stored && !ch.file.IsWritten {
+		c.cacheWritten(ctx, ch.next, ch.file.Content)
 	}
 	return stored, err
 }
@@ -159,9 +152,9 @@ func insertEntry(ctx context.Context, tx *database.Tx, ch change) (bool, error) 
 func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change, isSingle bool) (bool, error) {
 	ch.next.ID, ch.next.Version = ch.base.ID, ch.base.Version+1 // an earlier change may have created the entry
 	if isSingle && ch.claims == nil && len(ch.expired) == 0 {
-		return tx.SwapAtCommit(ctx, ch.base, ch.file.metadataLocation, ch.file.uuid)
+		return tx.SwapAtCommit(ctx, ch.base, ch.file.MetadataLocation, ch.file.UUID)
 	}
-	if swapped, err := tx.Swap(ctx, ch.base, ch.file.metadataLocation, ch.file.uuid); !swapped {
+	if swapped, err := tx.Swap(ctx, ch.base, ch.file.MetadataLocation, ch.file.UUID); !swapped {
 		return false, err
 	}
 	if ch.claims != nil {
@@ -169,5 +162,5 @@ func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change, isS
 			return false, err
 		}
 	}
-	return true, c.scheduleDeletions(ctx, tx, ch.base, ch.file.location, ch.expired)
+	return true, c.scheduleDeletions(ctx, tx, ch.base, ch.file.Location, ch.expired)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
@@ -106,7 +107,7 @@ func (c *Catalog) shortenHistory(ctx context.Context, tx *database.Tx, e *databa
 }
 
 // keepClaimsOfDropped marks the claims of an entry as dropped. Call it before the entry is deleted.
-func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry, purges bool) error {
+func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, purges bool) error {
 	known, err := c.knownFolders(ctx, &tx.Reader, e, nil)
 	if err != nil {
 		return err
@@ -121,13 +122,13 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id i
 		return err
 	}
 	others := slices.DeleteFunc(above, func(o database.Claim) bool {
-		return o.State != database.Dropped || !slices.Equal(o.Namespace, id.namespace) || o.Kind != e.Kind || held.index(o.Location) < 0
+		return o.State != database.Dropped || !slices.Equal(o.Namespace, id.Namespace) || o.Kind != e.Kind || held.index(o.Location) < 0
 	})
 	// A job that creates and drops the same table each day would add a claim each day. But a purge leaves the files of an earlier
 	// table that was dropped without a purge, so that table keeps its claim.
-	repeated := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return !hasName(o, id.name) || purges && o.UUID != "" })
+	repeated := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return !hasName(o, id.Name) || purges && o.UUID != "" })
 	owner := database.Claim{
-		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.namespace, Name: id.name, UUID: e.UUID, ReviewAt: c.nextReview(),
+		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.Namespace, Name: id.Name, UUID: e.UUID, ReviewAt: c.nextReview(),
 	}
 	if purges { // only credentials must be kept away from the remains of a purged table
 		owner.UUID, held = "", slices.DeleteFunc(held, func(f database.Claim) bool { return !c.vends(f.Path) })
@@ -136,7 +137,7 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id i
 		return err
 	}
 	for _, f := range held {
-		purged := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Location != f.Location || o.UUID != "" || hasName(o, id.name) })
+		purged := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Location != f.Location || o.UUID != "" || hasName(o, id.Name) })
 		if err := c.mergeOldestClaims(ctx, tx, purged); err != nil {
 			return err
 		}

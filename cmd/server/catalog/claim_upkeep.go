@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/wait"
 )
@@ -148,7 +149,7 @@ func (c *Catalog) recordNamespaces(ctx context.Context) error {
 	for _, claim := range claims {
 		claimed[claim.OwnerID] = append(claimed[claim.OwnerID], claim.Path)
 	}
-	levelsOf := func(encoded string) levels { return strings.Split(encoded, unitSeparator) }
+	levelsOf := func(encoded string) entry.Levels { return strings.Split(encoded, unitSeparator) }
 	maps.DeleteFunc(all, func(name string, n *database.Namespace) bool {
 		return slices.Equal(claimed[n.ID], c.namespaceClaim(levelsOf(name), n).paths())
 	})
@@ -219,11 +220,11 @@ func (c *Catalog) findFolders(ctx context.Context, e *database.Entry, read bool)
 		held, err := c.heldFolders(ctx, c.db.Read(), e, nil)
 		return &entryFolders{entry: e, current: held}, err
 	}
-	var file metadataFile
-	stored, release, err := c.readInBackground(ctx, e.Kind, e.MetadataLocation)
+	var file entry.File
+	stored, release, err := entry.ReadInBackground(ctx, c.files, e.Kind, e.MetadataLocation)
 	defer release()
 	if err == nil {
-		file, err = stored.metadataFile()
+		file, err = stored.File()
 	}
 	if isStorageFailure(err) || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
@@ -17,18 +18,18 @@ import (
 
 // claimRequest asks for the folders in a metadata file.
 type claimRequest struct {
-	id   identifier
-	file metadataFile
+	id   entry.Identifier
+	file entry.File
 	// namespace is the namespace of the table or view. It is nil for a commit to an existing one.
 	namespace *database.Namespace
 	// base is the existing entry, or nil. baseFile is its metadata file, or nil if the request has not read it.
 	base     *database.Entry
-	baseFile *metadataFile
+	baseFile *entry.File
 	// isRandom is true if the catalog has chosen the location.
 	isRandom bool
 }
 
-func (r claimRequest) isStaged() bool { return r.file.metadataLocation == "" }
+func (r claimRequest) isStaged() bool { return r.file.MetadataLocation == "" }
 
 // claimPlan has the folders that a table or view may claim.
 type claimPlan struct {
@@ -59,11 +60,11 @@ func (p *claimPlan) isOwn(claim database.Claim) bool {
 // planClaims returns the folders of a new table or view, or of a new version. It refuses folders that the principal may not use.
 func (c *Catalog) planClaims(ctx context.Context, r *database.Reader, request claimRequest) (p *claimPlan, err error) {
 	file := request.file
-	if err := c.checkLocation(file.location); err != nil {
+	if err := c.checkLocation(file.Location); err != nil {
 		return nil, err
 	}
 	// The cache and deletions trust the content of the file, and credentials can replace a file with any other name.
-	if name := file.metadataLocation; name != "" && !strings.HasSuffix(name, metadataSuffix) && (c.isolates(name) || c.isolates(file.location)) {
+	if name := file.MetadataLocation; name != "" && !strings.HasSuffix(name, metadataSuffix) && (c.isolates(name) || c.isolates(file.Location)) {
 		return nil, fault.New(fault.Invalid, "Cannot use %s: in a catalog that issues credentials, the name must end with %s", name, metadataSuffix)
 	}
 	if c.authorizer != nil {
@@ -82,7 +83,7 @@ func (c *Catalog) planClaims(ctx context.Context, r *database.Reader, request cl
 		}
 		p.held, p.unchecked = known.held(), known.inState(database.Unchecked)
 	}
-	if file.written {
+	if file.IsWritten {
 		err = c.planRegistration(ctx, r, p)
 	} else if err = c.awaitPurgesInNewFolders(ctx, p); err == nil {
 		err = c.authorizeFolders(ctx, r, p, p.current)
@@ -120,7 +121,7 @@ func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *c
 	former := folderList(slices.DeleteFunc(above, func(o database.Claim) bool { return !slices.Contains(p.formerIDs, o.OwnerID) }))
 	var unchanged, handedOver folderList
 	for _, claim := range p.replaced {
-		if slices.Equal(claim.Namespace, p.id.namespace) { // it shares no more folders than before
+		if slices.Equal(claim.Namespace, p.id.Namespace) { // it shares no more folders than before
 			unchanged = c.addFolder(unchanged, claim.Location, claim.Purpose)
 		} else {
 			handedOver = c.addFolder(handedOver, claim.Location, claim.Purpose)
@@ -156,7 +157,7 @@ func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *c
 // findDroppedClaims sets p.replaced to all claims that the registered table had, if the principal has the rights on its last name.
 func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *claimPlan, above []database.Claim) error {
 	for _, dropped := range above {
-		if dropped.State != database.Dropped || dropped.Name == "" || !strings.EqualFold(dropped.UUID, p.file.uuid) || p.isOwn(dropped) {
+		if dropped.State != database.Dropped || dropped.Name == "" || !strings.EqualFold(dropped.UUID, p.file.UUID) || p.isOwn(dropped) {
 			continue
 		}
 		access, err := c.accessToClaim(ctx, dropped)
@@ -211,7 +212,7 @@ func (c *Catalog) isStillValid(ctx context.Context, r *database.Reader, p *claim
 		return false, err
 	}
 	for _, other := range claimsExcept(claims, p.seen) {
-		if isOfNamespace(other) || c.isolates(other.Path) && !slices.Equal(other.Namespace, p.id.namespace) {
+		if isOfNamespace(other) || c.isolates(other.Path) && !slices.Equal(other.Namespace, p.id.Namespace) {
 			return false, nil
 		}
 		if access, err := c.accessToClaim(ctx, other); access < writeAccess {
@@ -243,7 +244,7 @@ func claimsExcept(claims, others []database.Claim) []database.Claim {
 // lockNamespace locks the namespace of a new table or view. A random location needs no lock on the claims, because the claim of
 // the namespace keeps others away. So lockNamespace restarts the transaction if that claim has changed.
 func lockNamespace(ctx context.Context, tx *database.Tx, p *claimPlan) (*database.Namespace, error) {
-	n, err := getNamespace(ctx, &tx.Reader, p.id.namespace, database.Shared)
+	n, err := getNamespace(ctx, &tx.Reader, p.id.Namespace, database.Shared)
 	if err == nil && p.isRandom && namespaceLocation(n) != namespaceLocation(p.namespace) {
 		return nil, tx.Restart()
 	}
@@ -274,7 +275,7 @@ func (c *Catalog) storeClaims(ctx context.Context, tx *database.Tx, p *claimPlan
 			return err
 		}
 	}
-	owner := database.Claim{OwnerID: next.ID, Kind: p.file.kind, State: database.Current, Version: next.Version, Check: c.checkOfNewClaims()}
+	owner := database.Claim{OwnerID: next.ID, Kind: p.file.Kind, State: database.Current, Version: next.Version, Check: c.checkOfNewClaims()}
 	if err := c.putClaims(ctx, tx, owner, claimsExcept(stored, refused), p.current, slices.Concat(p.held, p.unchecked)); err != nil {
 		return err
 	}
@@ -296,7 +297,7 @@ func (c *Catalog) storeStagedClaims(ctx context.Context, tx *database.Tx, p *cla
 		return err
 	}
 	return c.putClaims(ctx, tx, database.Claim{
-		OwnerID: uuid.NewString(), Kind: database.Table, State: database.Staged, Namespace: p.id.namespace, Name: p.id.name,
+		OwnerID: uuid.NewString(), Kind: database.Table, State: database.Staged, Namespace: p.id.Namespace, Name: p.id.Name,
 		Principal: principalID(ctx), ReviewAt: c.nextReview(), Check: c.checkOfNewClaims(),
 	}, nil, p.current, nil)
 }
@@ -363,6 +364,6 @@ func (c *Catalog) deservesClaim(claim database.Claim) bool {
 	return claim.Purpose != database.ForFile || claim.State != database.Earlier
 }
 
-func isOwnedBy(claim database.Claim, id identifier) bool {
-	return hasName(claim, id.name) && slices.Equal(claim.Namespace, id.namespace)
+func isOwnedBy(claim database.Claim, id entry.Identifier) bool {
+	return hasName(claim, id.Name) && slices.Equal(claim.Namespace, id.Namespace)
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -84,7 +85,7 @@ func (c *Catalog) prepareCommit(ctx context.Context, tx *database.Tx, e *databas
 
 // createTableFromCommit prepares the table that a commit describes.
 func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, commit tableCommit) (*tables.Result, change, error) {
-	n, err := getNamespace(ctx, &tx.Reader, commit.id.namespace, database.Unlocked)
+	n, err := getNamespace(ctx, &tx.Reader, commit.id.Namespace, database.Unlocked)
 	if err != nil {
 		return nil, change{}, err
 	}
@@ -92,7 +93,7 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	if err != nil {
 		return nil, change{}, err
 	}
-	file, err := tableMetadataFile(result.Table)
+	file, err := entry.TableFile(result.Table)
 	if err != nil {
 		return nil, change{}, err
 	}
@@ -110,9 +111,9 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
-	result, err := commit.Apply(ctx, base.table, c.config.Now(), c.uuidSource(ctx))
+	result, err := commit.Apply(ctx, base.Table, c.config.Now(), c.uuidSource(ctx))
 	if isClientError(err) {
-		err = c.refusalUnlessApplied(ctx, commit.Commit, base.table, err)
+		err = c.refusalUnlessApplied(ctx, commit.Commit, base.Table, err)
 	}
 	if err != nil || !result.Changed {
 		return result, change{base: e}, err
@@ -122,25 +123,25 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 			return nil, change{}, err
 		}
 	}
-	ch, err := c.prepareSwap(ctx, tx, commit.id, e, base, content{table: result.Table})
+	ch, err := c.prepareSwap(ctx, tx, commit.id, e, base, entry.Content{Table: result.Table})
 	ch.expired = result.Expired
 	return result, ch, err
 }
 
 // applyToView applies a commit to a view, and writes the new metadata file.
-func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry, commit *views.Commit) (*views.View, change, error) {
+func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, commit *views.Commit) (*views.View, change, error) {
 	base, err := c.baseOfCommit(ctx, e)
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
-	result, err := commit.Apply(ctx, base.view, c.config.Now(), c.uuidSource(ctx))
+	result, err := commit.Apply(ctx, base.View, c.config.Now(), c.uuidSource(ctx))
 	if err != nil {
 		return nil, change{}, err
 	}
 	if !result.Changed {
 		return result.View, change{base: e}, nil
 	}
-	ch, err := c.prepareSwap(ctx, tx, id, e, base, content{view: result.View})
+	ch, err := c.prepareSwap(ctx, tx, id, e, base, entry.Content{View: result.View})
 	return result.View, ch, err
 }
 
@@ -154,7 +155,7 @@ func readErrorUnlessChanged(ctx context.Context, tx *database.Tx, e *database.En
 	if err != nil {
 		return err
 	}
-	if !isSameVersion(current, e) {
+	if !entry.IsSameVersion(current, e) {
 		return tx.Restart()
 	}
 	return missingMetadataError(ctx, e.MetadataLocation)
@@ -193,7 +194,7 @@ func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTrans
 	if err := c.checkTypeDepth(ctx); err != nil {
 		return err
 	}
-	ids := make([]identifier, len(commits))
+	ids := make([]entry.Identifier, len(commits))
 	for i, commit := range commits {
 		ids[i] = commit.id
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -14,16 +15,16 @@ import (
 
 // storageOf returns the folders of a table with the principal's access to them. If it has no access, the error has the kind
 // fault.Forbidden. p is the plan of a new table, or nil.
-func (c *Catalog) storageOf(ctx context.Context, r *database.Reader, id identifier, t *tables.Table, p *claimPlan) (Storage, error) {
-	file, err := tableMetadataFile(t)
+func (c *Catalog) storageOf(ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *claimPlan) (Storage, error) {
+	file, err := entry.TableFile(t)
 	if err != nil {
 		return Storage{}, err
 	}
-	if err := c.files.CheckLocation(file.location); err != nil {
+	if err := c.files.CheckLocation(file.Location); err != nil {
 		return Storage{}, fault.New(fault.Forbidden, "Cannot issue credentials: %w", err)
 	}
 	access := writeAccess // the right to create a table includes writing its first files
-	if file.metadataLocation != "" {
+	if file.MetadataLocation != "" {
 		if access, err = c.accessTo(ctx, database.Table, id); err != nil {
 			return Storage{}, err
 		}
@@ -66,13 +67,13 @@ func (c *Catalog) storageOf(ctx context.Context, r *database.Reader, id identifi
 
 // planOfExisting returns the held folders of a table as a plan. In a replay, the table may no longer have its name. The plan then
 // has no folders.
-func (c *Catalog) planOfExisting(ctx context.Context, r *database.Reader, id identifier, file metadataFile) (*claimPlan, error) {
+func (c *Catalog) planOfExisting(ctx context.Context, r *database.Reader, id entry.Identifier, file entry.File) (*claimPlan, error) {
 	p := &claimPlan{claimRequest: claimRequest{id: id, file: file}}
-	e, err := findEntry(ctx, r, id)
-	if e == nil || e.Kind != database.Table || !strings.EqualFold(e.UUID, file.uuid) || p.isStaged() {
+	e, err := entry.Find(ctx, r, id)
+	if e == nil || e.Kind != database.Table || !strings.EqualFold(e.UUID, file.UUID) || p.isStaged() {
 		return p, err
 	}
-	if p.base = e; e.MetadataLocation == file.metadataLocation {
+	if p.base = e; e.MetadataLocation == file.MetadataLocation {
 		p.baseFile = &file
 	}
 	known, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) { return c.knownFolders(ctx, r, e, p.baseFile) })
@@ -164,9 +165,9 @@ func (c *Catalog) accessToFolder(ctx context.Context, f database.Claim, others [
 }
 
 // newStorage returns the storage for folders, of which the first is the location.
-func (c *Catalog) newStorage(id identifier, file metadataFile, folders folderList) Storage {
+func (c *Catalog) newStorage(id entry.Identifier, file entry.File, folders folderList) Storage {
 	s := Storage{
-		Namespace: id.namespace, Name: id.name, Location: file.location, MetadataLocation: file.metadataLocation,
+		Namespace: id.Namespace, Name: id.Name, Location: file.Location, MetadataLocation: file.MetadataLocation,
 		Writable: true, Separator: c.config.Separator,
 	}
 	for _, f := range folders[min(1, len(folders)):] {
@@ -184,7 +185,7 @@ func (c *Catalog) checkStorage(storage Storage) error {
 
 // checkCredentialsFit refuses a change after which credentials could not cover all folders of a table any more.
 func (c *Catalog) checkCredentialsFit(p *claimPlan) error {
-	if len(p.held) == 0 || p.file.kind != database.Table {
+	if len(p.held) == 0 || p.file.Kind != database.Table {
 		return nil
 	}
 	check := func(named folderList) error {
@@ -193,7 +194,7 @@ func (c *Catalog) checkCredentialsFit(p *claimPlan) error {
 		if len(all) == 0 {
 			return nil
 		}
-		return c.checkStorage(c.newStorage(p.id, metadataFile{location: all[0].Location}, all))
+		return c.checkStorage(c.newStorage(p.id, entry.File{Location: all[0].Location}, all))
 	}
 	if err := check(p.current); err != nil && p.base != nil && check(nil) == nil {
 		return fault.New(fault.Invalid, "Cannot change the folders of %s, because its earlier folders need credentials too: %v. "+

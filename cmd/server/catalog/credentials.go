@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 	"github.com/onceberg/onceberg/generated"
@@ -80,7 +81,7 @@ type offer struct {
 
 // offerCredentials returns the credentials for a response, or none if the principal has no access. The client may have its own
 // keys, and must be able to load the table to change its location. p is the plan of a new table, or nil.
-func (c *Catalog) offerCredentials(ctx context.Context, r *database.Reader, id identifier, t *tables.Table, p *claimPlan) (offer, error) {
+func (c *Catalog) offerCredentials(ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *claimPlan) (offer, error) {
 	result := offer{issued: []generated.StorageCredential{}}
 	storage, err := c.storageOf(ctx, r, id, t, p)
 	if err == nil {
@@ -134,7 +135,7 @@ func (c *Catalog) vend(ctx context.Context, storage Storage) ([]generated.Storag
 }
 
 // issueCredentials is offerCredentials for an existing table.
-func (c *Catalog) issueCredentials(ctx context.Context, id identifier, t *tables.Table) ([]generated.StorageCredential, error) {
+func (c *Catalog) issueCredentials(ctx context.Context, id entry.Identifier, t *tables.Table) ([]generated.StorageCredential, error) {
 	result, err := c.offerCredentials(ctx, c.db.Read(), id, t, nil)
 	return result.issued, err
 }

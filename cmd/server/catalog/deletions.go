@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
 	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -137,7 +138,7 @@ func (c *Catalog) deleteMetadataFile(ctx context.Context, location string) error
 // the file is missing, an earlier attempt may have deleted everything.
 func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 	metadataLocation := d.Location
-	file, release, err := c.readInBackground(ctx, database.Table, metadataLocation)
+	file, release, err := entry.ReadInBackground(ctx, c.files, database.Table, metadataLocation)
 	defer release()
 	onSkip := func(reason string) {
 		c.config.Logger.WarnContext(ctx, "a purge may leave files", slog.String("location", metadataLocation), slog.String("reason", reason))
@@ -149,7 +150,7 @@ func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 	if err != nil {
 		return err
 	}
-	identity, err := file.table.Identity()
+	identity, err := file.Table.Identity()
 	if err != nil {
 		return err
 	}
@@ -164,7 +165,7 @@ func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 		return nil
 	}
 	by := deleter{location: identity.Location, mayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
-	return purge.Table(ctx, file.table, c.files.IO(ctx), onSkip, func(useless []string) error {
+	return purge.Table(ctx, file.Table, c.files.IO(ctx), onSkip, func(useless []string) error {
 		useless, err := c.filterDeletable(ctx, c.db.Read(), by, useless)
 		if err != nil {
 			return err

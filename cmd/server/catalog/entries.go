@@ -4,19 +4,13 @@ import (
 	"context"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/internal/metadata/tables"
-	"github.com/onceberg/onceberg/internal/metadata/views"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// findEntry returns the table or view with a name, or nil.
-func findEntry(ctx context.Context, r *database.Reader, id identifier) (*database.Entry, error) {
-	return r.Entry(ctx, id.namespace, id.name, database.Unlocked)
-}
-
 // getEntry returns the table or view with a name, or a 404 if no entry of this kind has the name.
-func getEntry(ctx context.Context, r *database.Reader, id identifier, kind database.Kind, lock database.Lock) (*database.Entry, error) {
-	e, err := r.Entry(ctx, id.namespace, id.name, lock)
+func getEntry(ctx context.Context, r *database.Reader, id entry.Identifier, kind database.Kind, lock database.Lock) (*database.Entry, error) {
+	e, err := r.Entry(ctx, id.Namespace, id.Name, lock)
 	if err == nil && (e == nil || e.Kind != kind) {
 		return nil, noSuchEntry(id, kind)
 	}
@@ -24,7 +18,7 @@ func getEntry(ctx context.Context, r *database.Reader, id identifier, kind datab
 }
 
 // loadEntry returns the table or view with a name in the namespace of the request's path, or a 404.
-func (c *Catalog) loadEntry(ctx context.Context, name string, kind database.Kind) (identifier, *database.Entry, error) {
+func (c *Catalog) loadEntry(ctx context.Context, name string, kind database.Kind) (entry.Identifier, *database.Entry, error) {
 	id, err := c.pathIdentifier(ctx, name)
 	if err != nil {
 		return id, nil, err
@@ -35,58 +29,24 @@ func (c *Catalog) loadEntry(ctx context.Context, name string, kind database.Kind
 
 // getNamespaceForNewEntry returns the namespace for a new table or view, or an error if the name is
 // taken. Another request can still take the name before the entry is inserted.
-func getNamespaceForNewEntry(ctx context.Context, r *database.Reader, id identifier, kind database.Kind) (*database.Namespace, error) {
-	n, err := getNamespace(ctx, r, id.namespace, database.Unlocked)
+func getNamespaceForNewEntry(ctx context.Context, r *database.Reader, id entry.Identifier, kind database.Kind) (*database.Namespace, error) {
+	n, err := getNamespace(ctx, r, id.Namespace, database.Unlocked)
 	if err != nil {
 		return nil, err
 	}
-	existing, err := findEntry(ctx, r, id)
+	existing, err := entry.Find(ctx, r, id)
 	if err == nil && existing != nil {
 		return nil, nameTakenError(id, kind, existing.Kind)
 	}
 	return n, err
 }
 
-// metadataFile is a metadata file of a table or view. It may not be written yet.
-type metadataFile struct {
-	kind database.Kind
-	// uuid and location are the UUID and the location of the table or view.
-	uuid, location   string
-	metadataLocation string
-	content          content
-	// written is true if the file exists already.
-	written bool
-}
-
-func tableMetadataFile(t *tables.Table) (metadataFile, error) {
-	identity, err := t.Identity()
-	if err != nil {
-		return metadataFile{}, err
-	}
-	return metadataFile{database.Table, identity.UUID, identity.Location, t.MetadataLocation, content{table: t}, false}, nil
-}
-
-func viewMetadataFile(v *views.View) (metadataFile, error) {
-	identity, err := v.Identity()
-	if err != nil {
-		return metadataFile{}, err
-	}
-	return metadataFile{database.View, identity.UUID, identity.Location, v.MetadataLocation, content{view: v}, false}, nil
-}
-
-func (c content) metadataFile() (metadataFile, error) {
-	if c.table != nil {
-		return tableMetadataFile(c.table)
-	}
-	return viewMetadataFile(c.view)
-}
-
 // prepareInsert prepares a new table or view. It writes the metadata file if it does not exist yet.
 func (c *Catalog) prepareInsert(ctx context.Context, tx *database.Tx, p *claimPlan) (_ change, err error) {
 	file := p.file
-	e := &database.Entry{Name: p.id.name, Kind: file.kind, MetadataLocation: file.metadataLocation, UUID: file.uuid, Folders: c.storedFolders(file)}
-	if !file.written {
-		err = c.writeFile(ctx, tx, file.metadataLocation, file.content.text())
+	e := &database.Entry{Name: p.id.Name, Kind: file.Kind, MetadataLocation: file.MetadataLocation, UUID: file.UUID, Folders: c.storedFolders(file)}
+	if !file.IsWritten {
+		err = c.writeFile(ctx, tx, file.MetadataLocation, file.Content.Text())
 	}
 	return change{id: p.id, next: e, file: file, claims: p}, err
 }
@@ -105,35 +65,35 @@ func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, p *claimPlan
 	if err != nil || inserted {
 		return err
 	}
-	existing, err := findEntry(ctx, &tx.Reader, id)
+	existing, err := entry.Find(ctx, &tx.Reader, id)
 	if err != nil {
 		return err
 	}
 	if existing == nil { // it was dropped again
-		return nameTakenError(id, file.kind, file.kind)
+		return nameTakenError(id, file.Kind, file.Kind)
 	}
-	return nameTakenError(id, file.kind, existing.Kind)
+	return nameTakenError(id, file.Kind, existing.Kind)
 }
 
 // prepareSwap prepares a new version of an entry, and writes its metadata file. base is the entry's current content.
-func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id identifier, e *database.Entry, base, next content) (change, error) {
-	baseFile, err := base.metadataFile()
+func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, base, next entry.Content) (change, error) {
+	baseFile, err := base.File()
 	if err != nil {
 		return change{}, err
 	}
-	file, err := next.metadataFile()
+	file, err := next.File()
 	if err != nil {
 		return change{}, err
 	}
-	ch := change{base: e, file: file, next: &database.Entry{ID: e.ID, Kind: e.Kind, Version: e.Version + 1, MetadataLocation: file.metadataLocation}}
+	ch := change{base: e, file: file, next: &database.Entry{ID: e.ID, Kind: e.Kind, Version: e.Version + 1, MetadataLocation: file.MetadataLocation}}
 	if hasSameFolders(baseFile, file) {
-		err = c.checkLocation(file.location)
+		err = c.checkLocation(file.Location)
 	} else {
 		ch.claims, err = c.planClaims(ctx, &tx.Reader, claimRequest{id: id, file: file, base: e, baseFile: &baseFile})
 		ch.next.Folders = c.storedFolders(file)
 	}
 	if err == nil {
-		err = c.writeFile(ctx, tx, file.metadataLocation, file.content.text())
+		err = c.writeFile(ctx, tx, file.MetadataLocation, file.Content.Text())
 	}
 	return ch, err
 }
@@ -142,13 +102,13 @@ func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id identifie
 // the function before, in the same transaction but without a lock.
 func (c *Catalog) dropEntry(
 	ctx context.Context, name string, kind database.Kind, purges bool, before func(tx *database.Tx, e *database.Entry) error,
-) (identifier, error) {
+) (entry.Identifier, error) {
 	id, err := c.pathIdentifier(ctx, name)
 	if err != nil {
 		return id, err
 	}
 	return id, c.inTransaction(ctx, func(tx *database.Tx) error {
-		if err := tx.AwaitTurn(ctx, id.namespace, id.name); err != nil {
+		if err := tx.AwaitTurn(ctx, id.Namespace, id.Name); err != nil {
 			return err
 		}
 		e, err := getEntry(ctx, &tx.Reader, id, kind, database.Unlocked)
@@ -158,7 +118,7 @@ func (c *Catalog) dropEntry(
 		if err := before(tx, e); err != nil {
 			return err
 		}
-		set := changeSet{ids: []identifier{id}, read: []*database.Entry{e}}
+		set := changeSet{ids: []entry.Identifier{id}, read: []*database.Entry{e}}
 		if err := set.verify(ctx, tx, database.Exclusive); err != nil {
 			return err
 		}
@@ -182,7 +142,7 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 		return responseError(err)
 	}
 	return c.inTransaction(ctx, func(tx *database.Tx) error {
-		if err := tx.AwaitTurn(ctx, from.namespace, from.name); err != nil {
+		if err := tx.AwaitTurn(ctx, from.Namespace, from.Name); err != nil {
 			return err
 		}
 		p, err := c.planRename(ctx, &tx.Reader, from, to)
@@ -193,7 +153,7 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 			return err
 		}
 		if kind == database.View { // the reference implementation reports a missing namespace first
-			if _, err := getNamespace(ctx, &tx.Reader, to.namespace, database.Exclusive); err != nil {
+			if _, err := getNamespace(ctx, &tx.Reader, to.Namespace, database.Exclusive); err != nil {
 				return err
 			}
 		}
@@ -202,7 +162,7 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 			return err
 		}
 		if p != nil {
-			if !isSameVersion(p.base, e) {
+			if !entry.IsSameVersion(p.base, e) {
 				return tx.Restart()
 			}
 			if err := c.endClaims(ctx, tx, p); err != nil {
@@ -210,16 +170,16 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 			}
 		}
 		// While the namespace is locked, no other request can take the new name.
-		n, err := getNamespace(ctx, &tx.Reader, to.namespace, database.Exclusive)
+		n, err := getNamespace(ctx, &tx.Reader, to.Namespace, database.Exclusive)
 		if err != nil {
 			return err
 		}
-		existing, err := findEntry(ctx, &tx.Reader, to)
+		existing, err := entry.Find(ctx, &tx.Reader, to)
 		switch {
 		case err != nil:
 			return err
 		case existing == nil:
-			return tx.Rename(ctx, e, n, to.name)
+			return tx.Rename(ctx, e, n, to.Name)
 		case existing.ID == e.ID:
 			return nil
 		}

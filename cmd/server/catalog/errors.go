@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/runtime"
@@ -17,13 +18,13 @@ func notFound(typ, format string, args ...any) *runtime.Error {
 	return runtime.Errorf(http.StatusNotFound, typ, format, args...)
 }
 
-func noSuchNamespace(name levels) *runtime.Error {
+func noSuchNamespace(name entry.Levels) *runtime.Error {
 	return notFound("NoSuchNamespaceException", "Namespace does not exist: %s", name)
 }
 
 // noSuchEntry returns the 404 for a missing table or view. It also applies if the namespace is
 // missing, because clients look for the metadata table t.files in a namespace named t.
-func noSuchEntry(id identifier, kind database.Kind) *runtime.Error {
+func noSuchEntry(id entry.Identifier, kind database.Kind) *runtime.Error {
 	title := kindTitle(kind)
 	return notFound("NoSuch"+title+"Exception", "%s does not exist: %s", title, id)
 }
@@ -33,7 +34,7 @@ func alreadyExists(format string, args ...any) *runtime.Error {
 }
 
 // nameTakenError returns the error for a new table or view if its name is already in use.
-func nameTakenError(id identifier, wanted, existing database.Kind) *runtime.Error {
+func nameTakenError(id entry.Identifier, wanted, existing database.Kind) *runtime.Error {
 	title := kindTitle(existing)
 	if existing != wanted {
 		title += " with same name"

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -49,14 +50,14 @@ func decision(allowed bool, err error) (bool, error) {
 }
 
 // accessTo returns the principal's access to the files of a table or view.
-func (c *Catalog) accessTo(ctx context.Context, kind database.Kind, id identifier) (fileAccess, error) {
+func (c *Catalog) accessTo(ctx context.Context, kind database.Kind, id entry.Identifier) (fileAccess, error) {
 	return greatestAccess(ctx, c.allows, kind, id)
 }
 
-func greatestAccess(ctx context.Context, allows func(context.Context, Access) (bool, error), kind database.Kind, id identifier) (fileAccess, error) {
+func greatestAccess(ctx context.Context, allows func(context.Context, Access) (bool, error), kind database.Kind, id entry.Identifier) (fileAccess, error) {
 	access := noAccess
 	for _, action := range []Action{ActionRead, ActionWrite} {
-		if allowed, err := allows(ctx, Access{action, string(kind), id.namespace, id.name}); !allowed {
+		if allowed, err := allows(ctx, Access{action, string(kind), id.Namespace, id.Name}); !allowed {
 			return access, err
 		}
 		access++
@@ -66,7 +67,7 @@ func greatestAccess(ctx context.Context, allows func(context.Context, Access) (b
 
 // accessToRoot returns the principal's access to files that have no owner.
 func (c *Catalog) accessToRoot(ctx context.Context) (fileAccess, error) {
-	return c.accessTo(ctx, database.NamespaceKind, identifier{})
+	return c.accessTo(ctx, database.NamespaceKind, entry.Identifier{})
 }
 
 // accessToClaim returns the principal's access to the files in the claim of a table or view.
@@ -75,14 +76,14 @@ func (c *Catalog) accessToClaim(ctx context.Context, claim database.Claim) (file
 		return c.accessToRoot(ctx)
 	}
 	if claim.Principal == ofMergedClaim {
-		return greatestAccess(ctx, c.allowsAll, claim.Kind, identifier{claim.Namespace, claim.Name})
+		return greatestAccess(ctx, c.allowsAll, claim.Kind, entry.Identifier{Namespace: claim.Namespace, Name: claim.Name})
 	}
 	if claim.Principal == principalID(ctx) { // the right to create a table includes its first files
 		if allowed, err := c.allows(ctx, Access{ActionCreate, kindTable, claim.Namespace, claim.Name}); allowed || err != nil {
 			return writeAccess, err
 		}
 	}
-	return c.accessTo(ctx, claim.Kind, identifier{claim.Namespace, claim.Name})
+	return c.accessTo(ctx, claim.Kind, entry.Identifier{Namespace: claim.Namespace, Name: claim.Name})
 }
 
 // principalID identifies the principal in a claim. It is a hash, because an authenticator may use a token as the name.

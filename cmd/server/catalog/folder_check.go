@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
@@ -187,12 +188,12 @@ func (f *folderCheck) findUnknownTable(claim database.Claim) string {
 // judgeByMetadata compares the content of the folder with the metadata of a claim's owner.
 func (f *folderCheck) judgeByMetadata(ctx context.Context, e *database.Entry, claim database.Claim) (state database.ClaimState, reason string, err error) {
 	c := f.catalog
-	stored, release, err := c.readInBackground(ctx, e.Kind, e.MetadataLocation)
+	stored, release, err := entry.ReadInBackground(ctx, c.files, e.Kind, e.MetadataLocation)
 	defer release()
 	if err != nil {
 		return "", "", err
 	}
-	file, err := stored.metadataFile()
+	file, err := stored.File()
 	if err != nil {
 		return "", "", err
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
@@ -94,7 +95,7 @@ func hasMetadataIn(claim database.Claim, folder string) bool {
 }
 
 // checkContent returns the reason why the content of a folder forbids it for a table or view that no release has checked.
-func (c *Catalog) checkContent(ctx context.Context, file metadataFile, claim database.Claim, content *folderContent) (reason string, err error) {
+func (c *Catalog) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *folderContent) (reason string, err error) {
 	own := c.metadataFolders(file)
 	switch reason := content.otherTable(func(folder string) bool { return slices.Contains(own, folder) }); {
 	case reason != "":
@@ -104,7 +105,7 @@ func (c *Catalog) checkContent(ctx context.Context, file metadataFile, claim dat
 	case !content.hasFiles, slices.ContainsFunc(own, func(folder string) bool { return database.IsWithin(folder, claim.Path) }):
 		return "", nil
 	}
-	if t := file.content.table; t != nil {
+	if t := file.Content.Table; t != nil {
 		if used, err := c.findFileIn(ctx, outside.NewHistoryFinder(), t, claim, nil); used != "" || err != nil {
 			return "", err
 		}
@@ -113,12 +114,12 @@ func (c *Catalog) checkContent(ctx context.Context, file metadataFile, claim dat
 }
 
 // metadataFolders returns the resolved folders of a metadata file and of the files in its log.
-func (c *Catalog) metadataFolders(file metadataFile) (folders []string) {
+func (c *Catalog) metadataFolders(file entry.File) (folders []string) {
 	var previous []string
-	if file.content.table != nil {
-		previous, _ = file.content.table.PreviousLocations() // a damaged log shows none
+	if file.Content.Table != nil {
+		previous, _ = file.Content.Table.PreviousLocations() // a damaged log shows none
 	}
-	for _, location := range append([]string{file.metadataLocation, file.location + "/metadata/file"}, previous...) {
+	for _, location := range append([]string{file.MetadataLocation, file.Location + "/metadata/file"}, previous...) {
 		if resolved, err := c.files.Resolve(location); err == nil {
 			folders = append(folders, files.ParentFolder(resolved))
 		}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
 // folderProperties has the properties that send new files to another folder than the location.
@@ -25,22 +25,14 @@ var folderProperties = []struct {
 // metadataSuffix ends the names of the files that credentials cannot replace.
 const metadataSuffix = ".metadata.json"
 
-func (c content) property(key string) string {
-	if c.table != nil {
-		return c.table.Property(key)
-	}
-	value, _ := rawjson.AsString(rawjson.Member(rawjson.Member(c.view.Metadata, "properties"), key)) // empty if it is missing
-	return value
-}
-
 // hasSameFolders reports whether two versions of a table or view put their files into the same folders.
-func hasSameFolders(a, b metadataFile) bool {
+func hasSameFolders(a, b entry.File) bool {
 	for _, p := range folderProperties {
-		if a.content.property(p.key) != b.content.property(p.key) {
+		if a.Content.Property(p.key) != b.Content.Property(p.key) {
 			return false
 		}
 	}
-	return a.location == b.location && path.Dir(a.metadataLocation) == path.Dir(b.metadataLocation)
+	return a.Location == b.Location && path.Dir(a.MetadataLocation) == path.Dir(b.MetadataLocation)
 }
 
 // folderList has the folders of a table, view or namespace. A folder has an ID only if it is stored in the database.
@@ -144,20 +136,20 @@ func (c *Catalog) addFolderOutside(l folderList, location string, purpose databa
 }
 
 // foldersOf returns the folders that a metadata file names, and the file itself if it is elsewhere.
-func (c *Catalog) foldersOf(file metadataFile) folderList {
-	l := c.addFolder(nil, file.location, database.ForLocation)
+func (c *Catalog) foldersOf(file entry.File) folderList {
+	l := c.addFolder(nil, file.Location, database.ForLocation)
 	for _, p := range folderProperties {
-		l = c.addFolderOutside(l, file.content.property(p.key), p.purpose)
+		l = c.addFolderOutside(l, file.Content.Property(p.key), p.purpose)
 	}
-	return c.addFolderOutside(l, file.metadataLocation, database.ForFile)
+	return c.addFolderOutside(l, file.MetadataLocation, database.ForFile)
 }
 
 // addLoggedFolders appends the locations that the log of earlier metadata files shows.
-func (c *Catalog) addLoggedFolders(l folderList, file metadataFile) folderList {
-	if file.content.table == nil {
+func (c *Catalog) addLoggedFolders(l folderList, file entry.File) folderList {
+	if file.Content.Table == nil {
 		return l
 	}
-	previous, _ := file.content.table.PreviousLocations() // a damaged log shows none
+	previous, _ := file.Content.Table.PreviousLocations() // a damaged log shows none
 	for _, logged := range previous {
 		if location, ok := strings.CutSuffix(logged[:max(strings.LastIndex(logged, "/"), 0)], "/metadata"); ok {
 			l = c.addFolderOutside(l, location, database.ForMetadata)
@@ -173,14 +165,14 @@ func (c *Catalog) containsWarehouse(folder database.Claim) bool {
 }
 
 // heldFolders returns the folders that an entry may use. file is the entry's metadata file, or nil if it was not read.
-func (c *Catalog) heldFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *metadataFile) (folderList, error) {
+func (c *Catalog) heldFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (folderList, error) {
 	known, err := c.knownFolders(ctx, r, e, file)
 	return known.held(), err
 }
 
 // knownFolders returns the claims of an entry, and the folders that a node without claims has given it. Such a node has checked
 // only locations. So the other folders in the metadata file are database.Unchecked.
-func (c *Catalog) knownFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *metadataFile) (folderList, error) {
+func (c *Catalog) knownFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (folderList, error) {
 	claims, err := r.ClaimsOf(ctx, e.ID)
 	known := folderList(claims)
 	if err != nil || len(known) > 0 && known.version() == e.Version {
@@ -190,10 +182,10 @@ func (c *Catalog) knownFolders(ctx context.Context, r *database.Reader, e *datab
 	if err != nil {
 		return nil, err
 	}
-	isTrusted := file != nil && strings.HasSuffix(file.metadataLocation, metadataSuffix) // a client may have replaced any other file
+	isTrusted := file != nil && strings.HasSuffix(file.MetadataLocation, metadataSuffix) // a client may have replaced any other file
 	if isTrusted {
-		if resolved, _ := c.files.Resolve(file.location); location == "" || location == resolved {
-			known = c.addFolder(known, file.location, database.ForLocation)
+		if resolved, _ := c.files.Resolve(file.Location); location == "" || location == resolved {
+			known = c.addFolder(known, file.Location, database.ForLocation)
 		}
 	}
 	earlier, err := r.EarlierLocations(ctx, e)
@@ -215,7 +207,7 @@ func (c *Catalog) knownFolders(ctx context.Context, r *database.Reader, e *datab
 }
 
 // addUncheckedFolders appends the folders in the properties and in the log of a metadata file.
-func (c *Catalog) addUncheckedFolders(known folderList, file metadataFile) folderList {
+func (c *Catalog) addUncheckedFolders(known folderList, file entry.File) folderList {
 	count := len(known)
 	for _, f := range c.foldersOf(file) {
 		if isFromProperty(f) {

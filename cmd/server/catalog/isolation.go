@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
@@ -93,7 +94,7 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 	}) {
 		return defaultFolderError(f)
 	}
-	if err := c.authorizeInNamespaceFolder(ctx, p.id, p.file.kind, f, around); err != nil {
+	if err := c.authorizeInNamespaceFolder(ctx, p.id, p.file.Kind, f, around); err != nil {
 		return err
 	}
 	if err = c.authorizeFilesWithoutOwner(ctx, f); fault.Is(err, fault.Forbidden) {
@@ -129,7 +130,7 @@ func (c *Catalog) authorizeSharing(ctx context.Context, p *claimPlan, f, other d
 		return false, overlapError(f, other)
 	case succeeds(ctx, p, other) && database.IsWithin(other.Path, f.Path):
 		p.replaced = append(p.replaced, other)
-	case !slices.Equal(other.Namespace, p.id.namespace) && !c.containsWarehouse(other):
+	case !slices.Equal(other.Namespace, p.id.Namespace) && !c.containsWarehouse(other):
 		return false, otherNamespaceError(f, other)
 	}
 	return true, nil
@@ -137,7 +138,7 @@ func (c *Catalog) authorizeSharing(ctx context.Context, p *claimPlan, f, other d
 
 // replaceAbandoned lets a plan end a claim without files, unless credentials of another namespace still reach the folder.
 func (c *Catalog) replaceAbandoned(p *claimPlan, f, other database.Claim) error {
-	if until, isReserved := c.reservedUntil(other); isReserved && !slices.Equal(other.Namespace, p.id.namespace) {
+	if until, isReserved := c.reservedUntil(other); isReserved && !slices.Equal(other.Namespace, p.id.Namespace) {
 		return fault.New(fault.Forbidden, "Not authorized to use %s before %s: until then, the credentials of another namespace for %s can reach it",
 			f.Location, until.UTC().Format(time.RFC3339), describeOwner(other))
 	}
@@ -163,10 +164,10 @@ func (c *Catalog) authorizeTogether(ctx context.Context, plans []*claimPlan) err
 			j := slices.IndexFunc(p.checked, func(f database.Claim) bool {
 				return slices.ContainsFunc(q.checked, func(g database.Claim) bool { return overlaps(f, g) }) && c.isolates(f.Path)
 			})
-			if j < 0 || compareIdentifiers(p.id, q.id) == 0 {
+			if j < 0 || entry.CompareIdentifiers(p.id, q.id) == 0 {
 				continue
 			}
-			other := database.Claim{Kind: database.Table, State: database.Current, Namespace: q.id.namespace, Name: q.id.name, Path: p.checked[j].Path}
+			other := database.Claim{Kind: database.Table, State: database.Current, Namespace: q.id.Namespace, Name: q.id.Name, Path: p.checked[j].Path}
 			if _, err := c.authorizeSharing(ctx, &claimPlan{claimRequest: claimRequest{id: p.id}}, p.checked[j], other); err != nil {
 				return err
 			}
@@ -191,9 +192,9 @@ func (c *Catalog) authorizeFilesWithoutOwner(ctx context.Context, f database.Cla
 // cannot check such a folder, and the table would get it if an administrator allowed it later.
 func (c *Catalog) authorizeUnreachableFolders(ctx context.Context, p *claimPlan) error {
 	for _, property := range folderProperties {
-		folder := p.file.content.property(property.key)
+		folder := p.file.Content.Property(property.key)
 		err := c.files.CheckLocation(folder)
-		if !errors.Is(err, files.ErrNotAllowed) || !c.isolates(folder) || p.baseFile != nil && p.baseFile.content.property(property.key) == folder {
+		if !errors.Is(err, files.ErrNotAllowed) || !c.isolates(folder) || p.baseFile != nil && p.baseFile.Content.Property(property.key) == folder {
 			continue
 		}
 		if access, failed := c.accessToRoot(ctx); access < writeAccess {
@@ -204,11 +205,11 @@ func (c *Catalog) authorizeUnreachableFolders(ctx context.Context, p *claimPlan)
 }
 
 // planRename refuses to move a table or view away from the others that share its folders. The plan is nil if no rule applies.
-func (c *Catalog) planRename(ctx context.Context, r *database.Reader, from, to identifier) (*claimPlan, error) {
-	if c.config.Credentials == nil || c.authorizer == nil || slices.Equal(from.namespace, to.namespace) {
+func (c *Catalog) planRename(ctx context.Context, r *database.Reader, from, to entry.Identifier) (*claimPlan, error) {
+	if c.config.Credentials == nil || c.authorizer == nil || slices.Equal(from.Namespace, to.Namespace) {
 		return nil, nil
 	}
-	e, err := findEntry(ctx, r, from)
+	e, err := entry.Find(ctx, r, from)
 	if e == nil {
 		return nil, err
 	}
@@ -225,7 +226,7 @@ func (c *Catalog) planRename(ctx context.Context, r *database.Reader, from, to i
 		return nil, err
 	}
 	for _, other := range p.seen {
-		if isOfNamespace(other) || p.isOwn(other) || !slices.Equal(other.Namespace, from.namespace) || c.containsWarehouse(other) {
+		if isOfNamespace(other) || p.isOwn(other) || !slices.Equal(other.Namespace, from.Namespace) || c.containsWarehouse(other) {
 			continue
 		}
 		if empty, err := c.isAbandoned(ctx, other); err != nil {

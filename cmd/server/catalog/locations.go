@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
@@ -17,12 +18,12 @@ const maxIsolatedFolder, maxIsolatedName = 100, 100
 
 // chooseLocation returns the location in the request. If it is empty, chooseLocation returns
 // a new folder that was never used before.
-func (c *Catalog) chooseLocation(ctx context.Context, r *database.Reader, requested string, id identifier, n *database.Namespace) (string, error) {
+func (c *Catalog) chooseLocation(ctx context.Context, r *database.Reader, requested string, id entry.Identifier, n *database.Namespace) (string, error) {
 	if requested != "" {
 		return requested, nil
 	}
-	folder, err := c.folderForNewTables(ctx, r, id.namespace, n)
-	name := folderName(id.name)
+	folder, err := c.folderForNewTables(ctx, r, id.Namespace, n)
+	name := folderName(id.Name)
 	if c.isolates(folder) {
 		name = name[:min(len(name), maxIsolatedName)]
 	}
@@ -31,7 +32,7 @@ func (c *Catalog) chooseLocation(ctx context.Context, r *database.Reader, reques
 
 // folderForNewTables returns the location of a namespace. It is the warehouse itself if credentials for another table would
 // cover the default folder.
-func (c *Catalog) folderForNewTables(ctx context.Context, r *database.Reader, name levels, n *database.Namespace) (string, error) {
+func (c *Catalog) folderForNewTables(ctx context.Context, r *database.Reader, name entry.Levels, n *database.Namespace) (string, error) {
 	folder := c.defaultFolder(name, n)
 	if namespaceLocation(n) != "" || !c.isolates(folder) {
 		return folder, nil
@@ -52,7 +53,7 @@ func namespaceLocation(n *database.Namespace) string {
 }
 
 // defaultFolder returns the property "location" of a namespace, or else its folder in the warehouse.
-func (c *Catalog) defaultFolder(name levels, n *database.Namespace) string {
+func (c *Catalog) defaultFolder(name entry.Levels, n *database.Namespace) string {
 	if folder := namespaceLocation(n); folder != "" {
 		return folder
 	}

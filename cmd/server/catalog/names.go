@@ -7,80 +7,26 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// levels is the name of a namespace, outermost level first.
-type levels []string
-
-// String joins the levels by dots, for messages. Different names can have the same text.
-func (l levels) String() string { return strings.Join(l, ".") }
-
-// check refuses names that a path or a database cannot contain.
-func (l levels) check() *runtime.Error {
-	if len(l) == 0 {
-		return badRequest("Namespace is empty")
-	}
-	for _, level := range l {
-		switch {
-		case level == "":
-			return badRequest("Namespace has an empty level: %q", []string(l))
-		case hasForbiddenCharacter(level):
-			return badRequest("Namespace has a level with a character that is not allowed: %q", level)
-		}
-	}
-	if size := len(database.EncodeNamespace(l)); size > database.MaxNamespace {
-		return badRequest("Namespace is %d bytes long, more than %d", size, database.MaxNamespace)
-	}
-	return nil
-}
-
-func hasForbiddenCharacter(name string) bool {
-	return strings.ContainsAny(name, unitSeparator+"\x00") || !utf8.ValidString(name)
-}
-
-// identifier is the name of a table or view.
-type identifier struct {
-	namespace levels
-	name      string
-}
-
-// String joins all parts by dots, for messages.
-func (i identifier) String() string { return i.namespace.String() + "." + i.name }
-
-func (i identifier) check() *runtime.Error {
-	if err := i.namespace.check(); err != nil {
-		return err
-	}
-	switch {
-	case i.name == "":
-		return badRequest("Name is empty")
-	case hasForbiddenCharacter(i.name):
-		return badRequest("Name has a character that is not allowed: %q", i.name)
-	case len(i.name) > database.MaxName:
-		return badRequest("Name is %d bytes long, more than %d", len(i.name), database.MaxName)
-	}
-	return nil
-}
-
 // pathIdentifier returns the identifier of a name in the namespace of the request's path.
-func (c *Catalog) pathIdentifier(ctx context.Context, name string) (identifier, error) {
+func (c *Catalog) pathIdentifier(ctx context.Context, name string) (entry.Identifier, error) {
 	namespace, err := c.pathNamespace(ctx)
 	if err != nil {
-		return identifier{}, err
+		return entry.Identifier{}, err
 	}
-	id := identifier{namespace, name}
-	if err := id.check(); err != nil {
-		return identifier{}, err
+	id := entry.Identifier{Namespace: namespace, Name: name}
+	if err := id.Check(); err != nil {
+		return entry.Identifier{}, err
 	}
 	return id, nil
 }
 
 // pathNamespace returns the namespace in the request's path.
-func (c *Catalog) pathNamespace(ctx context.Context) (levels, error) {
+func (c *Catalog) pathNamespace(ctx context.Context) (entry.Levels, error) {
 	return c.separator.namespaceFromPath(runtime.RawPathValue(ctx, "namespace"))
 }
 
@@ -116,13 +62,13 @@ func CheckSeparator(encoded string) error {
 
 // namespaceFromPath returns the namespace in a path segment. It splits the segment before it
 // decodes the levels, because a decoded level can contain the separator.
-func (s separator) namespaceFromPath(segment string) (levels, error) {
+func (s separator) namespaceFromPath(segment string) (entry.Levels, error) {
 	segment = upperEscapes(segment)
 	by := s.encoded
 	if strings.Contains(segment, encodedUnitSeparator) {
 		by = encodedUnitSeparator
 	}
-	var name levels
+	var name entry.Levels
 	for part := range strings.SplitSeq(segment, by) {
 		level, err := url.QueryUnescape(part)
 		if err != nil {
@@ -130,14 +76,14 @@ func (s separator) namespaceFromPath(segment string) (levels, error) {
 		}
 		name = append(name, level)
 	}
-	if err := name.check(); err != nil {
+	if err := name.Check(); err != nil {
 		return nil, err
 	}
 	return name, nil
 }
 
 // namespaceToPath returns the path segment for a namespace. It uses the unit separator only if no other text has the same meaning.
-func (s separator) namespaceToPath(name levels) string {
+func (s separator) namespaceToPath(name entry.Levels) string {
 	join := func(by string, replacer *strings.Replacer) string {
 		parts := make([]string, len(name))
 		for i, level := range name {
@@ -162,7 +108,7 @@ func escapeSegment(name string) string { return strings.ReplaceAll(url.QueryEsca
 
 // namespaceFromQuery returns the namespace in a decoded query parameter. An empty value means the
 // root.
-func (s separator) namespaceFromQuery(value string) (levels, error) {
+func (s separator) namespaceFromQuery(value string) (entry.Levels, error) {
 	if value == "" {
 		return nil, nil
 	}
@@ -170,8 +116,8 @@ func (s separator) namespaceFromQuery(value string) (levels, error) {
 	if strings.Contains(value, unitSeparator) {
 		by = unitSeparator
 	}
-	name := levels(strings.Split(value, by))
-	if err := name.check(); err != nil {
+	name := entry.Levels(strings.Split(value, by))
+	if err := name.Check(); err != nil {
 		return nil, err
 	}
 	return name, nil

@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 )
 
 // namespaceClaim returns the folder that a namespace claims. The result is empty for a local folder, because no credentials
 // reach it. It is also empty for a folder that contains the warehouse.
-func (c *Catalog) namespaceClaim(name levels, n *database.Namespace) folderList {
+func (c *Catalog) namespaceClaim(name entry.Levels, n *database.Namespace) folderList {
 	folder := c.defaultFolder(name, n)
 	if files.IsLocal(folder) {
 		return nil
@@ -22,7 +23,7 @@ func (c *Catalog) namespaceClaim(name levels, n *database.Namespace) folderList 
 
 // lockNamespaceFolder checks the location of a namespace, and locks the claims. Call it before a
 // namespace gets new properties, and before other locks.
-func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name levels, properties map[string]string) error {
+func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name entry.Levels, properties map[string]string) error {
 	claim := c.namespaceClaim(name, &database.Namespace{Properties: properties})
 	if len(claim) == 0 || !c.isolates(claim[0].Path) {
 		return nil
@@ -39,7 +40,7 @@ func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name
 }
 
 // authorizeNamespaceFolder refuses a folder with foreign tables, or inside the folder of a foreign namespace.
-func (c *Catalog) authorizeNamespaceFolder(ctx context.Context, r *database.Reader, name levels, f database.Claim) error {
+func (c *Catalog) authorizeNamespaceFolder(ctx context.Context, r *database.Reader, name entry.Levels, f database.Claim) error {
 	around, err := r.ClaimsAround(ctx, f.Path)
 	if err != nil {
 		return err
@@ -58,11 +59,11 @@ func (c *Catalog) authorizeNamespaceFolder(ctx context.Context, r *database.Read
 			return cmp.Or(err, overlapError(f, other))
 		}
 	}
-	return c.authorizeInNamespaceFolder(ctx, identifier{namespace: name}, database.Table, f, around)
+	return c.authorizeInNamespaceFolder(ctx, entry.Identifier{Namespace: name}, database.Table, f, around)
 }
 
 // asNamespaceClaims makes a namespace the owner of folders.
-func asNamespaceClaims(id string, name levels, folders folderList) folderList {
+func asNamespaceClaims(id string, name entry.Levels, folders folderList) folderList {
 	for i := range folders {
 		f := &folders[i]
 		f.OwnerID, f.Kind, f.State, f.Namespace = id, database.NamespaceKind, database.Current, name
@@ -72,7 +73,7 @@ func asNamespaceClaims(id string, name levels, folders folderList) folderList {
 
 // authorizeInNamespaceFolder checks a folder inside the folder of another namespace. The principal needs the right
 // to create the table or view in that namespace. If the folders of namespaces are nested, the innermost folder counts.
-func (c *Catalog) authorizeInNamespaceFolder(ctx context.Context, id identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
+func (c *Catalog) authorizeInNamespaceFolder(ctx context.Context, id entry.Identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
 	var innermost []database.Claim
 	for _, claim := range claims {
 		switch {
@@ -83,11 +84,11 @@ func (c *Catalog) authorizeInNamespaceFolder(ctx context.Context, id identifier,
 			innermost = append(innermost, claim)
 		}
 	}
-	if len(innermost) == 0 || slices.ContainsFunc(innermost, func(n database.Claim) bool { return slices.Equal(n.Namespace, id.namespace) }) {
+	if len(innermost) == 0 || slices.ContainsFunc(innermost, func(n database.Claim) bool { return slices.Equal(n.Namespace, id.Namespace) }) {
 		return nil
 	}
 	for _, claim := range innermost {
-		if allowed, err := c.allows(ctx, Access{ActionCreate, string(kind), claim.Namespace, id.name}); allowed || err != nil {
+		if allowed, err := c.allows(ctx, Access{ActionCreate, string(kind), claim.Namespace, id.Name}); allowed || err != nil {
 			return err
 		}
 	}
@@ -95,7 +96,7 @@ func (c *Catalog) authorizeInNamespaceFolder(ctx context.Context, id identifier,
 }
 
 // storeNamespaceClaim replaces the claim of a namespace. The caller must have created or locked the namespace.
-func (c *Catalog) storeNamespaceClaim(ctx context.Context, tx *database.Tx, name levels, n *database.Namespace) error {
+func (c *Catalog) storeNamespaceClaim(ctx context.Context, tx *database.Tx, name entry.Levels, n *database.Namespace) error {
 	if err := deleteClaimsOf(ctx, tx, n.ID); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
@@ -16,7 +17,7 @@ import (
 )
 
 // getNamespace returns a namespace, or a 404.
-func getNamespace(ctx context.Context, r *database.Reader, name levels, lock database.Lock) (*database.Namespace, error) {
+func getNamespace(ctx context.Context, r *database.Reader, name entry.Levels, lock database.Lock) (*database.Namespace, error) {
 	n, err := r.Namespace(ctx, name, lock)
 	if err == nil && n == nil {
 		return nil, noSuchNamespace(name)
@@ -25,7 +26,7 @@ func getNamespace(ctx context.Context, r *database.Reader, name levels, lock dat
 }
 
 // loadNamespace returns the namespace in the request's path.
-func (c *Catalog) loadNamespace(ctx context.Context) (levels, *database.Namespace, error) {
+func (c *Catalog) loadNamespace(ctx context.Context) (entry.Levels, *database.Namespace, error) {
 	name, err := c.pathNamespace(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -195,7 +196,7 @@ func (c *Catalog) updateProperties(ctx context.Context, _ generated.UpdateProper
 
 // listNamespaces returns the direct children of a namespace, or of the root.
 func (c *Catalog) listNamespaces(ctx context.Context, in generated.ListNamespacesInput) (*generated.ListNamespacesResponse, error) {
-	var parent levels
+	var parent entry.Levels
 	var err error
 	if in.Parent != nil {
 		if parent, err = c.separator.namespaceFromQuery(*in.Parent); err != nil {
@@ -223,7 +224,7 @@ func (c *Catalog) listNamespaces(ctx context.Context, in generated.ListNamespace
 
 // checkParentExists returns a 404 if a namespace does not exist. A namespace with descendants
 // exists, even if it was never created.
-func checkParentExists(ctx context.Context, r *database.Reader, parent levels) error {
+func checkParentExists(ctx context.Context, r *database.Reader, parent entry.Levels) error {
 	n, err := r.Namespace(ctx, parent, database.Unlocked)
 	if err != nil || n != nil {
 		return err

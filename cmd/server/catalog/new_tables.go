@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
@@ -14,7 +15,7 @@ import (
 
 // addedTable is a table that a request creates, stages or registers.
 type addedTable struct {
-	id identifier
+	id entry.Identifier
 	// credentials is true if the client asks for credentials.
 	credentials bool
 	// isRegistered is true if the metadata file exists.
@@ -27,11 +28,11 @@ type addedTable struct {
 // planTable plans the claims of a table, and builds the response before the table is stored. So a failure to get credentials
 // changes nothing, and the database is not locked while the catalog waits for them.
 func (c *Catalog) planTable(ctx context.Context, r *database.Reader, added *addedTable, t *tables.Table, request claimRequest) (*claimPlan, error) {
-	file, err := tableMetadataFile(t)
+	file, err := entry.TableFile(t)
 	if err != nil {
 		return nil, err
 	}
-	file.written = added.isRegistered
+	file.IsWritten = added.isRegistered
 	request.id, request.file = added.id, file
 	p, err := c.planClaims(ctx, r, request)
 	if err != nil {
@@ -98,7 +99,7 @@ func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *a
 // stageTable prepares the storage for a table that a later commit creates. If clients can get credentials, it claims the folders.
 // On a local disk it creates the folder for metadata, because clients write manifests there before they commit.
 func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claimPlan) error {
-	folder := cmp.Or(p.file.content.property("write.metadata.path"), strings.TrimRight(p.file.location, "/")+"/metadata")
+	folder := cmp.Or(p.file.Content.Property("write.metadata.path"), strings.TrimRight(p.file.Location, "/")+"/metadata")
 	if err := c.files.MakeFolder(ctx, folder); err != nil || !slices.ContainsFunc(p.current.paths(), c.isolates) {
 		return err
 	}
@@ -107,7 +108,7 @@ func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claimPlan)
 
 // registration is a request to add a table or view from an existing metadata file.
 type registration struct {
-	id        identifier
+	id        entry.Identifier
 	location  string
 	overwrite bool
 }
@@ -147,7 +148,7 @@ func (c *Catalog) registerTable(ctx context.Context, in generated.RegisterTableI
 func (c *Catalog) prepareRegistration(
 	ctx context.Context, tx *database.Tx, r registration, added *addedTable, replaced *database.Entry,
 ) (change, error) {
-	n, err := getNamespace(ctx, &tx.Reader, r.id.namespace, database.Unlocked)
+	n, err := getNamespace(ctx, &tx.Reader, r.id.Namespace, database.Unlocked)
 	if err != nil {
 		return change{}, err
 	}

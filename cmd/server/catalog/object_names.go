@@ -3,11 +3,8 @@ package catalog
 import (
 	"context"
 	"net/http"
-	"slices"
-	"strings"
-	"unicode"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 	"github.com/onceberg/onceberg/internal/metadata"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
@@ -21,11 +18,11 @@ import (
 // r must have the context of a handler. body is called only for operations with names in their body.
 func (c *Catalog) ObjectNames(r *http.Request, op *runtime.Operation, body func() []byte) []string {
 	ctx := r.Context()
-	var path levels
+	var path entry.Levels
 	if raw := runtime.RawPathValue(ctx, "namespace"); raw != "" {
 		var err error
 		if path, err = c.separator.namespaceFromPath(raw); err != nil {
-			path = levels{raw}
+			path = entry.Levels{raw}
 		}
 	} else if op.ID == "listNamespaces" {
 		path, _ = c.separator.namespaceFromQuery(r.URL.Query().Get("parent")) // an invalid parent has no name
@@ -43,7 +40,7 @@ func (c *Catalog) ObjectNames(r *http.Request, op *runtime.Operation, body func(
 	if len(path) == 0 {
 		return nil
 	}
-	return []string{objectName(path)}
+	return []string{entry.ObjectName(path)}
 }
 
 func hasNamesInBody(op *runtime.Operation) bool {
@@ -51,20 +48,20 @@ func hasNamesInBody(op *runtime.Operation) bool {
 }
 
 // namesInBody returns the valid names in a body. namespace is the namespace in the request's path.
-func namesInBody(op *runtime.Operation, namespace levels, text []byte) (names []string) {
+func namesInBody(op *runtime.Operation, namespace entry.Levels, text []byte) (names []string) {
 	body, err := parseBody("request", text)
 	if err != nil {
 		return nil
 	}
 	add := func(identifier rawjson.Value) {
 		if id, err := parseIdentifier("", identifier); err == nil {
-			names = append(names, objectName(id.namespace, id.name))
+			names = append(names, entry.ObjectName(id.Namespace, id.Name))
 		}
 	}
 	switch op.ID {
 	case "createNamespace":
 		if name, err := parseNamespaceName(body); err == nil {
-			return []string{objectName(name)}
+			return []string{entry.ObjectName(name)}
 		}
 	case "renameTable", "renameView":
 		add(body.Value("source"))
@@ -76,29 +73,10 @@ func namesInBody(op *runtime.Operation, namespace levels, text []byte) (names []
 		}
 	default:
 		if name := body.String("name"); name != "" {
-			return []string{objectName(namespace, name)}
+			return []string{entry.ObjectName(namespace, name)}
 		}
 	}
 	return names
-}
-
-// maxObjectName limits the text of an invalid name. Every valid name fits, even if all its parts are in backticks.
-const maxObjectName = 3 * (database.MaxNamespace + database.MaxName)
-
-// objectName joins the parts of a name so that different valid names have different texts.
-func objectName(namespace levels, name ...string) string {
-	isSpecial := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-' }
-	parts := slices.Concat(namespace, name)
-	for i, part := range parts {
-		if strings.ContainsFunc(part, isSpecial) {
-			parts[i] = "`" + strings.ReplaceAll(part, "`", "``") + "`"
-		}
-	}
-	text := strings.Join(parts, ".")
-	if len(text) > maxObjectName {
-		return strings.ToValidUTF8(text[:maxObjectName], "") + "..."
-	}
-	return text
 }
 
 // checkAndAuditBody is checkBody, and records the names and options in the body for the audit line.

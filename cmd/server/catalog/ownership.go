@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
@@ -137,9 +138,9 @@ func (c *Catalog) isCurrentMetadata(ctx context.Context, location string) (bool,
 }
 
 // storedFolders returns the row of a metadata file in iceberg_folders. Nodes without claims rely on it.
-func (c *Catalog) storedFolders(file metadataFile) (row database.Folders) {
-	row.Location, _ = c.files.Resolve(file.location)                         // planClaims has checked it
-	if metadata, err := c.files.Resolve(file.metadataLocation); err == nil { // writing the file reports the error
+func (c *Catalog) storedFolders(file entry.File) (row database.Folders) {
+	row.Location, _ = c.files.Resolve(file.Location)                         // planClaims has checked it
+	if metadata, err := c.files.Resolve(file.MetadataLocation); err == nil { // writing the file reports the error
 		row.Metadata = files.ParentFolder(metadata)
 	}
 	return row

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/generated"
@@ -27,7 +28,7 @@ func ReadOnlyOperations() []*runtime.Operation {
 // plannedTable is the version of a table for which a scan is planned.
 type plannedTable struct {
 	*tables.Table
-	id       identifier
+	id       entry.Identifier
 	metadata *icebergtypes.ScanMetadata
 }
 
@@ -87,7 +88,7 @@ func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *plan
 func (c *Catalog) sourceOfPlan(ctx context.Context, t plannedTable) planning.Source {
 	source := planning.Source{
 		Table: t.metadata, Files: c.manifestIO(ctx, t.metadata.Location()),
-		Scope:  fmt.Sprintf("%q %q %q %s", runtime.Principal(ctx), []string(t.id.namespace), t.id.name, t.metadata.SpecsText()),
+		Scope:  fmt.Sprintf("%q %q %q %s", runtime.Principal(ctx), []string(t.id.Namespace), t.id.Name, t.metadata.SpecsText()),
 		Client: clientOf(ctx),
 	}
 	if checked, ok := source.Files.(*authorizedIO); ok {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -129,8 +130,8 @@ func (c *Catalog) anyApplied(ctx context.Context, r *database.Reader, commits []
 }
 
 // currentTable returns the table with a name, or nil.
-func (c *Catalog) currentTable(ctx context.Context, r *database.Reader, id identifier) (*tables.Table, error) {
-	e, err := findEntry(ctx, r, id)
+func (c *Catalog) currentTable(ctx context.Context, r *database.Reader, id entry.Identifier) (*tables.Table, error) {
+	e, err := entry.Find(ctx, r, id)
 	if err != nil || e == nil || e.Kind != database.Table {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -55,7 +56,7 @@ func (c *Catalog) releaseIfUnused(ctx context.Context, finder outside.HistoryFin
 		if err != nil {
 			return err
 		}
-		if !isSameVersion(checked, current) { // a job that began before the move may have added files in the folder
+		if !entry.IsSameVersion(checked, current) { // a job that began before the move may have added files in the folder
 			return errChangedDuringCheck
 		}
 		if _, err := c.findReleasable(ctx, &tx.Reader, claim.ID); err != nil { // the table may have returned to the folder
@@ -149,7 +150,7 @@ func (c *Catalog) findFileIn(ctx context.Context, finder outside.HistoryFinder, 
 
 func ownerName(claim database.Claim) string {
 	if claim.Name == "" {
-		return objectName(claim.Namespace)
+		return entry.ObjectName(claim.Namespace)
 	}
-	return objectName(claim.Namespace, claim.Name)
+	return entry.ObjectName(claim.Namespace, claim.Name)
 }

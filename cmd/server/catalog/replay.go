@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -38,13 +39,15 @@ type replaySummary struct {
 	Plan json.RawMessage `json:"p,omitempty"`
 }
 
-func (s replaySummary) id() identifier { return identifier{s.Namespace, s.Name} }
+func (s replaySummary) id() entry.Identifier {
+	return entry.Identifier{Namespace: s.Namespace, Name: s.Name}
+}
 
 // summarizeTableForReplay stores the metadata location of a table as the summary of the response.
 // For a staged table, it stores the metadata.
-func summarizeTableForReplay(ctx context.Context, id identifier, t *tables.Table, credentials bool) {
-	file, err := tableMetadataFile(t)
-	s := replaySummary{Location: t.MetadataLocation, UUID: file.uuid, Credentials: credentials}
+func summarizeTableForReplay(ctx context.Context, id entry.Identifier, t *tables.Table, credentials bool) {
+	file, err := entry.TableFile(t)
+	s := replaySummary{Location: t.MetadataLocation, UUID: file.UUID, Credentials: credentials}
 	if t.MetadataLocation == "" {
 		s.Staged = t.Metadata
 	}
@@ -53,9 +56,9 @@ func summarizeTableForReplay(ctx context.Context, id identifier, t *tables.Table
 
 // summarizeViewForReplay stores the metadata location of a view as the summary of the response, so that a replay can
 // load the view.
-func summarizeViewForReplay(ctx context.Context, id identifier, view *views.View) {
-	file, err := viewMetadataFile(view)
-	setReplaySummary(ctx, id, replaySummary{Location: view.MetadataLocation, UUID: file.uuid}, err)
+func summarizeViewForReplay(ctx context.Context, id entry.Identifier, view *views.View) {
+	file, err := entry.ViewFile(view)
+	setReplaySummary(ctx, id, replaySummary{Location: view.MetadataLocation, UUID: file.UUID}, err)
 }
 
 // summarizePlanForReplay stores a planning.Scan or planning.Task as the summary of the response, so
@@ -69,11 +72,11 @@ func summarizePlanForReplay(ctx context.Context, t plannedTable, credentials boo
 
 // setReplaySummary passes the summary of the response to the guard, which stores it in the record
 // of the request. If err is not nil, the guard stores the response itself.
-func setReplaySummary(ctx context.Context, id identifier, s replaySummary, err error) {
+func setReplaySummary(ctx context.Context, id entry.Identifier, s replaySummary, err error) {
 	if err != nil {
 		return
 	}
-	s.Version, s.Namespace, s.Name = summaryVersion, id.namespace, id.name
+	s.Version, s.Namespace, s.Name = summaryVersion, id.Namespace, id.Name
 	if text, err := json.Marshal(s); err == nil {
 		runtime.Summarize(ctx, text)
 	}
@@ -98,9 +101,9 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 	if strings.HasSuffix(operation, "View") {
 		kind = database.View
 	}
-	var file content
+	var file entry.Content
 	if s.Staged != nil {
-		file.table = tables.NewTable("", s.Staged)
+		file.Table = tables.NewTable("", s.Staged)
 	} else {
 		var err error
 		if file, err = c.readSummarizedMetadata(ctx, s, kind); err != nil {
@@ -108,10 +111,10 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 		}
 	}
 	credentials := s.Credentials && c.config.Credentials != nil
-	t := file.table
+	t := file.Table
 	switch operation {
 	case "createView", "replaceView", "registerView":
-		return viewResult(file.view), nil
+		return viewResult(file.View), nil
 	case "updateTable":
 		return commitResult(ctx, t), nil
 	case "unregisterTable":
@@ -153,24 +156,24 @@ func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySumm
 //
 // It looks for the current file only under the name in the request, because rights depend on
 // names: after a rename, the principal may not be allowed to read the table.
-func (c *Catalog) readSummarizedMetadata(ctx context.Context, s replaySummary, kind database.Kind) (content, error) {
+func (c *Catalog) readSummarizedMetadata(ctx context.Context, s replaySummary, kind database.Kind) (entry.Content, error) {
 	// The cache has the file if it is still current. A replay does not depend on this entry otherwise.
-	var file content
-	e, err := findEntry(ctx, c.db.Read(), s.id())
+	var file entry.Content
+	e, err := entry.Find(ctx, c.db.Read(), s.id())
 	if err == nil && e != nil && e.Kind == kind && e.MetadataLocation == s.Location {
 		file, err = c.contentOf(ctx, e)
 	} else {
-		file, err = c.readContent(ctx, kind, s.Location)
+		file, err = entry.Read(ctx, c.files, kind, s.Location)
 	}
 	for attempt := 0; fault.Is(err, fault.NotFound); attempt++ { // commits may delete the current file too, before it is read
 		if attempt == maxAttempts {
-			return content{}, missingMetadataError(ctx, e.MetadataLocation)
+			return entry.Content{}, missingMetadataError(ctx, e.MetadataLocation)
 		}
-		if e, err = findEntry(ctx, c.db.Read(), s.id()); err != nil {
-			return content{}, err
+		if e, err = entry.Find(ctx, c.db.Read(), s.id()); err != nil {
+			return entry.Content{}, err
 		}
 		if e == nil || e.Kind != kind || s.UUID == "" || !strings.EqualFold(e.UUID, s.UUID) {
-			return content{}, fmt.Errorf("the metadata file %s was deleted, and there is no %s %s with the same UUID", s.Location, kind, s.id())
+			return entry.Content{}, fmt.Errorf("the metadata file %s was deleted, and there is no %s %s with the same UUID", s.Location, kind, s.id())
 		}
 		file, err = c.contentOf(ctx, e)
 	}

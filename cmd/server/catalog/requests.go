@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/internal/metadata"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -42,19 +43,19 @@ func (c *Catalog) checkTypeDepth(ctx context.Context) error {
 }
 
 // parseNamespaceName returns the name in the body of createNamespace.
-func parseNamespaceName(body *metadata.Reader) (levels, error) {
-	name := levels(body.StringList("namespace"))
+func parseNamespaceName(body *metadata.Reader) (entry.Levels, error) {
+	name := entry.Levels(body.StringList("namespace"))
 	if body.Err() != nil {
 		return nil, body.Err()
 	}
-	if err := name.check(); err != nil {
+	if err := name.Check(); err != nil {
 		return nil, err
 	}
 	return name, nil
 }
 
 // parseRenameNames returns the old and the new name in the body of a rename.
-func parseRenameNames(body *metadata.Reader) (from, to identifier, err error) {
+func parseRenameNames(body *metadata.Reader) (from, to entry.Identifier, err error) {
 	source, destination := body.Value("source"), body.Value("destination")
 	if body.Err() != nil {
 		return from, to, body.Err()
@@ -67,18 +68,18 @@ func parseRenameNames(body *metadata.Reader) (from, to identifier, err error) {
 }
 
 // parseIdentifier reads the name of a table or view from a field of the body. Errors name the field.
-func parseIdentifier(field string, text rawjson.Value) (identifier, error) {
+func parseIdentifier(field string, text rawjson.Value) (entry.Identifier, error) {
 	a, err := parseBody("identifier in "+field, text)
 	if err != nil {
-		return identifier{}, err
+		return entry.Identifier{}, err
 	}
-	id := identifier{a.StringList("namespace"), a.String("name")}
+	id := entry.Identifier{Namespace: a.StringList("namespace"), Name: a.String("name")}
 	if a.Err() != nil {
-		return identifier{}, a.Err()
+		return entry.Identifier{}, a.Err()
 	}
-	if err := id.check(); err != nil {
+	if err := id.Check(); err != nil {
 		err.Message = "Field " + field + ": " + err.Message
-		return identifier{}, err
+		return entry.Identifier{}, err
 	}
 	return id, nil
 }
@@ -89,7 +90,7 @@ const maxTables = 1000
 
 // tableCommit is a parsed commit to a table.
 type tableCommit struct {
-	id identifier
+	id entry.Identifier
 	*tables.Commit
 }
 

@@ -6,61 +6,39 @@ import (
 	"io/fs"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
-	"github.com/onceberg/onceberg/internal/metadata/views"
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// readContent reads a metadata file that an entry points to, or has pointed to, without the cache. It checks only that the
-// text is JSON, because responses contain the text without another check.
-func (c *Catalog) readContent(ctx context.Context, kind database.Kind, location string) (content, error) {
-	text, err := c.files.ReadStored(ctx, location)
-	if err != nil {
-		return content{}, storage.StoredFileError(location, err)
-	}
-	if err := storage.CheckStored(location, text); err != nil {
-		return content{}, err
-	}
-	if kind == database.View {
-		return content{view: &views.View{MetadataLocation: location, Metadata: text}}, nil
-	}
-	return content{table: tables.NewTable(location, text)}, nil
-}
-
-// readInBackground is readContent for work outside of a request. It waits until the file fits the limit for work. Call release
-// when the content is no longer used, also after an error.
-func (c *Catalog) readInBackground(ctx context.Context, kind database.Kind, location string) (_ content, release func(), _ error) {
-	return work.Hold(ctx, func(ctx context.Context) (content, error) { return c.readContent(ctx, kind, location) })
-}
-
 // readTable reads a metadata file of a table without the cache.
 func (c *Catalog) readTable(ctx context.Context, location string) (*tables.Table, error) {
-	file, err := c.readContent(ctx, database.Table, location)
+	file, err := entry.Read(ctx, c.files, database.Table, location)
 	if fault.Is(err, fault.NotFound) {
 		return nil, missingMetadataError(ctx, location)
 	}
-	return file.table, err
+	return file.Table, err
 }
 
 // contentOf returns the metadata file that an entry points to, from the cache if possible.
-func (c *Catalog) contentOf(ctx context.Context, e *database.Entry) (content, error) {
+func (c *Catalog) contentOf(ctx context.Context, e *database.Entry) (entry.Content, error) {
 	key, err := c.cacheKeyOf(ctx, e)
 	if err != nil {
-		return content{}, err
+		return entry.Content{}, err
 	}
-	return c.cache.Get(ctx, key, func() (content, error) { return c.readContent(ctx, e.Kind, e.MetadataLocation) })
+	return c.cache.Get(ctx, key, func() (entry.Content, error) { return entry.Read(ctx, c.files, e.Kind, e.MetadataLocation) })
 }
 
 // baseOfCommit is contentOf for a commit. It reserves memory for the new version, which has about the same size.
-func (c *Catalog) baseOfCommit(ctx context.Context, e *database.Entry) (content, error) {
+func (c *Catalog) baseOfCommit(ctx context.Context, e *database.Entry) (entry.Content, error) {
 	base, err := c.contentOf(ctx, e)
 	if err != nil {
-		return content{}, err
+		return entry.Content{}, err
 	}
-	return base, work.ReserveCommit(ctx, e.ID, base.copySize())
+	return base, work.ReserveCommit(ctx, e.ID, base.CopySize())
 }
 
 // cacheKeyOf returns the key of an entry's metadata file. It looks at a local file, which costs little, so that the catalog
@@ -75,7 +53,7 @@ func (c *Catalog) cacheKeyOf(ctx context.Context, e *database.Entry) (key cacheK
 
 // cacheWritten adds a file that the catalog has written for an entry. A rollback needs no undo: the location is unique, and
 // no entry will point to it.
-func (c *Catalog) cacheWritten(ctx context.Context, e *database.Entry, file content) {
+func (c *Catalog) cacheWritten(ctx context.Context, e *database.Entry, file entry.Content) {
 	if key, err := c.cacheKeyOf(ctx, e); err == nil {
 		c.cache.Put(key, file)
 	}
@@ -85,15 +63,15 @@ func (c *Catalog) cacheWritten(ctx context.Context, e *database.Entry, file cont
 const maxAttempts = 4
 
 // loadContent returns the current metadata of the table or view with a name in the namespace of the request's path.
-func (c *Catalog) loadContent(ctx context.Context, name string, kind database.Kind) (identifier, content, error) {
+func (c *Catalog) loadContent(ctx context.Context, name string, kind database.Kind) (entry.Identifier, entry.Content, error) {
 	missing := ""
 	for attempt := 1; ; attempt++ {
 		id, e, err := c.loadEntry(ctx, name, kind)
 		if err != nil {
-			return id, content{}, err
+			return id, entry.Content{}, err
 		}
 		if e.MetadataLocation == missing || attempt > maxAttempts {
-			return id, content{}, responseError(missingMetadataError(ctx, missing))
+			return id, entry.Content{}, responseError(missingMetadataError(ctx, missing))
 		}
 		file, err := c.contentOf(ctx, e)
 		if !fault.Is(err, fault.NotFound) {

@@ -8,15 +8,16 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
 )
 
 // getTable returns the table in the request's path, or a 404.
-func (c *Catalog) getTable(ctx context.Context, name string) (identifier, *tables.Table, error) {
+func (c *Catalog) getTable(ctx context.Context, name string) (entry.Identifier, *tables.Table, error) {
 	id, file, err := c.loadContent(ctx, name, database.Table)
-	return id, file.table, err
+	return id, file.Table, err
 }
 
 // loadTable returns a table's metadata. If the client has it already, the response has the
@@ -93,7 +94,7 @@ func (c *Catalog) unregisterTable(ctx context.Context, in generated.UnregisterTa
 		if err != nil {
 			return readErrorUnlessChanged(ctx, tx, e, err)
 		}
-		t = file.table
+		t = file.Table
 		return nil
 	})
 	if err != nil {
@@ -114,7 +115,7 @@ func (c *Catalog) renameTable(ctx context.Context, _ generated.RenameTableInput)
 
 // tableResult returns the response for a table. p is the plan of a new table, or nil.
 func (c *Catalog) tableResult(
-	ctx context.Context, r *database.Reader, id identifier, t *tables.Table, p *claimPlan, credentials bool,
+	ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *claimPlan, credentials bool,
 ) (*generated.LoadTableResult, error) {
 	result := &generated.LoadTableResult{Metadata: t.Metadata}
 	if t.MetadataLocation != "" {

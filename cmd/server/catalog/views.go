@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/views"
 	"github.com/onceberg/onceberg/runtime"
@@ -69,11 +70,11 @@ func (c *Catalog) addView(
 		if view, err = build(tx, n); err != nil {
 			return err
 		}
-		file, err := viewMetadataFile(view)
+		file, err := entry.ViewFile(view)
 		if err != nil {
 			return err
 		}
-		file.written = written
+		file.IsWritten = written
 		request.file, request.namespace = file, n
 		p, err := c.planClaims(ctx, &tx.Reader, request)
 		if err != nil {
@@ -94,7 +95,7 @@ func (c *Catalog) loadView(ctx context.Context, in generated.LoadViewInput) (*ge
 	if err != nil {
 		return nil, err
 	}
-	return viewResult(file.view), nil
+	return viewResult(file.View), nil
 }
 
 // viewExists returns a 404 if the view does not exist.

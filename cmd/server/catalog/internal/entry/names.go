@@ -1,0 +1,107 @@
+// Package entry has the names and the metadata files of the entries of the catalog: its tables and views.
+package entry
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// Levels is the name of a namespace, outermost level first.
+type Levels []string
+
+// String joins the levels by dots, for messages. Different names can have the same text.
+func (l Levels) String() string { return strings.Join(l, ".") }
+
+// Check refuses names that a path or a database cannot contain.
+func (l Levels) Check() *runtime.Error {
+	if len(l) == 0 {
+		return badRequest("Namespace is empty")
+	}
+	for _, level := range l {
+		switch {
+		case level == "":
+			return badRequest("Namespace has an empty level: %q", []string(l))
+		case hasForbiddenCharacter(level):
+			return badRequest("Namespace has a level with a character that is not allowed: %q", level)
+		}
+	}
+	if size := len(database.EncodeNamespace(l)); size > database.MaxNamespace {
+		return badRequest("Namespace is %d bytes long, more than %d", size, database.MaxNamespace)
+	}
+	return nil
+}
+
+func hasForbiddenCharacter(name string) bool {
+	return strings.ContainsAny(name, "\x1f\x00") || !utf8.ValidString(name)
+}
+
+// Identifier is the name of a table or view.
+type Identifier struct {
+	Namespace Levels
+	Name      string
+}
+
+// String joins all parts by dots, for messages.
+func (i Identifier) String() string { return i.Namespace.String() + "." + i.Name }
+
+// Check refuses names that a path or a database cannot contain.
+func (i Identifier) Check() *runtime.Error {
+	if err := i.Namespace.Check(); err != nil {
+		return err
+	}
+	switch {
+	case i.Name == "":
+		return badRequest("Name is empty")
+	case hasForbiddenCharacter(i.Name):
+		return badRequest("Name has a character that is not allowed: %q", i.Name)
+	case len(i.Name) > database.MaxName:
+		return badRequest("Name is %d bytes long, more than %d", len(i.Name), database.MaxName)
+	}
+	return nil
+}
+
+// CompareIdentifiers orders identifiers by their namespace, and then by their name.
+func CompareIdentifiers(a, b Identifier) int {
+	return cmp.Or(cmp.Compare(database.EncodeNamespace(a.Namespace), database.EncodeNamespace(b.Namespace)), cmp.Compare(a.Name, b.Name))
+}
+
+// maxObjectName limits the text of an invalid name. Every valid name fits, even if all its parts are in backticks.
+const maxObjectName = 3 * (database.MaxNamespace + database.MaxName)
+
+// ObjectName joins the parts of a name so that different valid names have different texts.
+func ObjectName(namespace Levels, name ...string) string {
+	isSpecial := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-' }
+	parts := slices.Concat(namespace, name)
+	for i, part := range parts {
+		if strings.ContainsFunc(part, isSpecial) {
+			parts[i] = "`" + strings.ReplaceAll(part, "`", "``") + "`"
+		}
+	}
+	text := strings.Join(parts, ".")
+	if len(text) > maxObjectName {
+		return strings.ToValidUTF8(text[:maxObjectName], "") + "..."
+	}
+	return text
+}
+
+func badRequest(format string, args ...any) *runtime.Error {
+	return runtime.Errorf(http.StatusBadRequest, "", format, args...)
+}
+
+// Find returns the table or view with a name, or nil.
+func Find(ctx context.Context, r *database.Reader, id Identifier) (*database.Entry, error) {
+	return r.Entry(ctx, id.Namespace, id.Name, database.Unlocked)
+}
+
+// IsSameVersion reports whether both entries are missing, or are the same version of a table or view.
+func IsSameVersion(a, b *database.Entry) bool {
+	return a == b || a != nil && b != nil && a.ID == b.ID && a.Version == b.Version
+}
