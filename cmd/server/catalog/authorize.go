@@ -2,11 +2,13 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -105,13 +107,36 @@ type PatternAuthorizer interface {
 // authorizer allows at least one action of the operation on the name in the path.
 func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request) error {
 	c.authorizer = a
-	c.hasAuthorizer.Store(a != nil)
+	c.claims.SetRules(rulesOf(a))
 	return func(ctx context.Context, req *runtime.Request) error {
 		markJavaLoad(req)
 		if a == nil {
 			return c.checkAndAuditBody(ctx, req)
 		}
 		return responseError(c.authorizeRequest(ctx, req))
+	}
+}
+
+// rulesOf converts an authorizer for package claims.
+func rulesOf(a Authorizer) *claims.Rules {
+	if a == nil {
+		return nil
+	}
+	rules := &claims.Rules{Allows: decideBy(a.Allows)}
+	if patterns, ok := a.(PatternAuthorizer); ok {
+		rules.AllowsAll = decideBy(patterns.AllowsAll)
+	}
+	return rules
+}
+
+// decideBy returns a function of claims.Rules. Only a failure of the authorizer with a 5xx is an error.
+func decideBy(allows func(context.Context, string, Access) (bool, error)) func(context.Context, claims.Right) (bool, error) {
+	return func(ctx context.Context, r claims.Right) (bool, error) {
+		allowed, err := allows(ctx, runtime.Principal(ctx), Access{Action(r.Action), string(r.Kind), r.Namespace, r.Name})
+		if response, ok := errors.AsType[*runtime.Error](err); ok && !isClientError(response) {
+			return false, err
+		}
+		return allowed && err == nil, nil
 	}
 }
 

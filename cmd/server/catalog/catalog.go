@@ -49,13 +49,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
@@ -116,15 +115,7 @@ type Catalog struct {
 	unusedObjects chan string
 	// deletionsInterrupted has a value if RunDeletions should continue a purge that a request has begun.
 	deletionsInterrupted chan struct{}
-	outside              *outside.Finder
-	// recording has a value while recordOnce runs. isRecorded is true after recordFromDatabase has succeeded.
-	recording  chan struct{}
-	isRecorded atomic.Bool
-	// hasUnreadMetadata is true if an outage has kept the catalog from reading the metadata of a table.
-	hasUnreadMetadata atomic.Bool
-	urgentChecks      chan urgentCheck
-	// hasAuthorizer is for RunDeletions, which may start before Authorize is called.
-	hasAuthorizer atomic.Bool
+	claims               *claims.Keeper
 }
 
 // New returns a catalog. Call RunDeletions too, or files are never deleted and the folders of earlier releases are never checked.
@@ -152,13 +143,16 @@ func New(config Config) (*Catalog, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
-	return &Catalog{
-		config: config, separator: s, db: db, files: store, outside: outside.NewFinder(),
+	c := &Catalog{
+		config: config, separator: s, db: db, files: store,
 		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
 		planner:       planning.NewPlanner(config.Limits.Manifests),
 		unusedObjects: make(chan string, maxUnusedObjects), deletionsInterrupted: make(chan struct{}, 1),
-		recording: make(chan struct{}, 1), urgentChecks: make(chan urgentCheck),
-	}, nil
+	}
+	c.claims = claims.NewKeeper(db, store, claims.Config{
+		Warehouse: config.Warehouse, Credentials: issuerOf(config), AwaitPurges: c.awaitPurges, Logger: config.Logger, Now: config.Now,
+	})
+	return c, nil
 }
 
 // API returns the operations that the catalog supports.

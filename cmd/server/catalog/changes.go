@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 )
 
@@ -22,7 +23,7 @@ type change struct {
 	next *database.Entry
 	file entry.File
 	// claims is nil if the folders stay the same.
-	claims *claimPlan
+	claims *claims.Plan
 	// expired has the metadata files that the table does not need any more.
 	expired []string
 }
@@ -96,11 +97,11 @@ func (c *Catalog) changeEntry(ctx context.Context, id entry.Identifier, prepare 
 }
 
 func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *changeSet) error {
-	plans := make([]*claimPlan, len(set.changes))
+	plans := make([]*claims.Plan, len(set.changes))
 	for i, ch := range set.changes {
 		plans[i] = ch.claims
 	}
-	if err := c.lockClaims(ctx, tx, plans...); err != nil {
+	if err := c.claims.Lock(ctx, tx, plans...); err != nil {
 		return err
 	}
 	isSingle := len(set.changes) == 1 && set.changes[0].next != nil // its own statement notices a conflict
@@ -132,7 +133,7 @@ func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, i
 		stored, err = c.swapEntry(ctx, tx, ch, isSingle)
 	}
 	if stored && err == nil && ch.claims != nil {
-		err = c.storeClaims(ctx, tx, ch.claims, ch.next)
+		err = c.claims.Store(ctx, tx, ch.claims, ch.next)
 	}
 	if stored && !ch.file.IsWritten {
 		c.cacheWritten(ctx, ch.next, ch.file.Content)
@@ -158,7 +159,7 @@ func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change, isS
 		return false, err
 	}
 	if ch.claims != nil {
-		if err := c.replaceStoredFolders(ctx, tx, ch.base, ch.next); err != nil {
+		if err := c.claims.ReplaceStoredFolders(ctx, tx, ch.base, ch.next); err != nil {
 			return false, err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -89,7 +90,7 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	if err != nil {
 		return nil, change{}, err
 	}
-	result, err := commit.Apply(ctx, nil, c.config.Now(), c.uuidSource(ctx))
+	result, err := commit.Apply(ctx, nil, c.config.Now(), c.claims.UUIDSource(ctx))
 	if err != nil {
 		return nil, change{}, err
 	}
@@ -97,7 +98,7 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	if err != nil {
 		return nil, change{}, err
 	}
-	p, err := c.planClaims(ctx, &tx.Reader, claimRequest{id: commit.id, file: file, namespace: n})
+	p, err := c.claims.Plan(ctx, &tx.Reader, claims.Request{ID: commit.id, File: file, Namespace: n})
 	if err != nil {
 		return nil, change{}, err
 	}
@@ -111,7 +112,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
-	result, err := commit.Apply(ctx, base.Table, c.config.Now(), c.uuidSource(ctx))
+	result, err := commit.Apply(ctx, base.Table, c.config.Now(), c.claims.UUIDSource(ctx))
 	if isClientError(err) {
 		err = c.refusalUnlessApplied(ctx, commit.Commit, base.Table, err)
 	}
@@ -119,7 +120,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 		return result, change{base: e}, err
 	}
 	if len(result.Expired) > 0 { // scheduleDeletions needs the claims of others
-		if err := c.awaitRecord(ctx); err != nil {
+		if err := c.claims.AwaitRecord(ctx); err != nil {
 			return nil, change{}, err
 		}
 	}
@@ -134,7 +135,7 @@ func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id entry.Ide
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
-	result, err := commit.Apply(ctx, base.View, c.config.Now(), c.uuidSource(ctx))
+	result, err := commit.Apply(ctx, base.View, c.config.Now(), c.claims.UUIDSource(ctx))
 	if err != nil {
 		return nil, change{}, err
 	}
@@ -166,7 +167,7 @@ func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, e *dat
 	if len(expired) == 0 {
 		return nil
 	}
-	expired, err := c.filterDeletable(ctx, &tx.Reader, deleter{entryID: e.ID, location: location}, expired)
+	expired, err := c.claims.FilterDeletable(ctx, &tx.Reader, claims.Deleter{EntryID: e.ID, Location: location}, expired)
 	if err != nil {
 		return err
 	}

@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
@@ -41,7 +44,7 @@ func (c *Catalog) RunDeletions(ctx context.Context) {
 	var others sync.WaitGroup
 	defer others.Wait()
 	others.Go(func() { c.deleteUnusedObjects(ctx) })
-	others.Go(func() { c.keepClaims(ctx) })
+	others.Go(func() { c.claims.Run(ctx) })
 	delays := pollDelays
 	for {
 		delay := idleInterval
@@ -65,7 +68,7 @@ func (c *Catalog) RunDeletions(ctx context.Context) {
 
 // runDueDeletions runs all deletions that are due. It returns only errors of the database.
 func (c *Catalog) runDueDeletions(ctx context.Context) error {
-	if err := c.recordOnce(ctx); err != nil {
+	if err := c.claims.RecordOnce(ctx); err != nil {
 		return err
 	}
 	for {
@@ -164,12 +167,25 @@ func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 			slog.String("location", metadataLocation))
 		return nil
 	}
-	by := deleter{location: identity.Location, mayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
+	by := claims.Deleter{Location: identity.Location, MayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
 	return purge.Table(ctx, file.Table, c.files.IO(ctx), onSkip, func(useless []string) error {
-		useless, err := c.filterDeletable(ctx, c.db.Read(), by, useless)
+		useless, err := c.claims.FilterDeletable(ctx, c.db.Read(), by, useless)
 		if err != nil {
 			return err
 		}
 		return c.files.Delete(ctx, useless...)
 	})
+}
+
+// isCurrentMetadata reports whether a table or view points to a metadata file.
+func (c *Catalog) isCurrentMetadata(ctx context.Context, location string) (bool, error) {
+	file, err := c.files.Resolve(location)
+	if err != nil {
+		return false, err
+	}
+	entries, err := c.db.Read().EntriesInFolders(ctx, []string{files.ParentFolder(file)}, "")
+	return slices.ContainsFunc(entries, func(e *database.LocatedEntry) bool {
+		current, err := c.files.Resolve(e.MetadataLocation)
+		return err == nil && current == file
+	}), err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -42,21 +43,21 @@ func getNamespaceForNewEntry(ctx context.Context, r *database.Reader, id entry.I
 }
 
 // prepareInsert prepares a new table or view. It writes the metadata file if it does not exist yet.
-func (c *Catalog) prepareInsert(ctx context.Context, tx *database.Tx, p *claimPlan) (_ change, err error) {
-	file := p.file
-	e := &database.Entry{Name: p.id.Name, Kind: file.Kind, MetadataLocation: file.MetadataLocation, UUID: file.UUID, Folders: c.storedFolders(file)}
+func (c *Catalog) prepareInsert(ctx context.Context, tx *database.Tx, p *claims.Plan) (_ change, err error) {
+	file := p.File
+	e := &database.Entry{Name: p.ID.Name, Kind: file.Kind, MetadataLocation: file.MetadataLocation, UUID: file.UUID, Folders: c.claims.StoredFolders(file)}
 	if !file.IsWritten {
 		err = c.writeFile(ctx, tx, file.MetadataLocation, file.Content.Text())
 	}
-	return change{id: p.id, next: e, file: file, claims: p}, err
+	return change{id: p.ID, next: e, file: file, claims: p}, err
 }
 
 // createEntry adds a table or view. It returns an error if the name is taken.
-func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, p *claimPlan) error {
-	id, file := p.id, p.file
+func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
+	id, file := p.ID, p.File
 	ch, err := c.prepareInsert(ctx, tx, p)
 	if err == nil {
-		err = c.lockClaims(ctx, tx, p)
+		err = c.claims.Lock(ctx, tx, p)
 	}
 	if err != nil {
 		return err
@@ -86,11 +87,11 @@ func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id entry.Ide
 		return change{}, err
 	}
 	ch := change{base: e, file: file, next: &database.Entry{ID: e.ID, Kind: e.Kind, Version: e.Version + 1, MetadataLocation: file.MetadataLocation}}
-	if hasSameFolders(baseFile, file) {
-		err = c.checkLocation(file.Location)
+	if claims.HasSameFolders(baseFile, file) {
+		err = c.claims.CheckLocation(file.Location)
 	} else {
-		ch.claims, err = c.planClaims(ctx, &tx.Reader, claimRequest{id: id, file: file, base: e, baseFile: &baseFile})
-		ch.next.Folders = c.storedFolders(file)
+		ch.claims, err = c.claims.Plan(ctx, &tx.Reader, claims.Request{ID: id, File: file, Base: e, BaseFile: &baseFile})
+		ch.next.Folders = c.claims.StoredFolders(file)
 	}
 	if err == nil {
 		err = c.writeFile(ctx, tx, file.MetadataLocation, file.Content.Text())
@@ -123,7 +124,7 @@ func (c *Catalog) dropEntry(
 			return err
 		}
 		c.cache.remove(e)
-		if err := c.keepClaimsOfDropped(ctx, tx, id, e, purges); err != nil {
+		if err := c.claims.KeepDropped(ctx, tx, id, e, purges); err != nil {
 			return err
 		}
 		return tx.Delete(ctx, e)
@@ -145,9 +146,9 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 		if err := tx.AwaitTurn(ctx, from.Namespace, from.Name); err != nil {
 			return err
 		}
-		p, err := c.planRename(ctx, &tx.Reader, from, to)
+		p, err := c.claims.PlanRename(ctx, &tx.Reader, from, to)
 		if err == nil {
-			err = c.lockClaims(ctx, tx, p)
+			err = c.claims.Lock(ctx, tx, p)
 		}
 		if err != nil {
 			return err
@@ -162,10 +163,10 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 			return err
 		}
 		if p != nil {
-			if !entry.IsSameVersion(p.base, e) {
+			if !entry.IsSameVersion(p.Base, e) {
 				return tx.Restart()
 			}
-			if err := c.endClaims(ctx, tx, p); err != nil {
+			if err := c.claims.EndReplaced(ctx, tx, p); err != nil {
 				return err
 			}
 		}
@@ -185,4 +186,14 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 		}
 		return alreadyExists("Cannot rename %s to %s. %s already exists", from, to, kindTitle(existing.Kind))
 	})
+}
+
+// lockNamespace locks the namespace of a new table or view. A random location needs no lock on the claims, because the claim of
+// the namespace keeps others away. So lockNamespace restarts the transaction if that claim has changed.
+func lockNamespace(ctx context.Context, tx *database.Tx, p *claims.Plan) (*database.Namespace, error) {
+	n, err := getNamespace(ctx, &tx.Reader, p.ID.Namespace, database.Shared)
+	if err == nil && p.IsRandom && claims.NamespaceLocation(n) != claims.NamespaceLocation(p.Namespace) {
+		return nil, tx.Restart()
+	}
+	return n, err
 }

@@ -2,280 +2,42 @@ package catalog
 
 import (
 	"context"
-	"path"
-	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
-// folderProperties has the properties that send new files to another folder than the location.
-var folderProperties = []struct {
-	key     string
-	purpose database.Purpose
-}{
-	{"write.metadata.path", database.ForMetadata},
-	{"write.data.path", database.ForData},
-	{"write.object-storage.path", database.ForData}, // older clients use these two
-	{"write.folder-storage.path", database.ForData},
+// RecordFolders adds the claims for tables, views and namespaces that an earlier release has written. With Config.Credentials,
+// it reads the metadata file of each such table and view once, and checks its folders like [Catalog.CheckFolders]. The call is
+// optional, because [Catalog.RunDeletions] does the same in the background. Several servers may run it at the same time.
+//
+// If the storage is unavailable or refuses access, RecordFolders leaves the remaining files to RunDeletions.
+func (c *Catalog) RecordFolders(ctx context.Context) error { return c.claims.RecordFolders(ctx) }
+
+// RefusedFolder is a folder that the metadata of a table or view names, and that its credentials do not cover.
+type RefusedFolder struct {
+	// Owner is the name of the table or view, such as "sales.orders".
+	Owner string
+	// Location is the folder as the metadata spells it.
+	Location string
+	// Reason is a text for an administrator. It can name other tables.
+	Reason string
 }
 
-// metadataSuffix ends the names of the files that credentials cannot replace.
-const metadataSuffix = ".metadata.json"
-
-// hasSameFolders reports whether two versions of a table or view put their files into the same folders.
-func hasSameFolders(a, b entry.File) bool {
-	for _, p := range folderProperties {
-		if a.Content.Property(p.key) != b.Content.Property(p.key) {
-			return false
-		}
+// CheckFolders gives tables and views the folders that they have named under an earlier release, such as write.data.path. It
+// returns the folders that it refuses, because they may have the files of others. Unlike [Catalog.RecordFolders], it checks
+// refused folders again. If the storage fails for a folder, it checks the others, and then returns that error.
+func (c *Catalog) CheckFolders(ctx context.Context) (refused []RefusedFolder, err error) {
+	found, err := c.claims.CheckFolders(ctx)
+	for _, folder := range found {
+		refused = append(refused, RefusedFolder(folder))
 	}
-	return a.Location == b.Location && path.Dir(a.MetadataLocation) == path.Dir(b.MetadataLocation)
+	return refused, err
 }
 
-// folderList has the folders of a table, view or namespace. A folder has an ID only if it is stored in the database.
-type folderList []database.Claim
-
-// contains reports whether a resolved path is in one of the folders.
-func (l folderList) contains(resolved string) bool {
-	return slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(resolved, f.Path) })
-}
-
-// index returns the position of the folder with exactly this spelling, or -1. Clients find their credentials by the spelling.
-func (l folderList) index(location string) int {
-	return slices.IndexFunc(l, func(f database.Claim) bool { return f.Location == location })
-}
-
-// held returns the folders that their owner may use.
-func (l folderList) held() folderList {
-	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return !isEffective(f) })
-}
-
-// stored returns the folders that have a row in the database.
-func (l folderList) stored() folderList {
-	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return f.ID == "" })
-}
-
-func (l folderList) inState(state database.ClaimState) folderList {
-	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return f.State != state })
-}
-
-// version returns the newest version of the owner that the claims reflect, or 0 if its metadata was never read.
-func (l folderList) version() (version int64) {
-	for _, f := range l {
-		version = max(version, f.Version)
-	}
-	return version
-}
-
-// isEffective reports whether a claim gives its owner a folder, and protects the files in it.
-func isEffective(claim database.Claim) bool {
-	return keepsOthersOut(claim) && claim.State != database.Released
-}
-
-// isFromProperty reports whether a folder comes from a property such as write.data.path, or from the log of metadata files.
-func isFromProperty(claim database.Claim) bool {
-	return claim.Purpose == database.ForData || claim.Purpose == database.ForMetadata
-}
-
-// needsCheck reports whether a claim is effective, although it is not certain that its owner may use the folder.
-func needsCheck(claim database.Claim) bool {
-	return isEffective(claim) && isFromProperty(claim) && claim.Check != database.CheckPassed
-}
-
-// keepsOthersOut reports whether a claim can keep a new table or view out of its folder.
-func keepsOthersOut(claim database.Claim) bool {
-	return claim.State != database.Unchecked && claim.State != database.Refused
-}
-
-func (l folderList) paths() []string {
-	paths := make([]string, len(l))
-	for i, f := range l {
-		paths[i] = f.Path
-	}
-	return paths
-}
-
-// covers reports whether credentials for a folder reach all files of another one. In S3, "a//b" and "a/b" are different
-// folders, although they have the same Path.
-func covers(outer, inner database.Claim) bool {
-	return database.IsWithin(inner.Path, outer.Path) && database.IsWithin(withoutScheme(inner.Location), withoutScheme(outer.Location))
-}
-
-func withoutScheme(location string) string {
-	if _, rest, ok := strings.Cut(location, "://"); ok {
-		return rest
-	}
-	return location
-}
-
-func overlaps(a, b database.Claim) bool {
-	return database.IsWithin(a.Path, b.Path) || database.IsWithin(b.Path, a.Path)
-}
-
-// addFolder appends a folder, unless the list has its spelling or the catalog may not use it.
-func (c *Catalog) addFolder(l folderList, location string, purpose database.Purpose) folderList {
-	if location == "" || c.files.CheckLocation(location) != nil {
-		return l
-	}
-	resolved, err := c.files.Resolve(location)
-	if location = strings.TrimRight(location, "/"); err != nil || l.index(location) >= 0 {
-		return l
-	}
-	return append(l, database.Claim{Path: resolved, Location: location, Purpose: purpose})
-}
-
-// addFolderOutside is addFolder, but skips a folder that the list already covers.
-func (c *Catalog) addFolderOutside(l folderList, location string, purpose database.Purpose) folderList {
-	if slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(location, f.Location) }) {
-		return l
-	}
-	return c.addFolder(l, location, purpose)
-}
-
-// foldersOf returns the folders that a metadata file names, and the file itself if it is elsewhere.
-func (c *Catalog) foldersOf(file entry.File) folderList {
-	l := c.addFolder(nil, file.Location, database.ForLocation)
-	for _, p := range folderProperties {
-		l = c.addFolderOutside(l, file.Content.Property(p.key), p.purpose)
-	}
-	return c.addFolderOutside(l, file.MetadataLocation, database.ForFile)
-}
-
-// addLoggedFolders appends the locations that the log of earlier metadata files shows.
-func (c *Catalog) addLoggedFolders(l folderList, file entry.File) folderList {
-	if file.Content.Table == nil {
-		return l
-	}
-	previous, _ := file.Content.Table.PreviousLocations() // a damaged log shows none
-	for _, logged := range previous {
-		if location, ok := strings.CutSuffix(logged[:max(strings.LastIndex(logged, "/"), 0)], "/metadata"); ok {
-			l = c.addFolderOutside(l, location, database.ForMetadata)
-		}
-	}
-	return l
-}
-
-// containsWarehouse reports whether a folder contains all tables with a default location, also future ones.
-func (c *Catalog) containsWarehouse(folder database.Claim) bool {
-	warehouse, err := c.files.Resolve(c.config.Warehouse)
-	return err == nil && database.IsWithin(warehouse, folder.Path)
-}
-
-// heldFolders returns the folders that an entry may use. file is the entry's metadata file, or nil if it was not read.
-func (c *Catalog) heldFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (folderList, error) {
-	known, err := c.knownFolders(ctx, r, e, file)
-	return known.held(), err
-}
-
-// knownFolders returns the claims of an entry, and the folders that a node without claims has given it. Such a node has checked
-// only locations. So the other folders in the metadata file are database.Unchecked.
-func (c *Catalog) knownFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (folderList, error) {
-	claims, err := r.ClaimsOf(ctx, e.ID)
-	known := folderList(claims)
-	if err != nil || len(known) > 0 && known.version() == e.Version {
-		return known, err
-	}
-	location, err := r.LocationOf(ctx, e)
-	if err != nil {
-		return nil, err
-	}
-	isTrusted := file != nil && strings.HasSuffix(file.MetadataLocation, metadataSuffix) // a client may have replaced any other file
-	if isTrusted {
-		if resolved, _ := c.files.Resolve(file.Location); location == "" || location == resolved {
-			known = c.addFolder(known, file.Location, database.ForLocation)
-		}
-	}
-	earlier, err := r.EarlierLocations(ctx, e)
-	if err != nil {
-		return nil, err
-	}
-	for _, row := range append(earlier, database.Folders{Location: location}) {
-		if !slices.Contains(known.paths(), row.Location) {
-			known = c.addFolder(known, row.Location, database.ForLocation)
-		}
-	}
-	if isTrusted {
-		known = c.addUncheckedFolders(known, *file)
-	}
-	if resolved, err := c.files.Resolve(e.MetadataLocation); err == nil && !known.held().contains(resolved) {
-		known = c.addFolder(known, e.MetadataLocation, database.ForFile)
-	}
-	return known, nil
-}
-
-// addUncheckedFolders appends the folders in the properties and in the log of a metadata file.
-func (c *Catalog) addUncheckedFolders(known folderList, file entry.File) folderList {
-	count := len(known)
-	for _, f := range c.foldersOf(file) {
-		if isFromProperty(f) {
-			known = c.addFolder(known, f.Location, f.Purpose)
-		}
-	}
-	if known.version() == 0 { // not all releases have stored the earlier locations
-		known = c.addLoggedFolders(known, file)
-	}
-	for i := count; i < len(known); i++ {
-		known[i].State = database.Unchecked
-	}
-	return known
-}
-
-// claimsAbove returns the effective claims of tables and views that contain one of the resolved paths.
-func (c *Catalog) claimsAbove(ctx context.Context, r *database.Reader, paths ...string) ([]database.Claim, error) {
-	claims, err := r.ClaimsAbove(ctx, paths...)
-	if err != nil {
-		return nil, err
-	}
-	return c.addUnrecordedClaims(ctx, r, slices.DeleteFunc(folderList(claims).held(), isOfNamespace), paths)
-}
-
-// claimsAround returns the effective and the released claims that overlap with one of the resolved paths, also those of namespaces.
-func (c *Catalog) claimsAround(ctx context.Context, r *database.Reader, paths ...string) ([]database.Claim, error) {
-	claims, err := r.ClaimsAround(ctx, paths...)
-	if err != nil {
-		return nil, err
-	}
-	claims = slices.DeleteFunc(claims, func(o database.Claim) bool { return !keepsOthersOut(o) })
-	return c.addUnrecordedClaims(ctx, r, claims, paths)
-}
-
-func isOfNamespace(claim database.Claim) bool { return claim.Kind == database.NamespaceKind }
-
-// addUnrecordedClaims adds the locations and metadata files that contain one of the paths but have no claim. A node without
-// claims can write them during an upgrade. RecordFolders gives them a claim when the next node starts.
-func (c *Catalog) addUnrecordedClaims(ctx context.Context, r *database.Reader, claims []database.Claim, paths []string) ([]database.Claim, error) {
-	isAbove, recorded := map[string]bool{}, map[[2]string]bool{}
-	var folders []string
-	for _, p := range paths {
-		for _, folder := range append(files.ParentFolders(p), p) {
-			if !isAbove[folder] {
-				isAbove[folder], folders = true, append(folders, folder)
-			}
-		}
-	}
-	for _, claim := range claims {
-		recorded[[2]string{claim.OwnerID, claim.Path}] = true
-	}
-	for chunk := range slices.Chunk(folders, 500) {
-		entries, err := r.EntriesInFolders(ctx, chunk, "")
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range entries {
-			claim := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current, Namespace: e.Namespace(), Name: e.Name}
-			claim.Path, claim.Purpose = e.Location, database.ForLocation
-			if !isAbove[e.Location] {
-				claim.Path, _ = c.files.Resolve(e.MetadataLocation) // an invalid location is above no path
-				claim.Purpose = database.ForFile
-			}
-			claim.Location = claim.Path
-			if key := [2]string{e.ID, claim.Path}; isAbove[claim.Path] && !recorded[key] {
-				recorded[key], claims = true, append(claims, claim)
-			}
-		}
-	}
-	return claims, nil
+// ReleaseClaim ends a claim of a staged or dropped table, or on an earlier folder, and returns it. The argument is the ID of the
+// claim, or a folder with only one such claim. ReleaseClaim deletes no file and checks no right: it is for administrators.
+//
+// The folder stays reserved for the table's namespace until the last credentials for it have expired. A second call ends that too.
+func (c *Catalog) ReleaseClaim(ctx context.Context, idOrFolder string) (claim database.Claim, err error) {
+	return c.claims.ReleaseClaim(ctx, idOrFolder)
 }

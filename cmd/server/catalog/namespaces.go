@@ -9,6 +9,7 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata"
@@ -47,21 +48,21 @@ func (c *Catalog) createNamespace(ctx context.Context, _ generated.CreateNamespa
 		return nil, responseError(err)
 	}
 	err = c.inTransaction(ctx, func(tx *database.Tx) error {
-		if err := c.lockNamespaceFolder(ctx, tx, name, initial); err != nil {
+		if err := c.claims.LockNamespaceFolder(ctx, tx, name, initial); err != nil {
 			return err
 		}
 		created, err := tx.CreateNamespace(ctx, name, initial)
 		if err == nil && !created {
 			return alreadyExists("Namespace already exists: %s", name)
 		}
-		if err != nil || len(c.namespaceClaim(name, &database.Namespace{Properties: initial})) == 0 {
+		if err != nil || !c.claims.HasNamespaceFolder(name, initial) {
 			return err
 		}
 		n, err := getNamespace(ctx, &tx.Reader, name, database.Unlocked)
 		if err != nil {
 			return err
 		}
-		return c.storeNamespaceClaim(ctx, tx, name, n)
+		return c.claims.StoreNamespace(ctx, tx, name, n)
 	})
 	if err != nil {
 		return nil, err
@@ -87,8 +88,8 @@ func readStringMap(body *metadata.Reader, field string) map[string]string {
 // tables, and a failed query leaves an empty table.
 func (c *Catalog) loadNamespaceMetadata(ctx context.Context, _ generated.LoadNamespaceMetadataInput) (*generated.GetNamespaceResponse, error) {
 	name, n, err := c.loadNamespace(ctx)
-	if err == nil && namespaceLocation(n) == "" {
-		n.Properties["location"], err = c.folderForNewTables(ctx, c.db.Read(), name, n)
+	if err == nil && claims.NamespaceLocation(n) == "" {
+		n.Properties["location"], err = c.claims.FolderForNewTables(ctx, c.db.Read(), name, n)
 	}
 	if err != nil {
 		return nil, responseError(err)
@@ -126,7 +127,7 @@ func (c *Catalog) dropNamespace(ctx context.Context, _ generated.DropNamespaceIn
 		if hasChildren || hasEntries {
 			return runtime.Errorf(http.StatusConflict, "NamespaceNotEmptyException", "Namespace is not empty: %s", name)
 		}
-		if err := deleteClaimsOf(ctx, tx, n.ID); err != nil {
+		if err := claims.DeleteAll(ctx, tx, n.ID); err != nil {
 			return err
 		}
 		return tx.DropNamespace(ctx, n)
@@ -161,7 +162,7 @@ func (c *Catalog) updateProperties(ctx context.Context, _ generated.UpdateProper
 	moves = moves || slices.Contains(removals, "location")
 	err = c.inTransaction(ctx, func(tx *database.Tx) error {
 		if moves {
-			if err := c.lockNamespaceFolder(ctx, tx, name, updates); err != nil {
+			if err := c.claims.LockNamespaceFolder(ctx, tx, name, updates); err != nil {
 				return err
 			}
 		}
@@ -182,7 +183,7 @@ func (c *Catalog) updateProperties(ctx context.Context, _ generated.UpdateProper
 		if err := tx.ReplaceProperties(ctx, n, n.Properties); err != nil || !moves {
 			return err
 		}
-		return c.storeNamespaceClaim(ctx, tx, name, n)
+		return c.claims.StoreNamespace(ctx, tx, name, n)
 	})
 	if err != nil {
 		return nil, err

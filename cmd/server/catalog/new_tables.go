@@ -3,10 +3,10 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -27,14 +27,14 @@ type addedTable struct {
 
 // planTable plans the claims of a table, and builds the response before the table is stored. So a failure to get credentials
 // changes nothing, and the database is not locked while the catalog waits for them.
-func (c *Catalog) planTable(ctx context.Context, r *database.Reader, added *addedTable, t *tables.Table, request claimRequest) (*claimPlan, error) {
+func (c *Catalog) planTable(ctx context.Context, r *database.Reader, added *addedTable, t *tables.Table, request claims.Request) (*claims.Plan, error) {
 	file, err := entry.TableFile(t)
 	if err != nil {
 		return nil, err
 	}
 	file.IsWritten = added.isRegistered
-	request.id, request.file = added.id, file
-	p, err := c.planClaims(ctx, r, request)
+	request.ID, request.File = added.id, file
+	p, err := c.claims.Plan(ctx, r, request)
 	if err != nil {
 		return nil, err
 	}
@@ -80,30 +80,36 @@ func (c *Catalog) createTable(ctx context.Context, in generated.CreateTableInput
 	return added.respond(ctx), nil
 }
 
-func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *addedTable, creation *tables.CreateRequest) (*claimPlan, error) {
+func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *addedTable, creation *tables.CreateRequest) (*claims.Plan, error) {
 	n, err := getNamespaceForNewEntry(ctx, r, added.id, database.Table)
 	if err != nil {
 		return nil, err
 	}
-	location, err := c.chooseLocation(ctx, r, creation.Location, added.id, n)
+	location, err := c.claims.ChooseLocation(ctx, r, creation.Location, added.id, n)
 	if err != nil {
 		return nil, err
 	}
-	t, err := creation.Build(location, c.config.Now(), c.uuidSource(ctx))
+	t, err := creation.Build(location, c.config.Now(), c.claims.UUIDSource(ctx))
 	if err != nil {
 		return nil, err
 	}
-	return c.planTable(ctx, r, added, t, claimRequest{namespace: n, isRandom: creation.Location == ""})
+	return c.planTable(ctx, r, added, t, claims.Request{Namespace: n, IsRandom: creation.Location == ""})
 }
 
 // stageTable prepares the storage for a table that a later commit creates. If clients can get credentials, it claims the folders.
 // On a local disk it creates the folder for metadata, because clients write manifests there before they commit.
-func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claimPlan) error {
-	folder := cmp.Or(p.file.Content.Property("write.metadata.path"), strings.TrimRight(p.file.Location, "/")+"/metadata")
-	if err := c.files.MakeFolder(ctx, folder); err != nil || !slices.ContainsFunc(p.current.paths(), c.isolates) {
+func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
+	folder := cmp.Or(p.File.Content.Property("write.metadata.path"), strings.TrimRight(p.File.Location, "/")+"/metadata")
+	if err := c.files.MakeFolder(ctx, folder); err != nil || !c.claims.NeedsStagedClaims(p) {
 		return err
 	}
-	return c.storeStagedClaims(ctx, tx, p)
+	if err := c.claims.Lock(ctx, tx, p); err != nil {
+		return err
+	}
+	if _, err := lockNamespace(ctx, tx, p); err != nil {
+		return err
+	}
+	return c.claims.StoreStaged(ctx, tx, p)
 }
 
 // registration is a request to add a table or view from an existing metadata file.
@@ -159,7 +165,7 @@ func (c *Catalog) prepareRegistration(
 		}
 		next.ID = replaced.ID
 	}
-	if err := c.authorizeReadingFile(ctx, &tx.Reader, next.ID, r.location); err != nil {
+	if err := c.claims.AuthorizeReadingFile(ctx, &tx.Reader, next.ID, r.location); err != nil {
 		return change{}, err
 	}
 	text, err := c.files.Read(ctx, r.location) // never from the cache: the client may have replaced the file
@@ -170,13 +176,13 @@ func (c *Catalog) prepareRegistration(
 	if err != nil {
 		return change{}, err
 	}
-	p, err := c.planTable(ctx, &tx.Reader, added, t, claimRequest{namespace: n, base: replaced})
+	p, err := c.planTable(ctx, &tx.Reader, added, t, claims.Request{Namespace: n, Base: replaced})
 	if err != nil {
 		return change{}, err
 	}
 	if replaced == nil {
 		return c.prepareInsert(ctx, tx, p)
 	}
-	next.Folders = c.storedFolders(p.file)
-	return change{base: replaced, next: next, file: p.file, claims: p}, nil
+	next.Folders = c.claims.StoredFolders(p.File)
+	return change{base: replaced, next: next, file: p.File, claims: p}, nil
 }

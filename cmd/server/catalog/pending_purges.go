@@ -31,11 +31,11 @@ const (
 
 // schedulePurge schedules the deletion of a table's files. Call it before the entry is deleted.
 func (c *Catalog) schedulePurge(ctx context.Context, tx *database.Tx, e *database.Entry) error {
-	kind, err := c.kindOfPurge(ctx, &tx.Reader, e)
+	kind, err := c.claims.KindOfPurge(ctx, &tx.Reader, e)
 	if err != nil {
 		return err
 	}
-	location, err := c.storedLocation(ctx, &tx.Reader, e)
+	location, err := c.claims.StoredLocation(ctx, &tx.Reader, e)
 	if err != nil {
 		return err
 	}
@@ -87,12 +87,12 @@ func (c *Catalog) pendingPurges(ctx context.Context, f database.Claim) (pending 
 	if err != nil {
 		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)
 	}
-	return slices.DeleteFunc(pending, func(p pendingPurge) bool { return !c.protects(f, p.Folder) }), nil
+	return slices.DeleteFunc(pending, func(p pendingPurge) bool { return !c.claims.Protects(f, p.Folder) }), nil
 }
 
 // leaseAndRun runs a deletion that is due, unless another request or node is faster.
 func (c *Catalog) leaseAndRun(ctx context.Context, d *database.Deletion) error {
-	if err := c.awaitRecord(ctx); err != nil {
+	if err := c.claims.AwaitRecord(ctx); err != nil {
 		return err
 	}
 	isLeased, err := sqlpool.HasChangedRow(c.config.DB.NewUpdate().Table("iceberg_deletions").

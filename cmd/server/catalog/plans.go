@@ -86,15 +86,12 @@ func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *plan
 
 // sourceOfPlan describes the table and the client of the request for the planner.
 func (c *Catalog) sourceOfPlan(ctx context.Context, t plannedTable) planning.Source {
-	source := planning.Source{
-		Table: t.metadata, Files: c.manifestIO(ctx, t.metadata.Location()),
+	manifests, authorize := c.claims.ManifestIO(ctx, t.metadata.Location())
+	return planning.Source{
+		Table: t.metadata, Files: manifests, Authorize: authorize,
 		Scope:  fmt.Sprintf("%q %q %q %s", runtime.Principal(ctx), []string(t.id.Namespace), t.id.Name, t.metadata.SpecsText()),
 		Client: clientOf(ctx),
 	}
-	if checked, ok := source.Files.(*authorizedIO); ok {
-		source.Authorize = checked.authorize
-	}
-	return source
 }
 
 func (c *Catalog) planScan(ctx context.Context, t plannedTable, scan *planning.Scan, credentials bool) (generated.CompletedPlanningResult, error) {

@@ -8,7 +8,9 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
@@ -115,7 +117,7 @@ func (c *Catalog) renameTable(ctx context.Context, _ generated.RenameTableInput)
 
 // tableResult returns the response for a table. p is the plan of a new table, or nil.
 func (c *Catalog) tableResult(
-	ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *claimPlan, credentials bool,
+	ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *claims.Plan, credentials bool,
 ) (*generated.LoadTableResult, error) {
 	result := &generated.LoadTableResult{Metadata: t.Metadata}
 	if t.MetadataLocation != "" {
@@ -124,8 +126,8 @@ func (c *Catalog) tableResult(
 	if !credentials {
 		return result, nil
 	}
-	offered, err := c.offerCredentials(ctx, r, id, t, p)
-	offered.addTo(result)
+	offered, err := c.claims.OfferCredentials(ctx, r, id, t, p, clientOf(ctx) == planning.Java)
+	offered.AddTo(result)
 	return result, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/views"
@@ -27,13 +28,13 @@ func (c *Catalog) createView(ctx context.Context, _ generated.CreateViewInput) (
 	if err != nil {
 		return nil, err
 	}
-	request := claimRequest{id: id, isRandom: creation.Location == ""}
+	request := claims.Request{ID: id, IsRandom: creation.Location == ""}
 	return c.addView(ctx, request, false, func(tx *database.Tx, n *database.Namespace) (*views.View, error) {
-		location, err := c.chooseLocation(ctx, &tx.Reader, creation.Location, id, n)
+		location, err := c.claims.ChooseLocation(ctx, &tx.Reader, creation.Location, id, n)
 		if err != nil {
 			return nil, err
 		}
-		return creation.Build(location, c.config.Now(), c.uuidSource(ctx))
+		return creation.Build(location, c.config.Now(), c.claims.UUIDSource(ctx))
 	})
 }
 
@@ -43,8 +44,8 @@ func (c *Catalog) registerView(ctx context.Context, _ generated.RegisterViewInpu
 	if err != nil {
 		return nil, err
 	}
-	return c.addView(ctx, claimRequest{id: r.id}, true, func(tx *database.Tx, _ *database.Namespace) (*views.View, error) {
-		if err := c.authorizeReadingFile(ctx, &tx.Reader, "", r.location); err != nil {
+	return c.addView(ctx, claims.Request{ID: r.id}, true, func(tx *database.Tx, _ *database.Namespace) (*views.View, error) {
+		if err := c.claims.AuthorizeReadingFile(ctx, &tx.Reader, "", r.location); err != nil {
 			return nil, err
 		}
 		text, err := c.files.Read(ctx, r.location)
@@ -58,10 +59,10 @@ func (c *Catalog) registerView(ctx context.Context, _ generated.RegisterViewInpu
 // addView calls build, adds the resulting view to the catalog, and returns the response body.
 // If written is true, the metadata file exists already.
 func (c *Catalog) addView(
-	ctx context.Context, request claimRequest, written bool, build func(tx *database.Tx, n *database.Namespace) (*views.View, error),
+	ctx context.Context, request claims.Request, written bool, build func(tx *database.Tx, n *database.Namespace) (*views.View, error),
 ) (*generated.LoadViewResult, error) {
 	var view *views.View
-	id := request.id
+	id := request.ID
 	err := c.inTransaction(ctx, func(tx *database.Tx) error {
 		n, err := getNamespaceForNewEntry(ctx, &tx.Reader, id, database.View)
 		if err != nil {
@@ -75,8 +76,8 @@ func (c *Catalog) addView(
 			return err
 		}
 		file.IsWritten = written
-		request.file, request.namespace = file, n
-		p, err := c.planClaims(ctx, &tx.Reader, request)
+		request.File, request.Namespace = file, n
+		p, err := c.claims.Plan(ctx, &tx.Reader, request)
 		if err != nil {
 			return err
 		}

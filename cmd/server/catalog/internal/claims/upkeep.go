@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"cmp"
@@ -25,19 +25,18 @@ const (
 	upkeepBatch = 100
 	// upkeepReads is the number of metadata files that are read, and of folders that are checked, at the same time.
 	upkeepReads = 8
+	// upkeepInterval is the time between two reviews, and before the next attempt after a failure.
+	upkeepInterval = time.Minute
 	// maxRecordWait is how long a request waits for recordFromDatabase.
 	maxRecordWait = 10 * time.Second
 )
 
-// RecordFolders adds the claims for tables, views and namespaces that an earlier release has written. With Config.Credentials,
-// it reads the metadata file of each such table and view once, and checks its folders like [Catalog.CheckFolders]. The call is
-// optional, because [Catalog.RunDeletions] does the same in the background. Several servers may run it at the same time.
-//
-// If the storage is unavailable or refuses access, RecordFolders leaves the remaining files to RunDeletions.
-func (c *Catalog) RecordFolders(ctx context.Context) error {
-	err := c.recordFromDatabase(ctx)
-	if err == nil && c.config.Credentials != nil {
-		err = c.checkAfterReading(ctx, c.readMetadata(ctx, database.Unread))
+// RecordFolders adds the claims for what an earlier release has written, and checks them. It leaves the files that the storage does
+// not return to [Keeper.Run].
+func (k *Keeper) RecordFolders(ctx context.Context) error {
+	err := k.recordFromDatabase(ctx)
+	if err == nil && k.config.Credentials != nil {
+		err = k.checkAfterReading(ctx, k.readMetadata(ctx, database.Unread))
 	}
 	if err != nil && !isStorageFailure(err) {
 		return fmt.Errorf("catalog: record the folders of tables: %w", err)
@@ -46,102 +45,102 @@ func (c *Catalog) RecordFolders(ctx context.Context) error {
 }
 
 // recordFromDatabase adds the claims that the database alone shows.
-func (c *Catalog) recordFromDatabase(ctx context.Context) error {
-	if err := c.recordNamespaces(ctx); err != nil {
+func (k *Keeper) recordFromDatabase(ctx context.Context) error {
+	if err := k.recordNamespaces(ctx); err != nil {
 		return err
 	}
-	if err := c.recordEntries(ctx, database.Unclaimed); err != nil {
+	if err := k.recordEntries(ctx, database.Unclaimed); err != nil {
 		return err
 	}
-	c.isRecorded.Store(true)
+	k.isRecorded.Store(true)
 	return nil
 }
 
-// recordOnce calls recordFromDatabase, unless an earlier or a concurrent call succeeds.
-func (c *Catalog) recordOnce(ctx context.Context) error {
+// RecordOnce calls recordFromDatabase, unless an earlier or a concurrent call succeeds.
+func (k *Keeper) RecordOnce(ctx context.Context) error {
 	select {
-	case c.recording <- struct{}{}:
-		defer func() { <-c.recording }()
+	case k.recording <- struct{}{}:
+		defer func() { <-k.recording }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if c.isRecorded.Load() {
+	if k.isRecorded.Load() {
 		return nil
 	}
-	return c.recordFromDatabase(ctx)
+	return k.recordFromDatabase(ctx)
 }
 
-// awaitRecord returns when all locations have their claims. Call it before a decision that depends on the claims of others, and
+// AwaitRecord returns when all locations have their claims. Call it before a decision that depends on the claims of others, and
 // before the transaction begins.
-func (c *Catalog) awaitRecord(ctx context.Context) error {
-	if c.isRecorded.Load() {
+func (k *Keeper) AwaitRecord(ctx context.Context) error {
+	if k.isRecorded.Load() {
 		return nil
 	}
 	apart, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	if err := c.recordOnce(apart); err != nil {
+	if err := k.RecordOnce(apart); err != nil {
 		return fault.Wrap(fmt.Errorf("record the folders of tables: %w", err), fault.Unavailable,
 			"The server is still recording the folders of existing tables; nothing was changed")
 	}
 	return nil
 }
 
-// keepClaims completes the claims once, and then ends those without files, until ctx ends.
-func (c *Catalog) keepClaims(ctx context.Context) {
+// Run completes the claims once, and then ends those without files, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
 	var urgent sync.WaitGroup
 	defer urgent.Wait()
-	allowUrgentChecks := sync.OnceFunc(func() { urgent.Go(func() { c.runUrgentChecks(ctx) }) })
+	allowUrgentChecks := sync.OnceFunc(func() { urgent.Go(func() { k.runUrgentChecks(ctx) }) })
 	lags := []database.Lag{database.Unread}
-	if c.config.Credentials != nil { // the database does not show which release has made a commit
+	if k.config.Credentials != nil { // the database does not show which release has made a commit
 		lags = append(lags, database.Changed)
 	}
 	for isComplete := false; ; {
-		err := c.recordOnce(ctx)
+		err := k.RecordOnce(ctx)
 		if err == nil && !isComplete {
 			var unread []database.Lag
 			for _, lag := range lags {
-				failure := c.readMetadata(ctx, lag)
+				failure := k.readMetadata(ctx, lag)
 				if failure != nil || lag == database.Unread { // the check after it must run again
 					unread = append(unread, lag)
 				}
 				allowUrgentChecks()
-				err = worseFailure(err, c.checkAfterReading(ctx, failure))
+				err = worseFailure(err, k.checkAfterReading(ctx, failure))
 			}
 			lags, isComplete = unread, err == nil
 		}
-		if err = errors.Join(err, c.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
-			c.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
+		if err = errors.Join(err, k.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
+			k.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
 		}
-		if wait.For(ctx, idleInterval) != nil {
+		if wait.For(ctx, upkeepInterval) != nil {
 			return
 		}
 	}
 }
 
 // readMetadata records the folders in the metadata files of entries with a lag.
-func (c *Catalog) readMetadata(ctx context.Context, lag database.Lag) error {
-	err := c.recordEntries(ctx, lag)
-	c.hasUnreadMetadata.Store(err != nil && !fault.Is(err, fault.Denied))
+func (k *Keeper) readMetadata(ctx context.Context, lag database.Lag) error {
+	err := k.recordEntries(ctx, lag)
+	k.hasUnreadMetadata.Store(err != nil && !fault.Is(err, fault.Denied))
 	return err
 }
 
 // checkAfterReading checks the claims that are due, also if readMetadata has failed. It returns the errors of both.
-func (c *Catalog) checkAfterReading(ctx context.Context, ofReading error) error {
+func (k *Keeper) checkAfterReading(ctx context.Context, ofReading error) error {
 	if ofReading != nil && !isStorageFailure(ofReading) {
 		return ofReading
 	}
-	_, err := c.checkFolders(ctx, c.isDue)
+	_, err := k.checkFolders(ctx, k.isDue)
 	return worseFailure(err, ofReading)
 }
 
 // recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
-func (c *Catalog) recordNamespaces(ctx context.Context) error {
-	claims, err := c.db.Read().NamespaceClaims(ctx)
+func (k *Keeper) recordNamespaces(ctx context.Context) error {
+	claims, err := k.db.Read().NamespaceClaims(ctx)
 	if err != nil {
 		return err
 	}
-	all, err := c.db.Read().AllNamespaces(ctx)
+	all, err := k.db.Read().AllNamespaces(ctx)
 	if err != nil {
 		return err
 	}
@@ -149,16 +148,16 @@ func (c *Catalog) recordNamespaces(ctx context.Context) error {
 	for _, claim := range claims {
 		claimed[claim.OwnerID] = append(claimed[claim.OwnerID], claim.Path)
 	}
-	levelsOf := func(encoded string) entry.Levels { return strings.Split(encoded, unitSeparator) }
+	levelsOf := func(encoded string) entry.Levels { return strings.Split(encoded, "\x1f") }
 	maps.DeleteFunc(all, func(name string, n *database.Namespace) bool {
-		return slices.Equal(claimed[n.ID], c.namespaceClaim(levelsOf(name), n).paths())
+		return slices.Equal(claimed[n.ID], k.namespaceClaim(levelsOf(name), n).paths())
 	})
 	for names := range slices.Chunk(slices.Sorted(maps.Keys(all)), upkeepBatch) {
-		err := c.db.Write(ctx, func(tx *database.Tx) error {
+		err := k.db.Write(ctx, func(tx *database.Tx) error {
 			for _, name := range names {
 				n, err := tx.Namespace(ctx, levelsOf(name), database.Exclusive)
 				if n != nil {
-					err = c.storeNamespaceClaim(ctx, tx, levelsOf(name), n)
+					err = k.StoreNamespace(ctx, tx, levelsOf(name), n)
 				}
 				if err != nil {
 					return err
@@ -175,22 +174,22 @@ func (c *Catalog) recordNamespaces(ctx context.Context) error {
 
 // recordEntries completes the claims of all entries with a lag. For database.Unclaimed, it reads only the database. If the storage
 // refuses access to a file, recordEntries continues with the others, and returns that error at the end.
-func (c *Catalog) recordEntries(ctx context.Context, lag database.Lag) error {
+func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) error {
 	var denied error
 	for after, count := "", 0; ; count += upkeepBatch {
-		entries, err := c.db.Read().LaggingEntries(ctx, lag, after, upkeepBatch)
+		entries, err := k.db.Read().LaggingEntries(ctx, lag, after, upkeepBatch)
 		if err != nil || len(entries) == 0 {
 			return cmp.Or(err, denied)
 		}
 		if count%(100*upkeepBatch) == upkeepBatch {
-			c.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
+			k.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
 		}
 		found, refusals := make([]*entryFolders, len(entries)), make([]error, len(entries))
 		reads, readCtx := errgroup.WithContext(ctx)
 		reads.SetLimit(upkeepReads)
 		for i, e := range entries {
 			reads.Go(func() (err error) {
-				found[i], err = c.findFolders(readCtx, e, lag != database.Unclaimed)
+				found[i], err = k.findFolders(readCtx, e, lag != database.Unclaimed)
 				if fault.Is(err, fault.Denied) {
 					refusals[i], err = err, nil
 				}
@@ -200,7 +199,7 @@ func (c *Catalog) recordEntries(ctx context.Context, lag database.Lag) error {
 		if err := reads.Wait(); err != nil {
 			return err
 		}
-		if err := c.db.Write(ctx, func(tx *database.Tx) error { return c.storeFoundFolders(ctx, tx, found) }); err != nil {
+		if err := k.db.Write(ctx, func(tx *database.Tx) error { return k.storeFoundFolders(ctx, tx, found) }); err != nil {
 			return err
 		}
 		after, denied = entries[len(entries)-1].ID, cmp.Or(denied, cmp.Or(refusals...))
@@ -215,13 +214,13 @@ type entryFolders struct {
 }
 
 // findFolders returns nil if it should read the metadata file, and that file is missing or damaged.
-func (c *Catalog) findFolders(ctx context.Context, e *database.Entry, read bool) (*entryFolders, error) {
+func (k *Keeper) findFolders(ctx context.Context, e *database.Entry, read bool) (*entryFolders, error) {
 	if !read {
-		held, err := c.heldFolders(ctx, c.db.Read(), e, nil)
+		held, err := k.heldFolders(ctx, k.db.Read(), e, nil)
 		return &entryFolders{entry: e, current: held}, err
 	}
 	var file entry.File
-	stored, release, err := entry.ReadInBackground(ctx, c.files, e.Kind, e.MetadataLocation)
+	stored, release, err := entry.ReadInBackground(ctx, k.files, e.Kind, e.MetadataLocation)
 	defer release()
 	if err == nil {
 		file, err = stored.File()
@@ -230,17 +229,17 @@ func (c *Catalog) findFolders(ctx context.Context, e *database.Entry, read bool)
 		return nil, errors.Join(err, ctx.Err())
 	}
 	if err != nil {
-		c.config.Logger.WarnContext(ctx, "the folders in a metadata file were not recorded",
+		k.config.Logger.WarnContext(ctx, "the folders in a metadata file were not recorded",
 			slog.String("location", e.MetadataLocation), slog.Any("cause", err))
 		return nil, nil
 	}
-	known, err := c.knownFolders(ctx, c.db.Read(), e, &file)
+	known, err := k.knownFolders(ctx, k.db.Read(), e, &file)
 	held := known.held()
-	current := slices.DeleteFunc(c.foldersOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
+	current := slices.DeleteFunc(k.foldersOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
 	return &entryFolders{e, current, known, true}, err
 }
 
-func (c *Catalog) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*entryFolders) error {
+func (k *Keeper) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*entryFolders) error {
 	for _, found := range all {
 		if found == nil {
 			continue
@@ -260,7 +259,7 @@ func (c *Catalog) storeFoundFolders(ctx context.Context, tx *database.Tx, all []
 		if found.wasRead {
 			owner.Version = found.entry.Version
 		}
-		if err := c.putClaims(ctx, tx, owner, stored, found.current, found.known); err != nil {
+		if err := k.putClaims(ctx, tx, owner, stored, found.current, found.known); err != nil {
 			return err
 		}
 	}
@@ -268,9 +267,9 @@ func (c *Catalog) storeFoundFolders(ctx context.Context, tx *database.Tx, all []
 }
 
 // reviewClaims ends the claims of staged and dropped tables that have left no files, and the released claims. The others stay as dropped.
-func (c *Catalog) reviewClaims(ctx context.Context) error {
+func (k *Keeper) reviewClaims(ctx context.Context) error {
 	for {
-		claims, err := c.db.Read().ClaimsToReview(ctx, c.config.Now(), upkeepBatch)
+		claims, err := k.db.Read().ClaimsToReview(ctx, k.config.Now(), upkeepBatch)
 		if err != nil || len(claims) == 0 {
 			return err
 		}
@@ -278,11 +277,11 @@ func (c *Catalog) reviewClaims(ctx context.Context) error {
 			if claim.ReviewAt = 0; claim.State == database.Staged {
 				claim.State = database.Dropped
 			}
-			isEmpty, err := c.isAbandoned(ctx, claim)
+			isEmpty, err := k.isAbandoned(ctx, claim)
 			if fault.Is(err, fault.Unavailable) { // after any other error the claim stays, and a request can still end it
 				return err
 			}
-			err = c.db.Write(ctx, func(tx *database.Tx) error {
+			err = k.db.Write(ctx, func(tx *database.Tx) error {
 				if isEmpty {
 					return tx.DeleteClaims(ctx, claim)
 				}

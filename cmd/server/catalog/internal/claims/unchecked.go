@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"cmp"
@@ -24,28 +24,20 @@ import (
 //
 // The check runs in the background. Until a claim has passed it, the claim gives no credentials and no rights.
 
-// RefusedFolder is a folder that the metadata of a table or view names, and that its credentials do not cover.
-type RefusedFolder struct {
-	// Owner is the name of the table or view, such as "sales.orders".
-	Owner string
-	// Location is the folder as the metadata spells it.
-	Location string
-	// Reason is a text for an administrator. It can name other tables.
-	Reason string
-}
+// RefusedFolder is a folder that has failed its check. catalog.RefusedFolder describes the fields.
+type RefusedFolder struct{ Owner, Location, Reason string }
 
-// CheckFolders gives tables and views the folders that they have named under an earlier release, such as write.data.path. It
-// returns the folders that it refuses, because they may have the files of others. Unlike [Catalog.RecordFolders], it checks
-// refused folders again. If the storage fails for a folder, it checks the others, and then returns that error.
-func (c *Catalog) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
-	if err := c.recordFromDatabase(ctx); err != nil {
+// CheckFolders checks all claims that have not passed a check, and returns the refused ones. If the storage fails for a folder, it
+// checks the others, and then returns that error.
+func (k *Keeper) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
+	if err := k.recordFromDatabase(ctx); err != nil {
 		return nil, err
 	}
-	err := c.readMetadata(ctx, database.Changed)
+	err := k.readMetadata(ctx, database.Changed)
 	if err != nil && !isStorageFailure(err) {
 		return nil, err
 	}
-	refused, failed := c.checkFolders(ctx, func(database.Claim) bool { return true })
+	refused, failed := k.checkFolders(ctx, func(database.Claim) bool { return true })
 	return refused, worseFailure(failed, err)
 }
 
@@ -67,21 +59,21 @@ func worseFailure(a, b error) error {
 }
 
 // isDue reports whether the server checks a claim by itself. Only an administrator checks refused claims again.
-func (c *Catalog) isDue(claim database.Claim) bool {
-	return claim.State == database.Unchecked || c.config.Credentials != nil && needsCheck(claim)
+func (k *Keeper) isDue(claim database.Claim) bool {
+	return claim.State == database.Unchecked || k.config.Credentials != nil && needsCheck(claim)
 }
 
 // newCheck returns the check of a folder. Claims without effect wait until the metadata of all tables is read, because another
 // table may name the same folder.
-func (c *Catalog) newCheck(path string, selects func(database.Claim) bool, isFinal bool) *folderCheck {
-	return &folderCheck{catalog: c, path: path, isFinal: isFinal, selects: func(claim database.Claim) bool {
-		return selects(claim) && (isEffective(claim) || !c.hasUnreadMetadata.Load())
+func (k *Keeper) newCheck(path string, selects func(database.Claim) bool, isFinal bool) *folderCheck {
+	return &folderCheck{keeper: k, path: path, isFinal: isFinal, selects: func(claim database.Claim) bool {
+		return selects(claim) && (isEffective(claim) || !k.hasUnreadMetadata.Load())
 	}}
 }
 
 // checkFolders accepts or refuses the selected claims. If a folder fails, it continues with the others, and returns that error.
-func (c *Catalog) checkFolders(ctx context.Context, selects func(database.Claim) bool) (refused []RefusedFolder, failure error) {
-	claims, err := c.db.Read().ClaimsWithoutCheck(ctx)
+func (k *Keeper) checkFolders(ctx context.Context, selects func(database.Claim) bool) (refused []RefusedFolder, failure error) {
+	claims, err := k.db.Read().ClaimsWithoutCheck(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -108,10 +100,10 @@ func (c *Catalog) checkFolders(ctx context.Context, selects func(database.Claim)
 				break
 			}
 			if i%(10*upkeepBatch) == 0 {
-				c.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(paths)))
+				k.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(paths)))
 			}
 			checks.Go(func() error {
-				check := c.newCheck(path, isOpen, turn > 0)
+				check := k.newCheck(path, isOpen, turn > 0)
 				err := check.run(ctx)
 				mu.Lock()
 				defer mu.Unlock()
@@ -159,26 +151,26 @@ func distrustOldClaims(ctx context.Context, r *database.Reader, claims []databas
 }
 
 // isUnproven reports whether a stored claim keeps others out, but gives its owner no credentials and no rights before its check.
-func (c *Catalog) isUnproven(claim database.Claim) bool {
-	return claim.ID != "" && needsCheck(claim) && c.isolates(claim.Path)
+func (k *Keeper) isUnproven(claim database.Claim) bool {
+	return claim.ID != "" && needsCheck(claim) && k.isolates(claim.Path)
 }
 
 func unprovenError(claim database.Claim) error {
 	return fault.New(fault.Unavailable, "Cannot use %s yet: the server has not checked this folder from an earlier release", claim.Location)
 }
 
-// urgentCheck asks RunDeletions to check a folder before all others, because a request needs it.
+// urgentCheck asks Run to check a folder before all others, because a request needs it.
 type urgentCheck struct {
 	path string
 	done chan struct{}
 }
 
 // readAfterChecks returns the result of read. If some of these claims await their check, it first waits a short time for it.
-func (c *Catalog) readAfterChecks(ctx context.Context, read func() ([]database.Claim, error)) (folderList, error) {
+func (k *Keeper) readAfterChecks(ctx context.Context, read func() ([]database.Claim, error)) (folderList, error) {
 	claims, err := read()
 	var checks []urgentCheck
 	for _, claim := range claims {
-		if len(checks) < maxUrgentChecks && c.isDue(claim) && c.isolates(claim.Path) &&
+		if len(checks) < maxUrgentChecks && k.isDue(claim) && k.isolates(claim.Path) &&
 			!slices.ContainsFunc(checks, func(check urgentCheck) bool { return check.path == claim.Path }) {
 			checks = append(checks, urgentCheck{claim.Path, make(chan struct{})})
 		}
@@ -190,7 +182,7 @@ func (c *Catalog) readAfterChecks(ctx context.Context, read func() ([]database.C
 	defer cancel()
 	for _, check := range checks {
 		select {
-		case c.urgentChecks <- check:
+		case k.urgentChecks <- check:
 		case <-waiting.Done():
 		}
 	}
@@ -205,7 +197,7 @@ func (c *Catalog) readAfterChecks(ctx context.Context, read func() ([]database.C
 
 // runUrgentChecks checks the folders of readAfterChecks until ctx ends. It begins each check at once, so that a silent folder
 // delays no other one.
-func (c *Catalog) runUrgentChecks(ctx context.Context) {
+func (k *Keeper) runUrgentChecks(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	var calls singleflight.Group
@@ -213,11 +205,11 @@ func (c *Catalog) runUrgentChecks(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case check := <-c.urgentChecks:
+		case check := <-k.urgentChecks:
 			running.Go(func() {
 				defer close(check.done)
 				// After a failure the claim stays due, and checkFolders reports it.
-				_, _, _ = calls.Do(check.path, func() (any, error) { return nil, c.newCheck(check.path, c.isDue, false).run(ctx) })
+				_, _, _ = calls.Do(check.path, func() (any, error) { return nil, k.newCheck(check.path, k.isDue, false).run(ctx) })
 			})
 		}
 	}

@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"context"
@@ -30,7 +30,7 @@ type folderContent struct {
 }
 
 // search lists a folder, and the usual metadata folders of tables that would contain it.
-func (c *Catalog) search(ctx context.Context, claim database.Claim) (*folderContent, error) {
+func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderContent, error) {
 	scheme, rest, _ := strings.Cut(claim.Path, "://")
 	name, _, _ := strings.Cut(rest, "/")
 	bucket := scheme + "://" + name + "/"
@@ -38,11 +38,11 @@ func (c *Catalog) search(ctx context.Context, claim database.Claim) (*folderCont
 	list := func(folder database.Claim, isAround bool) error {
 		var mu sync.Mutex // the listing can outlast a call that has timed out
 		listed, metadata := 0, map[string]string{}
-		isCut, err := c.hasFiles(ctx, folder, func(key string) bool {
+		isCut, err := k.hasFiles(ctx, folder, func(key string) bool {
 			mu.Lock()
 			defer mu.Unlock()
 			if strings.Contains(key, metadataSuffix) {
-				if file, err := c.files.Resolve(bucket + strings.TrimPrefix(key, bucket)); err != nil {
+				if file, err := k.files.Resolve(bucket + strings.TrimPrefix(key, bucket)); err != nil {
 					metadata[""] = key
 				} else if parent := files.ParentFolder(file); !isAround || parent == folder.Path {
 					metadata[parent] = key
@@ -58,7 +58,7 @@ func (c *Catalog) search(ctx context.Context, claim database.Claim) (*folderCont
 		return err
 	}
 	for _, parent := range files.ParentFolders(claim.Path) {
-		if c.files.CheckLocation(parent) == nil && !c.containsWarehouse(database.Claim{Path: parent}) {
+		if k.files.CheckLocation(parent) == nil && !k.containsWarehouse(database.Claim{Path: parent}) {
 			if err := list(database.Claim{Path: parent + "/metadata", Location: parent + "/metadata"}, true); err != nil {
 				return nil, err
 			}
@@ -95,8 +95,8 @@ func hasMetadataIn(claim database.Claim, folder string) bool {
 }
 
 // checkContent returns the reason why the content of a folder forbids it for a table or view that no release has checked.
-func (c *Catalog) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *folderContent) (reason string, err error) {
-	own := c.metadataFolders(file)
+func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *folderContent) (reason string, err error) {
+	own := k.metadataFolders(file)
 	switch reason := content.otherTable(func(folder string) bool { return slices.Contains(own, folder) }); {
 	case reason != "":
 		return reason, nil
@@ -106,7 +106,7 @@ func (c *Catalog) checkContent(ctx context.Context, file entry.File, claim datab
 		return "", nil
 	}
 	if t := file.Content.Table; t != nil {
-		if used, err := c.findFileIn(ctx, outside.NewHistoryFinder(), t, claim, nil); used != "" || err != nil {
+		if used, err := k.findFileIn(ctx, outside.NewHistoryFinder(), t, claim, nil); used != "" || err != nil {
 			return "", err
 		}
 	}
@@ -114,13 +114,13 @@ func (c *Catalog) checkContent(ctx context.Context, file entry.File, claim datab
 }
 
 // metadataFolders returns the resolved folders of a metadata file and of the files in its log.
-func (c *Catalog) metadataFolders(file entry.File) (folders []string) {
+func (k *Keeper) metadataFolders(file entry.File) (folders []string) {
 	var previous []string
 	if file.Content.Table != nil {
 		previous, _ = file.Content.Table.PreviousLocations() // a damaged log shows none
 	}
 	for _, location := range append([]string{file.MetadataLocation, file.Location + "/metadata/file"}, previous...) {
-		if resolved, err := c.files.Resolve(location); err == nil {
+		if resolved, err := k.files.Resolve(location); err == nil {
 			folders = append(folders, files.ParentFolder(resolved))
 		}
 	}

@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"context"
@@ -13,19 +13,19 @@ import (
 )
 
 // authorizeReading returns an error unless the principal may read the owners of all claims.
-func (c *Catalog) authorizeReading(ctx context.Context, location string, claims []database.Claim) error {
+func (k *Keeper) authorizeReading(ctx context.Context, location string, claims []database.Claim) error {
 	for _, claim := range claims {
-		if claim.State == database.Dropped && claim.UUID == "" && !c.isolates(location) { // it is purged, or its owner is unknown
+		if claim.State == database.Dropped && claim.UUID == "" && !k.isolates(location) { // it is purged, or its owner is unknown
 			continue
 		}
-		access, err := c.accessToClaim(ctx, claim)
+		access, err := k.accessToClaim(ctx, claim)
 		if err != nil {
 			return err
 		}
 		if access >= readAccess {
 			continue
 		}
-		if empty, err := c.isAbandoned(ctx, claim); err != nil {
+		if empty, err := k.isAbandoned(ctx, claim); err != nil {
 			return err
 		} else if !empty {
 			return fault.New(fault.Forbidden, "Not authorized to use %s: it belongs to %s", location, describeOwner(claim))
@@ -34,26 +34,26 @@ func (c *Catalog) authorizeReading(ctx context.Context, location string, claims 
 	return nil
 }
 
-// authorizeReadingFile returns an error if a file belongs to a table or view that the principal
+// AuthorizeReadingFile returns an error if a file belongs to a table or view that the principal
 // may not read. It ignores the entry with the ID exceptID.
-func (c *Catalog) authorizeReadingFile(ctx context.Context, r *database.Reader, exceptID, location string) error {
-	if c.authorizer == nil {
+func (k *Keeper) AuthorizeReadingFile(ctx context.Context, r *database.Reader, exceptID, location string) error {
+	if !k.hasRules() {
 		return nil
 	}
-	file, err := c.files.Resolve(location)
+	file, err := k.files.Resolve(location)
 	if err != nil {
 		return fault.New(fault.Invalid, "Cannot read file: %s: %w", location, err)
 	}
-	if err := c.awaitRecord(ctx); err != nil {
+	if err := k.AwaitRecord(ctx); err != nil {
 		return err
 	}
-	claims, err := c.claimsAbove(ctx, r, file)
+	claims, err := k.claimsAbove(ctx, r, file)
 	if err != nil {
 		return err
 	}
-	return c.authorizeReading(ctx, location, slices.DeleteFunc(claims, func(claim database.Claim) bool {
+	return k.authorizeReading(ctx, location, slices.DeleteFunc(claims, func(claim database.Claim) bool {
 		// Without credentials, anybody can name any folder in a property, and must not lock its owner out.
-		isChecked := claim.Purpose == database.ForLocation || claim.Purpose == database.ForFile || c.isolates(location)
+		isChecked := claim.Purpose == database.ForLocation || claim.Purpose == database.ForFile || k.isolates(location)
 		return claim.OwnerID == exceptID || !isChecked
 	}))
 }
@@ -63,21 +63,21 @@ func (c *Catalog) authorizeReadingFile(ctx context.Context, r *database.Reader, 
 //
 // The catalog puts new tables and views directly in the folder of their namespace. There, only an identical location is refused.
 // Otherwise, a table with that folder as its location would prevent other principals from creating tables.
-func (c *Catalog) authorizeLocation(ctx context.Context, r *database.Reader, p *claimPlan, f database.Claim) error {
+func (k *Keeper) authorizeLocation(ctx context.Context, r *database.Reader, p *Plan, f database.Claim) error {
 	if slices.ContainsFunc(p.held, func(held database.Claim) bool { return held.Path == f.Path && held.Purpose == database.ForLocation }) {
 		return nil
 	}
-	around, err := c.claimsAround(ctx, r, f.Path)
+	around, err := k.claimsAround(ctx, r, f.Path)
 	if err != nil {
 		return err
 	}
 	p.checked, p.seen = append(p.checked, f), append(p.seen, around...)
 	isUsual := false
-	if p.namespace != nil {
-		parent, err := c.files.Resolve(c.defaultFolder(p.id.Namespace, p.namespace))
+	if p.Namespace != nil {
+		parent, err := k.files.Resolve(k.defaultFolder(p.ID.Namespace, p.Namespace))
 		isUsual = err == nil && files.ParentFolder(f.Path) == parent
 	}
-	return c.authorizeReading(ctx, f.Location, slices.DeleteFunc(around, func(other database.Claim) bool {
+	return k.authorizeReading(ctx, f.Location, slices.DeleteFunc(around, func(other database.Claim) bool {
 		return isOfNamespace(other) || p.isOwn(other) || other.Purpose != database.ForLocation || isUsual && other.Path != f.Path
 	}))
 }
@@ -86,8 +86,8 @@ func (c *Catalog) authorizeLocation(ctx context.Context, r *database.Reader, p *
 // a table or view that the principal may not read.
 type authorizedIO struct {
 	iceio.IO
-	ctx     context.Context
-	catalog *Catalog
+	ctx    context.Context
+	keeper *Keeper
 	// own is the resolved location of the table.
 	own string
 	// checked has the folders outside of own whose manifests the principal may read.
@@ -104,13 +104,13 @@ func (s *authorizedIO) Open(location string) (iceio.File, error) {
 
 // authorize returns an error if the principal may not read a manifest.
 func (s *authorizedIO) authorize(location string) error {
-	file, err := s.catalog.files.Resolve(location)
+	file, err := s.keeper.files.Resolve(location)
 	if err != nil {
 		return nil //nolint:nilerr // Open returns the error for the client
 	}
 	folder := files.ParentFolder(file)
 	if _, ok := s.checked.Load(folder); !ok && !slices.Contains(files.ParentFolders(file), s.own) {
-		if err := s.catalog.authorizeReadingFile(s.ctx, s.catalog.db.Read(), "", location); err != nil {
+		if err := s.keeper.AuthorizeReadingFile(s.ctx, s.keeper.db.Read(), "", location); err != nil {
 			return err
 		}
 		s.checked.Store(folder, true)
@@ -118,15 +118,17 @@ func (s *authorizedIO) authorize(location string) error {
 	return nil
 }
 
-// manifestIO returns the storage for planning a scan of the table at a location.
-func (c *Catalog) manifestIO(ctx context.Context, location string) iceio.IO {
-	storage := c.files.IO(ctx)
-	own, err := c.files.Resolve(location)
-	if c.authorizer == nil || err != nil {
-		return storage
+// ManifestIO returns the storage for planning a scan of the table at a location. If not all manifests may be read,
+// it also returns the check of a manifest, for those in a cache.
+func (k *Keeper) ManifestIO(ctx context.Context, location string) (_ iceio.IO, authorize func(location string) error) {
+	storage := k.files.IO(ctx)
+	own, err := k.files.Resolve(location)
+	if !k.hasRules() || err != nil {
+		return storage, nil
 	}
-	if c.isolates(location) { // a principal with credentials may have changed the location in the file
+	if k.isolates(location) { // a principal with credentials may have changed the location in the file
 		own = ""
 	}
-	return &authorizedIO{IO: storage, ctx: ctx, catalog: c, own: own}
+	checked := &authorizedIO{IO: storage, ctx: ctx, keeper: k, own: own}
+	return checked, checked.authorize
 }

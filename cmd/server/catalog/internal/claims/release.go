@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"context"
@@ -21,34 +21,31 @@ const releaseAttempts = 20
 
 var errChangedDuringCheck = errors.New("the table has changed during each check: pause its writers, and try again")
 
-// ReleaseClaim ends a claim of a staged or dropped table, or on an earlier folder, and returns it. The argument is the ID of the
-// claim, or a folder with only one such claim. ReleaseClaim deletes no file and checks no right: it is for administrators.
-//
-// The folder stays reserved for the table's namespace until the last credentials for it have expired. A second call ends that too.
-func (c *Catalog) ReleaseClaim(ctx context.Context, idOrFolder string) (claim database.Claim, err error) {
-	if claim, err = c.findReleasable(ctx, c.db.Read(), idOrFolder); err != nil {
+// ReleaseClaim ends the claim with an ID or on a folder, unless its table still uses the folder. It checks no right.
+func (k *Keeper) ReleaseClaim(ctx context.Context, idOrFolder string) (claim database.Claim, err error) {
+	if claim, err = k.findReleasable(ctx, k.db.Read(), idOrFolder); err != nil {
 		return claim, err
 	}
 	finder := outside.NewHistoryFinder()
 	for range releaseAttempts {
-		if err = c.releaseIfUnused(ctx, finder, claim); !errors.Is(err, errChangedDuringCheck) {
+		if err = k.releaseIfUnused(ctx, finder, claim); !errors.Is(err, errChangedDuringCheck) {
 			break
 		}
 	}
 	return claim, err
 }
 
-func (c *Catalog) releaseIfUnused(ctx context.Context, finder outside.HistoryFinder, claim database.Claim) error {
-	checked, err := c.db.Read().EntryByID(ctx, claim.OwnerID)
+func (k *Keeper) releaseIfUnused(ctx context.Context, finder outside.HistoryFinder, claim database.Claim) error {
+	checked, err := k.db.Read().EntryByID(ctx, claim.OwnerID)
 	if err != nil {
 		return err
 	}
 	if checked != nil && checked.Kind == database.Table {
-		if err := c.checkUnused(ctx, finder, checked, claim); err != nil {
+		if err := k.checkUnused(ctx, finder, checked, claim); err != nil {
 			return err
 		}
 	}
-	return c.db.Write(ctx, func(tx *database.Tx) error {
+	return k.db.Write(ctx, func(tx *database.Tx) error {
 		if err := tx.LockClaims(ctx); err != nil {
 			return err
 		}
@@ -59,7 +56,7 @@ func (c *Catalog) releaseIfUnused(ctx context.Context, finder outside.HistoryFin
 		if !entry.IsSameVersion(checked, current) { // a job that began before the move may have added files in the folder
 			return errChangedDuringCheck
 		}
-		if _, err := c.findReleasable(ctx, &tx.Reader, claim.ID); err != nil { // the table may have returned to the folder
+		if _, err := k.findReleasable(ctx, &tx.Reader, claim.ID); err != nil { // the table may have returned to the folder
 			return err
 		}
 		if err := tx.RemoveEarlierLocation(ctx, claim.OwnerID, claim.Path); err != nil { // knownFolders would restore the claim
@@ -69,7 +66,7 @@ func (c *Catalog) releaseIfUnused(ctx context.Context, finder outside.HistoryFin
 			return err
 		}
 		if claim.IsLive() {
-			claim.ReviewAt = c.nextReview()
+			claim.ReviewAt = k.nextReview()
 		}
 		if claim.ReviewAt == 0 { // the review has passed, so all credentials have expired
 			return nil
@@ -79,9 +76,9 @@ func (c *Catalog) releaseIfUnused(ctx context.Context, finder outside.HistoryFin
 	})
 }
 
-func (c *Catalog) findReleasable(ctx context.Context, r *database.Reader, idOrFolder string) (database.Claim, error) {
+func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrFolder string) (database.Claim, error) {
 	var claims []database.Claim
-	folder, err := c.files.Resolve(idOrFolder)
+	folder, err := k.files.Resolve(idOrFolder)
 	if err != nil {
 		claims, err = r.ClaimsWithID(ctx, idOrFolder)
 	} else {
@@ -114,17 +111,17 @@ func (c *Catalog) findReleasable(ctx context.Context, r *database.Reader, idOrFo
 }
 
 // checkUnused returns an error if a snapshot of the table may have a file that only this claim covers.
-func (c *Catalog) checkUnused(ctx context.Context, finder outside.HistoryFinder, e *database.Entry, claim database.Claim) error {
-	t, err := c.readTable(ctx, e.MetadataLocation)
+func (k *Keeper) checkUnused(ctx context.Context, finder outside.HistoryFinder, e *database.Entry, claim database.Claim) error {
+	stored, err := entry.Read(ctx, k.files, database.Table, e.MetadataLocation)
 	if err != nil {
 		return fmt.Errorf("read the table %s: %w", ownerName(claim), err)
 	}
-	claims, err := c.db.Read().ClaimsOf(ctx, e.ID)
+	claims, err := k.db.Read().ClaimsOf(ctx, e.ID)
 	if err != nil {
 		return err
 	}
 	remaining := folderList(slices.DeleteFunc(claims, func(other database.Claim) bool { return other.ID == claim.ID })).held()
-	file, err := c.findFileIn(ctx, finder, t, claim, remaining)
+	file, err := k.findFileIn(ctx, finder, stored.Table, claim, remaining)
 	if err != nil {
 		return fmt.Errorf("check whether the table %s still uses %s: %w", ownerName(claim), claim.Location, err)
 	}
@@ -135,9 +132,9 @@ func (c *Catalog) checkUnused(ctx context.Context, finder outside.HistoryFinder,
 }
 
 // findFileIn returns a file of any snapshot that is in the folder of a claim and in none of the other folders, or an empty text.
-func (c *Catalog) findFileIn(ctx context.Context, finder outside.HistoryFinder, t *tables.Table, claim database.Claim, others folderList) (string, error) {
+func (k *Keeper) findFileIn(ctx context.Context, finder outside.HistoryFinder, t *tables.Table, claim database.Claim, others folderList) (string, error) {
 	place := func(location string) outside.Place {
-		switch resolved, err := c.files.Resolve(location); {
+		switch resolved, err := k.files.Resolve(location); {
 		case err != nil:
 			return outside.OtherStore
 		case database.IsWithin(resolved, claim.Path) && !others.contains(resolved):
@@ -145,7 +142,7 @@ func (c *Catalog) findFileIn(ctx context.Context, finder outside.HistoryFinder, 
 		}
 		return outside.Covered
 	}
-	return finder.Find(ctx, t, outside.Scope{Name: strings.Join(others.paths(), "\x00"), Place: place, Open: c.files.IO})
+	return finder.Find(ctx, t, outside.Scope{Name: strings.Join(others.paths(), "\x00"), Place: place, Open: k.files.IO})
 }
 
 func ownerName(claim database.Claim) string {

@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"cmp"
@@ -25,21 +25,21 @@ import (
 //   - A folder that a table has lost stays reserved for its namespace until the last credentials for it have expired.
 
 // isolates reports whether these rules apply to a location.
-func (c *Catalog) isolates(location string) bool {
-	return c.authorizer != nil && c.vends(location)
+func (k *Keeper) isolates(location string) bool {
+	return k.hasRules() && k.vends(location)
 }
 
 // authorizeFolders returns an error unless the principal may add folders to a plan.
-func (c *Catalog) authorizeFolders(ctx context.Context, r *database.Reader, p *claimPlan, folders folderList) error {
+func (k *Keeper) authorizeFolders(ctx context.Context, r *database.Reader, p *Plan, folders folderList) error {
 	for _, f := range folders {
 		var err error
 		switch {
-		case c.isolates(f.Path):
-			if !c.isHeld(p, f) {
-				err = c.authorizeIsolatedFolder(ctx, r, p, f)
+		case k.isolates(f.Path):
+			if !k.isHeld(p, f) {
+				err = k.authorizeIsolatedFolder(ctx, r, p, f)
 			}
-		case c.authorizer != nil && f.Purpose == database.ForLocation && !p.isRandom:
-			err = c.authorizeLocation(ctx, r, p, f)
+		case k.hasRules() && f.Purpose == database.ForLocation && !p.IsRandom:
+			err = k.authorizeLocation(ctx, r, p, f)
 		}
 		if err != nil {
 			return err
@@ -48,24 +48,24 @@ func (c *Catalog) authorizeFolders(ctx context.Context, r *database.Reader, p *c
 	return nil
 }
 
-func (c *Catalog) isHeld(p *claimPlan, f database.Claim) bool {
+func (k *Keeper) isHeld(p *Plan, f database.Claim) bool {
 	return slices.ContainsFunc(p.held, func(held database.Claim) bool {
-		if c.isUnproven(held) { // the table may keep it, and the claim stays unproven
+		if k.isUnproven(held) { // the table may keep it, and the claim stays unproven
 			return held.Location == f.Location && held.Purpose == f.Purpose
 		}
-		return covers(held, f) && (held.Path == f.Path || !c.containsWarehouse(held))
+		return covers(held, f) && (held.Path == f.Path || !k.containsWarehouse(held))
 	})
 }
 
-func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reader, p *claimPlan, f database.Claim) error {
-	if c.containsWarehouse(f) {
+func (k *Keeper) authorizeIsolatedFolder(ctx context.Context, r *database.Reader, p *Plan, f database.Claim) error {
+	if k.containsWarehouse(f) {
 		return defaultFolderError(f)
 	}
-	around, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) { return c.claimsAround(ctx, r, f.Path) })
+	around, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.claimsAround(ctx, r, f.Path) })
 	if err != nil {
 		return err
 	}
-	isRandom := p.isRandom && f.Purpose == database.ForLocation
+	isRandom := p.IsRandom && f.Purpose == database.ForLocation
 	if isRandom && !slices.ContainsFunc(around, func(o database.Claim) bool { return !isOfNamespace(o) }) {
 		return nil
 	}
@@ -75,15 +75,15 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 		if isOfNamespace(other) {
 			continue
 		}
-		counts, err := c.authorizeSharing(ctx, p, f, other)
+		counts, err := k.authorizeSharing(ctx, p, f, other)
 		if err != nil {
 			return err
 		}
-		if counts && covers(other, f) && !c.containsWarehouse(other) {
+		if counts && covers(other, f) && !k.containsWarehouse(other) {
 			owners = append(owners, other)
 		}
 	}
-	if isRandom || slices.ContainsFunc(owners, func(o database.Claim) bool { return !c.isUnproven(o) }) {
+	if isRandom || slices.ContainsFunc(owners, func(o database.Claim) bool { return !k.isUnproven(o) }) {
 		return nil
 	}
 	if len(owners) > 0 {
@@ -94,13 +94,13 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 	}) {
 		return defaultFolderError(f)
 	}
-	if err := c.authorizeInNamespaceFolder(ctx, p.id, p.file.Kind, f, around); err != nil {
+	if err := k.authorizeInNamespaceFolder(ctx, p.ID, p.File.Kind, f, around); err != nil {
 		return err
 	}
-	if err = c.authorizeFilesWithoutOwner(ctx, f); fault.Is(err, fault.Forbidden) {
+	if err = k.authorizeFilesWithoutOwner(ctx, f); fault.Is(err, fault.Forbidden) {
 		// A concurrent request may have claimed the folder, and its client may have written the files since.
-		if latest, _ := c.claimsAround(ctx, r, f.Path); len(claimsExcept(latest, around)) > 0 {
-			return c.authorizeIsolatedFolder(ctx, r, p, f)
+		if latest, _ := k.claimsAround(ctx, r, f.Path); len(claimsExcept(latest, around)) > 0 {
+			return k.authorizeIsolatedFolder(ctx, r, p, f)
 		}
 	}
 	return err
@@ -108,21 +108,21 @@ func (c *Catalog) authorizeIsolatedFolder(ctx context.Context, r *database.Reade
 
 // authorizeSharing returns an error unless a folder may overlap with the claim of another table or view. The result is false
 // for a claim whose files are gone.
-func (c *Catalog) authorizeSharing(ctx context.Context, p *claimPlan, f, other database.Claim) (counts bool, err error) {
+func (k *Keeper) authorizeSharing(ctx context.Context, p *Plan, f, other database.Claim) (counts bool, err error) {
 	if p.isOwn(other) {
 		return !slices.Contains(p.abandoned, other.ID), nil
 	}
 	if other.State == database.Released || other.State == database.Dropped && !slices.Contains(p.withFiles, other.Location) {
-		empty, err := c.isAbandoned(ctx, other)
+		empty, err := k.isAbandoned(ctx, other)
 		if err != nil {
 			return false, err
 		}
 		if empty {
-			return false, c.replaceAbandoned(p, f, other)
+			return false, k.replaceAbandoned(p, f, other)
 		}
 		p.withFiles = append(p.withFiles, other.Location)
 	}
-	access, err := c.accessToClaim(ctx, other)
+	access, err := k.accessToClaim(ctx, other)
 	switch {
 	case err != nil:
 		return false, err
@@ -130,15 +130,15 @@ func (c *Catalog) authorizeSharing(ctx context.Context, p *claimPlan, f, other d
 		return false, overlapError(f, other)
 	case succeeds(ctx, p, other) && database.IsWithin(other.Path, f.Path):
 		p.replaced = append(p.replaced, other)
-	case !slices.Equal(other.Namespace, p.id.Namespace) && !c.containsWarehouse(other):
+	case !slices.Equal(other.Namespace, p.ID.Namespace) && !k.containsWarehouse(other):
 		return false, otherNamespaceError(f, other)
 	}
 	return true, nil
 }
 
 // replaceAbandoned lets a plan end a claim without files, unless credentials of another namespace still reach the folder.
-func (c *Catalog) replaceAbandoned(p *claimPlan, f, other database.Claim) error {
-	if until, isReserved := c.reservedUntil(other); isReserved && !slices.Equal(other.Namespace, p.id.Namespace) {
+func (k *Keeper) replaceAbandoned(p *Plan, f, other database.Claim) error {
+	if until, isReserved := k.reservedUntil(other); isReserved && !slices.Equal(other.Namespace, p.ID.Namespace) {
 		return fault.New(fault.Forbidden, "Not authorized to use %s before %s: until then, the credentials of another namespace for %s can reach it",
 			f.Location, until.UTC().Format(time.RFC3339), describeOwner(other))
 	}
@@ -147,28 +147,28 @@ func (c *Catalog) replaceAbandoned(p *claimPlan, f, other database.Claim) error 
 }
 
 // succeeds reports whether the table of a plan takes over the files of a staged or dropped table.
-func succeeds(ctx context.Context, p *claimPlan, other database.Claim) bool {
+func succeeds(ctx context.Context, p *Plan, other database.Claim) bool {
 	switch {
 	case other.IsLive():
 		return false
 	case other.Principal == principalID(ctx), other.Name == "":
 		return true
 	}
-	return isOwnedBy(other, p.id) && !p.isStaged() // the same name has the same readers
+	return isOwnedBy(other, p.ID) && !p.isStaged() // the same name has the same readers
 }
 
 // authorizeTogether applies the rules for shared folders to the tables of one transaction, which have no claims yet.
-func (c *Catalog) authorizeTogether(ctx context.Context, plans []*claimPlan) error {
+func (k *Keeper) authorizeTogether(ctx context.Context, plans []*Plan) error {
 	for i, p := range plans {
 		for _, q := range plans[:i] {
 			j := slices.IndexFunc(p.checked, func(f database.Claim) bool {
-				return slices.ContainsFunc(q.checked, func(g database.Claim) bool { return overlaps(f, g) }) && c.isolates(f.Path)
+				return slices.ContainsFunc(q.checked, func(g database.Claim) bool { return overlaps(f, g) }) && k.isolates(f.Path)
 			})
-			if j < 0 || entry.CompareIdentifiers(p.id, q.id) == 0 {
+			if j < 0 || entry.CompareIdentifiers(p.ID, q.ID) == 0 {
 				continue
 			}
-			other := database.Claim{Kind: database.Table, State: database.Current, Namespace: q.id.Namespace, Name: q.id.Name, Path: p.checked[j].Path}
-			if _, err := c.authorizeSharing(ctx, &claimPlan{claimRequest: claimRequest{id: p.id}}, p.checked[j], other); err != nil {
+			other := database.Claim{Kind: database.Table, State: database.Current, Namespace: q.ID.Namespace, Name: q.ID.Name, Path: p.checked[j].Path}
+			if _, err := k.authorizeSharing(ctx, &Plan{Request: Request{ID: p.ID}}, p.checked[j], other); err != nil {
 				return err
 			}
 		}
@@ -177,11 +177,11 @@ func (c *Catalog) authorizeTogether(ctx context.Context, plans []*claimPlan) err
 }
 
 // authorizeFilesWithoutOwner refuses a folder with files, unless the principal may read and write the root namespace.
-func (c *Catalog) authorizeFilesWithoutOwner(ctx context.Context, f database.Claim) error {
-	if access, err := c.accessToRoot(ctx); access == writeAccess || err != nil {
+func (k *Keeper) authorizeFilesWithoutOwner(ctx context.Context, f database.Claim) error {
+	if access, err := k.accessToRoot(ctx); access == writeAccess || err != nil {
 		return err
 	}
-	if found, err := c.hasFiles(ctx, f, func(name string) bool { return hasMark(ctx, name) }); !found {
+	if found, err := k.hasFiles(ctx, f, func(name string) bool { return hasMark(ctx, name) }); !found {
 		return err
 	}
 	return fault.New(fault.Forbidden,
@@ -190,46 +190,46 @@ func (c *Catalog) authorizeFilesWithoutOwner(ctx context.Context, f database.Cla
 
 // authorizeUnreachableFolders refuses a new folder outside of Config.Locations, unless the principal may take any files. The catalog
 // cannot check such a folder, and the table would get it if an administrator allowed it later.
-func (c *Catalog) authorizeUnreachableFolders(ctx context.Context, p *claimPlan) error {
+func (k *Keeper) authorizeUnreachableFolders(ctx context.Context, p *Plan) error {
 	for _, property := range folderProperties {
-		folder := p.file.Content.Property(property.key)
-		err := c.files.CheckLocation(folder)
-		if !errors.Is(err, files.ErrNotAllowed) || !c.isolates(folder) || p.baseFile != nil && p.baseFile.Content.Property(property.key) == folder {
+		folder := p.File.Content.Property(property.key)
+		err := k.files.CheckLocation(folder)
+		if !errors.Is(err, files.ErrNotAllowed) || !k.isolates(folder) || p.BaseFile != nil && p.BaseFile.Content.Property(property.key) == folder {
 			continue
 		}
-		if access, failed := c.accessToRoot(ctx); access < writeAccess {
+		if access, failed := k.accessToRoot(ctx); access < writeAccess {
 			return cmp.Or(failed, fault.New(fault.Forbidden, "Not authorized to use %s: %w", property.key, err))
 		}
 	}
 	return nil
 }
 
-// planRename refuses to move a table or view away from the others that share its folders. The plan is nil if no rule applies.
-func (c *Catalog) planRename(ctx context.Context, r *database.Reader, from, to entry.Identifier) (*claimPlan, error) {
-	if c.config.Credentials == nil || c.authorizer == nil || slices.Equal(from.Namespace, to.Namespace) {
+// PlanRename refuses to move a table or view away from the others that share its folders. The plan is nil if no rule applies.
+func (k *Keeper) PlanRename(ctx context.Context, r *database.Reader, from, to entry.Identifier) (*Plan, error) {
+	if k.config.Credentials == nil || !k.hasRules() || slices.Equal(from.Namespace, to.Namespace) {
 		return nil, nil
 	}
 	e, err := entry.Find(ctx, r, from)
 	if e == nil {
 		return nil, err
 	}
-	if err := c.awaitRecord(ctx); err != nil {
+	if err := k.AwaitRecord(ctx); err != nil {
 		return nil, err
 	}
-	held, err := c.heldFolders(ctx, r, e, nil)
+	held, err := k.heldFolders(ctx, r, e, nil)
 	if err != nil {
 		return nil, err
 	}
-	p := &claimPlan{claimRequest: claimRequest{id: to, base: e}}
-	p.checked = slices.DeleteFunc(held, func(f database.Claim) bool { return !c.isolates(f.Path) || c.containsWarehouse(f) })
-	if p.seen, err = c.claimsAround(ctx, r, p.checked.paths()...); err != nil {
+	p := &Plan{Request: Request{ID: to, Base: e}}
+	p.checked = slices.DeleteFunc(held, func(f database.Claim) bool { return !k.isolates(f.Path) || k.containsWarehouse(f) })
+	if p.seen, err = k.claimsAround(ctx, r, p.checked.paths()...); err != nil {
 		return nil, err
 	}
 	for _, other := range p.seen {
-		if isOfNamespace(other) || p.isOwn(other) || !slices.Equal(other.Namespace, from.Namespace) || c.containsWarehouse(other) {
+		if isOfNamespace(other) || p.isOwn(other) || !slices.Equal(other.Namespace, from.Namespace) || k.containsWarehouse(other) {
 			continue
 		}
-		if empty, err := c.isAbandoned(ctx, other); err != nil {
+		if empty, err := k.isAbandoned(ctx, other); err != nil {
 			return nil, err
 		} else if !empty {
 			return nil, fault.New(fault.Forbidden, "Not authorized to move %s to another namespace: it shares a folder with %s. "+

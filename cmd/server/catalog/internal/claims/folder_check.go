@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ import (
 // folderCheck accepts or refuses all claims on one resolved folder. Thousands of tables can have the same data path, so it reads
 // the claims around the folder once, and searches the storage once.
 type folderCheck struct {
-	catalog *Catalog
+	keeper  *Keeper
 	path    string
 	selects func(database.Claim) bool
 	// isFinal is false if a table without files may wait. It gets a shared folder only after another table has got it.
@@ -50,7 +50,7 @@ type verdict struct {
 // run checks the claims. If the storage fails for a table, run continues with the others, and returns that error at the end.
 func (f *folderCheck) run(ctx context.Context) (failure error) {
 	f.accepted, f.contents, f.unknownTables = map[string]bool{}, map[string]*folderContent{}, map[string]string{}
-	if err := f.readAround(ctx, f.catalog.db.Read()); err != nil {
+	if err := f.readAround(ctx, f.keeper.db.Read()); err != nil {
 		return err
 	}
 	var queue folderList
@@ -94,7 +94,7 @@ func isStorageFailure(err error) bool {
 // isEvidence reports whether the refusal of a claim must wait. It would delete the claim of a staged or dropped table, and the
 // checks of live tables must still see that claim.
 func (f *folderCheck) isEvidence(claim database.Claim) bool {
-	return isEffective(claim) && !claim.IsLive() && (f.catalog.hasUnreadMetadata.Load() || slices.ContainsFunc(f.around, func(o database.Claim) bool {
+	return isEffective(claim) && !claim.IsLive() && (f.keeper.hasUnreadMetadata.Load() || slices.ContainsFunc(f.around, func(o database.Claim) bool {
 		return o.State == database.Unchecked || o.IsLive() && needsCheck(o)
 	}))
 }
@@ -121,12 +121,12 @@ func (f *folderCheck) readAround(ctx context.Context, r *database.Reader) (err e
 
 // counts reports whether a claim around the folder can show an owner of its files.
 func (f *folderCheck) counts(o database.Claim) bool {
-	return !f.catalog.containsWarehouse(o) && (!isOfNamespace(o) || database.IsWithin(o.Path, f.path))
+	return !f.keeper.containsWarehouse(o) && (!isOfNamespace(o) || database.IsWithin(o.Path, f.path))
 }
 
 // findOverlap returns the reason why the claims of others forbid the folder, or an empty text.
 func (f *folderCheck) findOverlap(claim database.Claim) string {
-	if f.catalog.containsWarehouse(claim) {
+	if f.keeper.containsWarehouse(claim) {
 		return "it contains the warehouse"
 	}
 	for _, other := range f.rivals {
@@ -149,7 +149,7 @@ func (f *folderCheck) judge(ctx context.Context, claim database.Claim) (v verdic
 		})
 	}
 	if !f.accepted[claim.Location] && f.contents[claim.Location] == nil {
-		f.contents[claim.Location], err = f.catalog.search(ctx, claim)
+		f.contents[claim.Location], err = f.keeper.search(ctx, claim)
 	}
 	switch {
 	case err != nil, isEffective(claim) && f.accepted[claim.Location]:
@@ -157,7 +157,7 @@ func (f *folderCheck) judge(ctx context.Context, claim database.Claim) (v verdic
 		v.reason = f.findUnknownTable(claim)
 	default:
 		var e *database.Entry
-		if e, err = f.catalog.db.Read().EntryByID(ctx, claim.OwnerID); e == nil {
+		if e, err = f.keeper.db.Read().EntryByID(ctx, claim.OwnerID); e == nil {
 			return verdict{claim: claim, reason: "the table was dropped"}, err
 		}
 		v.state, v.reason, err = f.judgeByMetadata(ctx, e, claim)
@@ -187,8 +187,8 @@ func (f *folderCheck) findUnknownTable(claim database.Claim) string {
 
 // judgeByMetadata compares the content of the folder with the metadata of a claim's owner.
 func (f *folderCheck) judgeByMetadata(ctx context.Context, e *database.Entry, claim database.Claim) (state database.ClaimState, reason string, err error) {
-	c := f.catalog
-	stored, release, err := entry.ReadInBackground(ctx, c.files, e.Kind, e.MetadataLocation)
+	k := f.keeper
+	stored, release, err := entry.ReadInBackground(ctx, k.files, e.Kind, e.MetadataLocation)
 	defer release()
 	if err != nil {
 		return "", "", err
@@ -197,11 +197,11 @@ func (f *folderCheck) judgeByMetadata(ctx context.Context, e *database.Entry, cl
 	if err != nil {
 		return "", "", err
 	}
-	if state = database.Earlier; c.foldersOf(file).index(claim.Location) >= 0 {
+	if state = database.Earlier; k.foldersOf(file).index(claim.Location) >= 0 {
 		state = database.Current
 	}
 	if !f.accepted[claim.Location] {
-		reason, err = c.checkContent(ctx, file, claim, f.contents[claim.Location])
+		reason, err = k.checkContent(ctx, file, claim, f.contents[claim.Location])
 	}
 	return state, reason, err
 }
@@ -212,7 +212,7 @@ func (f *folderCheck) store(ctx context.Context, verdicts []verdict) error {
 		return nil
 	}
 	var stored []verdict
-	err := f.catalog.db.Write(ctx, func(tx *database.Tx) error {
+	err := f.keeper.db.Write(ctx, func(tx *database.Tx) error {
 		stored = nil
 		if err := tx.LockClaims(ctx); err != nil {
 			return err
@@ -240,8 +240,8 @@ func (f *folderCheck) store(ctx context.Context, verdicts []verdict) error {
 			continue
 		}
 		f.refused = append(f.refused, RefusedFolder{ownerName(v.claim), v.claim.Location, v.reason})
-		if v.claim.State != database.Refused && f.catalog.config.Credentials != nil {
-			f.catalog.config.Logger.WarnContext(ctx, "a folder from an earlier release was not claimed; credentials will not cover it",
+		if v.claim.State != database.Refused && f.keeper.config.Credentials != nil {
+			f.keeper.config.Logger.WarnContext(ctx, "a folder from an earlier release was not claimed; credentials will not cover it",
 				slog.String("table", ownerName(v.claim)), slog.String("folder", v.claim.Location), slog.String("reason", v.reason))
 		}
 	}

@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"context"
@@ -35,31 +35,31 @@ const (
 	ofMergedClaim = "*"
 )
 
-func (c *Catalog) nextReview() int64 { return c.config.Now().Add(reviewDelay).UnixMilli() }
+func (k *Keeper) nextReview() int64 { return k.config.Now().Add(reviewDelay).UnixMilli() }
 
 // vends reports whether clients can get credentials for a location.
-func (c *Catalog) vends(location string) bool {
-	return c.config.Credentials != nil && !files.IsLocal(location)
+func (k *Keeper) vends(location string) bool {
+	return k.config.Credentials != nil && !files.IsLocal(location)
 }
 
 // reservedUntil returns the time at which the last credentials for a dropped or released claim expire, and whether that time is
 // in the future. Until then, these credentials would reach the files of the next table in the folder.
-func (c *Catalog) reservedUntil(claim database.Claim) (until time.Time, isReserved bool) {
+func (k *Keeper) reservedUntil(claim database.Claim) (until time.Time, isReserved bool) {
 	lifetime := longestLifetime
-	if credentials, ok := c.config.Credentials.(interface{ Lifetime() time.Duration }); ok {
-		lifetime = credentials.Lifetime()
+	if issuer := k.config.Credentials; issuer != nil && issuer.Lifetime != nil {
+		lifetime = issuer.Lifetime()
 	}
 	until = time.UnixMilli(claim.ReviewAt).Add(lifetime + expiryMargin - reviewDelay)
-	return until, claim.Kind == database.Table && c.config.Now().Before(until)
+	return until, claim.Kind == database.Table && k.config.Now().Before(until)
 }
 
-// endClaims ends the claims that a plan replaces. A reserved folder stays reserved, unless the plan's own claims protect all of it.
+// EndReplaced ends the claims that a plan replaces. A reserved folder stays reserved, unless the plan's own claims protect all of it.
 // Those of a staged table do not, because its principal can take them into another namespace.
-func (c *Catalog) endClaims(ctx context.Context, tx *database.Tx, p *claimPlan) error {
+func (k *Keeper) EndReplaced(ctx context.Context, tx *database.Tx, p *Plan) error {
 	for _, claim := range p.replaced {
 		var err error
 		isProtected := (p.current.contains(claim.Path) || p.held.contains(claim.Path)) && (!p.isStaged() || claim.State == database.Staged)
-		if _, isReserved := c.reservedUntil(claim); isReserved && !isProtected {
+		if _, isReserved := k.reservedUntil(claim); isReserved && !isProtected {
 			claim.State, claim.OwnerID = database.Released, uuid.NewString() // a registration must not get it back
 			err = tx.PutClaim(ctx, claim)
 		} else {
@@ -74,13 +74,13 @@ func (c *Catalog) endClaims(ctx context.Context, tx *database.Tx, p *claimPlan) 
 
 // shortenHistory removes the oldest earlier folders from the claims that the requests for an entry read. Those of a view end,
 // because they have only outdated definitions. Those of a table can have live data, so they are archived and still keep others out.
-func (c *Catalog) shortenHistory(ctx context.Context, tx *database.Tx, e *database.Entry) error {
+func (k *Keeper) shortenHistory(ctx context.Context, tx *database.Tx, e *database.Entry) error {
 	stored, err := tx.ClaimsOf(ctx, e.ID)
 	if err != nil {
 		return err
 	}
 	earlier, limit := folderList(stored).inState(database.Earlier), maxEarlier
-	if slices.ContainsFunc(earlier, func(f database.Claim) bool { return f.Kind == database.Table && c.vends(f.Path) }) {
+	if slices.ContainsFunc(earlier, func(f database.Claim) bool { return f.Kind == database.Table && k.vends(f.Path) }) {
 		limit = maxEarlierWithCredentials
 	}
 	for _, claim := range earlier[:max(len(earlier)-limit, 0)] {
@@ -106,9 +106,9 @@ func (c *Catalog) shortenHistory(ctx context.Context, tx *database.Tx, e *databa
 	return nil
 }
 
-// keepClaimsOfDropped marks the claims of an entry as dropped. Call it before the entry is deleted.
-func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, purges bool) error {
-	known, err := c.knownFolders(ctx, &tx.Reader, e, nil)
+// KeepDropped marks the claims of an entry as dropped. Call it before the entry is deleted.
+func (k *Keeper) KeepDropped(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, purges bool) error {
+	known, err := k.knownFolders(ctx, &tx.Reader, e, nil)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id e
 		return err
 	}
 	// Only the metadata of a live table can show that the files in such a folder are its own.
-	held := slices.DeleteFunc(known.held(), func(f database.Claim) bool { return c.isUnproven(f) && isDistrusted(f) })
+	held := slices.DeleteFunc(known.held(), func(f database.Claim) bool { return k.isUnproven(f) && isDistrusted(f) })
 	above, err := tx.ClaimsAbove(ctx, held.paths()...)
 	if err != nil {
 		return err
@@ -128,24 +128,24 @@ func (c *Catalog) keepClaimsOfDropped(ctx context.Context, tx *database.Tx, id e
 	// table that was dropped without a purge, so that table keeps its claim.
 	repeated := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return !hasName(o, id.Name) || purges && o.UUID != "" })
 	owner := database.Claim{
-		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.Namespace, Name: id.Name, UUID: e.UUID, ReviewAt: c.nextReview(),
+		OwnerID: e.ID, Kind: e.Kind, State: database.Dropped, Namespace: id.Namespace, Name: id.Name, UUID: e.UUID, ReviewAt: k.nextReview(),
 	}
 	if purges { // only credentials must be kept away from the remains of a purged table
-		owner.UUID, held = "", slices.DeleteFunc(held, func(f database.Claim) bool { return !c.vends(f.Path) })
+		owner.UUID, held = "", slices.DeleteFunc(held, func(f database.Claim) bool { return !k.vends(f.Path) })
 	}
 	if err := tx.DeleteClaims(ctx, slices.Concat(repeated, folderList(claimsExcept(known, held)).stored())...); err != nil {
 		return err
 	}
 	for _, f := range held {
 		purged := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.Location != f.Location || o.UUID != "" || hasName(o, id.Name) })
-		if err := c.mergeOldestClaims(ctx, tx, purged); err != nil {
+		if err := k.mergeOldestClaims(ctx, tx, purged); err != nil {
 			return err
 		}
 	}
 	if err := tx.TransferArchivedClaims(ctx, e.ID, owner); err != nil {
 		return err
 	}
-	return c.putClaims(ctx, tx, owner, held.stored(), held, nil)
+	return k.putClaims(ctx, tx, owner, held.stored(), held, nil)
 }
 
 // hasName reports whether a claim belongs to a single table or view with a name.
@@ -154,9 +154,9 @@ func hasName(claim database.Claim, name string) bool {
 }
 
 // mergeOldestClaims makes room for one more claim of a purged table on a folder. A purge leaves the files in a shared folder, so
-// these claims would never end. The merged claim has a name such as "tmp_*", and only a PatternAuthorizer can decide for it.
-func (c *Catalog) mergeOldestClaims(ctx context.Context, tx *database.Tx, purged []database.Claim) error {
-	if _, knowsPatterns := c.authorizer.(PatternAuthorizer); len(purged) < maxPurged || c.authorizer != nil && !knowsPatterns {
+// these claims would never end. The merged claim has a name such as "tmp_*", and only Rules.AllowsAll can decide for it.
+func (k *Keeper) mergeOldestClaims(ctx context.Context, tx *database.Tx, purged []database.Claim) error {
+	if rules := k.rules.Load(); len(purged) < maxPurged || rules != nil && rules.AllowsAll == nil {
 		return nil
 	}
 	oldest := purged[:len(purged)-maxPurged+2]

@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"cmp"
@@ -13,26 +13,31 @@ import (
 
 // namespaceClaim returns the folder that a namespace claims. The result is empty for a local folder, because no credentials
 // reach it. It is also empty for a folder that contains the warehouse.
-func (c *Catalog) namespaceClaim(name entry.Levels, n *database.Namespace) folderList {
-	folder := c.defaultFolder(name, n)
+func (k *Keeper) namespaceClaim(name entry.Levels, n *database.Namespace) folderList {
+	folder := k.defaultFolder(name, n)
 	if files.IsLocal(folder) {
 		return nil
 	}
-	return slices.DeleteFunc(c.addFolder(nil, folder, database.ForLocation), c.containsWarehouse)
+	return slices.DeleteFunc(k.addFolder(nil, folder, database.ForLocation), k.containsWarehouse)
 }
 
-// lockNamespaceFolder checks the location of a namespace, and locks the claims. Call it before a
+// HasNamespaceFolder reports whether a namespace with these properties claims a folder.
+func (k *Keeper) HasNamespaceFolder(name entry.Levels, properties map[string]string) bool {
+	return len(k.namespaceClaim(name, &database.Namespace{Properties: properties})) > 0
+}
+
+// LockNamespaceFolder checks the location of a namespace, and locks the claims. Call it before a
 // namespace gets new properties, and before other locks.
-func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name entry.Levels, properties map[string]string) error {
-	claim := c.namespaceClaim(name, &database.Namespace{Properties: properties})
-	if len(claim) == 0 || !c.isolates(claim[0].Path) {
+func (k *Keeper) LockNamespaceFolder(ctx context.Context, tx *database.Tx, name entry.Levels, properties map[string]string) error {
+	claim := k.namespaceClaim(name, &database.Namespace{Properties: properties})
+	if len(claim) == 0 || !k.isolates(claim[0].Path) {
 		return nil
 	}
-	if err := c.awaitRecord(ctx); err != nil {
+	if err := k.AwaitRecord(ctx); err != nil {
 		return err
 	}
 	if properties["location"] != "" {
-		if err := c.authorizeNamespaceFolder(ctx, &tx.Reader, name, claim[0]); err != nil {
+		if err := k.authorizeNamespaceFolder(ctx, &tx.Reader, name, claim[0]); err != nil {
 			return err
 		}
 	}
@@ -40,12 +45,12 @@ func (c *Catalog) lockNamespaceFolder(ctx context.Context, tx *database.Tx, name
 }
 
 // authorizeNamespaceFolder refuses a folder with foreign tables, or inside the folder of a foreign namespace.
-func (c *Catalog) authorizeNamespaceFolder(ctx context.Context, r *database.Reader, name entry.Levels, f database.Claim) error {
+func (k *Keeper) authorizeNamespaceFolder(ctx context.Context, r *database.Reader, name entry.Levels, f database.Claim) error {
 	around, err := r.ClaimsAround(ctx, f.Path)
 	if err != nil {
 		return err
 	}
-	around = append(around, asNamespaceClaims("", name, c.namespaceClaim(name, &database.Namespace{}))...) // it may return to its default
+	around = append(around, asNamespaceClaims("", name, k.namespaceClaim(name, &database.Namespace{}))...) // it may return to its default
 	if slices.ContainsFunc(around, func(o database.Claim) bool {
 		return isOfNamespace(o) && o.Path == f.Path && slices.Equal(o.Namespace, name)
 	}) {
@@ -55,11 +60,11 @@ func (c *Catalog) authorizeNamespaceFolder(ctx context.Context, r *database.Read
 		if isOfNamespace(other) || !other.IsLive() || database.IsWithin(f.Path, other.Path) || slices.Equal(other.Namespace, name) {
 			continue
 		}
-		if access, err := c.accessToClaim(ctx, other); access < writeAccess {
+		if access, err := k.accessToClaim(ctx, other); access < writeAccess {
 			return cmp.Or(err, overlapError(f, other))
 		}
 	}
-	return c.authorizeInNamespaceFolder(ctx, entry.Identifier{Namespace: name}, database.Table, f, around)
+	return k.authorizeInNamespaceFolder(ctx, entry.Identifier{Namespace: name}, database.Table, f, around)
 }
 
 // asNamespaceClaims makes a namespace the owner of folders.
@@ -73,7 +78,7 @@ func asNamespaceClaims(id string, name entry.Levels, folders folderList) folderL
 
 // authorizeInNamespaceFolder checks a folder inside the folder of another namespace. The principal needs the right
 // to create the table or view in that namespace. If the folders of namespaces are nested, the innermost folder counts.
-func (c *Catalog) authorizeInNamespaceFolder(ctx context.Context, id entry.Identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
+func (k *Keeper) authorizeInNamespaceFolder(ctx context.Context, id entry.Identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
 	var innermost []database.Claim
 	for _, claim := range claims {
 		switch {
@@ -88,19 +93,19 @@ func (c *Catalog) authorizeInNamespaceFolder(ctx context.Context, id entry.Ident
 		return nil
 	}
 	for _, claim := range innermost {
-		if allowed, err := c.allows(ctx, Access{ActionCreate, string(kind), claim.Namespace, id.Name}); allowed || err != nil {
+		if allowed, err := k.allows(ctx, Right{actionCreate, kind, claim.Namespace, id.Name}); allowed || err != nil {
 			return err
 		}
 	}
 	return overlapError(f, innermost[0])
 }
 
-// storeNamespaceClaim replaces the claim of a namespace. The caller must have created or locked the namespace.
-func (c *Catalog) storeNamespaceClaim(ctx context.Context, tx *database.Tx, name entry.Levels, n *database.Namespace) error {
-	if err := deleteClaimsOf(ctx, tx, n.ID); err != nil {
+// StoreNamespace replaces the claim of a namespace. The caller must have created or locked the namespace.
+func (k *Keeper) StoreNamespace(ctx context.Context, tx *database.Tx, name entry.Levels, n *database.Namespace) error {
+	if err := DeleteAll(ctx, tx, n.ID); err != nil {
 		return err
 	}
-	for _, claim := range asNamespaceClaims(n.ID, name, c.namespaceClaim(name, n)) {
+	for _, claim := range asNamespaceClaims(n.ID, name, k.namespaceClaim(name, n)) {
 		audit.Folders(ctx, claim.Location)
 		if err := tx.PutClaim(ctx, claim); err != nil {
 			return err
@@ -109,7 +114,8 @@ func (c *Catalog) storeNamespaceClaim(ctx context.Context, tx *database.Tx, name
 	return nil
 }
 
-func deleteClaimsOf(ctx context.Context, tx *database.Tx, ownerID string) error {
+// DeleteAll deletes the claims of an owner.
+func DeleteAll(ctx context.Context, tx *database.Tx, ownerID string) error {
 	claims, err := tx.ClaimsOf(ctx, ownerID)
 	if err != nil {
 		return err

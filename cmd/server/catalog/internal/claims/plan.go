@@ -1,4 +1,4 @@
-package catalog
+package claims
 
 import (
 	"context"
@@ -16,24 +16,24 @@ import (
 // A request claims folders in two steps. First it compares the folders with existing claims, which can need the object store.
 // Then its transaction locks all claims, and starts again if a claim has appeared that could change the result.
 
-// claimRequest asks for the folders in a metadata file.
-type claimRequest struct {
-	id   entry.Identifier
-	file entry.File
-	// namespace is the namespace of the table or view. It is nil for a commit to an existing one.
-	namespace *database.Namespace
-	// base is the existing entry, or nil. baseFile is its metadata file, or nil if the request has not read it.
-	base     *database.Entry
-	baseFile *entry.File
-	// isRandom is true if the catalog has chosen the location.
-	isRandom bool
+// Request asks for the folders in a metadata file.
+type Request struct {
+	ID   entry.Identifier
+	File entry.File
+	// Namespace is the namespace of the table or view. It is nil for a commit to an existing one.
+	Namespace *database.Namespace
+	// Base is the existing entry, or nil. BaseFile is its metadata file, or nil if the request has not read it.
+	Base     *database.Entry
+	BaseFile *entry.File
+	// IsRandom is true if the catalog has chosen the location.
+	IsRandom bool
 }
 
-func (r claimRequest) isStaged() bool { return r.file.MetadataLocation == "" }
+func (r Request) isStaged() bool { return r.File.MetadataLocation == "" }
 
-// claimPlan has the folders that a table or view may claim.
-type claimPlan struct {
-	claimRequest
+// Plan has the folders that a table or view may claim.
+type Plan struct {
+	Request
 	// current has the folders in the metadata file. held has those that the table or view may use without a check.
 	current, held folderList
 	// unchecked has the folders of an earlier release that still wait for their check.
@@ -52,56 +52,56 @@ type claimPlan struct {
 }
 
 // isOwn reports whether a claim belongs to the table or view of the plan, or ends with the plan.
-func (p *claimPlan) isOwn(claim database.Claim) bool {
-	return p.base != nil && claim.OwnerID == p.base.ID || slices.Contains(p.formerIDs, claim.OwnerID) ||
+func (p *Plan) isOwn(claim database.Claim) bool {
+	return p.Base != nil && claim.OwnerID == p.Base.ID || slices.Contains(p.formerIDs, claim.OwnerID) ||
 		slices.ContainsFunc(p.replaced, func(r database.Claim) bool { return r.ID == claim.ID })
 }
 
-// planClaims returns the folders of a new table or view, or of a new version. It refuses folders that the principal may not use.
-func (c *Catalog) planClaims(ctx context.Context, r *database.Reader, request claimRequest) (p *claimPlan, err error) {
-	file := request.file
-	if err := c.checkLocation(file.Location); err != nil {
+// Plan returns the folders of a new table or view, or of a new version. It refuses folders that the principal may not use.
+func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) (p *Plan, err error) {
+	file := request.File
+	if err := k.CheckLocation(file.Location); err != nil {
 		return nil, err
 	}
 	// The cache and deletions trust the content of the file, and credentials can replace a file with any other name.
-	if name := file.MetadataLocation; name != "" && !strings.HasSuffix(name, metadataSuffix) && (c.isolates(name) || c.isolates(file.Location)) {
+	if name := file.MetadataLocation; name != "" && !strings.HasSuffix(name, metadataSuffix) && (k.isolates(name) || k.isolates(file.Location)) {
 		return nil, fault.New(fault.Invalid, "Cannot use %s: in a catalog that issues credentials, the name must end with %s", name, metadataSuffix)
 	}
-	if c.authorizer != nil {
-		if err := c.awaitRecord(ctx); err != nil {
+	if k.hasRules() {
+		if err := k.AwaitRecord(ctx); err != nil {
 			return nil, err
 		}
 	}
-	p = &claimPlan{claimRequest: request, current: c.foldersOf(file)}
-	if err := c.authorizeUnreachableFolders(ctx, p); err != nil {
+	p = &Plan{Request: request, current: k.foldersOf(file)}
+	if err := k.authorizeUnreachableFolders(ctx, p); err != nil {
 		return nil, err
 	}
-	if request.base != nil && request.base.ID != "" { // without an ID, an earlier commit of the same request creates it
-		known, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) { return c.knownFolders(ctx, r, request.base, request.baseFile) })
+	if request.Base != nil && request.Base.ID != "" { // without an ID, an earlier commit of the same request creates it
+		known, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.knownFolders(ctx, r, request.Base, request.BaseFile) })
 		if err != nil {
 			return nil, err
 		}
 		p.held, p.unchecked = known.held(), known.inState(database.Unchecked)
 	}
 	if file.IsWritten {
-		err = c.planRegistration(ctx, r, p)
-	} else if err = c.awaitPurgesInNewFolders(ctx, p); err == nil {
-		err = c.authorizeFolders(ctx, r, p, p.current)
+		err = k.planRegistration(ctx, r, p)
+	} else if err = k.awaitPurgesInNewFolders(ctx, p); err == nil {
+		err = k.authorizeFolders(ctx, r, p, p.current)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return p, c.checkCredentialsFit(p)
+	return p, k.checkCredentialsFit(p)
 }
 
 // awaitPurgesInNewFolders waits for the purges that a plan would stop. A registration must not call it, because its table
 // can be the purged one, or can use the same files.
-func (c *Catalog) awaitPurgesInNewFolders(ctx context.Context, p *claimPlan) error {
+func (k *Keeper) awaitPurgesInNewFolders(ctx context.Context, p *Plan) error {
 	for _, f := range p.current {
-		if p.held.contains(f.Path) || p.isRandom && f.Purpose == database.ForLocation {
+		if p.held.contains(f.Path) || p.IsRandom && f.Purpose == database.ForLocation {
 			continue
 		}
-		if err := c.awaitPurges(ctx, f); err != nil {
+		if err := k.config.AwaitPurges(ctx, f); err != nil {
 			return err
 		}
 	}
@@ -109,11 +109,11 @@ func (c *Catalog) awaitPurgesInNewFolders(ctx context.Context, p *claimPlan) err
 }
 
 // planRegistration plans the claims for an existing metadata file. A table that was dropped gets its folders back.
-func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *claimPlan) error {
-	named := c.addLoggedFolders(slices.Clone(p.current), p.file)
+func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Plan) error {
+	named := k.addLoggedFolders(slices.Clone(p.current), p.File)
 	above, err := r.ClaimsAbove(ctx, named.paths()...)
 	if err == nil {
-		err = c.findDroppedClaims(ctx, r, p, above)
+		err = k.findDroppedClaims(ctx, r, p, above)
 	}
 	if err != nil {
 		return err
@@ -121,21 +121,21 @@ func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *c
 	former := folderList(slices.DeleteFunc(above, func(o database.Claim) bool { return !slices.Contains(p.formerIDs, o.OwnerID) }))
 	var unchanged, handedOver folderList
 	for _, claim := range p.replaced {
-		if slices.Equal(claim.Namespace, p.id.Namespace) { // it shares no more folders than before
-			unchanged = c.addFolder(unchanged, claim.Location, claim.Purpose)
+		if slices.Equal(claim.Namespace, p.ID.Namespace) { // it shares no more folders than before
+			unchanged = k.addFolder(unchanged, claim.Location, claim.Purpose)
 		} else {
-			handedOver = c.addFolder(handedOver, claim.Location, claim.Purpose)
+			handedOver = k.addFolder(handedOver, claim.Location, claim.Purpose)
 		}
 	}
 	p.held = append(p.held, unchanged...)
-	if c.authorizer != nil {
-		around, err := c.claimsAround(ctx, r, unchanged.paths()...)
+	if k.hasRules() {
+		around, err := k.claimsAround(ctx, r, unchanged.paths()...)
 		if err != nil {
 			return err
 		}
 		p.checked, p.seen = unchanged, around
 	}
-	if err := c.authorizeFolders(ctx, r, p, slices.Concat(p.current, handedOver)); err != nil {
+	if err := k.authorizeFolders(ctx, r, p, slices.Concat(p.current, handedOver)); err != nil {
 		return err
 	}
 	p.held = append(p.held, handedOver...)
@@ -144,8 +144,8 @@ func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *c
 			continue
 		}
 		extended := *p
-		if err := c.authorizeFolders(ctx, r, &extended, folderList{logged}); err == nil {
-			extended.held = c.addFolder(p.held, logged.Location, logged.Purpose)
+		if err := k.authorizeFolders(ctx, r, &extended, folderList{logged}); err == nil {
+			extended.held = k.addFolder(p.held, logged.Location, logged.Purpose)
 			*p = extended
 		} else if !fault.Is(err, fault.Forbidden) {
 			return err
@@ -155,24 +155,24 @@ func (c *Catalog) planRegistration(ctx context.Context, r *database.Reader, p *c
 }
 
 // findDroppedClaims sets p.replaced to all claims that the registered table had, if the principal has the rights on its last name.
-func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *claimPlan, above []database.Claim) error {
+func (k *Keeper) findDroppedClaims(ctx context.Context, r *database.Reader, p *Plan, above []database.Claim) error {
 	for _, dropped := range above {
-		if dropped.State != database.Dropped || dropped.Name == "" || !strings.EqualFold(dropped.UUID, p.file.UUID) || p.isOwn(dropped) {
+		if dropped.State != database.Dropped || dropped.Name == "" || !strings.EqualFold(dropped.UUID, p.File.UUID) || p.isOwn(dropped) {
 			continue
 		}
-		access, err := c.accessToClaim(ctx, dropped)
+		access, err := k.accessToClaim(ctx, dropped)
 		if err != nil {
 			return err
 		}
 		if access < writeAccess {
 			continue
 		}
-		claims, err := c.readAfterChecks(ctx, func() ([]database.Claim, error) { return r.ClaimsOf(ctx, dropped.OwnerID) })
+		claims, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return r.ClaimsOf(ctx, dropped.OwnerID) })
 		if err != nil {
 			return err
 		}
 		held := claims.held() // a node of release 0.4 also keeps the refused claims of a table that it drops
-		if i := slices.IndexFunc(held, c.isUnproven); i >= 0 {
+		if i := slices.IndexFunc(held, k.isUnproven); i >= 0 {
 			return unprovenError(held[i])
 		}
 		p.replaced, p.formerIDs = append(p.replaced, held...), append(p.formerIDs, dropped.OwnerID)
@@ -180,20 +180,20 @@ func (c *Catalog) findDroppedClaims(ctx context.Context, r *database.Reader, p *
 	return nil
 }
 
-// lockClaims makes the plans of a request valid until its transaction ends, or restarts the transaction. It accepts nil plans.
-func (c *Catalog) lockClaims(ctx context.Context, tx *database.Tx, plans ...*claimPlan) error {
-	plans = slices.DeleteFunc(plans, func(p *claimPlan) bool { return p == nil || len(p.checked) == 0 })
+// Lock makes the plans of a request valid until its transaction ends, or restarts the transaction. It accepts nil plans.
+func (k *Keeper) Lock(ctx context.Context, tx *database.Tx, plans ...*Plan) error {
+	plans = slices.DeleteFunc(plans, func(p *Plan) bool { return p == nil || len(p.checked) == 0 })
 	if len(plans) == 0 {
 		return nil
 	}
-	if err := c.authorizeTogether(ctx, plans); err != nil {
+	if err := k.authorizeTogether(ctx, plans); err != nil {
 		return err
 	}
 	if err := tx.LockClaims(ctx); err != nil {
 		return err
 	}
 	for _, p := range plans {
-		isValid, err := c.isStillValid(ctx, &tx.Reader, p)
+		isValid, err := k.isStillValid(ctx, &tx.Reader, p)
 		if err != nil {
 			return err
 		}
@@ -206,16 +206,16 @@ func (c *Catalog) lockClaims(ctx context.Context, tx *database.Tx, plans ...*cla
 
 // isStillValid reports whether the claims that have appeared since the check allow a plan too. Many tables of a namespace can
 // be created in one folder at the same time. If each of them restarted all others, the last ones would run out of time.
-func (c *Catalog) isStillValid(ctx context.Context, r *database.Reader, p *claimPlan) (bool, error) {
-	claims, err := c.claimsAround(ctx, r, p.checked.paths()...)
+func (k *Keeper) isStillValid(ctx context.Context, r *database.Reader, p *Plan) (bool, error) {
+	claims, err := k.claimsAround(ctx, r, p.checked.paths()...)
 	if err != nil {
 		return false, err
 	}
 	for _, other := range claimsExcept(claims, p.seen) {
-		if isOfNamespace(other) || c.isolates(other.Path) && !slices.Equal(other.Namespace, p.id.Namespace) {
+		if isOfNamespace(other) || k.isolates(other.Path) && !slices.Equal(other.Namespace, p.ID.Namespace) {
 			return false, nil
 		}
-		if access, err := c.accessToClaim(ctx, other); access < writeAccess {
+		if access, err := k.accessToClaim(ctx, other); access < writeAccess {
 			return false, err
 		}
 	}
@@ -241,33 +241,23 @@ func claimsExcept(claims, others []database.Claim) []database.Claim {
 	return slices.DeleteFunc(slices.Clone(claims), func(c database.Claim) bool { return known[keyOf(c)] })
 }
 
-// lockNamespace locks the namespace of a new table or view. A random location needs no lock on the claims, because the claim of
-// the namespace keeps others away. So lockNamespace restarts the transaction if that claim has changed.
-func lockNamespace(ctx context.Context, tx *database.Tx, p *claimPlan) (*database.Namespace, error) {
-	n, err := getNamespace(ctx, &tx.Reader, p.id.Namespace, database.Shared)
-	if err == nil && p.isRandom && namespaceLocation(n) != namespaceLocation(p.namespace) {
-		return nil, tx.Restart()
-	}
-	return n, err
-}
-
-// storeClaims stores a plan for the next version of an entry.
-func (c *Catalog) storeClaims(ctx context.Context, tx *database.Tx, p *claimPlan, next *database.Entry) (err error) {
+// Store stores a plan for the next version of an entry.
+func (k *Keeper) Store(ctx context.Context, tx *database.Tx, p *Plan, next *database.Entry) (err error) {
 	var stored folderList
-	if p.base != nil {
+	if p.Base != nil {
 		if stored, err = tx.ClaimsOf(ctx, next.ID); err != nil {
 			return err
 		}
 	}
 	held := stored.held()
-	if slices.ContainsFunc(p.held, func(f database.Claim) bool { return c.isUnproven(f) && held.index(f.Location) < 0 }) {
+	if slices.ContainsFunc(p.held, func(f database.Claim) bool { return k.isUnproven(f) && held.index(f.Location) < 0 }) {
 		return tx.Restart() // the check has refused a folder that the plan keeps
 	}
 	refused := stored.inState(database.Refused) // the plan has checked those that the metadata still names
 	if err := tx.DeleteClaims(ctx, refused...); err != nil {
 		return err
 	}
-	if err := c.endClaims(ctx, tx, p); err != nil {
+	if err := k.EndReplaced(ctx, tx, p); err != nil {
 		return err
 	}
 	for _, id := range p.formerIDs {
@@ -275,43 +265,42 @@ func (c *Catalog) storeClaims(ctx context.Context, tx *database.Tx, p *claimPlan
 			return err
 		}
 	}
-	owner := database.Claim{OwnerID: next.ID, Kind: p.file.Kind, State: database.Current, Version: next.Version, Check: c.checkOfNewClaims()}
-	if err := c.putClaims(ctx, tx, owner, claimsExcept(stored, refused), p.current, slices.Concat(p.held, p.unchecked)); err != nil {
+	owner := database.Claim{OwnerID: next.ID, Kind: p.File.Kind, State: database.Current, Version: next.Version, Check: k.checkOfNewClaims()}
+	if err := k.putClaims(ctx, tx, owner, claimsExcept(stored, refused), p.current, slices.Concat(p.held, p.unchecked)); err != nil {
 		return err
 	}
 	if len(p.held) <= maxEarlier {
 		return nil
 	}
-	return c.shortenHistory(ctx, tx, next)
+	return k.shortenHistory(ctx, tx, next)
 }
 
-// storeStagedClaims stores the plan of a staged table.
-func (c *Catalog) storeStagedClaims(ctx context.Context, tx *database.Tx, p *claimPlan) error {
-	if err := c.lockClaims(ctx, tx, p); err != nil {
+// NeedsStagedClaims reports whether the plan of a staged table must be stored. That is the case if clients can get credentials.
+func (k *Keeper) NeedsStagedClaims(p *Plan) bool {
+	return slices.ContainsFunc(p.current.paths(), k.isolates)
+}
+
+// StoreStaged stores the plan of a staged table. The caller must have locked the claims and the namespace.
+func (k *Keeper) StoreStaged(ctx context.Context, tx *database.Tx, p *Plan) error {
+	if err := k.EndReplaced(ctx, tx, p); err != nil {
 		return err
 	}
-	if _, err := lockNamespace(ctx, tx, p); err != nil {
-		return err
-	}
-	if err := c.endClaims(ctx, tx, p); err != nil {
-		return err
-	}
-	return c.putClaims(ctx, tx, database.Claim{
-		OwnerID: uuid.NewString(), Kind: database.Table, State: database.Staged, Namespace: p.id.Namespace, Name: p.id.Name,
-		Principal: principalID(ctx), ReviewAt: c.nextReview(), Check: c.checkOfNewClaims(),
+	return k.putClaims(ctx, tx, database.Claim{
+		OwnerID: uuid.NewString(), Kind: database.Table, State: database.Staged, Namespace: p.ID.Namespace, Name: p.ID.Name,
+		Principal: principalID(ctx), ReviewAt: k.nextReview(), Check: k.checkOfNewClaims(),
 	}, nil, p.current, nil)
 }
 
 // checkOfNewClaims returns the check of the claims that a request adds.
-func (c *Catalog) checkOfNewClaims() database.Check {
-	if c.config.Credentials == nil {
+func (k *Keeper) checkOfNewClaims() database.Check {
+	if k.config.Credentials == nil {
 		return database.CheckSkipped
 	}
 	return database.CheckPassed
 }
 
 // putClaims makes the stored claims of an owner equal to its current and held folders. The claims get their other fields from owner.
-func (c *Catalog) putClaims(ctx context.Context, tx *database.Tx, owner database.Claim, stored, current, held folderList) error {
+func (k *Keeper) putClaims(ctx context.Context, tx *database.Tx, owner database.Claim, stored, current, held folderList) error {
 	var done folderList
 	for i, f := range slices.Concat(current, stored, held) {
 		if done.index(f.Location) >= 0 {
@@ -335,7 +324,7 @@ func (c *Catalog) putClaims(ctx context.Context, tx *database.Tx, owner database
 			}
 		}
 		var err error
-		if c.deservesClaim(claim) {
+		if k.deservesClaim(claim) {
 			err = tx.PutClaim(ctx, claim)
 		} else if claim.ID != "" {
 			err = tx.DeleteClaims(ctx, claim)
@@ -357,8 +346,8 @@ func keptCheck(stored database.Claim, ofRequest database.Check) database.Check {
 
 // deservesClaim returns false for an earlier metadata file. It also returns false for a folder that would keep everybody out of the
 // warehouse, unless it is a current location.
-func (c *Catalog) deservesClaim(claim database.Claim) bool {
-	if c.containsWarehouse(claim) && isEffective(claim) {
+func (k *Keeper) deservesClaim(claim database.Claim) bool {
+	if k.containsWarehouse(claim) && isEffective(claim) {
 		return claim.State == database.Current && claim.Purpose == database.ForLocation
 	}
 	return claim.Purpose != database.ForFile || claim.State != database.Earlier

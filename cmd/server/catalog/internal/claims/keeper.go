@@ -1,0 +1,52 @@
+// Package claims records which folders belong to each table, view and namespace. From these claims, it decides who may use a
+// folder, which folders the credentials for a table cover, and which files the catalog may delete.
+//
+// A request that names folders calls [Keeper.Plan], and then [Keeper.Lock] and [Keeper.Store] in its transaction. [Keeper.Run]
+// records and checks the folders of earlier releases in the background.
+package claims
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+)
+
+// Config configures a Keeper. Only Credentials is optional.
+type Config struct {
+	// Warehouse is the default location of tables and views, without a final slash.
+	Warehouse   string
+	Credentials *Issuer
+	// AwaitPurges returns when a new claim on a folder would stop no purge.
+	AwaitPurges func(ctx context.Context, folder database.Claim) error
+	Logger      *slog.Logger
+	Now         func() time.Time
+}
+
+// Keeper keeps the claims of a catalog. It is safe for concurrent use.
+type Keeper struct {
+	config  Config
+	db      *database.DB
+	files   *files.Store
+	outside *outside.Finder
+	// rules is atomic, because Run may start before SetRules is called.
+	rules atomic.Pointer[Rules]
+	// recording has a value while RecordOnce runs. isRecorded is true after recordFromDatabase has succeeded.
+	recording  chan struct{}
+	isRecorded atomic.Bool
+	// hasUnreadMetadata is true if an outage has kept the keeper from reading the metadata of a table.
+	hasUnreadMetadata atomic.Bool
+	urgentChecks      chan urgentCheck
+}
+
+// NewKeeper returns a Keeper. It reads neither the database nor the storage.
+func NewKeeper(db *database.DB, store *files.Store, config Config) *Keeper {
+	return &Keeper{
+		config: config, db: db, files: store, outside: outside.NewFinder(),
+		recording: make(chan struct{}, 1), urgentChecks: make(chan urgentCheck),
+	}
+}
