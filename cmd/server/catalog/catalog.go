@@ -20,7 +20,8 @@
 // # Folders
 //
 // The database records which folders belong to each table, view and namespace: these are its
-// claims. Credentials cover the claims of one table, and deletions avoid those of all others.
+// claims. Credentials cover the claims of one table, and deletions avoid those of all others. A new table
+// gets a folder only after the purges in it have ended.
 //
 // # Replays
 //
@@ -49,12 +50,14 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/deletions"
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
@@ -111,11 +114,8 @@ type Catalog struct {
 	authorizer Authorizer // set by Authorize; nil allows everything
 	cache      *metadataCache
 	planner    *planning.Planner
-	// unusedObjects has the locations of unused metadata files, for RunDeletions.
-	unusedObjects chan string
-	// deletionsInterrupted has a value if RunDeletions should continue a purge that a request has begun.
-	deletionsInterrupted chan struct{}
-	claims               *claims.Keeper
+	claims     *claims.Keeper
+	deletions  *deletions.Queue
 }
 
 // New returns a catalog. Call RunDeletions too, or files are never deleted and the folders of earlier releases are never checked.
@@ -145,14 +145,24 @@ func New(config Config) (*Catalog, error) {
 	}
 	c := &Catalog{
 		config: config, separator: s, db: db, files: store,
-		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
-		planner:       planning.NewPlanner(config.Limits.Manifests),
-		unusedObjects: make(chan string, maxUnusedObjects), deletionsInterrupted: make(chan struct{}, 1),
+		cache:   newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
+		planner: planning.NewPlanner(config.Limits.Manifests),
 	}
 	c.claims = claims.NewKeeper(db, store, claims.Config{
-		Warehouse: config.Warehouse, Credentials: issuerOf(config), AwaitPurges: c.awaitPurges, Logger: config.Logger, Now: config.Now,
+		Warehouse: config.Warehouse, Credentials: issuerOf(config), Logger: config.Logger, Now: config.Now,
+		AwaitPurges: func(ctx context.Context, folder database.Claim) error { return c.deletions.AwaitPurges(ctx, folder) },
 	})
+	c.deletions = deletions.NewQueue(deletions.Config{DB: db, Pool: config.DB, Files: store, Claims: c.claims, Logger: config.Logger, Now: config.Now})
 	return c, nil
+}
+
+// RunDeletions deletes the files that commits and purges have made useless, until ctx ends. It also
+// checks the folders of earlier releases, and ends the claims on folders that have become empty. Several servers may run it at the same time.
+func (c *Catalog) RunDeletions(ctx context.Context) {
+	var upkeep sync.WaitGroup
+	defer upkeep.Wait()
+	upkeep.Go(func() { c.claims.Run(ctx) })
+	c.deletions.Run(ctx)
 }
 
 // API returns the operations that the catalog supports.

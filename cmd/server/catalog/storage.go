@@ -85,7 +85,7 @@ func (c *Catalog) loadContent(ctx context.Context, name string, kind database.Ki
 func (c *Catalog) writeFile(ctx context.Context, tx *database.Tx, location string, text []byte) error {
 	err := c.files.Write(ctx, location, text)
 	if !errors.Is(err, fs.ErrExist) && !fault.Is(err, fault.Invalid) { // in these cases the file was not written
-		tx.OnRollback(func() { c.deleteUnusedFile(ctx, location) })
+		tx.OnRollback(func() { c.deletions.DeleteUnusedFile(ctx, location) })
 	}
 	return err
 }

@@ -82,7 +82,7 @@ func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) er
 		if !purge {
 			return nil
 		}
-		return c.schedulePurge(ctx, tx, e)
+		return c.deletions.SchedulePurge(ctx, tx, e)
 	})
 	return err
 }

@@ -1,4 +1,5 @@
-package catalog
+// Package deletions deletes the files that commits and purges have made useless.
+package deletions
 
 import (
 	"context"
@@ -7,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
@@ -38,13 +41,36 @@ const (
 // are several, because the deletion only becomes visible when the guard commits its transaction.
 var pollDelays = []time.Duration{0, 20 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second, 20 * time.Second}
 
-// RunDeletions deletes the files that commits and purges have made useless, until ctx ends. It also
-// checks the folders of earlier releases, and ends the claims on folders that have become empty. Several servers may run it at the same time.
-func (c *Catalog) RunDeletions(ctx context.Context) {
+// Config configures a Queue. All fields are required.
+type Config struct {
+	DB *database.DB
+	// Pool has the connections of DB.
+	Pool   *bun.DB
+	Files  *files.Store
+	Claims *claims.Keeper
+	Logger *slog.Logger
+	Now    func() time.Time
+}
+
+// Queue runs the scheduled deletions of a catalog. It is safe for concurrent use.
+type Queue struct {
+	config Config
+	// unusedObjects has the locations of unused metadata files.
+	unusedObjects chan string
+	// interrupted has a value if Run should continue a purge that a request has begun.
+	interrupted chan struct{}
+}
+
+// NewQueue returns a Queue.
+func NewQueue(config Config) *Queue {
+	return &Queue{config: config, unusedObjects: make(chan string, maxUnusedObjects), interrupted: make(chan struct{}, 1)}
+}
+
+// Run deletes files until ctx ends. Several servers may run it at the same time.
+func (q *Queue) Run(ctx context.Context) {
 	var others sync.WaitGroup
 	defer others.Wait()
-	others.Go(func() { c.deleteUnusedObjects(ctx) })
-	others.Go(func() { c.claims.Run(ctx) })
+	others.Go(func() { q.deleteUnusedObjects(ctx) })
 	delays := pollDelays
 	for {
 		delay := idleInterval
@@ -54,63 +80,63 @@ func (c *Catalog) RunDeletions(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.db.DeletionsScheduled():
+		case <-q.config.DB.DeletionsScheduled():
 			delays = pollDelays
 			continue
-		case <-c.deletionsInterrupted:
+		case <-q.interrupted:
 		case <-time.After(delay):
 		}
-		if err := c.runDueDeletions(ctx); err != nil && ctx.Err() == nil {
-			c.config.Logger.WarnContext(ctx, "cannot read the scheduled deletions", slog.Any("cause", err))
+		if err := q.runDueDeletions(ctx); err != nil && ctx.Err() == nil {
+			q.config.Logger.WarnContext(ctx, "cannot read the scheduled deletions", slog.Any("cause", err))
 		}
 	}
 }
 
 // runDueDeletions runs all deletions that are due. It returns only errors of the database.
-func (c *Catalog) runDueDeletions(ctx context.Context) error {
-	if err := c.claims.RecordOnce(ctx); err != nil {
+func (q *Queue) runDueDeletions(ctx context.Context) error {
+	if err := q.config.Claims.RecordOnce(ctx); err != nil {
 		return err
 	}
 	for {
-		deletions, err := c.db.LeaseDeletions(ctx, deletionBatch, c.config.Now(), deletionLease)
+		deletions, err := q.config.DB.LeaseDeletions(ctx, deletionBatch, q.config.Now(), deletionLease)
 		if err != nil || len(deletions) == 0 {
 			return err
 		}
 		for _, d := range deletions { // after a shutdown, the loop still returns the other leases
-			if err := c.recordAttempt(ctx, d, c.runDeletion(ctx, d)); err != nil {
+			if err := q.recordAttempt(ctx, d, q.runDeletion(ctx, d)); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func (c *Catalog) runDeletion(ctx context.Context, d *database.Deletion) error {
+func (q *Queue) runDeletion(ctx context.Context, d *database.Deletion) error {
 	switch d.Kind {
 	case database.DeleteFile:
-		return c.deleteMetadataFile(ctx, d.Location)
+		return q.deleteMetadataFile(ctx, d.Location)
 	case database.DeleteTable, database.DeleteTableBesideDropped:
-		return c.purgeTable(ctx, d)
+		return q.purgeTable(ctx, d)
 	}
 	return fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
 }
 
 // recordAttempt removes a leased deletion, or schedules its next attempt after a failure.
-func (c *Catalog) recordAttempt(attempt context.Context, d *database.Deletion, failure error) error {
+func (q *Queue) recordAttempt(attempt context.Context, d *database.Deletion, failure error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout) // the attempt's context can have the transaction of a request
 	defer cancel()
-	now, isPurge := c.config.Now(), d.Kind != database.DeleteFile
+	now, isPurge := q.config.Now(), d.Kind != database.DeleteFile
 	if failure == nil {
 		if isPurge {
-			if err := c.openFolder(ctx, d); err != nil {
+			if err := q.openFolder(ctx, d); err != nil {
 				return err
 			}
 		}
-		return c.db.RemoveDeletion(ctx, d)
+		return q.config.DB.RemoveDeletion(ctx, d)
 	}
 	if attempt.Err() != nil {
-		err := c.db.PostponeDeletion(ctx, d, now)
+		err := q.config.DB.PostponeDeletion(ctx, d, now)
 		select {
-		case c.deletionsInterrupted <- struct{}{}:
+		case q.interrupted <- struct{}{}:
 		default:
 		}
 		return err
@@ -119,32 +145,32 @@ func (c *Catalog) recordAttempt(attempt context.Context, d *database.Deletion, f
 	if scheduled, _ := keytime.Of(d.ID); isPurge && fault.Is(failure, fault.Unavailable) {
 		delay = firstRetry // a new table may wait for the folder
 	} else if isPurge && now.Sub(scheduled) >= maxFolderLock {
-		if err := c.openFolder(ctx, d); err != nil {
+		if err := q.openFolder(ctx, d); err != nil {
 			return err
 		}
 	}
-	c.config.Logger.WarnContext(attempt, "files could not be deleted; the server will try again",
+	q.config.Logger.WarnContext(attempt, "files could not be deleted; the server will try again",
 		slog.String("location", d.Location), slog.Int("attempt", d.Attempts), slog.Duration("in", delay), slog.Any("cause", failure))
-	return c.db.PostponeDeletion(ctx, d, now.Add(delay))
+	return q.config.DB.PostponeDeletion(ctx, d, now.Add(delay))
 }
 
 // deleteMetadataFile deletes an old metadata file. It keeps the file if a table or view was
 // registered with it after the deletion was scheduled.
-func (c *Catalog) deleteMetadataFile(ctx context.Context, location string) error {
-	if isCurrent, err := c.isCurrentMetadata(ctx, location); isCurrent || err != nil {
+func (q *Queue) deleteMetadataFile(ctx context.Context, location string) error {
+	if isCurrent, err := q.isCurrentMetadata(ctx, location); isCurrent || err != nil {
 		return err
 	}
-	return c.files.Delete(ctx, location)
+	return q.config.Files.Delete(ctx, location)
 }
 
 // purgeTable deletes the files that a table's last metadata file refers to, and then that file. If
 // the file is missing, an earlier attempt may have deleted everything.
-func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
+func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion) error {
 	metadataLocation := d.Location
-	file, release, err := entry.ReadInBackground(ctx, c.files, database.Table, metadataLocation)
+	file, release, err := entry.ReadInBackground(ctx, q.config.Files, database.Table, metadataLocation)
 	defer release()
 	onSkip := func(reason string) {
-		c.config.Logger.WarnContext(ctx, "a purge may leave files", slog.String("location", metadataLocation), slog.String("reason", reason))
+		q.config.Logger.WarnContext(ctx, "a purge may leave files", slog.String("location", metadataLocation), slog.String("reason", reason))
 	}
 	if fault.Is(err, fault.NotFound) {
 		onSkip("the metadata file is missing")
@@ -158,34 +184,34 @@ func (c *Catalog) purgeTable(ctx context.Context, d *database.Deletion) error {
 		return err
 	}
 	// The table may have been registered twice, or again after it was dropped.
-	inUse, err := c.db.Read().IsMetadataUsed(ctx, identity.UUID, metadataLocation)
+	inUse, err := q.config.DB.Read().IsMetadataUsed(ctx, identity.UUID, metadataLocation)
 	if err != nil {
 		return err
 	}
 	if inUse {
-		c.config.Logger.WarnContext(ctx, "a dropped table was not purged, because another table uses the same files",
+		q.config.Logger.WarnContext(ctx, "a dropped table was not purged, because another table uses the same files",
 			slog.String("location", metadataLocation))
 		return nil
 	}
 	by := claims.Deleter{Location: identity.Location, MayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
-	return purge.Table(ctx, file.Table, c.files.IO(ctx), onSkip, func(useless []string) error {
-		useless, err := c.claims.FilterDeletable(ctx, c.db.Read(), by, useless)
+	return purge.Table(ctx, file.Table, q.config.Files.IO(ctx), onSkip, func(useless []string) error {
+		useless, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, useless)
 		if err != nil {
 			return err
 		}
-		return c.files.Delete(ctx, useless...)
+		return q.config.Files.Delete(ctx, useless...)
 	})
 }
 
 // isCurrentMetadata reports whether a table or view points to a metadata file.
-func (c *Catalog) isCurrentMetadata(ctx context.Context, location string) (bool, error) {
-	file, err := c.files.Resolve(location)
+func (q *Queue) isCurrentMetadata(ctx context.Context, location string) (bool, error) {
+	file, err := q.config.Files.Resolve(location)
 	if err != nil {
 		return false, err
 	}
-	entries, err := c.db.Read().EntriesInFolders(ctx, []string{files.ParentFolder(file)}, "")
+	entries, err := q.config.DB.Read().EntriesInFolders(ctx, []string{files.ParentFolder(file)}, "")
 	return slices.ContainsFunc(entries, func(e *database.LocatedEntry) bool {
-		current, err := c.files.Resolve(e.MetadataLocation)
+		current, err := q.config.Files.Resolve(e.MetadataLocation)
 		return err == nil && current == file
 	}), err
 }

@@ -1,4 +1,4 @@
-package catalog
+package deletions
 
 import (
 	"cmp"
@@ -29,39 +29,39 @@ const (
 	purgePoll = 50 * time.Millisecond
 )
 
-// schedulePurge schedules the deletion of a table's files. Call it before the entry is deleted.
-func (c *Catalog) schedulePurge(ctx context.Context, tx *database.Tx, e *database.Entry) error {
-	kind, err := c.claims.KindOfPurge(ctx, &tx.Reader, e)
+// SchedulePurge schedules the deletion of a table's files. Call it before the entry is deleted.
+func (q *Queue) SchedulePurge(ctx context.Context, tx *database.Tx, e *database.Entry) error {
+	kind, err := q.config.Claims.KindOfPurge(ctx, &tx.Reader, e)
 	if err != nil {
 		return err
 	}
-	location, err := c.claims.StoredLocation(ctx, &tx.Reader, e)
+	location, err := q.config.Claims.StoredLocation(ctx, &tx.Reader, e)
 	if err != nil {
 		return err
 	}
-	if err := tx.ScheduleDeletion(ctx, kind, e.MetadataLocation, c.config.Now()); err != nil {
+	if err := tx.ScheduleDeletion(ctx, kind, e.MetadataLocation, q.config.Now()); err != nil {
 		return err
 	}
 	return tx.AddEarlierLocation(ctx, &database.Entry{ID: e.MetadataLocation}, location)
 }
 
 // openFolder lets new tables use the folder of a purge.
-func (c *Catalog) openFolder(ctx context.Context, d *database.Deletion) error {
-	return c.db.Write(ctx, func(tx *database.Tx) error { return tx.RemoveEarlierLocation(ctx, d.Location, "") })
+func (q *Queue) openFolder(ctx context.Context, d *database.Deletion) error {
+	return q.config.DB.Write(ctx, func(tx *database.Tx) error { return tx.RemoveEarlierLocation(ctx, d.Location, "") })
 }
 
-// awaitPurges returns when a claim on a folder would stop no purge. It runs a purge that no node has begun, because the queue
+// AwaitPurges returns when a claim on a folder would stop no purge. It runs a purge that no node has begun, because the queue
 // of deletions can be long. If a purge fails or takes too long, the error has the kind fault.Unavailable.
-func (c *Catalog) awaitPurges(ctx context.Context, f database.Claim) error {
+func (q *Queue) AwaitPurges(ctx context.Context, f database.Claim) error {
 	ctx, cancel := context.WithTimeout(ctx, maxPurgeWait)
 	defer cancel()
 	for {
-		pending, err := c.pendingPurges(ctx, f)
+		pending, err := q.pendingPurges(ctx, f)
 		if len(pending) == 0 && ctx.Err() == nil {
 			return err
 		}
-		if i := slices.IndexFunc(pending, func(p pendingPurge) bool { return p.DueAt <= c.config.Now().UnixMilli() }); i >= 0 {
-			err = c.leaseAndRun(ctx, &pending[i].Deletion)
+		if i := slices.IndexFunc(pending, func(p pendingPurge) bool { return p.DueAt <= q.config.Now().UnixMilli() }); i >= 0 {
+			err = q.leaseAndRun(ctx, &pending[i].Deletion)
 		} else {
 			err = wait.For(ctx, purgePoll)
 		}
@@ -79,29 +79,29 @@ type pendingPurge struct {
 }
 
 // pendingPurges returns the purges whose files a claim on a folder would protect.
-func (c *Catalog) pendingPurges(ctx context.Context, f database.Claim) (pending []pendingPurge, err error) {
+func (q *Queue) pendingPurges(ctx context.Context, f database.Claim) (pending []pendingPurge, err error) {
 	above, below := append(files.ParentFolders(f.Path), f.Path), f.Path+"/"
-	err = c.config.DB.NewSelect().TableExpr("iceberg_deletions AS d").Join("JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
+	err = q.config.Pool.NewSelect().TableExpr("iceberg_deletions AS d").Join("JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
 		ColumnExpr("d.id, d.what, d.location, d.attempts, d.due_at, f.location AS folder").Where("d.what <> ?", database.DeleteFile).
 		Where("f.location IN (?) OR substr(f.location, 1, ?) = ?", bun.List(above), utf8.RuneCountInString(below), below).Scan(ctx, &pending)
 	if err != nil {
 		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)
 	}
-	return slices.DeleteFunc(pending, func(p pendingPurge) bool { return !c.claims.Protects(f, p.Folder) }), nil
+	return slices.DeleteFunc(pending, func(p pendingPurge) bool { return !q.config.Claims.Protects(f, p.Folder) }), nil
 }
 
 // leaseAndRun runs a deletion that is due, unless another request or node is faster.
-func (c *Catalog) leaseAndRun(ctx context.Context, d *database.Deletion) error {
-	if err := c.claims.AwaitRecord(ctx); err != nil {
+func (q *Queue) leaseAndRun(ctx context.Context, d *database.Deletion) error {
+	if err := q.config.Claims.AwaitRecord(ctx); err != nil {
 		return err
 	}
-	isLeased, err := sqlpool.HasChangedRow(c.config.DB.NewUpdate().Table("iceberg_deletions").
-		Set("due_at = ?", c.config.Now().Add(deletionLease).UnixMilli()).Set("attempts = ?", d.Attempts+1).
+	isLeased, err := sqlpool.HasChangedRow(q.config.Pool.NewUpdate().Table("iceberg_deletions").
+		Set("due_at = ?", q.config.Now().Add(deletionLease).UnixMilli()).Set("attempts = ?", d.Attempts+1).
 		Where("id = ? AND due_at = ? AND attempts = ?", d.ID, d.DueAt, d.Attempts).Exec(ctx))
 	if !isLeased {
 		return err
 	}
 	d.Attempts++
-	failure := c.runDeletion(ctx, d)
-	return cmp.Or(c.recordAttempt(ctx, d, failure), failure)
+	failure := q.runDeletion(ctx, d)
+	return cmp.Or(q.recordAttempt(ctx, d, failure), failure)
 }
