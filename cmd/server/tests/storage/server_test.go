@@ -41,7 +41,7 @@ func TestMinIO(t *testing.T) {
 		"work limit": testWorkLimit,
 
 		"credentials": testCredentials, "special characters": testSpecialCharacters, "without STS": testWithoutSTS,
-		"random changes": testRandomChanges, "folders": testFolders,
+		"random changes": testRandomChanges, "folders": testFolders, "check of folders": testCheckOfFolders,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
