@@ -188,7 +188,7 @@ func (k *Keeper) authorizeFilesWithoutOwner(ctx context.Context, f database.Clai
 		"Not authorized to use %s: it has files that belong to no table. Taking them needs read and write on the root namespace", f.Location)
 }
 
-// authorizeUnreachableFolders refuses a new folder outside of Config.Locations, unless the principal may take any files. The catalog
+// authorizeUnreachableFolders refuses a new folder outside of the allowed locations, unless the principal may take any files. The catalog
 // cannot check such a folder, and the table would get it if an administrator allowed it later.
 func (k *Keeper) authorizeUnreachableFolders(ctx context.Context, p *Plan) error {
 	for _, property := range folderProperties {

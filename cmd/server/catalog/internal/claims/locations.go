@@ -75,7 +75,7 @@ func folderName(name string) string {
 	return name[:min(len(name), 200)] // file systems allow 255 bytes; ChooseLocation appends a UUID
 }
 
-// CheckLocation refuses a location outside of Config.Locations.
+// CheckLocation refuses a location outside of the allowed locations.
 func (k *Keeper) CheckLocation(location string) error {
 	if err := k.files.CheckLocation(location); err != nil {
 		return fault.New(fault.Invalid, "Cannot use location: %w", err)
