@@ -281,6 +281,14 @@ func (r *randomRun) drop() {
 		request := pick(r, [][2]string{{"DELETE", ""}, {"POST", "/unregister"}})
 		_, ok := r.send("drop", m.team, request[0], m.path()+request[1], "")
 		m.isLive = !ok
+		for _, f := range r.files { // a table that got its name by a rename takes over the files of that name only now
+			isShared := func(folder string) bool {
+				return slices.Contains(m.folders, folder) && strings.HasPrefix(f.location, folder+"/")
+			}
+			if o := f.owner; ok && o != nil && !o.isLive && o.stagedBy == "" && o.path() == m.path() && slices.ContainsFunc(o.folders, isShared) {
+				f.owner = m
+			}
+		}
 	}
 }
 
