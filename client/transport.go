@@ -65,9 +65,8 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 		return nil, t.newRetryLoop(r, m.op, 0).newError(0, nil, err)
 	}
 	l := t.newRetryLoop(r, m.op, config.lifetime)
-	isCommit := t.options.ResolveCommits && l.standard.Effect == iceberg.Commit
 	l.forDuckDB = t.options.ResolveCommits && iceberg.EngineOf(r.Header).RepeatsWithoutKey()
-	isResolved := isCommit || l.forDuckDB || t.options.ResolveCommits && l.standard.Effect == iceberg.Create && !l.keyed
+	isResolved := l.needsResolving()
 	if isResolved || l.keyed {
 		if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
 			return nil, l.newError(0, nil, err)
@@ -87,6 +86,12 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 		t.unknownKeys.add(l.key)
 	}
 	return response, err
+}
+
+// needsResolving reports whether Options.ResolveCommits may protect a mutation. That then depends on its body.
+func (l *retryLoop) needsResolving() bool {
+	effect := l.standard.Effect
+	return l.options.ResolveCommits && (l.forDuckDB || effect == iceberg.Commit || effect == iceberg.Create && !l.keyed)
 }
 
 // configFor returns the server's configuration as it applies to a mutation. Its lifetime is 0 if the
@@ -128,13 +133,21 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	default:
 		return l.send()
 	}
-	if err != nil && l.forDuckDB {
-		return l.respondToDuckDB(err, isRecognizable)
+	if err != nil {
+		return l.respondToEngine(err, isRecognizable)
 	}
-	if err != nil && iceberg.EngineOf(l.request.Header).RenewsToken() {
+	return response, nil
+}
+
+// respondToEngine replaces an error with a response if that lets the engine continue safely.
+func (l *retryLoop) respondToEngine(err error, isProtected bool) (*http.Response, error) {
+	switch {
+	case l.forDuckDB:
+		return l.respondToDuckDB(err, isProtected)
+	case iceberg.EngineOf(l.request.Header).RenewsToken():
 		return l.askForNewToken(err)
 	}
-	return response, err
+	return nil, err
 }
 
 // readBuffered returns up to limit bytes of a request's body, after bufferBody.
