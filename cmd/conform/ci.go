@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/durations"
 )
 
 // release is the version of a release build, which sets it with -ldflags "-X main.release=v1.2.3".
@@ -34,7 +34,7 @@ type ciSettings struct {
 func (s *ciSettings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.secondCredential, "second-credential", "", "OAuth client credentials of the second principal as `ID:SECRET`")
 	f.StringVar(&s.parentNamespace, "parent-namespace", "", "existing `namespace` for the namespaces of the run, such as a.b")
-	f.Var(isotime.NewDurationFlag(&s.waitReady, 0), "wait-ready", "time to wait until the server is ready")
+	f.Var(durations.NewFlag(&s.waitReady, 0), "wait-ready", "time to wait until the server is ready")
 	f.StringVar(&s.baseline, "baseline", "", "`file` with earlier results; only worse results fail the run")
 	f.BoolVar(&s.writeBaseline, "write-baseline", false, "write the results of this run to the baseline file")
 	f.StringVar(&s.markdown, "markdown", "", "write a summary as Markdown to a `file`")

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/durations"
 )
 
 const maxRestartOutput = 500 // bytes in an error
@@ -43,8 +43,8 @@ func newClusterCommand(exitCode *int) *cobra.Command {
 	}
 	f := command.Flags()
 	f.StringVar(&restart, "restart", "", "shell `command` that kills and starts the node $CONFORM_NODE")
-	f.Var(isotime.NewDurationFlag(&cluster.RestartTimeout, conformance.DefaultRestartTimeout), "restart-timeout", "time limit until a restarted node responds")
-	f.Var(isotime.NewDurationFlag(&cluster.Duration, conformance.DefaultClusterDuration), "duration", "minimum time for the concurrent clients")
+	f.Var(durations.NewFlag(&cluster.RestartTimeout, conformance.DefaultRestartTimeout), "restart-timeout", "time limit until a restarted node responds")
+	f.Var(durations.NewFlag(&cluster.Duration, conformance.DefaultClusterDuration), "duration", "minimum time for the concurrent clients")
 	command.Flag("duplicates").Usage = "number of concurrent clients"
 	for _, name := range []string{"second-token", "second-credential", "lifetime-wait", "parallel"} {
 		command.Flag(name).Hidden = true

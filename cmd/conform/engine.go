@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/durations"
 )
 
 func newEngineCommand(exitCode *int) *cobra.Command {
@@ -65,8 +65,8 @@ func newEngineCommand(exitCode *int) *cobra.Command {
 	f.SortFlags = false
 	f.StringVar(&catalog, "catalog", "", "`URL` of the catalog, without /v1")
 	f.StringVar(&engine.Check, "check", "", "shell `command` that prints the number of rows")
-	f.Var(isotime.NewDurationFlag(&engine.Timeout, conformance.DefaultEngineTimeout), "timeout", "time limit for a command")
-	f.Var(isotime.NewDurationFlag(&engine.Delay, conformance.DefaultEngineDelay), "delay",
+	f.Var(durations.NewFlag(&engine.Timeout, conformance.DefaultEngineTimeout), "timeout", "time limit for a command")
+	f.Var(durations.NewFlag(&engine.Delay, conformance.DefaultEngineDelay), "delay",
 		"delay, longer than the engine waits")
 	f.BoolVar(&engine.FirstAppendOnly, "first-append-only", false, "do not disturb a second append")
 	s.addTargetFlags(f)

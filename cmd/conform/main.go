@@ -34,7 +34,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/durations"
 	"github.com/onceberg/onceberg/internal/version"
 )
 
@@ -122,9 +122,9 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&s.options.Keep, "keep", false, "do not remove the namespaces of the run")
 	f.IntVar(&s.options.Duplicates, "duplicates", conformance.DefaultDuplicates, "number of concurrent requests in a case")
 	f.IntVar(&s.options.Parallel, "parallel", conformance.DefaultParallel, "number of cases that run at the same time")
-	f.Var(isotime.NewDurationFlag(&s.options.Timeout, conformance.DefaultTimeout), "timeout", "time limit for a response")
-	f.Var(isotime.NewDurationFlag(&s.options.RetryTimeout, conformance.DefaultRetryTimeout), "retry-timeout", "time limit for retries while the server is busy")
-	f.Var(isotime.NewDurationFlag(&s.options.LifetimeWait, 0), "lifetime-wait", "longest lifetime of keys to wait for in the case lifetime-end")
+	f.Var(durations.NewFlag(&s.options.Timeout, conformance.DefaultTimeout), "timeout", "time limit for a response")
+	f.Var(durations.NewFlag(&s.options.RetryTimeout, conformance.DefaultRetryTimeout), "retry-timeout", "time limit for retries while the server is busy")
+	f.Var(durations.NewFlag(&s.options.LifetimeWait, 0), "lifetime-wait", "longest lifetime of keys to wait for in the case lifetime-end")
 	s.addReportFlags(f)
 	s.ci.addFlags(f)
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/client"
-	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/durations"
 	"github.com/onceberg/onceberg/internal/proxy"
 	"github.com/onceberg/onceberg/internal/version"
 )
@@ -81,8 +81,8 @@ func run(ctx context.Context, network network, args []string, stdout, stderr io.
 	flags.StringVar(&s.catalog, "catalog", "", "`URL` of the catalog, without /v1")
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8182", "loopback `address` to listen on")
 	flags.IntVar(&s.options.MaxAttempts, "attempts", 10, "limit for the attempts of a request, and for the checks of its table")
-	flags.Var(isotime.NewDurationFlag(&s.options.AttemptTimeout, 90*time.Second), "attempt-timeout", "time limit for an attempt that can be retried or checked")
-	flags.Var(isotime.NewDurationFlag(&s.options.CheckInterval, 5*time.Second), "check-interval", "time between checks of the table while a response is late")
+	flags.Var(durations.NewFlag(&s.options.AttemptTimeout, 90*time.Second), "attempt-timeout", "time limit for an attempt that can be retried or checked")
+	flags.Var(durations.NewFlag(&s.options.CheckInterval, 5*time.Second), "check-interval", "time between checks of the table while a response is late")
 	flags.BoolVar(&s.options.DisableKeys, "no-keys", false, "use no keys, although the catalog advertises them")
 	command.SetArgs(args)
 	command.SetOut(stdout)

@@ -1,6 +1,5 @@
 // Package isotime converts between Iceberg's dates and times and their text in JSON. It reads the forms of ISO 8601 that
-// Iceberg's Java library reads. Unlike package time, it allows years with a sign and times without seconds. It also
-// parses the durations in the settings of all programs.
+// Iceberg's Java library reads. Unlike package time, it allows years with a sign and times without seconds.
 package isotime
 
 import (

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/dsntext"
-	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/durations"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -247,7 +247,7 @@ func (v durationValue) String() string         { return formatDuration(*v.to) }
 func (v durationValue) describeFormat() string { return "duration" }
 
 func (v durationValue) set(s string) error {
-	d, err := isotime.ParseDuration(s)
+	d, err := durations.Parse(s)
 	if err != nil || d < v.min || d > v.max {
 		return fmt.Errorf("a duration such as PT30M or 30m, without years and months, from %s to %s",
 			formatDuration(v.min), runtime.FormatDuration(v.max))

@@ -1,4 +1,5 @@
-package isotime
+// Package durations parses the durations in the settings and flags of all programs.
+package durations
 
 import (
 	"errors"
@@ -14,8 +15,8 @@ var durationPattern = regexp.MustCompile(`^P(?:(\d{1,9})W)?(?:(\d{1,9})D)?(?:T(?
 
 var errDuration = errors.New("write a duration such as 90s, 30m, PT30M or P7D, without years and months")
 
-// ParseDuration parses a duration in a setting or a flag. It accepts ISO 8601, such as "PT1M30S", and Go's form, such as "1m30s".
-func ParseDuration(text string) (time.Duration, error) {
+// Parse parses a duration in a setting or a flag. It accepts ISO 8601, such as "PT1M30S", and Go's form, such as "1m30s".
+func Parse(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
@@ -24,7 +25,7 @@ func ParseDuration(text string) (time.Duration, error) {
 		return 0, errDuration
 	}
 	seconds := 0.0
-	for i, unit := range []float64{7 * daySeconds, daySeconds, 3600, 60, 1} {
+	for i, unit := range []float64{7 * 86400, 86400, 3600, 60, 1} {
 		n, _ := strconv.ParseFloat(match[i+1], 64) // an omitted part is 0
 		seconds += n * unit
 	}
@@ -34,24 +35,24 @@ func ParseDuration(text string) (time.Duration, error) {
 	return time.Duration(math.Round(seconds * float64(time.Second))), nil
 }
 
-// DurationFlag is the value of a flag that accepts the forms of [ParseDuration].
-type DurationFlag time.Duration
+// Flag is the value of a flag that accepts the forms of [Parse].
+type Flag time.Duration
 
-// NewDurationFlag stores a default in a variable, and returns the value of a flag that changes the variable.
-func NewDurationFlag(variable *time.Duration, byDefault time.Duration) *DurationFlag {
+// NewFlag stores a default in a variable, and returns the value of a flag that changes the variable.
+func NewFlag(variable *time.Duration, byDefault time.Duration) *Flag {
 	*variable = byDefault
-	return (*DurationFlag)(variable)
+	return (*Flag)(variable)
 }
 
 // Set implements pflag.Value.
-func (f *DurationFlag) Set(text string) error {
-	d, err := ParseDuration(text)
-	*f = DurationFlag(d)
+func (f *Flag) Set(text string) error {
+	d, err := Parse(text)
+	*f = Flag(d)
 	return err
 }
 
 // String implements pflag.Value. The help omits a default only if it is "0".
-func (f *DurationFlag) String() string {
+func (f *Flag) String() string {
 	if *f == 0 {
 		return "0"
 	}
@@ -59,4 +60,4 @@ func (f *DurationFlag) String() string {
 }
 
 // Type implements pflag.Value.
-func (*DurationFlag) Type() string { return "duration" }
+func (*Flag) Type() string { return "duration" }
