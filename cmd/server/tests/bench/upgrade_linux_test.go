@@ -21,6 +21,7 @@ import (
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -48,7 +49,7 @@ func BenchmarkUpgrade(b *testing.B) {
 					url, _ := testproc.Serve(b, cmd)
 					report := func(unit string, pause time.Duration, isDone func() bool) {
 						for !isDone() {
-							time.Sleep(pause)
+							check(b, wait.For(b.Context(), pause))
 						}
 						b.ReportMetric(time.Since(start).Seconds(), unit)
 					}
