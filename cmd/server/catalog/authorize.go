@@ -2,11 +2,14 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -104,13 +107,36 @@ type PatternAuthorizer interface {
 // authorizer allows at least one action of the operation on the name in the path.
 func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request) error {
 	c.authorizer = a
-	c.hasAuthorizer.Store(a != nil)
+	c.claims.SetRules(rulesOf(a))
 	return func(ctx context.Context, req *runtime.Request) error {
 		markJavaLoad(req)
 		if a == nil {
 			return c.checkAndAuditBody(ctx, req)
 		}
 		return responseError(c.authorizeRequest(ctx, req))
+	}
+}
+
+// rulesOf converts an authorizer for package claims.
+func rulesOf(a Authorizer) *claims.Rules {
+	if a == nil {
+		return nil
+	}
+	rules := &claims.Rules{Allows: decideBy(a.Allows)}
+	if patterns, ok := a.(PatternAuthorizer); ok {
+		rules.AllowsAll = decideBy(patterns.AllowsAll)
+	}
+	return rules
+}
+
+// decideBy returns a function of claims.Rules. Only a failure of the authorizer with a 5xx is an error.
+func decideBy(allows func(context.Context, string, Access) (bool, error)) func(context.Context, claims.Right) (bool, error) {
+	return func(ctx context.Context, r claims.Right) (bool, error) {
+		allowed, err := allows(ctx, runtime.Principal(ctx), Access{Action(r.Action), string(r.Kind), r.Namespace, r.Name})
+		if response, ok := errors.AsType[*runtime.Error](err); ok && !isClientError(response) {
+			return false, err
+		}
+		return allowed && err == nil, nil
 	}
 }
 
@@ -215,7 +241,7 @@ func (c *Catalog) checkAny(ctx context.Context, principal string, accesses []Acc
 // pathAccesses returns the accesses to the name in a request's path. A name or namespace
 // that only the body contains is empty.
 func (c *Catalog) pathAccesses(req *runtime.Request, kind string, actions ...Action) ([]Access, error) {
-	var namespace levels
+	var namespace entry.Levels
 	var name string
 	var err error
 	switch {
@@ -235,7 +261,7 @@ func (c *Catalog) pathAccesses(req *runtime.Request, kind string, actions ...Act
 }
 
 // parentFromQuery returns the namespace in the query parameter parent of listNamespaces.
-func (c *Catalog) parentFromQuery(req *runtime.Request) (levels, error) {
+func (c *Catalog) parentFromQuery(req *runtime.Request) (entry.Levels, error) {
 	query, err := url.ParseQuery(req.HTTP().URL.RawQuery)
 	if err != nil || len(query["parent"]) > 1 {
 		return nil, badRequest("Query parameter parent is given twice, or the query is not validly encoded")
@@ -293,7 +319,7 @@ func (c *Catalog) accessesToCommit(ctx context.Context, req *runtime.Request, ki
 		if commit.Creates() {
 			action = ActionCreate
 		}
-		accesses[i] = Access{action, kind, commit.id.namespace, commit.id.name}
+		accesses[i] = Access{action, kind, commit.id.Namespace, commit.id.Name}
 	}
 	return accesses, nil
 }
@@ -307,8 +333,8 @@ func (c *Catalog) accessesToRename(ctx context.Context, _ *runtime.Request, kind
 	}
 	from, to, err := parseRenameNames(body)
 	return []Access{
-		{ActionDrop, kind, from.namespace, from.name},
-		{ActionRead, kind, from.namespace, from.name},
-		{ActionCreate, kind, to.namespace, to.name},
+		{ActionDrop, kind, from.Namespace, from.Name},
+		{ActionRead, kind, from.Namespace, from.Name},
+		{ActionCreate, kind, to.Namespace, to.Name},
 	}, err
 }

@@ -20,7 +20,8 @@
 // # Folders
 //
 // The database records which folders belong to each table, view and namespace: these are its
-// claims. Credentials cover the claims of one table, and deletions avoid those of all others.
+// claims. Credentials cover the claims of one table, and deletions avoid those of all others. A new table
+// gets a folder only after the purges in it have ended.
 //
 // # Replays
 //
@@ -49,13 +50,14 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/deletions"
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
@@ -112,16 +114,11 @@ type Catalog struct {
 	authorizer Authorizer // set by Authorize; nil allows everything
 	cache      *metadataCache
 	planner    *planning.Planner
-	// unusedObjects has the locations of unused metadata files, for RunDeletions.
-	unusedObjects chan string
-	outside       *outside.Finder
-	// hasRecordedFolders is true after RecordFolders has succeeded.
-	hasRecordedFolders atomic.Bool
-	// hasAuthorizer is for RunDeletions, which may start before Authorize is called.
-	hasAuthorizer atomic.Bool
+	claims     *claims.Keeper
+	deletions  *deletions.Queue
 }
 
-// New returns a catalog. Call RecordFolders before it serves requests. Call RunDeletions too, or files are never deleted.
+// New returns a catalog. Call RunDeletions too, or files are never deleted and the folders of earlier releases are never checked.
 func New(config Config) (*Catalog, error) {
 	s, err := newSeparator(config.Separator)
 	if err != nil {
@@ -146,12 +143,26 @@ func New(config Config) (*Catalog, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
-	return &Catalog{
-		config: config, separator: s, db: db, files: store, outside: outside.NewFinder(),
-		cache:         newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
-		planner:       planning.NewPlanner(config.Limits.Manifests),
-		unusedObjects: make(chan string, maxUnusedObjects),
-	}, nil
+	c := &Catalog{
+		config: config, separator: s, db: db, files: store,
+		cache:   newMetadataCache(cmp.Or(config.CacheSize, DefaultCacheSize)),
+		planner: planning.NewPlanner(config.Limits.Manifests),
+	}
+	c.claims = claims.NewKeeper(db, store, claims.Config{
+		Warehouse: config.Warehouse, Credentials: issuerOf(config), Logger: config.Logger, Now: config.Now,
+		AwaitPurges: func(ctx context.Context, folder database.Claim) error { return c.deletions.AwaitPurges(ctx, folder) },
+	})
+	c.deletions = deletions.NewQueue(deletions.Config{DB: db, Pool: config.DB, Files: store, Claims: c.claims, Logger: config.Logger, Now: config.Now})
+	return c, nil
+}
+
+// RunDeletions deletes the files that commits and purges have made useless, until ctx ends. It also
+// checks the folders of earlier releases, and ends the claims on folders that have become empty. Several servers may run it at the same time.
+func (c *Catalog) RunDeletions(ctx context.Context) {
+	var upkeep sync.WaitGroup
+	defer upkeep.Wait()
+	upkeep.Go(func() { c.claims.Run(ctx) })
+	c.deletions.Run(ctx)
 }
 
 // API returns the operations that the catalog supports.

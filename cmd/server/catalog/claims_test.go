@@ -3,7 +3,6 @@ package catalog_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/internal/testkit"
-	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
 // Of several principals that ask two nodes for overlapping folders at the same time, exactly one succeeds.
@@ -105,9 +103,7 @@ func TestFoldersOfDeniedFile(t *testing.T) {
 	c := newTenants(t, "sqlite")
 	c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", c.config.Warehouse+"/data")))
 	c.forget("iceberg_claims")
-	log := new(testproc.Log)
-	c.config.Logger = slog.New(slog.NewTextHandler(log, nil))
-	c = c.start()
+	c, log := c.withLog()
 	c.bucket.fail(os.ErrPermission)
 	c.check(c.catalog.RecordFolders(t.Context()))
 	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will try again") })
@@ -238,28 +234,6 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 	c.drop("owner", "/owner/tables/purged")
 	if purge("owner", "") || purge("owner", w+"/again") {
 		t.Error("the owner cannot purge its table")
-	}
-}
-
-// A purge also runs if a job has already created the next table in the same folder. It spares a table with older snapshots.
-func TestPurgeBeforeNewTable(t *testing.T) {
-	t.Parallel()
-	c := newTenants(t, "sqlite")
-	for name, isOlder := range map[string]bool{"new": false, "older": true} {
-		folder, table := c.config.Warehouse+"/"+name, "/owner/tables/"+name
-		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(folder)))
-		c.put(folder + "/1")
-		c.expect(200, "", "owner", table, update(setStatistics("statistics", folder+"/1")))
-		c.drop("owner", table+"?purgeRequested=true")
-		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(folder)))
-		if isOlder {
-			c.expect(200, "", "owner", table, appendSnapshot(1))
-		}
-		c.finishPurges()
-		if _, err := c.bucket.Open(folder + "/1"); (err == nil) != isOlder {
-			t.Errorf("%s: open the file of the purged table: %v", name, err)
-		}
-		c.expect(200, "write", "owner", table, "")
 	}
 }
 

@@ -8,15 +8,18 @@ import (
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
 )
 
 // getTable returns the table in the request's path, or a 404.
-func (c *Catalog) getTable(ctx context.Context, name string) (identifier, *tables.Table, error) {
+func (c *Catalog) getTable(ctx context.Context, name string) (entry.Identifier, *tables.Table, error) {
 	id, file, err := c.loadContent(ctx, name, database.Table)
-	return id, file.table, err
+	return id, file.Table, err
 }
 
 // loadTable returns a table's metadata. If the client has it already, the response has the
@@ -79,11 +82,7 @@ func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) er
 		if !purge {
 			return nil
 		}
-		kind, err := c.kindOfPurge(ctx, &tx.Reader, e)
-		if err != nil {
-			return err
-		}
-		return tx.ScheduleDeletion(ctx, kind, e.MetadataLocation, c.config.Now())
+		return c.deletions.SchedulePurge(ctx, tx, e)
 	})
 	return err
 }
@@ -97,7 +96,7 @@ func (c *Catalog) unregisterTable(ctx context.Context, in generated.UnregisterTa
 		if err != nil {
 			return readErrorUnlessChanged(ctx, tx, e, err)
 		}
-		t = file.table
+		t = file.Table
 		return nil
 	})
 	if err != nil {
@@ -118,7 +117,7 @@ func (c *Catalog) renameTable(ctx context.Context, _ generated.RenameTableInput)
 
 // tableResult returns the response for a table. p is the plan of a new table, or nil.
 func (c *Catalog) tableResult(
-	ctx context.Context, r *database.Reader, id identifier, t *tables.Table, p *claimPlan, credentials bool,
+	ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *claims.Plan, credentials bool,
 ) (*generated.LoadTableResult, error) {
 	result := &generated.LoadTableResult{Metadata: t.Metadata}
 	if t.MetadataLocation != "" {
@@ -127,8 +126,8 @@ func (c *Catalog) tableResult(
 	if !credentials {
 		return result, nil
 	}
-	offered, err := c.offerCredentials(ctx, r, id, t, p)
-	offered.addTo(result)
+	offered, err := c.claims.OfferCredentials(ctx, r, id, t, p, clientOf(ctx) == planning.Java)
+	offered.AddTo(result)
 	return result, err
 }
 

@@ -1,0 +1,128 @@
+package claims
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+)
+
+// maxListedFiles is the number of files after which the search for other tables in a folder gives up.
+const maxListedFiles = 50_000
+
+const (
+	noOwnFiles    = "it has files, and none of them belongs to the table"
+	notSearchable = "it has too many files, or cannot be searched for other tables"
+)
+
+// folderContent is the result of a search in the storage. Releases without claims kept no record of dropped tables, so only
+// their metadata files show them.
+type folderContent struct {
+	hasFiles, isIncomplete bool
+	// metadata has a metadata file for each resolved folder with such files, inside of the searched folder or around it.
+	metadata map[string]string
+}
+
+// search lists a folder, and the usual metadata folders of tables that would contain it.
+func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderContent, error) {
+	scheme, rest, _ := strings.Cut(claim.Path, "://")
+	name, _, _ := strings.Cut(rest, "/")
+	bucket := scheme + "://" + name + "/"
+	content := &folderContent{metadata: map[string]string{}}
+	list := func(folder database.Claim, isAround bool) error {
+		var mu sync.Mutex // the listing can outlast a call that has timed out
+		listed, metadata := 0, map[string]string{}
+		isCut, err := k.hasFiles(ctx, folder, func(key string) bool {
+			mu.Lock()
+			defer mu.Unlock()
+			if strings.Contains(key, metadataSuffix) {
+				if file, err := k.files.Resolve(bucket + strings.TrimPrefix(key, bucket)); err != nil {
+					metadata[""] = key
+				} else if parent := files.ParentFolder(file); !isAround || parent == folder.Path {
+					metadata[parent] = key
+				}
+			}
+			listed++
+			return listed <= maxListedFiles
+		})
+		mu.Lock()
+		defer mu.Unlock()
+		maps.Copy(content.metadata, metadata)
+		content.hasFiles, content.isIncomplete = listed > 0, content.isIncomplete || isCut
+		return err
+	}
+	for _, parent := range files.ParentFolders(claim.Path) {
+		if k.files.CheckLocation(parent) == nil && !k.containsWarehouse(database.Claim{Path: parent}) {
+			if err := list(database.Claim{Path: parent + "/metadata", Location: parent + "/metadata"}, true); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if err := list(claim, false); err != nil {
+		return nil, err
+	}
+	return content, nil
+}
+
+// otherTable describes a table whose metadata is in a folder for which isKnown returns false. Without one, the result is empty.
+func (f *folderContent) otherTable(isKnown func(folder string) bool) string {
+	for folder, file := range f.metadata {
+		if !isKnown(folder) {
+			return "it overlaps with the table that has the metadata file " + file
+		}
+	}
+	return ""
+}
+
+// hasMetadataIn reports whether a claim explains the metadata files in a resolved folder.
+func hasMetadataIn(claim database.Claim, folder string) bool {
+	switch claim.Purpose {
+	case database.ForLocation:
+		return !isOfNamespace(claim) && database.IsWithin(folder, claim.Path)
+	case database.ForMetadata:
+		return folder == claim.Path || folder == claim.Path+"/metadata"
+	case database.ForFile:
+		return folder == files.ParentFolder(claim.Path)
+	default:
+		return false
+	}
+}
+
+// checkContent returns the reason why the content of a folder forbids it for a table or view that no release has checked.
+func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *folderContent) (reason string, err error) {
+	own := k.metadataFolders(file)
+	switch reason := content.otherTable(func(folder string) bool { return slices.Contains(own, folder) }); {
+	case reason != "":
+		return reason, nil
+	case content.isIncomplete:
+		return notSearchable, nil
+	case !content.hasFiles, slices.ContainsFunc(own, func(folder string) bool { return database.IsWithin(folder, claim.Path) }):
+		return "", nil
+	}
+	if t := file.Content.Table; t != nil {
+		if used, err := k.findFileIn(ctx, outside.NewHistoryFinder(), t, claim, nil); used != "" || err != nil {
+			return "", err
+		}
+	}
+	return noOwnFiles, nil
+}
+
+// metadataFolders returns the resolved folders of a metadata file and of the files in its log.
+func (k *Keeper) metadataFolders(file entry.File) (folders []string) {
+	var previous []string
+	if file.Content.Table != nil {
+		previous, _ = file.Content.Table.PreviousLocations() // a damaged log shows none
+	}
+	for _, location := range append([]string{file.MetadataLocation, file.Location + "/metadata/file"}, previous...) {
+		if resolved, err := k.files.Resolve(location); err == nil {
+			folders = append(folders, files.ParentFolder(resolved))
+		}
+	}
+	return folders
+}

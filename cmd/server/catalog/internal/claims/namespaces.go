@@ -1,0 +1,124 @@
+package claims
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/cmd/server/internal/audit"
+)
+
+// namespaceClaim returns the folder that a namespace claims. The result is empty for a local folder, because no credentials
+// reach it. It is also empty for a folder that contains the warehouse.
+func (k *Keeper) namespaceClaim(name entry.Levels, n *database.Namespace) folderList {
+	folder := k.defaultFolder(name, n)
+	if files.IsLocal(folder) {
+		return nil
+	}
+	return slices.DeleteFunc(k.addFolder(nil, folder, database.ForLocation), k.containsWarehouse)
+}
+
+// HasNamespaceFolder reports whether a namespace with these properties claims a folder.
+func (k *Keeper) HasNamespaceFolder(name entry.Levels, properties map[string]string) bool {
+	return len(k.namespaceClaim(name, &database.Namespace{Properties: properties})) > 0
+}
+
+// LockNamespaceFolder checks the location of a namespace, and locks the claims. Call it before a
+// namespace gets new properties, and before other locks.
+func (k *Keeper) LockNamespaceFolder(ctx context.Context, tx *database.Tx, name entry.Levels, properties map[string]string) error {
+	claim := k.namespaceClaim(name, &database.Namespace{Properties: properties})
+	if len(claim) == 0 || !k.isolates(claim[0].Path) {
+		return nil
+	}
+	if err := k.AwaitRecord(ctx); err != nil {
+		return err
+	}
+	if properties["location"] != "" {
+		if err := k.authorizeNamespaceFolder(ctx, &tx.Reader, name, claim[0]); err != nil {
+			return err
+		}
+	}
+	return tx.LockClaims(ctx)
+}
+
+// authorizeNamespaceFolder refuses a folder with foreign tables, or inside the folder of a foreign namespace.
+func (k *Keeper) authorizeNamespaceFolder(ctx context.Context, r *database.Reader, name entry.Levels, f database.Claim) error {
+	around, err := r.ClaimsAround(ctx, f.Path)
+	if err != nil {
+		return err
+	}
+	around = append(around, asNamespaceClaims("", name, k.namespaceClaim(name, &database.Namespace{}))...) // it may return to its default
+	if slices.ContainsFunc(around, func(o database.Claim) bool {
+		return isOfNamespace(o) && o.Path == f.Path && slices.Equal(o.Namespace, name)
+	}) {
+		return nil
+	}
+	for _, other := range around {
+		if isOfNamespace(other) || !other.IsLive() || database.IsWithin(f.Path, other.Path) || slices.Equal(other.Namespace, name) {
+			continue
+		}
+		if access, err := k.accessToClaim(ctx, other); access < writeAccess {
+			return cmp.Or(err, overlapError(f, other))
+		}
+	}
+	return k.authorizeInNamespaceFolder(ctx, entry.Identifier{Namespace: name}, database.Table, f, around)
+}
+
+// asNamespaceClaims makes a namespace the owner of folders.
+func asNamespaceClaims(id string, name entry.Levels, folders folderList) folderList {
+	for i := range folders {
+		f := &folders[i]
+		f.OwnerID, f.Kind, f.State, f.Namespace = id, database.NamespaceKind, database.Current, name
+	}
+	return folders
+}
+
+// authorizeInNamespaceFolder checks a folder inside the folder of another namespace. The principal needs the right
+// to create the table or view in that namespace. If the folders of namespaces are nested, the innermost folder counts.
+func (k *Keeper) authorizeInNamespaceFolder(ctx context.Context, id entry.Identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
+	var innermost []database.Claim
+	for _, claim := range claims {
+		switch {
+		case !isOfNamespace(claim) || !claim.IsLive() || !database.IsWithin(f.Path, claim.Path):
+		case len(innermost) == 0 || len(claim.Path) > len(innermost[0].Path):
+			innermost = []database.Claim{claim}
+		case claim.Path == innermost[0].Path:
+			innermost = append(innermost, claim)
+		}
+	}
+	if len(innermost) == 0 || slices.ContainsFunc(innermost, func(n database.Claim) bool { return slices.Equal(n.Namespace, id.Namespace) }) {
+		return nil
+	}
+	for _, claim := range innermost {
+		if allowed, err := k.allows(ctx, Right{actionCreate, kind, claim.Namespace, id.Name}); allowed || err != nil {
+			return err
+		}
+	}
+	return overlapError(f, innermost[0])
+}
+
+// StoreNamespace replaces the claim of a namespace. The caller must have created or locked the namespace.
+func (k *Keeper) StoreNamespace(ctx context.Context, tx *database.Tx, name entry.Levels, n *database.Namespace) error {
+	if err := DeleteAll(ctx, tx, n.ID); err != nil {
+		return err
+	}
+	for _, claim := range asNamespaceClaims(n.ID, name, k.namespaceClaim(name, n)) {
+		audit.Folders(ctx, claim.Location)
+		if err := tx.PutClaim(ctx, claim); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DeleteAll deletes the claims of an owner.
+func DeleteAll(ctx context.Context, tx *database.Tx, ownerID string) error {
+	claims, err := tx.ClaimsOf(ctx, ownerID)
+	if err != nil {
+		return err
+	}
+	return tx.DeleteClaims(ctx, claims...)
+}

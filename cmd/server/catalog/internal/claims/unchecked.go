@@ -1,0 +1,216 @@
+package claims
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+)
+
+// Releases without claims accepted any write.data.path, because their credentials did not cover it. Nobody knows which principal
+// has named such a folder. So a table gets it only if neither the database nor the storage shows another owner.
+//
+// Release 0.4 has trusted these folders, and a server without credentials trusts all new ones. So their claims get the same check.
+//
+// The check runs in the background. Until a claim has passed it, the claim gives no credentials and no rights.
+
+// RefusedFolder is a folder that has failed its check. catalog.RefusedFolder describes the fields.
+type RefusedFolder struct{ Owner, Location, Reason string }
+
+// CheckFolders checks all claims that have not passed a check, and returns the refused ones. If the storage fails for a folder, it
+// checks the others, and then returns that error.
+func (k *Keeper) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
+	if err := k.recordFromDatabase(ctx); err != nil {
+		return nil, err
+	}
+	err := k.readMetadata(ctx, database.Changed)
+	if err != nil && !isStorageFailure(err) {
+		return nil, err
+	}
+	refused, failed := k.checkFolders(ctx, func(database.Claim) bool { return true })
+	return refused, worseFailure(failed, err)
+}
+
+const (
+	// maxFailures is the number of failed folders in a row after which a check ends, because the whole storage fails.
+	maxFailures = 16
+	// checkTurns allows a second turn for tables without files, and a third one for the dropped tables that wait for them.
+	checkTurns = 3
+	// maxCheckWait is how long a request waits for the check of the folders that it needs, and maxUrgentChecks limits their number.
+	maxCheckWait, maxUrgentChecks = 2 * time.Second, 8
+)
+
+// worseFailure returns the first error, unless it only reports that the storage refuses the server's keys.
+func worseFailure(a, b error) error {
+	if b != nil && fault.Is(a, fault.Denied) {
+		return b
+	}
+	return cmp.Or(a, b)
+}
+
+// isDue reports whether the server checks a claim by itself. Only an administrator checks refused claims again.
+func (k *Keeper) isDue(claim database.Claim) bool {
+	return claim.State == database.Unchecked || k.config.Credentials != nil && needsCheck(claim)
+}
+
+// newCheck returns the check of a folder. Claims without effect wait until the metadata of all tables is read, because another
+// table may name the same folder.
+func (k *Keeper) newCheck(path string, selects func(database.Claim) bool, isFinal bool) *folderCheck {
+	return &folderCheck{keeper: k, path: path, isFinal: isFinal, selects: func(claim database.Claim) bool {
+		return selects(claim) && (isEffective(claim) || !k.hasUnreadMetadata.Load())
+	}}
+}
+
+// checkFolders accepts or refuses the selected claims. If a folder fails, it continues with the others, and returns that error.
+func (k *Keeper) checkFolders(ctx context.Context, selects func(database.Claim) bool) (refused []RefusedFolder, failure error) {
+	claims, err := k.db.Read().ClaimsWithoutCheck(ctx)
+	if err != nil {
+		return nil, err
+	}
+	open := map[string]bool{} // its order is random, so the same failing folders cannot end each check
+	for _, claim := range claims {
+		if selects(claim) && awaitsVerdict(claim) {
+			open[claim.Path] = true
+		}
+	}
+	var mu sync.Mutex
+	var failuresInRow atomic.Int32
+	for turn := 0; turn < checkTurns && len(open) > 0; turn++ {
+		var checks errgroup.Group
+		checks.SetLimit(upkeepReads)
+		paths, reported := slices.Collect(maps.Keys(open)), map[[2]string]bool{}
+		for _, folder := range refused {
+			reported[[2]string{folder.Owner, folder.Location}] = true
+		}
+		isOpen := func(claim database.Claim) bool {
+			return selects(claim) && !reported[[2]string{ownerName(claim), claim.Location}]
+		}
+		for i, path := range paths {
+			if failuresInRow.Load() >= maxFailures || ctx.Err() != nil {
+				break
+			}
+			if i%(10*upkeepBatch) == 0 {
+				k.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(paths)))
+			}
+			checks.Go(func() error {
+				check := k.newCheck(path, isOpen, turn > 0)
+				err := check.run(ctx)
+				mu.Lock()
+				defer mu.Unlock()
+				refused = append(refused, check.refused...)
+				if err != nil || !check.isOpen {
+					delete(open, path)
+				}
+				if failuresInRow.Add(1); err == nil {
+					failuresInRow.Store(0)
+				}
+				failure = worseFailure(failure, err)
+				return nil
+			})
+		}
+		_ = checks.Wait() // the checks return no error
+	}
+	slices.SortFunc(refused, func(a, b RefusedFolder) int {
+		return cmp.Or(cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Location, b.Location))
+	})
+	return refused, cmp.Or(ctx.Err(), failure)
+}
+
+// wasProbablyChecked reports whether release 0.4 has written a claim for a table of its own time. Such a claim is refused only
+// if the folder has another owner. Its table may have very many files there, or none yet. Call distrustOldClaims first.
+func wasProbablyChecked(claim database.Claim) bool { return claim.Check == database.CheckUnknown }
+
+// isDistrusted reports whether a live table or view has an effective claim that no release has checked.
+func isDistrusted(claim database.Claim) bool {
+	return claim.IsLive() && needsCheck(claim) && !wasProbablyChecked(claim)
+}
+
+// distrustOldClaims marks the claims that release 0.4 has taken over from earlier releases.
+func distrustOldClaims(ctx context.Context, r *database.Reader, claims []database.Claim) error {
+	if !slices.ContainsFunc(claims, func(claim database.Claim) bool { return needsCheck(claim) && wasProbablyChecked(claim) }) {
+		return nil
+	}
+	oldest, err := r.OldestClaimID(ctx)
+	for i, claim := range claims {
+		// The table is older than all claims. A staged one has a random ID.
+		if needsCheck(claim) && claim.OwnerID < oldest && claim.Principal == "" {
+			claims[i].Check = database.CheckSkipped
+		}
+	}
+	return err
+}
+
+// isUnproven reports whether a stored claim keeps others out, but gives its owner no credentials and no rights before its check.
+func (k *Keeper) isUnproven(claim database.Claim) bool {
+	return claim.ID != "" && needsCheck(claim) && k.isolates(claim.Path)
+}
+
+func unprovenError(claim database.Claim) error {
+	return fault.New(fault.Unavailable, "Cannot use %s yet: the server has not checked this folder from an earlier release", claim.Location)
+}
+
+// urgentCheck asks Run to check a folder before all others, because a request needs it.
+type urgentCheck struct {
+	path string
+	done chan struct{}
+}
+
+// readAfterChecks returns the result of read. If some of these claims await their check, it first waits a short time for it.
+func (k *Keeper) readAfterChecks(ctx context.Context, read func() ([]database.Claim, error)) (folderList, error) {
+	claims, err := read()
+	var checks []urgentCheck
+	for _, claim := range claims {
+		if len(checks) < maxUrgentChecks && k.isDue(claim) && k.isolates(claim.Path) &&
+			!slices.ContainsFunc(checks, func(check urgentCheck) bool { return check.path == claim.Path }) {
+			checks = append(checks, urgentCheck{claim.Path, make(chan struct{})})
+		}
+	}
+	if err != nil || len(checks) == 0 {
+		return claims, err
+	}
+	waiting, cancel := context.WithTimeout(ctx, maxCheckWait)
+	defer cancel()
+	for _, check := range checks {
+		select {
+		case k.urgentChecks <- check:
+		case <-waiting.Done():
+		}
+	}
+	for _, check := range checks {
+		select {
+		case <-check.done:
+		case <-waiting.Done():
+		}
+	}
+	return read()
+}
+
+// runUrgentChecks checks the folders of readAfterChecks until ctx ends. It begins each check at once, so that a silent folder
+// delays no other one.
+func (k *Keeper) runUrgentChecks(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	var calls singleflight.Group
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case check := <-k.urgentChecks:
+			running.Go(func() {
+				defer close(check.done)
+				// After a failure the claim stays due, and checkFolders reports it.
+				_, _, _ = calls.Do(check.path, func() (any, error) { return nil, k.newCheck(check.path, k.isDue, false).run(ctx) })
+			})
+		}
+	}
+}

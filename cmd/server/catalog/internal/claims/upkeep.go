@@ -1,0 +1,295 @@
+package claims
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/wait"
+)
+
+const (
+	// upkeepBatch is the number of entries in one transaction, and of claims in one review.
+	upkeepBatch = 100
+	// upkeepReads is the number of metadata files that are read, and of folders that are checked, at the same time.
+	upkeepReads = 8
+	// upkeepInterval is the time between two reviews, and before the next attempt after a failure.
+	upkeepInterval = time.Minute
+	// maxRecordWait is how long a request waits for recordFromDatabase.
+	maxRecordWait = 10 * time.Second
+)
+
+// RecordFolders adds the claims for what an earlier release has written, and checks them. It leaves the files that the storage does
+// not return to [Keeper.Run].
+func (k *Keeper) RecordFolders(ctx context.Context) error {
+	err := k.recordFromDatabase(ctx)
+	if err == nil && k.config.Credentials != nil {
+		err = k.checkAfterReading(ctx, k.readMetadata(ctx, database.Unread))
+	}
+	if err != nil && !isStorageFailure(err) {
+		return fmt.Errorf("catalog: record the folders of tables: %w", err)
+	}
+	return nil
+}
+
+// recordFromDatabase adds the claims that the database alone shows.
+func (k *Keeper) recordFromDatabase(ctx context.Context) error {
+	if err := k.recordNamespaces(ctx); err != nil {
+		return err
+	}
+	if err := k.recordEntries(ctx, database.Unclaimed); err != nil {
+		return err
+	}
+	k.isRecorded.Store(true)
+	return nil
+}
+
+// RecordOnce calls recordFromDatabase, unless an earlier or a concurrent call succeeds.
+func (k *Keeper) RecordOnce(ctx context.Context) error {
+	select {
+	case k.recording <- struct{}{}:
+		defer func() { <-k.recording }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if k.isRecorded.Load() {
+		return nil
+	}
+	return k.recordFromDatabase(ctx)
+}
+
+// AwaitRecord returns when all locations have their claims. Call it before a decision that depends on the claims of others, and
+// before the transaction begins.
+func (k *Keeper) AwaitRecord(ctx context.Context) error {
+	if k.isRecorded.Load() {
+		return nil
+	}
+	apart, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	if err := k.RecordOnce(apart); err != nil {
+		return fault.Wrap(fmt.Errorf("record the folders of tables: %w", err), fault.Unavailable,
+			"The server is still recording the folders of existing tables; nothing was changed")
+	}
+	return nil
+}
+
+// Run completes the claims once, and then ends those without files, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	var urgent sync.WaitGroup
+	defer urgent.Wait()
+	allowUrgentChecks := sync.OnceFunc(func() { urgent.Go(func() { k.runUrgentChecks(ctx) }) })
+	lags := []database.Lag{database.Unread}
+	if k.config.Credentials != nil { // the database does not show which release has made a commit
+		lags = append(lags, database.Changed)
+	}
+	for isComplete := false; ; {
+		err := k.RecordOnce(ctx)
+		if err == nil && !isComplete {
+			var unread []database.Lag
+			for _, lag := range lags {
+				failure := k.readMetadata(ctx, lag)
+				if failure != nil || lag == database.Unread { // the check after it must run again
+					unread = append(unread, lag)
+				}
+				allowUrgentChecks()
+				err = worseFailure(err, k.checkAfterReading(ctx, failure))
+			}
+			lags, isComplete = unread, err == nil
+		}
+		if err = errors.Join(err, k.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
+			k.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
+		}
+		if wait.For(ctx, upkeepInterval) != nil {
+			return
+		}
+	}
+}
+
+// readMetadata records the folders in the metadata files of entries with a lag.
+func (k *Keeper) readMetadata(ctx context.Context, lag database.Lag) error {
+	err := k.recordEntries(ctx, lag)
+	k.hasUnreadMetadata.Store(err != nil && !fault.Is(err, fault.Denied))
+	return err
+}
+
+// checkAfterReading checks the claims that are due, also if readMetadata has failed. It returns the errors of both.
+func (k *Keeper) checkAfterReading(ctx context.Context, ofReading error) error {
+	if ofReading != nil && !isStorageFailure(ofReading) {
+		return ofReading
+	}
+	_, err := k.checkFolders(ctx, k.isDue)
+	return worseFailure(err, ofReading)
+}
+
+// recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
+func (k *Keeper) recordNamespaces(ctx context.Context) error {
+	claims, err := k.db.Read().NamespaceClaims(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := k.db.Read().AllNamespaces(ctx)
+	if err != nil {
+		return err
+	}
+	claimed := map[string][]string{}
+	for _, claim := range claims {
+		claimed[claim.OwnerID] = append(claimed[claim.OwnerID], claim.Path)
+	}
+	levelsOf := func(encoded string) entry.Levels { return strings.Split(encoded, "\x1f") }
+	maps.DeleteFunc(all, func(name string, n *database.Namespace) bool {
+		return slices.Equal(claimed[n.ID], k.namespaceClaim(levelsOf(name), n).paths())
+	})
+	for names := range slices.Chunk(slices.Sorted(maps.Keys(all)), upkeepBatch) {
+		err := k.db.Write(ctx, func(tx *database.Tx) error {
+			for _, name := range names {
+				n, err := tx.Namespace(ctx, levelsOf(name), database.Exclusive)
+				if n != nil {
+					err = k.StoreNamespace(ctx, tx, levelsOf(name), n)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recordEntries completes the claims of all entries with a lag. For database.Unclaimed, it reads only the database. If the storage
+// refuses access to a file, recordEntries continues with the others, and returns that error at the end.
+func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) error {
+	var denied error
+	for after, count := "", 0; ; count += upkeepBatch {
+		entries, err := k.db.Read().LaggingEntries(ctx, lag, after, upkeepBatch)
+		if err != nil || len(entries) == 0 {
+			return cmp.Or(err, denied)
+		}
+		if count%(100*upkeepBatch) == upkeepBatch {
+			k.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
+		}
+		found, refusals := make([]*entryFolders, len(entries)), make([]error, len(entries))
+		reads, readCtx := errgroup.WithContext(ctx)
+		reads.SetLimit(upkeepReads)
+		for i, e := range entries {
+			reads.Go(func() (err error) {
+				found[i], err = k.findFolders(readCtx, e, lag != database.Unclaimed)
+				if fault.Is(err, fault.Denied) {
+					refusals[i], err = err, nil
+				}
+				return err
+			})
+		}
+		if err := reads.Wait(); err != nil {
+			return err
+		}
+		if err := k.db.Write(ctx, func(tx *database.Tx) error { return k.storeFoundFolders(ctx, tx, found) }); err != nil {
+			return err
+		}
+		after, denied = entries[len(entries)-1].ID, cmp.Or(denied, cmp.Or(refusals...))
+	}
+}
+
+// entryFolders has the folders of a version of an entry.
+type entryFolders struct {
+	entry          *database.Entry
+	current, known folderList
+	wasRead        bool
+}
+
+// findFolders returns nil if it should read the metadata file, and that file is missing or damaged.
+func (k *Keeper) findFolders(ctx context.Context, e *database.Entry, read bool) (*entryFolders, error) {
+	if !read {
+		held, err := k.heldFolders(ctx, k.db.Read(), e, nil)
+		return &entryFolders{entry: e, current: held}, err
+	}
+	var file entry.File
+	stored, release, err := entry.ReadInBackground(ctx, k.files, e.Kind, e.MetadataLocation)
+	defer release()
+	if err == nil {
+		file, err = stored.File()
+	}
+	if isStorageFailure(err) || ctx.Err() != nil {
+		return nil, errors.Join(err, ctx.Err())
+	}
+	if err != nil {
+		k.config.Logger.WarnContext(ctx, "the folders in a metadata file were not recorded",
+			slog.String("location", e.MetadataLocation), slog.Any("cause", err))
+		return nil, nil
+	}
+	known, err := k.knownFolders(ctx, k.db.Read(), e, &file)
+	held := known.held()
+	current := slices.DeleteFunc(k.foldersOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
+	return &entryFolders{e, current, known, true}, err
+}
+
+func (k *Keeper) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*entryFolders) error {
+	for _, found := range all {
+		if found == nil {
+			continue
+		}
+		e, err := tx.LockEntry(ctx, found.entry.ID)
+		if err != nil {
+			return err
+		}
+		stored, err := tx.ClaimsOf(ctx, found.entry.ID)
+		if err != nil {
+			return err
+		}
+		if e == nil || len(stored) > 0 && (!found.wasRead || folderList(stored).version() >= found.entry.Version) { // others were faster
+			continue
+		}
+		owner := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current}
+		if found.wasRead {
+			owner.Version = found.entry.Version
+		}
+		if err := k.putClaims(ctx, tx, owner, stored, found.current, found.known); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reviewClaims ends the claims of staged and dropped tables that have left no files, and the released claims. The others stay as dropped.
+func (k *Keeper) reviewClaims(ctx context.Context) error {
+	for {
+		claims, err := k.db.Read().ClaimsToReview(ctx, k.config.Now(), upkeepBatch)
+		if err != nil || len(claims) == 0 {
+			return err
+		}
+		for _, claim := range claims {
+			if claim.ReviewAt = 0; claim.State == database.Staged {
+				claim.State = database.Dropped
+			}
+			isEmpty, err := k.isAbandoned(ctx, claim)
+			if fault.Is(err, fault.Unavailable) { // after any other error the claim stays, and a request can still end it
+				return err
+			}
+			err = k.db.Write(ctx, func(tx *database.Tx) error {
+				if isEmpty {
+					return tx.DeleteClaims(ctx, claim)
+				}
+				return tx.PutClaim(ctx, claim)
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+}
