@@ -14,6 +14,7 @@ import (
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
+	"github.com/onceberg/onceberg/internal/paging"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -152,11 +153,6 @@ func (c *Catalog) updateProperties(ctx context.Context, _ generated.UpdateProper
 	if body.Err() != nil {
 		return nil, responseError(body.Err())
 	}
-	for _, key := range removals {
-		if _, ok := updates[key]; ok {
-			return nil, runtime.Errorf(http.StatusUnprocessableEntity, "", "Property cannot be both updated and removed: %s", key)
-		}
-	}
 	var removed, missing []string
 	_, moves := updates["location"]
 	moves = moves || slices.Contains(removals, "location")
@@ -204,23 +200,23 @@ func (c *Catalog) listNamespaces(ctx context.Context, in generated.ListNamespace
 			return nil, err
 		}
 	}
-	p, err := parsePageParameters("namespaces"+unitSeparator+database.EncodeNamespace(parent), in.PageToken, in.PageSize)
+	p, err := paging.Parse("namespaces"+unitSeparator+database.EncodeNamespace(parent), in.PageToken, in.PageSize)
 	if err != nil {
 		return nil, err
 	}
-	children, err := c.db.Read().Children(ctx, parent, p.after, p.limit())
+	children, err := c.db.Read().Children(ctx, parent, p.After, p.Limit())
 	if err == nil && len(children) == 0 && len(parent) > 0 {
 		err = checkParentExists(ctx, c.db.Read(), parent)
 	}
 	if err != nil {
 		return nil, responseError(err)
 	}
-	children, next := p.paginate(children)
+	children, next := p.Select(children)
 	names := make([]generated.Namespace, len(children))
 	for i, child := range children {
 		names[i] = append(slices.Clone(parent), child)
 	}
-	return &generated.ListNamespacesResponse{Namespaces: &names, NextPageToken: next}, nil
+	return &generated.ListNamespacesResponse{Namespaces: &names, NextPageToken: nextPageToken(next)}, nil
 }
 
 // checkParentExists returns a 404 if a namespace does not exist. A namespace with descendants

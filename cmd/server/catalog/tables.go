@@ -2,8 +2,6 @@ package catalog
 
 import (
 	"context"
-	"net/http"
-	"strings"
 
 	"github.com/oapi-codegen/nullable"
 
@@ -39,8 +37,7 @@ func (c *Catalog) loadTable(ctx context.Context, in generated.LoadTableInput) (*
 	}
 	tag := t.ETag(mode)
 	credentials := c.wantsCredentials(in.XIcebergAccessDelegation)
-	if given := in.IfNoneMatch; given != nil && matchesETag(*given, tag) && !credentials {
-		runtime.SetStatus(ctx, http.StatusNotModified)
+	if !credentials && runtime.NotModified(ctx, tag) {
 		return nil, nil
 	}
 	shown, err := t.MetadataFor(mode)
@@ -54,18 +51,6 @@ func (c *Catalog) loadTable(ctx context.Context, in generated.LoadTableInput) (*
 	result.Metadata = shown
 	runtime.SetHeader(ctx, "ETag", tag)
 	return result, nil
-}
-
-// matchesETag reports whether the header If-None-Match contains an entity tag. Proxies that
-// compress responses can add the prefix W/.
-func matchesETag(ifNoneMatch, tag string) bool {
-	for given := range strings.SplitSeq(ifNoneMatch, ",") {
-		given = strings.TrimPrefix(strings.TrimSpace(given), "W/")
-		if given == tag || given == "*" {
-			return true
-		}
-	}
-	return false
 }
 
 // tableExists returns a 404 if the table does not exist.
