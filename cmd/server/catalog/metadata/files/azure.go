@@ -3,52 +3,109 @@
 package files
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
+	"regexp"
+	"unicode/utf8"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/streaming"
+	azblob "github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob"
+)
 
-	"github.com/onceberg/onceberg/internal/metadata/storage"
+var (
+	escapedInAzure = regexp.MustCompile(`[\x00-\x1f\x7f\\"#%?]|\.\./`)
+	// Azure reads a backslash as a slash, and refuses control characters.
+	forbiddenInAzure = regexp.MustCompile(`[\x00-\x1f\x7f\\]`)
 )
 
 func init() {
-	newAzureBucket = func(client *blob.Bucket) bucket { return azureBucket{blobBucket{client, azureError}} }
+	newAzureBucket = func(kit *blob.Bucket, name string) bucket {
+		var client *container.Client
+		if !kit.As(&client) {
+			return newBlobBucket(kit, name)
+		}
+		return keyedBucket{azureBucket{client}, escapedInAzure, without(forbiddenInAzure)}
+	}
 }
 
 // azureBucket is a container in Azure.
-type azureBucket struct{ blobBucket }
+type azureBucket struct{ client *container.Client }
 
-// remove tries the exact key first. The Go Cloud Development Kit changes keys with a percent sign, but engines write such
-// keys for partition values.
+func (b azureBucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
+	out, err := b.client.NewBlobClient(key).DownloadStream(ctx, &azblob.DownloadStreamOptions{Range: azblob.HTTPRange{Offset: offset}})
+	if err != nil {
+		return nil, nil, azureError(err)
+	}
+	return out.Body, objectInfo{key, orZero(out.ContentLength), orZero(out.LastModified)}, nil
+}
+
+func (b azureBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
+	out, err := b.client.NewBlobClient(key).GetProperties(ctx, nil)
+	if err != nil {
+		return nil, azureError(err)
+	}
+	return objectInfo{key, orZero(out.ContentLength), orZero(out.LastModified)}, nil
+}
+
+func (b azureBucket) create(ctx context.Context, key string, content []byte) error {
+	if utf8.RuneCountInString(key) > maxKeyLength {
+		return errInvalidName
+	}
+	_, err := b.client.NewBlockBlobClient(key).Upload(ctx, streaming.NopCloser(bytes.NewReader(content)), &blockblob.UploadOptions{
+		HTTPHeaders:      &azblob.HTTPHeaders{BlobContentType: new(http.DetectContentType(content))},
+		AccessConditions: &azblob.AccessConditions{ModifiedAccessConditions: &azblob.ModifiedAccessConditions{IfNoneMatch: new(azcore.ETagAny)}},
+	})
+	return azureError(err)
+}
+
 func (b azureBucket) remove(ctx context.Context, key string) error {
-	var client *container.Client
-	if b.client.As(&client) {
-		_, err := client.NewBlobClient(key).Delete(ctx, nil)
-		if err == nil {
-			return nil
+	_, err := b.client.NewBlobClient(key).Delete(ctx, nil)
+	return azureError(err)
+}
+
+func (b azureBucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
+	for pages := b.client.NewListBlobsFlatPager(&container.ListBlobsFlatOptions{Prefix: &prefix, MaxResults: new(int32(pageSize))}); pages.More(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return false, azureError(err)
 		}
-		if err = azureError(err); !storage.IsMissing(err) {
-			return err
+		for _, item := range orZero(page.Segment).BlobItems {
+			if counts(orZero(item.Name)) {
+				return true, nil
+			}
 		}
 	}
-	return b.blobBucket.remove(ctx, key)
+	return false, nil
+}
+
+func orZero[T any](pointer *T) (value T) {
+	if pointer != nil {
+		return *pointer
+	}
+	return value
 }
 
 // azureError converts an error of Azure's SDK to an error of a bucket.
 func azureError(err error) error {
 	response, responded := errors.AsType[*azcore.ResponseError](err)
 	switch {
+	case err == nil:
+		return nil
 	case bloberror.HasCode(err, bloberror.BlobNotFound):
 		return fs.ErrNotExist
 	case bloberror.HasCode(err, bloberror.ContainerNotFound):
 		return errNoBucket
-	case bloberror.HasCode(err, bloberror.InvalidResourceName, bloberror.InvalidURI):
+	case bloberror.HasCode(err, bloberror.InvalidResourceName, bloberror.InvalidURI, bloberror.OutOfRangeInput): // the last is for a name's length
 		return errInvalidName
 	case bloberror.HasCode(err, bloberror.BlobAlreadyExists, bloberror.ConditionNotMet):
 		return fs.ErrExist

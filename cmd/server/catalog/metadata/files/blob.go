@@ -13,26 +13,22 @@ import (
 	"gocloud.dev/gcerrors"
 )
 
-// The build tags gcs and azure replace these functions with versions that use the error codes of the SDKs. The SDKs are too
-// large for every build.
+// The build tags gcs and azure replace these functions with versions that use the SDKs, which have exact keys and
+// error codes. The SDKs are too large for every build.
 var newGCSBucket, newAzureBucket = newBlobBucket, newBlobBucket
 
-// maxKeyLength is the number of characters above which Google Cloud Storage and Azure refuse a key.
+// maxKeyLength is the length above which a key is refused: in bytes by Google Cloud Storage, and in characters by Azure.
 const maxKeyLength = 1024
 
 // blobBucket is a bucket behind the Go Cloud Development Kit.
-type blobBucket struct {
-	client *blob.Bucket
-	// convert converts an error of the client, which is not nil, to an error of a bucket.
-	convert func(error) error
-}
+type blobBucket struct{ client *blob.Bucket }
 
-func newBlobBucket(client *blob.Bucket) bucket { return blobBucket{client, blobError} }
+func newBlobBucket(client *blob.Bucket, _ string) bucket { return blobBucket{client} }
 
 func (b blobBucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
 	r, err := b.client.NewRangeReader(ctx, key, offset, -1, nil)
 	if err != nil {
-		return nil, nil, b.convert(err)
+		return nil, nil, blobError(err)
 	}
 	return r, objectInfo{key, r.Size(), r.ModTime()}, nil
 }
@@ -40,7 +36,7 @@ func (b blobBucket) get(ctx context.Context, key string, offset int64) (io.ReadC
 func (b blobBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 	attributes, err := b.client.Attributes(ctx, key)
 	if err != nil {
-		return nil, b.convert(err)
+		return nil, blobError(err)
 	}
 	return objectInfo{key, attributes.Size, attributes.ModTime}, nil
 }
@@ -51,14 +47,14 @@ func (b blobBucket) create(ctx context.Context, key string, content []byte) erro
 	}
 	// With a buffer for the whole content, the upload is one request.
 	if err := b.client.WriteAll(ctx, key, content, &blob.WriterOptions{IfNotExist: true, BufferSize: len(content) + 1}); err != nil {
-		return b.convert(err)
+		return blobError(err)
 	}
 	return nil
 }
 
 func (b blobBucket) remove(ctx context.Context, key string) error {
 	if err := b.client.Delete(ctx, key); err != nil {
-		return b.convert(err)
+		return blobError(err)
 	}
 	return nil
 }
@@ -70,7 +66,7 @@ func (b blobBucket) hasObjects(ctx context.Context, prefix string, counts func(s
 		case err == io.EOF: //nolint:errorlint // a wrapped io.EOF is a broken connection
 			return false, nil
 		case err != nil:
-			return false, b.convert(err)
+			return false, blobError(err)
 		case counts(object.Key):
 			return true, nil
 		}

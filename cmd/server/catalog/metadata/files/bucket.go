@@ -30,6 +30,9 @@ type bucket interface {
 	hasObjects(ctx context.Context, prefix string, counts func(name string) bool) (bool, error)
 }
 
+// pageSize is the number of keys that hasObjects requests at a time. The first key usually counts.
+const pageSize = 20
+
 // These match the start of a location at a cloud provider. They exclude other spellings of the same bucket, such as with a
 // user or a port.
 var (
@@ -58,13 +61,14 @@ func connectBucket(ctx context.Context, root string, properties map[string]strin
 		case isS3 && err != nil:
 			return nil, fmt.Errorf("%w: %w", fs.ErrPermission, err)
 		case isS3 && s3Root.MatchString(root):
-			return &s3Bucket{client: client, name: name, encryption: sse}, nil
+			b := &s3Bucket{client: client, name: name, encryption: sse}
+			return keyedBucket{b, escapedInS3, b.keeps}, nil
 		case isS3 && sse != encryption{}: // the file IO would not encrypt
 			return nil, errInvalidName
 		case gcsRoot.MatchString(root):
-			return newGCSBucket(cloud.Bucket), nil
+			return newGCSBucket(cloud.Bucket, name), nil
 		case azureRoot.MatchString(root):
-			return newAzureBucket(cloud.Bucket), nil
+			return newAzureBucket(cloud.Bucket, name), nil
 		}
 	}
 	return customBucket{fileIO, root + "/"}, nil

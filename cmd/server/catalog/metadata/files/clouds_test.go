@@ -47,6 +47,10 @@ func cloudStore(t *testing.T, handler http.HandlerFunc) *files.Store {
 // Only the code for a missing object makes a file missing. The name of each file selects the response.
 func TestCloudErrors(t *testing.T) {
 	store := cloudStore(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/storage/v1/b/bucket/o" { // the list shows that the bucket exists
+			io.WriteString(w, "{}")
+			return
+		}
 		number, code, _ := strings.Cut(path.Base(r.URL.Path), "-")
 		status, err := strconv.Atoi(number)
 		if err != nil {

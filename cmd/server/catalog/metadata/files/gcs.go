@@ -3,27 +3,111 @@
 package files
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"io/fs"
 	"net/http"
+	"regexp"
 
 	gcs "cloud.google.com/go/storage"
 	"gocloud.dev/blob"
 	"google.golang.org/api/googleapi"
+	"google.golang.org/api/iterator"
+)
+
+var (
+	escapedInGCS   = regexp.MustCompile(`[\r\n]|\.\./`)
+	forbiddenInGCS = regexp.MustCompile(`[\r\n]`)
 )
 
 func init() {
-	newGCSBucket = func(client *blob.Bucket) bucket { return blobBucket{client, gcsError} }
+	newGCSBucket = func(kit *blob.Bucket, name string) bucket {
+		var client *gcs.Client
+		if !kit.As(&client) {
+			return newBlobBucket(kit, name)
+		}
+		return keyedBucket{gcsBucket{client.Bucket(name)}, escapedInGCS, without(forbiddenInGCS)}
+	}
+}
+
+// gcsBucket is a bucket in Google Cloud Storage.
+type gcsBucket struct{ client *gcs.BucketHandle }
+
+func (b gcsBucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
+	r, err := b.client.Object(key).NewRangeReader(ctx, offset, -1)
+	if err != nil {
+		return nil, nil, b.objectError(ctx, key, err)
+	}
+	return r, objectInfo{key, r.Attrs.Size, r.Attrs.LastModified}, nil
+}
+
+func (b gcsBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
+	attributes, err := b.client.Object(key).Attrs(ctx)
+	if err != nil {
+		return nil, b.objectError(ctx, key, err)
+	}
+	return objectInfo{key, attributes.Size, attributes.Updated}, nil
+}
+
+func (b gcsBucket) create(ctx context.Context, key string, content []byte) error {
+	if len(key) > maxKeyLength {
+		return errInvalidName
+	}
+	w := b.client.Object(key).If(gcs.Conditions{DoesNotExist: true}).NewWriter(ctx)
+	w.ChunkSize = len(content) + 1 // with a buffer for the whole content, the upload is one request
+	w.CRC32C, w.SendCRC32C = crc32.Checksum(content, crc32.MakeTable(crc32.Castagnoli)), true
+	_, err := w.Write(content)
+	return b.objectError(ctx, key, cmp.Or(w.Close(), err))
+}
+
+func (b gcsBucket) remove(ctx context.Context, key string) error {
+	return b.objectError(ctx, key, b.client.Object(key).Delete(ctx))
+}
+
+func (b gcsBucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
+	objects := b.client.Objects(ctx, &gcs.Query{Prefix: prefix})
+	objects.PageInfo().MaxSize = pageSize
+	for {
+		object, err := objects.Next()
+		switch {
+		case errors.Is(err, iterator.Done):
+			return false, nil
+		case err != nil:
+			return false, gcsError(err)
+		case counts(object.Name):
+			return true, nil
+		}
+	}
+}
+
+// objectError converts the error of a request for an object. The SDK has the same error for a missing object and a missing
+// bucket, so a list must distinguish them. If the server may not list, the bucket exists.
+func (b gcsBucket) objectError(ctx context.Context, key string, err error) error {
+	if errors.Is(err, gcs.ErrObjectNotExist) || gcsStatus(err) == http.StatusNotFound {
+		if _, err := b.hasObjects(ctx, key, anyKey); err != nil && !errors.Is(err, fs.ErrPermission) {
+			return err
+		}
+	}
+	return gcsError(err)
+}
+
+// gcsStatus returns the HTTP status in an error of Google's SDK, or 0.
+func gcsStatus(err error) int {
+	if response, ok := errors.AsType[*googleapi.Error](err); ok {
+		return response.Code
+	}
+	return 0
 }
 
 // gcsError converts an error of Google's SDK to an error of a bucket.
 func gcsError(err error) error {
-	status := 0
-	if response, ok := errors.AsType[*googleapi.Error](err); ok {
-		status = response.Code
-	}
-	switch {
+	switch status := gcsStatus(err); {
+	case err == nil:
+		return nil
 	case errors.Is(err, gcs.ErrObjectNotExist):
 		return fs.ErrNotExist
 	case errors.Is(err, gcs.ErrBucketNotExist):

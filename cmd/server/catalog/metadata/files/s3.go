@@ -8,14 +8,15 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-
-	"github.com/onceberg/onceberg/internal/metadata/storage"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
 // s3Bucket is a bucket in S3 or in a compatible object store.
@@ -41,11 +42,8 @@ func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCl
 			out, err = plain, nil
 		}
 	}
-	if err = s3Error(err); storage.IsMissing(err) && escapedKey(key) != key {
-		return b.get(ctx, escapedKey(key), offset)
-	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, s3Error(err)
 	}
 	return out.Body, objectInfo{key, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
 }
@@ -71,6 +69,11 @@ func (b *s3Bucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 func (b *s3Bucket) create(ctx context.Context, key string, content []byte) error {
 	if !b.unconditional.Load() {
 		err := b.put(ctx, key, content, aws.String("*"))
+		if s3Code(err) == "AccessDenied" { // SeaweedFS tries to create a missing bucket, and reports that it may not
+			if _, err := b.hasObjects(ctx, key, anyKey); errors.Is(err, errNoBucket) {
+				return err
+			}
+		}
 		if !slices.Contains([]string{"NotImplemented", "InvalidArgument", "InvalidRequest"}, s3Code(err)) {
 			return s3Error(err)
 		}
@@ -98,21 +101,23 @@ func (b *s3Bucket) put(ctx context.Context, key string, content []byte, ifNoneMa
 
 func (b *s3Bucket) remove(ctx context.Context, key string) error {
 	_, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: &key})
-	if err = s3Error(err); (err == nil || storage.IsMissing(err)) && escapedKey(key) != key {
-		return b.remove(ctx, escapedKey(key))
-	}
-	return err
+	return s3Error(err)
 }
 
 func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
-	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix, MaxKeys: aws.Int32(20)}
+	// Without the encoding, a control character in a key would make the XML of the response invalid.
+	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix, MaxKeys: aws.Int32(pageSize), EncodingType: types.EncodingTypeUrl}
 	for pages := s3.NewListObjectsV2Paginator(b.client, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return false, s3Error(err)
 		}
 		for _, object := range page.Contents {
-			if counts(aws.ToString(object.Key)) {
+			key := aws.ToString(object.Key)
+			if decoded, err := url.QueryUnescape(key); err == nil && page.EncodingType == types.EncodingTypeUrl {
+				key = decoded
+			}
+			if counts(key) {
 				return true, nil
 			}
 		}
@@ -120,15 +125,20 @@ func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(st
 	return false, nil
 }
 
-var escapedByFileIO = regexp.MustCompile(`[\x00-\x1f]|\.\./`)
+var escapedInS3 = regexp.MustCompile(`[\x00-\x1f]|\.\./`)
 
-// escapedKey returns the key under which iceberg-go's file IO stores an object. It differs for control characters, and for
-// folders whose names end with two dots. Earlier releases of the catalog have written such objects.
-func escapedKey(key string) string {
-	return escapedByFileIO.ReplaceAllStringFunc(key, func(match string) string {
-		last := len(match) - 1
-		return fmt.Sprintf("%s__%#x__", match[:last], match[last])
+// keeps is for [keyedBucket]. SeaweedFS reads a backslash as a slash, but AWS and MinIO do not. So a key with a backslash is
+// safe only if the store already lists a key with this backslash.
+func (b *s3Bucket) keeps(ctx context.Context, key string) (isKept bool, err error) {
+	prefix := key[:strings.IndexByte(key, '\\')+1]
+	if prefix == "" {
+		return true, nil
+	}
+	_, err = b.hasObjects(ctx, prefix, func(first string) bool {
+		isKept = strings.HasPrefix(first, prefix)
+		return true
 	})
+	return isKept, err
 }
 
 // s3Code returns the error code in a response of S3, or an empty text. For a response without a code, the SDK uses the name

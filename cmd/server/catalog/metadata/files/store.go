@@ -3,7 +3,7 @@
 // A location is an absolute path, or a URI such as "file:/warehouse/t" or "s3://bucket/t". Clients choose locations, so
 // the catalog limits them with [Store.AllowOnly]. An object store works only if the program imports iceberg-go's file IO
 // for it, such as github.com/apache/iceberg-go/io/gocloud. For Google Cloud Storage and Azure, also build with the tag gcs or
-// azure: the package needs their SDKs to distinguish all errors from a missing file.
+// azure: the package needs their SDKs to distinguish all errors from a missing file, and for keys with characters such as "%".
 //
 // Every call to an object store ends with its context, or when the store makes no progress for 30 seconds.
 //

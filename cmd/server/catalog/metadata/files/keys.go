@@ -1,0 +1,126 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"regexp"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
+)
+
+// keyedBucket chooses the keys under which a bucket has its files. A new file gets exactly the key in its location, because
+// engines look for it there. Earlier releases have written through the Go Cloud Development Kit, which escapes some
+// characters, so an existing file may have the escaped key.
+type keyedBucket struct {
+	exact bucket
+	// escaped matches the parts of a key whose last character the kit escapes for this store.
+	escaped *regexp.Regexp
+	// keeps reports whether the store keeps a key or a prefix as it is. If it does not, the key may lead to the file of another
+	// table, and is never sent.
+	keeps func(ctx context.Context, key string) (bool, error)
+}
+
+// without returns a function for keyedBucket.keeps, for a store that changes or refuses certain characters.
+func without(characters *regexp.Regexp) func(context.Context, string) (bool, error) {
+	return func(_ context.Context, key string) (bool, error) { return !characters.MatchString(key), nil }
+}
+
+func (b keyedBucket) escape(key string) string {
+	return b.escaped.ReplaceAllStringFunc(key, func(match string) string {
+		last := len(match) - 1
+		return fmt.Sprintf("%s__%#x__", match[:last], match[last])
+	})
+}
+
+// candidates returns the keys that a file may have, with the exact key first.
+func (b keyedBucket) candidates(ctx context.Context, key string) (keys []string, err error) {
+	isKept, err := b.keeps(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	if isKept {
+		keys = append(keys, key)
+	}
+	if escaped := b.escape(key); escaped != key {
+		keys = append(keys, escaped)
+	}
+	return keys, nil
+}
+
+// find calls read with each candidate until the file is not missing.
+func (b keyedBucket) find(ctx context.Context, key string, read func(key string) error) error {
+	keys, err := b.candidates(ctx, key)
+	for _, key := range keys {
+		if err := read(key); !storage.IsMissing(err) {
+			return err
+		}
+	}
+	return cmp.Or(err, fs.ErrNotExist)
+}
+
+func (b keyedBucket) get(ctx context.Context, key string, offset int64) (body io.ReadCloser, info fs.FileInfo, err error) {
+	err = b.find(ctx, key, func(key string) (err error) {
+		body, info, err = b.exact.get(ctx, key, offset)
+		return err
+	})
+	return body, info, err
+}
+
+func (b keyedBucket) head(ctx context.Context, key string) (info fs.FileInfo, err error) {
+	err = b.find(ctx, key, func(key string) (err error) {
+		info, err = b.exact.head(ctx, key)
+		return err
+	})
+	return info, err
+}
+
+// create refuses a key that the store does not keep. The exception is a folder in which an earlier release has written escaped
+// keys, because its table must still accept commits.
+func (b keyedBucket) create(ctx context.Context, key string, content []byte) error {
+	switch isKept, err := b.keeps(ctx, key); {
+	case err != nil:
+		return err
+	case isKept:
+		return b.exact.create(ctx, key, content)
+	}
+	folder := key[:strings.LastIndex(key, "/")+1]
+	if b.escape(folder) == folder {
+		return errInvalidName
+	}
+	if isEarlier, err := b.exact.hasObjects(ctx, b.escape(folder), anyKey); !isEarlier {
+		return cmp.Or(err, errInvalidName)
+	}
+	return b.exact.create(ctx, b.escape(key), content)
+}
+
+// remove deletes all candidates, because S3 does not report whether an object has existed.
+func (b keyedBucket) remove(ctx context.Context, key string) error {
+	keys, err := b.candidates(ctx, key)
+	result := cmp.Or(err, fs.ErrNotExist)
+	for _, key := range keys {
+		if err := b.exact.remove(ctx, key); err == nil {
+			result = nil
+		} else if !storage.IsMissing(err) {
+			return err
+		}
+	}
+	return result
+}
+
+func (b keyedBucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
+	prefixes, err := b.candidates(ctx, prefix)
+	for _, stored := range prefixes {
+		found, err := b.exact.hasObjects(ctx, stored, func(key string) bool { return counts(prefix + strings.TrimPrefix(key, stored)) })
+		if found || err != nil {
+			return found, err
+		}
+	}
+	return false, err
+}
+
+// anyKey counts all objects in bucket.hasObjects.
+func anyKey(string) bool { return true }
