@@ -251,8 +251,13 @@ test-minio: ## test the catalog server on MinIO: faults, conformance, and client
 	go test -vet=off -tags interop -count=1 -timeout 1h -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
 
 .PHONY: test-clouds
-test-clouds: ## test the errors of the SDKs for Google Cloud Storage and Azure; compiles for minutes
-	go test -tags gcs,azure ./cmd/server/catalog/metadata/files
+test-clouds: export TMPDIR ?= $(shell scripts/tmpdir)
+test-clouds: export GOGC ?= 400
+test-clouds: ## test the catalog server on Azurite, fake-gcs-server, SeaweedFS and MinIO; compiles for minutes
+	@scripts/deps interop
+	@scripts/deps minio
+	@scripts/object-stores
+	go test -vet=off -tags gcs,azure -count=1 -timeout 1h -parallel 4 ./cmd/server/catalog/metadata/files ./cmd/server/tests/clouds $(TESTFLAGS)
 
 SEQUENCES ?= 500
 TABLES    ?= 30

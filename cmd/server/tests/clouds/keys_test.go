@@ -1,0 +1,132 @@
+//go:build gcs && azure
+
+package clouds
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"testing"
+	"testing/iotest"
+
+	iceio "github.com/apache/iceberg-go/io"
+	_ "github.com/apache/iceberg-go/io/gocloud/azure"
+	"github.com/apache/iceberg-go/io/gocloud/blobfs"
+	_ "github.com/apache/iceberg-go/io/gocloud/gcs"
+	_ "github.com/apache/iceberg-go/io/gocloud/s3"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+)
+
+const content = `{"a":"0123456789"}`
+
+// specialFolders are names that each store accepts.
+var specialFolders = []string{"a b", "a+b", "a%b", "a%20b", "a%2Fb", "a#b", "a?b", `a"b`, "a&b=c;d", "größe", "dots..", "a__0x25__b"}
+
+// The key of an object is the one in its location, as it is for engines.
+func testExactKeys(t *testing.T, s *objectStore) {
+	store := files.NewStore(s.goProperties)
+	for i, name := range specialFolders {
+		t.Run(name, func(t *testing.T) {
+			prefix := fmt.Sprintf("exact/%d/", i)
+			key := prefix + name + "/file"
+			check(t, store.Write(t.Context(), s.root+"/"+key, []byte(content)))
+			if keys := s.keys(t, prefix); !slices.Equal(keys, []string{key}) {
+				t.Errorf("the server has written %q", keys)
+			}
+			check(t, store.Write(t.Context(), s.root+"/"+key, []byte(content)))
+			if err := store.Write(t.Context(), s.root+"/"+key, []byte("{}")); !errors.Is(err, fs.ErrExist) {
+				t.Errorf("write other content: %v", err)
+			}
+			s.readAndDelete(t, store, prefix, name)
+			check(t, s.put(t.Context(), key, []byte(content)))
+			s.readAndDelete(t, store, prefix, name)
+		})
+	}
+}
+
+// Earlier releases have written through the Go Cloud Development Kit, which escapes some characters. Their files still open,
+// and their tables still get new files.
+func testEscapedKeys(t *testing.T, s *objectStore) {
+	store := files.NewStore(s.goProperties)
+	kit, err := iceio.LoadFS(t.Context(), s.goProperties, s.root+"/")
+	check(t, err)
+	for i, name := range slices.Concat(specialFolders, s.forbidden, []string{"a\x01b", "100% a../b#"}) {
+		t.Run(name, func(t *testing.T) {
+			prefix := fmt.Sprintf("escaped/%d/", i)
+			check(t, kit.(*blobfs.FileIO).WriteAll(t.Context(), prefix+name+"/file", []byte(content), nil))
+			next := s.root + "/" + prefix + name + "/next"
+			check(t, store.Write(t.Context(), next, []byte(content)))
+			_, err := store.Read(t.Context(), next)
+			check(t, errors.Join(err, store.Delete(t.Context(), next)))
+			s.readAndDelete(t, store, prefix, name)
+		})
+	}
+}
+
+// readAndDelete checks each way to find the only file in the folder prefix+name, before and after it deletes the file.
+func (s *objectStore) readAndDelete(t *testing.T, store *files.Store, prefix, name string) {
+	t.Helper()
+	folder := s.root + "/" + prefix + name
+	text, readErr := store.Read(t.Context(), folder+"/file")
+	_, statErr := store.Stat(t.Context(), folder+"/file")
+	found, listErr := store.HasFiles(t.Context(), folder, func(key string) bool { return key != prefix+name+"/file" })
+	if err := errors.Join(readErr, statErr, listErr); err != nil || string(text) != content || !found {
+		t.Errorf("read %q, listed: %v, errors: %v", text, found, err)
+	}
+	for range 2 {
+		check(t, store.Delete(t.Context(), folder+"/file"))
+	}
+	_, readErr = store.Read(t.Context(), folder+"/file")
+	_, statErr = store.Stat(t.Context(), folder+"/file")
+	found, listErr = store.HasFiles(t.Context(), folder, nil)
+	if left := s.keys(t, prefix); len(left) > 0 || !fault.Is(readErr, fault.NotFound) || !fault.Is(statErr, fault.NotFound) || found || listErr != nil {
+		t.Errorf("after the deletion: keys: %q, read: %v, stat: %v, listed: %v, %v", left, readErr, statErr, found, listErr)
+	}
+}
+
+// No new file gets another key than the one in its location.
+func testForbiddenKeys(t *testing.T, s *objectStore) {
+	store := files.NewStore(s.goProperties)
+	for _, name := range s.forbidden {
+		if err := store.Write(t.Context(), s.root+"/forbidden/"+name+"/file", []byte(content)); !fault.Is(err, fault.Invalid) {
+			t.Errorf("%q: %v", name, err)
+		}
+	}
+	if keys := s.keys(t, "forbidden/"); len(keys) > 0 {
+		t.Errorf("the server has written %q", keys)
+	}
+}
+
+// Azure and SeaweedFS read a backslash as a slash. A location with a backslash must not reach the files of another folder.
+func testBackslash(t *testing.T, s *objectStore) {
+	store := files.NewStore(s.goProperties)
+	check(t, s.put(t.Context(), "other/folder/file", []byte(content)))
+	for _, folder := range []string{`/other\folder`, `/own/..\other\folder`, `/own/a\..\..\other/folder`} {
+		_, readErr := store.Read(t.Context(), s.root+folder+"/file")
+		_ = store.Write(t.Context(), s.root+folder+"/new", []byte(content)) // only Google Cloud Storage accepts it
+		check(t, store.Delete(t.Context(), s.root+folder+"/file"))
+		if keys := s.keys(t, "other/"); readErr == nil || !slices.Equal(keys, []string{"other/folder/file"}) {
+			t.Errorf("%s: read: %v, keys: %q", folder, readErr, keys)
+		}
+	}
+	// If the store keeps backslashes, an existing table can still use them.
+	check(t, s.put(t.Context(), `kept/a\b/file`, []byte(content)))
+	if slices.Contains(s.keys(t, "kept/"), `kept/a\b/file`) != s.keepsBackslash {
+		t.Fatalf("the store has the keys %q", s.keys(t, "kept/"))
+	}
+	if s.keepsBackslash {
+		next := s.root + `/kept/a\b/next`
+		check(t, errors.Join(store.Write(t.Context(), next, []byte(content)), store.Delete(t.Context(), next)))
+		s.readAndDelete(t, store, "kept/", `a\b`)
+	}
+}
+
+func testSeek(t *testing.T, s *objectStore) {
+	check(t, s.put(t.Context(), "seek/100%", []byte(content)))
+	file, err := files.NewStore(s.goProperties).IO(t.Context()).Open(s.root + "/seek/100%")
+	check(t, err)
+	check(t, errors.Join(iotest.TestReader(file, []byte(content)), file.Close()))
+}
