@@ -103,12 +103,12 @@ func testForbiddenKeys(t *testing.T, s *objectStore) {
 // Azure and SeaweedFS read a backslash as a slash. A location with a backslash must not reach the files of another folder.
 func testBackslash(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
-	check(t, s.put(t.Context(), "other/folder/file", []byte(content)))
-	for _, folder := range []string{`/other\folder`, `/own/..\other\folder`, `/own/a\..\..\other/folder`} {
+	check(t, s.put(t.Context(), "second/folder/file", []byte(content)))
+	for _, folder := range []string{`/second\folder`, `/own/..\second\folder`, `/own/a\..\..\second/folder`} {
 		_, readErr := store.Read(t.Context(), s.root+folder+"/file")
 		_ = store.Write(t.Context(), s.root+folder+"/new", []byte(content)) // only Google Cloud Storage accepts it
 		check(t, store.Delete(t.Context(), s.root+folder+"/file"))
-		if keys := s.keys(t, "other/"); readErr == nil || !slices.Equal(keys, []string{"other/folder/file"}) {
+		if keys := s.keys(t, "second/"); readErr == nil || !slices.Equal(keys, []string{"second/folder/file"}) {
 			t.Errorf("%s: read: %v, keys: %q", folder, readErr, keys)
 		}
 	}

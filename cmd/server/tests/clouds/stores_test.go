@@ -67,7 +67,8 @@ func isolated(t *testing.T, program string, args ...string) *exec.Cmd {
 func startAzurite(t *testing.T) *objectStore {
 	const account, key = "account", "a2V5"
 	cmd := isolated(t, installed(t, "nodejs/bin/node"), installed(t, "azurite/node_modules/.bin/azurite-blob"),
-		"--blobHost", "127.0.0.1", "--blobPort", testkit.FreePort(t), "--disableTelemetry", "--inMemoryPersistence", "--silent")
+		"--blobHost", "127.0.0.1", "--blobPort", testkit.FreePort(t), "--disableTelemetry", "--inMemoryPersistence", "--silent",
+		"--skipApiVersionCheck") // Python's SDK is often newer than Azurite
 	cmd.Env = append(cmd.Env, "AZURITE_ACCOUNTS="+account+":"+key)
 	url, _ := testproc.Serve(t, cmd)
 	connection := fmt.Sprintf("DefaultEndpointsProtocol=http;AccountName=%s;AccountKey=%s;BlobEndpoint=%s/%[1]s", account, key, url)
