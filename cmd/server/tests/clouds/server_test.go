@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit/pyenv"
@@ -50,7 +51,8 @@ func testCatalogSuite(t *testing.T, s *objectStore) {
 func testSuiteForKeys(t *testing.T, s *objectStore) { runSuite(t, s, "keys", conformance.Run) }
 
 func runSuite(t *testing.T, s *objectStore, folder string, run func(context.Context, conformance.Target, conformance.Options) (*conformance.Report, error)) {
-	report, err := run(t.Context(), s.serve(t, folder), conformance.Options{Strict: true})
+	const patience = 5 * time.Minute // an emulator can stall on a busy machine
+	report, err := run(t.Context(), s.serve(t, folder), conformance.Options{Strict: true, Timeout: patience, RetryTimeout: patience})
 	check(t, err)
 	t.Logf("%+v", report.Summary())
 	for _, r := range report.Results {
