@@ -23,8 +23,7 @@ import (
 )
 
 var (
-	escapedInAzure = regexp.MustCompile(`[\x00-\x1f\x7f\\"#%?]|\.\./`)
-	// Azure reads a backslash as a slash, and refuses control characters.
+	escapedInAzure   = regexp.MustCompile(`[\x00-\x1f\x7f\\"#%?]|\.\./`)
 	forbiddenInAzure = regexp.MustCompile(`[\x00-\x1f\x7f\\]`)
 )
 
@@ -34,8 +33,13 @@ func init() {
 		if !kit.As(&client) {
 			return newBlobBucket(kit, name)
 		}
-		return keyedBucket{azureBucket{client}, escapedInAzure, without(forbiddenInAzure)}
+		return keyedBucket{azureBucket{client}, escapedInAzure, azureKeeps}
 	}
+}
+
+// azureKeeps is for [keyedBucket]. Azure reads a backslash as a slash, and refuses control characters.
+func azureKeeps(_ context.Context, key string) (bool, error) {
+	return !forbiddenInAzure.MatchString(key), nil
 }
 
 // azureBucket is a container in Azure.

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"net/http"
 	"regexp"
+	"strings"
 
 	gcs "cloud.google.com/go/storage"
 	"gocloud.dev/blob"
@@ -19,10 +20,7 @@ import (
 	"google.golang.org/api/iterator"
 )
 
-var (
-	escapedInGCS   = regexp.MustCompile(`[\r\n]|\.\./`)
-	forbiddenInGCS = regexp.MustCompile(`[\r\n]`)
-)
+var escapedInGCS = regexp.MustCompile(`[\r\n]|\.\./`)
 
 func init() {
 	newGCSBucket = func(kit *blob.Bucket, name string) bucket {
@@ -30,8 +28,13 @@ func init() {
 		if !kit.As(&client) {
 			return newBlobBucket(kit, name)
 		}
-		return keyedBucket{gcsBucket{client.Bucket(name)}, escapedInGCS, without(forbiddenInGCS)}
+		return keyedBucket{gcsBucket{client.Bucket(name)}, escapedInGCS, gcsKeeps}
 	}
+}
+
+// gcsKeeps is for [keyedBucket]. Google Cloud Storage refuses line breaks.
+func gcsKeeps(_ context.Context, key string) (bool, error) {
+	return !strings.ContainsAny(key, "\r\n"), nil
 }
 
 // gcsBucket is a bucket in Google Cloud Storage.

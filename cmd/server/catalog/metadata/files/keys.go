@@ -24,11 +24,6 @@ type keyedBucket struct {
 	keeps func(ctx context.Context, key string) (bool, error)
 }
 
-// without returns a function for keyedBucket.keeps, for a store that changes or refuses certain characters.
-func without(characters *regexp.Regexp) func(context.Context, string) (bool, error) {
-	return func(_ context.Context, key string) (bool, error) { return !characters.MatchString(key), nil }
-}
-
 func (b keyedBucket) escape(key string) string {
 	return b.escaped.ReplaceAllStringFunc(key, func(match string) string {
 		last := len(match) - 1
