@@ -78,7 +78,7 @@ func (t *Telemetry) startTracing(ctx context.Context, endpoint, version string, 
 		return fmt.Errorf("tracing.otlp-endpoint: %w", err)
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		log.Warn("metrics or traces could not be exported; tracing.otlp-endpoint must be a port for OTLP over HTTP, usually 4318, and not for gRPC",
+		log.Warn("metrics or traces could not be exported; if this persists, check that tracing.otlp-endpoint is a port for OTLP over HTTP, and not for gRPC",
 			slog.Any("cause", err))
 	}))
 	batcher := sdktrace.NewBatchSpanProcessor(exporter)

@@ -166,7 +166,7 @@ service: {pipelines: {traces: {receivers: [otlp], exporters: [debug]}}}
 		}
 		testkit.Wait(t, "the span with the path "+path, func() bool { return strings.Count(collector.Log.String(), ": idempotency executed") > i })
 	}
-	if log := export("http://" + overGRPC); !strings.Contains(log, "tracing.otlp-endpoint must be a port for OTLP over HTTP") {
+	if log := export("http://" + overGRPC); !strings.Contains(log, "tracing.otlp-endpoint is a port for OTLP over HTTP") {
 		t.Errorf("the log does not explain why the port for gRPC fails: %s", log)
 	}
 }

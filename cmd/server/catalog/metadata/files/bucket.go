@@ -30,8 +30,8 @@ type bucket interface {
 	hasObjects(ctx context.Context, prefix string, counts func(name string) bool) (bool, error)
 }
 
-// pageSize is the number of keys that hasObjects requests at a time. The first key usually counts.
-const pageSize = 20
+// pageSize is the number of keys that hasObjects requests at a time. It is the default of S3.
+const pageSize = 1000
 
 // These match the start of a location at a cloud provider. They exclude other spellings of the same bucket, such as with a
 // user or a port.

@@ -92,12 +92,15 @@ func (b keyedBucket) create(ctx context.Context, key string, content []byte) err
 	return b.exact.create(ctx, b.escape(key), content)
 }
 
-// remove deletes all candidates, because S3 does not report whether an object has existed.
+// remove deletes the first candidate that exists. In S3 it deletes all, because S3 does not report whether an object has existed.
 func (b keyedBucket) remove(ctx context.Context, key string) error {
 	keys, err := b.candidates(ctx, key)
 	result := cmp.Or(err, fs.ErrNotExist)
 	for _, key := range keys {
 		if err := b.exact.remove(ctx, key); err == nil {
+			if _, isS3 := b.exact.(*s3Bucket); !isS3 {
+				return nil
+			}
 			result = nil
 		} else if !storage.IsMissing(err) {
 			return err

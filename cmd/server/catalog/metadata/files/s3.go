@@ -26,6 +26,8 @@ type s3Bucket struct {
 	encryption encryption
 	// unconditional is true if the store does not support If-None-Match for uploads.
 	unconditional atomic.Bool
+	// keepsBackslashes is true once the store has listed a key with a backslash.
+	keepsBackslashes atomic.Bool
 }
 
 func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
@@ -127,17 +129,18 @@ func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(st
 
 var escapedInS3 = regexp.MustCompile(`[\x00-\x1f]|\.\./`)
 
-// keeps is for [keyedBucket]. SeaweedFS reads a backslash as a slash, but AWS and MinIO do not. So a key with a backslash is
-// safe only if the store already lists a key with this backslash.
+// keeps is for [keyedBucket]. SeaweedFS reads a backslash as a slash, but AWS and MinIO do not. So at another endpoint than that of AWS,
+// a key with a backslash is safe only if the store has listed such a key.
 func (b *s3Bucket) keeps(ctx context.Context, key string) (isKept bool, err error) {
 	prefix := key[:strings.IndexByte(key, '\\')+1]
-	if prefix == "" {
+	if prefix == "" || b.client.Options().BaseEndpoint == nil || b.keepsBackslashes.Load() {
 		return true, nil
 	}
 	_, err = b.hasObjects(ctx, prefix, func(first string) bool {
 		isKept = strings.HasPrefix(first, prefix)
 		return true
 	})
+	b.keepsBackslashes.CompareAndSwap(false, isKept)
 	return isKept, err
 }
 
