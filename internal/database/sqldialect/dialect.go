@@ -74,6 +74,7 @@ var Postgres = &Dialect{
 		"57P05": disconnected, // idle_session_timeout
 		"25P04": disconnected, // transaction_timeout
 		"08":    unavailable,  // the class of connection errors, which poolers use for their own errors
+		"28":    unavailable,  // the class of refused logins: a pool that the caller has opened does not add ErrNoConnection
 		"53":    unavailable,  // the class of missing resources: connections, memory, disk space
 		"57":    unavailable,  // the class of interventions, such as statement_timeout
 		"58":    unavailable,  // the class of I/O errors
@@ -117,6 +118,7 @@ var MySQL = &Dialect{
 		"1874": unavailable,  // InnoDB is read-only
 		"1037": unavailable,  // out of memory
 		"1041": unavailable,  // out of resources
+		"1045": unavailable,  // refused login: a pool that the caller has opened does not add ErrNoConnection
 		"1206": unavailable,  // the lock table is full
 		"1637": unavailable,  // too many transactions
 		"1317": unavailable,  // the query was killed
@@ -293,8 +295,8 @@ func (d *Dialect) IsRolledBack(err error) bool {
 	return slices.Contains(d.rollbacks, d.code(err)) || hasCause(err, pgxCommitRollback)
 }
 
-// ErrNoConnection means that a statement was not sent, because no connection was available. Every failure to
-// open a connection has this cause, whatever the database has responded.
+// ErrNoConnection means that a statement was not sent, because no connection was available. In the pools of sqlstore,
+// every failure to open a connection has this cause, whatever the database has responded.
 var ErrNoConnection = errors.New("no connection to the database")
 
 // ReportsOutage is like IsUnavailable, but only for errors that certainly come from the database. A

@@ -72,6 +72,7 @@ func TestPostgres(t *testing.T) {
 		"53100": "unavailable",
 		"25006": "unavailable",
 		"57P03": "unavailable",
+		"28P01": "unavailable",
 	} {
 		_, err := db.ExecContext(t.Context(), "DO $$ BEGIN RAISE EXCEPTION 'x' USING ERRCODE = '"+code+"'; END $$")
 		if err == nil {
@@ -97,6 +98,7 @@ func TestMySQL(t *testing.T) {
 		1021: "unavailable",
 		1114: "unavailable",
 		1040: "unavailable",
+		1045: "unavailable",
 		1047: "unavailable",
 		1203: "unavailable",
 		1226: "unavailable",
