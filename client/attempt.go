@@ -38,8 +38,8 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	return nil, l.newError(1, l.request.Context().Err(), a.err)
 }
 
-// sendStaged sends a staged creation until it gets a response. It creates no table, so it needs no key. If the catalog fails to
-// the end, the caller gets its last response.
+// sendStaged sends a staged creation until a response is final or a limit is reached. It creates no table, so it needs no key.
+// If the last response was a temporary failure of the catalog, the caller gets that response.
 func (l *retryLoop) sendStaged() (*http.Response, error) {
 	l.isStaged, l.mayHaveApplied, l.unprotected, l.timeout = true, false, false, l.options.AttemptTimeout
 	if l.forDuckDB {
