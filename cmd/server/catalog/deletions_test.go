@@ -181,6 +181,72 @@ func TestCreationAfterFailedPurge(t *testing.T) {
 	}
 }
 
+// However often a purge has failed, it frees its folder after 15 minutes, or after two hours if the storage is unavailable.
+func TestEndOfFolderLock(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		failure error
+		lock    time.Duration
+	}{"denied": {os.ErrPermission, 15 * time.Minute}, "outage": {errUnreachable, 2 * time.Hour}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newTenants(t, "sqlite")
+			folder := c.config.Warehouse + "/t"
+			c.purge(folder)
+			_, err := c.config.DB.ExecContext(t.Context(), "UPDATE iceberg_deletions SET attempts = 20")
+			c.check(err)
+			c.bucket.onOpen.Store(new(func(string) error { return test.failure }))
+			table := newTable("t", inFolder(folder), stageCreate)
+			c.after(test.lock-10*time.Minute).expectWithoutCredentials(503, "/owner/tables", table)
+			later := c.after(test.lock + time.Second)
+			later.expectWithoutCredentials(503, "/owner/tables", table) // this request makes the last attempt
+			later.expectWithoutCredentials(200, "/owner/tables", table)
+		})
+	}
+}
+
+// A creation also waits for a purge that a node of release 0.5 has scheduled without its folder.
+func TestPurgeOfEarlierRelease(t *testing.T) {
+	onAllTenants(t, func(t *testing.T, c tenants) {
+		folder := c.config.Warehouse + "/t"
+		file := c.purge(folder)
+		c.forget("iceberg_folders")
+		if c.expectWithoutCredentials(200, "/owner/tables", newTable("beside", inFolder(folder+"2"))); !c.exists(file) {
+			t.Fatal("a table in another folder has waited for the purge")
+		}
+		if c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inFolder(folder))); c.exists(file) {
+			t.Error("the purge has not ended")
+		}
+	})
+}
+
+// A creation runs its purge while the queue is busy with an earlier one.
+func TestPurgeBehindSlowPurge(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	slow, folder := c.config.Warehouse+"/slow", c.config.Warehouse+"/t"
+	c.purge(slow)
+	file := c.purge(folder)
+	var isBusy atomic.Bool
+	resume := make(chan struct{})
+	c.bucket.onCall.Store(new(func(name string) {
+		if strings.HasPrefix(name, slow) {
+			isBusy.Store(true)
+			<-resume
+		}
+	}))
+	c.runUntil(func() bool {
+		if !isBusy.Load() {
+			return false
+		}
+		defer close(resume)
+		if c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inFolder(folder))); c.exists(file) {
+			t.Error("the purge has not ended")
+		}
+		return true
+	})
+}
+
 // The log reports each purge that cannot delete all files. A table that is registered again keeps its files.
 func TestLogOfIncompletePurge(t *testing.T) {
 	t.Parallel()

@@ -28,6 +28,7 @@ type testBucket struct {
 	failure atomic.Pointer[error] // returned by all calls
 	pause   atomic.Pointer[pause]
 	onCall  atomic.Pointer[func(name string)]       // runs before each read and write
+	onOpen  atomic.Pointer[func(name string) error] // runs before each read, and can make it fail
 	onList  atomic.Pointer[func(root string) error] // runs before each listing, and can make it fail
 }
 
@@ -46,6 +47,11 @@ func (b *testBucket) Open(name string) (iceio.File, error) {
 	b.notify(name)
 	if err := b.failure.Load(); err != nil && *err != nil {
 		return nil, *err
+	}
+	if f := b.onOpen.Load(); f != nil {
+		if err := (*f)(name); err != nil {
+			return nil, err
+		}
 	}
 	if p := b.pause.Load(); p != nil {
 		p.reached <- struct{}{}

@@ -77,6 +77,9 @@ func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease
 			leased = append(leased, deletion)
 		}
 	}
+	if len(due) > 0 && len(leased) == 0 { // other nodes were faster, but more deletions may be due
+		return d.LeaseDeletions(ctx, limit, now, lease)
+	}
 	return leased, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -50,8 +51,8 @@ func (q *Queue) openFolder(ctx context.Context, d *database.Deletion) error {
 	return q.config.DB.Write(ctx, func(tx *database.Tx) error { return tx.RemoveEarlierLocation(ctx, d.Location, "") })
 }
 
-// AwaitPurges returns when a claim on a folder would stop no purge. It runs a purge that no node has begun, because the queue
-// of deletions can be long. If a purge fails or takes too long, the error has the kind fault.Unavailable.
+// AwaitPurges returns when the purges that a new claim on a folder would stop have ended. If no node has begun such a purge,
+// AwaitPurges runs it, because the queue can be long. If a purge fails or takes too long, the error has the kind fault.Unavailable.
 func (q *Queue) AwaitPurges(ctx context.Context, f database.Claim) error {
 	ctx, cancel := context.WithTimeout(ctx, maxPurgeWait)
 	defer cancel()
@@ -81,13 +82,31 @@ type pendingPurge struct {
 // pendingPurges returns the purges whose files a claim on a folder would protect.
 func (q *Queue) pendingPurges(ctx context.Context, f database.Claim) (pending []pendingPurge, err error) {
 	above, below := append(files.ParentFolders(f.Path), f.Path), f.Path+"/"
-	err = q.config.Pool.NewSelect().TableExpr("iceberg_deletions AS d").Join("JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
+	err = q.config.Pool.NewSelect().TableExpr("iceberg_deletions AS d").Join("LEFT JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
 		ColumnExpr("d.id, d.what, d.location, d.attempts, d.due_at, f.location AS folder").Where("d.what <> ?", database.DeleteFile).
-		Where("f.location IN (?) OR substr(f.location, 1, ?) = ?", bun.List(above), utf8.RuneCountInString(below), below).Scan(ctx, &pending)
+		Where("f.location IS NULL OR f.location IN (?) OR substr(f.location, 1, ?) = ?",
+			bun.List(above), utf8.RuneCountInString(below), below).Scan(ctx, &pending)
 	if err != nil {
 		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)
 	}
-	return slices.DeleteFunc(pending, func(p pendingPurge) bool { return !q.config.Claims.Protects(f, p.Folder) }), nil
+	return slices.DeleteFunc(pending, func(p pendingPurge) bool {
+		folder := q.lockedFolder(p)
+		overlaps := folder != "" && (database.IsWithin(folder, f.Path) || database.IsWithin(f.Path, folder))
+		return !overlaps || !q.config.Claims.Protects(f, folder)
+	}), nil
+}
+
+// lockedFolder returns the folder that a purge keeps new tables out of, or an empty text. A node of an earlier release stores no
+// folder, so the usual place of a metadata file must show it. After maxFolderLock, openFolder may have removed the folder instead.
+func (q *Queue) lockedFolder(p pendingPurge) string {
+	if p.Folder != "" || q.ageOf(&p.Deletion) >= maxFolderLock {
+		return p.Folder
+	}
+	file, err := q.config.Files.Resolve(p.Location)
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSuffix(files.ParentFolder(file), "/metadata")
 }
 
 // leaseAndRun runs a deletion that is due, unless another request or node is faster.

@@ -23,7 +23,6 @@ import (
 const (
 	// deletionLease is how long one server may work on a deletion.
 	deletionLease = 10 * time.Minute
-	deletionBatch = 8
 	// idleInterval is the time between checks for deletions that other servers scheduled.
 	idleInterval = time.Minute
 	// A failed deletion is repeated after firstRetry, then after twice that time, and so
@@ -31,8 +30,10 @@ const (
 	firstRetry = time.Minute
 	lastRetry  = 6 * time.Hour
 	// maxFolderLock is the age at which a failing purge stops keeping new tables out of its folder. It may never succeed, for
-	// example if a manifest is damaged. The limit does not apply while the storage is unavailable.
+	// example if a manifest is damaged. maxOutageLock applies instead if the storage is unavailable, which can be permanent
+	// too, for example for an archived file.
 	maxFolderLock = 15 * time.Minute
+	maxOutageLock = 2 * time.Hour
 	// recordTimeout limits the statements that record an attempt, which also run after the attempt's context has ended.
 	recordTimeout = 5 * time.Second
 )
@@ -98,14 +99,13 @@ func (q *Queue) runDueDeletions(ctx context.Context) error {
 		return err
 	}
 	for {
-		deletions, err := q.config.DB.LeaseDeletions(ctx, deletionBatch, q.config.Now(), deletionLease)
+		// A leased purge looks begun, so a creation would wait for it and not run it.
+		deletions, err := q.config.DB.LeaseDeletions(ctx, 1, q.config.Now(), deletionLease)
 		if err != nil || len(deletions) == 0 {
 			return err
 		}
-		for _, d := range deletions { // after a shutdown, the loop still returns the other leases
-			if err := q.recordAttempt(ctx, d, q.runDeletion(ctx, d)); err != nil {
-				return err
-			}
+		if err := q.recordAttempt(ctx, deletions[0], q.runDeletion(ctx, deletions[0])); err != nil {
+			return err
 		}
 	}
 }
@@ -142,16 +142,26 @@ func (q *Queue) recordAttempt(attempt context.Context, d *database.Deletion, fai
 		return err
 	}
 	delay := min(firstRetry<<min(d.Attempts-1, 16), lastRetry)
-	if scheduled, _ := keytime.Of(d.ID); isPurge && fault.Is(failure, fault.Unavailable) {
-		delay = firstRetry // a new table may wait for the folder
-	} else if isPurge && now.Sub(scheduled) >= maxFolderLock {
-		if err := q.openFolder(ctx, d); err != nil {
+	if isPurge {
+		lock, delayInLock := maxFolderLock, delay
+		if fault.Is(failure, fault.Unavailable) {
+			lock, delayInLock = maxOutageLock, firstRetry // a new table may wait for the folder
+		}
+		if rest := lock - q.ageOf(d); rest > 0 {
+			delay = min(delayInLock, rest)
+		} else if err := q.openFolder(ctx, d); err != nil {
 			return err
 		}
 	}
 	q.config.Logger.WarnContext(attempt, "files could not be deleted; the server will try again",
 		slog.String("location", d.Location), slog.Int("attempt", d.Attempts), slog.Duration("in", delay), slog.Any("cause", failure))
 	return q.config.DB.PostponeDeletion(ctx, d, now.Add(delay))
+}
+
+// ageOf returns the time since a deletion was scheduled.
+func (q *Queue) ageOf(d *database.Deletion) time.Duration {
+	scheduled, _ := keytime.Of(d.ID)
+	return q.config.Now().Sub(scheduled)
 }
 
 // deleteMetadataFile deletes an old metadata file. It keeps the file if a table or view was
