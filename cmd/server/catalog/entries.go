@@ -108,6 +108,9 @@ func (c *Catalog) dropEntry(
 	if err != nil {
 		return id, err
 	}
+	if err := c.claims.AwaitCheck(ctx, id, kind); err != nil {
+		return id, responseError(err)
+	}
 	return id, c.inTransaction(ctx, func(tx *database.Tx) error {
 		if err := tx.AwaitTurn(ctx, id.Namespace, id.Name); err != nil {
 			return err

@@ -2,6 +2,7 @@ package catalog_test
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -183,16 +184,99 @@ func TestRequestsBeforeCheck(t *testing.T) {
 	}
 }
 
-// A drop before the check does not give a table the files that the check would have refused.
-func TestDropBeforeCheck(t *testing.T) {
+// A drop does not give a table the files that the check has refused.
+func TestDropAfterRefusal(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	raw := c.config.Warehouse + "/raw"
 	c.put(raw + "/1")
 	file := c.withoutCredentials().expect(200, "", "stranger", "/stranger/tables", newTable("t", withProperty("write.data.path", raw))).metadataLocation()
-	c.drop("stranger", "/stranger/tables/t")
 	c.check(c.catalog.RecordFolders(t.Context()))
+	c.drop("stranger", "/stranger/tables/t")
 	c.expect(403, "", "stranger", "/stranger/register", registration("t", file))
+}
+
+// A drop waits for the check, so the next table of the namespace can use the data path with the remaining files.
+func TestDropBeforeCheck(t *testing.T) {
+	t.Parallel()
+	for name, forgotten := range map[string][]string{"no claims": {"iceberg_claims"}, "no credentials": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newTenants(t, "sqlite")
+			folder := c.config.Warehouse + "/data"
+			c.createWithData("owner", "t", folder)
+			c.forget(forgotten...)
+			c = c.start()
+			drop := func() response { return send(c.handler, "owner", "DELETE", "/v1/namespaces/owner/tables/t", "") }
+			if r := drop(); r.status != 503 || r.header.Get("Retry-After") == "" {
+				t.Fatalf("got %d %s", r.status, r.text)
+			}
+			c.runUntil(func() bool { return drop().status == 204 })
+			c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", folder)))
+		})
+	}
+}
+
+// createWithData creates a table with one file in its data path, on a node without credentials.
+func (c tenants) createWithData(who, name, folder string) {
+	c.t.Helper()
+	before, file := c.withoutCredentials(), folder+"/"+who+name
+	before.expect(200, "", who, "/"+who+"/tables", newTable(name, withProperty("write.data.path", folder)))
+	c.put(file)
+	before.expect(200, "", who, "/"+who+"/tables/"+name, update(setStatistics("statistics", file)))
+}
+
+// Metadata files that stay unavailable stop no later table, and no credentials reach the files of their tables.
+func TestCheckWithUnavailableMetadata(t *testing.T) {
+	t.Parallel()
+	for _, count := range []int{1, 30} {
+		t.Run(fmt.Sprint(count), func(t *testing.T) {
+			t.Parallel()
+			c := newTenants(t, "sqlite")
+			w, before := c.config.Warehouse, c.withoutCredentials()
+			c.createWithData("owner", "archived", w+"/common")
+			for i := range count - 1 {
+				before.expect(200, "", "owner", "/owner/tables", newTable(fmt.Sprint("archived", i)))
+			}
+			c.createWithData("stranger", "common", w+"/common")
+			c.createWithData("stranger", "own", w+"/own")
+			c.forget("iceberg_claims")
+			c.bucket.onOpen.Store(new(func(name string) error {
+				return map[bool]error{true: errUnreachable}[strings.Contains(name, "/archived")]
+			}))
+			for range 1 + count/16 {
+				c.check(c.catalog.RecordFolders(t.Context()))
+			}
+			if !c.covers("stranger", "own", w+"/own") || c.covers("stranger", "common", w+"/common") {
+				t.Error("the credentials must cover the first folder, and not the second one")
+			}
+			c.bucket.onOpen.Store(nil)
+			c.check(c.catalog.RecordFolders(t.Context()))
+			if n := c.countClaims("check_result = 'refused'"); n != 2 {
+				t.Errorf("the common folder is refused for %d tables", n)
+			}
+		})
+	}
+}
+
+// A table of release 0.4 never gets credentials that lack its data path. If the listing is denied, the log says what to do.
+func TestCredentialsWhileListingIsDenied(t *testing.T) {
+	t.Parallel()
+	c, log := newTenants(t, "sqlite").withLog()
+	folder := c.config.Warehouse + "/data"
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", folder)))
+	c.updateClaims("check_result = ''")
+	c.bucket.onList.Store(new(func(string) error { return os.ErrPermission }))
+	c.runUntil(func() bool {
+		for _, path := range []string{"/owner/tables/t", "/owner/tables/t/credentials"} {
+			if r := c.expect(503, "", "owner", path, ""); r.header.Get("Retry-After") == "" {
+				t.Errorf("%s: the headers are %v", path, r.header)
+			}
+		}
+		return strings.Contains(log.String(), "allow the server to list")
+	})
+	c.bucket.onList.Store(nil)
+	c.runUntil(func() bool { return c.covers("owner", "t", folder) })
 }
 
 // A new node protects the locations of a release without claims from its first request on.

@@ -44,7 +44,8 @@ func newMigrateCommand(file *string) *cobra.Command {
 				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", folder.Location, folder.Owner, folder.Reason)
 			}
 			if errors.Is(err, backend.ErrNoStorageAccess) { // a job that migrates often has no keys for the storage
-				log.WarnContext(cmd.Context(), "not all folders were checked; the nodes check the rest in the background", slog.Any("cause", err))
+				log.WarnContext(cmd.Context(), "not all folders were checked; the nodes check the rest in the background. "+
+					"If they have the same keys, allow them to list and read these folders, or requests for the tables get 503", slog.Any("cause", err))
 			} else if err != nil {
 				return markFailure(fmt.Errorf("not all folders were checked; run the command again, or let the nodes check the rest: %w", err))
 			}

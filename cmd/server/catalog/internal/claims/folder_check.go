@@ -20,7 +20,8 @@ type folderCheck struct {
 	keeper  *Keeper
 	path    string
 	selects func(database.Claim) bool
-	// isFinal is false if a table without files may wait. It gets a shared folder only after another table has got it.
+	// isFinal is true if a table without files in the folder is refused now. Otherwise it waits for the next turn, because
+	// a table of its namespace may get the folder in the meantime, and then shares it.
 	isFinal bool
 
 	around folderList
@@ -69,6 +70,7 @@ func (f *folderCheck) run(ctx context.Context) (failure error) {
 				failure, failures = err, failures+1
 			case err != nil:
 				return cmp.Or(f.store(ctx, verdicts), err)
+			case v.reason == awaitsOthers: // Run repeats the check until it has read all metadata
 			case v.reason == noOwnFiles && !f.isFinal, v.reason != "" && f.isEvidence(claim):
 				f.isOpen = true
 			default:
@@ -91,8 +93,8 @@ func isStorageFailure(err error) bool {
 	return fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Denied)
 }
 
-// isEvidence reports whether the refusal of a claim must wait. It would delete the claim of a staged or dropped table, and the
-// checks of live tables must still see that claim.
+// isEvidence reports whether the checks of live tables may still need the claim of a staged or dropped table. A refusal
+// deletes such a claim, so it waits for those checks.
 func (f *folderCheck) isEvidence(claim database.Claim) bool {
 	return isEffective(claim) && !claim.IsLive() && (f.keeper.hasUnreadMetadata.Load() || slices.ContainsFunc(f.around, func(o database.Claim) bool {
 		return o.State == database.Unchecked || o.IsLive() && needsCheck(o)
@@ -200,8 +202,14 @@ func (f *folderCheck) judgeByMetadata(ctx context.Context, e *database.Entry, cl
 	if state = database.Earlier; k.foldersOf(file).index(claim.Location) >= 0 {
 		state = database.Current
 	}
-	if !f.accepted[claim.Location] {
-		reason, err = k.checkContent(ctx, file, claim, f.contents[claim.Location])
+	if f.accepted[claim.Location] {
+		return state, "", nil
+	}
+	content := f.contents[claim.Location]
+	reason, err = k.checkContent(ctx, file, claim, content)
+	// A table whose metadata is unread may name the same folder. Until that is known, each file that is not the owner's may be foreign.
+	if err == nil && !isEffective(claim) && k.hasUnreadMetadata.Load() && (reason != "" || !k.ownsAllFiles(ctx, file, content)) {
+		reason = awaitsOthers
 	}
 	return state, reason, err
 }

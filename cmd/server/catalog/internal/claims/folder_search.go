@@ -19,12 +19,15 @@ const maxListedFiles = 50_000
 const (
 	noOwnFiles    = "it has files, and none of them belongs to the table"
 	notSearchable = "it has too many files, or cannot be searched for other tables"
+	awaitsOthers  = "it may have files of a table whose metadata is unread"
 )
 
 // folderContent is the result of a search in the storage. Releases without claims kept no record of dropped tables, so only
 // their metadata files show them.
 type folderContent struct {
-	hasFiles, isIncomplete bool
+	isIncomplete bool
+	// files has the locations of the files in the searched folder.
+	files []string
 	// metadata has a metadata file for each resolved folder with such files, inside of the searched folder or around it.
 	metadata map[string]string
 }
@@ -37,24 +40,26 @@ func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderConte
 	content := &folderContent{metadata: map[string]string{}}
 	list := func(folder database.Claim, isAround bool) error {
 		var mu sync.Mutex // the listing can outlast a call that has timed out
-		listed, metadata := 0, map[string]string{}
+		var listed []string
+		metadata := map[string]string{}
 		isCut, err := k.hasFiles(ctx, folder, func(key string) bool {
 			mu.Lock()
 			defer mu.Unlock()
+			location := bucket + strings.TrimPrefix(key, bucket)
 			if strings.Contains(key, metadataSuffix) {
-				if file, err := k.files.Resolve(bucket + strings.TrimPrefix(key, bucket)); err != nil {
+				if file, err := k.files.Resolve(location); err != nil {
 					metadata[""] = key
 				} else if parent := files.ParentFolder(file); !isAround || parent == folder.Path {
 					metadata[parent] = key
 				}
 			}
-			listed++
-			return listed <= maxListedFiles
+			listed = append(listed, location)
+			return len(listed) <= maxListedFiles
 		})
 		mu.Lock()
 		defer mu.Unlock()
 		maps.Copy(content.metadata, metadata)
-		content.hasFiles, content.isIncomplete = listed > 0, content.isIncomplete || isCut
+		content.files, content.isIncomplete = listed, content.isIncomplete || isCut
 		return err
 	}
 	for _, parent := range files.ParentFolders(claim.Path) {
@@ -102,7 +107,7 @@ func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim databa
 		return reason, nil
 	case content.isIncomplete:
 		return notSearchable, nil
-	case !content.hasFiles, slices.ContainsFunc(own, func(folder string) bool { return database.IsWithin(folder, claim.Path) }):
+	case len(content.files) == 0, slices.ContainsFunc(own, func(folder string) bool { return database.IsWithin(folder, claim.Path) }):
 		return "", nil
 	}
 	if t := file.Content.Table; t != nil {
@@ -111,6 +116,31 @@ func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim databa
 		}
 	}
 	return noOwnFiles, nil
+}
+
+// ownsAllFiles reports whether a table or view refers to each file in a folder that checkContent has accepted. That function
+// has already judged the metadata files.
+func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *folderContent) bool {
+	unknown := map[string]bool{}
+	for _, location := range content.files {
+		if !strings.Contains(location, metadataSuffix) {
+			unknown[withoutScheme(location)] = true
+		}
+	}
+	if t := file.Content.Table; t != nil && len(unknown) > 0 {
+		var mu sync.Mutex
+		// A manifest that cannot be read leaves its files unknown.
+		_, _ = outside.NewHistoryFinder().Find(ctx, t, outside.Scope{Open: k.files.IO, Place: func(location string) outside.Place {
+			if _, err := k.files.Resolve(location); err != nil {
+				return outside.OtherStore
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			delete(unknown, withoutScheme(location))
+			return outside.Covered
+		}})
+	}
+	return len(unknown) == 0
 }
 
 // metadataFolders returns the resolved folders of a metadata file and of the files in its log.

@@ -245,7 +245,7 @@ func (k *Keeper) claimsAround(ctx context.Context, r *database.Reader, paths ...
 func isOfNamespace(claim database.Claim) bool { return claim.Kind == database.NamespaceKind }
 
 // addUnrecordedClaims adds the locations and metadata files that contain one of the paths but have no claim. A node without
-// claims can write them during an upgrade. RecordFolders gives them a claim when the next node starts.
+// claims can write them during an upgrade. They get their claims from Run when the next node starts.
 func (k *Keeper) addUnrecordedClaims(ctx context.Context, r *database.Reader, claims []database.Claim, paths []string) ([]database.Claim, error) {
 	isAbove, recorded := map[string]bool{}, map[[2]string]bool{}
 	var folders []string

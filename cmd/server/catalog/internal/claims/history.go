@@ -115,7 +115,7 @@ func (k *Keeper) KeepDropped(ctx context.Context, tx *database.Tx, id entry.Iden
 	if err := distrustOldClaims(ctx, &tx.Reader, known); err != nil {
 		return err
 	}
-	// Only the metadata of a live table can show that the files in such a folder are its own.
+	// AwaitCheck has waited for such folders, but a node without credentials may have added one since.
 	held := slices.DeleteFunc(known.held(), func(f database.Claim) bool { return k.isUnproven(f) && isDistrusted(f) })
 	above, err := tx.ClaimsAbove(ctx, held.paths()...)
 	if err != nil {

@@ -8,6 +8,7 @@ package claims
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,13 +41,22 @@ type Keeper struct {
 	isRecorded atomic.Bool
 	// hasUnreadMetadata is true if an outage has kept the keeper from reading the metadata of a table.
 	hasUnreadMetadata atomic.Bool
-	urgentChecks      chan urgentCheck
+	// resumeAfter has, for a database.Lag, the ID of the entry at which recordEntries has given up.
+	resumeAfter sync.Map
+	// firstReading is closed by endFirstReading, after the first attempt to read the metadata of all tables.
+	firstReading    chan struct{}
+	endFirstReading func()
+	urgentChecks    chan urgentCheck
+	// hasOpenCheck is true if an urgent check has left a claim for the next turn of Run.
+	hasOpenCheck atomic.Bool
 }
 
 // NewKeeper returns a Keeper. It reads neither the database nor the storage.
 func NewKeeper(db *database.DB, store *files.Store, config Config) *Keeper {
+	firstReading := make(chan struct{})
 	return &Keeper{
 		config: config, db: db, files: store, outside: outside.NewFinder(),
 		recording: make(chan struct{}, 1), urgentChecks: make(chan urgentCheck),
+		firstReading: firstReading, endFirstReading: sync.OnceFunc(func() { close(firstReading) }),
 	}
 }

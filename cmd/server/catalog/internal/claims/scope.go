@@ -78,6 +78,10 @@ func (k *Keeper) planOfExisting(ctx context.Context, r *database.Reader, id entr
 	}
 	known, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.knownFolders(ctx, r, e, p.BaseFile) })
 	p.held = known.held()
+	// The table had credentials for such a folder before the upgrade, and its client would fail without them.
+	if i := slices.IndexFunc(p.held, func(f database.Claim) bool { return k.isUnproven(f) && wasProbablyChecked(f) }); i >= 0 && err == nil {
+		err = unprovenError(p.held[i])
+	}
 	return p, err
 }
 

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
@@ -33,16 +34,15 @@ func (k *Keeper) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
 	if err := k.recordFromDatabase(ctx); err != nil {
 		return nil, err
 	}
-	err := k.readMetadata(ctx, database.Changed)
-	if err != nil && !isStorageFailure(err) {
-		return nil, err
-	}
-	refused, failed := k.checkFolders(ctx, func(database.Claim) bool { return true })
-	return refused, worseFailure(failed, err)
+	return k.readAndCheck(ctx, database.Changed, func(database.Claim) bool { return true })
 }
 
+// adviceForDenial tells an operator what to do if the storage denies a request of the check.
+const adviceForDenial = "allow the server to list and read this folder and the metadata folders above it; " +
+	"until then, requests for the credentials of its tables and for their drop can get 503"
+
 const (
-	// maxFailures is the number of failed folders in a row after which a check ends, because the whole storage fails.
+	// maxFailures is the number of failed folders or files in a row after which a turn ends, because the whole storage fails.
 	maxFailures = 16
 	// checkTurns allows a second turn for tables without files, and a third one for the dropped tables that wait for them.
 	checkTurns = 3
@@ -61,14 +61,6 @@ func worseFailure(a, b error) error {
 // isDue reports whether the server checks a claim by itself. Only an administrator checks refused claims again.
 func (k *Keeper) isDue(claim database.Claim) bool {
 	return claim.State == database.Unchecked || k.config.Credentials != nil && needsCheck(claim)
-}
-
-// newCheck returns the check of a folder. Claims without effect wait until the metadata of all tables is read, because another
-// table may name the same folder.
-func (k *Keeper) newCheck(path string, selects func(database.Claim) bool, isFinal bool) *folderCheck {
-	return &folderCheck{keeper: k, path: path, isFinal: isFinal, selects: func(claim database.Claim) bool {
-		return selects(claim) && (isEffective(claim) || !k.hasUnreadMetadata.Load())
-	}}
 }
 
 // checkFolders accepts or refuses the selected claims. If a folder fails, it continues with the others, and returns that error.
@@ -103,7 +95,7 @@ func (k *Keeper) checkFolders(ctx context.Context, selects func(database.Claim) 
 				k.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(paths)))
 			}
 			checks.Go(func() error {
-				check := k.newCheck(path, isOpen, turn > 0)
+				check := &folderCheck{keeper: k, path: path, selects: isOpen, isFinal: turn > 0}
 				err := check.run(ctx)
 				mu.Lock()
 				defer mu.Unlock()
@@ -159,6 +151,55 @@ func unprovenError(claim database.Claim) error {
 	return fault.New(fault.Unavailable, "Cannot use %s yet: the server has not checked this folder from an earlier release", claim.Location)
 }
 
+// AwaitCheck returns when the drop of an entry would lose no claim that is still unchecked. Only the metadata of a live table can
+// show that the files in such a folder are its own. Call it before the transaction begins.
+func (k *Keeper) AwaitCheck(ctx context.Context, id entry.Identifier, kind database.Kind) error {
+	if k.config.Credentials == nil || !k.hasRules() {
+		return nil
+	}
+	r := k.db.Read()
+	e, err := entry.Find(ctx, r, id)
+	if e == nil || e.Kind != kind {
+		return err
+	}
+	if err := k.recordIfUnread(ctx, e); err != nil {
+		return err
+	}
+	open, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) {
+		claims, err := r.ClaimsOf(ctx, e.ID)
+		if err == nil {
+			err = distrustOldClaims(ctx, r, claims)
+		}
+		return slices.DeleteFunc(claims, func(claim database.Claim) bool {
+			return !k.isolates(claim.Path) || claim.State != database.Unchecked && !isDistrusted(claim)
+		}), err
+	})
+	if err == nil && len(open) > 0 {
+		return unprovenError(open[0])
+	}
+	return err
+}
+
+// recordIfUnread records the folders of an entry whose metadata was never read. A file that the storage does not return is no
+// error, because the drop of its table may be the only way to end that failure.
+func (k *Keeper) recordIfUnread(ctx context.Context, e *database.Entry) error {
+	claims, err := k.db.Read().ClaimsOf(ctx, e.ID)
+	if err != nil || folderList(claims).version() > 0 {
+		return err
+	}
+	found, err := k.findFolders(ctx, e, true)
+	if isStorageFailure(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	apart, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	return k.db.Write(apart, func(tx *database.Tx) error { return k.storeFoundFolders(apart, tx, []*entryFolders{found}) })
+}
+
 // urgentCheck asks Run to check a folder before all others, because a request needs it.
 type urgentCheck struct {
 	path string
@@ -198,6 +239,11 @@ func (k *Keeper) readAfterChecks(ctx context.Context, read func() ([]database.Cl
 // runUrgentChecks checks the folders of readAfterChecks until ctx ends. It begins each check at once, so that a silent folder
 // delays no other one.
 func (k *Keeper) runUrgentChecks(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+		return
+	case <-k.firstReading: // another table may name the same folder
+	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	var calls singleflight.Group
@@ -208,8 +254,13 @@ func (k *Keeper) runUrgentChecks(ctx context.Context) {
 		case check := <-k.urgentChecks:
 			running.Go(func() {
 				defer close(check.done)
-				// After a failure the claim stays due, and checkFolders reports it.
-				_, _, _ = calls.Do(check.path, func() (any, error) { return nil, k.newCheck(check.path, k.isDue, false).run(ctx) })
+				_, _, _ = calls.Do(check.path, func() (any, error) {
+					folder := &folderCheck{keeper: k, path: check.path, selects: k.isDue}
+					if folder.run(ctx) != nil || folder.isOpen { // the claim stays due, and Run reports a failure
+						k.hasOpenCheck.Store(true)
+					}
+					return nil, nil
+				})
 			})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -36,7 +37,7 @@ const (
 func (k *Keeper) RecordFolders(ctx context.Context) error {
 	err := k.recordFromDatabase(ctx)
 	if err == nil && k.config.Credentials != nil {
-		err = k.checkAfterReading(ctx, k.readMetadata(ctx, database.Unread))
+		_, err = k.readAndCheck(ctx, database.Unread, k.isDue)
 	}
 	if err != nil && !isStorageFailure(err) {
 		return fmt.Errorf("catalog: record the folders of tables: %w", err)
@@ -90,24 +91,22 @@ func (k *Keeper) AwaitRecord(ctx context.Context) error {
 func (k *Keeper) Run(ctx context.Context) {
 	var urgent sync.WaitGroup
 	defer urgent.Wait()
-	allowUrgentChecks := sync.OnceFunc(func() { urgent.Go(func() { k.runUrgentChecks(ctx) }) })
+	urgent.Go(func() { k.runUrgentChecks(ctx) })
 	lags := []database.Lag{database.Unread}
 	if k.config.Credentials != nil { // the database does not show which release has made a commit
 		lags = append(lags, database.Changed)
 	}
 	for isComplete := false; ; {
 		err := k.RecordOnce(ctx)
-		if err == nil && !isComplete {
-			var unread []database.Lag
+		if err == nil && (k.hasOpenCheck.Swap(false) || !isComplete) {
 			for _, lag := range lags {
-				failure := k.readMetadata(ctx, lag)
-				if failure != nil || lag == database.Unread { // the check after it must run again
-					unread = append(unread, lag)
-				}
-				allowUrgentChecks()
-				err = worseFailure(err, k.checkAfterReading(ctx, failure))
+				_, failure := k.readAndCheck(ctx, lag, k.isDue)
+				err = worseFailure(err, failure)
 			}
-			lags, isComplete = unread, err == nil
+			isComplete = err == nil
+		}
+		if fault.Is(err, fault.Denied) {
+			err = fmt.Errorf("%w; %s", err, adviceForDenial)
 		}
 		if err = errors.Join(err, k.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
 			k.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
@@ -118,20 +117,17 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// readMetadata records the folders in the metadata files of entries with a lag.
-func (k *Keeper) readMetadata(ctx context.Context, lag database.Lag) error {
-	err := k.recordEntries(ctx, lag)
-	k.hasUnreadMetadata.Store(err != nil && !fault.Is(err, fault.Denied))
-	return err
-}
-
-// checkAfterReading checks the claims that are due, also if readMetadata has failed. It returns the errors of both.
-func (k *Keeper) checkAfterReading(ctx context.Context, ofReading error) error {
+// readAndCheck records the folders in the metadata files of entries with a lag, and then checks the selected claims. It also checks
+// them if the storage has not returned all files.
+func (k *Keeper) readAndCheck(ctx context.Context, lag database.Lag, selects func(database.Claim) bool) ([]RefusedFolder, error) {
+	ofReading := k.recordEntries(ctx, lag)
+	k.hasUnreadMetadata.Store(ofReading != nil && !fault.Is(ofReading, fault.Denied))
+	k.endFirstReading()
 	if ofReading != nil && !isStorageFailure(ofReading) {
-		return ofReading
+		return nil, ofReading
 	}
-	_, err := k.checkFolders(ctx, k.isDue)
-	return worseFailure(err, ofReading)
+	refused, err := k.checkFolders(ctx, selects)
+	return refused, worseFailure(err, ofReading)
 }
 
 // recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
@@ -173,25 +169,43 @@ func (k *Keeper) recordNamespaces(ctx context.Context) error {
 }
 
 // recordEntries completes the claims of all entries with a lag. For database.Unclaimed, it reads only the database. If the storage
-// refuses access to a file, recordEntries continues with the others, and returns that error at the end.
-func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) error {
-	var denied error
-	for after, count := "", 0; ; count += upkeepBatch {
+// fails for a file, recordEntries continues with the others, and returns that error at the end.
+//
+// It gives up after maxFailures unavailable files in a row. The next call then begins behind them, so that they cannot hide the rest.
+func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure error) {
+	after, skipsSome := "", false
+	if id, ok := k.resumeAfter.LoadAndDelete(lag); ok {
+		after, skipsSome = id.(string)
+	}
+	var failuresInRow atomic.Int32
+	for count := 0; ; count += upkeepBatch {
 		entries, err := k.db.Read().LaggingEntries(ctx, lag, after, upkeepBatch)
-		if err != nil || len(entries) == 0 {
-			return cmp.Or(err, denied)
+		if err != nil || len(entries) == 0 && !skipsSome {
+			return cmp.Or(err, failure)
+		}
+		if len(entries) == 0 {
+			after, skipsSome = "", false
+			continue
 		}
 		if count%(100*upkeepBatch) == upkeepBatch {
 			k.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
 		}
-		found, refusals := make([]*entryFolders, len(entries)), make([]error, len(entries))
+		found, failures := make([]*entryFolders, len(entries)), make([]error, len(entries))
 		reads, readCtx := errgroup.WithContext(ctx)
 		reads.SetLimit(upkeepReads)
+		givesUp := false
 		for i, e := range entries {
+			if givesUp = failuresInRow.Load() >= maxFailures; givesUp {
+				break
+			}
+			after = e.ID
 			reads.Go(func() (err error) {
 				found[i], err = k.findFolders(readCtx, e, lag != database.Unclaimed)
-				if fault.Is(err, fault.Denied) {
-					refusals[i], err = err, nil
+				if failuresInRow.Add(1); !fault.Is(err, fault.Unavailable) {
+					failuresInRow.Store(0)
+				}
+				if lag != database.Unclaimed && isStorageFailure(err) {
+					found[i], failures[i], err = nil, err, nil
 				}
 				return err
 			})
@@ -202,7 +216,13 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) error {
 		if err := k.db.Write(ctx, func(tx *database.Tx) error { return k.storeFoundFolders(ctx, tx, found) }); err != nil {
 			return err
 		}
-		after, denied = entries[len(entries)-1].ID, cmp.Or(denied, cmp.Or(refusals...))
+		for _, err := range failures {
+			failure = worseFailure(failure, err)
+		}
+		if givesUp {
+			k.resumeAfter.Store(lag, after)
+			return failure
+		}
 	}
 }
 
