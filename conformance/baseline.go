@@ -19,7 +19,8 @@ import (
 // Baseline contains the results of an earlier run. A key is OPERATION/CASE, and its value is Pass, Fail or Inconclusive.
 //
 // A further key "OPERATION/CASE LEVEL HARM SYMPTOM..." with the value Fail limits the failures of the case that are
-// known. Without such a key, each failure of the case is known.
+// known. Without such a key, each failure of the case is known. A key "OPERATION/CASE SYMPTOM..." with the value Pass names
+// the parts that a passed case could not test.
 type Baseline map[string]Status
 
 const baselineHeader = `# Results of conform. A run fails if a case has a worse result than here.
@@ -67,7 +68,15 @@ func isBaselineEntry(fields []string) bool {
 	if len(fields) == 2 {
 		return slices.Contains([]Status{Pass, Fail, Inconclusive}, Status(fields[0]))
 	}
+	if len(fields) > 2 && Status(fields[0]) == Pass {
+		return !slices.ContainsFunc(fields[2:], func(symptom string) bool { return !describesExtent(symptom) })
+	}
 	return len(fields) >= 4 && Status(fields[0]) == Fail && runner.Level(fields[2]).Rank() > 0 && runner.Harm(fields[3]).Rank() > 0
+}
+
+// describesExtent reports whether a symptom says how much a case has checked.
+func describesExtent(symptom string) bool {
+	return symptom == runner.Complete || strings.HasPrefix(symptom, runner.Untested)
 }
 
 // WriteBaseline writes a baseline file with the results of the run.
@@ -88,11 +97,16 @@ func (b Baseline) Update(r *Report) {
 		if isRace(result.Case) && b.keepsRace(result) {
 			continue
 		}
-		if !isRace(result.Case) || b[name] != Fail {
+		// A selection gives a case that judges the whole run only some of its failures.
+		isPartial := isRace(result.Case) || result.Status == Fail && len(r.Only) > 0 && catalog.JudgesWholeRun(result.Case)
+		if !isPartial || b[name] != Fail {
 			maps.DeleteFunc(b, func(key string, _ Status) bool { return key == name || strings.HasPrefix(key, name+" ") })
 		}
 		if result.Status != Skipped {
 			b[name] = result.Status
+		}
+		if result.Status == Pass && result.Symptoms != nil {
+			b[name+" "+strings.Join(result.Symptoms, " ")] = Pass
 		}
 		if result.Status == Fail && result.Harm != "" {
 			b[strings.Join(append([]string{name, string(result.Level), string(result.Harm)}, result.Symptoms...), " ")] = Fail
@@ -123,7 +137,7 @@ func (r *Report) hasJudged(result Result) bool {
 func (b Baseline) Write(w io.Writer) error {
 	var lines []string
 	for key, status := range b {
-		if strings.Contains(key, " ") || b.failures(key) == nil {
+		if strings.Contains(key, " ") || b.details(key) == nil {
 			lines = append(lines, fmt.Sprintf("%s %s\n", status, key))
 		}
 	}
@@ -139,38 +153,60 @@ type knownFailure struct {
 	symptoms []string
 }
 
-func (b Baseline) failures(name string) (all []knownFailure) {
+// details returns the words after the name in each further key of a case.
+func (b Baseline) details(name string) (all [][]string) {
 	for key := range b {
-		if !strings.HasPrefix(key, name) {
-			continue
-		}
-		if fields := strings.Fields(key); len(fields) >= 3 && fields[0] == name {
-			all = append(all, knownFailure{runner.Level(fields[1]), runner.Harm(fields[2]), fields[3:]})
+		if text, found := strings.CutPrefix(key, name); found && strings.HasPrefix(text, " ") {
+			all = append(all, strings.Fields(text))
 		}
 	}
 	return all
 }
 
+func (b Baseline) failures(name string) (all []knownFailure) {
+	for _, words := range b.details(name) {
+		if len(words) >= 2 && !describesExtent(words[0]) {
+			all = append(all, knownFailure{runner.Level(words[0]), runner.Harm(words[1]), words[2:]})
+		}
+	}
+	return all
+}
+
+// lostParts returns the parts of a case that the baseline has tested, but the result has not. The baselines of earlier
+// releases do not name these parts.
+func (b Baseline) lostParts(r Result) (parts []string) {
+	known := slices.Concat(b.details(r.name())...)
+	for _, symptom := range r.Symptoms {
+		if part, found := strings.CutPrefix(symptom, runner.Untested); found && slices.ContainsFunc(known, describesExtent) && !slices.Contains(known, symptom) {
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
 // covers reports whether a result has this failure or a milder one.
 func (f knownFailure) covers(r Result) bool {
 	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
-	isNew := func(symptom string) bool { return !slices.Contains(f.symptoms, symptom) }
+	isNew := func(symptom string) bool { return !describesExtent(symptom) && !slices.Contains(f.symptoms, symptom) }
 	return level <= 0 && harm <= 0 && (level < 0 || harm < 0 || !slices.ContainsFunc(r.Symptoms, isNew))
 }
 
 // Apply sets Result.Known for the problems that the baseline contains, so that they do not fail the run. A failure is
 // new if it has a higher level, a worse harm or other symptoms, or if the case was inconclusive. Apply sets
-// Result.LostFeature for cases that no longer pass, and adds the problems that are gone to Report.Fixed. A race that
+// Result.LostFeature for cases that no longer pass or that check less, and adds the problems that are gone to Report.Fixed. A race that
 // passes is never listed as fixed, because it can pass by chance. A nil baseline changes nothing.
 func (b Baseline) Apply(r *Report) {
 	if b == nil {
 		return
 	}
-	r.HasBaseline = true
+	r.HasBaseline, r.Unchecked = true, nil
 	// A file without passed cases lists only the problems, so a missing case need not be new.
 	listsAllCases := slices.Contains(slices.Collect(maps.Values(b)), Pass)
 	for i, result := range r.Results {
 		switch known := b[result.name()]; {
+		case known != "" && !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient),
+			known == Pass && result.Status == Inconclusive && !result.counts():
+			r.Unchecked = append(r.Unchecked, result.name())
 		case !r.hasJudged(result), result.Known:
 		case known == "":
 			if listsAllCases && result.FailsRun() {
@@ -189,8 +225,12 @@ const newCaseNote = " (the baseline does not have this case)"
 
 // judge returns the result with Known and LostFeature set.
 func (b Baseline) judge(result Result) Result {
-	switch known := b[result.name()]; {
-	case known == "" || !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient):
+	switch known, lost := b[result.name()], b.lostParts(result); {
+	case known == "", result.LostFeature, !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient):
+	case lost != nil && result.Status == known && (known == Pass || b.covers(result)):
+		result.loseFeature("the baseline has tested " + strings.Join(lost, ", ") + ", but this run could not: ")
+	case known == Fail && result.Status == Skipped && b.failures(result.name()) != nil && !slices.Contains(result.Symptoms, runner.Repeated):
+		result.loseFeature("the case runs in the baseline, but is now skipped: ")
 	case known == Pass:
 		result.markLostFeature()
 	case !result.counts():
@@ -208,7 +248,11 @@ func (b Baseline) judge(result Result) Result {
 // markLostFeature marks a case that has passed in the baseline, if its new result alone would not fail the run.
 func (r *Result) markLostFeature() {
 	isStable := !runner.DependsOnTiming(r.Case) && !catalog.JudgesWholeRun(r.Case)
-	if !r.LostFeature && (r.Status == Skipped || r.Status == Fail && !r.counts() && isStable) {
-		r.LostFeature, r.Harm, r.Finding = true, cmp.Or(r.Harm, RefusedRequest), "the case passes in the baseline, but now: "+r.Finding
+	if r.Status == Skipped || r.Status == Fail && !r.counts() && isStable {
+		r.loseFeature("the case passes in the baseline, but now: ")
 	}
+}
+
+func (r *Result) loseFeature(reason string) {
+	r.LostFeature, r.Harm, r.Finding = true, cmp.Or(r.Harm, RefusedRequest), reason+r.Finding
 }

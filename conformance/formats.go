@@ -33,11 +33,12 @@ func (r *Report) WriteAnnotations(w io.Writer) error { return r.content().WriteA
 // WriteJSON writes the report as JSON.
 func (r *Report) WriteJSON(w io.Writer) error {
 	return render.WriteJSON(w, struct {
-		Summary Summary  `json:"summary"`
-		Grades  []Grade  `json:"grades"`
-		Causes  []string `json:"causes,omitempty"`
+		Summary  Summary    `json:"summary"`
+		Grades   []Grade    `json:"grades"`
+		Causes   []string   `json:"causes,omitempty"`
+		Findings [][]string `json:"findings,omitempty"` // the names of the cases with the same symptom
 		*Report
-	}{r.Summary(), r.Grades(), r.Causes(), r})
+	}{r.Summary(), r.Grades(), r.Causes(), r.content().FindingNames(), r})
 }
 
 // WriteCases writes a list of the cases of Run as text.
@@ -49,7 +50,7 @@ func (r *Report) content() *render.Report {
 		Title: "Idempotency-Key conformance", Server: r.Server, Advertised: r.describeAdvertised(),
 		Started: r.Started, Duration: r.Duration, Conclusion: r.Conclusion(), ExitCode: r.ExitCode(),
 		Summary: render.Summary(r.Summary()), Cases: convert(r.Cases, Case.description),
-		Leftovers: r.Leftovers, Fixed: r.Fixed, Interrupted: r.Interrupted, Unreachable: r.Unreachable, Untested: r.Untested,
+		Leftovers: r.Leftovers, Fixed: r.Fixed, Interrupted: r.Interrupted, Unreachable: r.Unreachable, Untested: r.Untested, Unchecked: r.Unchecked,
 		HasBaseline: r.HasBaseline, IsSelection: len(r.Only) > 0, Hint: r.hint(),
 	}
 	switch r.Suite {
@@ -83,7 +84,7 @@ func (r Result) content() render.Result {
 	return render.Result{
 		Result: runner.Result{
 			Level: runner.Level(r.Level), Status: runner.Status(r.Status), Finding: r.Finding, Duration: r.Duration,
-			Commands: r.Commands, Harm: runner.Harm(r.Harm),
+			Commands: r.Commands, Harm: runner.Harm(r.Harm), Symptoms: r.Symptoms,
 			Exchanges: convert(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
 		},
 		Operation: r.Operation, Case: r.Case, Symbol: r.Symbol(), Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),
@@ -99,12 +100,18 @@ func (r *Report) describeAdvertised() string {
 			advertised++
 		}
 	}
-	if r.Suite == CatalogSuite {
+	switch {
+	case r.Suite == CatalogSuite && r.DefaultEndpoints:
+		return fmt.Sprintf("The server advertises no endpoints, so clients assume %d of %d operations.", advertised, len(r.Operations))
+	case r.Suite == CatalogSuite:
 		return fmt.Sprintf("The server advertises %d of %d operations.", advertised, len(r.Operations))
 	}
 	lifetime := "no lifetime of keys"
 	if r.Lifetime != "" {
 		lifetime = "the lifetime " + r.Lifetime
+	}
+	if r.DefaultEndpoints {
+		return fmt.Sprintf("The server advertises %s and no endpoints, so clients assume %d of %d operations that accept a key.", lifetime, advertised, len(r.Operations))
 	}
 	return fmt.Sprintf("The server advertises %s, and %d of %d operations that accept a key.", lifetime, advertised, len(r.Operations))
 }

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -82,6 +83,10 @@ type Report struct {
 	Unreachable string `json:"unreachable,omitempty"`
 	// Untested contains the advertised endpoints for which the suite has no cases.
 	Untested []string `json:"untested,omitempty"`
+	// DefaultEndpoints is true if the server advertises no endpoints. Operation.Advertised then follows the spec's default list.
+	DefaultEndpoints bool `json:"default_endpoints,omitempty"`
+	// Unchecked contains the cases of the baseline that this run could not check with its options, as OPERATION/CASE.
+	Unchecked []string `json:"unchecked,omitempty"`
 	// Seed is Options.Seed.
 	Seed uint64 `json:"seed,omitempty"`
 	// Nodes contains the URLs of the nodes that RunCluster has tested, and Restarts the number of its restarts.
@@ -126,8 +131,9 @@ type Result struct {
 	// Harm is set if the case fails.
 	Harm Harm `json:"harm,omitempty"`
 	// Symptoms distinguish the failures of a case in a baseline: statuses, JSON pointers and names of operations.
+	// A case with several parts, which may also pass, has "complete" or an "untested:PART" for each part that it could not test.
 	Symptoms []string `json:"symptoms,omitempty"`
-	// LostFeature is true if the case passes in the baseline, and is now skipped or fails at the level Quality.
+	// LostFeature is true if the case checks less than in the baseline, or passes there and now fails at the level Quality.
 	LostFeature bool `json:"lost_feature,omitempty"`
 	// Strict is Options.Strict.
 	Strict bool `json:"strict,omitempty"`
@@ -238,6 +244,8 @@ func (r *Report) Conclusion() string {
 		return "The server does not implement Idempotency-Key correctly."
 	case code == ExitInconclusive:
 		return "The run is inconclusive: too few cases have a result."
+	case len(r.Unchecked) > 0:
+		return fmt.Sprintf("The server has no new problems, but this run could not check %d cases of the baseline.", len(r.Unchecked))
 	case r.Summary().Known > 0:
 		return "The server has no new problems."
 	case len(r.Only) > 0:

@@ -63,6 +63,7 @@ func (r *Report) run(ctx context.Context, target Target, options Options, cases 
 func (r *Report) runWith(ctx context.Context, client *rest.Client, options Options, cases []runner.Case) {
 	started := time.Now()
 	r.Server, r.Started, r.Lifetime, r.Only = client.URL, started.UTC(), client.Config.LifetimeText(), options.Only
+	r.DefaultEndpoints = client.Config.Endpoints == nil
 	r.Seed, r.Untested = options.Seed, r.untestedEndpoints(client.Config.Endpoints)
 	for _, op := range generated.Operations {
 		r.Operations = append(r.Operations, Operation{ID: op.ID, Method: op.Method, Path: op.Path, Advertised: client.Advertises(op)})
@@ -82,14 +83,32 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 		r.Interrupted = ctx.Err() != nil
 		return !r.Interrupted && r.Unreachable == ""
 	}
+	others := slices.DeleteFunc(slices.Clone(cases), options.selects)
 	cases = slices.DeleteFunc(cases, func(c runner.Case) bool { return !options.selects(c) })
 	r.Results = make([]Result, len(cases))
 	done := 0
-	isComplete := runCases(cases, func(i int, result Result) {
-		r.Results[i] = result
+	publish := func(result Result) {
 		done++
-		options.OnResult(options.Baseline.judge(result), done, len(cases))
+		options.OnResult(options.Baseline.judge(result), done, len(r.Results))
+	}
+	var doubtful []int // failures that may repeat those of other cases
+	isComplete := runCases(cases, func(i int, result Result) {
+		if r.Results[i] = result; result.Status == Fail && cases[i].Originals != nil {
+			doubtful = append(doubtful, i)
+		} else {
+			publish(result)
+		}
 	})
+	for _, i := range doubtful {
+		r.skipRepeated(&r.Results[i], cases[i].Originals)
+		publish(r.Results[i])
+	}
+	if due := slices.DeleteFunc(others, func(c runner.Case) bool { return c.IsDue == nil || !c.IsDue() }); isComplete && len(due) > 0 {
+		isComplete = runCases(due, func(_ int, result Result) {
+			r.Results = append(r.Results, result)
+			publish(result)
+		})
+	}
 	if isComplete && options.RepeatRaces {
 		r.findRareFailures(cases, runCases)
 	} else if isComplete {
@@ -97,6 +116,19 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 	}
 	r.Duration = time.Since(started)
 	options.Baseline.Apply(r)
+}
+
+// skipRepeated skips a failed case if one of the originals fails with the same harm.
+func (r *Report) skipRepeated(result *Result, originals []string) {
+	for _, other := range r.Results {
+		if slices.Contains(originals, other.name()) && other.Status == Fail && other.Harm == result.Harm {
+			*result = Result{
+				Operation: result.Operation, Case: result.Case, Level: result.Level, Status: Skipped, Duration: result.Duration, Strict: result.Strict,
+				Finding: "it fails like " + other.name() + ", which tests the same member", Symptoms: []string{runner.Repeated},
+			}
+			return
+		}
+	}
 }
 
 // connect gets the tokens and the configuration of the server.

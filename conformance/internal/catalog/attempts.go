@@ -1,10 +1,10 @@
 package catalog
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
@@ -49,7 +49,8 @@ func (a attempt) isRefusal() bool {
 
 // testGroups tests each group of inputs with one call of test, to save requests. If a group has a problem, it calls
 // test without inputs to make sure that they are the cause, and then with each input alone. Only these results count.
-func testGroups[T any](r *caseRun, groups [][]trial[T], test func(inputs []T)) {
+// The case with the name controlCase reports a failure without inputs.
+func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test func(inputs []T)) {
 	if r.Err != nil {
 		return
 	}
@@ -61,29 +62,33 @@ func testGroups[T any](r *caseRun, groups [][]trial[T], test func(inputs []T)) {
 		return r.try(func() { test(inputs) })
 	}
 	var results trialResults
-	hasControl := false
+	control := sync.OnceValue(func() attempt { return run() })
 	for _, group := range groups {
 		together := run(group...)
 		if together.err == nil {
 			results.passed += len(group)
 			continue
 		}
-		if !hasControl {
-			if control := run(); control.err != nil {
-				if outcome, ok := errors.AsType[*runner.Outcome](control.err); ok && control.Level == should {
-					control.err = outcome.At(should) // the level of the case applies only to its inputs
-				}
-				r.endWith(control, control.err)
-				return
-			}
-			hasControl = true
+		switch c := control(); {
+		case c.err == nil:
+		case c.Status != runner.Fail:
+			r.endWith(c, c.err)
+			return
+		case c.Harm == runner.RefusedRequest || together.Harm != runner.RefusedRequest:
+			r.end(runner.Repeatsf("the request also fails without the tested difference; see %s", controlCase))
+			return
 		}
 		for _, t := range group {
 			alone := together
 			if len(group) > 1 {
 				alone = run(t)
 			}
-			results.add(t.name, t.refusable, alone)
+			// If the control has wrong content, only a refusal is the input's own fault.
+			if control().err == nil || alone.Harm == runner.RefusedRequest {
+				results.add(t.name, t.refusable, alone)
+			} else {
+				results.unjudged = append(results.unjudged, t.name)
+			}
 		}
 	}
 	results.conclude(r)
@@ -91,14 +96,14 @@ func testGroups[T any](r *caseRun, groups [][]trial[T], test func(inputs []T)) {
 
 // trialResults collects the results of single inputs.
 type trialResults struct {
-	passed          int
-	refused, failed []string // the names of inputs
+	passed                    int
+	refused, failed, unjudged []string // the names of inputs
 	// worst is the failure with the highest level and the worst harm. It is the first one in failed.
 	worst, inconclusive attempt
 }
 
 func (t *trialResults) add(name string, refusable bool, a attempt) {
-	if refusable && a.Harm == runner.RefusedRequest {
+	if refusable && a.Harm == runner.RefusedRequest && !slices.Contains(a.Symptoms, "500") {
 		a.Level = quality // the server may refuse the input, but should then respond with 4xx
 	}
 	switch {
@@ -116,7 +121,7 @@ func (t *trialResults) add(name string, refusable bool, a attempt) {
 }
 
 func (t *trialResults) conclude(r *caseRun) {
-	refused := rest.Truncate(strings.Join(t.refused, ", "), maxValue)
+	refused, untested := rest.Truncate(strings.Join(t.refused, ", "), maxValue), slices.Concat(t.refused, t.unjudged)
 	switch {
 	case t.inconclusive.err != nil && t.worst.Level != should:
 		r.endWith(t.inconclusive, t.inconclusive.err)
@@ -125,7 +130,7 @@ func (t *trialResults) conclude(r *caseRun) {
 		if len(t.failed) > 1 {
 			finding += ". Also wrong: " + rest.Truncate(strings.Join(t.failed[1:], ", "), maxValue)
 		}
-		outcome := t.worst.Harm.Failf("%s", finding).With(t.failed...)
+		outcome := t.worst.Harm.Failf("%s", finding).With(t.failed...).Except(untested...)
 		if t.worst.Level == quality {
 			outcome = outcome.At(quality)
 		}
@@ -133,6 +138,8 @@ func (t *trialResults) conclude(r *caseRun) {
 	case t.passed == 0:
 		r.skipf("the server does not support %s", refused)
 	case t.refused != nil:
-		r.end(runner.Passf("the server does not support %s, which the spec allows", refused))
+		r.end(runner.Passf("the server does not support %s, which the spec allows", refused).Except(untested...))
+	case t.passed > 1 || untested != nil:
+		r.end(runner.Passf("").Except(untested...))
 	}
 }

@@ -198,10 +198,12 @@ func (c commitCase) run(r *caseRun, o *object) {
 	case gone != "" && !contains(gone):
 		r.skipf("the case needs metadata with %s, which the server does not keep", gone)
 	default:
-		r.expectApplied(o, r.sendValid(c.feature, q), want)
+		before, got := o.response, r.sendValid(c.feature, q)
+		r.expectApplied(o, got, want)
 		if gone != "" && contains(gone) {
 			r.failf("the commit succeeds, but the metadata still has %s", gone)
 		}
+		r.checkChange(before, q, got)
 	}
 }
 

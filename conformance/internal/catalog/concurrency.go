@@ -91,7 +91,7 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 	for _, got := range responses {
 		r.end(got.Err) // the server may still apply the request
 		if got.Status == http.StatusInternalServerError || got.Field("error", "type") == "ServiceFailureException" {
-			r.notef(quality, "a concurrent request gets %v, so its client cannot know the outcome", got)
+			r.noteFailure(got, "a concurrent request fails, so its client cannot know the outcome")
 		}
 		if !isTurnedAway(got) {
 			processed++

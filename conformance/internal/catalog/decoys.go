@@ -1,6 +1,9 @@
 package catalog
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
@@ -80,4 +83,50 @@ func (r *caseRun) testSimilarParents(k rest.Kind) {
 func (r *caseRun) expectOnly(list rest.Request, name string) {
 	r.expectNames("the list", r.listAll(list), name)
 	r.expectPages(addQuery(list, "pageSize=1&pageToken="), name)
+}
+
+// locationCases put tables at locations that a server confuses if it compares them by their beginning, or with SQL's LIKE.
+var locationCases = []definition{
+	newCase("createTable/similar-locations", should, createSource, "a location that begins like that of another table is accepted", func(r *caseRun) {
+		first, create := r.locationSupply()
+		for _, ending := range []string{"t", "t2", "u2", "u"} {
+			o, q := create(ending)
+			r.expectApplied(o, r.succeed(q), first.expand(`{"location":"${location}-`+ending+`"}`))
+		}
+	}),
+	newCase("dropTable/similar-locations", should, "", "a purge spares the files at locations that begin with its location", func(r *caseRun) {
+		_, create := r.locationSupply()
+		var tables []*object
+		for _, ending := range []string{"t_u", "t_u2", "txu"} {
+			o, q := create(ending)
+			o.update(r.tryFeature("similar locations", q))
+			tables = append(tables, o)
+		}
+		r.tryFeature("purges", withQuery(tables[0].dropRequest(), rest.Purge))
+		// Only a registration shows whether a file exists.
+		canRegister := r.supports("registerTable") && r.register(rest.Tables).afterDrop.OK()
+		for _, o := range tables[1:] {
+			if r.expectStored(o, o.identity()); canRegister {
+				r.prepare(o.dropRequest())
+				if got := r.send(o.registerRequest(o.file)); !got.OK() {
+					r.lostf("after the purge of a table at a similar location, the metadata file cannot be registered: %v", got)
+				}
+			}
+		}
+	}),
+}
+
+// locationSupply returns a table, and a function that gives the request for a table whose location has a further ending.
+// It skips the case unless the server uses a chosen location.
+func (r *caseRun) locationSupply() (first *object, create func(ending string) (*object, rest.Request)) {
+	first = r.newObject(rest.Tables)
+	base := strings.TrimRight(fmt.Sprint(first.metadata["location"]), "/")
+	create = func(ending string) (*object, rest.Request) {
+		o := first.sibling(rest.Tables, "at_"+ending)
+		return o, o.createRequest(`"location":` + encode(base+"-"+ending))
+	}
+	if o, q := create("control"); o.update(r.tryFeature(chosenLocations, q))["location"] != base+"-control" {
+		r.skipf("the server ignores %s", chosenLocations)
+	}
+	return first, create
 }

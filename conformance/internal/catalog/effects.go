@@ -169,7 +169,7 @@ func remainingElements(list []any, idMember string, ids any) (pattern exactSet) 
 func (r *caseRun) expectCommitted(o *object, q rest.Request, got rest.Response) {
 	before, exists := o.response, o.file != ""
 	if r.expectApplied(o, got, commitEffect(o.metadata, rest.AsObject(q.Body))); exists {
-		r.expectValidChange(before, q, got)
+		r.checkChange(before, q, got)
 	}
 }
 

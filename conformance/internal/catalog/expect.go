@@ -43,6 +43,20 @@ func (r *caseRun) notef(level runner.Level, format string, args ...any) {
 	}
 }
 
+// noteFailure notes a 5xx for a valid request that the server may refuse, and continues the case.
+func (r *caseRun) noteFailure(got rest.Response, text string) {
+	if !isServerError(got) {
+		r.notef(quality, "%s: %v", text, got)
+	} else if r.Err == nil && !runner.NewResult(should, r.minorProblem).IsSerious() {
+		r.minorProblem = runner.ServerErrorf("%s: %v", text, got)
+	}
+}
+
+// isServerError reports whether the response is a 500 that the missing files of the suite's snapshots do not explain.
+func isServerError(got rest.Response) bool {
+	return got.Status == http.StatusInternalServerError && !got.MissesManifest()
+}
+
 // supports reports whether the run may call the operation.
 func (r *caseRun) supports(operation string) bool { return r.RequireAdvertised(operation) == nil }
 
@@ -119,6 +133,8 @@ func (r *caseRun) tryFeature(feature string, q rest.Request) rest.Response {
 	case feature == "" || got.OK():
 	case got.Refused() || got.Status == http.StatusNotImplemented:
 		r.skipf("the server does not support %s (%d)", feature, got.Status)
+	case isServerError(got):
+		r.end(runner.ServerErrorf("the server need not support %s, but should then respond with 4xx: %v", feature, got))
 	default:
 		r.end(runner.FailAt(quality, "the server need not support %s, but should then respond with 4xx: %v", feature, got))
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // formatDependent contains the further cases that depend on the format version, besides the commits and creations.
@@ -40,7 +41,7 @@ func (r *caseRun) useFormat(format int) {
 	if _, isKnown := r.formats.Load(format); !isKnown {
 		var o *object
 		switch probe := r.try(func() { o = r.newTableInFormat(format) }); {
-		case probe.Level == quality:
+		case probe.Level == quality, probe.Harm == runner.RefusedRequest:
 			r.skipf("the server does not support format %d; see createTable/format-%[1]d", format)
 		case probe.err != nil:
 			r.endWith(probe, probe.err)

@@ -3,58 +3,70 @@ package catalog
 import (
 	"bytes"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/invariant"
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// invariantCase is the ID of the cases that compare all metadata of a run with the table spec and the view spec. A
-// wrong log thus fails one case, and not each case that loads a table.
-const invariantCase = "invariants"
-
+// invariantCases compare all metadata of a run, and its changes, with the table spec and the view spec. A wrong log thus
+// fails one case, and the cases that see it go on.
 func invariantCases() (cases []definition) {
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		source := map[rest.Kind]string{rest.Tables: metadataSource, rest.Views: viewSpec + "View Metadata"}[k]
-		cases = append(cases, newCase("load"+kindName(k)+"/"+invariantCase, should, source,
-			fmt.Sprintf("all %s metadata of the run follows the rules of its spec", k),
-			func(r *caseRun) { r.reportLog(should, "load"+kindName(k), string(k)) }))
+		add := func(operation, suffix, title string) {
+			name := operation + "/" + invariant.CaseID
+			cases = append(cases, newCase(name+suffix, should, source, title, func(r *caseRun) { r.reportLog(operation, name, name+suffix) }))
+		}
+		add("load"+kindName(k), "", fmt.Sprintf("all %s metadata of the run follows the rules of its spec", k))
+		add(commitOperation(k), "", fmt.Sprintf("no commit of the run has a side effect that the %s spec forbids", k))
+		for _, member := range invariant.OwnCases[commitOperation(k)] {
+			add(commitOperation(k), "-"+member, fmt.Sprintf("each commit of the run changes %s as the %s spec states", member, k))
+		}
 	}
 	return cases
 }
 
-var indexes = regexp.MustCompile(`/\d+`)
-
-// checkInvariants checks the metadata in a response. The log has it under the kind of the object.
+// checkInvariants checks the metadata in a response.
 func (l *responseLog) checkInvariants(call rest.Call) {
 	body := call.Response.Body
 	if !call.Response.OK() || strings.Contains(call.Request.Query, "snapshots=refs") || !bytes.Contains(body, []byte(`"metadata"`)) {
 		return
 	}
-	k := rest.Tables
+	operation := "loadTable"
 	if bytes.Contains(body, []byte(`"view-uuid"`)) {
-		k = rest.Views
+		operation = "loadView"
 	}
-	violations := invariant.Check(invariant.Parse(body))
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	log := l.entry(string(k))
-	for _, v := range violations {
-		examples, place := log.serious, indexes.ReplaceAllString(v.Pointer, "/0")
-		if v.Level == quality {
-			examples = log.minor
-		}
-		if !log.places[place+string(v.Level)] { // the texts contain IDs and times, so each place gets one example
-			log.places[place+string(v.Level)], examples[v.String()] = true, example{call, place}
-		}
+	l.update(operation+"/"+invariant.CaseID, func(*caseLog) {})
+	for _, v := range invariant.Check(invariant.Parse(body)) {
+		l.update(v.Case, func(log *caseLog) {
+			log.add(example{v.Level, v.Symptom, v.String(), []rest.Call{call}}, v.Symptom, false)
+		})
 	}
 }
 
-// expectValidChange notes the worst rule that a commit breaks. No other client may have changed the object.
-func (r *caseRun) expectValidChange(before []byte, q rest.Request, got rest.Response) {
-	change := invariant.Change{Before: invariant.Parse(before), After: invariant.Parse(got.Body), Request: q.EncodedBody()}
-	if violations := invariant.CheckChange(change); r.Err == nil && len(violations) > 0 {
-		r.notef(violations[0].Level, "after the commit, %v", violations[0])
+// addFromSequence is a sequence.Log. Only the first sequence with a violation is shortened, and it replaces other examples.
+func (l *responseLog) addFromSequence(v invariant.Violation, shorten func() (string, []rest.Call)) {
+	if _, isKnown := l.shortened.LoadOrStore([3]string{v.Case, v.Symptom, string(v.Level)}, true); !isKnown {
+		text, calls := shorten()
+		l.update(v.Case, func(log *caseLog) {
+			log.add(example{v.Level, v.Symptom, text, calls}, v.Symptom, true)
+			log.isDue = true
+		})
+	}
+}
+
+// checkChange passes the rules that a commit breaks to their cases. No other client may have changed the object.
+func (r *caseRun) checkChange(before []byte, q rest.Request, got rest.Response) {
+	if r.Err != nil {
+		return
+	}
+	r.log.update(q.Operation().ID+"/"+invariant.CaseID, func(*caseLog) {})
+	for _, v := range invariant.CheckChange(invariant.Change{Before: invariant.Parse(before), After: invariant.Parse(got.Body), Request: q.EncodedBody()}) {
+		r.log.update(v.Case, func(log *caseLog) {
+			log.add(example{v.Level, v.Symptom, "after the commit, " + v.String(), slices.Clone(r.Calls)}, v.Symptom, false)
+			log.isDue = true
+		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/onceberg/onceberg/conformance/internal/invariant"
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/generated"
@@ -19,36 +20,60 @@ import (
 const SchemaCase = "schema"
 
 // JudgesWholeRun reports whether a case judges the responses of all other cases, and so also those of races.
-func JudgesWholeRun(caseID string) bool { return caseID == SchemaCase || caseID == invariantCase }
+func JudgesWholeRun(caseID string) bool {
+	return caseID == SchemaCase || strings.HasPrefix(caseID, invariant.CaseID)
+}
 
 const maxViolations = 8 // in a finding
 
 var loadSpec = sync.OnceValues(func() (*speccheck.Spec, error) { return speccheck.New(speccheck.AllowNullSnapshotID) })
 
-// responseLog collects the violations of the spec's schemas during a run.
+// responseLog collects the violations of schemas and invariants during a run.
 type responseLog struct {
-	mu         sync.Mutex
-	operations map[string]*operationLog // by operationId, or by the kind of object for invariants
+	mu        sync.Mutex
+	cases     map[string]*caseLog // by OPERATION/CASE
+	shortened sync.Map            // the violations of which a sequence provides the example
 }
 
-// operationLog contains an example for each violation of an operation, by the text of the violation.
-type operationLog struct {
-	serious, minor map[string]example
-	places         map[string]bool // of the invariants that have an example
+// caseLog contains an example for each violation that a case reports.
+type caseLog struct {
+	examples map[string]example
+	// isDue is true if a case has left a violation to this case, instead of failing.
+	isDue bool
 }
 
-// entry returns the log with a name, which it creates if necessary. The caller holds the lock.
-func (l *responseLog) entry(name string) *operationLog {
-	if l.operations[name] == nil {
-		l.operations[name] = &operationLog{map[string]example{}, map[string]example{}, map[string]bool{}}
-	}
-	return l.operations[name]
-}
-
-// example is a call whose response violates a schema at a place.
+// example shows a violation at a place.
 type example struct {
-	rest.Call
-	place string
+	level       runner.Level
+	place, text string
+	calls       []rest.Call
+}
+
+// update changes the log of a case, which it creates if necessary.
+func (l *responseLog) update(name string, change func(*caseLog)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.cases[name] == nil {
+		l.cases[name] = &caseLog{examples: map[string]example{}}
+	}
+	change(l.cases[name])
+}
+
+// read returns the log of a case, and whether the run has anything to check for it. No other case may be running.
+func (l *responseLog) read(name string) (log caseLog, exists bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.cases[name] != nil {
+		log = *l.cases[name]
+	}
+	return log, l.cases[name] != nil
+}
+
+// add keeps one example for each key and level.
+func (l *caseLog) add(e example, key string, replaces bool) {
+	if key += " " + string(e.level); replaces || l.examples[key].calls == nil {
+		l.examples[key] = e
+	}
 }
 
 // check compares a response with the spec.
@@ -60,34 +85,33 @@ func (l *responseLog) check(call rest.Call) {
 	}
 	l.checkInvariants(call)
 	violations := declared.CheckResponse(op.ID, got.Status, got.Header, got.Body)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	log := l.entry(op.ID)
-	for _, v := range violations {
-		examples := log.serious
-		switch v.Severity {
-		case speccheck.Tolerated:
-			continue
-		case speccheck.Minor:
-			examples = log.minor
+	l.update(op.ID+"/"+SchemaCase, func(log *caseLog) {
+		for _, v := range violations {
+			e := example{must, v.Place, rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue), []rest.Call{call}}
+			if v.Severity == speccheck.Minor {
+				e.level = quality
+			}
+			if v.Severity != speccheck.Tolerated {
+				log.add(e, e.text, false)
+			}
 		}
-		examples[rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue)] = example{call, v.Place}
-	}
+	})
 }
 
 func schemaCases() (cases []definition) {
 	for _, op := range generated.Operations {
 		if Untested[op.ID] == "" {
-			cases = append(cases, newCase(op.ID+"/"+SchemaCase, must, "", "all responses match the spec's schemas",
-				func(r *caseRun) { r.reportLog(must, op.ID, op.ID) }))
+			name := op.ID + "/" + SchemaCase
+			cases = append(cases, newCase(name, must, "", "all responses match the spec's schemas",
+				func(r *caseRun) { r.reportLog(op.ID, name, name) }))
 		}
 	}
 	return append(cases, invariantCases()...)
 }
 
-// reportLog reports the violations in the log with a name. To get responses, it runs the cases of the operation that
-// were not selected, but not their many copies and variants.
-func (r *caseRun) reportLog(level runner.Level, operation, name string) {
+// reportLog reports the violations in the log with a name. The log with the name input exists if the run has checked
+// anything. To get responses, it runs the cases of the operation that were not selected, but not their many copies and variants.
+func (r *caseRun) reportLog(operation, input, name string) {
 	if _, err := loadSpec(); err != nil {
 		r.end(err)
 		return
@@ -96,37 +120,39 @@ func (r *caseRun) reportLog(level runner.Level, operation, name string) {
 		r.skipMissing(operation)
 		return
 	}
+	earlier, _ := r.log.read(name)
 	for i, d := range definitions() {
-		if _, started := r.started.Load(d.Description); d.Operation == operation && !started && !d.isDerived && r.Ctx.Err() == nil {
+		if _, started := r.started.Load(d.Description); d.Operation == operation && !started && !d.isDerived && !earlier.isDue && r.Ctx.Err() == nil {
 			r.WithChild(strconv.Itoa(i), func(child *runner.Session) { _ = d.runIn(child, r.sharedState) })
 		}
 	}
-	r.log.mu.Lock()
-	defer r.log.mu.Unlock()
-	switch log := r.log.operations[name]; {
-	case log == nil:
+	if log, _ := r.log.read(name); len(log.examples) > 0 {
+		r.reportViolations(log.examples)
+	} else if _, exists := r.log.read(input); !exists {
 		r.skipf("the run has no response of the operation")
-	case len(log.serious) > 0:
-		r.reportViolations(level, log.serious)
-	case len(log.minor) > 0:
-		r.reportViolations(quality, log.minor)
 	}
 }
 
-func (r *caseRun) reportViolations(level runner.Level, examples map[string]example) {
-	texts := slices.Sorted(maps.Keys(examples))
-	var places []string
-	for _, e := range examples {
-		places = append(places, e.place)
+// reportViolations fails the case with the serious examples, or else with the others.
+func (r *caseRun) reportViolations(examples map[string]example) {
+	keys, level := slices.Sorted(maps.Keys(examples)), quality
+	if serious := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return examples[key].level == quality }); len(serious) > 0 {
+		keys, level = serious, ""
 	}
-	more := ""
-	if len(texts) > maxViolations {
-		texts, more = texts[:maxViolations], fmt.Sprintf("; and %d more", len(texts)-maxViolations)
-	}
-	for _, text := range texts {
-		if e := examples[text]; !slices.ContainsFunc(r.Calls, func(c rest.Call) bool { return c.Exchange() == e.Exchange() }) {
-			r.Calls = append(r.Calls, e.Call)
+	var texts, places []string
+	for i, key := range keys {
+		e := examples[key]
+		if places = append(places, e.place); i >= maxViolations {
+			continue
+		}
+		texts = append(texts, e.text)
+		// The requests of one sequence or commit are long enough, and two such examples can share their beginning.
+		if i == 0 || len(e.calls) == 1 && !slices.ContainsFunc(r.Calls, func(c rest.Call) bool { return c.Exchange() == e.calls[0].Exchange() }) {
+			r.Calls = append(r.Calls, e.calls...)
 		}
 	}
-	r.end(runner.WrongDetail.Failf("%s%s", strings.Join(texts, "; "), more).At(level).With(places...))
+	if len(keys) > maxViolations {
+		texts = append(texts, fmt.Sprint(len(keys)-maxViolations, " more"))
+	}
+	r.end(runner.WrongDetail.Failf("%s", strings.Join(texts, ". Also: ")).At(level).With(places...))
 }

@@ -40,7 +40,7 @@ func reuseCases(k rest.Kind) []definition {
 				r.succeed(upper.dropRequest())
 				r.expectStored(lower, lower.identity())
 			} else if !got.Refused() {
-				r.notef(quality, "the server may refuse the name, but should then respond with 4xx: %v", got)
+				r.noteFailure(got, "the server may refuse the name, but should then respond with 4xx")
 			}
 		}),
 		newCase("list"+name+"s/nested", must, "", "the list of a nested namespace has all its levels, and is separate from its parent", func(r *caseRun) {

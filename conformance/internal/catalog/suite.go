@@ -47,6 +47,8 @@ type definition struct {
 	firstFormat int
 	// isDerived is true for the copy of a case in another format, and for the variants of a request.
 	isDerived bool
+	// omits contains the optional members that the case leaves out, as in variant.Variant.Place.
+	omits []string
 }
 
 // newCase returns the case with the name OPERATION/CASE. The source is a part of the operation such as "response 404",
@@ -73,7 +75,7 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 		requirementCases(), updateCases(), transactionCases, scanCases,
 		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, repeatCases,
 		reuseCases(rest.Tables), reuseCases(rest.Views), neighbourCases, evolutionCases(),
-		decoyCases, upgradeCases(), columnCases(),
+		decoyCases, locationCases, clientCases(), upgradeCases(), columnCases(),
 	)
 	for _, d := range slices.Concat(inOtherFormats(all), variantCases(spec.Document())) {
 		d.isDerived = true
@@ -108,17 +110,37 @@ type sharedState struct {
 
 // Cases returns all cases for one run.
 func Cases() []runner.Case {
-	cases := sequence.Cases() // first, because they take longest
-	shared := &sharedState{log: responseLog{operations: map[string]*operationLog{}}}
+	shared := &sharedState{log: responseLog{cases: map[string]*caseLog{}}}
+	cases := sequence.Cases(shared.log.addFromSequence) // first, because they take longest
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
-			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: JudgesWholeRun(d.ID),
+			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: JudgesWholeRun(d.ID), Originals: d.originals(),
+			IsDue: func() bool {
+				log, _ := shared.log.read(d.Operation + "/" + d.ID)
+				return log.isDue
+			},
 			Alone: d.Operation == "listNamespaces" && d.ID == "long-list", // other cases would move entries between its pages
 			Run:   func(s *runner.Session) error { return d.runIn(s, shared) },
 		})
 	}
 	return cases
 }
+
+// originals returns, for each member that the case omits, the first variant that omits it.
+func (d definition) originals() (names []string) {
+	for _, member := range d.omits {
+		i := slices.IndexFunc(definitions(), func(other definition) bool {
+			return strings.HasPrefix(other.ID, "omit-") && other.omits[0] == member
+		})
+		if i >= 0 && definitions()[i].Description != d.Description {
+			names = append(names, definitions()[i].Operation+"/"+definitions()[i].ID)
+		}
+	}
+	return names
+}
+
+// clientHabits are the quality cases whose requests the spec does not allow, although clients send them.
+var clientHabits = []string{"capital-false", "null-members", "no-properties"}
 
 func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	shared.started.Store(d.Description, true)
@@ -127,6 +149,10 @@ func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	d.run(r)
 	if r.minorProblem == nil && len(r.contenders) > 0 && slices.Max(r.contenders) < 2 {
 		r.end(runner.Transientf("the server throttles or forbids concurrent requests, so there was no race"))
+	}
+	if result := runner.NewResult(d.Level, r.Err); d.Level == quality && result.Harm == runner.RefusedRequest &&
+		slices.Contains(result.Symptoms, "500") && !slices.Contains(clientHabits, d.ID) {
+		r.Err = runner.ServerErrorf("%s", result.Finding)
 	}
 	// A remark, a skip or a quality finding must not hide a violation that the case has noted before.
 	if !runner.NewResult(d.Level, r.Err).IsSerious() && runner.NewResult(d.Level, r.minorProblem).IsSerious() {

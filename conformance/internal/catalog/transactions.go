@@ -28,7 +28,7 @@ var transactionCases = []definition{
 		} else if got.Refused() {
 			r.expectNoChange(got, findChange())
 		} else {
-			r.notef(quality, "the server may refuse the transaction, but should then respond with 4xx: %v", got)
+			r.noteFailure(got, "the server may refuse the transaction, but should then respond with 4xx")
 		}
 	}),
 	newCase("commitTransaction/refusal-keeps-files", must, "", "a refused transaction deletes no current metadata file", func(r *caseRun) {

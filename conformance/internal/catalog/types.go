@@ -123,7 +123,11 @@ func columnCases() (cases []definition) {
 			d := newCase(operation+"/"+id, should, source, "the "+string(k)+" keeps "+subject, func(r *caseRun) {
 				r.useFormat(format)
 				next := r.nameSupply(k)
-				testGroups(r, [][]trial[column]{trials(cmp.Or(r.format, defaultFormat))}, func(all []column) {
+				controlCase := operation + "/" + map[string]string{"updateTable": "add-schema", "replaceView": "add-view-version"}[operation]
+				if operation != commitOperation(k) {
+					controlCase += "create"
+				}
+				testGroups(r, controlCase, [][]trial[column]{trials(cmp.Or(r.format, defaultFormat))}, func(all []column) {
 					r.testColumns(next(len(all) > 0), operation == commitOperation(k), all)
 				})
 			})
@@ -140,6 +144,9 @@ func columnCases() (cases []definition) {
 
 // testColumns creates an object with further columns, or adds them in a commit.
 func (r *caseRun) testColumns(o *object, inCommit bool, further []column) {
+	if further == nil {
+		further = []column{{typeJSON: `"int"`}} // Java refuses to select the last schema if the commit has added no new one
+	}
 	fields, partitions, order := []string{columns}, []string(nil), []string(nil)
 	lastID := 3 + len(further) // nested fields come after the columns
 	for i, c := range further {

@@ -38,7 +38,7 @@ type sample struct {
 }
 
 // variantCases returns the cases for the variants that a spec gives for the samples. Each member that can be omitted
-// has a case, and the other variants of a sample share one.
+// has a case, and the other variants of a sample share one. A further case sends the unchanged sample.
 func variantCases(document []byte) (cases []definition) {
 	declared, err := variant.Load(document)
 	if err != nil {
@@ -56,19 +56,28 @@ func variantCases(document []byte) (cases []definition) {
 			return operation + "/" + strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "-")
 		}
 		var values []variant.Variant
+		control, earlier := name("sample", subject), len(cases)
 		for _, v := range declared.Derive(variant.Sample{Operation: operation, Format: cmp.Or(s.format, defaultFormat), Request: partsOf(q)}) {
 			switch {
 			case v.Subtype != s.covers:
 			case v.Omits():
-				cases = append(cases, newCase(name("omit", subject, v.Member), must, "", fmt.Sprintf("the optional %s can be omitted", v.Place),
-					func(r *caseRun) { s.test(r, []variant.Variant{v}) }).covering(s.covers))
+				d := newCase(name("omit", subject, v.Member), must, "", fmt.Sprintf("the optional %s can be omitted", v.Place),
+					func(r *caseRun) { s.test(r, control, []variant.Variant{v}) }).covering(s.covers)
+				d.omits = []string{v.Place}
+				cases = append(cases, d)
 			case !s.omissionsOnly:
 				values = append(values, v)
 			}
 		}
 		if len(values) > 0 {
 			cases = append(cases, newCase(name("values", subject), should, "", "other valid values work for "+memberNames(values),
-				func(r *caseRun) { s.test(r, values) }).covering(s.covers))
+				func(r *caseRun) { s.test(r, control, values) }).covering(s.covers))
+		}
+		if len(cases) > earlier {
+			cases = append(cases, newCase(control, should, "", "the request with its optional members works", func(r *caseRun) {
+				r.useFormat(s.format)
+				s.send(r, r.nameSupply(s.kind)(false), nil)
+			}).covering(s.covers))
 		}
 	}
 	return cases
@@ -89,7 +98,7 @@ func (s sample) placeholder() *object {
 }
 
 // test sends variants of the sample, each to a new table or view.
-func (s sample) test(r *caseRun, variants []variant.Variant) {
+func (s sample) test(r *caseRun, controlCase string, variants []variant.Variant) {
 	var groups [][]trial[variant.Variant]
 	for _, group := range variant.Combine(variants) {
 		var trials []trial[variant.Variant]
@@ -100,7 +109,7 @@ func (s sample) test(r *caseRun, variants []variant.Variant) {
 	}
 	r.useFormat(s.format)
 	next := r.nameSupply(s.kind)
-	testGroups(r, groups, func(changes []variant.Variant) { s.send(r, next(len(changes) > 0), changes) })
+	testGroups(r, controlCase, groups, func(changes []variant.Variant) { s.send(r, next(len(changes) > 0), changes) })
 }
 
 // nameSupply returns a function that gives unused names in one new namespace. The name tells the reader of a report

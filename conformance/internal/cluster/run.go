@@ -64,7 +64,7 @@ func (c *Suite) testHistory(s *runner.Session) error {
 	if n := r.acknowledged.Load(); n < minSteps || n < r.unknown.Load() {
 		return runner.Transientf("only %d mutations were acknowledged, and %d have an unknown outcome", n, r.unknown.Load())
 	}
-	return cmp.Or(unread, runner.Passf("%d mutations were acknowledged and %d have an unknown outcome, with %d restarts",
+	return cmp.Or[error](unread, runner.Passf("%d mutations were acknowledged and %d have an unknown outcome, with %d restarts",
 		r.acknowledged.Load(), r.unknown.Load(), c.Restarts-before))
 }
 

@@ -112,7 +112,7 @@ func (s *step) hasChanged() bool {
 // checkNewFile checks that a change has its own file. Clients notice a change by the location of the file.
 func (f *findings) checkNewFile(s *step, source string) {
 	if s.after.file != "" && s.after.file == s.before.file && s.hasChanged() {
-		*f = append(*f, Violation{runner.Should, source, "/metadata-location", "is the same as before the change, but each change has a new file"})
+		f.addf(runner.Should, source, "/metadata-location", "is the same as before the change, but each change has a new file")
 	}
 }
 

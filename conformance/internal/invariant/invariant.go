@@ -6,7 +6,9 @@ package invariant
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
@@ -24,6 +26,7 @@ const (
 	statistics      = "Iceberg table spec, Table Statistics"
 	upgradedLineage = "Iceberg table spec, Row Lineage for Upgraded Tables"
 	formatChanges   = "Iceberg table spec, Version 2"
+	metastoreTables = "Iceberg table spec, Metastore Tables"
 	viewMetadata    = "Iceberg view spec, View Metadata"
 	viewVersions    = "Iceberg view spec, Versions"
 	representations = "Iceberg view spec, Representations"
@@ -39,6 +42,17 @@ type Violation struct {
 	Pointer string
 	// Text continues a sentence that begins with the pointer.
 	Text string
+	// Case is the OPERATION/CASE that reports the violation. Symptom tells it from the other violations of that case.
+	Case, Symptom string
+}
+
+// CaseID is the ID of the cases that report violations. Each of the OwnCases adds "-MEMBER" to it.
+const CaseID = "invariants"
+
+// OwnCases contains, for each operation, the members whose changes have a case of their own.
+var OwnCases = map[string][]string{
+	"updateTable": {"metadata-log", "snapshot-log", "last-updated-ms", "metadata-location"},
+	"replaceView": {"version-log"},
 }
 
 func (v Violation) String() string { return fmt.Sprintf("%s %s (%s)", v.Pointer, v.Text, v.Source) }
@@ -46,12 +60,40 @@ func (v Violation) String() string { return fmt.Sprintf("%s %s (%s)", v.Pointer,
 // findings collects violations.
 type findings []Violation
 
-// addf adds a violation at a path below the member "metadata".
+// addf adds a violation at a path below the member "metadata", or at a JSON pointer. The first words of the format name
+// the rule in baselines.
 func (f *findings) addf(level runner.Level, source, path, format string, args ...any) {
-	*f = append(*f, Violation{level, source, "/metadata/" + path, fmt.Sprintf(format, args...)})
+	if !strings.HasPrefix(path, "/") {
+		path = "/metadata/" + path
+	}
+	rule := strings.Join(ruleWord.FindAllString(" "+format, 3), "")
+	*f = append(*f, Violation{Level: level, Source: source, Pointer: path, Text: fmt.Sprintf(format, args...), Symptom: strings.ReplaceAll(rule, " ", "-")})
 }
 
-func (f *findings) worstFirst() []Violation {
+var (
+	ruleWord = regexp.MustCompile(` [a-z]+`)
+	indexes  = regexp.MustCompile(`/\d+`)
+)
+
+// assignCases returns the violations of a document, or of the change that has led to it, with the highest level first.
+func (f *findings) assignCases(d *Document, isChange bool) []Violation {
+	for i := range *f {
+		v, load, commit := &(*f)[i], "loadTable", "updateTable"
+		if d.isView() {
+			load, commit = "loadView", "replaceView"
+		}
+		if !isChange {
+			v.Case, v.Symptom = load+"/"+CaseID, indexes.ReplaceAllString(v.Pointer, "/0")
+			continue
+		}
+		member, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer, "/metadata/"), "/")
+		if member == "" {
+			member = v.Pointer[1:]
+		}
+		if v.Case, v.Symptom = commit+"/"+CaseID, member+v.Symptom; slices.Contains(OwnCases[commit], member) {
+			v.Case += "-" + member
+		}
+	}
 	slices.SortStableFunc(*f, func(a, b Violation) int { return b.Level.Rank() - a.Level.Rank() })
 	return *f
 }
@@ -67,7 +109,7 @@ func Check(d *Document) []Violation {
 	default:
 		f.checkTable(d)
 	}
-	return f.worstFirst()
+	return f.assignCases(d, false)
 }
 
 // Change is one step of a table or view. No other client may have changed the object between the two documents.
@@ -89,7 +131,7 @@ func CheckChange(c Change) []Violation {
 	default:
 		f.checkTableChange(s)
 	}
-	return f.worstFirst()
+	return f.assignCases(c.After, true)
 }
 
 // CheckClock returns the times that a step has copied from older metadata, although they must be the time of the step.
@@ -105,5 +147,5 @@ func CheckClock(c Change) []Violation {
 	default:
 		f.checkTableClock(s)
 	}
-	return f.worstFirst()
+	return f.assignCases(c.After, true)
 }

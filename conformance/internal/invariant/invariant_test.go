@@ -23,8 +23,8 @@ const (
 	e2     = `{"snapshot-id":2,"timestamp-ms":@100020}`
 	e3     = `{"snapshot-id":3,"timestamp-ms":@100030}`
 	e4     = `{"snapshot-id":4,"timestamp-ms":@100040}`
-	file1  = `{"metadata-file":"1","timestamp-ms":@100025}`
-	file2  = `{"metadata-file":"2","timestamp-ms":@100035}`
+	file1  = `{"metadata-file":"l/v1.metadata.json","timestamp-ms":@100025}`
+	file2  = `{"metadata-file":"l/v2.metadata.json","timestamp-ms":@100035}`
 
 	table = `"format-version":2,"table-uuid":"u","location":"l","last-updated-ms":@100035,"last-column-id":2,"last-sequence-number":3,
 		"schemas":[` + schema + `],"current-schema-id":0,"partition-specs":[` + spec + `],"default-spec-id":0,"last-partition-id":1000,
@@ -53,10 +53,18 @@ const (
 	replaced = `"current-version-id":3,"versions":[` + v1 + `,` + v2 + `,` + v3 + `],` + viewLog + `,{"version-id":3,"timestamp-ms":@100030}]`
 )
 
+// fileName returns the usual name for a version of one digit, and any other text as it is.
+func fileName(text string) string {
+	if len(text) == 1 {
+		return "l/v" + text + ".metadata.json"
+	}
+	return text
+}
+
 // parse returns a document with the members. A later member replaces an earlier one with its name.
 func parse(t *testing.T, file string, members ...string) *invariant.Document {
 	t.Helper()
-	text := fmt.Sprintf(`{"metadata-location":%q,"metadata":{%s}}`, file, strings.Trim(strings.Join(members, ","), ","))
+	text := fmt.Sprintf(`{"metadata-location":%q,"metadata":{%s}}`, fileName(file), strings.Trim(strings.Join(members, ","), ","))
 	d := invariant.Parse([]byte(strings.ReplaceAll(text, "@", "1700000")))
 	if d == nil {
 		t.Fatal("invalid JSON:", text)
@@ -126,7 +134,7 @@ func TestTableChanges(t *testing.T) {
 	const limit = `"properties":{"a":"2","write.metadata.previous-versions-max":`
 	for _, test := range [][3]string{
 		{``, ``, ""},
-		{``, `"table-uuid":"v","location":"m"`, "must table-uuid, should location"},
+		{``, `"table-uuid":"v","location":"m"`, "must table-uuid, should location, quality /metadata-location"},
 		{``, `"format-version":1,"last-sequence-number":2`, "must format-version, must last-sequence-number"},
 		{``, `"last-column-id":3`, "should last-column-id"},
 		{`{"action":"upgrade-format-version"}`, `"format-version":3,"next-row-id":1`, "should next-row-id"},
@@ -153,18 +161,26 @@ func TestTableChanges(t *testing.T) {
 		{addSnapshot + `,` + setMain + `,` + setMain, appended + `,"current-snapshot-id":3,` + logged + `,` + e4 + `]`, "should snapshot-log/3"},
 		{setMain, `"current-snapshot-id":1,` + logged + `,{"snapshot-id":1,"timestamp-ms":@100050}]`, ""},
 		{setMain, `"current-snapshot-id":1,` + logged + `,` + e1 + `]`, "should snapshot-log/3/timestamp-ms, should snapshot-log/3/timestamp-ms"},
+		{`{"action":"remove-snapshot-ref","ref-name":"main"}`, `"current-snapshot-id":null,"snapshot-log":[]`, "should snapshot-log"},
 		{expire, expired + `,"snapshot-log":[` + e3 + `]`, ""},
 		{expire, expired + `,"snapshot-log":[` + e1 + `,` + e3 + `]`, "should snapshot-log/0"},
 		{expire, expired + `,"snapshot-log":[` + e3 + `],"statistics":[{"snapshot-id":2}]`, "quality statistics"},
 
 		{``, `"metadata-log":[` + file1 + `]`, "should metadata-log"},
 		{``, `"metadata-log":[` + file2 + `,` + file1 + `]`, "should metadata-log"},
-		{``, `"metadata-log":[` + file1 + `,{"metadata-file":"2","timestamp-ms":@100050}]`, "should metadata-log/1/timestamp-ms"},
+		{``, `"metadata-log":[` + file1 + `,{"metadata-file":"l/v2.metadata.json","timestamp-ms":@100050}]`, "should metadata-log/1/timestamp-ms"},
 		{``, `"metadata-log":[` + file2 + `]`, ""},
 		{``, `"metadata-log":[` + file2 + `],` + limit + `"2"}`, "should metadata-log"},
 		{``, limit + `"1"}`, "quality metadata-log"},
 	} {
 		expect(t, test[0]+" "+test[1], check(parse(t, "2", table), parse(t, "3", committed, test[1]), setProperty, test[0]), test[2])
+	}
+	for file, want := range map[string]string{
+		"l/v8.metadata.json": "", "l/00008-0c0f0e00-0000-4000-8000-000000000001.gz.metadata.json": "", "l/v0.metadata.json": "should /metadata-location",
+		"l/v9.metadata.json": "quality /metadata-location", "l/8.json": "quality /metadata-location", "l2/v8.metadata.json": "quality /metadata-location",
+	} {
+		const noLogs = `"metadata-log":[],"snapshot-log":[]` // an always empty log counts as omitted
+		expect(t, file, check(parse(t, "l/v7.metadata.json", table, noLogs), parse(t, file, committed, appended, noLogs), setProperty, addSnapshot, setMain), want)
 	}
 	expect(t, "no step", check(parse(t, "2", table), parse(t, "2", table)), "")
 	expect(t, "the same file", check(parse(t, "2", table), parse(t, "2", committed), setProperty), "should /metadata-location, should last-updated-ms, should metadata-log")

@@ -45,6 +45,7 @@ func (f *findings) checkTableChange(s *step) {
 	f.checkStatisticsChanges(s)
 	f.checkProperties(s, tableFields)
 	f.checkNewFile(s, tableMetadata)
+	f.checkFileName(s)
 	f.checkUpdateTime(s)
 	f.checkSnapshotLogChange(s)
 	f.checkMetadataLogChange(s)

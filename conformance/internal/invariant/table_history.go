@@ -1,7 +1,10 @@
 package invariant
 
 import (
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
@@ -59,6 +62,41 @@ func (f *findings) checkUpdateTime(s *step) {
 	}
 }
 
+var numberedFile = regexp.MustCompile(`/v?(\d{1,9})(-[0-9a-f-]{36})?(\.gz)?\.metadata\.json(\.gz)?$`)
+
+// fileVersion returns the version in the name of the metadata file, or -1.
+func (d *Document) fileVersion() int {
+	match := numberedFile.FindStringSubmatch(d.file)
+	if match == nil {
+		return -1
+	}
+	version, _ := strconv.Atoi(match[1]) // it has only digits
+	return version
+}
+
+// checkFileName checks the name of a new metadata file. The spec describes its naming scheme, but lets a catalog use
+// another one. So only a version that goes back has the level Should: readers that list the folder then take an old file.
+func (f *findings) checkFileName(s *step) {
+	if s.before.file == "" || s.after.file == "" || s.before.file == s.after.file || len(s.updates) == 0 {
+		return
+	}
+	const pointer = "/metadata-location"
+	switch was, is := s.before.fileVersion(), s.after.fileVersion(); {
+	case is < 0:
+		f.addf(runner.Quality, metastoreTables, pointer, "lacks the form <V>-<random-uuid>.metadata.json: %.200q", s.after.file)
+	case is < was:
+		f.addf(runner.Should, metastoreTables, pointer, "has gone back from the version %d to %d", was, is)
+	case was >= 0 && is != was+1:
+		f.addf(runner.Quality, metastoreTables, pointer, "has the version %d after the version %d", is, was)
+	}
+	isInside := func(d *Document) bool {
+		return strings.HasPrefix(d.file, strings.TrimRight(d.text("location"), "/")+"/")
+	}
+	if isInside(s.before) && !isInside(s.after) {
+		f.addf(runner.Quality, metastoreTables, pointer, "is not below the location of the table: %.200q", s.after.file)
+	}
+}
+
 func (f *findings) checkTableClock(s *step) {
 	if !s.hasChanged() {
 		return
@@ -79,8 +117,8 @@ func (f *findings) checkTableClock(s *step) {
 // checkSnapshotLogChange checks that time travel finds the snapshot that was current at each time. The log is optional.
 func (f *findings) checkSnapshotLogChange(s *step) {
 	old, log, current := s.before.list("snapshot-log"), s.after.list("snapshot-log"), s.after.currentSnapshot()
-	if len(old) == 0 && !s.after.has("snapshot-log") || current == "" && len(log) == 0 {
-		return
+	if len(old)+len(log) == 0 {
+		return // an empty log counts as omitted
 	}
 	due := afterLastRemoved(old, s.after, snapshots)
 	kept, added := splitLog(due, log)
@@ -118,7 +156,7 @@ func (f *findings) checkNewSnapshotEntries(s *step, first int, added []object) {
 // checkMetadataLogChange checks that the log gains the previous file, and loses only its oldest entries. The log is optional.
 func (f *findings) checkMetadataLogChange(s *step) {
 	old, log := s.before.list("metadata-log"), s.after.list("metadata-log")
-	if s.before.file == "" || s.after.file == "" || len(old) == 0 && !s.after.has("metadata-log") {
+	if s.before.file == "" || s.after.file == "" || len(old)+len(log) == 0 {
 		return
 	}
 	switch {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // maxDetailed is the number of findings whose requests a summary shows. The HTML and JSON reports have all requests.
@@ -53,16 +51,11 @@ func groupBy(results []Result, key func(Result) string) (groups [][]Result) {
 	return groups
 }
 
-// findingKey is equal for results whose findings differ only in the names of the run's namespaces.
-func findingKey(r Result) string {
-	return fmt.Sprint(r.Status, r.Label(), runner.MaskNamespaces(r.Finding))
-}
-
-// similarityKey is equal for results that a report may show together. These are results with the same finding,
+// similarityKey is equal for results that a report may show together. These are results with the same symptom,
 // or, in a report with a matrix, the results of the same case.
 func (r *Report) similarityKey(result Result) string {
 	if r.OwnCases {
-		return findingKey(result)
+		return r.symptomKey(result)
 	}
 	return result.Case
 }
@@ -74,7 +67,7 @@ func groupName(group []Result) string { return Note{Cases: names(group)}.CaseNam
 // so these are the first different findings that keep the run from passing. With Options.Only, they are all findings.
 func (r *Report) Detailed() map[string]bool {
 	detailed := map[string]bool{}
-	for i, group := range groupBy(r.Problems(), findingKey) {
+	for i, group := range groupBy(r.Problems(), r.symptomKey) {
 		if r.IsSelection || group[0].Blocks() && i < maxDetailed {
 			detailed[group[0].Name()] = true
 		}
@@ -109,8 +102,8 @@ func limited(title string, items []string, limit int) section {
 	return section{title, items}
 }
 
-// minorSections returns an item for each problem that does not change the exit code. If a section would have more than
-// limit items, similar results share an item.
+// minorSections returns the problems that do not change the exit code. Similar results share an item; in a report with a
+// matrix they do so only if a section would have more than limit items.
 func (r *Report) minorSections(limit int) (sections []section) {
 	minor := filter(r.Problems(), func(result Result) bool { return !result.Blocks() })
 	for _, kind := range []struct{ class, title string }{
@@ -119,7 +112,7 @@ func (r *Report) minorSections(limit int) (sections []section) {
 		results := filter(minor, func(result Result) bool { return result.Class() == kind.class })
 		var items []string
 		for _, group := range groupBy(results, func(result Result) string {
-			if len(results) > limit || result.HasRootCause {
+			if len(results) > limit || result.HasRootCause || r.OwnCases {
 				return r.similarityKey(result)
 			}
 			return result.Name()
@@ -139,4 +132,17 @@ func (r *Report) Totals() string {
 	}
 	return fmt.Sprintf("%d passed, %d failed, %d failed (quality), %d inconclusive,%s %d skipped, in %v",
 		s.Pass, s.Fail, s.Quality, s.Inconclusive, known, s.Skipped, r.RoundedDuration())
+}
+
+// Findings returns the problems with the same symptom together, in the order of Problems.
+func (r *Report) Findings() [][]Result {
+	return groupBy(r.Problems(), func(result Result) string { return fmt.Sprint(result.Blocks(), r.similarityKey(result)) })
+}
+
+// FindingNames returns the names of the cases in Findings.
+func (r *Report) FindingNames() (all [][]string) {
+	for _, group := range r.Findings() {
+		all = append(all, names(group))
+	}
+	return all
 }

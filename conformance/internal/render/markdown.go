@@ -35,6 +35,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	}
 	writeSections(&out, r.minorSections(maxMarkdownItems)...)
 	writeSections(&out, limited("Advertised, but not tested", r.Untested, maxMarkdownItems),
+		limited("In the baseline, but not checked by this run", r.Unchecked, maxMarkdownItems),
 		limited("Fixed", r.Fixed, maxMarkdownItems), limited("Not removed", r.Leftovers, maxMarkdownItems))
 	_, err := io.WriteString(w, out.String())
 	return err
@@ -79,7 +80,7 @@ func (r *Report) WriteAnnotations(w io.Writer) error {
 	return err
 }
 
-// unexplainedProblems returns the results that keep the run from passing and have no root cause, grouped by their finding.
+// unexplainedProblems returns the results that keep the run from passing and have no root cause, grouped by their symptom.
 func (r *Report) unexplainedProblems() [][]Result {
-	return groupBy(filter(r.Problems(), func(result Result) bool { return result.Blocks() && !result.HasRootCause }), findingKey)
+	return groupBy(filter(r.Problems(), func(result Result) bool { return result.Blocks() && !result.HasRootCause }), r.symptomKey)
 }

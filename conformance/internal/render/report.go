@@ -19,23 +19,23 @@ type Report struct {
 	// OwnCases is true if each operation has its own cases. Otherwise operations and cases form a matrix.
 	OwnCases bool
 	// Advertised is a sentence about the features that the server advertises.
-	Advertised       string
-	Started          time.Time
-	Duration         time.Duration
-	Conclusion       string
-	ExitCode         int
-	Summary          Summary
-	Grades           []Grade
-	Causes           []string
-	Notes            []Note
-	Cases            []runner.Description
-	Operations       []Operation
-	Results          []Result
-	Leftovers, Fixed []string
-	Untested         []string
-	Interrupted      bool
-	Unreachable      string
-	HasBaseline      bool
+	Advertised          string
+	Started             time.Time
+	Duration            time.Duration
+	Conclusion          string
+	ExitCode            int
+	Summary             Summary
+	Grades              []Grade
+	Causes              []string
+	Notes               []Note
+	Cases               []runner.Description
+	Operations          []Operation
+	Results             []Result
+	Leftovers, Fixed    []string
+	Untested, Unchecked []string
+	Interrupted         bool
+	Unreachable         string
+	HasBaseline         bool
 	// IsSelection is true if Options.Only has selected the cases. The text then shows all problems in full.
 	IsSelection bool
 	// Hint is advice for a run whose cases could not be prepared, or "".

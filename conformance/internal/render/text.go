@@ -49,8 +49,7 @@ func (r *Report) WriteText(w io.Writer) error {
 
 // writeProblems writes the problems that the text shows in full.
 func (r *Report) writeProblems(out *strings.Builder) {
-	problems := filter(r.Problems(), func(result Result) bool { return result.Blocks() || r.IsSelection })
-	groups := groupBy(problems, func(result Result) string { return fmt.Sprint(result.Blocks(), r.similarityKey(result)) })
+	groups := slices.DeleteFunc(r.Findings(), func(group []Result) bool { return !group[0].Blocks() && !r.IsSelection })
 	for i, group := range groups {
 		r.writeFindings(out, group, i < maxDetailed || r.IsSelection)
 	}
@@ -72,6 +71,7 @@ func (r *Report) formatLists(limit int) string {
 	var out strings.Builder
 	for _, s := range append(sections,
 		limited("Advertised, but not tested, because the suite has no cases:", r.Untested, limit),
+		limited("In the baseline, but not checked by this run:", r.Unchecked, limit),
 		limited("Known problems that are fixed. Remove them from the baseline:", r.Fixed, limit),
 		limited("Not removed:", r.Leftovers, limit),
 	) {
@@ -178,7 +178,7 @@ func (r *Report) writeFindings(out *strings.Builder, group []Result, isDetailed 
 		writeWrapped(out, "  ", citation(c))
 		writeWrapped(out, "  ", c.Link())
 	}
-	for i, same := range groupBy(found, findingKey) {
+	for i, same := range groupBy(found, r.symptomKey) {
 		result := same[0]
 		if !r.OwnCases {
 			result.Finding = result.Operation + ": " + result.Finding
@@ -188,7 +188,7 @@ func (r *Report) writeFindings(out *strings.Builder, group []Result, isDetailed 
 			writeRequests(out, result)
 		}
 		if len(same) > 1 {
-			writeWrapped(out, "  ", "The same finding: "+joinNames(same[1:]))
+			writeWrapped(out, "  ", "The same symptom: "+joinNames(same[1:]))
 		}
 	}
 	if len(ignoring) > 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -17,8 +18,9 @@ import (
 
 const (
 	cleanUpTimeout = 30 * time.Second // without progress
-	cleanUps       = 6                // attempts
-	busyDrops      = 3                // retries of a drop after a 503, which Send does not repeat
+	maxErrorType   = 60
+	cleanUps       = 6 // attempts
+	busyDrops      = 3 // retries of a drop after a 503, which Send does not repeat
 )
 
 // unsupported contains the statuses with which a server refuses an operation for any input.
@@ -124,6 +126,10 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 			got = r.Send(q, rest.SendOptions{})
 		}
 		if got.Status == http.StatusNotFound {
+			// A server can drop the table, and then miss a file that the purge needs.
+			if query == rest.Purge && !strings.HasPrefix(got.Field("error", "type"), "NoSuch") {
+				r.orphans = append(r.orphans, fmt.Sprintf("files of tables whose purge gets 404 (%s)", rest.Truncate(got.Field("error", "type"), maxErrorType)))
+			}
 			return rest.Response{Status: http.StatusNoContent}
 		}
 		return got
@@ -150,6 +156,37 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 		return []string{fmt.Sprintf("namespace %s: %v", namespace, got)}
 	}
 	return kept // some servers drop a namespace without its content
+}
+
+// findRemaining lists the namespaces after a run. It describes those of the run that the known leftovers do not name.
+func (r *Session) findRemaining(known []string) (leftovers []string) {
+	if r.RequireAdvertised("listNamespaces") != nil {
+		return nil
+	}
+	var parent string
+	if name := r.Client.Target.ParentNamespace; name != "" {
+		parent = "parent=" + strings.TrimPrefix(rest.NamespacePath(name), "/namespaces/") + "&"
+	}
+	const maxPages = 1000
+	for page, seen := "", map[string]bool{}; !seen[page] && len(seen) < maxPages; {
+		seen[page] = true
+		var listing struct {
+			Namespaces [][]string `json:"namespaces"`
+			Next       string     `json:"next-page-token"`
+		}
+		got := r.SendOnce(rest.Request{Method: http.MethodGet, Path: "/namespaces", Query: strings.Trim(parent+page, "&")}, rest.SendOptions{})
+		_ = json.Unmarshal(got.Body, &listing) // the cases report a list that fails
+		for _, levels := range listing.Namespaces {
+			name := strings.Join(levels, ".")
+			if strings.Contains(strings.ToLower(name), r.name) && !slices.ContainsFunc(known, func(text string) bool { return strings.Contains(text, name) }) {
+				leftovers = append(leftovers, "namespace "+name+": the server still lists it")
+			}
+		}
+		if listing.Next != "" {
+			page = "pageToken=" + url.QueryEscape(listing.Next)
+		}
+	}
+	return leftovers
 }
 
 // listNames returns the names of the tables or views at a path, or nil if the request fails.

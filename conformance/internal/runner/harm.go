@@ -47,6 +47,13 @@ func (o *Outcome) At(level Level) *Outcome {
 	return o
 }
 
+// ServerErrorf returns the outcome of a valid request that gets 500. It has the level Should in each case.
+func ServerErrorf(format string, args ...any) *Outcome {
+	o := RefusedRequest.Failf(format, args...).At(Should)
+	o.isFirm = true
+	return o
+}
+
 // variableText matches the parts of a symptom that differ between runs or would break a line of a baseline.
 var variableText = regexp.MustCompile(`[^A-Za-z/._-]+`)
 
@@ -54,6 +61,27 @@ var variableText = regexp.MustCompile(`[^A-Za-z/._-]+`)
 func (o *Outcome) With(symptoms ...string) *Outcome {
 	for _, s := range symptoms {
 		o.symptoms = append(o.symptoms, variableText.ReplaceAllString(s, "*"))
+	}
+	return o
+}
+
+// Symptoms that describe how much a case has checked.
+const (
+	// Complete marks a case that has tested all of its parts, and Untested begins the name of each other part.
+	Complete, Untested = "complete", "untested:"
+	// Repeated marks a case that is skipped because another case reports its failure.
+	Repeated = "repeated"
+)
+
+var separators = regexp.MustCompile(`[\s#]+`)
+
+// Except names the parts of the case that it could not test, so that a baseline notices further ones. It returns o.
+func (o *Outcome) Except(parts ...string) *Outcome {
+	if len(parts) == 0 {
+		o.symptoms = append(o.symptoms, Complete)
+	}
+	for _, part := range parts {
+		o.symptoms = append(o.symptoms, Untested+separators.ReplaceAllString(part, "_"))
 	}
 	return o
 }

@@ -35,6 +35,7 @@ const (
 type Outcome struct {
 	Status   Status
 	level    Level // replaces the level of the case; optional
+	isFirm   bool  // the level also replaces Quality
 	finding  string
 	harm     Harm
 	symptoms []string
@@ -62,8 +63,13 @@ func SkipForOptions(reason string) error {
 }
 
 // Passf returns the *Outcome of a case that passes with a remark.
-func Passf(format string, args ...any) error {
+func Passf(format string, args ...any) *Outcome {
 	return &Outcome{Status: Pass, finding: fmt.Sprintf(format, args...)}
+}
+
+// Repeatsf returns the *Outcome of a case that is skipped because another case reports its failure.
+func Repeatsf(format string, args ...any) error {
+	return &Outcome{Status: Skipped, finding: fmt.Sprintf(format, args...), symptoms: []string{Repeated}}
 }
 
 // Result is the result of a case.
@@ -86,7 +92,7 @@ func NewResult(level Level, err error) Result {
 	r := Result{Level: level, Status: Inconclusive, Finding: err.Error()}
 	if o, ok := errors.AsType[*Outcome](err); ok {
 		r.Status, r.Harm, r.Symptoms = o.Status, o.harm, slices.Compact(slices.Sorted(slices.Values(o.symptoms)))
-		if o.level != "" && level != Quality {
+		if o.level != "" && (level != Quality || o.isFirm) {
 			r.Level = o.level
 		}
 	}

@@ -48,6 +48,10 @@ type Case struct {
 	AfterOthers bool
 	// Alone is true if no other case runs at the same time.
 	Alone bool
+	// Originals are the names of cases that test the same member. If one fails with the same harm, this case is skipped.
+	Originals []string
+	// IsDue reports whether the other cases have found something that this case must report, even if it is not selected. Optional.
+	IsDue func() bool
 	// Run returns nil if the case passes, and an *Outcome for a failed or skipped case. Any other
 	// error makes the case inconclusive.
 	Run func(*Session) error
@@ -87,6 +91,8 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 	running.Wait()
 	if unreachable, ok := errors.AsType[*unreachableError](context.Cause(ctx)); ok {
 		err = unreachable.error
+	} else if len(cases) > 0 && !options.Keep && ctx.Err() == nil {
+		leftovers = append(leftovers, (&Session{Ctx: ctx, Client: client, Options: options, name: name}).findRemaining(leftovers)...)
 	}
 	slices.Sort(leftovers)
 	return slices.Compact(leftovers), err

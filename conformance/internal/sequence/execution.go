@@ -30,6 +30,8 @@ type execution struct {
 
 	// problem is the first violation of the spec, or else the first problem of the level Quality.
 	problem *problem
+	// violations contains the first problem for each broken invariant. The model stays valid, so the execution goes on.
+	violations []*problem
 	// err is set if the execution is inconclusive, and calls then has its requests.
 	err   error
 	calls []rest.Call
@@ -43,6 +45,22 @@ type problem struct {
 	symptom, text string
 	steps         []step
 	calls         []rest.Call
+	variant       variant
+	violation     invariant.Violation // only for a broken invariant
+	isStaleTime   bool
+}
+
+func (p *problem) resembles(other *problem) bool {
+	return other != nil && p.symptom == other.symptom && p.harm == other.harm && p.level == other.level
+}
+
+// describe returns the text of the problem with its steps.
+func (p *problem) describe(seed uint64) string {
+	var steps []string
+	for _, step := range p.steps {
+		steps = append(steps, step.text)
+	}
+	return fmt.Sprintf("%s. Steps (seed %d): %s", p.text, seed, strings.Join(steps, "; "))
 }
 
 // replay sends those of the steps that fit the model.
@@ -70,12 +88,14 @@ func (s *search) execute(play func(*execution)) *execution {
 		}
 		if q := rest.CreateNamespaceRequest(e.namespace(0), nil); e.alike == nil {
 			session.SendOrSetError(q)
+		} else if got := e.send(e.reader, get(rest.NamespacePath(e.namespace(0)))); got.Status == http.StatusBadRequest {
+			e.refusals["names with "+e.alike.own], e.ended = got, true // no request could drop such a namespace
 		} else if got := e.send(e.writer, q); !got.OK() || !e.send(e.reader, get(rest.NamespacePath(e.namespace(0)))).OK() {
 			e.refusals["names with "+e.alike.own], e.ended = got, true // other cases test unusual names
 		}
 		play(e)
 		e.err, e.calls = session.Conclude(nil), session.Calls
-		if e.problem != nil {
+		if e.problem != nil || e.violations != nil {
 			e.err = cmp.Or(e.err, session.Doubt())
 		}
 	})
@@ -89,8 +109,11 @@ func (e *execution) reportf(level runner.Level, harm runner.Harm, symptom, forma
 	if e.hasEnded() || e.problem != nil && level == runner.Quality {
 		return
 	}
-	e.problem = &problem{level, harm, symptom, fmt.Sprintf(format, args...), slices.Clone(e.sent), slices.Clone(e.session.Calls)}
-	e.ended = level != runner.Quality
+	e.problem, e.ended = e.newProblem(level, harm, symptom, fmt.Sprintf(format, args...)), level != runner.Quality
+}
+
+func (e *execution) newProblem(level runner.Level, harm runner.Harm, symptom, text string) *problem {
+	return &problem{level: level, harm: harm, symptom: symptom, text: text, steps: slices.Clone(e.sent), calls: slices.Clone(e.session.Calls), variant: e.variant}
 }
 
 func (e *execution) send(via *rest.Client, q rest.Request) rest.Response {
@@ -177,7 +200,7 @@ func (e *execution) runStep(s step) {
 		subject += fmt.Sprint(" in format ", e.format)
 	}
 	s.text = fmt.Sprintf("%s %s (%d)", s.action, subject, got.Status)
-	e.sent = append(e.sent, s)
+	e.sent, e.hasSent[s.action] = append(e.sent, s), true
 	feature, isRequired := e.feature(s, c)
 	switch {
 	case got.OK() && c.conflict != "":
@@ -205,7 +228,7 @@ func (e *execution) checkResponse(s step, got rest.Response) {
 	if t != nil && s.action != "stage" && got.Field("metadata-location") != "" {
 		e.compare(t, parseLoaded(got), label, runner.WrongData)
 	}
-	e.reportViolations(label, invariant.Check(invariant.Parse(got.Body)))
+	e.noteViolations(label, invariant.Check(invariant.Parse(got.Body)), false)
 }
 
 // judgeRefusal judges the refusal of a valid request. A step is due if the spec requires its feature, or if the server has
@@ -219,7 +242,7 @@ func (e *execution) judgeRefusal(s step, c *change, got rest.Response, isDue boo
 	isLawful := got.MissesManifest() || slices.Contains([]int{http.StatusForbidden, http.StatusNotAcceptable, http.StatusNotImplemented}, got.Status)
 	switch {
 	case isLawful:
-	case isDue && !c.optional:
+	case isDue && !c.optional, got.Status == http.StatusInternalServerError:
 		e.reportf(runner.Should, runner.RefusedRequest, s.action, "the last step is valid and has no conflict, but gets %v", got)
 	case !got.Refused():
 		e.reportf(runner.Quality, runner.RefusedRequest, s.action, "the last step is valid, but gets %v", got)

@@ -3,7 +3,6 @@ package sequence
 import (
 	"bytes"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/invariant"
@@ -27,39 +26,40 @@ func (e *execution) checkHistory(h *history, body []byte, label string) {
 	}
 	change := invariant.Change{Before: h.document, After: invariant.Parse(body), Request: h.request}
 	*h = history{body: body, document: change.After}
-	e.reportViolations(label, slices.Concat(invariant.Check(change.After), invariant.CheckChange(change)))
+	e.noteViolations(label, slices.Concat(invariant.Check(change.After), invariant.CheckChange(change)), false)
 	last := e.sent[len(e.sent)-1]
 	if stale := invariant.CheckClock(change); last.isPaused {
-		e.reportViolations(label, stale)
+		e.noteViolations(label, stale, true)
 	} else if len(stale) > 0 {
 		e.suspects = append(e.suspects, slices.Clone(e.sent))
 	}
 }
 
-func (e *execution) reportViolations(label string, violations []invariant.Violation) {
+func (e *execution) noteViolations(label string, violations []invariant.Violation, isStaleTime bool) {
 	for _, v := range violations {
 		harm := runner.WrongData
 		if v.Level == runner.Quality {
 			harm = runner.WrongDetail
 		}
-		// The symptom has no index, because a shorter sequence has other indexes.
-		member, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer, "/metadata")[1:], "/")
-		e.reportf(v.Level, harm, member, "in %s, %v", label, v)
+		if p := e.newProblem(v.Level, harm, v.Symptom, "in "+label+", "+v.String()); !e.hasEnded() && !slices.ContainsFunc(e.violations, p.resembles) {
+			p.violation, p.isStaleTime = v, isStaleTime
+			e.violations = append(e.violations, p)
+		}
 	}
 }
 
 // confirmStaleTime repeats the sequences whose last step has left an old time, with a pause before that step. A correct
 // server leaves an old time only if it is faster than its clock. The result is nil if each pause has helped.
-func (s *search) confirmStaleTime(suspects [][]step) *problem {
+func (s *search) confirmStaleTime(suspects [][]step) []*problem {
 	for _, steps := range suspects {
 		last := &steps[len(steps)-1]
 		if s.advancesTime[last.action] {
 			continue
 		}
 		last.isPaused = true
-		if e := s.replay(steps); e.err == nil && e.problem != nil && e.problem.level != runner.Quality {
-			s.skipsPauses = true
-			return e.problem
+		e := s.replay(steps)
+		if stale := slices.DeleteFunc(e.violations, func(p *problem) bool { return !p.isStaleTime }); e.err == nil && len(stale) > 0 {
+			return stale
 		}
 		s.advancesTime[last.action] = true
 	}

@@ -12,6 +12,7 @@ const maxShrinkSteps = 600
 // shrink returns the same problem with a sequence from which no step can be removed, unless it reaches maxShrinkSteps.
 func (s *search) shrink(p *problem) *problem {
 	budget := maxShrinkSteps
+	s.variant, s.skipsPauses = p.variant, true
 	for size := max(1, len(p.steps)/2); size > 0; {
 		before := p
 		for steps := range shorterSequences(p.steps, size) {
@@ -19,8 +20,9 @@ func (s *search) shrink(p *problem) *problem {
 			if budget -= 1 + len(e.sent); e.err != nil || budget < 0 {
 				return p
 			}
-			if e.problem != nil && e.problem.symptom == p.symptom && e.problem.harm == p.harm && e.problem.level == p.level {
-				p = e.problem
+			found := slices.Concat(e.violations, []*problem{e.problem})
+			if i := slices.IndexFunc(found, p.resembles); i >= 0 {
+				p = found[i]
 				break
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/conformance/internal/invariant"
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
@@ -100,11 +101,14 @@ func Descriptions() (all []runner.Description) {
 	return all
 }
 
+// Log takes a broken invariant for the case that reports it. If it needs an example, it calls shorten.
+type Log func(v invariant.Violation, shorten func() (text string, calls []rest.Call))
+
 // Cases returns the cases for one server.
-func Cases() (cases []runner.Case) {
+func Cases(log Log) (cases []runner.Case) {
 	for i, d := range Descriptions() {
 		cases = append(cases, runner.Case{Operation: d.Operation, ID: d.ID, Level: d.Level, Run: func(s *runner.Session) error {
-			return newSearch(s, i).run(s.Client, s.Client, max(len(formats), len(profiles[i].resemblances())))
+			return newSearch(s, i).run(s.Client, s.Client, max(len(formats), len(profiles[i].resemblances())), log)
 		}})
 	}
 	return cases
@@ -122,7 +126,7 @@ func CheckNodes(s *runner.Session, nodes []*rest.Client) error {
 	var minor error
 	var calls []rest.Call
 	for i := range max(len(profiles), len(nodes)) {
-		err := newSearch(s, i).run(nodes[i%len(nodes)], nodes[(i+1)%len(nodes)], 1)
+		err := newSearch(s, i).run(nodes[i%len(nodes)], nodes[(i+1)%len(nodes)], 1, nil)
 		switch result := runner.NewResult(runner.Should, err); {
 		case result.Status == runner.Pass, result.Status == runner.Skipped && i > 0:
 		case result.Level == runner.Quality:
@@ -151,11 +155,12 @@ type search struct {
 	// works contains the features that the server has accepted at least once, and refusals the others.
 	works    map[string]bool
 	refusals map[string]rest.Response
+	hasSent  map[string]bool // by action
 
 	variant // of the current sequence
 	// advancesTime contains the actions that have set a new time after a pause.
 	advancesTime map[string]bool
-	// skipsPauses is true after a pause has proved a fault. The shorter sequences then need none.
+	// skipsPauses is true for shortened sequences, because a pause has already proved their fault.
 	skipsPauses bool
 }
 
@@ -163,16 +168,17 @@ type search struct {
 func newSearch(session *runner.Session, number int) *search {
 	return &search{
 		profile: profiles[number%len(profiles)], number: number, parent: session, random: rand.New(rand.NewPCG(session.Options.Seed, uint64(number))),
-		works: map[string]bool{}, refusals: map[string]rest.Response{}, advancesTime: map[string]bool{},
+		works: map[string]bool{}, refusals: map[string]rest.Response{}, advancesTime: map[string]bool{}, hasSent: map[string]bool{},
 	}
 }
 
-// run runs sequences until one violates the spec, and returns the outcome of the case.
-func (s *search) run(writer, reader *rest.Client, sequences int) error {
+// run runs the sequences, and returns the outcome of the case. Without a log, a broken invariant fails the case itself.
+func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error {
 	if err := s.parent.RequireAdvertised("createNamespace", "loadNamespaceMetadata", "createTable", "loadTable"); err != nil {
 		return err
 	}
-	var minor *execution
+	var problems, violations []*problem
+	var inconclusive *execution
 	for i := range sequences {
 		if s.format = formats[i%len(formats)]; s.resemblances() != nil {
 			s.format, s.alike = 0, &resemblances[i]
@@ -182,48 +188,67 @@ func (s *search) run(writer, reader *rest.Client, sequences int) error {
 		defer s.writer.Transport.CloseIdleConnections()
 		defer s.reader.Transport.CloseIdleConnections()
 		e := s.execute((*execution).playProfile)
-		if e.err == nil && !e.ended {
-			e.problem = cmp.Or(s.confirmStaleTime(e.suspects), e.problem)
+		if e.err != nil {
+			inconclusive = e
+			break
 		}
-		switch {
-		case e.err != nil:
-			s.parent.Calls = e.calls
-			return e.err
-		case e.problem == nil:
-		case e.problem.level != runner.Quality:
-			return s.report(e.problem)
-		case minor == nil:
-			minor = e
+		if !e.ended && !slices.ContainsFunc(violations, func(p *problem) bool { return p.isStaleTime }) {
+			violations = append(violations, s.confirmStaleTime(e.suspects)...)
+		}
+		if violations = append(violations, e.violations...); e.problem != nil {
+			problems = append(problems, e.problem)
 		}
 	}
-	if minor != nil {
-		s.variant = minor.variant
-		return s.report(minor.problem)
+	if log == nil {
+		problems, violations = append(problems, violations...), nil
 	}
-	return s.describeRefusals()
+	maps.DeleteFunc(s.refusals, func(feature string, _ rest.Response) bool { return s.works[feature] })
+	refused := slices.Sorted(maps.Keys(s.refusals))
+	slices.SortStableFunc(problems, func(a, b *problem) int { return cmp.Or(b.level.Rank()-a.level.Rank(), b.harm.Rank()-a.harm.Rank()) })
+	outcome := s.describeRefusals(refused)
+	if inconclusive != nil && (problems == nil || problems[0].level == runner.Quality) {
+		s.parent.Calls, outcome = inconclusive.calls, inconclusive.err
+	} else if problems != nil {
+		outcome = s.report(problems, refused)
+	}
+	for _, p := range violations {
+		log(p.violation, func() (string, []rest.Call) {
+			p = s.shrink(p)
+			return "server/sequence-" + s.id + " finds that " + p.describe(s.parent.Options.Seed), p.calls
+		})
+	}
+	return outcome
 }
 
-func (s *search) report(p *problem) error {
-	p = s.shrink(p)
-	s.parent.Calls = p.calls
-	var steps []string
-	for _, step := range p.steps {
-		steps = append(steps, step.text)
+// report returns the outcome for the first problem. It has the symptoms of all problems of that level, and names the
+// steps that the problems have prevented.
+func (s *search) report(problems []*problem, untested []string) error {
+	for action := range strings.FieldsSeq(s.actions) {
+		if action = strings.Trim(action, "!;"); !s.hasSent[action] {
+			untested = append(untested, action)
+		}
 	}
-	return p.harm.Failf("%s. Steps (seed %d): %s", p.text, s.parent.Options.Seed, strings.Join(steps, "; ")).At(p.level).With(p.symptom)
+	p := s.shrink(problems[0])
+	s.parent.Calls = p.calls
+	outcome := p.harm.Failf("%s", p.describe(s.parent.Options.Seed)).At(p.level).Except(untested...)
+	for _, other := range problems {
+		if other.level == p.level {
+			outcome = outcome.With(other.symptom)
+		}
+	}
+	return outcome
 }
 
 // describeRefusals returns the outcome of a case without a problem. Sequences of refused steps prove nothing.
-func (s *search) describeRefusals() error {
-	maps.DeleteFunc(s.refusals, func(feature string, _ rest.Response) bool { return s.works[feature] })
+func (s *search) describeRefusals(steps []string) error {
 	if got, refused := s.refusals["create-table"]; refused {
 		return fmt.Errorf("the case needs createTable, which fails: %v", got)
 	}
 	if !s.works[s.needs] {
 		return runner.Skipf("the case needs the step %s, which the server lacks or refuses", s.needs)
 	}
-	if len(s.refusals) > 0 {
-		return runner.Passf("the server refuses these steps: %s", strings.Join(slices.Sorted(maps.Keys(s.refusals)), ", "))
+	if len(steps) > 0 {
+		return runner.Passf("the server refuses these steps: %s", strings.Join(steps, ", ")).Except(steps...)
 	}
-	return nil
+	return runner.Passf("").Except()
 }

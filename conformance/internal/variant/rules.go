@@ -164,6 +164,8 @@ var rules = []rule{
 	},
 
 	// Scans.
+	{places: "CounterResult.unit", only: []value{{"bytes", "bytes"}}, reason: "the spec lists no units, so a server may know only those of Iceberg's library"},
+	{places: "TimerResult.time-unit", only: []value{{"milliseconds", "milliseconds"}}, reason: "as for the unit of a counter"},
 	{
 		places: "ScanReport.filter PlanTableScanRequest.filter", only: filters, refusable: "reference",
 		reason: "a predicate must fit the columns, and the form with references is newer than the released servers",

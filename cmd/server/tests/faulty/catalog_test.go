@@ -60,11 +60,12 @@ func (f catalogFault) failingCases(covered []string) (names []string) {
 	return names
 }
 
-// Each fault fails its cases, and each case finds at least one fault.
+// Each fault fails its cases, each case finds at least one fault, and the other findings hide none of them.
 func TestCatalogFaults(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
 	var covered []string
+	var reports []*conformance.Report
 	for _, fault := range sequenceFaults {
 		covered = append(covered, fault.fails)
 	}
@@ -75,11 +76,14 @@ func TestCatalogFaults(t *testing.T) {
 			if len(only) == 0 {
 				t.Fatalf("%s matches no case", fault.fails)
 			}
-			for _, r := range runCatalog(t, startCatalog(t, catalog, fault.behaviour), conformance.Options{Only: only, Keep: true}).Results {
-				if t.Logf("%s/%s: %s", r.Operation, r.Case, r.Level); r.Status != conformance.Fail {
+			report := runCatalog(t, startCatalog(t, catalog, fault.behaviour), conformance.Options{Only: only, Keep: true})
+			for _, r := range report.Results {
+				// A case that has failed like another case for the same member is skipped afterwards.
+				if t.Logf("%s/%s: %s", r.Operation, r.Case, r.Level); r.Status != conformance.Fail && !strings.HasPrefix(r.Finding, "it fails like ") {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
+			reports = append(reports, report)
 		})
 	}
 	for _, c := range conformance.CatalogCases() {
@@ -87,6 +91,7 @@ func TestCatalogFaults(t *testing.T) {
 			t.Errorf("the case %s/%s finds no fault", c.Operation, c.ID)
 		}
 	}
+	expectNoHiddenFinding(t, reports...)
 }
 
 // minimalCatalog lacks the features that the spec makes optional, and uses the forms of errors that the spec also allows.

@@ -2,6 +2,7 @@ package faulty
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
@@ -11,15 +12,16 @@ import (
 var variantFaults = []catalogFault{
 	// The suite names the objects of its variants variant1, variant2 and so on.
 	{"fails on each variant", `.*/(omit-.*|values(-.*)?|(v\d-)?all-(types|transforms|defaults))`, failOnVariants},
+	{"fails on each unchanged sample", `.*/sample(-.*)?`, failOnSamples},
 	{"needs the schema ID of a snapshot", ".*/omit-.*add-snapshot-snapshot.schema-id", containing(`"add-snapshot"`, when(lacksSchemaID, respond(400)))},
 	{"needs the deprecated snapshot ID of statistics", ".*/omit-set-statistics-snapshot-id", containing(`"set-statistics","statistics"`, respond(422))},
 	{"knows only appends", "updateTable/values-add-snapshot", rewrite(`"operation":"\w+"`, `"operation":"append"`)},
 	{"removes snapshots by floating-point IDs", ".*/values-remove-snapshots", rewrite(`("snapshot-ids":\[\d{15})\d`, "${1}0")},
 	{"stores no characters of four bytes", "createNamespace/values|.*/values-set-properties", rewrite("🧊", "?")},
 	// The refusal is lawful, and its remark must not hide the fault.
-	{"moves a table in a commit, and refuses unused IDs", "updateTable/values-add-schema", on("updateTable",
-		firstOf(containing(`"schema-id":42`, respond(400)), rewriteResponse(`"location":"`, `"location":"moved-`)))},
-	{"knows only the usual units", "reportMetrics/values-scan", containing(`"unit":"conform`, respond(400))},
+	{"changes comments, and refuses unused IDs", "updateTable/values-add-schema", on("updateTable",
+		firstOf(containing(`"schema-id":42`, respond(400)), rewrite("🧊", "?")))},
+	{"knows only counts", "reportMetrics/values-scan", containing(`"unit":"bytes`, respond(400))},
 	{"refuses a commit without updates", "updateTable/values", containing(`"updates":\[\]`, respond(400))},
 	{"accepts only one access mechanism", "loadTable/values", when(func(c *call) bool {
 		return strings.Contains(c.Header.Get("X-Iceberg-Access-Delegation"), ",")
@@ -38,6 +40,21 @@ var variantFaults = []catalogFault{
 
 	{"has a last column ID below its columns", "loadTable/invariants", rewriteResponse(`"last-column-id":3`, `"last-column-id":2`)},
 	{"has a view without its current version", "loadView/invariants", rewriteResponse(`"current-version-id":1`, `"current-version-id":9`)},
+	{"moves a table or view in each commit", "(" + commits + ")/invariants", on(commits, rewriteResponse(`"location":"`, `"location":"moved-`))},
+	{"logs the wrong time of a file", "updateTable/invariants-metadata-log", wrongLogTimes},
+	{"clears the snapshot log with the main branch", "updateTable/invariants-snapshot-log", editMetadata(func(m members) {
+		if object(m["refs"])["main"] == nil {
+			m["snapshot-log"] = []any{}
+		}
+	})},
+	{"turns its clock back in a commit", "updateTable/invariants-last-updated-ms", on(commits, rewriteResponse(`"last-updated-ms":\d\d`, `"last-updated-ms":10`))},
+	{"begins the names of files with a high version", "updateTable/invariants-metadata-location", on("createTable", rewriteResponse(`/00000-`, `/00099-`))},
+	{"forgets the first version in the log", "replaceView/invariants-version-log", on(commits, rewriteResponse(`"version-log":\[\{[^}]*\},`, `"version-log":[`))},
+
+	{"omits empty lists", ".*/client-(namespaces|identifiers|missing)", rewriteResponse(`"(namespaces|identifiers|missing)":\[\]`, `"other":[]`)},
+	{"names the missing namespace of a table", ".*/client-error-type", rewriteResponse(`NoSuch(Table|View)`, "NoSuchNamespace")},
+	{"takes the beginning of a location for its parent", "createTable/similar-locations", containing(`"location":"[^"]*-t2"`, respond(400))},
+	{"purges by the beginning of a location", "dropTable/similar-locations", purgeByPrefix()},
 	{"lets _ in a namespace match any character", "(list|drop).*/similar-parents", on("list.*|dropNamespace", editRequest(func(c *call) {
 		c.URL.Path, c.URL.RawQuery = strings.Replace(c.URL.Path, "a_b", "axb", 1), strings.Replace(c.URL.RawQuery, "a_b", "axb", 1)
 	}))},
@@ -65,6 +82,37 @@ func failOnVariants(c *call) *response {
 		return nil
 	}
 	return respond(500)(c)
+}
+
+// failOnSamples responds with 500 to each request for the objects that the suite names sample1, and to each list and
+// update of properties, whose requests lack that name.
+func failOnSamples(c *call) *response {
+	request := c.URL.RequestURI() + c.text
+	isPreparation := (c.operation == "createTable" || c.operation == "createView") && isUsualCreation(c)
+	if strings.Contains(request, "sample") && !isPreparation || c.operation == "updateProperties" || c.URL.Query().Has("pageSize") {
+		return respond(500)(c)
+	}
+	return nil
+}
+
+var wrongLogTimes = editMetadata(func(m members) {
+	for _, entry := range list(m["metadata-log"]) {
+		object(entry)["timestamp-ms"] = 1_700_000_000_000
+	}
+})
+
+// purgeByPrefix refuses to register the files whose names begin with the location of a purged table.
+func purgeByPrefix() behaviour {
+	var purged atomic.Pointer[string]
+	return func(c *call) *response {
+		if location, _ := c.load(c.URL.EscapedPath())["location"].(string); c.URL.Query().Get("purgeRequested") == "true" {
+			purged.Store(&location)
+		}
+		if file, _ := c.body["metadata-location"].(string); purged.Load() != nil && strings.HasPrefix(file, *purged.Load()) {
+			return respond(400)(c)
+		}
+		return nil
+	}
 }
 
 func isUsualCreation(c *call) bool {

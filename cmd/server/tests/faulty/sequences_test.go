@@ -110,8 +110,12 @@ func TestSequences(t *testing.T) {
 	catalog := newFullCatalog(t)
 	for _, fault := range sequenceFaults {
 		t.Run(fault.name, func(t *testing.T) {
-			r := runCatalog(t, startCatalog(t, catalog, fault.behaviour), conformance.Options{Only: []string{fault.fails}}).Results[0]
+			report := runCatalog(t, startCatalog(t, catalog, fault.behaviour), conformance.Options{Only: []string{fault.fails}})
+			// A broken invariant fails the case of that invariant, which the run then adds.
+			r := report.Results[max(0, slices.IndexFunc(report.Results, conformance.Result.FailsRun))]
 			_, steps, _ := strings.Cut(r.Finding, "Steps (seed 1): ")
+			steps, _, _ = strings.Cut(steps, ". Also: ")
+			expectNoHiddenFinding(t, report)
 			if n := len(strings.Split(steps, "; ")); !r.FailsRun() || n != fault.shortest {
 				t.Fatalf("%s with %d steps, want %d: %s", r.Status, n, fault.shortest, r.Finding)
 			}

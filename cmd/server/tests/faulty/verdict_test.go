@@ -30,6 +30,9 @@ func TestBaselineHidesNothing(t *testing.T) {
 		"refused tags":        {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(400)), 1},
 		"failing tags":        {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(500)), 1},
 		"lost operation":      {"*Exists/exists", firstOf(), rewriteResponse(`"HEAD [^"]*view\}",`, ""), 1},
+		"refused step":        {"server/sequence-snapshots", firstOf(), containing(`"tag"`, respond(400)), 1},
+		"refused type":        {"createTable/v3-all-types", firstOf(), containing(`"geometry`, respond(400)), 1},
+		"skipped failure":     {"updateTable/set-snapshot-ref-tag", containing(`"tag"`, ignore("set-snapshot-ref")), containing(`"tag"`, respond(400)), 1},
 		"throttled":           {"createTable/exists", insteadOf(409, respond(400)), insteadOf(409, respond(503)), 2},
 	} {
 		options := conformance.Options{Only: []string{test.only}}

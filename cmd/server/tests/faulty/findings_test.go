@@ -1,0 +1,141 @@
+package faulty
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+var harms = []conformance.Harm{conformance.WrongDetail, conformance.WrongStatus, conformance.RefusedRequest, conformance.WrongData, conformance.LostData}
+
+// expectNoHiddenFinding checks that each finding of the reports fails a strict run whose baseline has all other findings.
+// Another finding of the same case counts only if it is milder or lacks one of the symptoms, because a baseline accepts
+// the same failure and a milder one.
+func expectNoHiddenFinding(t *testing.T, reports ...*conformance.Report) {
+	t.Helper()
+	var findings []conformance.Result
+	for _, report := range reports {
+		for _, r := range report.Results {
+			if r.Strict = true; r.Status == conformance.Fail {
+				findings = append(findings, r)
+			}
+		}
+	}
+	levels := []conformance.Level{conformance.Quality, conformance.Should, conformance.Must}
+	entries := make([]conformance.Baseline, len(findings))
+	for i, r := range findings {
+		entries[i] = conformance.Baseline{}
+		entries[i].Update(&conformance.Report{Results: []conformance.Result{r}})
+	}
+	for _, r := range findings {
+		baseline := conformance.Baseline{}
+		for i, other := range findings {
+			level, harm := slices.Index(levels, other.Level)-slices.Index(levels, r.Level), slices.Index(harms, other.Harm)-slices.Index(harms, r.Harm)
+			isOwn := func(symptom string) bool { return !slices.Contains(other.Symptoms, symptom) }
+			if other.Operation != r.Operation || other.Case != r.Case || level < 0 || harm < 0 || level+harm == 0 && slices.ContainsFunc(r.Symptoms, isOwn) {
+				maps.Copy(baseline, entries[i])
+			}
+		}
+		report := &conformance.Report{Suite: reports[0].Suite, Results: []conformance.Result{r}}
+		if baseline.Apply(report); report.ExitCode() != conformance.ExitFail {
+			t.Errorf("the other findings hide %s/%s %q: %s", r.Operation, r.Case, r.Symptoms, r.Finding)
+		}
+	}
+}
+
+func failures(report *conformance.Report) (names []string) {
+	for _, r := range report.Results {
+		if r.FailsRun() {
+			names = append(names, r.Operation+"/"+r.Case)
+		}
+	}
+	return names
+}
+
+// A server has a wrong or an empty log, and a baseline. The run still finds each fault that needs a sequence.
+func TestBookkeepingHidesNoFault(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		log  behaviour
+		want []string
+	}{
+		"empty": {editMetadata(func(m members) { m["metadata-log"], m["snapshot-log"] = []any{}, []any{} }), nil},
+		"wrong": {wrongLogTimes, []string{"updateTable/invariants-metadata-log"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			catalog := withBehaviour(newFullCatalog(t), test.log)
+			known := runCatalog(t, startCatalog(t, catalog, firstOf()), conformance.Options{Only: []string{"server", "updateTable/omit-add-*"}, Keep: true})
+			if got := failures(known); !slices.Equal(got, test.want) {
+				t.Fatalf("the log fails %q, want %q", got, test.want)
+			}
+			baseline := conformance.Baseline{}
+			baseline.Update(known)
+			for _, fault := range []catalogFault{
+				{"destroys a renamed table", "server/sequence-names", destroyRenamed()},
+				{"loses one of two changes", "server/sequence-transactions", on("commitTransaction", editRequest(keepLastChanges))},
+				{"keeps old statistics", "server/sequence-snapshots", keepOldStatistics()},
+				{"keeps the schema of format 1", "server/sequence-schemas", editMetadata(keepFirstSchema)},
+			} {
+				options := conformance.Options{Only: []string{fault.fails}, Keep: true, Baseline: baseline}
+				if report := runCatalog(t, startCatalog(t, catalog, fault.behaviour), options); report.ExitCode() != conformance.ExitFail {
+					t.Errorf("the log hides that the server %s", fault.name)
+				}
+			}
+		})
+	}
+}
+
+// One fault fails one case, or none if the spec allows the behaviour.
+func TestOneFaultFailsOneCase(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	// Java refuses to select the last schema unless the commit has added a new one.
+	needsNewSchema := on("updateTable", containing(`"name":"n","required":false,"type":"int"\}\],"schema-id":1`, respond(400)))
+	for name, test := range map[string]struct {
+		behaviour  behaviour
+		only, want string
+	}{
+		"needs spec-id": {
+			containing(`"(partition-)?spec":\{"fields":\[[^]]*\]\}`, respond(400)), "*/*no-partition-ids */omit-*spec-id", "createTable/omit-partition-spec.spec-id",
+		},
+		"loses comments":    {rewrite(`"doc":"a comment",`, ""), "updateTable/omit-add-schema-* updateTable/*e-add-schema", "updateTable/sample-add-schema"},
+		"lacks geometry":    {firstOf(containing(`"geometry`, respond(400)), needsNewSchema), "updateTable/*all-types", ""},
+		"fails on geometry": {containing(`"geometry`, respond(500)), "updateTable/*all-types", "updateTable/v3-all-types"},
+		"knows usual units": {containing(`unit":"([^bcmn]|conform)`, respond(500)), "reportMetrics/values-*", ""},
+		"fails in a race":   {on("dropTable", inRace(respond(500))), "dropTable/race-drop", "dropTable/race-drop"},
+		"fails to plan":     {on("planTableScan", containing(`^\{\}$`, respond(500))), "planTableScan/empty-table", "planTableScan/empty-table"},
+	} {
+		report := runCatalog(t, startCatalog(t, catalog, test.behaviour), conformance.Options{Only: strings.Fields(test.only), Keep: true})
+		if got := strings.Join(failures(report), " "); got != test.want {
+			t.Errorf("%s: %q fail, want %q", name, got, test.want)
+		}
+	}
+}
+
+// The report names what stays although no request of the clean-up has failed.
+func TestSilentLeftovers(t *testing.T) {
+	t.Parallel()
+	for want, b := range map[string]behaviour{
+		"the server still lists it": on("dropNamespace", respond(404)),
+		"purge gets 404":            on("dropTable", insteadOf(204, respond(404))),
+	} {
+		report := runCatalog(t, startCatalog(t, newFullCatalog(t), b), conformance.Options{Only: []string{"createTable/create"}})
+		if len(report.Leftovers) != 1 || !strings.Contains(report.Leftovers[0], want) {
+			t.Errorf("leftovers %q, want %q", report.Leftovers, want)
+		}
+	}
+}
+
+func TestServerWithoutEndpoints(t *testing.T) {
+	t.Parallel()
+	server := startCatalog(t, newFullCatalog(t), on("getConfig", rewriteResponse(`"endpoints"`, `"unknown"`)))
+	var text strings.Builder
+	err := runCatalog(t, server, conformance.Options{Only: []string{"createTable/create"}}).WriteText(&text)
+	if err != nil || !strings.Contains(text.String(), "advertises no endpoints") {
+		t.Error(err, &text)
+	}
+}

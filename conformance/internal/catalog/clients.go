@@ -1,0 +1,45 @@
+package catalog
+
+import (
+	"net/http"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// clientCases test responses that the schemas allow, but that a known client cannot use. The requirements come from the
+// response classes of PyIceberg 0.12 and from ErrorHandlers of Iceberg 1.11.
+func clientCases() (cases []definition) {
+	// Only the examples of the spec have these members.
+	needs := func(operation, member string, request func(*caseRun) rest.Request) {
+		cases = append(cases, newCase(operation+"/client-"+member, quality, "response 200", "an empty "+member+" is sent as [], which PyIceberg needs",
+			func(r *caseRun) {
+				// Other cases report a request that fails.
+				if got := r.send(request(r)); !got.OK() {
+					r.skipf("the request gets %d", got.Status)
+				} else if bodyOf(got)[member] == nil {
+					r.end(runner.WrongDetail.Failf("the response lacks an empty list that PyIceberg needs: /%s", member))
+				}
+			}))
+	}
+	needs("listNamespaces", "namespaces", func(r *caseRun) rest.Request { return listChildren(r.newNamespace()) })
+	needs("updateProperties", "missing", func(r *caseRun) rest.Request {
+		return propertiesRequest(r.newNamespace(), `{"removals":[],"updates":{"conform.new":"1"}}`)
+	})
+	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
+		needs("list"+kindName(k)+"s", "identifiers", func(r *caseRun) rest.Request { return r.newName(k).listRequest() })
+		// The spec's text names only this type. The cases missing-* report other statuses and types.
+		want := "NoSuch" + kindName(k) + "Exception"
+		for verb, request := range map[string]func(*object) rest.Request{"load": func(o *object) rest.Request { return get(o.path()) }, "drop": (*object).dropRequest} {
+			cases = append(cases, newCase(verb+kindName(k)+"/client-error-type", should, "response 404", "a missing namespace gets "+want+", which Java needs",
+				func(r *caseRun) {
+					if got := r.send(request(r.inMissingNamespace(k))); got.Status != http.StatusNotFound {
+						r.skipf("the request gets %d", got.Status)
+					} else if got.Field("error", "type") == "NoSuchNamespaceException" {
+						r.end(runner.WrongDetail.Failf("a missing namespace gets NoSuchNamespaceException, so Java's %sExists and drop%s throw it instead of returning false", k, kindName(k)))
+					}
+				}))
+		}
+	}
+	return cases
+}

@@ -1,0 +1,59 @@
+package render
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+const messageWords = 4 // of an error message in a symptom; the later words often name an object
+
+var (
+	// quotedError matches an error as rest.Response.String writes it, with its status, type and message.
+	quotedError  = regexp.MustCompile(`\b([45]\d\d) [A-Z][A-Za-z ]+(?:\(([\w.$]*): (.*))?`)
+	wantedStatus = regexp.MustCompile(`; want \d+`)
+	// memberPath matches the first two members of a JSON pointer into the metadata.
+	memberPath = regexp.MustCompile(`(?:^| )(?:/metadata)?(/[a-z][a-z-]+)(?:/\d+)?(/[a-z-]+)?`)
+	// variablePart matches quoted text, and words with the signs of a name, a path or a number.
+	variablePart = regexp.MustCompile(`"[^"]*"|'[^']*'|\S*([\d_/]|\w\.\w)\S*`)
+	formatPrefix = regexp.MustCompile(`^v\d-`)
+)
+
+// symptomKey is equal for results that probably have the same cause. It leaves out the case, the request and the names
+// of objects, because one fault shows in many of them.
+func (r *Report) symptomKey(result Result) string {
+	if !r.OwnCases {
+		return fmt.Sprint(result.Status, result.Label(), runner.MaskNamespaces(result.Finding))
+	}
+	text, _, _ := strings.Cut(result.Finding, ". Also")
+	text, _, _ = strings.Cut(text, ". Steps (")
+	return fmt.Sprint(result.Known, result.IsNewCase, " ", symptomOf(result, text))
+}
+
+func symptomOf(result Result, text string) string {
+	quoted, member := quotedError.FindStringSubmatch(text), memberPath.FindStringSubmatch(text)
+	switch {
+	case quoted != nil && result.Harm == runner.WrongStatus:
+		return quoted[1] + wantedStatus.FindString(text)
+	case quoted != nil && result.Harm != runner.LostData:
+		message := strings.Fields(strings.Map(withoutPunctuation, variablePart.ReplaceAllString(quoted[3], "")))
+		if len(message) == 0 {
+			message = []string{result.Operation}
+		}
+		return fmt.Sprint(quoted[1], quoted[2], message[:min(len(message), messageWords)])
+	case strings.Contains(result.Case, "invalid-"), strings.HasSuffix(result.Case, "-unmet"):
+		return formatPrefix.ReplaceAllString(result.Case, "") // each missing check is a fault of its own
+	case member != nil:
+		return member[1]
+	}
+	return fmt.Sprint(result.Harm, variablePart.ReplaceAllString(strings.TrimPrefix(text, result.Operation), ""))
+}
+
+func withoutPunctuation(c rune) rune {
+	if strings.ContainsRune("():;,.", c) {
+		return ' '
+	}
+	return c
+}
