@@ -70,7 +70,8 @@ type Report struct {
 	// Operations are all operations that accept a key, or all operations for RunCatalog.
 	Operations []Operation `json:"operations"`
 	Cases      []Case      `json:"cases"`
-	// Results are in the order of Operations and Cases. The schema cases of RunCatalog are at the end.
+	// Results are in the order of Operations and Cases. The cases of RunCatalog that judge other cases are at the end. Such a
+	// case has a result even if Only does not select it, if a selected case has left a failure to it.
 	Results []Result `json:"results"`
 	// Leftovers describes the objects that the run could not remove. The files of views are not included:
 	// the API cannot delete them.

@@ -49,7 +49,7 @@ func (a attempt) isRefusal() bool {
 
 // testGroups tests each group of inputs with one call of test, to save requests. If a group has a problem, it calls
 // test without inputs to make sure that they are the cause, and then with each input alone. Only these results count.
-// The case with the name controlCase reports a failure without inputs.
+// The case with the name controlCase reports a failure without inputs, and its log says whether there was one.
 func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test func(inputs []T)) {
 	if r.Err != nil {
 		return
@@ -67,7 +67,11 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 		together := run(group...)
 		if together.err == nil {
 			results.passed += len(group)
+			r.log.update(controlCase, func(*caseLog) {})
 			continue
+		}
+		if control().Status == runner.Fail {
+			r.log.update(controlCase, func(log *caseLog) { log.isDue = true })
 		}
 		switch c := control(); {
 		case c.err == nil:

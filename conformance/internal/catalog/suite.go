@@ -81,14 +81,17 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 		d.isDerived = true
 		all = append(all, d)
 	}
+	var samples []definition // last, because they use the results of their variants
 	for _, op := range generated.Operations {
 		for _, d := range all {
-			if d.Operation == op.ID {
+			if d.Operation == op.ID && strings.HasPrefix(d.ID, sampleCase) {
+				samples = append(samples, d)
+			} else if d.Operation == op.ID {
 				sorted = append(sorted, d)
 			}
 		}
 	}
-	return sorted
+	return append(sorted, samples...)
 })
 
 // Descriptions describes all cases, in the order of the report.
@@ -114,7 +117,8 @@ func Cases() []runner.Case {
 	cases := sequence.Cases(shared.log.addFromSequence) // first, because they take longest
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
-			Operation: d.Operation, ID: d.ID, Level: d.Level, AfterOthers: JudgesWholeRun(d.ID), Originals: d.originals(),
+			Operation: d.Operation, ID: d.ID, Level: d.Level, Originals: d.originals(),
+			AfterOthers: JudgesWholeRun(d.ID) || strings.HasPrefix(d.ID, sampleCase),
 			IsDue: func() bool {
 				log, _ := shared.log.read(d.Operation + "/" + d.ID)
 				return log.isDue

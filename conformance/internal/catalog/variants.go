@@ -13,6 +13,9 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/variant"
 )
 
+// sampleCase begins the IDs of the cases that report the failure of an unchanged sample.
+const sampleCase = "sample"
+
 // sample is a valid request, from which package variant derives further ones.
 type sample struct {
 	// id distinguishes the cases of several samples of one operation. Optional.
@@ -56,7 +59,7 @@ func variantCases(document []byte) (cases []definition) {
 			return operation + "/" + strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "-")
 		}
 		var values []variant.Variant
-		control, earlier := name("sample", subject), len(cases)
+		control, earlier := name(sampleCase, subject), len(cases)
 		for _, v := range declared.Derive(variant.Sample{Operation: operation, Format: cmp.Or(s.format, defaultFormat), Request: partsOf(q)}) {
 			switch {
 			case v.Subtype != s.covers:
@@ -75,8 +78,11 @@ func variantCases(document []byte) (cases []definition) {
 		}
 		if len(cases) > earlier {
 			cases = append(cases, newCase(control, should, "", "the request with its optional members works", func(r *caseRun) {
-				r.useFormat(s.format)
-				s.send(r, r.nameSupply(s.kind)(false), nil)
+				// Variants that work, or whose control works, need no further proof.
+				if log, hasRun := r.log.read(control); !hasRun || log.isDue {
+					r.useFormat(s.format)
+					s.send(r, r.nameSupply(s.kind)(false), nil)
+				}
 			}).covering(s.covers))
 		}
 	}

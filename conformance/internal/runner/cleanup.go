@@ -59,6 +59,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		_ = wait.For(ctx, time.Second) // the server may still execute the request
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, OnResponse: extendTimeout, name: r.name, namespaces: r.namespaces}
+	c.hasNoViews = r.hasNoViews && r.Nodes == nil
 	leftovers = c.removeNamespaces(r.namespaces)
 	for _, node := range r.Nodes {
 		if node != r.Client {
@@ -114,6 +115,7 @@ func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 		if len(leftovers) == 0 || r.RequireAdvertised("dropNamespace", "listTables", "dropTable") != nil || wait.For(r.Ctx, rest.MinPause<<n) != nil {
 			break
 		}
+		r.hasNoViews = false // a faulty server may have one nevertheless
 	}
 	return append(leftovers, r.orphans...)
 }
@@ -146,7 +148,11 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 			kept = append(kept, fmt.Sprintf("table %s.%s: %v", namespace, name, got))
 		}
 	}
-	for _, name := range r.listNames(rest.Views.Path(namespace)) {
+	var views []string
+	if !r.hasNoViews {
+		views = r.listNames(rest.Views.Path(namespace))
+	}
+	for _, name := range views {
 		if got := remove(rest.Views.Path(namespace)+"/"+rest.EscapeName(name), ""); !got.OK() {
 			kept = append(kept, fmt.Sprintf("view %s.%s: %v", namespace, name, got))
 		}

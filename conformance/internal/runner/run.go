@@ -79,7 +79,7 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			session := &Session{Ctx: ctx, Client: client, Options: options, name: fmt.Sprintf("%s_%d", name, i)}
+			session := &Session{Ctx: ctx, Client: client, Options: options, name: fmt.Sprintf("%s_%d", name, i), hasNoViews: true}
 			result := session.runCase(c, stop)
 			remaining := session.CleanUp()
 			mu.Lock()

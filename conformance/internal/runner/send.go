@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -104,6 +105,7 @@ func (r *Session) record(call rest.Call) {
 	r.noResponse = r.noResponse || got.Status == 0 && !call.Options.Disconnect
 	r.forbidden = r.forbidden || got.Status == http.StatusForbidden
 	r.mayHaveData = r.mayHaveData || q.Method == http.MethodPost && !got.Refused()
+	r.hasNoViews = r.hasNoViews && (q.Method != http.MethodPost || !strings.Contains(q.Path, "view"))
 	if !got.OK() {
 		return
 	}

@@ -39,6 +39,7 @@ type Session struct {
 	namespaces    []string
 	metadataFiles map[string]string // of tables, by UUID
 	tablesDropped bool              // without deleting their files
+	hasNoViews    bool              // the session has sent all requests for its namespaces, and none can have created a view
 	orphans       []string          // files that CleanUp cannot delete any more
 	leftovers     []string          // of child sessions and invalid requests
 }
@@ -60,6 +61,7 @@ func MaskNamespaces(finding string) string {
 // WithChild calls f with a session that has other namespaces, and removes them afterwards.
 func (r *Session) WithChild(name string, f func(*Session)) {
 	child := &Session{Ctx: r.Ctx, Client: r.Client, Nodes: r.Nodes, Options: r.Options, name: r.name + "_" + strings.ToLower(name) + "_"}
+	child.hasNoViews = r.Nodes == nil
 	f(child)
 	r.noResponse = r.noResponse || child.noResponse
 	r.leftovers = append(r.leftovers, child.CleanUp()...)

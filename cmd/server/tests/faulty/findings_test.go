@@ -100,7 +100,7 @@ func TestOneFaultFailsOneCase(t *testing.T) {
 		only, want string
 	}{
 		"needs spec-id": {
-			containing(`"(partition-)?spec":\{"fields":\[[^]]*\]\}`, respond(400)), "*/*no-partition-ids */omit-*spec-id", "createTable/omit-partition-spec.spec-id",
+			containing(`spec":\{"fields":\[(\{[^}]*\},?)*\]\}`, respond(400)), "*/*no-partition-ids */omit-*spec-id", "createTable/omit-partition-spec.spec-id",
 		},
 		"loses comments":    {rewrite(`"doc":"a comment",`, ""), "updateTable/omit-add-schema-* updateTable/*e-add-schema", "updateTable/sample-add-schema"},
 		"lacks geometry":    {firstOf(containing(`"geometry`, respond(400)), needsNewSchema), "updateTable/*all-types", ""},
