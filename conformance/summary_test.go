@@ -1,6 +1,7 @@
 package conformance_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -92,5 +93,60 @@ func TestBaselineOfQualityFindings(t *testing.T) {
 		if got := report.Results[0].FailsRun(); got != want {
 			t.Errorf("loadTable/%s fails the run: %v; want %v", id, got, want)
 		}
+	}
+}
+
+// A run that lacks an option of the baseline's run names the cases that it could not check.
+func TestUncheckedCases(t *testing.T) {
+	t.Parallel()
+	report := &conformance.Report{Results: []conformance.Result{
+		{Operation: "createTable", Case: "replay", Level: conformance.Must, Status: conformance.Pass},
+		{Operation: "createTable", Case: "other-principal", Level: conformance.Must, Status: conformance.Skipped, Symptoms: []string{"transient"}},
+	}}
+	conformance.Baseline{"createTable/other-principal": conformance.Pass}.Apply(report)
+	if !strings.Contains(report.Conclusion(), "could not check 1") || !strings.Contains(string(written(t, report.WriteText)), "createTable/other-principal") {
+		t.Error(string(written(t, report.WriteText)))
+	}
+}
+
+// A baseline notices a further untested part, unless its release has not recorded these parts.
+func TestBaselineOfUntestedParts(t *testing.T) {
+	t.Parallel()
+	for parts, want := range map[string]bool{"": false, "untested:tag untested:sort": false, "untested:sort": true, "complete": true} {
+		baseline, err := conformance.ReadBaseline(strings.NewReader("pass server/sequence-snapshots " + parts))
+		if err != nil {
+			t.Fatal(err)
+		}
+		report := &conformance.Report{Results: []conformance.Result{
+			{Operation: "server", Case: "sequence-snapshots", Level: conformance.Should, Status: conformance.Pass, Symptoms: []string{"untested:tag"}},
+		}}
+		if baseline.Apply(report); report.Results[0].FailsRun() != want {
+			t.Errorf("with %q, the case fails the run: %v; want %v", parts, !want, want)
+		}
+	}
+}
+
+// Findings that differ in their case, their paths and their names are one entry. The page begins with the entries.
+func TestFindingsAreGroupedBySymptom(t *testing.T) {
+	t.Parallel()
+	r := &conformance.Report{Suite: conformance.CatalogSuite, Operations: []conformance.Operation{{ID: "updateTable"}}}
+	for i, finding := range []string{
+		"updateTable fails: 500 Internal Server Error (IOException: Cannot write s3://lake/a/1.json)",
+		"the metadata of the loaded table: /refs/v1/type is missing; want \"tag\"",
+		"time: createTable fails: 500 Internal Server Error (IOException: Cannot write s3://lake/b/2.json). Also wrong: date",
+		"updateTable fails: 500 Internal Server Error (NullPointerException: spec is null)",
+		"the metadata in the response: /refs/audit is missing",
+	} {
+		r.Results = append(r.Results, conformance.Result{
+			Operation: "updateTable", Case: fmt.Sprint(i), Level: conformance.Must, Status: conformance.Fail, Harm: conformance.WrongData, Finding: finding,
+		})
+	}
+	var got struct{ Findings [][]string }
+	const want = "[[updateTable/0 updateTable/2] [updateTable/1 updateTable/4] [updateTable/3]]"
+	if err := json.Unmarshal(written(t, r.WriteJSON), &got); err != nil || fmt.Sprint(got.Findings) != want {
+		t.Errorf("got %v, %v; want %s", got.Findings, err, want)
+	}
+	if start, _, _ := strings.Cut(string(written(t, r.WriteHTML)), "<h2>Operations"); strings.Count(start, `<li><span class="tag`) != 3 {
+		t.Errorf("the page begins with %s", start)
 	}
 }

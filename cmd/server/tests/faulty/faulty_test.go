@@ -165,6 +165,7 @@ func TestFaults(t *testing.T) {
 			if failed := report.ExitCode() == conformance.ExitFail; failed == fault.QualityOnly {
 				t.Errorf("the run failed: %v", failed)
 			}
+			expectNoHiddenFinding(t, report)
 			if fault.Golden != "" {
 				compareReport(t, fault.Golden, report)
 			}
