@@ -33,6 +33,7 @@ func clientCases() (cases []definition) {
 		for verb, request := range map[string]func(*object) rest.Request{"load": func(o *object) rest.Request { return get(o.path()) }, "drop": (*object).dropRequest} {
 			cases = append(cases, newCase(verb+kindName(k)+"/client-error-type", should, "response 404", "a missing namespace gets "+want+", which Java needs",
 				func(r *caseRun) {
+					r.newNamespace() // a principal without rights makes the case inconclusive
 					if got := r.send(request(r.inMissingNamespace(k))); got.Status != http.StatusNotFound {
 						r.skipf("the request gets %d", got.Status)
 					} else if got.Field("error", "type") == "NoSuchNamespaceException" {

@@ -167,7 +167,8 @@ func remainingElements(list []any, idMember string, ids any) (pattern exactSet) 
 
 // expectCommitted fails the case unless each update of a successful commit is in effect.
 func (r *caseRun) expectCommitted(o *object, q rest.Request, got rest.Response) {
-	before, exists := o.response, o.file != ""
+	// Some servers name a file for a staged table, which is no earlier version.
+	before, exists := o.response, o.file != "" && !strings.Contains(encode(rest.AsObject(q.Body)["requirements"]), "assert-create")
 	if r.expectApplied(o, got, commitEffect(o.metadata, rest.AsObject(q.Body))); exists {
 		r.checkChange(before, q, got)
 	}

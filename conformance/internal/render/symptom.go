@@ -14,8 +14,8 @@ var (
 	// quotedError matches an error as rest.Response.String writes it, with its status, type and message.
 	quotedError  = regexp.MustCompile(`\b([45]\d\d) [A-Z][A-Za-z ]+(?:\(([\w.$]*): (.*))?`)
 	wantedStatus = regexp.MustCompile(`; want \d+`)
-	// memberPath matches the first two members of a JSON pointer into the metadata.
-	memberPath = regexp.MustCompile(`(?:^| )(?:/metadata)?(/[a-z][a-z-]+)(?:/\d+)?(/[a-z-]+)?`)
+	// memberPath matches the first member of a JSON pointer into the metadata, or of a fact in the model of a sequence.
+	memberPath = regexp.MustCompile(`(?:^| )(?:/metadata)?/([a-z][a-z-]+)|, ([a-z-]+)\S* is "`)
 	// variablePart matches quoted text, and words with the signs of a name, a path or a number.
 	variablePart = regexp.MustCompile(`"[^"]*"|'[^']*'|\S*([\d_/]|\w\.\w)\S*`)
 	formatPrefix = regexp.MustCompile(`^v\d-`)
@@ -45,10 +45,17 @@ func symptomOf(result Result, text string) string {
 		return fmt.Sprint(quoted[1], quoted[2], message[:min(len(message), messageWords)])
 	case strings.Contains(result.Case, "invalid-"), strings.HasSuffix(result.Case, "-unmet"):
 		return formatPrefix.ReplaceAllString(result.Case, "") // each missing check is a fault of its own
+	case strings.HasPrefix(result.Case, "race-"):
+		return "race of " + result.Operation // a missing lock has many effects
+	case strings.HasPrefix(text, "the list of the namespaces"):
+		return "listNamespaces"
+	case strings.HasPrefix(result.Operation, "list") && result.Harm == runner.WrongData:
+		return result.Operation
 	case member != nil:
-		return member[1]
+		return fmt.Sprint(member[1], member[2], result.Harm == runner.WrongDetail)
 	}
-	return fmt.Sprint(result.Harm, variablePart.ReplaceAllString(strings.TrimPrefix(text, result.Operation), ""))
+	text, _, _ = strings.Cut(strings.TrimPrefix(text, result.Operation), " (")
+	return fmt.Sprint(result.Harm, variablePart.ReplaceAllString(text, ""))
 }
 
 func withoutPunctuation(c rune) rune {
