@@ -9,7 +9,6 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/catalog"
 	"github.com/onceberg/onceberg/conformance/internal/render"
-	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // CatalogSuite is the value of Report.Suite for a report of RunCatalog.
@@ -50,34 +49,16 @@ const minCasesOfCause = 3
 
 var refusesCreation = regexp.MustCompile(`needs create\w+, which fails: 4\d[^4]`)
 
-// catalogCauses returns the findings that several cases have in common.
+// catalogCauses returns the symptoms that several cases have in common.
 func (r *Report) catalogCauses() (causes []string) {
-	byFinding := r.namesByFinding()
-	for _, result := range r.Results {
-		if !result.FailsRun() && !result.preventsPass() {
-			continue
+	for _, group := range r.content().Findings() {
+		if first := group[0]; first.Blocks() && len(group) >= minCasesOfCause {
+			text := fmt.Sprintf("%s and %d more (%s): %s", first.Name(), len(group)-1, first.Status, first.Finding)
+			if refusesCreation.MatchString(text) {
+				text += parentHint
+			}
+			causes = append(causes, text)
 		}
-		names := byFinding[runner.MaskNamespaces(result.Finding)]
-		if len(names) < minCasesOfCause || names[0] != result.name() {
-			continue
-		}
-		text := fmt.Sprintf("%s and %d more (%s): %s", names[0], len(names)-1, result.Status, result.Finding)
-		if refusesCreation.MatchString(text) {
-			text += parentHint
-		}
-		causes = append(causes, text)
 	}
 	return causes
-}
-
-// namesByFinding groups the names of the cases that prevent a pass by their finding, with masked namespaces.
-func (r *Report) namesByFinding() map[string][]string {
-	names := map[string][]string{}
-	for _, result := range r.Results {
-		if result.FailsRun() || result.preventsPass() {
-			finding := runner.MaskNamespaces(result.Finding)
-			names[finding] = append(names[finding], result.name())
-		}
-	}
-	return names
 }

@@ -100,20 +100,18 @@ func (r *Report) describeAdvertised() string {
 			advertised++
 		}
 	}
-	switch {
-	case r.Suite == CatalogSuite && r.DefaultEndpoints:
-		return fmt.Sprintf("The server advertises no endpoints, so clients assume %d of %d operations.", advertised, len(r.Operations))
-	case r.Suite == CatalogSuite:
-		return fmt.Sprintf("The server advertises %d of %d operations.", advertised, len(r.Operations))
+	operations := fmt.Sprintf("%d of %d operations", advertised, len(r.Operations))
+	if r.DefaultEndpoints {
+		operations = "no endpoints, so clients assume " + operations
+	}
+	if r.Suite == CatalogSuite {
+		return "The server advertises " + operations + "."
 	}
 	lifetime := "no lifetime of keys"
 	if r.Lifetime != "" {
 		lifetime = "the lifetime " + r.Lifetime
 	}
-	if r.DefaultEndpoints {
-		return fmt.Sprintf("The server advertises %s and no endpoints, so clients assume %d of %d operations that accept a key.", lifetime, advertised, len(r.Operations))
-	}
-	return fmt.Sprintf("The server advertises %s, and %d of %d operations that accept a key.", lifetime, advertised, len(r.Operations))
+	return fmt.Sprintf("The server advertises %s, and %s that accept a key.", lifetime, operations)
 }
 
 // convert returns the result of f for each value.

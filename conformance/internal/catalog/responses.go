@@ -59,7 +59,7 @@ func (l *responseLog) update(name string, change func(*caseLog)) {
 	change(l.cases[name])
 }
 
-// read returns the log of a case, and whether the run has anything to check for it. No other case may be running.
+// read returns the log of a case, and whether the run has anything to check for it.
 func (l *responseLog) read(name string) (log caseLog, exists bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -133,9 +133,7 @@ func Cases() []runner.Case {
 // originals returns, for each member that the case omits, the first variant that omits it.
 func (d definition) originals() (names []string) {
 	for _, member := range d.omits {
-		i := slices.IndexFunc(definitions(), func(other definition) bool {
-			return strings.HasPrefix(other.ID, "omit-") && other.omits[0] == member
-		})
+		i := slices.IndexFunc(definitions(), func(other definition) bool { return strings.HasPrefix(other.ID, "omit-") && other.omits[0] == member })
 		if i >= 0 && definitions()[i].Description != d.Description {
 			names = append(names, definitions()[i].Operation+"/"+definitions()[i].ID)
 		}

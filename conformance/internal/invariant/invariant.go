@@ -86,10 +86,7 @@ func (f *findings) assignCases(d *Document, isChange bool) []Violation {
 			v.Case, v.Symptom = load+"/"+CaseID, indexes.ReplaceAllString(v.Pointer, "/0")
 			continue
 		}
-		member, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer, "/metadata/"), "/")
-		if member == "" {
-			member = v.Pointer[1:]
-		}
+		member, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer[1:], "metadata/"), "/")
 		if v.Case, v.Symptom = commit+"/"+CaseID, member+v.Symptom; slices.Contains(OwnCases[commit], member) {
 			v.Case += "-" + member
 		}

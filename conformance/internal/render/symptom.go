@@ -18,6 +18,7 @@ var (
 	memberPath = regexp.MustCompile(`(?:^| )(?:/metadata)?/([a-z][a-z-]+)|, ([a-z-]+)\S* is "`)
 	// variablePart matches quoted text, and words with the signs of a name, a path or a number.
 	variablePart = regexp.MustCompile(`"[^"]*"|'[^']*'|\S*([\d_/]|\w\.\w)\S*`)
+	word         = regexp.MustCompile(`\pL+`)
 	formatPrefix = regexp.MustCompile(`^v\d-`)
 )
 
@@ -38,11 +39,11 @@ func symptomOf(result Result, text string) string {
 	case quoted != nil && result.Harm == runner.WrongStatus:
 		return quoted[1] + wantedStatus.FindString(text)
 	case quoted != nil && result.Harm != runner.LostData:
-		message := strings.Fields(strings.Map(withoutPunctuation, variablePart.ReplaceAllString(quoted[3], "")))
+		message := word.FindAllString(variablePart.ReplaceAllString(quoted[3], ""), messageWords)
 		if len(message) == 0 {
 			message = []string{result.Operation}
 		}
-		return fmt.Sprint(quoted[1], quoted[2], message[:min(len(message), messageWords)])
+		return fmt.Sprint(quoted[1], quoted[2], message)
 	case strings.Contains(result.Case, "invalid-"), strings.HasSuffix(result.Case, "-unmet"):
 		return formatPrefix.ReplaceAllString(result.Case, "") // each missing check is a fault of its own
 	case strings.HasPrefix(result.Case, "race-"):
@@ -56,11 +57,4 @@ func symptomOf(result Result, text string) string {
 	}
 	text, _, _ = strings.Cut(strings.TrimPrefix(text, result.Operation), " (")
 	return fmt.Sprint(result.Harm, variablePart.ReplaceAllString(text, ""))
-}
-
-func withoutPunctuation(c rune) rune {
-	if strings.ContainsRune("():;,.", c) {
-		return ' '
-	}
-	return c
 }

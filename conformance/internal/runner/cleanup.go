@@ -148,11 +148,7 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 			kept = append(kept, fmt.Sprintf("table %s.%s: %v", namespace, name, got))
 		}
 	}
-	var views []string
-	if !r.hasNoViews {
-		views = r.listNames(rest.Views.Path(namespace))
-	}
-	for _, name := range views {
+	for _, name := range r.listNames(rest.Views.Path(namespace)) {
 		if got := remove(rest.Views.Path(namespace)+"/"+rest.EscapeName(name), ""); !got.OK() {
 			kept = append(kept, fmt.Sprintf("view %s.%s: %v", namespace, name, got))
 		}
@@ -166,15 +162,12 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 
 // findRemaining lists the namespaces after a run. It describes those of the run that the known leftovers do not name.
 func (r *Session) findRemaining(known []string) (leftovers []string) {
-	if r.RequireAdvertised("listNamespaces") != nil {
-		return nil
-	}
 	var parent string
 	if name := r.Client.Target.ParentNamespace; name != "" {
 		parent = "parent=" + strings.TrimPrefix(rest.NamespacePath(name), "/namespaces/") + "&"
 	}
 	const maxPages = 1000
-	for page, seen := "", map[string]bool{}; !seen[page] && len(seen) < maxPages; {
+	for page, seen := "", map[string]bool{}; !seen[page] && len(seen) < maxPages && r.RequireAdvertised("listNamespaces") == nil; {
 		seen[page] = true
 		var listing struct {
 			Namespaces [][]string `json:"namespaces"`
@@ -197,6 +190,9 @@ func (r *Session) findRemaining(known []string) (leftovers []string) {
 
 // listNames returns the names of the tables or views at a path, or nil if the request fails.
 func (r *Session) listNames(path string) (names []string) {
+	if r.hasNoViews && strings.HasSuffix(path, "/views") {
+		return nil
+	}
 	var listing struct {
 		Identifiers []struct {
 			Namespace []string `json:"namespace"`
