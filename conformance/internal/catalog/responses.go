@@ -139,6 +139,7 @@ func (r *caseRun) reportViolations(examples map[string]example) {
 	if serious := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return examples[key].level == quality }); len(serious) > 0 {
 		keys, level = serious, ""
 	}
+	slices.SortStableFunc(keys, func(a, b string) int { return len(examples[a].calls) - len(examples[b].calls) })
 	var texts, places []string
 	for i, key := range keys {
 		e := examples[key]
@@ -146,8 +147,8 @@ func (r *caseRun) reportViolations(examples map[string]example) {
 			continue
 		}
 		texts = append(texts, e.text)
-		// The requests of one sequence or commit are long enough, and two such examples can share their beginning.
-		if i == 0 || len(e.calls) == 1 && !slices.ContainsFunc(r.Calls, func(c rest.Call) bool { return c.Exchange() == e.calls[0].Exchange() }) {
+		// Of the examples with several requests, only the shortest one is repeated.
+		if (i == 0 || len(examples[keys[i-1]].calls) == 1) && !slices.ContainsFunc(r.Calls, func(c rest.Call) bool { return c.Exchange() == e.calls[0].Exchange() }) {
 			r.Calls = append(r.Calls, e.calls...)
 		}
 	}

@@ -70,10 +70,10 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	switch {
 	case !r.tablesDropped:
 		return leftovers
-	case len(leftovers) > 0:
+	case len(leftovers) > len(c.orphans):
 		return append(leftovers, "files of dropped tables, because their clean-up needs a working server")
 	}
-	return r.removeDroppedFiles(c)
+	return append(leftovers, r.removeDroppedFiles(c)...)
 }
 
 // removeDroppedFiles deletes the files of dropped tables with the session c. That is possible only after registering the tables again.

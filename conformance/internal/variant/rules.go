@@ -148,6 +148,7 @@ var rules = []rule{
 		places: "SnapshotReference.max-snapshot-age-ms SnapshotReference.min-snapshots-to-keep", notAdded: true, invalid: "zero",
 		more: []value{{"one", number(1)}}, reason: "it must be positive, and only a branch has it",
 	},
+	{places: "BlobMetadata.type", refusable: "*", reason: "the Puffin spec lists the types of blobs"},
 	{places: "StatisticsFile.file-size-in-bytes", invalid: "zero", reason: "a file is larger than its footer"},
 	{
 		places: "StatisticsFile.file-footer-size-in-bytes PartitionStatisticsFile.file-size-in-bytes", only: []value{{"large", number(1 << 32)}},
