@@ -38,7 +38,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Causes   []string   `json:"causes,omitempty"`
 		Findings [][]string `json:"findings,omitempty"` // the names of the cases with the same symptom
 		*Report
-	}{r.Summary(), r.Grades(), r.Causes(), r.content().FindingNames(), r})
+	}{r.Summary(), r.Grades(), r.Causes(), convert(r.content().Findings(), render.Names), r})
 }
 
 // WriteCases writes a list of the cases of Run as text.

@@ -20,8 +20,6 @@ type createCase struct {
 	format int
 	// feature is as for tryFeature.
 	feature string
-	// omits is as in definition.
-	omits []string
 }
 
 const (
@@ -35,22 +33,20 @@ const (
 
 var primitiveTypes = strings.Fields("boolean int long float double decimal(9,2) date time timestamp timestamptz string uuid fixed[16] binary")
 
+var omittedMembers = map[string]string{
+	"no-stage-create": "CreateTableRequest.stage-create", "no-properties": "CreateTableRequest.properties",
+	"no-schema-id": "Schema.schema-id", "no-partition-ids": "PartitionSpec.spec-id PartitionField.field-id",
+}
+
 var createCases = []createCase{
+	{id: "no-stage-create", title: "stage-create is optional", source: createSource, changes: `"stage-create":null`, want: hasColumns},
+	{id: "no-properties", title: "the properties are optional", source: createSource, changes: `"properties":null`, want: hasColumns},
 	{
-		id: "no-stage-create", title: "stage-create is optional", source: createSource, changes: `"stage-create":null`, want: hasColumns,
-		omits: []string{"CreateTableRequest.stage-create"},
-	},
-	{
-		id: "no-properties", title: "the properties are optional", source: createSource, changes: `"properties":null`, want: hasColumns,
-		omits: []string{"CreateTableRequest.properties"},
-	},
-	{
-		id: "no-schema-id", title: "the ID of the schema is optional", source: "schema Schema", omits: []string{"Schema.schema-id"},
+		id: "no-schema-id", title: "the ID of the schema is optional", source: "schema Schema",
 		changes: `"schema":{"type":"struct","fields":[` + columns + `]}`, want: hasColumns,
 	},
 	{
 		id: "no-partition-ids", title: "the IDs of the partition spec and its fields are optional", source: "schema PartitionSpec",
-		omits:   []string{"PartitionSpec.spec-id", "PartitionField.field-id"},
 		changes: `"partition-spec":{"fields":[{"source-id":2,"name":"text","transform":"identity"}]}`,
 		want:    `{"default-spec":{"fields":[{"name":"text","transform":"identity"}]}}`,
 	},
@@ -139,7 +135,7 @@ func createTableCases() (cases []definition) {
 		}
 		d := newCase("createTable/"+c.id, level, c.source, c.title, c.run)
 		// Without properties, the server chooses the format.
-		d.inAllFormats, d.omits = c.format == 0 && c.id != "no-properties", c.omits
+		d.inAllFormats, d.omits = c.format == 0 && c.id != "no-properties", strings.Fields(omittedMembers[c.id])
 		cases = append(cases, d)
 	}
 	for format := 1; format <= 3; format++ {

@@ -128,6 +128,9 @@ func (f *findings) checkNewSnapshots(s *step) {
 			if sent.text(snapshots.id) != id || !s.isNew(snapshots, id) {
 				continue
 			}
+			if !stored.has("parent-snapshot-id") && s.after.find(snapshots, sent.text("parent-snapshot-id")) == nil {
+				sent = sent.without("parent-snapshot-id") // a server may keep no history
+			}
 			f.checkStored(at(snapshots.member, i), sent, stored, members)
 			f.checkStored(at(snapshots.member, i)+"/summary", sent.child("summary"), stored.child("summary"), slices.Sorted(maps.Keys(sent.child("summary"))))
 		}

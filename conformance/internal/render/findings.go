@@ -31,7 +31,8 @@ func filter(results []Result, keep func(Result) bool) []Result {
 	return slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return !keep(r) })
 }
 
-func names(results []Result) (all []string) {
+// Names returns OPERATION/CASE for each result.
+func Names(results []Result) (all []string) {
 	for _, r := range results {
 		all = append(all, r.Name())
 	}
@@ -61,7 +62,7 @@ func (r *Report) similarityKey(result Result) string {
 }
 
 // groupName returns a text such as "createTable/etag and 3 more".
-func groupName(group []Result) string { return Note{Cases: names(group)}.CaseNames() }
+func groupName(group []Result) string { return Note{Cases: Names(group)}.CaseNames() }
 
 // Detailed returns the names of the results whose requests belong in a log. One fault can fail hundreds of cases,
 // so these are the first different findings that keep the run from passing. With Options.Only, they are all findings.
@@ -137,12 +138,4 @@ func (r *Report) Totals() string {
 // Findings returns the problems with the same symptom together, in the order of Problems.
 func (r *Report) Findings() [][]Result {
 	return groupBy(r.Problems(), func(result Result) string { return fmt.Sprint(result.Blocks(), r.similarityKey(result)) })
-}
-
-// FindingNames returns the names of the cases in Findings.
-func (r *Report) FindingNames() (all [][]string) {
-	for _, group := range r.Findings() {
-		all = append(all, names(group))
-	}
-	return all
 }

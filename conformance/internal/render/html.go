@@ -38,6 +38,3 @@ func (r Result) Class() string {
 	}
 	return string(r.Status)
 }
-
-// Headline returns the beginning of the finding.
-func (r Result) Headline() string { return shorten(r.Finding, 2*lineWidth) }

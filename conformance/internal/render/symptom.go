@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -13,6 +14,7 @@ const messageWords = 4 // of an error message in a symptom; the later words ofte
 var (
 	// quotedError matches an error as rest.Response.String writes it, with its status, type and message.
 	quotedError  = regexp.MustCompile(`\b([45]\d\d) [A-Z][A-Za-z ]+(?:\(([\w.$]*): (.*))?`)
+	errorType    = regexp.MustCompile(`error type "[^"]*"`)
 	wantedStatus = regexp.MustCompile(`; want \d+`)
 	// memberPath matches the first member of a JSON pointer into the metadata, or of a fact in the model of a sequence.
 	memberPath = regexp.MustCompile(`(?:^| )(?:/metadata)?/([a-z][a-z-]+)|, ([a-z-]+)\S* is "`)
@@ -36,7 +38,11 @@ func (r *Report) symptomKey(result Result) string {
 func symptomOf(result Result, text string) string {
 	quoted, member := quotedError.FindStringSubmatch(text), memberPath.FindStringSubmatch(text)
 	switch {
-	case quoted != nil && result.Harm == runner.WrongStatus:
+	case strings.HasPrefix(result.Case, "omit-") && result.Status == runner.Fail:
+		return result.Case[strings.LastIndex(result.Case, ".")+1:] // a server can have one message for all missing members
+	case errorType.MatchString(text):
+		return errorType.FindString(text)
+	case quoted != nil && quoted[1] == "500" && result.Harm == runner.WrongStatus:
 		return quoted[1] + wantedStatus.FindString(text)
 	case quoted != nil && result.Harm != runner.LostData:
 		message := word.FindAllString(variablePart.ReplaceAllString(quoted[3], ""), messageWords)
@@ -51,7 +57,7 @@ func symptomOf(result Result, text string) string {
 	case strings.HasPrefix(text, "the list of the namespaces"):
 		return "listNamespaces"
 	case strings.HasPrefix(result.Operation, "list") && result.Harm == runner.WrongData:
-		return result.Operation
+		return cmp.Or(wantedStatus.FindString(text), result.Operation)
 	case member != nil:
 		return fmt.Sprint(member[1], member[2], result.Harm == runner.WrongDetail)
 	}

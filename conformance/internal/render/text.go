@@ -150,7 +150,7 @@ func joinNames(results []Result) string {
 	if omitted := len(results) - maxNames; omitted > 0 {
 		return fmt.Sprintf("%s and %d more", joinNames(results[:maxNames]), omitted)
 	}
-	return strings.Join(names(results), ", ")
+	return strings.Join(Names(results), ", ")
 }
 
 func writeList(out *strings.Builder, title string, texts []string) {

@@ -18,7 +18,7 @@ import (
 
 const (
 	cleanUpTimeout = 30 * time.Second // without progress
-	maxErrorType   = 60
+	maxPages       = 1000
 	cleanUps       = 6 // attempts
 	busyDrops      = 3 // retries of a drop after a 503, which Send does not repeat
 )
@@ -130,7 +130,7 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 		if got.Status == http.StatusNotFound {
 			// A server can drop the table, and then miss a file that the purge needs.
 			if query == rest.Purge && !strings.HasPrefix(got.Field("error", "type"), "NoSuch") {
-				r.orphans = append(r.orphans, fmt.Sprintf("files of tables whose purge gets 404 (%s)", rest.Truncate(got.Field("error", "type"), maxErrorType)))
+				r.orphans = append(r.orphans, fmt.Sprintf("files of tables whose purge gets 404 (%.60s)", got.Field("error", "type")))
 			}
 			return rest.Response{Status: http.StatusNoContent}
 		}
@@ -166,7 +166,6 @@ func (r *Session) findRemaining(known []string) (leftovers []string) {
 	if name := r.Client.Target.ParentNamespace; name != "" {
 		parent = "parent=" + strings.TrimPrefix(rest.NamespacePath(name), "/namespaces/") + "&"
 	}
-	const maxPages = 1000
 	for page, seen := "", map[string]bool{}; !seen[page] && len(seen) < maxPages && r.RequireAdvertised("listNamespaces") == nil; {
 		seen[page] = true
 		var listing struct {

@@ -67,10 +67,9 @@ func (o *Outcome) With(symptoms ...string) *Outcome {
 
 // Symptoms that describe how much a case has checked.
 const (
-	// Complete marks a case that has tested all of its parts, and Untested begins the name of each other part.
-	Complete, Untested = "complete", "untested:"
-	// Repeated marks a case that is skipped because another case reports its failure.
-	Repeated = "repeated"
+	Complete = "complete"  // the case has tested all of its parts
+	Untested = "untested:" // begins the name of a part that the case could not test
+	Repeated = "repeated"  // the case is skipped because another case reports its failure
 )
 
 var separators = regexp.MustCompile(`[\s#]+`)
