@@ -33,6 +33,11 @@ const (
 
 var primitiveTypes = strings.Fields("boolean int long float double decimal(9,2) date time timestamp timestamptz string uuid fixed[16] binary")
 
+var omittedMembers = map[string]string{
+	"no-stage-create": "CreateTableRequest.stage-create", "no-properties": "CreateTableRequest.properties",
+	"no-schema-id": "Schema.schema-id", "no-partition-ids": "PartitionSpec.spec-id PartitionField.field-id",
+}
+
 var createCases = []createCase{
 	{id: "no-stage-create", title: "stage-create is optional", source: createSource, changes: `"stage-create":null`, want: hasColumns},
 	{id: "no-properties", title: "the properties are optional", source: createSource, changes: `"properties":null`, want: hasColumns},
@@ -130,7 +135,7 @@ func createTableCases() (cases []definition) {
 		}
 		d := newCase("createTable/"+c.id, level, c.source, c.title, c.run)
 		// Without properties, the server chooses the format.
-		d.inAllFormats = c.format == 0 && c.id != "no-properties"
+		d.inAllFormats, d.omits = c.format == 0 && c.id != "no-properties", strings.Fields(omittedMembers[c.id])
 		cases = append(cases, d)
 	}
 	for format := 1; format <= 3; format++ {

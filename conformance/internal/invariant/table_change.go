@@ -45,6 +45,7 @@ func (f *findings) checkTableChange(s *step) {
 	f.checkStatisticsChanges(s)
 	f.checkProperties(s, tableFields)
 	f.checkNewFile(s, tableMetadata)
+	f.checkFileName(s)
 	f.checkUpdateTime(s)
 	f.checkSnapshotLogChange(s)
 	f.checkMetadataLogChange(s)
@@ -126,6 +127,9 @@ func (f *findings) checkNewSnapshots(s *step) {
 			sent, id := update.child("snapshot"), stored.text(snapshots.id)
 			if sent.text(snapshots.id) != id || !s.isNew(snapshots, id) {
 				continue
+			}
+			if !stored.has("parent-snapshot-id") && s.after.find(snapshots, sent.text("parent-snapshot-id")) == nil {
+				sent = sent.without("parent-snapshot-id") // a server may keep no history
 			}
 			f.checkStored(at(snapshots.member, i), sent, stored, members)
 			f.checkStored(at(snapshots.member, i)+"/summary", sent.child("summary"), stored.child("summary"), slices.Sorted(maps.Keys(sent.child("summary"))))

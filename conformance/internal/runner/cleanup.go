@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -17,8 +18,9 @@ import (
 
 const (
 	cleanUpTimeout = 30 * time.Second // without progress
-	cleanUps       = 6                // attempts
-	busyDrops      = 3                // retries of a drop after a 503, which Send does not repeat
+	maxPages       = 1000
+	cleanUps       = 6 // attempts
+	busyDrops      = 3 // retries of a drop after a 503, which Send does not repeat
 )
 
 // unsupported contains the statuses with which a server refuses an operation for any input.
@@ -57,6 +59,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		_ = wait.For(ctx, time.Second) // the server may still execute the request
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, OnResponse: extendTimeout, name: r.name, namespaces: r.namespaces}
+	c.hasNoViews = r.hasNoViews && r.Nodes == nil
 	leftovers = c.removeNamespaces(r.namespaces)
 	for _, node := range r.Nodes {
 		if node != r.Client {
@@ -67,10 +70,10 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	switch {
 	case !r.tablesDropped:
 		return leftovers
-	case len(leftovers) > 0:
+	case len(leftovers) > len(c.orphans):
 		return append(leftovers, "files of dropped tables, because their clean-up needs a working server")
 	}
-	return r.removeDroppedFiles(c)
+	return append(leftovers, r.removeDroppedFiles(c)...)
 }
 
 // removeDroppedFiles deletes the files of dropped tables with the session c. That is possible only after registering the tables again.
@@ -112,6 +115,7 @@ func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 		if len(leftovers) == 0 || r.RequireAdvertised("dropNamespace", "listTables", "dropTable") != nil || wait.For(r.Ctx, rest.MinPause<<n) != nil {
 			break
 		}
+		r.hasNoViews = false // a faulty server may have one nevertheless
 	}
 	return append(leftovers, r.orphans...)
 }
@@ -124,6 +128,10 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 			got = r.Send(q, rest.SendOptions{})
 		}
 		if got.Status == http.StatusNotFound {
+			// A server can drop the table, and then miss a file that the purge needs.
+			if query == rest.Purge && !strings.HasPrefix(got.Field("error", "type"), "NoSuch") {
+				r.orphans = append(r.orphans, fmt.Sprintf("files of tables whose purge gets 404 (%.60s)", got.Field("error", "type")))
+			}
 			return rest.Response{Status: http.StatusNoContent}
 		}
 		return got
@@ -152,8 +160,38 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 	return kept // some servers drop a namespace without its content
 }
 
+// findRemaining lists the namespaces after a run. It describes those of the run that the known leftovers do not name.
+func (r *Session) findRemaining(known []string) (leftovers []string) {
+	var parent string
+	if name := r.Client.Target.ParentNamespace; name != "" {
+		parent = "parent=" + strings.TrimPrefix(rest.NamespacePath(name), "/namespaces/") + "&"
+	}
+	for page, seen := "", map[string]bool{}; !seen[page] && len(seen) < maxPages && r.RequireAdvertised("listNamespaces") == nil; {
+		seen[page] = true
+		var listing struct {
+			Namespaces [][]string `json:"namespaces"`
+			Next       string     `json:"next-page-token"`
+		}
+		got := r.SendOnce(rest.Request{Method: http.MethodGet, Path: "/namespaces", Query: strings.Trim(parent+page, "&")}, rest.SendOptions{})
+		_ = json.Unmarshal(got.Body, &listing) // the cases report a list that fails
+		for _, levels := range listing.Namespaces {
+			name := strings.Join(levels, ".")
+			if strings.Contains(strings.ToLower(name), r.name) && !slices.ContainsFunc(known, func(text string) bool { return strings.Contains(text, name) }) {
+				leftovers = append(leftovers, "namespace "+name+": the server still lists it")
+			}
+		}
+		if listing.Next != "" {
+			page = "pageToken=" + url.QueryEscape(listing.Next)
+		}
+	}
+	return leftovers
+}
+
 // listNames returns the names of the tables or views at a path, or nil if the request fails.
 func (r *Session) listNames(path string) (names []string) {
+	if r.hasNoViews && strings.HasSuffix(path, "/views") {
+		return nil
+	}
 	var listing struct {
 		Identifiers []struct {
 			Namespace []string `json:"namespace"`

@@ -148,6 +148,7 @@ var rules = []rule{
 		places: "SnapshotReference.max-snapshot-age-ms SnapshotReference.min-snapshots-to-keep", notAdded: true, invalid: "zero",
 		more: []value{{"one", number(1)}}, reason: "it must be positive, and only a branch has it",
 	},
+	{places: "BlobMetadata.type", refusable: "*", reason: "the Puffin spec lists the types of blobs"},
 	{places: "StatisticsFile.file-size-in-bytes", invalid: "zero", reason: "a file is larger than its footer"},
 	{
 		places: "StatisticsFile.file-footer-size-in-bytes PartitionStatisticsFile.file-size-in-bytes", only: []value{{"large", number(1 << 32)}},
@@ -164,6 +165,8 @@ var rules = []rule{
 	},
 
 	// Scans.
+	{places: "CounterResult.unit", only: []value{{"bytes", "bytes"}}, reason: "the spec lists no units, so a server may know only those of Iceberg's library"},
+	{places: "TimerResult.time-unit", only: []value{{"milliseconds", "milliseconds"}}, reason: "as for the unit of a counter"},
 	{
 		places: "ScanReport.filter PlanTableScanRequest.filter", only: filters, refusable: "reference",
 		reason: "a predicate must fit the columns, and the form with references is newer than the released servers",
