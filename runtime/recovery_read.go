@@ -136,10 +136,15 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 }
 
 // readAlong tries the targets of a read in turn. For patience, see sendRead.
-func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path string, patience time.Duration) (found reading) {
+func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path string, patience time.Duration) reading {
 	if purpose == forStatus {
 		return r.readStatus(inner, point, path, patience)
 	}
+	return r.readObject(inner, point, purpose, path, patience)
+}
+
+// readObject is readAlong for a read whose body counts.
+func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path string, patience time.Duration) (found reading) {
 	isDirect := inner != nil && r.state.position.isInnerDirect
 	for target := range r.targetsOf(inner, point) {
 		mark := &entry.Read{EndsAtGuard: purpose == forAuthentication, Layer: int(r.state.position.layer)}

@@ -143,7 +143,7 @@ func TestConformance(t *testing.T) {
 	t.Run("keys", func(t *testing.T) { conformance.Test(t, target, conformance.Options{Strict: true}) })
 	t.Run("catalog", func(t *testing.T) {
 		options := conformance.Options{Strict: true}
-		repeatsOthers := regexp.MustCompile(`^(v\d|omit|values|sequence)-`)
+		repeatsOthers := regexp.MustCompile(`^(v\d|omit|values|sequence)-|^sample`)
 		for _, c := range conformance.CatalogCases() {
 			if !testing.Short() || !repeatsOthers.MatchString(c.ID) {
 				options.Only = append(options.Only, c.Operation+"/"+c.ID)

@@ -42,7 +42,7 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, listen, folder, dsn string, secret []byte) error {
+func run(ctx context.Context, listen, folder, dsn string, secret []byte) (err error) {
 	db, err := openDatabase(ctx, dsn)
 	if err != nil {
 		return err
@@ -53,7 +53,7 @@ func run(ctx context.Context, listen, folder, dsn string, secret []byte) error {
 	if err != nil {
 		return err
 	}
-	defer closeCatalog()
+	defer func() { err = errors.Join(err, closeCatalog()) }()
 
 	listener, err := net.Listen("tcp", listen)
 	if err != nil {

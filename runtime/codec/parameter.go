@@ -80,9 +80,7 @@ func (p *Parameter) appendTexts(texts []string, isList bool) []string {
 		}
 		return append(texts, value)
 	case inQuery:
-		if found := p.queryTexts(isList); !p.isEmptyParent(found) {
-			return append(texts, found...)
-		}
+		return append(texts, p.queryTexts(isList)...)
 	case inHeader:
 		if fields := r.Header[http.CanonicalHeaderKey(p.name)]; len(fields) > 0 {
 			joined := strings.Join(fields, ",") // RFC 9110 section 5.3
@@ -114,6 +112,8 @@ func (p *Parameter) appendTexts(texts []string, isList bool) []string {
 func (p *Parameter) queryTexts(isList bool) []string {
 	texts := p.query()[p.name]
 	switch {
+	case p.isEmptyParent(texts):
+		return nil
 	case !isList || len(texts) != 1 || p.separator == "":
 		return texts
 	case p.separator != ",": // clients encode spaces and pipes also between the elements

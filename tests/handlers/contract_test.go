@@ -183,7 +183,7 @@ func TestNotModified(t *testing.T) {
 			headers = append(headers, "If-None-Match", line)
 		}
 		w := respond(h, "GET /v1/namespaces/n/tables/t", headers...)
-		if w.Code != want || fmt.Sprint(w.Header()["ETag"]) != `["v1"]` { //nolint:staticcheck // Java needs this spelling
+		if w.Code != want || fmt.Sprint(w.Header()["ETag"]) != `["v1"]` {
 			t.Errorf("%s: %d %v, want %d", lines, w.Code, w.Header(), want)
 		}
 	}

@@ -140,19 +140,19 @@ func (w *ErrorWriter) replacement() error {
 	if stored := w.cause.Load(); stored != nil {
 		cause = *stored
 	}
-	owner := w.api.ownerOf(w.r)
+	who := w.api.ownerOf(w.r)
 	message, staysUnchanged := w.readBody()
 	routerStatus, routerMessage := entry.RouterStatus(cause)
 	_, hasForm := errors.AsType[*runtime.Error](cause)
 	switch {
 	case w.status < http.StatusBadRequest:
-		return responseTo(w.r, owner, cause)
+		return responseTo(w.r, who, cause)
 	case staysUnchanged:
 		return nil
 	case hasForm, routerStatus != 0 && w.status == http.StatusInternalServerError: // the team's handler does not know this error
-		return responseTo(w.r, owner, cause)
+		return responseTo(w.r, who, cause)
 	}
-	return statusError(w.r, owner, w.status, cmp.Or(routerMessage, message, http.StatusText(w.status)), cause)
+	return statusError(w.r, who, w.status, cmp.Or(routerMessage, message, http.StatusText(w.status)), cause)
 }
 
 // readBody returns the message in a body of text or JSON. staysUnchanged is true if the body has Iceberg's form already,

@@ -21,8 +21,8 @@ func (a *API[C]) NeedsErrorWriter(c C) bool {
 // ErrorWriter then replaces its body. isCommitted is true if Echo has begun the response.
 func (a *API[C]) HandleError(c C, err error, isCommitted bool) bool {
 	w, r := a.router.Response(c), c.Request()
-	owner := a.ownerOf(r)
-	if owner == ownerTeam {
+	who := a.ownerOf(r)
+	if who == ownerTeam {
 		return false
 	}
 	writer := findErrorWriter(w)
@@ -38,24 +38,24 @@ func (a *API[C]) HandleError(c C, err error, isCommitted bool) bool {
 	if a.Guarded != nil {
 		r = a.Guarded.WithErrorForm(r)
 	}
-	runtime.WriteError(w, r, responseTo(r, owner, err))
+	runtime.WriteError(w, r, responseTo(r, who, err))
 	return true
 }
 
 // responseTo returns the error to send for an error of a middleware or of the router.
-func responseTo(r *http.Request, owner owner, err error) error {
+func responseTo(r *http.Request, who owner, err error) error {
 	if _, hasForm := errors.AsType[*runtime.Error](err); hasForm {
 		return err
 	}
 	if status, message := entry.RouterStatus(err); status != 0 {
-		return statusError(r, owner, status, message, err)
+		return statusError(r, who, status, message, err)
 	}
 	return err
 }
 
 // statusError returns the error with a status that a middleware or the router has chosen.
-func statusError(r *http.Request, owner owner, status int, message string, cause error) *runtime.Error {
-	if status == http.StatusNotFound && owner == ownerAPI { // the route exists
+func statusError(r *http.Request, who owner, status int, message string, cause error) *runtime.Error {
+	if status == http.StatusNotFound && who == ownerAPI { // the route exists
 		return &runtime.Error{Status: status, Message: message, Cause: cause}
 	}
 	return codec.RouterError(r, status, message, cause)
