@@ -92,6 +92,9 @@ func orNotFound(err error, kind, name string) error {
 
 // checkNames returns a 400 for a name that a path or an index of PostgreSQL cannot contain.
 func checkNames(names ...string) error {
+	if len(names) == 0 {
+		return runtime.Errorf(http.StatusBadRequest, "", "A namespace needs at least one level")
+	}
 	for _, name := range names {
 		if name == "" || name == "." || name == ".." || len(name) > 255 || strings.ContainsAny(name, "\x00\x1f") || !utf8.ValidString(name) {
 			return runtime.Errorf(http.StatusBadRequest, "", "Invalid name: %.100q", name)

@@ -48,14 +48,15 @@ func (r *Request) checkContract(body []byte) error {
 	return checkProperties(members)
 }
 
-// checkLevels returns a 400 for a namespace that no path can name. Clients could neither load nor drop it.
+// checkLevels returns a 400 for a level that no path can contain. Clients could neither load nor drop its namespace.
+// A namespace without levels is left to the function, because some catalogs take it for their root.
 func checkLevels(pointer string, text json.RawMessage) error {
 	var levels []string
 	isInvalid := func(level string) bool {
 		return level == "" || strings.Contains(level, string(iceberg.DefaultSeparator))
 	}
-	if json.Unmarshal(text, &levels) == nil && (len(levels) == 0 || slices.ContainsFunc(levels, isInvalid)) {
-		return badRequest(nil, "Field %s must have at least one level, and no level may be empty or contain the byte 0x1F", pointer)
+	if json.Unmarshal(text, &levels) == nil && slices.ContainsFunc(levels, isInvalid) {
+		return badRequest(nil, "Field %s must have no empty level, and no level with the byte 0x1F", pointer)
 	}
 	return nil
 }

@@ -154,7 +154,7 @@ func TestNamesThatNoPathCanHave(t *testing.T) {
 	}
 	for request, want := range map[string]string{
 		`POST /v1/namespaces {"namespace":["a.b","c/d"]}`:                         accepted,
-		`POST /v1/namespaces {"namespace":[]}`:                                    "Field /namespace must",
+		`POST /v1/namespaces {"namespace":[]}`:                                    accepted,
 		`POST /v1/namespaces {"namespace":["a",""]}`:                              "Field /namespace must",
 		`POST /v1/namespaces {"namespace":["a\u001fb"]}`:                          "Field /namespace must",
 		`POST /v1/namespaces/n/register {"name":"","metadata-location":"x"}`:      "Field /name must",

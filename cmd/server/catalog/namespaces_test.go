@@ -90,8 +90,8 @@ func TestInvalidNamespaces(t *testing.T) {
 	t.Parallel()
 	s := start(t, catalog.Config{})
 	for body, want := range map[string]string{
-		`{"namespace":[]}`:           "at least one level",
-		`{"namespace":["a",""]}`:     "no level may be empty",
+		`{"namespace":[]}`:           "Namespace is empty",
+		`{"namespace":["a",""]}`:     "empty level",
 		`{"namespace":["a\u001fb"]}`: "0x1F",
 		`{"namespace":["a\u0000"]}`:  "not allowed",
 		`{}`:                         "/namespace",

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -194,6 +195,8 @@ func (s *Set) Print(w io.Writer, database string) error {
 // While a statement waits for a lock, the running nodes wait behind it.
 const printedLockTimeout = "SET LOCAL lock_timeout = '1s';"
 
+var addColumn = regexp.MustCompile(`ADD COLUMN (IF NOT EXISTS )?`)
+
 func (s *Set) migrationSQL(database string) (string, error) {
 	names, err := fs.Glob(s.Files, "migrations/"+database+"/*.up.sql")
 	if err != nil {
@@ -220,6 +223,9 @@ func (s *Set) migrationSQL(database string) (string, error) {
 		number, _, _ := strings.Cut(file, "_")
 		statements := append(splitStatements(string(text)), s.recordAppliedSQL(number)+";")
 		if database == sqldialect.Postgres.Name { // it ignores SET LOCAL outside of a transaction
+			for i := range statements { // the database may have this migration already
+				statements[i] = addColumn.ReplaceAllString(statements[i], "ADD COLUMN IF NOT EXISTS ")
+			}
 			statements = slices.Concat([]string{"BEGIN;", printedLockTimeout}, statements, []string{"COMMIT;"})
 		}
 		add(file, statements)

@@ -118,4 +118,7 @@ func TestPrintedScriptBesideBackup(t *testing.T) {
 	if err := errors.Join(backup.Rollback(), run("-- "+second), set.CheckMigrations(t.Context(), db)); err != nil {
 		t.Errorf("after the backup: %v", err)
 	}
+	if err := run("-- " + second); err != nil {
+		t.Errorf("on a database that has the migration: %v", err)
+	}
 }

@@ -63,8 +63,9 @@ func (q *Queue) AwaitPurges(ctx context.Context, f database.Claim) error {
 		}
 		if i := slices.IndexFunc(pending, func(p pendingPurge) bool { return p.DueAt <= q.config.Now().UnixMilli() }); i >= 0 {
 			err = q.leaseAndRun(ctx, &pending[i].Deletion)
-		} else {
-			err = wait.For(ctx, purgePoll)
+		} else if err = wait.For(ctx, purgePoll); err != nil && len(pending) > 0 {
+			next := time.UnixMilli(pending[0].DueAt).UTC().Format(time.RFC3339)
+			err = fmt.Errorf("it is running, has failed or was interrupted, and its next attempt is at %s: %w", next, err)
 		}
 		if err != nil {
 			return fault.Wrap(fmt.Errorf("wait for a purge in %s: %w", f.Location, err), fault.Unavailable,
