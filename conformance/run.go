@@ -17,6 +17,7 @@ package conformance
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"time"
 
@@ -118,10 +119,10 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 	options.Baseline.Apply(r)
 }
 
-// skipRepeated skips a failed case if one of the originals fails with the same harm.
+// skipRepeated skips a failed case if one of the originals fails with the same harm and the same error status.
 func (r *Report) skipRepeated(result *Result, originals []string) {
 	for _, other := range r.Results {
-		if slices.Contains(originals, other.name()) && other.Status == Fail && other.Harm == result.Harm {
+		if slices.Contains(originals, other.name()) && other.Status == Fail && other.Harm == result.Harm && other.errorStatus() == result.errorStatus() {
 			*result = Result{
 				Operation: result.Operation, Case: result.Case, Level: result.Level, Status: Skipped, Duration: result.Duration, Strict: result.Strict,
 				Finding: "it fails like " + other.name() + ", which tests the same member", Symptoms: []string{runner.Repeated},
@@ -129,6 +130,14 @@ func (r *Report) skipRepeated(result *Result, originals []string) {
 			return
 		}
 	}
+}
+
+// errorStatus returns the status of the response that has ended a failed case, or 0 if that response is no error.
+func (r Result) errorStatus() int {
+	if n := len(r.Exchanges); n > 0 && r.Exchanges[n-1].Status >= http.StatusBadRequest {
+		return r.Exchanges[n-1].Status
+	}
+	return 0
 }
 
 // connect gets the tokens and the configuration of the server.

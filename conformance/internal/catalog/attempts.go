@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,9 +48,24 @@ func (a attempt) isRefusal() bool {
 	return a.Status == runner.Skipped || a.Harm == runner.RefusedRequest && slices.ContainsFunc(a.Symptoms, isClientError)
 }
 
+// repeats reports whether the failure of the control explains the problem of the attempt.
+func (a attempt) repeats(control attempt) bool {
+	switch {
+	case a.err == nil || control.err == nil:
+		return false
+	case a.Status != runner.Fail:
+		return true
+	case a.Harm == runner.RefusedRequest && control.Harm == runner.RefusedRequest:
+		// A control with an optional feature describes the same refusal with fewer symptoms.
+		return !slices.ContainsFunc(control.Symptoms, func(symptom string) bool { return !slices.Contains(a.Symptoms, symptom) })
+	}
+	return a.Harm.Rank() <= control.Harm.Rank() &&
+		!slices.ContainsFunc(a.Symptoms, func(symptom string) bool { return !slices.Contains(control.Symptoms, symptom) })
+}
+
 // testGroups tests each group of inputs with one call of test, to save requests. If a group has a problem, it calls
 // test without inputs to make sure that they are the cause, and then with each input alone. Only these results count.
-// The case with the name controlCase reports a failure without inputs, and its log says whether there was one.
+// The case with the name controlCase reports a failure without inputs. Inputs that fail in the same way stay unjudged.
 func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test func(inputs []T)) {
 	if r.Err != nil {
 		return
@@ -62,40 +78,47 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 		return r.try(func() { test(inputs) })
 	}
 	var results trialResults
-	control := sync.OnceValue(func() attempt { return run() })
+	control := sync.OnceValue(func() attempt {
+		c := run()
+		if c.Status == runner.Fail {
+			r.log.update(controlCase, func(log *caseLog) { log.isDue, log.controls = true, append(log.controls, c) })
+		}
+		return c
+	})
 	for _, group := range groups {
 		together := run(group...)
 		if together.err == nil {
 			results.passed += len(group)
-			r.log.update(controlCase, func(*caseLog) {})
 			continue
 		}
-		if control().Status == runner.Fail {
-			r.log.update(controlCase, func(log *caseLog) { log.isDue = true })
-		}
-		switch c := control(); {
-		case c.err == nil:
-		case c.Status != runner.Fail:
+		c := control()
+		if c.err != nil && c.Status != runner.Fail {
 			r.endWith(c, c.err)
-			return
-		case c.Harm == runner.RefusedRequest || together.Harm != runner.RefusedRequest:
-			r.end(runner.Repeatsf("the request also fails without the tested difference; see %s", controlCase))
 			return
 		}
 		for _, t := range group {
 			alone := together
-			if len(group) > 1 {
+			if len(group) > 1 && !together.repeats(c) {
 				alone = run(t)
 			}
-			// If the control has wrong content, only a refusal is the input's own fault.
-			if control().err == nil || alone.Harm == runner.RefusedRequest {
-				results.add(t.name, t.refusable, alone)
-			} else {
+			if alone.repeats(c) {
 				results.unjudged = append(results.unjudged, t.name)
+			} else {
+				results.add(t.name, t.refusable, alone)
 			}
 		}
 	}
-	results.conclude(r)
+	results.conclude(r, controlCase)
+}
+
+// reportControls ends the case with the worst of the failed controls, and with the symptoms of all.
+func (r *caseRun) reportControls(failed []attempt) {
+	worst := slices.MaxFunc(failed, func(a, b attempt) int { return cmp.Or(a.Compare(b.Result), slices.Compare(a.Symptoms, b.Symptoms)) })
+	outcome := worst.Harm.Failf("%s", worst.Finding).At(worst.Level)
+	for _, a := range failed {
+		outcome = outcome.WithSymptomsOf(a.Result)
+	}
+	r.endWith(worst, outcome)
 }
 
 // trialResults collects the results of single inputs.
@@ -124,7 +147,7 @@ func (t *trialResults) add(name string, refusable bool, a attempt) {
 	}
 }
 
-func (t *trialResults) conclude(r *caseRun) {
+func (t *trialResults) conclude(r *caseRun, controlCase string) {
 	refused, untested := rest.Truncate(strings.Join(t.refused, ", "), maxValue), slices.Concat(t.refused, t.unjudged)
 	switch {
 	case t.inconclusive.err != nil && t.worst.Level != should:
@@ -139,6 +162,8 @@ func (t *trialResults) conclude(r *caseRun) {
 			outcome = outcome.At(quality)
 		}
 		r.endWith(t.worst, outcome)
+	case t.passed == 0 && t.unjudged != nil:
+		r.end(runner.Repeatsf("the request also fails without the tested difference; see %s", controlCase))
 	case t.passed == 0:
 		r.skipf("the server does not support %s", refused)
 	case t.refused != nil:

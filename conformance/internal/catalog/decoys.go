@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -113,6 +114,10 @@ var locationCases = []definition{
 				}
 			}
 		}
+		if !canRegister {
+			r.end(runner.Passf("the case has checked no file, because the server cannot register a dropped table").Except("files"))
+		}
+		r.end(runner.Passf("").Except())
 	}),
 }
 
@@ -125,7 +130,10 @@ func (r *caseRun) locationSupply() (first *object, create func(ending string) (*
 		o := first.sibling(rest.Tables, "at_"+ending)
 		return o, o.createRequest(`"location":` + encode(base+"-"+ending))
 	}
-	if o, q := create("control"); o.update(r.tryFeature(chosenLocations, q))["location"] != base+"-control" {
+	// The control must not begin with the first location, or the tested fault would refuse it.
+	folder, name := path.Split(base)
+	control, location := first.sibling(rest.Tables, "control"), folder+"control-"+name
+	if control.update(r.tryFeature(chosenLocations, control.createRequest(`"location":`+encode(location))))["location"] != location {
 		r.skipf("the server ignores %s", chosenLocations)
 	}
 	return first, create

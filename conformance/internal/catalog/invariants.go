@@ -41,7 +41,7 @@ func (l *responseLog) checkInvariants(call rest.Call) {
 	l.update(operation+"/"+invariant.CaseID, func(*caseLog) {})
 	for _, v := range invariant.Check(invariant.Parse(body)) {
 		l.update(v.Case, func(log *caseLog) {
-			log.add(example{v.Level, v.Symptom, v.String(), []rest.Call{call}}, v.Symptom, false)
+			log.add(example{v.Level, v.Harm(), v.Symptom, v.String(), []rest.Call{call}}, v.Symptom, false)
 		})
 	}
 }
@@ -51,7 +51,7 @@ func (l *responseLog) addFromSequence(v invariant.Violation, shorten func() (str
 	if _, isKnown := l.shortened.LoadOrStore([3]string{v.Case, v.Symptom, string(v.Level)}, true); !isKnown {
 		text, calls := shorten()
 		l.update(v.Case, func(log *caseLog) {
-			log.add(example{v.Level, v.Symptom, text, calls}, v.Symptom, true)
+			log.add(example{v.Level, v.Harm(), v.Symptom, text, calls}, v.Symptom, true)
 			log.isDue = true
 		})
 	}
@@ -65,7 +65,7 @@ func (r *caseRun) checkChange(before []byte, q rest.Request, got rest.Response) 
 	r.log.update(q.Operation().ID+"/"+invariant.CaseID, func(*caseLog) {})
 	for _, v := range invariant.CheckChange(invariant.Change{Before: invariant.Parse(before), After: invariant.Parse(got.Body), Request: q.EncodedBody()}) {
 		r.log.update(v.Case, func(log *caseLog) {
-			log.add(example{v.Level, v.Symptom, "after the commit, " + v.String(), slices.Clone(r.Calls)}, v.Symptom, false)
+			log.add(example{v.Level, v.Harm(), v.Symptom, "after the commit, " + v.String(), slices.Clone(r.Calls)}, v.Symptom, false)
 			log.isDue = true
 		})
 	}

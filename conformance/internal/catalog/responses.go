@@ -40,11 +40,14 @@ type caseLog struct {
 	examples map[string]example
 	// isDue is true if a case has left a violation to this case, instead of failing.
 	isDue bool
+	// controls contains the failed attempts of other cases without their tested difference.
+	controls []attempt
 }
 
 // example shows a violation at a place.
 type example struct {
 	level       runner.Level
+	harm        runner.Harm
 	place, text string
 	calls       []rest.Call
 }
@@ -87,7 +90,7 @@ func (l *responseLog) check(call rest.Call) {
 	violations := declared.CheckResponse(op.ID, got.Status, got.Header, got.Body)
 	l.update(op.ID+"/"+SchemaCase, func(log *caseLog) {
 		for _, v := range violations {
-			e := example{must, v.Place, rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue), []rest.Call{call}}
+			e := example{must, runner.WrongDetail, v.Place, rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue), []rest.Call{call}}
 			if v.Severity == speccheck.Minor {
 				e.level = quality
 			}
@@ -135,14 +138,20 @@ func (r *caseRun) reportLog(operation, input, name string) {
 
 // reportViolations fails the case with the serious examples, or else with the others.
 func (r *caseRun) reportViolations(examples map[string]example) {
-	keys, level := slices.Sorted(maps.Keys(examples)), quality
+	keys, level, harm := slices.Sorted(maps.Keys(examples)), quality, runner.WrongDetail
 	if serious := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return examples[key].level == quality }); len(serious) > 0 {
-		keys, level = serious, ""
+		keys = serious
 	}
 	slices.SortStableFunc(keys, func(a, b string) int { return len(examples[a].calls) - len(examples[b].calls) })
 	var texts, places []string
 	for i, key := range keys {
 		e := examples[key]
+		if e.level.Rank() > level.Rank() {
+			level = e.level
+		}
+		if e.harm.Rank() > harm.Rank() {
+			harm = e.harm
+		}
 		if places = append(places, e.place); i >= maxViolations {
 			continue
 		}
@@ -155,5 +164,5 @@ func (r *caseRun) reportViolations(examples map[string]example) {
 	if len(keys) > maxViolations {
 		texts = append(texts, fmt.Sprint(len(keys)-maxViolations, " more"))
 	}
-	r.end(runner.WrongDetail.Failf("%s", strings.Join(texts, ". Also: ")).At(level).With(places...))
+	r.end(harm.Failf("%s", strings.Join(texts, ". Also: ")).At(level).With(places...))
 }

@@ -123,7 +123,7 @@ func columnCases() (cases []definition) {
 			d := newCase(operation+"/"+id, should, source, "the "+string(k)+" keeps "+subject, func(r *caseRun) {
 				r.useFormat(format)
 				next := r.nameSupply(k)
-				controlCase := operation + "/" + cmp.Or(map[string]string{"updateTable": "add-schema", "replaceView": "add-view-version"}[operation], "create")
+				controlCase := operation + "/" + sampleCase + map[string]string{"updateTable": "-add-schema", "replaceView": "-add-view-version"}[operation]
 				testGroups(r, controlCase, [][]trial[column]{trials(cmp.Or(r.format, defaultFormat))}, func(all []column) {
 					r.testColumns(next(len(all) > 0), operation == commitOperation(k), all)
 				})

@@ -79,7 +79,9 @@ func variantCases(document []byte) (cases []definition) {
 		if len(cases) > earlier {
 			cases = append(cases, newCase(control, should, "", "the request with its optional members works", func(r *caseRun) {
 				// Variants that work, or whose control works, need no further proof.
-				if log, hasRun := r.log.read(control); !hasRun || log.isDue {
+				if log, hasRun := r.log.read(control); log.controls != nil {
+					r.reportControls(log.controls)
+				} else if !hasRun {
 					r.useFormat(s.format)
 					s.send(r, r.nameSupply(s.kind)(false), nil)
 				}
@@ -115,7 +117,11 @@ func (s sample) test(r *caseRun, controlCase string, variants []variant.Variant)
 	}
 	r.useFormat(s.format)
 	next := r.nameSupply(s.kind)
-	testGroups(r, controlCase, groups, func(changes []variant.Variant) { s.send(r, next(len(changes) > 0), changes) })
+	testGroups(r, controlCase, groups, func(changes []variant.Variant) {
+		if s.send(r, next(len(changes) > 0), changes); r.Err == nil {
+			r.log.update(controlCase, func(*caseLog) {})
+		}
+	})
 }
 
 // nameSupply returns a function that gives unused names in one new namespace. The name tells the reader of a report

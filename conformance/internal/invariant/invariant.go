@@ -57,6 +57,20 @@ var OwnCases = map[string][]string{
 
 func (v Violation) String() string { return fmt.Sprintf("%s %s (%s)", v.Pointer, v.Text, v.Source) }
 
+// Harm returns the consequence of the violation. The members that have their own cases are only bookkeeping.
+func (v Violation) Harm() runner.Harm {
+	if v.Level == runner.Quality || slices.Contains(slices.Concat(OwnCases["updateTable"], OwnCases["replaceView"]), v.member()) {
+		return runner.WrongDetail
+	}
+	return runner.WrongData
+}
+
+// member returns the member of the metadata, or of the response, that breaks the rule.
+func (v Violation) member() string {
+	member, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer[1:], "metadata/"), "/")
+	return member
+}
+
 // findings collects violations.
 type findings []Violation
 
@@ -86,7 +100,7 @@ func (f *findings) assignCases(d *Document, isChange bool) []Violation {
 			v.Case, v.Symptom = load+"/"+CaseID, indexes.ReplaceAllString(v.Pointer, "/0")
 			continue
 		}
-		member, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer[1:], "metadata/"), "/")
+		member := v.member()
 		if v.Case, v.Symptom = commit+"/"+CaseID, member+v.Symptom; slices.Contains(OwnCases[commit], member) {
 			v.Case += "-" + member
 		}

@@ -162,18 +162,23 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 
 // findRemaining lists the namespaces after a run. It describes those of the run that the known leftovers do not name.
 func (r *Session) findRemaining(known []string) (leftovers []string) {
+	if r.RequireAdvertised("listNamespaces") != nil {
+		return r.describeUnverified("the server does not advertise listNamespaces")
+	}
 	var parent string
 	if name := r.Client.Target.ParentNamespace; name != "" {
 		parent = "parent=" + strings.TrimPrefix(rest.NamespacePath(name), "/namespaces/") + "&"
 	}
-	for page, seen := "", map[string]bool{}; !seen[page] && len(seen) < maxPages && r.RequireAdvertised("listNamespaces") == nil; {
+	for page, seen := "", map[string]bool{}; !seen[page] && len(seen) < maxPages; {
 		seen[page] = true
 		var listing struct {
 			Namespaces [][]string `json:"namespaces"`
 			Next       string     `json:"next-page-token"`
 		}
 		got := r.SendOnce(rest.Request{Method: http.MethodGet, Path: "/namespaces", Query: strings.Trim(parent+page, "&")}, rest.SendOptions{})
-		_ = json.Unmarshal(got.Body, &listing) // the cases report a list that fails
+		if !got.OK() || json.Unmarshal(got.Body, &listing) != nil {
+			return append(leftovers, r.describeUnverified(fmt.Sprintf("listNamespaces gives no list: %v", got))...)
+		}
 		for _, levels := range listing.Namespaces {
 			name := strings.Join(levels, ".")
 			if strings.Contains(strings.ToLower(name), r.name) && !slices.ContainsFunc(known, func(text string) bool { return strings.Contains(text, name) }) {
@@ -185,6 +190,14 @@ func (r *Session) findRemaining(known []string) (leftovers []string) {
 		}
 	}
 	return leftovers
+}
+
+// describeUnverified says why the clean-up is not verified, unless the run has created nothing.
+func (r *Session) describeUnverified(reason string) []string {
+	if !r.mayHaveData {
+		return nil
+	}
+	return []string{"possibly namespaces: the clean-up is not verified, because " + reason}
 }
 
 // listNames returns the names of the tables or views at a path, or nil if the request fails.

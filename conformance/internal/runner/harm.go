@@ -65,6 +65,12 @@ func (o *Outcome) With(symptoms ...string) *Outcome {
 	return o
 }
 
+// WithSymptomsOf adds the symptoms of a result. It returns o.
+func (o *Outcome) WithSymptomsOf(r Result) *Outcome {
+	o.symptoms = append(o.symptoms, r.Symptoms...)
+	return o
+}
+
 // Symptoms that describe how much a case has checked.
 const (
 	Complete = "complete"  // the case has tested all of its parts

@@ -48,7 +48,7 @@ type Case struct {
 	AfterOthers bool
 	// Alone is true if no other case runs at the same time.
 	Alone bool
-	// Originals are the names of cases that test the same member. If one fails with the same harm, this case is skipped.
+	// Originals are the names of cases that test the same member. If one fails with the same harm and error status, this case is skipped.
 	Originals []string
 	// IsDue reports whether the other cases have found something that this case must report, even if it is not selected. Optional.
 	IsDue func() bool
@@ -72,6 +72,7 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 	slots := make(chan struct{}, options.Parallel)
 	var mu sync.Mutex
 	var running sync.WaitGroup
+	var mayHaveData bool
 	for i, c := range cases {
 		if c.AfterOthers || c.Alone || i > 0 && cases[i-1].Alone {
 			running.Wait()
@@ -85,6 +86,7 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 			mu.Lock()
 			defer mu.Unlock()
 			leftovers = append(leftovers, remaining...)
+			mayHaveData = mayHaveData || session.mayHaveData
 			onResult(i, result)
 		})
 	}
@@ -92,7 +94,7 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 	if unreachable, ok := errors.AsType[*unreachableError](context.Cause(ctx)); ok {
 		err = unreachable.error
 	} else if len(cases) > 0 && !options.Keep && ctx.Err() == nil {
-		leftovers = append(leftovers, (&Session{Ctx: ctx, Client: client, Options: options, name: name}).findRemaining(leftovers)...)
+		leftovers = append(leftovers, (&Session{Ctx: ctx, Client: client, Options: options, name: name, mayHaveData: mayHaveData}).findRemaining(leftovers)...)
 	}
 	slices.Sort(leftovers)
 	return slices.Compact(leftovers), err

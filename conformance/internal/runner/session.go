@@ -63,7 +63,7 @@ func (r *Session) WithChild(name string, f func(*Session)) {
 	child := &Session{Ctx: r.Ctx, Client: r.Client, Nodes: r.Nodes, Options: r.Options, name: r.name + "_" + strings.ToLower(name) + "_"}
 	child.hasNoViews = r.Nodes == nil
 	f(child)
-	r.noResponse = r.noResponse || child.noResponse
+	r.noResponse, r.mayHaveData = r.noResponse || child.noResponse, r.mayHaveData || child.mayHaveData
 	r.leftovers = append(r.leftovers, child.CleanUp()...)
 }
 

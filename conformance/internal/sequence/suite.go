@@ -179,6 +179,7 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 	}
 	var problems, violations []*problem
 	var inconclusive *execution
+	var unfinished []string
 	for i := range sequences {
 		if s.format = formats[i%len(formats)]; s.resemblances() != nil {
 			s.format, s.alike = 0, &resemblances[i]
@@ -189,7 +190,7 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 		defer s.reader.Transport.CloseIdleConnections()
 		e := s.execute((*execution).playProfile)
 		if e.err != nil {
-			inconclusive = e
+			inconclusive, unfinished = e, s.sequenceNames(i, sequences)
 			break
 		}
 		if !e.ended && !slices.ContainsFunc(violations, func(p *problem) bool { return p.isStaleTime }) {
@@ -209,7 +210,7 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 	if inconclusive != nil && (problems == nil || problems[0].level == runner.Quality) {
 		s.parent.Calls, outcome = inconclusive.calls, inconclusive.err
 	} else if problems != nil {
-		outcome = s.report(problems, refused)
+		outcome = s.report(problems, refused, unfinished)
 	}
 	for _, p := range violations {
 		log(p.violation, func() (string, []rest.Call) {
@@ -220,9 +221,21 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 	return outcome
 }
 
+// sequenceNames names the sequences with the numbers from first to before end.
+func (s *search) sequenceNames(first, end int) (names []string) {
+	for i := first; i < end; i++ {
+		if s.resemblances() != nil {
+			names = append(names, fmt.Sprint("sequence ", i+1))
+		} else {
+			names = append(names, fmt.Sprint("format ", formats[i%len(formats)]))
+		}
+	}
+	return names
+}
+
 // report returns the outcome for the first problem. It has the symptoms of all problems of that level, and names the
-// steps that the problems have prevented.
-func (s *search) report(problems []*problem, untested []string) error {
+// steps that the problems have prevented, and the sequences that an inconclusive one has left unfinished.
+func (s *search) report(problems []*problem, untested, unfinished []string) error {
 	for action := range strings.FieldsSeq(s.actions) {
 		if action = strings.Trim(action, "!;"); !s.hasSent[action] {
 			untested = append(untested, action)
@@ -230,7 +243,11 @@ func (s *search) report(problems []*problem, untested []string) error {
 	}
 	p := s.shrink(problems[0])
 	s.parent.Calls = p.calls
-	outcome := p.harm.Failf("%s", p.describe(s.parent.Options.Seed)).At(p.level).Except(untested...)
+	finding := p.describe(s.parent.Options.Seed)
+	if unfinished != nil {
+		finding += " (not tested after an inconclusive step: " + strings.Join(unfinished, ", ") + ")"
+	}
+	outcome := p.harm.Failf("%s", finding).At(p.level).Except(slices.Concat(untested, unfinished)...)
 	for _, other := range problems {
 		if other.level == p.level {
 			outcome = outcome.With(other.symptom)

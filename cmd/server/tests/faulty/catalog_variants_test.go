@@ -2,6 +2,7 @@ package faulty
 
 import (
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -53,7 +54,7 @@ var variantFaults = []catalogFault{
 
 	{"omits empty lists", ".*/client-(namespaces|identifiers|missing)", rewriteResponse(`"(namespaces|identifiers|missing)":\[\]`, `"other":[]`)},
 	{"names the missing namespace of a table", ".*/client-error-type", rewriteResponse(`NoSuch(Table|View)`, "NoSuchNamespace")},
-	{"takes the beginning of a location for its parent", "createTable/similar-locations", containing(`"location":"[^"]*-t2"`, respond(400))},
+	{"takes the beginning of a location for its parent", "createTable/similar-locations", refuseByPrefix()},
 	{"purges by the beginning of a location", "dropTable/similar-locations", purgeByPrefix()},
 	{"lets _ in a namespace match any character", "(list|drop).*/similar-parents", on("list.*|dropNamespace", editRequest(func(c *call) {
 		c.URL.Path, c.URL.RawQuery = strings.Replace(c.URL.Path, "a_b", "axb", 1), strings.Replace(c.URL.RawQuery, "a_b", "axb", 1)
@@ -100,6 +101,22 @@ var wrongLogTimes = editMetadata(func(m members) {
 		object(entry)["timestamp-ms"] = 1_700_000_000_000
 	}
 })
+
+// refuseByPrefix refuses to create a table whose location begins with that of an earlier table.
+func refuseByPrefix() behaviour {
+	var locations sync.Map
+	return on("createTable", func(c *call) *response {
+		chosen, _ := c.body["location"].(string)
+		for earlier := range locations.Range {
+			if prefix, _ := earlier.(string); prefix != "" && strings.HasPrefix(chosen, prefix) {
+				return respond(400)(c)
+			}
+		}
+		a := c.forward()
+		locations.Store(object(decode(string(a.body))["metadata"])["location"], true)
+		return a
+	})
+}
 
 // purgeByPrefix refuses to register the files whose names begin with the location of a purged table.
 func purgeByPrefix() behaviour {

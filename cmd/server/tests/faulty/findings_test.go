@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
@@ -116,11 +117,77 @@ func TestOneFaultFailsOneCase(t *testing.T) {
 	}
 }
 
+// A fault of a control, or of another case for the same member, hides no other fault.
+func TestTwoFaultsFailTwoCases(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	const noSpecID = `spec":\{"fields":\[(\{[^}]*\},?)*\]\}`
+	for name, test := range map[string]struct {
+		behaviour  behaviour
+		only, want string
+	}{
+		"wrong control and lost data": {
+			on("updateTable", firstOf(rewrite("🧊", "?"), rewriteResponse(`"doc":"a comment"`, `"doc":"another"`))),
+			"updateTable/values-add-schema", "updateTable/values-add-schema updateTable/sample-add-schema",
+		},
+		"two statuses for one member": {
+			containing(noSpecID, firstOf(on("createTable", respond(400)), respond(500))),
+			"*/omit-*spec-id", "createTable/omit-partition-spec.spec-id updateTable/omit-add-spec-spec.spec-id",
+		},
+	} {
+		report := runCatalog(t, startCatalog(t, catalog, test.behaviour), conformance.Options{Only: strings.Fields(test.only), Keep: true})
+		for want := range strings.FieldsSeq(test.want) {
+			if got := failures(report); !slices.Contains(got, want) {
+				t.Errorf("%s: %q fail, want also %s", name, got, want)
+			}
+		}
+	}
+}
+
+// The report has the failure of a control, although the server accepts each later request.
+func TestFailedControlIsReported(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	for only, want := range map[string]string{
+		"createTable/all-types":         "createTable/sample",
+		"createView/all-types":          "createView/sample",
+		"updateTable/all-types":         "updateTable/sample-add-schema",
+		"replaceView/all-types":         "replaceView/sample-add-view-version",
+		"updateTable/values-add-schema": "updateTable/sample-add-schema",
+	} {
+		operation, _, _ := strings.Cut(only, "/")
+		var hasFailed atomic.Bool
+		failUntilControl := on(operation, when(func(c *call) bool {
+			return !hasFailed.Load() && !hasFailed.Swap(strings.Contains(c.URL.Path+c.text, "sample"))
+		}, respond(400)))
+		report := runCatalog(t, startCatalog(t, catalog, failUntilControl), conformance.Options{Only: []string{only}, Keep: true})
+		if got := failures(report); !slices.Equal(got, []string{want}) {
+			t.Errorf("%s: %q fail, want %s", only, got, want)
+		}
+	}
+}
+
+// A broken invariant keeps its level, and is only a detail if it concerns the bookkeeping.
+func TestHarmOfInvariants(t *testing.T) {
+	t.Parallel()
+	b := firstOf(on("createTable", rewriteResponse(`"table-uuid":"[^"]*"`, `"table-uuid":"00000000-0000-4000-8000-000000000000"`)), wrongLogTimes)
+	options := conformance.Options{Only: []string{"updateTable/set-properties", "updateTable/invariants", "updateTable/invariants-metadata-log"}, Keep: true}
+	got := map[string]string{}
+	for _, r := range runCatalog(t, startCatalog(t, newFullCatalog(t), b), options).Results {
+		got[r.Case] = string(r.Level) + " " + string(r.Harm)
+	}
+	if got["invariants"] != "must wrong-data" || got["invariants-metadata-log"] != "should wrong-detail" {
+		t.Error(got)
+	}
+}
+
 // The report names what stays although no request of the clean-up has failed.
 func TestSilentLeftovers(t *testing.T) {
 	t.Parallel()
+	var hasListed atomic.Bool // a run starts only if its first list works
 	for want, b := range map[string]behaviour{
 		"the server still lists it": on("dropNamespace", respond(404)),
+		"is not verified":           on("listNamespaces", when(func(*call) bool { return hasListed.Swap(true) }, respond(500))),
 		"purge gets 404":            on("dropTable", insteadOf(204, respond(404))),
 	} {
 		report := runCatalog(t, startCatalog(t, newFullCatalog(t), b), conformance.Options{Only: []string{"createTable/create"}})
