@@ -28,7 +28,7 @@ type Document struct {
 	// UnmatchedTargets joins an error for each target of an overlay that matches nothing. It is nil if all match.
 	UnmatchedTargets error
 
-	copies []pathItemCopy // only while overlays are applied
+	copies *[]pathItemCopy // only while overlays are applied; a pointer keeps Document comparable
 }
 
 // Parse reads a single file in YAML or JSON. It refuses duplicate keys, and values that JSON cannot express.
@@ -59,6 +59,7 @@ func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document,
 	if d, err = parseDocument(file, data); err != nil {
 		return nil, nil, err
 	}
+	d.copies = new([]pathItemCopy)
 	for _, overlay := range overlays {
 		if err := d.applyOverlay(overlay); err != nil {
 			return nil, nil, err

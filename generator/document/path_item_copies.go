@@ -21,7 +21,7 @@ func (d *Document) inlinePathItems(isSelected func(item *Node) bool) {
 		for n, hops := item, 0; hasRef(n) && hops < maxRefs; hops++ {
 			var at Pointer
 			if n, at = b.resolve(n.Get("$ref"), 0); n != nil && n.File == d.File && d.Lookup(at) != nil {
-				d.copies = append(d.copies, pathItemCopy{d.Lookup(at), item})
+				*d.copies = append(*d.copies, pathItemCopy{d.Lookup(at), item})
 			}
 		}
 		b.inline(item)
@@ -49,7 +49,7 @@ func (d *Document) withCopies(targets []*Node, update *Node) (changes []change) 
 		changes = append(changes, change{target, update})
 	}
 	for i := 0; i < len(changes); i++ { // a copy can be the source of another one
-		for _, copied := range d.copies {
+		for _, copied := range *d.copies {
 			c := changes[i]
 			if update == nil && c.target == copied.source { // the path remains, and no longer needs its source
 				continue

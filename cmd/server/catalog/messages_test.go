@@ -73,7 +73,7 @@ func TestMessages(t *testing.T) {
 		{post, "/v1/tables/rename", to("table", "non_existing", "t"), 404, "NoSuchNamespaceException: Namespace does not exist: non_existing"},
 		{post, "/v1/tables/rename", to("table", "ns", "view"), 409, "AlreadyExistsException: Cannot rename ns.table to ns.view. View already exists"},
 		{post, "/v1/tables/rename", to("table", "ns", "other"), 409, "AlreadyExistsException: Cannot rename ns.table to ns.other. Table already exists"},
-		{post, "/v1/tables/rename", to("table", "ns", ""), 400, "BadRequestException: Field /destination: Name is empty"},
+		{post, "/v1/tables/rename", to("table", "ns", ""), 400, "BadRequestException: Field /destination/name must not be empty"},
 		{post, "/v1/tables/rename", to("view", "ns", "t"), 404, "NoSuchTableException: Table does not exist: ns.view"},
 
 		{get, namespacePath("none") + "/views", "", 404, "NoSuchNamespaceException: Namespace does not exist: none"},
