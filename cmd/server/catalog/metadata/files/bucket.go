@@ -30,7 +30,7 @@ type bucket interface {
 	hasObjects(ctx context.Context, prefix string, counts func(name string) bool) (bool, error)
 }
 
-// pageSize is the number of keys that hasObjects requests at a time. It is the default of S3.
+// pageSize is the number of keys that hasObjects requests at a time. S3 sends no more.
 const pageSize = 1000
 
 // These match the start of a location at a cloud provider. They exclude other spellings of the same bucket, such as with a

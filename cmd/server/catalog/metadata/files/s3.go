@@ -108,7 +108,7 @@ func (b *s3Bucket) remove(ctx context.Context, key string) error {
 
 func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
 	// Without the encoding, a control character in a key would make the XML of the response invalid.
-	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix, EncodingType: types.EncodingTypeUrl}
+	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix, MaxKeys: aws.Int32(pageSize), EncodingType: types.EncodingTypeUrl}
 	for pages := s3.NewListObjectsV2Paginator(b.client, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
