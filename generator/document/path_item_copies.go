@@ -30,7 +30,7 @@ func (d *Document) inlinePathItems(isSelected func(item *Node) bool) {
 
 // withPathItems returns the spec as a query sees it: each path item has the content of its $ref beside that $ref.
 func (d *Document) withPathItems() *Document {
-	whole := &Document{File: d.File, Root: d.Root.Clone()}
+	whole := &Document{File: d.File, Root: d.Root.Clone(), copies: new([]pathItemCopy)}
 	whole.inlinePathItems(func(*Node) bool { return true })
 	for path, item := range d.PathItems() {
 		if inlined := whole.Root.At("paths", path); hasRef(item) && inlined.Kind == Object {
