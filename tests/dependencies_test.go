@@ -68,7 +68,7 @@ func TestDependencies(t *testing.T) {
 
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
-		{"cmd/server", engine + "internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
+		{"cmd/server", engine + "internal/durations internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	}
 	var patterns []string
 	for _, test := range tests {
