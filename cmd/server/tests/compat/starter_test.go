@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,7 +14,7 @@ import (
 )
 
 // TestUpgradeOfInit commits to one table with the server that 865bd0a's "gen init" wrote, then with that server after the
-// steps of docs/upgrade.md, and then with a new server.
+// steps to which docs/upgrade.md points, and then with a new server.
 func TestUpgradeOfInit(t *testing.T) {
 	t.Parallel()
 	baseline, data, commits := releaseOf(t, "865bd0a"), t.TempDir(), 0
@@ -46,7 +47,7 @@ func TestUpgradeOfInit(t *testing.T) {
 	}
 	use("released", filepath.Join(baseline.source, "examples/catalog"))
 
-	_, functions, _ := strings.Cut(readFile(t, filepath.Join(current.source, "docs/upgrade.md")), "## A server of gen init")
+	_, functions, _ := strings.Cut(earlierUpgradePage(t), "## A server of gen init")
 	_, functions, _ = strings.Cut(functions, "```go\n")
 	functions, _, _ = strings.Cut(functions, "```")
 	head, _, _ := strings.Cut(readFile(t, folder+"/metadata.go"), "\nfunc ")
@@ -57,4 +58,15 @@ func TestUpgradeOfInit(t *testing.T) {
 	use("with the library's engine", folder)
 	run(t, folder, "go", "test", "-vet=off", ".")
 	use("new", filepath.Join(current.source, "examples/catalog"))
+}
+
+// earlierUpgradePage runs the command with which docs/upgrade.md shows the steps for 0.3 and earlier, and returns its output.
+func earlierUpgradePage(t *testing.T) string {
+	t.Helper()
+	page := readFile(t, filepath.Join(current.source, "docs/upgrade.md"))
+	show := regexp.MustCompile("(?s)## From 0.3 or earlier\n.*?```sh\n(.*?)```").FindStringSubmatch(page)
+	if show == nil {
+		t.Fatal("the page has no command for 0.3 and earlier")
+	}
+	return run(t, current.source, "sh", "-ec", show[1])
 }
