@@ -65,7 +65,7 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 			return runtime.ReconcileNotApplied, nil, nil
 		}
 		if len(previous) > 0 {
-			t, err = c.readTable(ctx, previous[0])
+			t, err = c.readLoggedTable(ctx, previous[0])
 		}
 		switch {
 		case len(previous) > 0 && err == nil:
@@ -101,7 +101,7 @@ func (c *Catalog) mayBeApplied(ctx context.Context, commit *tables.Commit, curre
 		return false, err
 	}
 	for _, location := range append([]string{current.MetadataLocation}, previous...) {
-		t, err := c.readTable(ctx, location)
+		t, err := c.readLoggedTable(ctx, location)
 		if err != nil {
 			return false, fault.Wrap(err, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
 		}
@@ -135,5 +135,9 @@ func (c *Catalog) currentTable(ctx context.Context, r *database.Reader, id entry
 	if err != nil || e == nil || e.Kind != database.Table {
 		return nil, err
 	}
-	return c.readTable(ctx, e.MetadataLocation)
+	file, err := entry.Read(ctx, c.files, database.Table, e.MetadataLocation)
+	if fault.Is(err, fault.NotFound) {
+		return nil, missingMetadataError(ctx, e.MetadataLocation)
+	}
+	return file.Table, err
 }

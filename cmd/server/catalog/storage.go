@@ -14,9 +14,9 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// readTable reads a metadata file of a table without the cache.
-func (c *Catalog) readTable(ctx context.Context, location string) (*tables.Table, error) {
-	file, err := entry.Read(ctx, c.files, database.Table, location)
+// readLoggedTable reads a version of a table from its history, without the cache.
+func (c *Catalog) readLoggedTable(ctx context.Context, location string) (*tables.Table, error) {
+	file, err := entry.ReadLogged(ctx, c.files, location)
 	if fault.Is(err, fault.NotFound) {
 		return nil, missingMetadataError(ctx, location)
 	}

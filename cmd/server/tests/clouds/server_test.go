@@ -95,17 +95,7 @@ func testStatuses(t *testing.T, s *objectStore) {
 	url := s.serve(t, "statuses", "--catalog.locations", strings.Join(slices.Collect(maps.Keys(refusals)), ",")).URL
 	post := func(path, body string, status int, message string) {
 		t.Helper()
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/v1/namespaces"+path, strings.NewReader(body))
-		check(t, err)
-		request.Header = http.Header{"Authorization": {"Bearer alice"}, "Content-Type": {"application/json"}}
-		response, err := http.DefaultClient.Do(request)
-		check(t, err)
-		defer response.Body.Close()
-		text, err := io.ReadAll(response.Body)
-		check(t, err)
-		if response.StatusCode != status || !strings.Contains(string(text), message) {
-			t.Errorf("%s %.100s: got %d %.300s; want %d %s", path, body, response.StatusCode, text, status, message)
-		}
+		send(t, http.MethodPost, url+"/v1/namespaces"+path, body, status, message)
 	}
 	const create, register = `{"name":"t","location":"%s/t","schema":{"type":"struct","fields":[]}}`, `{"name":"t","metadata-location":"%s/t/1.metadata.json"}`
 	post("", `{"namespace":["ns"]}`, http.StatusOK, "")
@@ -114,5 +104,21 @@ func testStatuses(t *testing.T, s *objectStore) {
 	for folder, message := range refusals {
 		post("/ns/tables", fmt.Sprintf(create, folder), http.StatusBadRequest, message)
 		post("/ns/register", fmt.Sprintf(register, folder), http.StatusBadRequest, message)
+	}
+}
+
+// send sends a request as the principal alice, and checks the status of the response and a part of its body.
+func send(t *testing.T, method, url, body string, status int, message string) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	check(t, err)
+	request.Header = http.Header{"Authorization": {"Bearer alice"}, "Content-Type": {"application/json"}}
+	response, err := http.DefaultClient.Do(request)
+	check(t, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	check(t, err)
+	if response.StatusCode != status || !strings.Contains(string(text), message) {
+		t.Errorf("%s %s %.100s: got %d %.300s; want %d %s", method, url, body, response.StatusCode, text, status, message)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -95,6 +96,25 @@ func Read(ctx context.Context, store *files.Store, kind database.Kind, location 
 	if err != nil {
 		return Content{}, storage.StoredFileError(location, err)
 	}
+	return newContent(kind, location, text)
+}
+
+// ReadLogged is Read for a file in the metadata-log of a table. The log of a registered table can name any location, so
+// the store must not treat the file as one that the catalog has accepted.
+func ReadLogged(ctx context.Context, store *files.Store, location string) (Content, error) {
+	file, err := store.IO(ctx).Open(location)
+	if err != nil {
+		return Content{}, storage.StoredFileError(location, err)
+	}
+	defer file.Close()
+	text, err := storage.Read(ctx, location, file, compression.MaxSize)
+	if err != nil {
+		return Content{}, storage.StoredFileError(location, err)
+	}
+	return newContent(database.Table, location, text)
+}
+
+func newContent(kind database.Kind, location string, text []byte) (Content, error) {
 	if err := storage.CheckStored(location, text); err != nil {
 		return Content{}, err
 	}

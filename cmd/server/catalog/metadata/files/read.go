@@ -26,8 +26,9 @@ func (s *Store) Read(ctx context.Context, location string) ([]byte, error) {
 }
 
 // ReadStored is like Read for a file that the catalog has accepted before. It may need 512 MiB, because tables grow.
+// If the folder of its table has a backslash, the store accepts that folder from now on. So do not pass a location from a client.
 func (s *Store) ReadStored(ctx context.Context, location string) ([]byte, error) {
-	return s.read(ctx, location, compression.MaxSize)
+	return s.read(context.WithValue(ctx, storedFileKey{}, true), location, compression.MaxSize)
 }
 
 func (s *Store) read(ctx context.Context, location string, limit int64) ([]byte, error) {

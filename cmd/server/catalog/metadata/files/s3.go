@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -28,6 +28,8 @@ type s3Bucket struct {
 	unconditional atomic.Bool
 	// keepsBackslashes is true once the store has listed a key with a backslash.
 	keepsBackslashes atomic.Bool
+	// storedFolders has the folders with a backslash in which the catalog already has a table or view.
+	storedFolders sync.Map
 }
 
 func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
@@ -128,21 +130,6 @@ func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(st
 }
 
 var escapedInS3 = regexp.MustCompile(`[\x00-\x1f]|\.\./`)
-
-// keeps is for [keyedBucket]. SeaweedFS reads a backslash as a slash, but AWS and MinIO do not. So at another endpoint than that of AWS,
-// a key with a backslash is safe only if the store has listed such a key.
-func (b *s3Bucket) keeps(ctx context.Context, key string) (isKept bool, err error) {
-	prefix := key[:strings.IndexByte(key, '\\')+1]
-	if prefix == "" || b.client.Options().BaseEndpoint == nil || b.keepsBackslashes.Load() {
-		return true, nil
-	}
-	_, err = b.hasObjects(ctx, prefix, func(first string) bool {
-		isKept = strings.HasPrefix(first, prefix)
-		return true
-	})
-	b.keepsBackslashes.CompareAndSwap(false, isKept)
-	return isKept, err
-}
 
 // s3Code returns the error code in a response of S3, or an empty text. For a response without a code, the SDK uses the name
 // of the status, such as "NotFound".
