@@ -69,6 +69,17 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
+// TestNoEarlierReleases checks that only historyPages speak of earlier releases of onceberg.
+func TestNoEarlierReleases(t *testing.T) {
+	t.Parallel()
+	earlier := regexp.MustCompile(`(?i)\b(?:release|onceberg) 0\.\d\b|\bearlier releases? (?:of onceberg|ha(?:s|ve)|did|wrote)`)
+	for page, text := range currentPages(t) {
+		for _, found := range earlier.FindAllString(text, -1) {
+			t.Errorf("%s says %q; only %q may speak of earlier releases", page, found, historyPages)
+		}
+	}
+}
+
 // TestNoCommitHashes checks that the manual describes only the current release. A URL may contain a hash.
 func TestNoCommitHashes(t *testing.T) {
 	t.Parallel()

@@ -73,8 +73,13 @@ func deployGenerated(d *deployment, binary string) {
 // TestReadmeExistingServer follows the README with an Echo server from plain oapi-codegen.
 func TestReadmeExistingServer(t *testing.T) {
 	t.Parallel()
-	blocks, folder := readmeBlocks(t, "Protect an existing server", 2), testproc.StableDir(t)
-	lines, httpLines := blocks[0], blocks[1]
+	lines, folder := readmeBlocks(t, "Protect an existing server", 1)[0], testproc.StableDir(t)
+	_, forHTTP, _ := strings.Cut(readFile(t, "..", "docs/library/existing-server.md"), "\n### net/http and chi\n")
+	block := codeBlock.FindStringSubmatch(forHTTP)
+	if block == nil {
+		t.Fatal("the page on existing servers has no lines for net/http")
+	}
+	httpLines := block[2]
 	// The tests of package middleware on PostgreSQL run the lines for net/http.
 	checkExcerpt(t, httpLines, readFile(t, "../internal/testkit/txcatalog", "nodes.go"))
 	checkExcerpt(t, httpLines, strings.NewReplacer("{{$operations}}", "runtime.IcebergOperations()", "{{$arguments}}", "guard").
