@@ -27,6 +27,18 @@
 // A store needs only the methods of Store, and must fill in every field of Record. It may ignore
 // Claim.Retry in Reserve, and Claim.NoTakeover. The interfaces Transactional, Exclusive and Durable
 // are optional. The comment of each field and interface says what follows if a store omits it.
+//
+// After a lost attempt, the guard uses three fields of Record to decide whether the retry may run:
+//
+//   - Audit has the guard's evidence about the attempt. Return the text unchanged, and replace it
+//     when another attempt takes the key over. If a store changes the text, a request can be applied
+//     twice. If a store drops it, the retry of a drop, a rename or a creation gets "state unknown".
+//     A store with room for only 64 bytes must cut a longer text instead of refusing it.
+//   - CreatedAt and LeaseExpiresAt tell the guard how the attempt has ended. When an attempt fails,
+//     the guard ends the lease at once: it calls Renew with a duration of zero. After a crash, nobody
+//     makes that call, so the lease runs for its full time. The guard needs both fields to see this
+//     difference. So Renew must update LeaseExpiresAt even for a duration of zero, and a takeover
+//     must not change CreatedAt.
 package store
 
 import (

@@ -21,7 +21,7 @@ import (
 	"github.com/onceberg/onceberg/store/storetest"
 )
 
-// hostilePostgres has an unusual value for each setting that the store works with; see docs/library/stores.md.
+// hostilePostgres has an unusual value for each setting that the store works with; see the package comment.
 var hostilePostgres = []string{
 	"default_transaction_isolation = 'serializable'", "synchronous_commit = off", "client_min_messages = error",
 	"standard_conforming_strings = off", "backslash_quote = off", "bytea_output = escape", "datestyle = German",
