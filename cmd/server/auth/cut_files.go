@@ -13,6 +13,17 @@ import (
 // The beginning of a file can give more access than the whole file: the principal "admin-reports" becomes "admin", and a rule
 // without its last line "name" applies to all tables. Only the last entry can be affected. The other entries take effect, so
 // a revocation does not wait.
+//
+// So if a file was changed in place, or has come back after it was missing, the server checks whether the file's last entry is
+// complete. An entry is one token, client, key or rule. If the last entry is new, the server treats it as incomplete in two
+// cases:
+//
+//   - The entry has no line break at its end.
+//   - The entry is a rule, and equals the first lines of a rule in an earlier version of the file. If that earlier rule is no
+//     longer in the file, the writer may have edited its actions. So the server then compares the two rules without that field.
+//
+// This check cannot recognise a new rule that is cut exactly at the end of a line. It also does not cover a half-written file
+// that is renamed into place, or that exists when the server starts.
 
 // splitLines returns the lines of a file. The last one is empty if the file ends with a line break.
 func splitLines(content []byte) []string {

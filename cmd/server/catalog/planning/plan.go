@@ -14,6 +14,39 @@
 // residual filter of each file, and applies it to the rows.
 //
 // This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
+//
+// # Doubtful bounds and literals
+//
+//   - A bound in the statistics can be in doubt. For example, writers sort UUIDs in different orders.
+//   - A value in the filter can be in doubt. For example, clients round 1.5 differently if they compare it with an int
+//     column.
+//
+// # Plans for each client
+//
+// Java does not tell the server when it rewrites files, as it does in a compaction or a copy-on-write DELETE. A rewrite
+// must read all rows of a file. But Java would skip the row groups that the residual filter excludes, and lose their
+// rows. So the planner treats each scan that selects all columns as a possible rewrite. It wraps each column of the
+// residual filter in the transform identity, so that Java skips no row group. The plan also has the deletes of all rows.
+//
+// PyIceberg refuses null as a partition value. So the planner ends the list of a file's partition values before the first
+// null or NaN. It also ends the list before a value that PyIceberg would misread, if the file has no statistics for that
+// column. If PyIceberg needs such an omitted value to read an imported file, it fails.
+//
+// DuckDB does not fetch plan tasks that only a later response names. So it gets all plan tasks in the first response, and
+// the whole plan must fit into memory.
+//
+// # Limits
+//
+// If a scan has more than 10,000 files, the planner splits it into plan tasks. A plan task covers about 5,000 files, or
+// one manifest if that manifest has more.
+//
+// Besides the limits in docs/server/planning.md, the planner refuses a scan that exceeds one of these:
+//
+//   - The residual filters, which repeat for each file, may have 1 GiB in all.
+//   - One manifest may list 1,000,000 data files. After decompression, it may have 2 GiB, and each of its blocks 64 MiB.
+//   - One manifest list may have 128 MiB, after decompression and with 64 bytes for each partition summary.
+//   - One file in a manifest may have 1,000,000 statistics and other list items.
+//   - The list of one data file's delete files may have 4 MiB.
 package planning
 
 import (

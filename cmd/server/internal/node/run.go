@@ -38,6 +38,9 @@ func (n *Node) Run(ctx context.Context, listener net.Listener) error {
 	return err
 }
 
+// mayHaveLoadBalancer reports whether a stop after SIGTERM must wait for the whole shutdown-delay. A developer should
+// not wait for it on their own machine. So the server assumes that it has no load balancer if it listens on a loopback
+// address, nobody has requested /readyz, and shutdown-delay is not set.
 func (n *Node) mayHaveLoadBalancer(listener net.Listener) bool {
 	address, isTCP := listener.Addr().(*net.TCPAddr)
 	return n.shutdownDelay != nil || n.health.probed.Load() || !isTCP || !address.IP.IsLoopback()

@@ -3,10 +3,16 @@
 //
 // Three processes of cmd/server serve one catalog in PostgreSQL. 32 clients with a
 // client.Transport create, change, rename and drop namespaces, tables and views, and commit to
-// shared tables. The network loses a fifth of the responses, and drops, delays and duplicates
-// requests. Nodes and the database are killed and restarted. The clocks of the nodes differ by
-// minutes, which needs the build tag chaos of cmd/server. In transactional mode, nodes are also
-// frozen until their leases have expired, and then continue.
+// shared tables. These are the faults:
+//
+//   - 20% of the responses are lost, cut off, or replaced by a 502, 503 or 504.
+//   - 3% of the requests are dropped, 2% are refused, 10% are delayed, and 14% arrive twice, some
+//     of these 1.5 seconds later.
+//   - About every second, a node is killed with SIGKILL. In transactional mode, nodes are also
+//     frozen until their leases have expired, and then continue.
+//   - The database is stopped or killed every few seconds.
+//   - The clocks of the nodes differ by up to three minutes, which needs the build tag chaos of
+//     cmd/server. Those of the clients differ by up to a minute.
 //
 // A trigger in the database records every change of the catalog. Each mutation writes its own
 // mark, so that every change belongs to one mutation. A checker compares the changes with the
@@ -30,19 +36,30 @@
 // TestFailover has a PostgreSQL server with a synchronous standby. After each kill of the primary,
 // the standby replaces it.
 //
-// TestPressure adds a hot table on slow storage, saturated connection pools and an absent standby.
-// It also checks that healthy nodes stay ready. It needs MinIO, and runs only with CHAOS.
+// TestPressure needs MinIO, and runs only with CHAOS. It also checks that each running node is
+// ready while the database accepts changes. It has three more faults:
 //
-// A third mode keeps the records in memory, and the checker must find violations there.
+//   - A hot table: 64 more clients commit to one table on MinIO, where an upload takes 200 ms.
+//   - Saturated pools: a namespace is locked for 6 seconds, while 54 more clients change it. Each
+//     node has 6 connections for requests.
+//   - An absent standby: the standby stops, the primary restarts and serves retries for 4
+//     seconds, and then the standby replaces it.
+//
+// TestAbsentStandby stops the synchronous standby while 10 clients send mutations to a node with
+// a pool of 5. It counts the node's sessions in the database: at most 3 may wait for the standby,
+// and at most 5 may exist. The node must fail /readyz, and recover with the standby.
+//
+// The checker is tested too. It must find the fault in about 40 short examples, and in a third
+// mode, whose nodes keep their records in memory and so lose them.
 //
 // The seed determines the mutations and the faults of the network. It does not determine at which
 // point of a request a node is killed.
 //
 //	make chaos                  20 seconds for each mode
-//	make chaos CHAOS=10m        a long run
+//	make chaos CHAOS=10m        a long run; the results are also in bin/chaos.md
 //	CHAOS_SEED=7 make chaos     a run with the seed 7
 //
-// docs/server/chaos.md has the results.
+// docs/testing.md has the results.
 package chaos
 
 import (

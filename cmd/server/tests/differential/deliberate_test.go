@@ -9,8 +9,28 @@ import (
 	"testing"
 )
 
-// deliberate has the differences that docs/server/metadata.md lists under the same names. A pattern matches the damage of
-// the input, a colon, and the error. Metadata that Java cannot read is never deliberate.
+// harmless says what the server does where it accepts more than Java, or stores another result.
+var harmless = map[string]string{
+	"Null and omitted members":     "Treats null as absent and does not store it. Fills in the time and summary of a view version.",
+	"IDs that the catalog assigns": "Does not need the IDs of new schemas, specs, partition fields and sort orders.",
+	"Whole numbers as defaults":    "Stores the default 1 of a float or double as 1.0. Go and JavaScript write both alike.",
+	"Adding an existing item":      "Resolves the ID -1 to an existing equal schema, spec, sort order or view version.",
+	"Removing unknown snapshots":   "Ignores them. Java fails if they outnumber the table's snapshots.",
+	"Counters never decrease": "Accepts a snapshot without a parent that has an old sequence number, and keeps " +
+		"last-sequence-number. Sets next-row-id and last-partition-id to cover all IDs in use.",
+	"From date to timestamp":       "Accepts a change between these types for a column with a time transform.",
+	"Unknown view representations": "Keeps them in a commit. Java reads them, but cannot write them.",
+	"Commits without a change":     "Writes no file, so it neither checks properties nor removes old view versions.",
+	"Unknown members": "Keeps them. Two schemas, specs, sort orders or view versions that differ in such a member get " +
+		"different IDs.",
+	"A missing main": "Adds the ref if a registered file has only current-snapshot-id.",
+	"Missing IDs in version 1": "Registers a file without current-schema-id, default-spec-id or default-sort-order-id, and adds " +
+		"them to each response. The next commit stores them.",
+}
+
+// deliberate has the differences from Java. docs/server/metadata.md lists the refusals under the same names, and harmless
+// has the others. A pattern matches the damage of the input, a colon, and the error. Metadata that Java cannot read is
+// never deliberate.
 var deliberate = []struct {
 	name, kind string
 	pattern    *regexp.Regexp
@@ -62,8 +82,12 @@ func TestDifferencesAreDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, difference := range deliberate {
-		if !bytes.Contains(page, []byte("| "+difference.name+" |")) {
+		isRefusal := difference.kind == onlyWeRefuse || difference.kind == notRegistered
+		if isRefusal && !bytes.Contains(page, []byte("| "+difference.name+" |")) {
 			t.Errorf("the page lacks %q", difference.name)
+		}
+		if !isRefusal && harmless[difference.name] == "" {
+			t.Errorf("harmless lacks %q", difference.name)
 		}
 	}
 }

@@ -5,6 +5,15 @@
 //   - TestMetadata applies sequences of updates to tables and views, with the metadata engine and with Java.
 //   - TestPlanning lets Java write tables, and reads them with scans that the server plans and that the client plans.
 //
+// A sequence of TestMetadata creates a table or view and sends 14 commits. A quarter of the requests are damaged, and so
+// are copies of the files to register. The test fails if Java cannot read a result, or if the decisions or results differ
+// in a way that the variable deliberate does not list.
+//
+// The tables of TestPlanning have all primitive types and transforms, evolved schemas and partition specs, and all three
+// kinds of deletes. Java and PyIceberg read them with random filters. Both plans must give the same rows, unless
+// docs/server/planning.md lists the case. The clients' own planners miss some rows and some deletes. So if a row differs,
+// the test reads all files of the table, and that result must agree with the server's plan.
+//
 // Each test starts one JVM, with the classes in tests/clients/java/src/test/java/onceberg/differential. A failure names its
 // seed, and -seed repeats it:
 //

@@ -24,6 +24,24 @@ import (
 // Release 0.4 has trusted these folders, and a server without credentials trusts all new ones. So their claims get the same check.
 //
 // The check runs in the background. Until a claim has passed it, the claim gives no credentials and no rights.
+//
+// The check includes write.metadata.path and the folders in the metadata-log. It refuses a folder in these cases:
+//
+//  1. It overlaps with any folder of a table in another namespace, or contains the warehouse or the location of another
+//     namespace.
+//  2. The storage has the metadata files of an unknown table in the folder, or around it. Release 0.3 has kept no other trace of
+//     a dropped table.
+//  3. It overlaps with the location of another table or view in the same namespace, or contains the location of that namespace.
+//  4. It has files, and the table uses none of them.
+//  5. It has more than maxListedFiles files, so that the server cannot search all of it.
+//
+// If the table was created under release 0.4, only cases 1 and 2 apply, because that release has checked new folders.
+//
+// If a client asks for a table whose folder is still unchecked, the node checks that folder first. After maxCheckWait, a request
+// for credentials gets 503 if release 0.4 has issued credentials for the folder, and otherwise continues without that folder. A
+// drop gets 503 if the table would lose the folder by it. A request that names a new folder inside of an unchecked one gets 503.
+// After release 0.3 or earlier, an unchecked folder keeps nobody out, and the request is treated like one for a folder without an
+// owner.
 
 // RefusedFolder is a folder that has failed its check. catalog.RefusedFolder describes the fields.
 type RefusedFolder struct{ Owner, Location, Reason string }

@@ -1,4 +1,8 @@
 // Package outside finds files of a table that are not in its folders, such as those that add_files has imported.
+//
+// A [Finder] searches the manifests of the current snapshot. It reads each manifest once, for at most 5 seconds in a
+// request. It reads at least 1,000 files of a manifest, and skips the rest after 2.5 seconds. It does not check tables
+// with more than 20,000 manifests.
 package outside
 
 import (
