@@ -4,8 +4,8 @@
 //
 // # A request with a key
 //
-// The client sends the same request again with the same Idempotency-Key until it gets a
-// response. For each request the guard does the following:
+// A client that has lost a response can send the same request again with the same Idempotency-Key.
+// Not every engine does; see docs/server/clients.md. For each request the guard does the following:
 //
 //  1. It calls Config.Authorize, also before a replay: a principal that has lost its rights
 //     gets a 403, not the stored response. Guard.Refuse describes the exception for commits.
@@ -45,5 +45,9 @@
 // # Logs
 //
 // Whenever the guard replaces or refuses a response, it logs a line with the fields "key" and "rule",
-// and reports one event to Config.Observer. docs/library/semantics.md explains each rule.
+// and reports one event to Config.Observer. docs/troubleshooting.md has the next step for each rule.
+// The field "cause" has the error or the status that the guard has replaced. A rule writes no line if it
+// only runs the handler, or sends the handler's response or a replay. A line without "rule" reports an
+// error of a handler or a middleware. If Config.Authorize refuses a request with 403, its error appears
+// only at level debug, because the text may quote a token.
 package runtime

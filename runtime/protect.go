@@ -27,7 +27,26 @@ import (
 // If server has neither for an operation, Protect does their work itself, before your authentication. Replays
 // then skip your middlewares, and the guard's reads count against your rate limits. Protect panics if that
 // position is not safe: with Config.Authorize, and for the operations of other specs than Iceberg's, whose
-// keys depend on the principal. See also Guard.CheckOperations.
+// keys depend on the principal. It also panics if operations has a mistake; see Guard.CheckOperations.
+//
+// Once a server uses Middleware, Protect expects it on all routes of the operations. If a request with a key succeeds
+// without it, the guard logs an error with the route. Until the node restarts, Protect then does the work for that
+// operation itself, unless Config.Authorize is set.
+//
+// Before the authentication, anybody can reach the guard. So it spends little on a client until the server has
+// accepted that client's credentials, and it remembers accepted credentials for five minutes:
+//
+//   - It reads at most 16 KiB of the request, and unpacks nothing. For a larger or compressed request, it first sends
+//     listNamespaces with the client's headers. If that read does not succeed, it passes the request on with a body
+//     whose Read fails. If the server tries to read that body, the guard sends the request again with the real body.
+//     Some servers read the body before they authenticate. So if the read has asked for a login, the guard accepts
+//     at most 1 MiB, and unpacks at most 16 KiB.
+//   - It stores no response to a client whom the server refuses, and no login page.
+//   - For one minute after a refusal, clients that the server has not accepted use the store one at a time.
+//
+// In that position, the read before a drop can use up the client's quota or one-time token. The guard then logs a
+// warning, and leaves that read out for five minutes. If a drop or a rename fails in that time, the guard has no
+// earlier state to compare with, so the retry may get "commit state unknown".
 //
 // The default of operations is IcebergOperations. For a spec with more operations, pass the variable
 // Operations of the generated package. Other routes ignore keys, and the guard logs one warning if a

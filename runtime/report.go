@@ -16,7 +16,8 @@ import (
 )
 
 // This file lets an operator follow a key. Each response that the guard replaces or refuses has the name
-// of a rule, and passes exchange.report on its way to the client. docs/library/semantics.md lists the names.
+// of a rule, and passes exchange.report on its way to the client. docs/troubleshooting.md has the next step for each name.
+// Package verdict explains the rules that depend on reads. The other rules stand where the protocol refuses a request.
 
 // ruledError is an error response of the guard, with the name of its rule.
 type ruledError struct {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"go/ast"
+	"go/types"
 	"io"
 	"log/slog"
 	"maps"
@@ -425,16 +426,31 @@ func TestTextKeysAreLoggedSafely(t *testing.T) {
 	})
 }
 
-// ruleNames returns the names of all rules: the texts in the form of a name in package verdict, and the first
-// arguments of the functions of package runtime that have a parameter "rule".
-func ruleNames(t *testing.T) map[string]bool {
+// isSilentRule reports whether a node of package verdict names a rule that writes no line to the log. Such a rule
+// only runs the handler, or sends the handler's response or a replay.
+func isSilentRule(node ast.Node) bool {
+	switch node := node.(type) {
+	case *ast.CallExpr:
+		return types.ExprString(node.Fun) == "f.replay"
+	case *ast.CompositeLit:
+		return slices.ContainsFunc(node.Elts, func(element ast.Expr) bool {
+			field, ok := element.(*ast.KeyValueExpr)
+			return ok && slices.Contains([]string{"Keep", "KeepUnknown", "Run", "RunAsFirst"}, types.ExprString(field.Value))
+		})
+	}
+	return false
+}
+
+// loggedRules returns the names of all rules that the log can show: the texts in the form of a name in package verdict,
+// except silent rules, and the first arguments of the functions of package runtime that have a parameter "rule".
+func loggedRules(t *testing.T) map[string]bool {
 	names, isName := map[string]bool{}, regexp.MustCompile(`^"[a-z]+(-[a-z]+)*"$`).MatchString
 	add := func(node ast.Node) bool {
 		if text, ok := node.(*ast.BasicLit); ok && isName(text.Value) {
 			names[strings.Trim(text.Value, `"`)] = true
 		}
 		_, isImport := node.(*ast.ImportSpec)
-		return !isImport
+		return !isImport && !isSilentRule(node)
 	}
 	_, files := parseSources(t, "internal/verdict/*.go")
 	for _, file := range files {
@@ -465,26 +481,31 @@ func ruleNames(t *testing.T) map[string]bool {
 	return names
 }
 
-func TestManualListsEachRule(t *testing.T) {
+func TestEachLoggedRuleHasNextStep(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/library/semantics.md")
+	const path = "docs/troubleshooting.md"
+	page, err := os.ReadFile("../" + path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Rules in the log\n")
 	documented := map[string]bool{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(section, -1) {
-		documented[row[1]] = true
+	for _, row := range regexp.MustCompile(`(?m)^\| \*\*.* \| (.*) \|$`).FindAllStringSubmatch(string(page), -1) {
+		for name := range strings.SplitSeq(row[1], ", ") {
+			documented[strings.Trim(name, "`")] = true
+		}
 	}
-	names := ruleNames(t)
+	names := loggedRules(t)
+	if len(names) == 0 {
+		t.Fatal("the code has no rules")
+	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if !documented[name] {
-			t.Errorf("docs/library/semantics.md has no row for the rule %s", name)
+			t.Errorf("%s has no next step for the rule %s", path, name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(documented)) {
 		if !names[name] {
-			t.Errorf("docs/library/semantics.md has the rule %s, which the guard does not have", name)
+			t.Errorf("%s has the rule %s, which the log cannot show", path, name)
 		}
 	}
 }

@@ -86,6 +86,7 @@ func (x *exchange) probeFirst() reading {
 var errBodyWithheld = errors.New("the guard checks the caller before it passes on a large body, and then sends this request again")
 
 // denyLargeRequest returns the error for a large request whose caller the server has refused in a read.
+// A request counts as large if it is compressed or exceeds maxUnscreened.
 func (x *exchange) denyLargeRequest(probe reading) error {
 	x.noteRefused()
 	x.copyChallenge(probe)

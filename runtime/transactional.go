@@ -193,7 +193,7 @@ func transactionError(err error) error {
 	if errors.Is(err, store.ErrUnknownOutcome) {
 		return stateUnknownError("commit-unconfirmed", "The database did not confirm the commit; it is unknown whether it was applied", err)
 	}
-	if errors.Is(err, store.ErrRefused) {
+	if errors.Is(err, store.ErrRefused) { // a retry would meet the same reason, such as a deferred constraint
 		const message = "The database has refused the change; this attempt has changed nothing"
 		return ruled("transaction-refused", &Error{Status: http.StatusInternalServerError, Message: message, Cause: err})
 	}

@@ -15,23 +15,6 @@ import (
 
 const troubleshootingPage = "docs/troubleshooting.md"
 
-// TestTroubleshootingRules checks that each rule with a next step is in the table of rules, which package runtime
-// compares with the guard.
-func TestTroubleshootingRules(t *testing.T) {
-	t.Parallel()
-	files, count := repositoryFiles(t), 0
-	for _, row := range regexp.MustCompile(`(?m)^\| \*\*.* \| (.*) \|$`).FindAllStringSubmatch(files[troubleshootingPage], -1) {
-		for rule := range strings.SplitSeq(row[1], ", ") {
-			if count++; !strings.Contains(files["docs/library/semantics.md"], "\n| "+rule+" | ") {
-				t.Errorf("%s names the rule %s, which the guard does not have", troubleshootingPage, rule)
-			}
-		}
-	}
-	if count == 0 {
-		t.Error("the page names no rules")
-	}
-}
-
 // TestTroubleshootingQueries checks that each query of the page finds the record of the page's commit.
 func TestTroubleshootingQueries(t *testing.T) {
 	t.Parallel()

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// limit is a kind of cell that no response can save without harm to other cells. docs/library/fault-matrix.md lists them.
+// limit is a kind of cell that no response can save without harm to other cells. A limit that a user can
+// meet must also stand in docs/library/guarantees.md.
 type limit struct {
 	reason string
 	harm   harm // the most that the limit excuses

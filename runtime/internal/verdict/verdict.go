@@ -7,8 +7,19 @@
 //   - [OnReplay] decides who gets a stored response.
 //
 // Each function is a list of rules, and the first rule that matches wins. A rule has the same name here,
-// in the log and in docs/library/semantics.md. A fact that costs a read is a function, which is called
+// in the log and in docs/troubleshooting.md. A fact that costs a read is a function, which is called
 // at most once, and only if the decision depends on it.
+//
+// A read may come from a replica or a cache that lags. So the rules draw only conclusions that are true even if it is old:
+//
+//   - If the table has the commit, the commit was applied.
+//   - If the table has another snapshot with the commit's sequence number, the commit can never be applied,
+//     because a table uses each number only once.
+//   - A failed requirement proves a conflict only if the read is newer than the table that the client has loaded.
+//     For an append, the table must contain the parent of the new snapshot, and must have changed since.
+//     For a requirement about the schema, the table must have a higher schema ID than the requirement names.
+//   - An unchanged object proves nothing, so a request that overwrites values does not run again. Creations, drops
+//     and renames do, because otherwise they could never succeed after a 5xx.
 package verdict
 
 import "net/http"

@@ -10,7 +10,7 @@ import (
 )
 
 // The tests of this package try all consistent combinations of the facts. They assert rules 2, 4 and 5 of
-// docs/architecture.md in terms of facts and actions only, so they hold for any order and any names of rules.
+// docs/library/guarantees.md#guarantees in terms of facts and actions only, so they hold for any order and any names of rules.
 
 // chooser enumerates combinations. A test's function builds one combination with calls of pick, and a
 // choice may depend on the earlier ones. So the function states which combinations are consistent.
