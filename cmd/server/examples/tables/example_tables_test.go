@@ -1,4 +1,4 @@
-// Package tables_test runs the code of docs/library/new-server.md.
+// Package tables_test shows how a catalog reads the manifests of a table with iceberg-go.
 package tables_test
 
 import (
@@ -22,6 +22,27 @@ func dataFiles(ctx context.Context, t *metadata.Table) ([]table.FileScanTask, er
 		return nil, err
 	}
 	return table.New(nil, parsed, t.FileLocation(), io.LoadFSFunc(nil, t.Location()), nil).Scan().PlanFiles(ctx)
+}
+
+// To plan scans or to purge files, you must read a table's manifests, which package metadata does not do. Pass the table
+// to iceberg-go 0.7 for that, as dataFiles does. This adds Arrow and gRPC to your build.
+//
+//   - Clients choose the locations of manifests. If you don't trust them, pass an io.IO that opens only the table's own files.
+//   - iceberg-go refuses some tables that Java reads, such as a table that is partitioned by a column with the ID 0.
+//   - Keep using package metadata for commits. The metadata builder of iceberg-go drops JSON members that it does not
+//     know, and accepts some schemas that Java cannot load.
+func Example() {
+	orders, err := metadata.CreateTable([]byte(`{"name": "orders",
+		"schema": {"type": "struct", "fields": [{"id": 1, "name": "id", "type": "long", "required": true}]}}`), "/lake/orders")
+	if err != nil {
+		panic(err)
+	}
+	files, err := dataFiles(context.Background(), orders)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println("a new table has", len(files), "data files") // the table of TestDataFiles has a manifest
+	// Output: a new table has 0 data files
 }
 
 func TestDataFiles(t *testing.T) {
