@@ -22,7 +22,13 @@ func newInitCommand() *cobra.Command {
 			"With --generate, it writes no server, but the spec, the settings, the generated package and\n" +
 			"its go:generate line. Beside Go code, --spec or an existing configuration has the same effect.\n" +
 			"It adds onceberg to go.mod, and lists the versions that it changes there. It keeps your other\n" +
-			"files; only --spec replaces the copy of the spec. To choose the name of the module, run \"go mod init\" first.",
+			"files; only --spec replaces the copy of the spec. To choose the name of the module, run \"go mod init\" first.\n\n" +
+			"If the folder or one of its parents has a go.mod, the server becomes a part of that module.\n" +
+			"If the folder has an onceberg.yaml, init keeps it, and adds the settings that the server needs.\n" +
+			"init also updates go.sum, vendor and the Go version in go.work. If --spec replaces a spec that\n" +
+			"you have changed, the old text stays in a file that ends in .old.\n" +
+			"If gen comes from a clone of onceberg, go.mod gets a replace line that points to the clone.\n" +
+			"\"gen vendor\" then makes the module build on other machines.",
 		Example: "  gen init --dir catalog-server && cd catalog-server && go run .\n" +
 			"  gen init --generate                     only the generated package, for your own server",
 		Args: cobra.NoArgs,

@@ -15,7 +15,7 @@ import (
 
 // TestValidate compares the handlers that the setting validate generates with kin-openapi's validator. Both get
 // valid and invalid values for random schemas with limits. The values avoid the intended differences that
-// docs/library/handlers.md lists.
+// docs/generator/specs.md lists.
 func TestValidate(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"3.0.3", "3.1.0"} {
