@@ -23,6 +23,9 @@ except: [getToken, reportMetrics, signRequest]
 # Iceberg's Java client omits this property when it is empty, although the spec requires it.
 optional: [CreateViewRequest.properties]
 
+# If gen warns that an operation has no rule, add its line below, with an indent of two spaces.
+rules:
+
 # This copy of the spec has no descriptions. With Apache's own file, remove these two settings.
 doc-comments: summaries
 summaries: ../../spec/summaries.yaml

@@ -77,8 +77,8 @@ func (b *builder) setRules(p *Plan) error {
 			}
 		}
 		if b.setRule(&p.Operations[i], rule); rule.Effect == "" && op.Idempotent && b.isIceberg {
-			b.warn(operationPointer(op), "%s has no rule, because %s. A transactional server needs none: add \"rules: {%[1]s: {effect: unknown}}\" "+
-				"to onceberg.yaml. For other servers, see docs/generator/rules.md", op.ID, reason)
+			b.warn(operationPointer(op), "%s has no rule, because %s. A transactional server needs none: add \"%[1]s: {effect: unknown}\" "+
+				"under rules in onceberg.yaml. For other servers, see docs/generator/rules.md", op.ID, reason)
 		}
 	}
 	return errors.Join(problems...)

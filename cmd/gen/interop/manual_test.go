@@ -3,6 +3,7 @@
 package interop_test
 
 import (
+	"errors"
 	"net/url"
 	"os"
 	"os/exec"
@@ -18,19 +19,48 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// TestStarterManual follows the tutorial and then each page in docs/tasks, as a reader would.
-func TestStarterManual(t *testing.T) {
+// TestStarterManual follows the tutorial and then each page in docs/tasks in one project, as a reader would.
+func TestStarterManual(t *testing.T) { followTasks(t, listTasks(t)) }
+
+// TestStarterManualInReverse follows the tasks from the last to the first. So each pair of pages is tested in both orders.
+func TestStarterManualInReverse(t *testing.T) {
+	tasks := listTasks(t)
+	slices.Reverse(tasks)
+	followTasks(t, tasks)
+}
+
+// listTasks returns the pages that continue the tutorial, in the order of the manual's index.
+func listTasks(t *testing.T) []string {
+	t.Helper()
 	tasks, err := filepath.Glob(filepath.Join(interop.Root, "docs", "tasks", "*.md"))
 	if err != nil || len(tasks) == 0 {
 		t.Fatalf("the manual has no tasks: %v", err)
 	}
-	tasks = slices.DeleteFunc(tasks, func(page string) bool { return filepath.Base(page) == oapiCodegenPage })
+	index := readFile(t, filepath.Join(interop.Root, "docs", "README.md"))
+	position := func(page string) int {
+		at := strings.Index(index, "](tasks/"+filepath.Base(page)+")")
+		if at < 0 {
+			t.Fatalf("the index does not list %s", page)
+		}
+		return at
+	}
+	slices.SortFunc(tasks, func(a, b string) int { return position(a) - position(b) })
+	return slices.DeleteFunc(tasks, func(page string) bool { return filepath.Base(page) == oapiCodegenPage })
+}
+
+// followTasks follows the tutorial and some tasks. Then it builds the project with all their changes in other places.
+func followTasks(t *testing.T, tasks []string) {
+	t.Helper()
 	r := newReader(t)
 	r.prepareTutorial()
 	for _, page := range append([]string{filepath.Join(interop.Root, "docs", "tutorial.md")}, tasks...) {
 		t.Log(filepath.Base(page))
 		r.follow(readFile(t, page))
 	}
+	t.Log("the workflows and the Dockerfile")
+	origin := r.push()
+	r.checkWorkflows(origin)
+	r.checkDockerfile(origin)
 }
 
 // TestStarterManualKeepsOapiCodegen follows the only task that starts in a folder of its own.
@@ -88,7 +118,7 @@ func (r *reader) prepareTutorial() {
 }
 
 // step matches a code block, and the name of a file if the sentence before the block ends with it.
-var step = regexp.MustCompile("(?s)(?:`([\\w.-]+)`:\n\n)?```(\\w+)\n(.*?)```")
+var step = regexp.MustCompile("(?s)(?:`([\\w./-]+)`:\n\n)?```(\\w+)\n(.*?)```")
 
 func (r *reader) follow(page string) {
 	for _, match := range step.FindAllStringSubmatch(page, -1) {
@@ -181,7 +211,7 @@ func readFile(t *testing.T, file string) string {
 
 func writeFile(t *testing.T, file, text string) {
 	t.Helper()
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 }
