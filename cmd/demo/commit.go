@@ -22,7 +22,7 @@ func demonstrateRetries(ctx context.Context, out io.Writer, url string) error {
 	if _, err := send(ctx, http.MethodPost, url+"/v1/namespaces", "", `{"namespace": ["demo"]}`); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "\nCreate a table without an idempotency key, and lose the response:")
+	fmt.Fprintln(out, "\nCreate a table without an idempotency key, lose the response, and send the request again:")
 	if err := sendTwice(ctx, out, url, tablesPath, "", newTable("without_key"), result{http.StatusConflict, false}); err != nil {
 		return err
 	}
@@ -34,11 +34,12 @@ func demonstrateRetries(ctx context.Context, out io.Writer, url string) error {
 	}
 	fmt.Fprintln(out, "The client gets the stored response.")
 
-	fmt.Fprintln(out, "\nCommit a snapshot with a key, as Spark does. After a 409, an engine would delete files that the table uses:")
+	fmt.Fprintln(out, "\nCommit a snapshot with a key. Spark retries after a broken connection only if the catalog supports keys:")
 	if err := commitTwice(ctx, out, url, "with_key", newKey()); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "\nCommit without a key, as DuckDB does. The server recognises the snapshot:")
+	fmt.Fprintln(out, "\nRepeat a commit without a key, as DuckDB does. After a 409, it would delete files that the table uses.")
+	fmt.Fprintln(out, "This server recognises the snapshot instead:")
 	return commitTwice(ctx, out, url, "without_key", "")
 }
 
