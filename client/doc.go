@@ -56,6 +56,12 @@
 // On a server with keys, the retries come first. ResolveCommits also repeats a staged creation,
 // because it creates no table.
 //
+// # Silent connections
+//
+// If the response to a mutation takes more than two seconds, later requests use new connections,
+// while the mutation continues. Transport closes the idle connections of Options.Base. With HTTP/2,
+// it also sends an OPTIONS request, which takes the shared connection out of use.
+//
 // # Errors
 //
 // If no response is final, RoundTrip returns an *Error. Its field StateUnknown reports

@@ -4,6 +4,33 @@
 //	proxy --catalog https://catalog.example/api
 //
 // The engine then uses http://127.0.0.1:8182 as the URL of the catalog.
+//
+// If the catalog advertises Idempotency-Key, the proxy adds a key to each mutation and retries
+// with it. Otherwise, or if the retries fail, it loads the table and looks for the commit. A
+// load that lacks the parent of the commit's snapshot is too old to show that the commit has
+// failed. The proxy uses HTTP/1.1, so that a dead connection affects only one request.
+//
+// # Retries without a key
+//
+// If the table does not have the commit, the proxy sends it again in three cases:
+//
+//   - The commit requires a branch to be at a certain snapshot, and moves that branch. The first
+//     append to a table has no such snapshot.
+//   - The catalog has responded with 503 and Retry-After. A second such response, and each 429,
+//     goes to the engine.
+//   - The engine repeats the commit, or is DuckDB, which would repeat it. The proxy remembers the
+//     last 10,000 commits until it ends.
+//
+// The first request of CREATE TABLE AS creates no table. So the proxy sends it again after a lost
+// response or a 5xx.
+//
+// # DuckDB
+//
+// DuckDB, recognised by its User-Agent, repeats every request after a 500, but not after a 502. It
+// gets the 500 if a repetition cannot destroy newer work. To know this for a drop, a rename or a
+// property, the proxy loads the object before the request and after the fault. If the first load
+// has failed, DuckDB may repeat the request unless the object is gone or was created since. On a
+// catalog with keys, its repetition after a 401 or a timeout gets the key of the first request.
 package main
 
 import (
