@@ -23,7 +23,7 @@ import (
 // second append, unless that has its own entry. Default: WrittenOnce.
 type Outcomes map[string]conformance.Outcome
 
-// Engine is a client whose programs are in tests/clients/engines. docs/engines/README.md lists the outcomes.
+// Engine is a client whose programs are in tests/clients/engines. docs/server/clients.md lists the outcomes.
 type Engine struct {
 	Name         string
 	Requirements string // of its Python environment
@@ -47,6 +47,13 @@ var (
 	}}
 	Spark = Engine{Name: "spark", Requirements: "engines/spark.txt", Tests: 7, Outcomes: Outcomes{
 		"half": conformance.FailedAlthoughWritten, "delay": conformance.FailedAlthoughWritten,
+	}}
+	// Trino needs a server at TRINO_URL.
+	Trino = Engine{Name: "trino", Requirements: "engines/trino.txt", Outcomes: Outcomes{
+		"disconnect": conformance.FailedAlthoughWritten, "half": conformance.FailedAlthoughWritten,
+		"500": conformance.FailedAlthoughWritten, "502": conformance.FailedAlthoughWritten,
+		"503": conformance.FailedAlthoughWritten, "unapplied-disconnect": conformance.FailedNotWritten,
+		"unapplied-502": conformance.FailedNotWritten, "unapplied-503": conformance.FailedNotWritten,
 	}}
 )
 

@@ -35,6 +35,9 @@ var Root = func() string {
 
 var out = flag.String("out", filepath.Join(Root, "bin", "interop"), "folder for logs and reports")
 
+// OutFolder returns the folder for logs and reports.
+func OutFolder() string { return *out }
+
 // ClientPath returns the path of a file or folder in tests/clients.
 func ClientPath(name string) string { return filepath.Join(Root, "tests", "clients", name) }
 

@@ -12,6 +12,13 @@ import (
 
 var buildProxy = testproc.Program("proxy")
 
+// StartProxy runs cmd/proxy in front of a catalog until the test ends, and returns the URL for engines.
+func StartProxy(t *testing.T, catalog string) string {
+	t.Helper()
+	url, _ := testproc.Serve(t, ServerCommand(t, buildProxy(t), "--catalog", catalog, "--listen", "127.0.0.1:0"))
+	return url
+}
+
 // RunThroughProxy runs conform engine with the faults between cmd/proxy and a catalog that supports keys, over HTTPS.
 func (e Engine) RunThroughProxy(t *testing.T, s Subject) { e.runThroughProxy(t, s, nil) }
 

@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 
 PAGE = Path(__file__).parents[3] / "docs" / "server" / "clients.md"
@@ -14,18 +15,19 @@ def snippets(heading, language):
     section = PAGE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     for placeholder, variable in {
         "http://127.0.0.1:8181": "ONCEBERG_TEST_URL",
+        "http://127.0.0.1:8182": "ONCEBERG_TEST_URL",
         "https://catalog.example.com": "ONCEBERG_TEST_URL",
         "http://minio:9000": "ONCEBERG_TEST_S3_ENDPOINT",
         "eu-central-1": "ONCEBERG_TEST_S3_REGION",
     }.items():
         section = section.replace(placeholder, os.environ.get(variable, placeholder))
-    return re.findall(f"```{language}\n(.*?)```", section, re.DOTALL)
+    return [textwrap.dedent(block) for block in re.findall(f"```{language}\n(.*?)```", section, re.DOTALL)]
 
 
 def test_spark(tmp_path):
     import pyspark
 
-    assert f"pip install pyspark=={pyspark.__version__}" in PAGE.read_text()
+    assert snippets("Spark", "sh") == [f"pip install pyspark=={pyspark.__version__}\n"]
     (program,) = snippets("Spark", "python")
     on_loopback = os.environ | {"SPARK_LOCAL_IP": "127.0.0.1"}
     result = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=on_loopback, capture_output=True, text=True, check=False)
@@ -55,3 +57,7 @@ def test_trino():
 def test_trino_with_login_and_s3():
     assert os.environ["ONCEBERG_TEST_S3_ENDPOINT"]
     run_trino(snippets("Trino", "properties")[1])
+
+
+def test_trino_with_proxy():
+    run_trino(snippets("Use the proxy", "properties")[0])

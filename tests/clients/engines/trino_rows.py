@@ -26,17 +26,23 @@ def create_table_if_missing() -> None:
         response.raise_for_status()
 
 
-# Each run has another CONFORM_URL, and so needs its own catalog.
-lake = f"lake_{uuid.uuid4().hex}"
-table = f"{lake}.{os.environ['CONFORM_NAMESPACE']}.{os.environ['CONFORM_TABLE']}"
-run(f"""CREATE CATALOG {lake} USING iceberg WITH (
-    "iceberg.catalog.type" = 'rest', "iceberg.rest-catalog.uri" = '{os.environ["CONFORM_URL"]}',
-    "fs.local.enabled" = 'true', "local.location" = '/')""")
-try:
-    if sys.argv[1] == "count":
-        print(len(run(f"SELECT id FROM {table}")))
-    else:
-        create_table_if_missing()
-        run(f"INSERT INTO {table} VALUES 1, 2, 3")
-finally:
-    run(f"DROP CATALOG {lake}")
+def create_catalog(url: str) -> str:
+    """Creates a catalog in Trino and returns its name."""
+    name = f"lake_{uuid.uuid4().hex}"
+    run(f"""CREATE CATALOG {name} USING iceberg WITH (
+        "iceberg.catalog.type" = 'rest', "iceberg.rest-catalog.uri" = '{url}',
+        "fs.local.enabled" = 'true', "local.location" = '/')""")
+    return name
+
+
+if __name__ == "__main__":
+    lake = create_catalog(os.environ["CONFORM_URL"])  # each run has another URL
+    table = f"{lake}.{os.environ['CONFORM_NAMESPACE']}.{os.environ['CONFORM_TABLE']}"
+    try:
+        if sys.argv[1] == "count":
+            print(len(run(f"SELECT id FROM {table}")))
+        else:
+            create_table_if_missing()
+            run(f"INSERT INTO {table} VALUES 1, 2, 3")
+    finally:
+        run(f"DROP CATALOG {lake}")

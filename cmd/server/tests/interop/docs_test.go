@@ -3,13 +3,16 @@
 package interop_test
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
@@ -62,16 +65,145 @@ func TestDocumentedSnippets(t *testing.T) {
 	}
 }
 
-// clientsSection returns the text below a heading of docs/server/clients.md.
+// TestDocumentedVersions checks that the manual installs the release of Spark that the tests use, and that
+// the tables of outcomes name the tested releases.
+func TestDocumentedVersions(t *testing.T) {
+	t.Parallel()
+	pyspark := regexp.MustCompile(`pyspark==\S+`).FindString(repositoryFile(t, "tests/clients/"+interop.Spark.Requirements))
+	if line := "\npip install " + pyspark + "\n"; !strings.Contains(clientsSection(t, "Spark"), line) {
+		t.Errorf("the section on Spark lacks %q", line)
+	}
+	for _, e := range engineRows {
+		file, pattern := "tests/clients/"+e.Requirements, e.Name+`\S*==(\d+\.\d+)`
+		switch e.Name {
+		case interop.Spark.Name:
+			file, pattern = "tests/clients/engines/spark_rows.py", `iceberg-spark-runtime\S+:(\d+\.\d+)`
+		case interop.Trino.Name:
+			file, pattern = "cmd/server/tests/interop/trino/pom.xml", `<trino.version>(\d+)`
+		}
+		if version := regexp.MustCompile(pattern).FindStringSubmatch(repositoryFile(t, file)); version == nil || !strings.Contains(e.title, " "+version[1]) {
+			t.Errorf("%q does not have the version of %s: %q", e.title, file, version)
+		}
+	}
+}
+
+// TestDocumentedOutcomes compares the tables of the README and the manual with the outcomes that the tests
+// with real engines expect: TestLostResponses, TestEngines, TestTrino and TestProxy.
+func TestDocumentedOutcomes(t *testing.T) {
+	t.Parallel()
+	var readme, manual []string
+	for _, e := range engineRows {
+		readme = append(readme, tableRow(slices.Concat([]string{e.title}, e.summaries(disconnect), []string{e.needs()})...))
+	}
+	for fault := range lostResponses {
+		for _, e := range engineRows {
+			manual = append(manual, tableRow(slices.Concat([]string{e.title}, e.summaries(fault))...))
+		}
+	}
+	words := map[conformance.Outcome]string{
+		succeeds: "succeeds", falseFailure: "false failure", unreadable: "**unreadable**", conformance.FailedNotWritten: "not written",
+	}
+	for _, fault := range [][2]string{
+		{"disconnect", "the connection breaks"}, {"half", "half of the response"}, {"500", "500"}, {"502", "502"}, {"503", "503"},
+		{"503-retry-after", "503 with `Retry-After`"}, {"delay", "a long delay"},
+		{"unapplied-disconnect", "the connection breaks first"}, {"unapplied-502", "a gateway responds with 502"},
+		{"unapplied-503", "a gateway responds with 503"}, {"unapplied-503-retry-after", "a gateway responds with 503 and `Retry-After`"},
+	} {
+		cells := []string{fault[1]}
+		for _, e := range engineRows {
+			cells = append(cells, words[cmp.Or(e.Outcomes[fault[0]], succeeds)])
+		}
+		manual = append(manual, tableRow(append(cells, words[succeeds])...)) // RunThroughProxy accepts no other outcome
+	}
+	checkTableRows(t, "README.md", "What each engine needs", readme)
+	checkTableRows(t, clientsPage, "After a lost response", manual)
+}
+
+// summaries returns a cell for each setup.
+func (e engineRow) summaries(fault int) (cells []string) {
+	for _, want := range e.want[fault] {
+		cells = append(cells, summarize(want, e.statements()))
+	}
+	return cells
+}
+
+// summarize describes the outcomes of all statements by the worst of them.
+func summarize(want expectation, all []statement) string {
+	var failures, failuresOfRows int
+	for _, s := range all {
+		switch want.of(s) {
+		case succeeds:
+		case unreadable:
+			return "**can leave the table unreadable**"
+		case falseFailure:
+			if failures++; !s.isDDL {
+				failuresOfRows++
+			}
+		default:
+			return string(want.of(s))
+		}
+	}
+	switch {
+	case failures == 0:
+		return "succeeds"
+	case failuresOfRows == 0:
+		return "changes of rows succeed, but DDL can report a false failure"
+	case failures < len(all):
+		return "reports a false failure for most statements"
+	}
+	return "reports a false failure"
+}
+
+// needs names the first setup in which all statements succeed after each fault.
+func (e engineRow) needs() string {
+	for setup, name := range [len(setups)]string{withoutKeys: "nothing", withKeys: "keys", withProxy: "keys and the proxy"} {
+		if e.summaries(disconnect)[setup] == "succeeds" && e.summaries(retryAfter)[setup] == "succeeds" {
+			return name
+		}
+	}
+	return "more than keys and the proxy"
+}
+
+func tableRow(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |" }
+
+// checkTableRows compares the rows of all tables in a section, without their heads.
+func checkTableRows(t *testing.T, page, heading string, want []string) {
+	t.Helper()
+	var got []string
+	for line := range strings.SplitSeq(sectionOf(t, page, heading), "\n") {
+		if strings.HasPrefix(line, "|-") {
+			got = got[:len(got)-1]
+		} else if strings.HasPrefix(line, "|") {
+			got = append(got, line)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s, %q has the rows\n%s\nbut the tests expect\n%s", page, heading, strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+const clientsPage = "docs/server/clients.md"
+
 func clientsSection(t *testing.T, heading string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(interop.Root, "docs", "server", "clients.md"))
+	return sectionOf(t, clientsPage, heading)
+}
+
+// sectionOf returns the text below a heading of a page.
+func sectionOf(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, section, _ := strings.Cut(repositoryFile(t, page), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	return section
+}
+
+func repositoryFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(interop.Root, name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	return section
+	return string(text)
 }
 
 // sourceOf returns the text of all files in a folder.

@@ -4,9 +4,12 @@ package interop_test
 
 import (
 	"fmt"
+	"net/http"
+	"sync"
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
@@ -20,11 +23,31 @@ func TestSnippets(t *testing.T) {
 	t.Run("spark", func(t *testing.T) { run(t, local, interop.Spark.Requirements, "spark") })
 	t.Run("trino", func(t *testing.T) {
 		t.Setenv("TRINO_URL", startTrino(t, ""))
-		run(t, local, trinoRequirements, "trino")
+		run(t, local, interop.Trino.Requirements, "trino")
 		minio := testminio.Start(t)
 		t.Setenv("ONCEBERG_TEST_S3_ENDPOINT", string(minio.Endpoint))
 		t.Setenv("ONCEBERG_TEST_S3_REGION", testminio.Region)
-		clients := write(t, t.TempDir(), "clients", fmt.Sprintf("CLIENT-ID %s trino\n", digest("SECRET")))
-		run(t, onMinIO(minio, "--auth.type=tokens", "--auth.clients-file="+clients), trinoRequirements, "trino_with_login_and_s3")
+		clients := write(t, t.TempDir(), "clients", fmt.Sprintf("CLIENT-ID %s trino\ntrino %[1]s trino\n", digest("SECRET")))
+		login := []string{"--auth.type=tokens", "--auth.clients-file=" + clients}
+		run(t, onMinIO(minio, login...), interop.Trino.Requirements, "trino_with_login_and_s3")
+		run(t, behindProxy(onMinIO(minio, login...)), interop.Trino.Requirements, "trino_with_login_and_s3")
+		withLogin := interop.Subject{Name: "manual", Start: func(t *testing.T, r interop.Run) interop.Server {
+			r.Settings = login
+			return startOnSQLite(t, r)
+		}}
+		run(t, behindProxy(withLogin), interop.Trino.Requirements, "trino_with_proxy")
 	})
+}
+
+// behindProxy puts cmd/proxy in front of a subject. The network between them loses the first response to each change.
+func behindProxy(s interop.Subject) interop.Subject {
+	return interop.Subject{Name: "proxy-" + s.Name, Start: func(t *testing.T, r interop.Run) interop.Server {
+		var keys sync.Map
+		path := newLossyPath(t, s.Start(t, r).URL, true)
+		path.network.SetFaultFor(func(q *http.Request) bool {
+			_, isRetry := keys.LoadOrStore(q.Header.Get("Idempotency-Key"), true)
+			return !isRetry && changesCatalog(q)
+		}, faultproxy.DropResponse)
+		return interop.Server{URL: path.url}
+	}}
 }

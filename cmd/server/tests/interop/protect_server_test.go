@@ -106,7 +106,7 @@ func (s *plainServer) startNode(recordsFile string) error {
 	return nil
 }
 
-// newEcho has the README's lines for authentication on a group. With a nil guard, they change nothing.
+// newEcho has the manual's lines for authentication on a group. With a nil guard, they change nothing.
 func (s *plainServer) newEcho(guard *runtime.Guard) *echo.Echo {
 	e := echo.New()
 	e.Use(middleware.Recover(), middleware.ContextTimeout(time.Second))

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 
@@ -21,7 +20,7 @@ import (
 // "unprotected", the server lacks these lines.
 func TestProtect(t *testing.T) {
 	t.Parallel()
-	checkReadmeLines(t)
+	checkDocumentedLines(t)
 	minio := testminio.Start(t)
 	bucket := minio.Bucket(t)
 	servers := interop.Subject{Name: "protect", Start: func(t *testing.T, _ interop.Run) interop.Server {
@@ -62,18 +61,15 @@ func runProtectTest(ctx context.Context, t *testing.T, r interop.Run) ([]report.
 	}, interop.Selectors(interop.JavaPackage+"ProtectTest", nil)...)
 }
 
-// checkReadmeLines checks that the server has the README's lines for a group that authenticates, and its empty configuration.
-func checkReadmeLines(t *testing.T) {
-	read := func(file string) string {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return strings.ReplaceAll(string(text), "\t", "")
-	}
-	for _, line := range []string{"group.Use(echov4.Middleware(guard, runtime.IcebergOperations()))", "echov4.Protect(e, guard)", ", runtime.Config{})"} {
-		for _, file := range []string{interop.Root + "/README.md", "protect_server_test.go"} {
-			if !strings.Contains(read(file), line) {
+// checkDocumentedLines checks that the server has the manual's lines for a group that authenticates, and the README's empty configuration.
+func checkDocumentedLines(t *testing.T) {
+	for line, page := range map[string]string{
+		".Use(echov4.Middleware(guard, runtime.IcebergOperations()))": "docs/library/existing-server.md",
+		"echov4.Protect(e, guard)":                                    "README.md",
+		", runtime.Config{})":                                         "README.md",
+	} {
+		for _, file := range []string{page, "cmd/server/tests/interop/protect_server_test.go"} {
+			if !strings.Contains(repositoryFile(t, file), line) {
 				t.Fatalf("%s lacks %s", file, line)
 			}
 		}

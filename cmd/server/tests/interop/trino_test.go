@@ -4,14 +4,12 @@ package interop_test
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
-	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
@@ -21,8 +19,7 @@ import (
 func TestTrino(t *testing.T) {
 	interop.SkipIfShort(t)
 	t.Setenv("TRINO_URL", startTrino(t, ""))
-	trino := interop.Engine{Name: "trino", Requirements: trinoRequirements, Outcomes: maps.Clone(interop.PyIceberg.Outcomes)}
-	trino.Outcomes["503-retry-after"], trino.Outcomes["unapplied-503-retry-after"] = conformance.WrittenOnce, conformance.WrittenOnce
+	trino := interop.Trino
 	trino.RunThroughProxy(t, interop.Subject{Name: "sqlite", Start: startOnSQLite})
 	trino.RunThroughProxyOnApache(t)
 	t.Run("direct", func(t *testing.T) { trino.RunConform(t, interop.Subject{Name: "sqlite", Start: startOnSQLite}) })
@@ -35,7 +32,7 @@ func TestTrinoStatements(t *testing.T) {
 	t.Setenv("TRINO_URL", startTrino(t, os.Getenv("TRINO_VERSION")))
 	t.Run("local", func(t *testing.T) {
 		interop.RunSuite(t, interop.Subject{Name: "sqlite", Start: startOnSQLite},
-			interop.Suite{Name: "trino", AtLeast: 9, Run: interop.Pytest("engines", trinoRequirements, "test_trino.py")})
+			interop.Suite{Name: "trino", AtLeast: 9, Run: interop.Pytest("engines", interop.Trino.Requirements, "test_trino.py")})
 	})
 	t.Run("minio", func(t *testing.T) {
 		minio, folder := testminio.Start(t), t.TempDir()
@@ -45,11 +42,9 @@ func TestTrinoStatements(t *testing.T) {
 			"--auth.clients-file="+write(t, folder, "clients", fmt.Sprintf("sales %s sales\nadmin %[1]s admin\n", digest("secret"))),
 			"--auth.rules-file="+write(t, folder, "rules.yaml", trinoRules))
 		interop.RunSuite(t, subject,
-			interop.Suite{Name: "trino", AtLeast: 10, Run: interop.Pytest("engines", trinoRequirements, "test_trino.py")})
+			interop.Suite{Name: "trino", AtLeast: 10, Run: interop.Pytest("engines", interop.Trino.Requirements, "test_trino.py")})
 	})
 }
-
-const trinoRequirements = "engines/trino.txt"
 
 // trinoRules give the principal sales rights in only one namespace.
 const trinoRules = `rules:

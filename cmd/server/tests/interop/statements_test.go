@@ -1,0 +1,237 @@
+//go:build interop
+
+package interop_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+)
+
+// statement is a kind of statement in tests/clients/engines/statements.py. Each gets a new namespace.
+type statement struct {
+	kind  string
+	isDDL bool
+	after []string // the statements that run before it, without a fault
+	state string   // of the namespace, if the statement is applied once
+}
+
+var (
+	withSchema = []string{"CREATE SCHEMA"}
+	withTable  = []string{"CREATE SCHEMA", "CREATE TABLE AS"}
+	statements = []statement{
+		{"INSERT", false, withTable, "t: [[1, 10], [2, 20], [3, 30]]"},
+		{"UPDATE", false, withTable, "t: [[1, 10], [2, 21]]"},
+		{"DELETE", false, withTable, "t: [[2, 20]]"},
+		{"CREATE SCHEMA", true, nil, ""},
+		{"CREATE TABLE", true, withSchema, "t: []"},
+		{"CREATE TABLE AS", true, withSchema, "t: [[1, 10], [2, 20]]"},
+		{"CREATE OR REPLACE", true, withTable, "t: [[3, 30]]"},
+		{"ADD COLUMN", true, withTable, "t: [[1, 10, null], [2, 20, null]]"},
+		{"RENAME", true, withTable, "renamed: [[1, 10], [2, 20]]"},
+		{"DROP TABLE", true, withTable, ""},
+	}
+)
+
+// session is a running statements.py.
+type session struct {
+	requests *json.Encoder
+	results  *json.Decoder
+}
+
+// startSession starts an engine that ends with the test.
+func startSession(t *testing.T, e interop.Engine) *session {
+	python, err := interop.PreparePython(e.Requirements)
+	if err != nil {
+		t.Fatal(err)
+	}
+	logFile, err := os.Create(filepath.Join(interop.OutFolder(), e.Name+"-statements.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer logFile.Close()
+	results, resultsEnd, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resultsEnd.Close()
+	cmd := interop.Command(t.Context(), t.TempDir(), python, "-B", interop.ClientPath("engines/statements.py"), e.Name)
+	cmd.Env = append(os.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS="+strings.Join(interop.JavaFlags, " "))
+	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = logFile, logFile, []*os.File{resultsEnd}
+	requests, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Wait() // the end of the test's context has killed it
+		results.Close()
+	})
+	return &session{json.NewEncoder(requests), json.NewDecoder(results)}
+}
+
+// statementResult has the sorted rows of a statement, or the error that the engine has reported.
+type statementResult struct {
+	Rows  json.RawMessage
+	Error string
+}
+
+// run runs a statement on the catalog at a URL. Its error means that the session has ended.
+func (s *session) run(url, kind, namespace, table string) (result statementResult, err error) {
+	if err = s.requests.Encode(map[string]string{"url": url, "kind": kind, "namespace": namespace, "table": table}); err == nil {
+		err = s.results.Decode(&result)
+	}
+	if err != nil {
+		return result, fmt.Errorf("statements.py has ended, see its log in %s: %w", interop.OutFolder(), err)
+	}
+	return result, nil
+}
+
+// lossyPath is the way from an engine to a catalog, on which a response can be lost.
+type lossyPath struct {
+	url     string // for the engine
+	catalog string // without faults
+	network *testkit.HTTPProxy
+}
+
+func newLossyPath(t *testing.T, catalog string, hasProxy bool) lossyPath {
+	network := testkit.StartHTTPProxy(t, catalog)
+	path := lossyPath{url: network.URL, catalog: catalog, network: network}
+	if hasProxy {
+		path.url = interop.StartProxy(t, network.URL)
+	}
+	return path
+}
+
+// loseNextResponse lets the catalog apply the next change, and then causes a fault instead of sending the response.
+// The returned value becomes true when that has happened.
+func (p lossyPath) loseNextResponse(fault faultproxy.Fault) *atomic.Bool {
+	var isLost atomic.Bool
+	p.network.SetFaultFor(changesCatalog, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+		response, err := next.Fetch(r)
+		switch {
+		case err != nil:
+			faultproxy.DropRequest(w, r, next)
+		case response.Status/100 == 2 && isLost.CompareAndSwap(false, true):
+			fault(w, r, next)
+		default:
+			response.Send(w)
+		}
+	})
+	return &isLost
+}
+
+// changesCatalog is false for reads, logins, metrics, and the staged creation that precedes a commit.
+func changesCatalog(r *http.Request) bool {
+	if r.Method == http.MethodGet || r.Method == http.MethodHead || strings.HasSuffix(r.URL.Path, "/metrics") || strings.HasSuffix(r.URL.Path, "/tokens") {
+		return false
+	}
+	return !isStagedCreation(r)
+}
+
+func isStagedCreation(r *http.Request) bool {
+	var body struct {
+		IsStaged bool `json:"stage-create"`
+	}
+	return json.Unmarshal(faultproxy.ReadBody(r), &body) == nil && body.IsStaged
+}
+
+// startApacheWithFolders starts Apache's server, and creates the metadata folder of each staged table. DuckDB's
+// CREATE TABLE AS needs that folder on a local disk, although not in an object store.
+func startApacheWithFolders(t *testing.T, r interop.Run) interop.Server {
+	front := testkit.StartHTTPProxy(t, interop.StartApache(t, r).URL)
+	front.SetFaultFor(isStagedCreation, func(w http.ResponseWriter, request *http.Request, next faultproxy.Upstream) {
+		var table struct{ Metadata struct{ Location string } }
+		response, err := next.Fetch(request)
+		if err == nil && response.Status == http.StatusOK {
+			err = json.Unmarshal(response.Body, &table)
+		}
+		if folder, isLocal := strings.CutPrefix(table.Metadata.Location, "file:"); isLocal {
+			err = os.MkdirAll(filepath.Join(folder, "metadata"), 0o755)
+		}
+		if err != nil {
+			t.Errorf("stage a table: %v", err)
+			faultproxy.DropRequest(w, request, next)
+			return
+		}
+		response.Send(w)
+	})
+	return interop.Server{URL: front.URL}
+}
+
+// missingFile matches the errors with which Spark, Trino and DuckDB report that a file of the table is gone.
+var missingFile = regexp.MustCompile(`Failed to open input stream for file|ICEBERG_MISSING_METADATA|No such file`)
+
+// outcomeOf runs a statement and loses its response. The outcome comes from the engine's report and from
+// the rows that the engine then reads on another connection to the catalog.
+func (s *session) outcomeOf(ctx context.Context, st statement, path lossyPath, namespace string, fault faultproxy.Fault) (outcome conformance.Outcome, detail string, err error) {
+	for _, kind := range st.after {
+		if result, err := s.run(path.url, kind, namespace, ""); err != nil || result.Error != "" {
+			return conformance.NotTested, kind + " without a fault: " + result.Error, err
+		}
+	}
+	isLost := path.loseNextResponse(fault)
+	written, err := s.run(path.url, st.kind, namespace, "")
+	path.network.Restore()
+	if err != nil || !isLost.Load() {
+		return conformance.NotTested, "the catalog has applied no change: " + written.Error, err
+	}
+	tables, err := listTables(ctx, path.catalog, namespace)
+	if err != nil {
+		return conformance.NotTested, "", err
+	}
+	var state []string
+	for _, table := range tables {
+		read, err := s.run(path.catalog, "SELECT", namespace, table)
+		if missingFile.MatchString(read.Error) {
+			return conformance.Unreadable, read.Error, nil
+		}
+		if err != nil || read.Error != "" {
+			return conformance.NotTested, "SELECT: " + read.Error, err
+		}
+		state = append(state, table+": "+string(read.Rows))
+	}
+	switch got := strings.Join(state, ", "); {
+	case got != st.state:
+		return "a wrong state", fmt.Sprintf("the namespace has %q, want %q", got, st.state), nil
+	case written.Error != "":
+		return conformance.FailedAlthoughWritten, written.Error, nil
+	}
+	return conformance.WrittenOnce, "", nil
+}
+
+func listTables(ctx context.Context, catalog, namespace string) (names []string, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, catalog+"/v1/namespaces/"+namespace+"/tables", nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, errors.New("list the tables of " + namespace + ": " + response.Status)
+	}
+	var list struct{ Identifiers []struct{ Name string } }
+	err = json.NewDecoder(response.Body).Decode(&list)
+	for _, table := range list.Identifiers {
+		names = append(names, table.Name)
+	}
+	return names, err
+}
