@@ -20,7 +20,14 @@ import (
 )
 
 // TestStarterManual follows the tutorial and then each page in docs/tasks in one project, as a reader would.
-func TestStarterManual(t *testing.T) { followTasks(t, listTasks(t)) }
+// Then it builds the project with all their changes in other places.
+func TestStarterManual(t *testing.T) {
+	r := followTasks(t, listTasks(t))
+	t.Log("the workflows and the Dockerfile")
+	origin := r.push()
+	r.checkWorkflows(origin)
+	r.checkDockerfile(origin)
+}
 
 // TestStarterManualInReverse follows the tasks from the last to the first. So each pair of pages is tested in both orders.
 func TestStarterManualInReverse(t *testing.T) {
@@ -48,8 +55,8 @@ func listTasks(t *testing.T) []string {
 	return slices.DeleteFunc(tasks, func(page string) bool { return filepath.Base(page) == oapiCodegenPage })
 }
 
-// followTasks follows the tutorial and some tasks. Then it builds the project with all their changes in other places.
-func followTasks(t *testing.T, tasks []string) {
+// followTasks follows the tutorial and some tasks in a new project.
+func followTasks(t *testing.T, tasks []string) *reader {
 	t.Helper()
 	r := newReader(t)
 	r.prepareTutorial()
@@ -57,10 +64,7 @@ func followTasks(t *testing.T, tasks []string) {
 		t.Log(filepath.Base(page))
 		r.follow(readFile(t, page))
 	}
-	t.Log("the workflows and the Dockerfile")
-	origin := r.push()
-	r.checkWorkflows(origin)
-	r.checkDockerfile(origin)
+	return r
 }
 
 // TestStarterManualKeepsOapiCodegen follows the only task that starts in a folder of its own.
