@@ -112,6 +112,15 @@ func testBackslash(t *testing.T, s *objectStore) {
 			t.Errorf("%s: read: %v, keys: %q", folder, readErr, keys)
 		}
 	}
+	// The escaped key of a control character still has the backslash.
+	check(t, s.put(t.Context(), "third/folder/a__0x1__/file", []byte(content)))
+	hidden := s.root + "/third\\folder/a\x01"
+	_, readErr := store.Read(t.Context(), hidden+"/file")
+	_ = store.Write(t.Context(), hidden+"/new", []byte(content))
+	check(t, store.Delete(t.Context(), hidden+"/file"))
+	if keys := s.keys(t, "third/"); readErr == nil || !slices.Equal(keys, []string{"third/folder/a__0x1__/file"}) {
+		t.Errorf("%q: read: %v, keys: %q", hidden, readErr, keys)
+	}
 	// If the store keeps backslashes, an existing table can still use them.
 	check(t, s.put(t.Context(), `kept/a\b/file`, []byte(content)))
 	if slices.Contains(s.keys(t, "kept/"), `kept/a\b/file`) != s.keepsBackslash {

@@ -2,6 +2,7 @@ package files
 
 import (
 	"context"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -35,8 +36,9 @@ func (b *s3Bucket) isOfStoredTable(ctx context.Context, key string) bool {
 		return false
 	}
 	if ctx.Value(storedFileKey{}) != nil {
-		folder := key[:max(strings.LastIndexByte(key, '/'), 0)]
-		b.storedFolders.Store(strings.TrimSuffix(folder, "/metadata"), true)
+		if folder, name := path.Split(key); !strings.Contains(name, `\`) { // otherwise the folder may be far above the table
+			b.storedFolders.Store(strings.TrimSuffix(strings.TrimSuffix(folder, "/"), "/metadata"), true)
+		}
 		return true
 	}
 	for end := strings.LastIndexByte(key, '\\'); end < len(key); end++ {

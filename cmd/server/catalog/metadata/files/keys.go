@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/metadata/storage"
@@ -33,15 +34,12 @@ func (b keyedBucket) escape(key string) string {
 
 // candidates returns the keys that a file may have, with the exact key first.
 func (b keyedBucket) candidates(ctx context.Context, key string) (keys []string, err error) {
-	isKept, err := b.keeps(ctx, key)
-	if err != nil {
-		return nil, err
-	}
-	if isKept {
-		keys = append(keys, key)
-	}
-	if escaped := b.escape(key); escaped != key {
-		keys = append(keys, escaped)
+	for _, candidate := range slices.Compact([]string{key, b.escape(key)}) {
+		if isKept, err := b.keeps(ctx, candidate); err != nil {
+			return nil, err
+		} else if isKept {
+			keys = append(keys, candidate)
+		}
 	}
 	return keys, nil
 }
@@ -76,10 +74,10 @@ func (b keyedBucket) head(ctx context.Context, key string) (info fs.FileInfo, er
 // create refuses a key that the store does not keep. The exception is a folder in which an earlier release has written escaped
 // keys, because its table must still accept commits.
 func (b keyedBucket) create(ctx context.Context, key string, content []byte) error {
-	switch isKept, err := b.keeps(ctx, key); {
-	case err != nil:
-		return err
-	case isKept:
+	switch keys, err := b.candidates(ctx, key); {
+	case len(keys) == 0:
+		return cmp.Or(err, errInvalidName)
+	case keys[0] == key:
 		return b.exact.create(ctx, key, content)
 	}
 	folder := key[:strings.LastIndex(key, "/")+1]
