@@ -38,10 +38,10 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	return nil, l.newError(1, l.request.Context().Err(), a.err)
 }
 
-// sendStaged sends a staged creation until a response is final or a limit is reached. It creates no table, so it needs no key.
+// sendHarmless sends a request that changes nothing, and so needs no key, until a response is final or a limit is reached.
 // If the last response was a temporary failure of the catalog, the caller gets that response.
-func (l *retryLoop) sendStaged() (*http.Response, error) {
-	l.isStaged, l.mayHaveApplied, l.unprotected, l.timeout = true, false, false, l.options.AttemptTimeout
+func (l *retryLoop) sendHarmless() (*http.Response, error) {
+	l.changesNothing, l.mayHaveApplied, l.unprotected, l.timeout = true, false, false, l.options.AttemptTimeout
 	if l.forDuckDB {
 		l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
 	}
@@ -88,7 +88,7 @@ func (l *retryLoop) sendOnce() (a attempt) {
 
 // record keeps the result of an attempt for later decisions.
 func (l *retryLoop) record(a *attempt) {
-	if l.isStaged {
+	if l.changesNothing {
 		a.mayHaveApplied = false
 		a.retry = a.retry && (a.response == nil || !isDeclined(a.response)) // the engine decides how long it waits
 	}

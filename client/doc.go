@@ -53,8 +53,8 @@
 //     prevent a second application, or after a 503 with Retry-After, and loads the table again.
 //     The end is ErrUnresolved.
 //
-// On a server with keys, the retries come first. ResolveCommits also repeats a staged creation,
-// because it creates no table.
+// On a server with keys, the retries come first. ResolveCommits also repeats a staged creation
+// and a request for a token, because neither changes the catalog.
 //
 // # Silent connections
 //

@@ -41,8 +41,8 @@ type retryLoop struct {
 	stopAt       time.Time // no attempt begins later; optional
 	// awaitsRunning lifts stopAt while the server still runs an earlier attempt.
 	awaitsRunning bool
-	// isStaged is true for a staged creation without a key, which changes nothing.
-	isStaged bool
+	// changesNothing is true for a staged creation without a key, and for a request for a token.
+	changesNothing bool
 	// forDuckDB is true if ResolveCommits forwards a request of DuckDB.
 	forDuckDB  bool
 	cutSuccess []byte // of any attempt of DuckDB's commit
@@ -156,7 +156,7 @@ func (l *retryLoop) reportAttempt(n int, a attempt, pause time.Duration) {
 
 func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
 	return &Error{
-		Operation: l.op.ID, Key: l.key, Attempts: attempts, StateUnknown: (l.mayHaveApplied || l.hasCallersKey) && l.op != getConfig && !l.isStaged,
+		Operation: l.op.ID, Key: l.key, Attempts: attempts, StateUnknown: (l.mayHaveApplied || l.hasCallersKey) && l.op != getConfig && !l.changesNothing,
 		Reason: reason, Cause: cause,
 	}
 }

@@ -63,7 +63,7 @@ func compareSegments(a, b string) int {
 }
 
 // findMutation returns the operation of a request, and the URL of the server. It returns false if
-// the request is no mutation of the catalog.
+// the request is no mutation of the catalog. The match then has no operation, or one that changes nothing.
 //
 // Several matches are possible, because the URL of a server may have a path, and {prefix} may have
 // several segments. findMutation prefers, in this order:

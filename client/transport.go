@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime"
 )
 
 // Transport is an http.RoundTripper that adds idempotency keys to the mutations of an
@@ -45,6 +46,9 @@ func NewTransport(options Options) (*Transport, error) {
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	m, ok := t.findMutation(r)
 	if !ok {
+		if t.options.ResolveCommits && m.op != nil && standardOf(m.op).ID == "getToken" {
+			return t.sendTokenRequest(r, m.op)
+		}
 		return t.sendUnchanged(r)
 	}
 	deadline, hasDeadline := r.Context().Deadline()
@@ -88,6 +92,17 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	return response, err
 }
 
+// sendTokenRequest repeats a request for a token until it has a final response. Trino sends several of these requests for
+// each statement, and the statement fails if one response is lost.
+func (t *Transport) sendTokenRequest(r *http.Request, op *runtime.Operation) (*http.Response, error) {
+	l := t.newRetryLoop(r, op, 0)
+	if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
+		return nil, l.newError(0, nil, err)
+	}
+	l.buffered, l.forDuckDB = true, iceberg.EngineOf(r.Header).RepeatsWithoutKey()
+	return l.sendHarmless()
+}
+
 // needsResolving reports whether Options.ResolveCommits may protect a mutation. That then depends on its body.
 func (l *retryLoop) needsResolving() bool {
 	effect := l.standard.Effect
@@ -127,7 +142,7 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	case isRecognizable:
 		response, err = t.newCommitLoop(l, &commitLookup{r, commit}, digest).resolve()
 	case !l.keyed && l.standard.IsStaged(func() []byte { return body }):
-		return l.sendStaged()
+		return l.sendHarmless()
 	case l.forDuckDB:
 		response, err = l.sendForDuckDB(r, body)
 	default:

@@ -38,6 +38,33 @@ func TestEngineStaysOnTheProxy(t *testing.T) {
 	})
 }
 
+func TestRequestForTokenIsRepeated(t *testing.T) {
+	t.Parallel()
+	issued, refused := reply{200, `{"access_token":"t","token_type":"bearer"}`}, reply{401, `{"error":"invalid_client"}`}
+	for name, c := range map[string]struct {
+		replies          []reply
+		status, requests int
+		text             string
+	}{
+		"lost response": {[]reply{lost, failure(502), issued}, 200, 3, issued.body},
+		"wrong secret":  {[]reply{refused}, 401, 1, refused.body},
+		"wrong scope":   {[]reply{lost, {400, `{"error":"invalid_scope"}`}}, 400, 2, "invalid_scope"},
+		"no response":   {[]reply{lost}, 503, 3, "getToken failed after 3 attempts"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				catalog := &scriptedCatalog{mutations: c.replies}
+				got, _ := send(t, "POST", startProxy(t, catalog.start(t))+"/v1/oauth/tokens", "grant_type=client_credentials&client_secret=s3cret")
+				keys, _ := catalog.requests()
+				if got.status != c.status || !strings.Contains(got.body, c.text) || strings.Contains(got.body, "s3cret") || len(keys) != c.requests {
+					t.Errorf("got %v after %d requests; want %d with %q after %d", got, len(keys), c.status, c.text, c.requests)
+				}
+			})
+		})
+	}
+}
+
 // Executors on other machines renew credentials and sign requests, but cannot reach the proxy.
 func TestStorageClientsGetTheCatalogsURL(t *testing.T) {
 	t.Parallel()

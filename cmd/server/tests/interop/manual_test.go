@@ -5,7 +5,9 @@ package interop_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
@@ -28,7 +30,7 @@ func TestSnippets(t *testing.T) {
 		t.Setenv("ONCEBERG_TEST_S3_ENDPOINT", string(minio.Endpoint))
 		t.Setenv("ONCEBERG_TEST_S3_REGION", testminio.Region)
 		clients := write(t, t.TempDir(), "clients", fmt.Sprintf("CLIENT-ID %s trino\ntrino %[1]s trino\n", digest("SECRET")))
-		login := []string{"--auth.type=tokens", "--auth.clients-file=" + clients}
+		login := []string{"--auth.type=tokens", "--auth.clients-file=" + clients, "--auth.token-key-file=" + write(t, t.TempDir(), "token-key", digest("KEY"))}
 		run(t, onMinIO(minio, login...), interop.Trino.Requirements, "trino_with_login_and_s3")
 		run(t, behindProxy(onMinIO(minio, login...)), interop.Trino.Requirements, "trino_with_login_and_s3")
 		withLogin := interop.Subject{Name: "manual", Start: func(t *testing.T, r interop.Run) interop.Server {
@@ -39,12 +41,17 @@ func TestSnippets(t *testing.T) {
 	})
 }
 
-// behindProxy puts cmd/proxy in front of a subject. The network between them loses the first response to each change.
+// behindProxy puts cmd/proxy in front of a subject. The network between them loses the first response to each change,
+// and every second response with a token.
 func behindProxy(s interop.Subject) interop.Subject {
 	return interop.Subject{Name: "proxy-" + s.Name, Start: func(t *testing.T, r interop.Run) interop.Server {
 		var keys sync.Map
+		var tokens atomic.Int64
 		path := newLossyPath(t, s.Start(t, r).URL, true)
 		path.network.SetFaultFor(func(q *http.Request) bool {
+			if strings.HasSuffix(q.URL.Path, "/oauth/tokens") {
+				return tokens.Add(1)%2 == 1
+			}
 			_, isRetry := keys.LoadOrStore(q.Header.Get("Idempotency-Key"), true)
 			return !isRetry && changesCatalog(q)
 		}, faultproxy.DropResponse)
