@@ -122,7 +122,7 @@ func (i *tokenIssuer) verifySignature(token string) (claims *tokenClaims, key []
 			return claims, key, nil
 		}
 	}
-	return nil, nil, errors.Join(errInvalidToken, err)
+	return nil, nil, fmt.Errorf("%w: it is signed with an unknown key, as after a restart without auth.token-key-file: %w", errInvalidToken, err)
 }
 
 // unverifiedSubject returns the principal that an issued token names, or "". It does not check the signature.

@@ -37,5 +37,9 @@ func (s *Settings) Warnings() []string {
 		warnings = append(warnings, `auth.rules-file is set without auth.type: requests have no principal, `+
 			`so only rules for the principal "*" apply, and they apply to everybody; set auth.type to tokens or oidc`)
 	}
+	if s.Auth.ClientsFile != "" && s.Auth.TokenKeyFile == "" {
+		warnings = append(warnings, "auth.clients-file is set without auth.token-key-file: a restart makes all issued tokens invalid, "+
+			`so a retry after it gets "state unknown"; set auth.token-key-file to a file with a random key`)
+	}
 	return append(warnings, s.s3Warnings()...)
 }

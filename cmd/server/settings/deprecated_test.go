@@ -22,6 +22,8 @@ func TestDeprecatedSettingsAndWarnings(t *testing.T) {
 		{"--max-request-body=5", "ONCEBERG_LIMITS_BODY=3", 5, 5, "--max-request-body"},
 		{"", "ONCEBERG_IDEMPOTENCY_WHEN_FULL=evict", 1 << 20, 16 << 20, "nothing is evicted"},
 		{"--auth.rules-file=rules.yaml", "", 1 << 20, 16 << 20, "without auth.type"},
+		{"--auth.type=tokens --auth.clients-file=clients", "", 1 << 20, 16 << 20, "without auth.token-key-file"},
+		{"--auth.type=tokens --auth.clients-file=clients --auth.token-key-file=key", "", 1 << 20, 16 << 20, ""},
 	} {
 		flags := pflag.NewFlagSet("server", pflag.ContinueOnError)
 		settings.AddFlags(flags)
