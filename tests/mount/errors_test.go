@@ -151,6 +151,25 @@ func TestOwnRouteThatFunctionWouldReplace(t *testing.T) {
 	})
 }
 
+// TestWhoGetsTheRequest checks the rules of docs/library/handlers.md for own routes and for unknown paths.
+func TestWhoGetsTheRequest(t *testing.T) {
+	const team, catalog, unknown = "404 ", "501 ", "400 BadRequestException: No route"
+	forEach(t, mounts, func(t *testing.T, v version) {
+		own := []string{"GET /v1/:org/members", "PUT /v1/:org/members", "GET /v1/namespaces/mine", "GET /v1/acme/namespaces"}
+		h := v.build(app{api: &generated.API{}, routes: own}, v.base)
+		for request, want := range map[string]string{
+			"GET /v1/sales/members": team, "GET /v1/namespaces/members": catalog, "PUT /v1/namespaces/members": team,
+			"GET /v1/namespaces/mine": team, "GET /v1/acme/namespaces": team, "GET /v1/other/namespaces": catalog,
+			"GET /v1/namespaces/sales/nope": unknown, "PUT /v1/namespaces": unknown, "GET /v1/config/nope": unknown,
+			"GET /v1/nope": team, "POST /v1/tables/nope": team,
+		} {
+			if got := icebergError(v.send(h, request)); !strings.HasPrefix(got, want) {
+				t.Errorf("%s: got %s, want %s", request, got, want)
+			}
+		}
+	})
+}
+
 func TestTeamsErrorHandlerChoosesTheStatus(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, isLater := range []bool{false, true} {
