@@ -81,7 +81,7 @@ func newCheckCommand(c *config) *cobra.Command {
 				fmt.Fprintf(cmd.OutOrStdout(), "%s/%s: %s\n", settings.Out, file.Name, file.Why)
 			}
 			if len(stale) > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "gen: the generated code is stale; run gen generate")
+				fmt.Fprintln(cmd.ErrOrStderr(), `gen: the generated code is stale; run "go generate ./..." (or "gen generate", if no file has a go:generate line for gen)`)
 				return errFindings
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s is up to date\n", settings.Out)

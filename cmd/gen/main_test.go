@@ -44,7 +44,7 @@ func TestGenerateThenCheck(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := gen("", append([]string{"check"}, common...)...)
-	if r.code != exitFindings || r.stdout != out+"/operations.gen.go: differs\n" {
+	if r.code != exitFindings || r.stdout != out+"/operations.gen.go: differs\n" || !strings.Contains(r.stderr, `run "go generate ./..."`) {
 		t.Fatalf("check of a changed file: %+v", r)
 	}
 }

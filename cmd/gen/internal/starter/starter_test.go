@@ -110,6 +110,10 @@ func TestPlan(t *testing.T) {
 			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18 // indirect\n", "app.go": program}, generate: true,
 			want: files{next: "sqlguard.Open("},
 		},
+		"existing server whose keys are in a file": {
+			files: files{"go.mod": goMod, "app.go": program},
+			want:  files{next: "Add keys.db* to .gitignore and .dockerignore.\nIf the server"},
+		},
 		"existing server with a spec from before the keys": {
 			files: files{"go.mod": goMod, "app.go": program, specFile: "openapi: 3.0.3"}, generate: true,
 			want: files{specFile: "", "onceberg-" + specFile: "Idempotency-Key", "onceberg.yaml": "spec: onceberg-" + specFile},
