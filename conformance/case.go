@@ -30,6 +30,10 @@ type Case struct {
 // Cases returns the cases of Run in the order of the report.
 func Cases() []Case { return convert(keys.Descriptions(), newCase) }
 
+func describe(cases []runner.Case) []runner.Description {
+	return convert(cases, func(c runner.Case) runner.Description { return c.Description })
+}
+
 func newCase(d runner.Description) Case {
 	return Case{
 		ID: d.ID, Title: d.Title, Level: Level(d.Level), Sentence: d.Sentence, Source: d.Source,

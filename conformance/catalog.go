@@ -37,11 +37,11 @@ func TestCatalog(t *testing.T, target Target, options ...Options) {
 }
 
 // CatalogCases returns the cases of RunCatalog in the order of the report.
-func CatalogCases() []Case { return convert(catalog.Descriptions(), newCase) }
+func CatalogCases() []Case { return convert(describe(catalog.Cases()), newCase) }
 
 // WriteCatalogCases writes a list of the cases of RunCatalog as text, and the reason for each operation without a case.
 func WriteCatalogCases(w io.Writer) error {
-	return render.WriteCases(w, catalog.Descriptions(), catalog.Untested)
+	return render.WriteCases(w, describe(catalog.Cases()), catalog.Untested)
 }
 
 // minCasesOfCause is the number of cases that make their common finding a root cause.

@@ -87,7 +87,7 @@ func (r Result) content() render.Result {
 			Commands: r.Commands, Harm: runner.Harm(r.Harm), Symptoms: r.Symptoms,
 			Exchanges: convert(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
 		},
-		Operation: r.Operation, Case: r.Case, Symbol: r.Symbol(), Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),
+		Operation: r.Operation, Case: r.Case, Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),
 		IsNewCase: strings.HasSuffix(r.Finding, newCaseNote), IsUnsteady: strings.HasPrefix(r.Finding, unsteadyNote),
 	}
 }

@@ -280,18 +280,4 @@ func (r *Report) caseOf(result Result) Case {
 }
 
 // Symbol returns the character for the result in a table.
-func (r Result) Symbol() string {
-	switch {
-	case r.Known:
-		return "k"
-	case r.FailsRun():
-		return "✗"
-	case r.Status == Fail:
-		return "!"
-	case r.Status == Pass:
-		return "✓"
-	case r.Status == Inconclusive:
-		return "?"
-	}
-	return "-"
-}
+func (r Result) Symbol() string { return r.content().Symbol() }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/conformance/internal/render"
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
@@ -23,24 +24,12 @@ type Summary struct {
 }
 
 // Summary counts the results of each kind.
-func (r *Report) Summary() (s Summary) {
+func (r *Report) Summary() Summary {
+	n := map[string]int{}
 	for _, result := range r.Results {
-		switch {
-		case result.Known:
-			s.Known++
-		case result.FailsRun():
-			s.Fail++
-		case result.Status == Fail:
-			s.Quality++
-		case result.Status == Pass:
-			s.Pass++
-		case result.Status == Inconclusive:
-			s.Inconclusive++
-		default:
-			s.Skipped++
-		}
+		n[result.content().Class()]++
 	}
-	return s
+	return Summary{Pass: n["pass"], Fail: n["fail"], Known: n["known"], Quality: n["quality"], Inconclusive: n["inconclusive"], Skipped: n["skipped"]}
 }
 
 // Grade is the result of a group of cases. Quality cases and the baseline do not change it.
@@ -157,17 +146,10 @@ func (r *Report) Causes() (causes []string) {
 	if r.Suite == CatalogSuite || r.Suite == ClusterSuite {
 		return r.catalogCauses()
 	}
-	var ignoring, problems []string
-	affected := map[string][]string{} // operations by problem
+	var ignoring []string
 	for _, op := range r.Operations {
 		if op.IgnoresKey {
 			ignoring = append(ignoring, op.ID)
-		}
-		if op.Problem != "" {
-			if affected[op.Problem] == nil {
-				problems = append(problems, op.Problem)
-			}
-			affected[op.Problem] = append(affected[op.Problem], op.ID)
 		}
 	}
 	if r.Lifetime == "" {
@@ -181,8 +163,10 @@ func (r *Report) Causes() (causes []string) {
 		causes = append(causes, fmt.Sprintf("%d %s the key: %s. The server executes their retries again.",
 			len(ignoring), verb, strings.Join(ignoring, ", ")))
 	}
-	for _, problem := range problems {
-		text := fmt.Sprintf("The cases of %s are inconclusive: %s", strings.Join(affected[problem], ", "), problem)
+	failing := slices.DeleteFunc(slices.Clone(r.Operations), func(op Operation) bool { return op.Problem == "" })
+	for _, same := range render.GroupBy(failing, func(op Operation) string { return op.Problem }) {
+		problem, affected := same[0].Problem, convert(same, func(op Operation) string { return op.ID })
+		text := fmt.Sprintf("The cases of %s are inconclusive: %s", strings.Join(affected, ", "), problem)
 		if refusesTables.MatchString(problem) {
 			text += parentHint
 		}
@@ -208,19 +192,9 @@ type Note struct {
 
 // Notes returns the findings of skipped and passed cases. Cases with the same finding share a Note.
 func (r *Report) Notes() (notes []Note) {
-	for _, result := range r.Results {
-		if result.Finding == "" || result.LostFeature || result.Status == Fail || result.Status == Inconclusive {
-			continue
-		}
-		found := false
-		for i := range notes {
-			if notes[i].Status == result.Status && notes[i].Finding == result.Finding {
-				notes[i].Cases = append(notes[i].Cases, result.name())
-				found = true
-			}
-		}
-		if !found {
-			notes = append(notes, Note{result.Status, result.Finding, []string{result.name()}})
+	for _, same := range render.GroupBy(r.Results, func(result Result) string { return fmt.Sprint(result.Status, result.LostFeature, result.Finding) }) {
+		if first := same[0]; first.Finding != "" && !first.LostFeature && first.Status != Fail && first.Status != Inconclusive {
+			notes = append(notes, Note{first.Status, first.Finding, convert(same, Result.name)})
 		}
 	}
 	return notes

@@ -30,7 +30,7 @@ func clientCases() (cases []definition) {
 		needs("list"+kindName(k)+"s", "identifiers", func(r *caseRun) rest.Request { return r.newName(k).listRequest() })
 		// The spec's text names only this type. The cases missing-* report other statuses and types.
 		want := "NoSuch" + kindName(k) + "Exception"
-		for verb, request := range map[string]func(*object) rest.Request{"load": func(o *object) rest.Request { return get(o.path()) }, "drop": (*object).dropRequest} {
+		for verb, request := range map[string]func(*object) rest.Request{"load": func(o *object) rest.Request { return rest.Get(o.path()) }, "drop": (*object).dropRequest} {
 			cases = append(cases, newCase(verb+kindName(k)+"/client-error-type", should, "response 404", "a missing namespace gets "+want+", which Java needs",
 				func(r *caseRun) {
 					r.newNamespace() // a principal without rights makes the case inconclusive

@@ -30,7 +30,7 @@ var concurrencyCases = []definition{
 	}),
 	newCase("updateTable/race-appends", must, "schema AssertRefSnapshotId", "one of several appends to the same snapshot wins", func(r *caseRun) {
 		o := r.newTableWithSnapshots(1)
-		r.raceAppends(func(_ int, commits []any) rest.Request { return post(o.path(), commits[0]) }, o)
+		r.raceAppends(func(_ int, commits []any) rest.Request { return rest.Post(o.path(), commits[0]) }, o)
 	}),
 	newCase("commitTransaction/race-appends", must, "", "one of several conflicting transactions wins, in all tables", func(r *caseRun) {
 		a, b := r.newTablePair()

@@ -29,7 +29,7 @@ var configCases = []definition{
 		if !r.Client.Target.HasCredentials() {
 			r.skipf("the run has no token")
 		}
-		switch got := r.Send(get("/namespaces"), rest.SendOptions{InvalidCredentials: true, Note: "invalid token"}); {
+		switch got := r.Send(rest.Get("/namespaces"), rest.SendOptions{InvalidCredentials: true, Note: "invalid token"}); {
 		case got.Err != nil:
 			r.end(got.Err)
 		case got.OK():
@@ -85,7 +85,7 @@ func testEndpointsExist(r *caseRun) {
 func testEndpointsComplete(r *caseRun) {
 	o := r.newObject(rest.Tables)
 	r.OnResponse = nil // the responses of a router belong to no operation
-	for _, q := range []rest.Request{head(rest.NamespacePath(o.namespace)), head(o.path()), get(rest.Views.Path(o.namespace))} {
+	for _, q := range []rest.Request{head(rest.NamespacePath(o.namespace)), head(o.path()), rest.Get(rest.Views.Path(o.namespace))} {
 		if op := q.Operation(); !r.Client.Advertises(op) {
 			// Routers respond to HEAD with the 200 of GET, also without a handler.
 			if got := r.Send(q, rest.SendOptions{}); got.Status == http.StatusNoContent || bodyOf(got)["identifiers"] != nil {
@@ -123,11 +123,11 @@ func (p *routeProbe) probe(s *runner.Session) {
 	}
 	namespace := rest.NamespacePath(s.NewNamespaceName())
 	// A 404 proves a missing handler only if the server has different responses for unknown paths and missing resources.
-	unknownPath := send(get(namespace + "/conform-unknown"))
+	unknownPath := send(rest.Get(namespace + "/conform-unknown"))
 	isLikeUnknownPath := func(got rest.Response) bool {
 		return got.Status == http.StatusNotFound && got.Status == unknownPath.Status && bytes.Equal(got.Body, unknownPath.Body)
 	}
-	isDistinct := !isLikeUnknownPath(send(get(namespace)))
+	isDistinct := !isLikeUnknownPath(send(rest.Get(namespace)))
 	for _, op := range generated.Operations {
 		template, hasPrefix := strings.CutPrefix(op.Path, "/v1/{prefix}")
 		if !hasPrefix || s.RequireAdvertised(op.ID) != nil {

@@ -77,7 +77,7 @@ func TestCoverage(t *testing.T) {
 	t.Parallel()
 	subjects, _ := readSpec(t)
 	tested := map[string]bool{}
-	for _, d := range catalog.Descriptions() {
+	for _, d := range catalog.Cases() {
 		if d.ID != catalog.SchemaCase && !d.Server {
 			tested[d.Operation], tested[cmp.Or(d.Covers, d.Operation)] = true, true
 		}
@@ -99,7 +99,7 @@ func TestSources(t *testing.T) {
 	t.Parallel()
 	_, sources := readSpec(t)
 	used := map[string]bool{}
-	for _, d := range catalog.Descriptions() {
+	for _, d := range catalog.Cases() {
 		part, inSpec := strings.CutPrefix(d.Source, "rest-catalog-open-api.yaml, ")
 		if used[part] = true; inSpec && !sources[part] || d.Title == "" {
 			t.Errorf("no title, or an unknown source: %+v", d)

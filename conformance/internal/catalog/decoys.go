@@ -32,7 +32,7 @@ var decoyCases = []definition{
 		names := r.newSimilarNamespaces()
 		o := r.create(&object{kind: rest.Tables, namespace: names[1], name: "one"})
 		for i, name := range names {
-			if r.succeed(get(rest.NamespacePath(name))); i != 1 {
+			if r.succeed(rest.Get(rest.NamespacePath(name))); i != 1 {
 				r.succeed(rest.DeleteRequest(rest.NamespacePath(name)))
 				r.expectAbsent(rest.NamespacePath(name), "after its drop")
 			}
@@ -58,7 +58,7 @@ func (r *caseRun) newSimilarNamespaces() (names []string) {
 
 // tryNamespace creates a namespace with an unusual name, and reports whether the server has accepted it.
 func (r *caseRun) tryNamespace(name string) bool {
-	if r.try(func() { r.requireAddressable("such names", get(rest.NamespacePath(name))) }).Status != runner.Pass {
+	if r.try(func() { r.requireAddressable("such names", rest.Get(rest.NamespacePath(name))) }).Status != runner.Pass {
 		return false
 	}
 	return r.send(rest.CreateNamespaceRequest(r.TrackNamespace(name), nil)).OK()

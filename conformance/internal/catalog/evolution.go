@@ -138,7 +138,7 @@ var combinedCases = []definition{
 		name := r.newNamespaceWithProperties()
 		body := members{"removals": slices.Sorted(maps.Keys(r.loadProperties(name)))}
 		r.tryFeature("the removal of its own properties", propertiesRequest(name, encode(body)))
-		r.succeed(get(rest.NamespacePath(name)))
+		r.succeed(rest.Get(rest.NamespacePath(name)))
 		r.expectProperties(name, `{"conform.old":null,"conform.kept":null}`)
 	}),
 }

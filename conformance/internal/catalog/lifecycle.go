@@ -36,7 +36,7 @@ func objectCases(k rest.Kind) []definition {
 		}),
 		newCase("load"+name+"/is-"+other, must, "response 404", "the name of a "+other+" gets 404", func(r *caseRun) {
 			o := r.newObject(otherKind(k))
-			r.refuse(get(o.sibling(k, o.name).path()), notFound(name))
+			r.refuse(rest.Get(o.sibling(k, o.name).path()), notFound(name))
 		}),
 		newCase(noun+"Exists/exists", must, "response 204", "HEAD finds an existing "+noun, func(r *caseRun) {
 			r.succeed(head(r.newObject(k).path()))

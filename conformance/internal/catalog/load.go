@@ -32,7 +32,7 @@ var loadCases = []definition{
 		}
 	}),
 	newCase("loadTable/etag-current", quality, "response 304", "the current ETag gets 304", func(r *caseRun) {
-		q := get(r.newObject(rest.Tables).path())
+		q := rest.Get(r.newObject(rest.Tables).path())
 		if got := r.send(r.conditional(q, q)); got.Status != http.StatusNotModified {
 			r.failf("with the current ETag, loadTable gets %d; want 304", got.Status)
 		}
@@ -40,20 +40,20 @@ var loadCases = []definition{
 	newCase("loadTable/etag-from-commit", quality, "response 304", "the ETag of a creation or a commit gets 304", func(r *caseRun) {
 		o := r.newName(rest.Tables)
 		for _, q := range []rest.Request{o.createRequest(""), o.commitRequest("", setProperty)} {
-			if got := r.send(r.conditional(get(o.path()), q)); got.Status != http.StatusNotModified {
+			if got := r.send(r.conditional(rest.Get(o.path()), q)); got.Status != http.StatusNotModified {
 				r.failf("with the ETag from %s, loadTable gets %d; want 304", q.Operation().ID, got.Status)
 			}
 		}
 	}),
 	newCase("loadTable/etag-after-commit", must, "response 304", "an ETag from before a commit gets the new metadata", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
-		q := r.conditional(get(o.path()), get(o.path()))
+		q := r.conditional(rest.Get(o.path()), rest.Get(o.path()))
 		r.prepare(o.commitRequest("", setProperty))
 		r.expectContent("the metadata", o.update(r.succeed(q)), hasProperty)
 	}),
 	newCase("loadTable/etag-after-drop", must, "parameter etag", "the ETag of a dropped table does not match a new table", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
-		q := r.conditional(get(o.path()), get(o.path()))
+		q := r.conditional(rest.Get(o.path()), rest.Get(o.path()))
 		r.prepare(o.dropRequest())
 		want := r.create(o).identity()
 		r.expectContent("the metadata", o.update(r.succeed(q)), want)
@@ -69,7 +69,7 @@ var loadCases = []definition{
 }
 
 func (o *object) snapshotsRequest(mode string) rest.Request {
-	return withQuery(get(o.path()), "snapshots="+mode)
+	return withQuery(rest.Get(o.path()), "snapshots="+mode)
 }
 
 func snapshotIDs(metadata members) (ids []string) {

@@ -28,22 +28,22 @@ func missingCases() (cases []definition) {
 	add(rest.Tables, "namespace", noNamespace, func(o *object) []rest.Request {
 		namespace, view := rest.NamespacePath(o.namespace), o.sibling(rest.Views, o.name)
 		return []rest.Request{
-			get(namespace), head(namespace), rest.DeleteRequest(namespace), listChildren(o.namespace), get(namespace + "/functions"),
+			rest.Get(namespace), head(namespace), rest.DeleteRequest(namespace), listChildren(o.namespace), rest.Get(namespace + "/functions"),
 			propertiesRequest(o.namespace, `{"updates":{"conform.new":"1"},"removals":[]}`),
 			o.listRequest(), o.createRequest(""), view.listRequest(), view.createRequest(""),
 		}
 	})
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		add(k, string(k), notFound(kindName(k)), func(o *object) []rest.Request {
-			return []rest.Request{get(o.path()), head(o.path()), o.dropRequest(), o.commitRequest("", setProperty), o.renameRequest(o.sibling(k, "two"))}
+			return []rest.Request{rest.Get(o.path()), head(o.path()), o.dropRequest(), o.commitRequest("", setProperty), o.renameRequest(o.sibling(k, "two"))}
 		})
-		add(k, "namespace", notFound(kindName(k), "Namespace"), func(o *object) []rest.Request { return []rest.Request{get(o.path())} })
+		add(k, "namespace", notFound(kindName(k), "Namespace"), func(o *object) []rest.Request { return []rest.Request{rest.Get(o.path())} })
 	}
 	add(rest.Tables, "table", notFound("Table"), func(o *object) []rest.Request {
-		return []rest.Request{post(o.path()+"/unregister", nil), get(o.path() + "/credentials"), post(o.path()+"/plan", members{})}
+		return []rest.Request{rest.Post(o.path()+"/unregister", nil), rest.Get(o.path() + "/credentials"), rest.Post(o.path()+"/plan", members{})}
 	})
 	add(rest.Tables, "function", refusal{http.StatusNotFound, []string{"NoSuchFunctionException"}, quality}, func(o *object) []rest.Request {
-		return []rest.Request{get(rest.NamespacePath(o.namespace) + "/functions/missing")}
+		return []rest.Request{rest.Get(rest.NamespacePath(o.namespace) + "/functions/missing")}
 	})
 	return cases
 }

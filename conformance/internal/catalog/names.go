@@ -44,7 +44,7 @@ func (r *caseRun) requireAddressable(feature string, q rest.Request) {
 }
 
 func (r *caseRun) testObjectName(feature string, o *object) {
-	r.requireAddressable(feature, get(o.path()))
+	r.requireAddressable(feature, rest.Get(o.path()))
 	o.update(r.tryFeature(feature, o.createRequest("")))
 	r.expectStored(o, o.identity())
 	if r.supports("list" + kindName(o.kind) + "s") {
@@ -53,7 +53,7 @@ func (r *caseRun) testObjectName(feature string, o *object) {
 }
 
 func (r *caseRun) testNamespaceName(feature, name string) {
-	load := get(rest.NamespacePath(name))
+	load := rest.Get(rest.NamespacePath(name))
 	if r.requireAddressable(feature, load); r.Err != nil {
 		return
 	}

@@ -12,7 +12,7 @@ var namespaceCases = []definition{
 	newCase("createNamespace/create", must, "", "a namespace is created without the optional properties", func(r *caseRun) {
 		name := r.NewNamespaceName()
 		r.expectNamespace(r.succeed(rest.CreateNamespaceRequest(name, nil)), name)
-		r.succeed(get(rest.NamespacePath(name)))
+		r.succeed(rest.Get(rest.NamespacePath(name)))
 	}),
 	newCase("createNamespace/exists", must, "response 409", "an existing namespace gets 409", func(r *caseRun) {
 		name := r.newNamespace()
@@ -21,21 +21,21 @@ var namespaceCases = []definition{
 	}),
 	newCase("createNamespace/nested", must, "parameter namespace", "a nested namespace is loaded with the advertised separator", func(r *caseRun) {
 		child := r.newChild(r.newNamespace(), "child")
-		r.expectNamespace(r.succeed(get(rest.NamespacePath(child))), child)
+		r.expectNamespace(r.succeed(rest.Get(rest.NamespacePath(child))), child)
 	}),
 	newCase("createNamespace/invalid-json", should, "response 400", "invalid JSON gets 400", func(r *caseRun) {
-		r.refuse(post("/namespaces", rest.RawBody(`{"namespace":[`)), badRequest)
+		r.refuse(rest.Post("/namespaces", rest.RawBody(`{"namespace":[`)), badRequest)
 	}),
 	newCase("createNamespace/no-name", should, "response 400", "a request without the namespace gets 400", func(r *caseRun) {
-		r.refuse(post("/namespaces", members{"properties": members{}}), badRequest)
+		r.refuse(rest.Post("/namespaces", members{"properties": members{}}), badRequest)
 	}),
 	newCase("loadNamespaceMetadata/load", must, "", "the response has the name of the namespace", func(r *caseRun) {
 		name := r.newNamespace()
-		r.expectNamespace(r.succeed(get(rest.NamespacePath(name))), name)
+		r.expectNamespace(r.succeed(rest.Get(rest.NamespacePath(name))), name)
 	}),
 	newCase("loadNamespaceMetadata/separator", must, "parameter namespace", "%1F works besides the advertised separator", func(r *caseRun) {
 		child := r.newChild(r.newNamespace(), "child")
-		q := get(rest.NamespacePath(child))
+		q := rest.Get(rest.NamespacePath(child))
 		q.UnitSeparator = true
 		r.expectNamespace(r.succeed(q), child)
 	}),
@@ -75,7 +75,7 @@ var namespaceCases = []definition{
 		parent := r.newNamespace()
 		child := r.newChild(parent, "child")
 		r.refuse(rest.DeleteRequest(rest.NamespacePath(parent)), notEmpty)
-		r.succeed(get(rest.NamespacePath(child)))
+		r.succeed(rest.Get(rest.NamespacePath(child)))
 	}),
 }
 
@@ -127,9 +127,9 @@ func (r *caseRun) newChild(parent, level string) string {
 // listChildren returns the request for the namespaces in a parent, or for the top level if the parent is "".
 func listChildren(parent string) rest.Request {
 	if parent == "" {
-		return get("/namespaces")
+		return rest.Get("/namespaces")
 	}
-	return withQuery(get("/namespaces"), "parent="+strings.TrimPrefix(rest.NamespacePath(parent), "/namespaces/"))
+	return withQuery(rest.Get("/namespaces"), "parent="+strings.TrimPrefix(rest.NamespacePath(parent), "/namespaces/"))
 }
 
 // expectListed fails the case unless the list has the name. It reads the list several times if necessary, because
@@ -150,7 +150,7 @@ func (r *caseRun) expectNamespace(got rest.Response, name string) {
 }
 
 func (r *caseRun) loadProperties(namespace string) members {
-	return rest.AsObject(bodyOf(r.prepare(get(rest.NamespacePath(namespace))))["properties"])
+	return rest.AsObject(bodyOf(r.prepare(rest.Get(rest.NamespacePath(namespace))))["properties"])
 }
 
 func (r *caseRun) expectProperties(namespace string, pattern any) {
@@ -158,7 +158,7 @@ func (r *caseRun) expectProperties(namespace string, pattern any) {
 }
 
 func propertiesRequest(namespace, body string) rest.Request {
-	return post(rest.NamespacePath(namespace)+"/properties", parse(body))
+	return rest.Post(rest.NamespacePath(namespace)+"/properties", parse(body))
 }
 
 // newNamespaceWithProperties creates a namespace with conform.old and conform.kept. Servers need not store properties.

@@ -30,13 +30,7 @@ type object struct {
 	response        []byte // the last body that update has read
 }
 
-func get(path string) rest.Request { return rest.Request{Method: http.MethodGet, Path: path} }
-
 func head(path string) rest.Request { return rest.Request{Method: http.MethodHead, Path: path} }
-
-func post(path string, body any) rest.Request {
-	return rest.Request{Method: http.MethodPost, Path: path, Body: body}
-}
 
 func withQuery(q rest.Request, query string) rest.Request {
 	q.Query = query
@@ -87,7 +81,7 @@ func (o *object) createRequest(changes string) rest.Request {
 	}
 	maps.Copy(body, rest.AsObject(parse("{"+changes+"}")))
 	maps.DeleteFunc(body, func(_ string, value any) bool { return value == nil })
-	return post(o.kind.Path(o.namespace), body)
+	return rest.Post(o.kind.Path(o.namespace), body)
 }
 
 func (o *object) dropRequest() rest.Request {
@@ -95,7 +89,7 @@ func (o *object) dropRequest() rest.Request {
 }
 
 func (o *object) renameRequest(to *object) rest.Request {
-	return post("/"+string(o.kind)+"s/rename", members{"source": o.identifier(), "destination": to.identifier()})
+	return rest.Post("/"+string(o.kind)+"s/rename", members{"source": o.identifier(), "destination": to.identifier()})
 }
 
 func (o *object) registerRequest(file string) rest.Request {
@@ -110,7 +104,7 @@ func (o *object) commitBody(requirements, updates string) members {
 }
 
 func (o *object) commitRequest(requirements, updates string) rest.Request {
-	return post(o.path(), o.commitBody(requirements, updates))
+	return rest.Post(o.path(), o.commitBody(requirements, updates))
 }
 
 // expand replaces the variables in JSON text, because the server chooses IDs and locations. ${NAME} is a member of
@@ -180,15 +174,15 @@ func (r *caseRun) create(o *object) *object {
 func (r *caseRun) newObject(k rest.Kind) *object { return r.create(r.newName(k)) }
 
 // load returns the metadata of an object that must exist.
-func (r *caseRun) load(o *object) members { return o.update(r.succeed(get(o.path()))) }
+func (r *caseRun) load(o *object) members { return o.update(r.succeed(rest.Get(o.path()))) }
 
 // expectStored fails the case unless the object exists, and its metadata contains the pattern.
 func (r *caseRun) expectStored(o *object, pattern any) {
-	got := r.send(get(o.path()))
+	got := r.send(rest.Get(o.path()))
 	if got.Status == http.StatusNotFound {
 		r.lostf("the %s %q is gone: %v", o.kind, o.name, got)
 	}
-	r.expectPattern(runner.LostData, "the metadata of the loaded "+string(o.kind), o.update(r.expectSuccess(get(o.path()), got)), pattern)
+	r.expectPattern(runner.LostData, "the metadata of the loaded "+string(o.kind), o.update(r.expectSuccess(rest.Get(o.path()), got)), pattern)
 	r.expectFormat(o)
 }
 
@@ -201,7 +195,7 @@ func (r *caseRun) expectApplied(o *object, got rest.Response, pattern any) {
 
 // expectAbsent fails the case if the resource at a path can be loaded. Other cases test the status of the refusal.
 func (r *caseRun) expectAbsent(path, when string) {
-	if r.send(get(path)).OK() {
+	if r.send(rest.Get(path)).OK() {
 		r.failf("%s exists %s", path, when)
 	}
 }
@@ -211,7 +205,7 @@ func (r *caseRun) watch(objects ...*object) func() string {
 	read := func() members {
 		state := members{}
 		for _, o := range objects {
-			if got := r.send(get(o.path())); got.OK() {
+			if got := r.send(rest.Get(o.path())); got.OK() {
 				state[o.name] = stableMembers(rest.AsObject(bodyOf(got)["metadata"]))
 			} else if !got.Refused() {
 				state[o.name] = fmt.Sprintf("unreadable (%d)", got.Status)

@@ -56,7 +56,7 @@ func (r *caseRun) newObjectList(k rest.Kind, size int) (list rest.Request, names
 
 func (o *object) fullName() string { return o.namespace + "." + o.name }
 
-func (o *object) listRequest() rest.Request { return get(o.kind.Path(o.namespace)) }
+func (o *object) listRequest() rest.Request { return rest.Get(o.kind.Path(o.namespace)) }
 
 func (r *caseRun) testPages(list rest.Request, want []string) {
 	pages := r.listPages(addQuery(list, fmt.Sprint("pageSize=", pageSize)), "pageToken=")

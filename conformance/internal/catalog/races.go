@@ -199,7 +199,7 @@ func testLoadRace(r *caseRun) {
 	for i, t := range timings {
 		n := int64(i + 2)
 		r.send(o.commitRequest("", setNumbered(i))) // it empties a cache, which the loads then fill
-		requests := slices.Repeat([]rest.Request{get(o.path())}, r.Options.Duplicates)
+		requests := slices.Repeat([]rest.Request{rest.Get(o.path())}, r.Options.Duplicates)
 		commit := i % 2
 		requests[commit] = o.commitRequest(assertMain(n-1), join(appendSnapshot(n), setNumbered(100+i)))
 		responses := r.race(t.gap, requests...)

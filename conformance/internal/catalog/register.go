@@ -111,7 +111,7 @@ var fileCases = []definition{
 	newCase("unregisterTable/unregister", must, "", "the response has the last commit, and later commits fail", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		r.prepare(o.commitRequest("", setProperty))
-		r.expectContent("the metadata in the response", o.update(r.succeed(post(o.path()+"/unregister", nil))), hasProperty)
+		r.expectContent("the metadata in the response", o.update(r.succeed(rest.Post(o.path()+"/unregister", nil))), hasProperty)
 		r.expectAbsent(o.path(), "after unregisterTable")
 		if r.send(o.commitRequest("", setProperty)).OK() {
 			r.failf("a commit succeeds after unregisterTable")
@@ -120,7 +120,7 @@ var fileCases = []definition{
 	newCase("unregisterTable/keeps-files", must, "", "an unregistered table can be registered again", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		want := o.identity()
-		o.update(r.prepare(post(o.path()+"/unregister", nil)))
+		o.update(r.prepare(rest.Post(o.path()+"/unregister", nil)))
 		r.expectApplied(o, r.succeed(o.registerRequest(o.file)), want)
 	}),
 }

@@ -84,7 +84,7 @@ var neighbourCases = []definition{
 		r.succeed(rest.DeleteRequest(rest.NamespacePath(o.namespace)))
 		if r.send(o.stagedCommit("")).OK() {
 			r.expectStored(o, hasColumns)
-			r.succeed(get(rest.NamespacePath(o.namespace)))
+			r.succeed(rest.Get(rest.NamespacePath(o.namespace)))
 		}
 	}),
 	newCase("dropNamespace/nested-table", must, "", "a drop does not remove the tables of a nested namespace", func(r *caseRun) {

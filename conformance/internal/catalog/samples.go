@@ -177,7 +177,7 @@ func creationSamples() []sample {
 func objectSamples(k rest.Kind) []sample {
 	return []sample{
 		{
-			kind: k, setUp: createTarget, request: func(o *object) rest.Request { return get(o.path()) },
+			kind: k, setUp: createTarget, request: func(o *object) rest.Request { return rest.Get(o.path()) },
 			check: func(r *caseRun, o *object, _ rest.Request, got rest.Response) {
 				want := o.identity()
 				r.expectContent("the metadata", o.update(got), want)
@@ -232,12 +232,12 @@ var readerSamples = []sample{
 	},
 	{
 		kind: rest.Tables, feature: "plans for a table without snapshots", setUp: createTarget,
-		request: func(o *object) rest.Request { return post(o.path()+"/plan", parse(fullPlan)) },
+		request: func(o *object) rest.Request { return rest.Post(o.path()+"/plan", parse(fullPlan)) },
 		check:   func(r *caseRun, _ *object, _ rest.Request, got rest.Response) { r.expectEmptyPlan(got) },
 	},
 	{
 		kind: rest.Tables, feature: "credentials for this storage", setUp: createTarget,
-		request: func(o *object) rest.Request { return get(o.path() + "/credentials") },
+		request: func(o *object) rest.Request { return rest.Get(o.path() + "/credentials") },
 	},
 	metricsSample("scan", strings.Replace(scanReport, `"filter":true`, `"filter":`+textFilter, 1)),
 	metricsSample("commit", commitReport),
@@ -247,6 +247,6 @@ func metricsSample(id, report string) sample {
 	report = strings.Replace(report, `"metrics"`, `"metadata":{"engine-name":"conform"},"metrics"`, 1)
 	return sample{
 		id: id, kind: rest.Tables, setUp: createTarget,
-		request: func(o *object) rest.Request { return post(o.path()+"/metrics", parse(report)) },
+		request: func(o *object) rest.Request { return rest.Post(o.path()+"/metrics", parse(report)) },
 	}
 }

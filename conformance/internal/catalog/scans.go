@@ -21,13 +21,13 @@ var scanCases = []definition{
 		r.expectEmptyPlan(r.planEmptyTable(r.newObject(rest.Tables)))
 	}),
 	newCase("planTableScan/two-kinds", should, "", "a scan of both one snapshot and a range gets 400", func(r *caseRun) {
-		r.refuse(post(r.newTableWithSnapshots(2).path()+"/plan", members{"snapshot-id": 2, "start-snapshot-id": 1, "end-snapshot-id": 2}), badRequest)
+		r.refuse(rest.Post(r.newTableWithSnapshots(2).path()+"/plan", members{"snapshot-id": 2, "start-snapshot-id": 1, "end-snapshot-id": 2}), badRequest)
 	}),
 	newCase("fetchPlanningResult/fetch", must, "", "the result of a plan can be fetched", func(r *caseRun) {
-		r.expectEmptyPlan(r.sendForNewPlan(get))
+		r.expectEmptyPlan(r.sendForNewPlan(rest.Get))
 	}),
 	newCase("fetchPlanningResult/missing-plan", must, "response 404", "an unknown plan gets 404", func(r *caseRun) {
-		r.refuseUnknownID(get(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
+		r.refuseUnknownID(rest.Get(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
 	}),
 	newCase("cancelPlanning/cancel", must, "", "a plan can be cancelled", func(r *caseRun) { r.sendForNewPlan(rest.DeleteRequest) }),
 	// A server without a record of its plans has nothing to release.
@@ -35,33 +35,33 @@ var scanCases = []definition{
 		r.refuseUnknownID(rest.DeleteRequest(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
 	}),
 	newCase("fetchScanTasks/missing-task", must, "response 404", "an unknown task gets 404", func(r *caseRun) {
-		r.refuseUnknownID(post(r.newObject(rest.Tables).path()+"/tasks", members{"plan-task": otherUUID}), "PlanTask")
+		r.refuseUnknownID(rest.Post(r.newObject(rest.Tables).path()+"/tasks", members{"plan-task": otherUUID}), "PlanTask")
 	}),
 	newCase("loadCredentials/load", must, "", "the response has a list of credentials, or is a refusal", func(r *caseRun) {
-		got := r.tryFeature("credentials for this storage", get(r.newObject(rest.Tables).path()+"/credentials"))
+		got := r.tryFeature("credentials for this storage", rest.Get(r.newObject(rest.Tables).path()+"/credentials"))
 		if bodyOf(got)["storage-credentials"] == nil {
 			r.failf("/storage-credentials is missing")
 		}
 	}),
 	newCase("reportMetrics/scan", must, "schema ScanReport", "a report about a scan is accepted", func(r *caseRun) {
-		r.succeed(post(r.newTableWithSnapshots(1).path()+"/metrics", parse(scanReport)))
+		r.succeed(rest.Post(r.newTableWithSnapshots(1).path()+"/metrics", parse(scanReport)))
 	}),
 	newCase("reportMetrics/commit", must, "schema CommitReport", "a report about a commit is accepted", func(r *caseRun) {
-		r.succeed(post(r.newTableWithSnapshots(1).path()+"/metrics", parse(commitReport)))
+		r.succeed(rest.Post(r.newTableWithSnapshots(1).path()+"/metrics", parse(commitReport)))
 	}),
 	// A server may process reports later, or discard them. A missing table in an existing namespace can be a staged one,
 	// for which Spark reports before the commit.
 	newCase("reportMetrics/missing-table", quality, "response 404", "a table in a missing namespace gets 404", func(r *caseRun) {
-		r.refuse(post(r.inMissingNamespace(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table", "Namespace"))
+		r.refuse(rest.Post(r.inMissingNamespace(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table", "Namespace"))
 	}),
 	newCase("listFunctions/empty", must, "", "an empty namespace has an empty list", func(r *caseRun) {
-		r.expectNames("the list", r.listAll(get(rest.NamespacePath(r.newNamespace())+"/functions")))
+		r.expectNames("the list", r.listAll(rest.Get(rest.NamespacePath(r.newNamespace())+"/functions")))
 	}),
 }
 
 // planEmptyTable plans a scan. The spec does not define the scan of a table without a snapshot, so a server may refuse it.
 func (r *caseRun) planEmptyTable(o *object) rest.Response {
-	return r.tryFeature("plans for a table without snapshots", post(o.path()+"/plan", members{}))
+	return r.tryFeature("plans for a table without snapshots", rest.Post(o.path()+"/plan", members{}))
 }
 
 func (r *caseRun) expectEmptyPlan(got rest.Response) {

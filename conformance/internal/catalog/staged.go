@@ -70,5 +70,5 @@ func (r *caseRun) stage(o *object) *object {
 func (o *object) stagedCommit(updates string) rest.Request {
 	body := o.commitBody(assertCreate, updates)
 	body["updates"] = append(rest.CreationUpdates(o.metadata), rest.AsList(body["updates"])...)
-	return post(o.path(), body)
+	return rest.Post(o.path(), body)
 }

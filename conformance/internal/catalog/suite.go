@@ -94,15 +94,6 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 	return append(sorted, samples...)
 })
 
-// Descriptions describes all cases, in the order of the report.
-func Descriptions() []runner.Description {
-	all := sequence.Descriptions()
-	for _, d := range slices.Concat(definitions(), schemaCases()) {
-		all = append(all, d.Description)
-	}
-	return all
-}
-
 // sharedState is the state that the cases of one run share.
 type sharedState struct {
 	started sync.Map // the runner.Description of each case that has started
@@ -111,13 +102,13 @@ type sharedState struct {
 	routes  routeProbe
 }
 
-// Cases returns all cases for one run.
+// Cases returns all cases for one run, in the order of the report.
 func Cases() []runner.Case {
 	shared := &sharedState{log: responseLog{cases: map[string]*caseLog{}}}
 	cases := sequence.Cases(shared.log.addFromSequence) // first, because they take longest
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
-			Operation: d.Operation, ID: d.ID, Level: d.Level, Originals: d.originals(),
+			Description: d.Description, Originals: d.originals(),
 			AfterOthers: JudgesWholeRun(d.ID) || strings.HasPrefix(d.ID, sampleCase),
 			IsDue: func() bool {
 				log, _ := shared.log.read(d.Operation + "/" + d.ID)

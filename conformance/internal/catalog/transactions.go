@@ -63,7 +63,7 @@ var transactionCases = []definition{
 }
 
 func transaction(changes ...any) rest.Request {
-	return post("/transactions/commit", members{"table-changes": changes})
+	return rest.Post("/transactions/commit", members{"table-changes": changes})
 }
 
 // setNumbered returns an update that sets the property conform.N.

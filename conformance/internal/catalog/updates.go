@@ -26,7 +26,7 @@ func updateCases() []definition {
 				if k == rest.Views {
 					delete(body, "requirements")
 				}
-				r.expectApplied(o, r.succeed(post(o.path(), body)), hasProperty)
+				r.expectApplied(o, r.succeed(rest.Post(o.path(), body)), hasProperty)
 			}),
 			newCase(operation+"/metadata-location", must, "response 200", "a commit changes the metadata location", func(r *caseRun) {
 				o := r.newObject(k)

@@ -40,18 +40,11 @@ var definitions = []struct {
 	{"history", "the history of concurrent clients is linearizable, also during restarts", concurrencySource, runner.Should, (*Suite).testHistory},
 }
 
-// Descriptions describes the cases.
-func Descriptions() (all []runner.Description) {
-	for _, d := range definitions {
-		all = append(all, runner.Description{Operation: runner.ServerWide, Server: true, ID: d.id, Title: d.title, Source: d.source, Level: d.level})
-	}
-	return all
-}
-
 // Cases returns the cases.
 func (c *Suite) Cases() (cases []runner.Case) {
 	for _, d := range definitions {
-		cases = append(cases, runner.Case{Operation: runner.ServerWide, ID: d.id, Level: d.level, Run: func(s *runner.Session) error {
+		description := runner.Description{Operation: runner.ServerWide, Server: true, ID: d.id, Title: d.title, Source: d.source, Level: d.level}
+		cases = append(cases, runner.Case{Description: description, Run: func(s *runner.Session) error {
 			s.Client, s.Nodes = c.nodes[0], c.nodes
 			return d.run(c, s)
 		}})

@@ -101,8 +101,7 @@ func (r *recorder) isRecording() bool {
 func removeURI(body []byte) []byte {
 	if config, ok := rest.DecodeJSON(body).(map[string]any); ok {
 		for _, name := range []string{"defaults", "overrides"} {
-			properties, _ := config[name].(map[string]any)
-			delete(properties, "uri")
+			delete(rest.AsObject(config[name]), "uri")
 		}
 		body = rest.EncodeJSON(config)
 	}

@@ -107,7 +107,7 @@ func (e *Engine) Run(table string, scenario Scenario, fault clienttest.Fault) (o
 
 // countSnapshots sets o.Snapshots. If the catalog cannot load the table, it sets o.CheckError.
 func (e *Engine) countSnapshots(table string, o *Observation) error {
-	got := e.Catalog.Send(rest.Request{Method: http.MethodGet, Path: rest.Tables.Path(e.Namespace) + "/" + table}, rest.SendOptions{})
+	got := e.Catalog.Send(rest.Get(rest.Tables.Path(e.Namespace)+"/"+table), rest.SendOptions{})
 	switch {
 	case got.Status == 0:
 		return fmt.Errorf("the catalog does not respond: %w", got.Err)
@@ -118,10 +118,7 @@ func (e *Engine) countSnapshots(table string, o *Observation) error {
 		o.CheckError = fmt.Errorf("the catalog cannot load the table: %v", got)
 		return nil
 	}
-	response, _ := rest.DecodeJSON(got.Body).(map[string]any)
-	metadata, _ := response["metadata"].(map[string]any)
-	snapshots, _ := metadata["snapshots"].([]any)
-	o.Snapshots = len(snapshots)
+	o.Snapshots = len(rest.AsList(got.Value("metadata", "snapshots")))
 	return nil
 }
 

@@ -73,8 +73,7 @@ func (o object) number(member string) int64 {
 func (o object) time() int64 { return o.number("timestamp-ms") }
 
 func (o object) list(member string) (objects []object) {
-	values, _ := o[member].([]any)
-	for _, value := range values {
+	for _, value := range rest.AsList(o[member]) {
 		objects = append(objects, asObject(value))
 	}
 	return objects
@@ -118,8 +117,7 @@ var (
 
 // find returns the item with an ID, or nil.
 func (d *Document) find(c collection, id string) object {
-	items, _ := d.object[c.member].([]any)
-	for _, item := range items {
+	for _, item := range rest.AsList(d.object[c.member]) {
 		if asObject(item).text(c.id) == id {
 			return asObject(item)
 		}

@@ -2,6 +2,9 @@
 //
 // Its functions are pure: they read no clock and send no request. They share no code with our servers. A rule has the
 // level Quality if Iceberg's libraries follow it, but neither spec states or implies it.
+//
+// The rules cover times, logs, the names of metadata files, IDs and the members of each format. A member that no update
+// names must stay as it is. A table may omit its two logs, or always leave them empty.
 package invariant
 
 import (
@@ -134,15 +137,7 @@ type Change struct {
 // CheckChange returns the rules that a step breaks, with the highest level first. It does not repeat Check, and it
 // does not check that each update has taken effect. A change with a nil document breaks no rule.
 func CheckChange(c Change) []Violation {
-	var f findings
-	switch s := newStep(c); {
-	case s == nil:
-	case s.before.isView():
-		f.checkViewChange(s)
-	default:
-		f.checkTableChange(s)
-	}
-	return f.assignCases(c.After, true)
+	return c.check((*findings).checkTableChange, (*findings).checkViewChange)
 }
 
 // CheckClock returns the times that a step has copied from older metadata, although they must be the time of the step.
@@ -150,13 +145,17 @@ func CheckChange(c Change) []Violation {
 // A correct server can repeat a time if two commits fall into one tick of its clock. So the result counts only if the
 // caller has paused between the two documents, for longer than a tick and the skew between the server's nodes.
 func CheckClock(c Change) []Violation {
+	return c.check((*findings).checkTableClock, (*findings).checkViewClock)
+}
+
+func (c Change) check(table, view func(*findings, *step)) []Violation {
 	var f findings
 	switch s := newStep(c); {
 	case s == nil:
 	case s.before.isView():
-		f.checkViewClock(s)
+		view(&f, s)
 	default:
-		f.checkTableClock(s)
+		table(&f, s)
 	}
 	return f.assignCases(c.After, true)
 }

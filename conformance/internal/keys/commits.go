@@ -1,7 +1,6 @@
 package keys
 
 import (
-	"net/http"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
@@ -22,7 +21,7 @@ func (o object) commitBody(updates []any, requirements ...any) map[string]any {
 }
 
 func (r *caseRun) newCommit(o object, body map[string]any) mutation {
-	return mutation{rest.Request{Method: http.MethodPost, Path: o.path(), Body: body}, r.stateReader(o)}
+	return mutation{rest.Post(o.path(), body), r.stateReader(o)}
 }
 
 // needsSecondColumn is a requirement of a commit. The commit fails until addSecondColumn is committed.
@@ -53,9 +52,7 @@ func prepareCommitTransaction(r *caseRun) *preparedRequest {
 	two := r.createObject(rest.Tables, one.namespace, "two")
 	commit := func(steps []any, requirements ...any) mutation {
 		return mutation{
-			rest.Request{Method: http.MethodPost, Path: "/transactions/commit", Body: map[string]any{
-				"table-changes": []any{one.commitBody(steps), two.commitBody(steps, requirements...)},
-			}},
+			rest.Post("/transactions/commit", map[string]any{"table-changes": []any{one.commitBody(steps), two.commitBody(steps, requirements...)}}),
 			func() catalogState {
 				first, second := r.stateReader(one)(), r.stateReader(two)()
 				return catalogState{first.text + "; " + second.text, first.commits}

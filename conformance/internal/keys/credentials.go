@@ -13,11 +13,7 @@ func withInvalidToken(key string) rest.SendOptions {
 
 // testAuthorization checks that the refusal of an invalid token is not replayed to a valid one, and that a success is not
 // replayed to an invalid one.
-func testAuthorization(r *caseRun) error {
-	p, err := r.prepare()
-	if err != nil {
-		return err
-	}
+func testAuthorization(r *caseRun, p *preparedRequest) error {
 	key := newKey()
 	refusal := r.Send(p.request, withInvalidToken(key))
 	switch {

@@ -41,7 +41,7 @@ var definitions = []*definition{
 	{runner.Description{
 		ID: "error-format", Title: "errors about keys have Iceberg's format", Level: runner.Quality, Server: true,
 		Sentence: "Each error has a body with a message, a type and a code", Source: "rest-catalog-open-api.yaml, schema IcebergErrorResponse",
-	}, testErrorFormat},
+	}, after((*caseRun).sendToHonoringOperation, testErrorFormat)},
 	{runner.Description{
 		ID: "lifetime-end", Title: "a retry shortly before the end of the lifetime is replayed", Level: runner.Should, Server: true,
 		Sentence: acceptRetries, Source: lifetimeSchema,
@@ -65,39 +65,39 @@ var definitions = []*definition{
 	{runner.Description{
 		ID: "without-key", Title: "two requests without a key are both executed", Level: runner.Must,
 		Sentence: "A client may omit the key", Source: keyParameter,
-	}, testWithoutKey},
+	}, after((*caseRun).prepare, testWithoutKey)},
 	{runner.Description{
 		ID: "partial-effect", Title: "a refused request changes nothing", Level: runner.Quality,
 		Sentence: "A conflict means that the server has not applied the request", Source: "RFC 9110, section 15.5.10",
-	}, testPartialEffect},
+	}, after((*caseRun).prepare, testPartialEffect)},
 	{runner.Description{
 		ID: "replay", Title: "a retry gets an equivalent response and has no effect", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,
-	}, testReplay},
+	}, after((*caseRun).prepareAndSend, testReplay)},
 	{runner.Description{
 		ID: "disconnect", Title: "a retry after the client has disconnected has no second effect", Level: runner.Must, SafeRetries: true,
 		Sentence: noMoreEffects, Source: keyParameter,
-	}, testRetryAfterDisconnect},
+	}, after((*caseRun).prepare, testRetryAfterDisconnect)},
 	{runner.Description{
 		ID: "undone", Title: "a retry after another client has undone the change has no effect", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,
-	}, testRetryAfterUndo},
+	}, after((*caseRun).prepareAndSend, testRetryAfterUndo)},
 	{runner.Description{
 		ID: "concurrent", Title: "concurrent requests with the same key have one effect", Level: runner.Must, SafeRetries: true,
 		Sentence: noMoreEffects, Source: keyParameter,
-	}, testConcurrent},
+	}, after((*caseRun).prepare, testConcurrent)},
 	{runner.Description{
 		ID: "other-operation", Title: "a used key is refused for another operation", Level: runner.Quality,
 		Sentence: uniqueKey, Source: keyParameter,
-	}, testOtherOperation},
+	}, after((*caseRun).prepareAndSend, testOtherOperation)},
 	{runner.Description{
 		ID: "other-resource", Title: "a used key is refused for another resource", Level: runner.Quality,
 		Sentence: uniqueKey, Source: keyParameter,
-	}, testOtherResource},
+	}, after((*caseRun).prepareAndSend, testOtherResource)},
 	{runner.Description{
 		ID: "other-body", Title: "a used key is refused for another body or query", Level: runner.Quality,
 		Sentence: uniqueKey, Source: keyParameter,
-	}, testOtherBody},
+	}, after((*caseRun).prepareAndSend, testOtherBody)},
 	{runner.Description{
 		ID: "other-principal", Title: "another principal does not get the stored response", Level: runner.Quality,
 		Sentence: uniqueKey, Source: keyParameter,
@@ -105,23 +105,23 @@ var definitions = []*definition{
 	{runner.Description{
 		ID: "malformed-key", Title: "malformed keys are refused with 400", Level: runner.Quality,
 		Sentence: "Clients must send a UUID of version 7; a server need not check this", Source: keyParameter,
-	}, testMalformedKeys},
+	}, after((*caseRun).prepare, testMalformedKeys)},
 	{runner.Description{
 		ID: "key-case", Title: "keys are not case-sensitive", Level: runner.Quality,
 		Sentence: "A UUID has the same value in upper and lower case; clients normally keep the spelling", Source: "RFC 9562, section 4",
-	}, testUpperCaseKey},
+	}, after((*caseRun).prepareAndSend, testUpperCaseKey)},
 	{runner.Description{
 		ID: "refusal", Title: "a final 4xx is replayed after its reason is gone", Level: runner.Must,
 		Sentence: "Successes are stored, and so are refusals that follow from the state of the catalog", Source: keyParameter,
-	}, testReplayedRefusal},
+	}, after((*caseRun).prepare, testReplayedRefusal)},
 	{runner.Description{
 		ID: "authorization", Title: "401 and 403 are not replayed, and replays need a valid token", Level: runner.Should,
 		Sentence: "A refusal that depends on the credentials is no final outcome", Source: keyParameter,
-	}, testAuthorization},
+	}, after((*caseRun).prepare, testAuthorization)},
 	{runner.Description{
 		ID: "etag", Title: "a replay has the ETag of the first response", Level: runner.Quality,
 		Sentence: equivalentResponse, Source: keyParameter,
-	}, testReplayedETag},
+	}, after((*caseRun).prepareAndSend, testReplayedETag)},
 	{runner.Description{
 		ID: "forms", Title: "other forms, such as appends and purges, also have one effect", Level: runner.Must, SafeRetries: true,
 		Sentence: noMoreEffects, Source: keyParameter,

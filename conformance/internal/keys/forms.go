@@ -54,7 +54,7 @@ func testForms(r *caseRun) error {
 			case runner.Skipped:
 				unsupported = append(unsupported, f.name)
 			case runner.Fail:
-				if failed = append(failed, f.name); len(failed) == 1 || isWorse(err, worst) {
+				if failed = append(failed, f.name); len(failed) == 1 || runner.IsWorse(runner.Must, err, worst) {
 					worstForm = f.name
 					worst, r.Calls = err, child.Calls
 				}
@@ -76,18 +76,15 @@ func testForms(r *caseRun) error {
 	return worst
 }
 
-// isWorse reports whether the failure a has a worse harm than the failure b.
-func isWorse(a, b error) bool {
-	return runner.NewResult("", a).Harm.Rank() > runner.NewResult("", b).Harm.Rank()
-}
-
 func (r *caseRun) testForm() error {
 	var p probe
 	if p.sendWithoutKey(r); p.err != nil {
 		r.Err = nil
 		return r.Conclude(runner.Skipf("%v", p.err))
 	}
-	for _, test := range []func(*caseRun) error{testReplay, testRetryAfterUndo, testConcurrent} {
+	for _, test := range []func(*caseRun) error{
+		after((*caseRun).prepareAndSend, testReplay), after((*caseRun).prepareAndSend, testRetryAfterUndo), after((*caseRun).prepare, testConcurrent),
+	} {
 		r.Calls = nil
 		if err := r.Conclude(test(r)); err != nil && runner.NewResult("", err).Status != runner.Skipped {
 			return err
@@ -96,16 +93,11 @@ func (r *caseRun) testForm() error {
 	return nil
 }
 
-func bodyOf(q rest.Request) map[string]any {
-	body, _ := q.Body.(map[string]any)
-	return body
-}
-
 // without returns the form of a request that lacks an optional member.
 func without(prepare func(*caseRun) *preparedRequest, member string) func(*caseRun) *preparedRequest {
 	return func(r *caseRun) *preparedRequest {
 		p := prepare(r)
-		delete(bodyOf(p.request), member)
+		delete(rest.AsObject(p.request.Body), member)
 		return p
 	}
 }
@@ -136,7 +128,7 @@ func prepareNestedDrop(r *caseRun) *preparedRequest {
 
 func stageRequest(namespace string) rest.Request {
 	q := rest.Tables.CreateRequest(namespace, "staged")
-	bodyOf(q)["stage-create"] = true
+	rest.AsObject(q.Body)["stage-create"] = true
 	return q
 }
 
@@ -147,8 +139,7 @@ func prepareStaging(r *caseRun) *preparedRequest {
 
 func prepareStagedCommit(r *caseRun) *preparedRequest {
 	table := object{kind: rest.Tables, namespace: r.CreateNamespace(nil), name: "staged"}
-	response, _ := rest.DecodeJSON(r.SendOrSetError(stageRequest(table.namespace)).Body).(map[string]any)
-	metadata, _ := response["metadata"].(map[string]any)
+	metadata := rest.AsObject(r.SendOrSetError(stageRequest(table.namespace)).Value("metadata"))
 	body := table.commitBody(rest.CreationUpdates(metadata))
 	body["requirements"] = []any{map[string]any{"type": "assert-create"}}
 	return &preparedRequest{mutation: r.newCommit(table, body), undo: r.newSender(rest.Tables.DropRequest(table.namespace, table.name))}
@@ -159,7 +150,7 @@ func prepareOverwrite(r *caseRun) *preparedRequest {
 	change := r.newSender(r.newCommit(table, table.commitBody(setPropertySteps("1"))).request)
 	change()
 	q := rest.RegisterRequest(rest.Tables, table.namespace, table.name, table.location)
-	bodyOf(q)["overwrite"] = true
+	rest.AsObject(q.Body)["overwrite"] = true
 	return &preparedRequest{mutation: mutation{q, r.stateReader(table)}, undo: change}
 }
 

@@ -3,7 +3,6 @@ package keys
 import (
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -132,17 +131,13 @@ func prepareDropNamespace(r *caseRun) *preparedRequest {
 func prepareUpdateProperties(r *caseRun) *preparedRequest {
 	before := map[string]string{"conform.step": "0", "conform.removed": "not yet"}
 	update := func(name, step string) mutation {
-		return mutation{rest.Request{
-			Method: http.MethodPost, Path: rest.NamespacePath(name) + "/properties",
-			Body: map[string]any{"removals": []string{"conform.removed"}, "updates": map[string]string{"conform.step": step}},
-		}, r.namespaceStateReader(name)}
+		body := map[string]any{"removals": []string{"conform.removed"}, "updates": map[string]string{"conform.step": step}}
+		return mutation{rest.Post(rest.NamespacePath(name)+"/properties", body), r.namespaceStateReader(name)}
 	}
 	name := r.CreateNamespace(before)
 	return &preparedRequest{
-		mutation: update(name, "1"),
-		undo: r.newSender(rest.Request{
-			Method: http.MethodPost, Path: rest.NamespacePath(name) + "/properties", Body: map[string]any{"updates": before},
-		}),
+		mutation:      update(name, "1"),
+		undo:          r.newSender(rest.Post(rest.NamespacePath(name)+"/properties", map[string]any{"updates": before})),
 		otherBody:     func() mutation { return update(name, "2") },
 		otherResource: func() mutation { return update(r.CreateNamespace(before), "1") },
 		refused: func() (mutation, func()) {
@@ -173,32 +168,27 @@ func (r *caseRun) createObject(k rest.Kind, namespace, name string) object {
 	return o
 }
 
-// objectStateReader returns a function that reads the state of a table or view.
-func (r *caseRun) objectStateReader(k rest.Kind, namespace, name string) func() catalogState {
+// stateReader returns a function that reads the state of a table or view.
+func (r *caseRun) stateReader(o object) func() catalogState {
 	return func() catalogState {
-		loaded := r.Get(k.Path(namespace) + "/" + name)
+		loaded := r.Get(o.path())
 		if loaded == nil {
-			return catalogState{fmt.Sprintf("no %s %s.%s", k, namespace, name), 0}
+			return catalogState{fmt.Sprintf("no %s %s.%s", o.kind, o.namespace, o.name), 0}
 		}
 		metadata, _ := loaded["metadata"].(map[string]any)
 		commits := -1
 		if log, ok := metadata["metadata-log"].([]any); ok {
 			commits = len(log)
 		}
-		return catalogState{fmt.Sprintf("%s %s.%s with uuid %v, %s, metadata %v", k, namespace, name, metadata[string(k)+"-uuid"],
+		return catalogState{fmt.Sprintf("%s %s.%s with uuid %v, %s, metadata %v", o.kind, o.namespace, o.name, metadata[string(o.kind)+"-uuid"],
 			formatSuiteProperties(metadata["properties"]), loaded["metadata-location"]), commits}
 	}
-}
-
-// stateReader returns a function that reads the state of o.
-func (r *caseRun) stateReader(o object) func() catalogState {
-	return r.objectStateReader(o.kind, o.namespace, o.name)
 }
 
 // prepareNewObject prepares a request that creates or registers a table or view.
 func (r *caseRun) prepareNewObject(k rest.Kind, namespace string, create func(namespace, name string) rest.Request) *preparedRequest {
 	newObject := func(namespace, name string) mutation {
-		return mutation{create(namespace, name), r.objectStateReader(k, namespace, name)}
+		return mutation{create(namespace, name), r.stateReader(object{kind: k, namespace: namespace, name: name})}
 	}
 	return &preparedRequest{
 		mutation:      newObject(namespace, "new"),
@@ -225,25 +215,31 @@ func (r *caseRun) prepareRegister(k rest.Kind) *preparedRequest {
 	})
 }
 
-func (r *caseRun) prepareDrop(k rest.Kind) *preparedRequest {
-	o := r.createObject(k, r.CreateNamespace(nil), "dropped")
-	drop := func(name string) mutation {
-		return mutation{k.DropRequest(o.namespace, name), r.objectStateReader(k, o.namespace, name)}
+// prepareRemoval prepares a request that removes o from the catalog, and that the request restore undoes.
+func (r *caseRun) prepareRemoval(o object, remove func(object) rest.Request, restore rest.Request) *preparedRequest {
+	removal := func(name string) mutation {
+		target := object{kind: o.kind, namespace: o.namespace, name: name}
+		return mutation{remove(target), r.stateReader(target)}
 	}
-	p := &preparedRequest{
-		mutation: drop("dropped"),
-		undo:     r.newSender(k.CreateRequest(o.namespace, "dropped")),
+	return &preparedRequest{
+		mutation: removal(o.name),
+		undo:     r.newSender(restore),
 		otherResource: func() mutation {
-			r.SendOrSetError(k.CreateRequest(o.namespace, "other"))
-			return drop("other")
+			r.SendOrSetError(o.kind.CreateRequest(o.namespace, "other"))
+			return removal("other")
 		},
 		refused: func() (mutation, func()) {
-			return drop("missing"), r.newSender(k.CreateRequest(o.namespace, "missing"))
+			return removal("missing"), r.newSender(o.kind.CreateRequest(o.namespace, "missing"))
 		},
 	}
+}
+
+func (r *caseRun) prepareDrop(k rest.Kind) *preparedRequest {
+	o := r.createObject(k, r.CreateNamespace(nil), "dropped")
+	p := r.prepareRemoval(o, func(o object) rest.Request { return k.DropRequest(o.namespace, o.name) }, k.CreateRequest(o.namespace, o.name))
 	if k == rest.Tables {
 		p.otherBody = func() mutation {
-			m := drop("dropped")
+			m := p.mutation
 			m.request.Query = rest.Purge
 			return m
 		}
@@ -253,21 +249,8 @@ func (r *caseRun) prepareDrop(k rest.Kind) *preparedRequest {
 
 func prepareUnregisterTable(r *caseRun) *preparedRequest {
 	o := r.createObject(rest.Tables, r.CreateNamespace(nil), "unregistered")
-	unregister := func(name string) mutation {
-		path := rest.Tables.Path(o.namespace) + "/" + name
-		return mutation{rest.Request{Method: http.MethodPost, Path: path + "/unregister"}, r.objectStateReader(rest.Tables, o.namespace, name)}
-	}
-	return &preparedRequest{
-		mutation: unregister(o.name),
-		undo:     r.newSender(rest.RegisterRequest(rest.Tables, o.namespace, o.name, o.location)),
-		otherResource: func() mutation {
-			r.SendOrSetError(rest.Tables.CreateRequest(o.namespace, "other"))
-			return unregister("other")
-		},
-		refused: func() (mutation, func()) {
-			return unregister("missing"), r.newSender(rest.Tables.CreateRequest(o.namespace, "missing"))
-		},
-	}
+	unregister := func(o object) rest.Request { return rest.Post(o.path()+"/unregister", nil) }
+	return r.prepareRemoval(o, unregister, rest.RegisterRequest(rest.Tables, o.namespace, o.name, o.location))
 }
 
 func (r *caseRun) prepareRename(k rest.Kind) *preparedRequest {
@@ -291,7 +274,7 @@ func (r *caseRun) prepareRename(k rest.Kind) *preparedRequest {
 func (r *caseRun) newRename(from, to object) mutation {
 	body := map[string]any{"source": from.identifier(), "destination": to.identifier()}
 	return mutation{
-		rest.Request{Method: http.MethodPost, Path: "/" + string(from.kind) + "s/rename", Body: body},
+		rest.Post("/"+string(from.kind)+"s/rename", body),
 		func() catalogState {
 			return catalogState{r.stateReader(from)().text + "; " + r.stateReader(to)().text, -1}
 		},

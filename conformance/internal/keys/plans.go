@@ -1,7 +1,6 @@
 package keys
 
 import (
-	"net/http"
 	"net/url"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -9,7 +8,7 @@ import (
 )
 
 func planScanRequest(table object, body map[string]any) rest.Request {
-	return rest.Request{Method: http.MethodPost, Path: table.path() + "/plan", Body: body}
+	return rest.Post(table.path()+"/plan", body)
 }
 
 func preparePlanTableScan(r *caseRun) *preparedRequest {

@@ -149,11 +149,7 @@ func (r *caseRun) runDefinition(d *definition) error {
 }
 
 // testPartialEffect sends an invalid request without a key, and checks that it changes nothing.
-func testPartialEffect(r *caseRun) error {
-	p, err := r.prepare()
-	if err != nil {
-		return err
-	}
+func testPartialEffect(r *caseRun, p *preparedRequest) error {
 	if p.refused == nil {
 		return runner.Skipf("the suite has no request that is refused at first")
 	}

@@ -58,6 +58,17 @@ func (r *caseRun) prepareAndSend() (*firstAttempt, error) {
 	return r.sendFirstAttempt(p)
 }
 
+// after returns a case that calls test with the result of setUp, unless that fails.
+func after[T any](setUp func(*caseRun) (T, error), test func(*caseRun, T) error) func(*caseRun) error {
+	return func(r *caseRun) error {
+		prepared, err := setUp(r)
+		if err != nil {
+			return err
+		}
+		return test(r, prepared)
+	}
+}
+
 func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	f := &firstAttempt{preparedRequest: p, key: newKey()}
 	before := p.readState()
@@ -152,19 +163,11 @@ func checkOneEffect(before, after catalogState, label string) error {
 	return nil
 }
 
-func testReplay(r *caseRun) error {
-	f, err := r.prepareAndSend()
-	if err != nil {
-		return err
-	}
+func testReplay(r *caseRun, f *firstAttempt) error {
 	return r.checkRetry(f, "the retry")
 }
 
-func testWithoutKey(r *caseRun) error {
-	p, err := r.prepare()
-	if err != nil {
-		return err
-	}
+func testWithoutKey(r *caseRun, p *preparedRequest) error {
 	if p.undo == nil {
 		return runner.Skipf("the effect of the operation is not visible")
 	}
@@ -188,11 +191,7 @@ func testWithoutKey(r *caseRun) error {
 	return nil
 }
 
-func testRetryAfterDisconnect(r *caseRun) error {
-	p, err := r.prepare()
-	if err != nil {
-		return err
-	}
+func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 	before := p.readState()
 	key := newKey()
 	r.Send(p.request, rest.SendOptions{Keys: []string{key}, Disconnect: true, Note: "the client disconnects"})
@@ -221,11 +220,7 @@ func testRetryAfterDisconnect(r *caseRun) error {
 
 // testRetryAfterUndo undoes the change of a request, and checks that a retry does not repeat the change. It also
 // checks that the server executes the same request with a new key.
-func testRetryAfterUndo(r *caseRun) error {
-	f, err := r.prepareAndSend()
-	if err != nil {
-		return err
-	}
+func testRetryAfterUndo(r *caseRun, f *firstAttempt) error {
 	if f.undo == nil {
 		return runner.Skipf("the effect of the operation is not visible")
 	}
@@ -248,11 +243,7 @@ func testRetryAfterUndo(r *caseRun) error {
 	return nil
 }
 
-func testConcurrent(r *caseRun) error {
-	p, err := r.prepare()
-	if err != nil {
-		return err
-	}
+func testConcurrent(r *caseRun, p *preparedRequest) error {
 	before := p.readState()
 	key := newKey()
 	responses := make([]rest.Response, r.Options.Duplicates)
@@ -316,11 +307,7 @@ func formatResponses(responses []rest.Response) string {
 	return strings.Join(texts, "; ")
 }
 
-func testReplayedRefusal(r *caseRun) error {
-	p, err := r.prepare()
-	if err != nil {
-		return err
-	}
+func testReplayedRefusal(r *caseRun, p *preparedRequest) error {
 	if p.refused == nil {
 		return runner.Skipf("the suite has no request that is refused at first")
 	}
@@ -349,11 +336,7 @@ func testReplayedRefusal(r *caseRun) error {
 	return nil
 }
 
-func testReplayedETag(r *caseRun) error {
-	f, err := r.prepareAndSend()
-	if err != nil {
-		return err
-	}
+func testReplayedETag(r *caseRun, f *firstAttempt) error {
 	want := f.response.Header.Get("ETag")
 	if want == "" {
 		return runner.Skipf("the response has no ETag")

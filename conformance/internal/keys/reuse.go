@@ -47,11 +47,7 @@ func (f *firstAttempt) revealedField(other rest.Response) string {
 	return ""
 }
 
-func testOtherOperation(r *caseRun) error {
-	f, err := r.prepareAndSend()
-	if err != nil {
-		return err
-	}
+func testOtherOperation(r *caseRun, f *firstAttempt) error {
 	candidates := []string{"createNamespace", "dropNamespace", "createTable", "updateTable"}
 	other := r.findHonoringOperation(slices.DeleteFunc(candidates, func(id string) bool { return id == r.operation.ID })...)
 	if other == "" {
@@ -64,22 +60,14 @@ func testOtherOperation(r *caseRun) error {
 	return r.checkReuse(f, p.mutation, other+" with the key of "+r.operation.ID)
 }
 
-func testOtherResource(r *caseRun) error {
-	f, err := r.prepareAndSend()
-	if err != nil {
-		return err
-	}
+func testOtherResource(r *caseRun, f *firstAttempt) error {
 	if f.otherResource == nil {
 		return runner.Skipf("the path of the operation has no resource that could be another one")
 	}
 	return r.checkReuse(f, f.otherResource(), "the operation on another resource with the same key")
 }
 
-func testOtherBody(r *caseRun) error {
-	f, err := r.prepareAndSend()
-	if err != nil {
-		return err
-	}
+func testOtherBody(r *caseRun, f *firstAttempt) error {
 	if f.otherBody == nil {
 		return runner.Skipf("the operation has no body or query")
 	}
@@ -133,11 +121,7 @@ func testOtherPrincipal(r *caseRun) error {
 	return nil
 }
 
-func testUpperCaseKey(r *caseRun) error {
-	f, err := r.prepareAndSend()
-	if err != nil {
-		return err
-	}
+func testUpperCaseKey(r *caseRun, f *firstAttempt) error {
 	f.key = strings.ToUpper(f.key)
 	return r.checkRetry(f, "the retry with the key in upper case")
 }
@@ -174,11 +158,7 @@ var malformedKeys = []malformedKey{
 }
 
 // testMalformedKeys sends an otherwise valid request with each malformed key.
-func testMalformedKeys(r *caseRun) error {
-	p, err := r.prepare()
-	if err != nil {
-		return err
-	}
+func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	var accepted, refused []string
 	before := p.readState()
 	for _, m := range malformedKeys {
@@ -211,6 +191,6 @@ func testMalformedKeys(r *caseRun) error {
 	case len(refused) > 0:
 		return runner.FailAt(runner.Quality, "%d of %d malformed keys are not refused with 400 (%s)", len(refused), len(malformedKeys), strings.Join(refused, "; "))
 	}
-	_, err = r.sendFirstAttempt(p) // the request succeeds with a valid key
+	_, err := r.sendFirstAttempt(p) // the request succeeds with a valid key
 	return err
 }

@@ -172,12 +172,9 @@ func testReadsIgnoreKeys(r *caseRun) error {
 	}
 
 	key := newKey()
-	read := rest.Request{Method: http.MethodGet, Path: rest.NamespacePath(namespace)}
+	read := rest.Get(rest.NamespacePath(namespace))
 	before := r.Send(read, rest.WithKey(key))
-	update := rest.Request{
-		Method: http.MethodPost, Path: rest.NamespacePath(namespace) + "/properties",
-		Body: map[string]any{"updates": map[string]string{"conform.step": "1"}},
-	}
+	update := rest.Post(rest.NamespacePath(namespace)+"/properties", map[string]any{"updates": map[string]string{"conform.step": "1"}})
 	if got := r.Send(update, rest.WithKey(key)); !got.OK() {
 		if plain := r.Send(update, compareWithoutKey); !plain.OK() {
 			return runner.Passf("the effect of a read on a later mutation is not tested, because updateProperties fails without a key: %v", plain)
@@ -198,11 +195,7 @@ func testReadsIgnoreKeys(r *caseRun) error {
 }
 
 // testErrorFormat checks the errors for a malformed key and for a reused key.
-func testErrorFormat(r *caseRun) error {
-	f, err := r.sendToHonoringOperation()
-	if err != nil {
-		return err
-	}
+func testErrorFormat(r *caseRun, f *firstAttempt) error {
 	other := f.otherBody().request
 	refusals := 0
 	var wrong []string
@@ -212,9 +205,7 @@ func testErrorFormat(r *caseRun) error {
 			continue // the cases malformed-key and other-body report this
 		}
 		refusals++
-		body, _ := rest.DecodeJSON(got.Body).(map[string]any)
-		fields, _ := body["error"].(map[string]any)
-		if got.Field("error", "type") == "" || got.Field("error", "message") == "" || fmt.Sprint(fields["code"]) != fmt.Sprint(got.Status) {
+		if got.Field("error", "type") == "" || got.Field("error", "message") == "" || fmt.Sprint(got.Value("error", "code")) != fmt.Sprint(got.Status) {
 			wrong = append(wrong, fmt.Sprintf("the error for %s needs error.type, error.message and the status as error.code: %v", label, got))
 		}
 	}

@@ -39,15 +39,15 @@ func Names(results []Result) (all []string) {
 	return all
 }
 
-// groupBy returns the results with the same key together, in the order of each group's first result.
-func groupBy(results []Result, key func(Result) string) (groups [][]Result) {
+// GroupBy returns the values with the same key together, in the order of each group's first value.
+func GroupBy[T any](values []T, key func(T) string) (groups [][]T) {
 	positions := map[string]int{}
-	for _, r := range results {
-		k := key(r)
+	for _, value := range values {
+		k := key(value)
 		if _, found := positions[k]; !found {
 			positions[k], groups = len(groups), append(groups, nil)
 		}
-		groups[positions[k]] = append(groups[positions[k]], r)
+		groups[positions[k]] = append(groups[positions[k]], value)
 	}
 	return groups
 }
@@ -68,7 +68,7 @@ func groupName(group []Result) string { return Note{Cases: Names(group)}.CaseNam
 // so these are the first different findings that keep the run from passing. With Options.Only, they are all findings.
 func (r *Report) Detailed() map[string]bool {
 	detailed := map[string]bool{}
-	for i, group := range groupBy(r.Problems(), r.symptomKey) {
+	for i, group := range GroupBy(r.Problems(), r.symptomKey) {
 		if r.IsSelection || group[0].Blocks() && i < maxDetailed {
 			detailed[group[0].Name()] = true
 		}
@@ -112,7 +112,7 @@ func (r *Report) minorSections(limit int) (sections []section) {
 	} {
 		results := filter(minor, func(result Result) bool { return result.Class() == kind.class })
 		var items []string
-		for _, group := range groupBy(results, func(result Result) string {
+		for _, group := range GroupBy(results, func(result Result) string {
 			if len(results) > limit || result.HasRootCause || r.OwnCases {
 				return r.similarityKey(result)
 			}
@@ -137,5 +137,5 @@ func (r *Report) Totals() string {
 
 // Findings returns the problems with the same symptom together, in the order of Problems.
 func (r *Report) Findings() [][]Result {
-	return groupBy(r.Problems(), func(result Result) string { return fmt.Sprint(result.Blocks(), r.similarityKey(result)) })
+	return GroupBy(r.Problems(), func(result Result) string { return fmt.Sprint(result.Blocks(), r.similarityKey(result)) })
 }

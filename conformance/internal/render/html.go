@@ -35,6 +35,13 @@ func (r Result) Class() string {
 		return "fail"
 	case r.Status == runner.Fail:
 		return "quality"
+	case r.Status == runner.Pass, r.Status == runner.Inconclusive:
+		return string(r.Status)
 	}
-	return string(r.Status)
+	return "skipped"
 }
+
+var symbols = map[string]string{"pass": "✓", "fail": "✗", "known": "k", "quality": "!", "inconclusive": "?", "skipped": "-"}
+
+// Symbol returns the character for the result in a table.
+func (r Result) Symbol() string { return symbols[r.Class()] }

@@ -82,5 +82,5 @@ func (r *Report) WriteAnnotations(w io.Writer) error {
 
 // unexplainedProblems returns the results that keep the run from passing and have no root cause, grouped by their symptom.
 func (r *Report) unexplainedProblems() [][]Result {
-	return groupBy(filter(r.Problems(), func(result Result) bool { return result.Blocks() && !result.HasRootCause }), r.symptomKey)
+	return GroupBy(filter(r.Problems(), func(result Result) bool { return result.Blocks() && !result.HasRootCause }), r.symptomKey)
 }

@@ -76,7 +76,6 @@ type Result struct {
 	runner.Result
 	Operation, Case               string
 	Definition                    runner.Description
-	Symbol                        string
 	Known, FailsRun, PreventsPass bool
 	// HasRootCause is true if Report.Causes explains the result.
 	HasRootCause bool

@@ -178,7 +178,7 @@ func (r *Report) writeFindings(out *strings.Builder, group []Result, isDetailed 
 		writeWrapped(out, "  ", citation(c))
 		writeWrapped(out, "  ", c.Link())
 	}
-	for i, same := range groupBy(found, r.symptomKey) {
+	for i, same := range GroupBy(found, r.symptomKey) {
 		result := same[0]
 		if !r.OwnCases {
 			result.Finding = result.Operation + ": " + result.Finding
@@ -245,7 +245,7 @@ func (r *Report) writeRows(out *strings.Builder) {
 		for results := range slices.Chunk(group.Results, symbolsPerLine) {
 			fmt.Fprintf(out, "%-23s", label)
 			for _, result := range results {
-				out.WriteString(result.Symbol)
+				out.WriteString(result.Symbol())
 			}
 			out.WriteString("\n")
 			label = ""
@@ -262,41 +262,34 @@ func (r *Report) writeTable(out *strings.Builder) {
 		if !c.Server {
 			columns = append(columns, c)
 		} else if result := r.Result(runner.ServerWide, c.ID); result != nil {
-			fmt.Fprintf(out, "%s %s\n", result.Symbol, c.Title)
+			fmt.Fprintf(out, "%s %s\n", result.Symbol(), c.Title)
 		}
 	}
-	table := false
-	for _, op := range r.Operations {
-		line := fmt.Sprintf("%-18s", op.ID)
-		found := false
+	rows := slices.DeleteFunc(r.Groups(), func(group Group) bool { return group.ID == runner.ServerWide })
+	if len(rows) == 0 {
+		return
+	}
+	if out.Len() > start {
+		out.WriteString("\n")
+	}
+	fmt.Fprintf(out, "%-18s", "")
+	for i := range columns {
+		fmt.Fprintf(out, "%4d", i+1)
+	}
+	for _, op := range rows {
+		line := fmt.Sprintf("\n%-18s", op.ID)
 		for _, c := range columns {
 			symbol := " "
 			if result := r.Result(op.ID, c.ID); result != nil {
-				symbol, found = result.Symbol, true
+				symbol = result.Symbol()
 			}
 			line += "   " + symbol
 		}
-		if !found {
-			continue
-		}
-		if !table {
-			if out.Len() > start {
-				out.WriteString("\n")
-			}
-			fmt.Fprintf(out, "%-18s", "")
-			for i := range columns {
-				fmt.Fprintf(out, "%4d", i+1)
-			}
-			out.WriteString("\n")
-		}
-		table = true
-		out.WriteString(strings.TrimRight(line, " ") + "\n")
+		out.WriteString(strings.TrimRight(line, " "))
 	}
-	if table {
-		out.WriteString("\n")
-		for i, c := range columns {
-			fmt.Fprintf(out, "%2d  %-16s %-8s %s\n", i+1, c.ID, c.Level, c.Title)
-		}
+	out.WriteString("\n\n")
+	for i, c := range columns {
+		fmt.Fprintf(out, "%2d  %-16s %-8s %s\n", i+1, c.ID, c.Level, c.Title)
 	}
 }
 

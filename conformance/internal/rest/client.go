@@ -126,8 +126,12 @@ func (r Request) LacksFeature(got Response) bool {
 	if got.Err != nil || r.Path != "/namespaces" || got.Status != http.StatusBadRequest && got.Status != http.StatusUnprocessableEntity {
 		return got.IsUnsupported()
 	}
-	body, _ := DecodeJSON(r.EncodedBody()).(map[string]any)
-	return body["properties"] != nil
+	return r.HasMember("properties")
+}
+
+// HasMember reports whether the JSON body has a member that is not null.
+func (r Request) HasMember(name string) bool {
+	return AsObject(DecodeJSON(r.EncodedBody()))[name] != nil
 }
 
 // SendOptions changes how a request is sent.

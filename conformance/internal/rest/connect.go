@@ -112,14 +112,14 @@ func (s *Client) selectCatalogURL(ctx context.Context) {
 	}
 }
 
-var listNamespaces = Request{Method: http.MethodGet, Path: "/namespaces"}
+var listNamespaces = Get("/namespaces")
 
 // checkNamespaces lists the namespaces and reads the parent namespace. An error shows that the token,
 // the prefix or the parent namespace is missing or wrong.
 func (s *Client) checkNamespaces(ctx context.Context) error {
 	reads := []Request{listNamespaces}
 	if parent := s.Target.ParentNamespace; parent != "" {
-		reads = append(reads, Request{Method: http.MethodGet, Path: NamespacePath(parent)})
+		reads = append(reads, Get(NamespacePath(parent)))
 	}
 	for _, r := range reads {
 		got := s.read(ctx, r)

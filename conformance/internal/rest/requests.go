@@ -41,6 +41,14 @@ func CreateNamespaceRequest(name string, properties map[string]string) Request {
 	return Request{Method: http.MethodPost, Path: "/namespaces", Body: body}
 }
 
+// Get returns a GET request.
+func Get(path string) Request { return Request{Method: http.MethodGet, Path: path} }
+
+// Post returns a POST request. The body is optional.
+func Post(path string, body any) Request {
+	return Request{Method: http.MethodPost, Path: path, Body: body}
+}
+
 // DeleteRequest returns a DELETE request.
 func DeleteRequest(path string) Request { return Request{Method: http.MethodDelete, Path: path} }
 
@@ -118,8 +126,7 @@ func CreationUpdates(metadata map[string]any) []any {
 		schema = schemas[0]
 	}
 	properties := map[string]any{}
-	staged, _ := metadata["properties"].(map[string]any)
-	maps.Copy(properties, staged)
+	maps.Copy(properties, AsObject(metadata["properties"]))
 	return []any{
 		map[string]any{"action": "assign-uuid", "uuid": metadata["table-uuid"]},
 		map[string]any{"action": "upgrade-format-version", "format-version": metadata["format-version"]},

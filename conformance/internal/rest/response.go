@@ -122,14 +122,29 @@ func (r Response) String() string {
 	return text
 }
 
-// Field returns the string at a path in the JSON body, or "".
-func (r Response) Field(path ...string) string {
+// Value returns the value at a path in the JSON body, or nil.
+func (r Response) Value(path ...string) any {
 	value := DecodeJSON(r.Body)
 	for _, name := range path {
 		value = AsObject(value)[name]
 	}
-	text, _ := value.(string)
+	return value
+}
+
+// Field returns the string at a path in the JSON body, or "".
+func (r Response) Field(path ...string) string {
+	text, _ := r.Value(path...).(string)
 	return text
+}
+
+// Listing is a page of namespaces, or of tables or views.
+type Listing struct {
+	Namespaces  [][]string `json:"namespaces"`
+	Identifiers []struct {
+		Namespace []string `json:"namespace"`
+		Name      string   `json:"name"`
+	} `json:"identifiers"`
+	NextPage string `json:"next-page-token"`
 }
 
 // MediaType returns the Content-Type without parameters.
@@ -268,10 +283,8 @@ func EncodeJSON(value any) []byte {
 
 // deleteSecrets deletes secretFields from a JSON object and returns the object.
 func deleteSecrets(value any) any {
-	if object, ok := value.(map[string]any); ok {
-		for _, name := range secretFields {
-			delete(object, name)
-		}
+	for _, name := range secretFields {
+		delete(AsObject(value), name)
 	}
 	return value
 }

@@ -100,7 +100,7 @@ func (r *Session) removeDroppedFiles(c *Session) (leftovers []string) {
 // existing returns the namespaces that the server can load.
 func (r *Session) existing(namespaces []string) []string {
 	return slices.DeleteFunc(slices.Clone(namespaces), func(name string) bool {
-		return !r.SendOnce(rest.Request{Method: http.MethodGet, Path: rest.NamespacePath(name)}, rest.SendOptions{}).OK()
+		return !r.SendOnce(rest.Get(rest.NamespacePath(name)), rest.SendOptions{}).OK()
 	})
 }
 
@@ -153,7 +153,7 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 			kept = append(kept, fmt.Sprintf("view %s.%s: %v", namespace, name, got))
 		}
 	}
-	load := rest.Request{Method: http.MethodGet, Path: rest.NamespacePath(namespace)}
+	load := rest.Get(rest.NamespacePath(namespace))
 	if got := remove(load.Path, ""); !got.OK() && !r.isAbsent(load) {
 		return []string{fmt.Sprintf("namespace %s: %v", namespace, got)}
 	}
@@ -171,10 +171,7 @@ func (r *Session) findRemaining(known []string) (leftovers []string) {
 	}
 	for page, seen := "", map[string]bool{}; !seen[page] && len(seen) < maxPages; {
 		seen[page] = true
-		var listing struct {
-			Namespaces [][]string `json:"namespaces"`
-			Next       string     `json:"next-page-token"`
-		}
+		var listing rest.Listing
 		got := r.SendOnce(rest.Request{Method: http.MethodGet, Path: "/namespaces", Query: strings.Trim(parent+page, "&")}, rest.SendOptions{})
 		if !got.OK() || json.Unmarshal(got.Body, &listing) != nil {
 			return append(leftovers, r.describeUnverified(fmt.Sprintf("listNamespaces gives no list: %v", got))...)
@@ -185,8 +182,8 @@ func (r *Session) findRemaining(known []string) (leftovers []string) {
 				leftovers = append(leftovers, "namespace "+name+": the server still lists it")
 			}
 		}
-		if listing.Next != "" {
-			page = "pageToken=" + url.QueryEscape(listing.Next)
+		if listing.NextPage != "" {
+			page = "pageToken=" + url.QueryEscape(listing.NextPage)
 		}
 	}
 	return leftovers
@@ -205,13 +202,8 @@ func (r *Session) listNames(path string) (names []string) {
 	if r.hasNoViews && strings.HasSuffix(path, "/views") {
 		return nil
 	}
-	var listing struct {
-		Identifiers []struct {
-			Namespace []string `json:"namespace"`
-			Name      string   `json:"name"`
-		} `json:"identifiers"`
-	}
-	_ = json.Unmarshal(r.Send(rest.Request{Method: http.MethodGet, Path: path}, rest.SendOptions{}).Body, &listing)
+	var listing rest.Listing
+	_ = json.Unmarshal(r.Send(rest.Get(path), rest.SendOptions{}).Body, &listing)
 	for _, id := range listing.Identifiers {
 		// A faulty server that lists the tables of other namespaces might also drop them.
 		if len(id.Namespace) == 0 || strings.Contains(strings.ToLower(strings.Join(id.Namespace, ".")), r.name) {

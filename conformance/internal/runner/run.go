@@ -41,9 +41,7 @@ func (d Description) Link() string { return speclink.URL(d.Source) }
 
 // Case is a case for one operation.
 type Case struct {
-	Operation string // an operationId or ServerWide
-	ID        string
-	Level     Level
+	Description // its Operation is an operationId or ServerWide
 	// AfterOthers is true if the case starts only after all earlier cases have ended.
 	AfterOthers bool
 	// Alone is true if no other case runs at the same time.

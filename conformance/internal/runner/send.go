@@ -117,13 +117,8 @@ func (r *Session) record(call rest.Call) {
 	}
 	if op := q.Operation(); op != nil {
 		r.tablesDropped = r.tablesDropped || op.ID == "unregisterTable" || op.ID == "dropTable" && q.Query != rest.Purge
-		if op.ID == "createNamespace" && !hasNamespace(q) {
+		if op.ID == "createNamespace" && !q.HasMember("namespace") {
 			r.leftovers = append(r.leftovers, "a namespace without a name, if the server has created it for an invalid request")
 		}
 	}
-}
-
-func hasNamespace(q rest.Request) bool {
-	body, _ := rest.DecodeJSON(q.EncodedBody()).(map[string]any)
-	return body["namespace"] != nil
 }

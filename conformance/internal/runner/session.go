@@ -126,7 +126,7 @@ func (r *Session) RequireAdvertised(ids ...string) error {
 // Get sends a GET request and returns the JSON object in the response, or nil if the status is
 // 404. If the request fails, it sets r.Err.
 func (r *Session) Get(path string) map[string]any {
-	q := rest.Request{Method: http.MethodGet, Path: path}
+	q := rest.Get(path)
 	got := r.Send(q, rest.SendOptions{})
 	if got.Err == nil && got.Status == http.StatusNotFound {
 		if err := r.RequireAdvertised(q.Operation().ID); err != nil && r.Err == nil {

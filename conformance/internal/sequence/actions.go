@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,10 +70,6 @@ var optionalActions = []string{
 	"replace-statistics", "replace-partition-statistics",
 }
 
-func post(path string, body members) rest.Request {
-	return rest.Request{Method: http.MethodPost, Path: path, Body: body}
-}
-
 func createNamespace(e *execution, s step) *change {
 	n := s.object.namespace
 	if parent, isNested := parents[n]; isNested && e.properties[parent] == nil {
@@ -125,7 +120,7 @@ func (e *execution) changeNamespace(s step, body members, value string) *change 
 	if e.properties[n] == nil {
 		return nil
 	}
-	return &change{request: post(rest.NamespacePath(e.namespace(n))+"/properties", body), subject: e.namespaceLabel(n), apply: func(got rest.Response) {
+	return &change{request: rest.Post(rest.NamespacePath(e.namespace(n))+"/properties", body), subject: e.namespaceLabel(n), apply: func(got rest.Response) {
 		// A server need not store properties, if its response does not list them.
 		if value == "" || bytes.Contains(got.Body, []byte(propertyName(s))) {
 			e.properties[n]["properties/"+propertyName(s)] = value
@@ -156,7 +151,7 @@ func (e *execution) createRequest(k rest.Kind, s step) rest.Request {
 	} else {
 		body["stage-create"] = s.action == "stage"
 	}
-	return post(k.Path(e.namespace(s.object.namespace)), body)
+	return rest.Post(k.Path(e.namespace(s.object.namespace)), body)
 }
 
 // newEntry returns an entry without properties and snapshots. It takes the values that the server may choose from a response.
@@ -198,7 +193,7 @@ func commitStaged(e *execution, s step) *change {
 	}
 	body, _ := rest.DecodeJSON(staged.Body).(members)
 	metadata, _ := body["metadata"].(members)
-	q := post(e.path(s.object, rest.Tables), members{"requirements": []members{{"type": "assert-create"}}, "updates": rest.CreationUpdates(metadata)})
+	q := rest.Post(e.path(s.object, rest.Tables), members{"requirements": []members{{"type": "assert-create"}}, "updates": rest.CreationUpdates(metadata)})
 	c := e.occupy(s.object, rest.Tables, q, func(rest.Response) *entry {
 		delete(e.staged, s.object)
 		t := e.newEntry(rest.Tables, staged)
@@ -216,7 +211,7 @@ func rename(e *execution, s step) *change {
 	if t == nil || s.object == s.target || (s.action == "move") == (s.object.namespace == s.target.namespace) {
 		return nil
 	}
-	q := post("/"+string(t.kind)+"s/rename", members{"source": e.identifier(s.object), "destination": e.identifier(s.target)})
+	q := rest.Post("/"+string(t.kind)+"s/rename", members{"source": e.identifier(s.object), "destination": e.identifier(s.target)})
 	c := e.occupy(s.target, t.kind, q, func(rest.Response) *entry {
 		delete(e.entries, s.object)
 		t.history.request = []byte(`{"updates":[{"action":"set-location"}]}`) // a server may derive the location from the name
@@ -281,7 +276,7 @@ func commitTo(build commitFunc, kinds ...rest.Kind) action {
 		if c == nil {
 			return nil
 		}
-		q := post(e.path(s.object, t.kind), e.commitBody(s.object, c))
+		q := rest.Post(e.path(s.object, t.kind), e.commitBody(s.object, c))
 		return &change{
 			request: q, conflict: c.conflict, optional: c.optional, isCommit: true,
 			apply: func(rest.Response) {
@@ -296,7 +291,7 @@ func commitMissing(e *execution, s step) *change {
 	if _, isStaged := e.staged[s.object]; isStaged || e.table(s.object) != nil {
 		return nil
 	}
-	return &change{request: post(e.path(s.object, rest.Tables), e.commitBody(s.object, setProperty(nil, s))), conflict: "the table does not exist"}
+	return &change{request: rest.Post(e.path(s.object, rest.Tables), e.commitBody(s.object, setProperty(nil, s))), conflict: "the table does not exist"}
 }
 
 // newTransaction returns a transaction with a random commit to the object of the step, and the second commit to its target.
@@ -311,7 +306,7 @@ func (e *execution) newTransaction(s step, second *commit) *change {
 	}
 	changes := []members{e.commitBody(s.object, first), e.commitBody(s.target, second)}
 	return &change{
-		request: post("/transactions/commit", members{"table-changes": changes}), subject: e.label(s.object) + " and " + e.label(s.target),
+		request: rest.Post("/transactions/commit", members{"table-changes": changes}), subject: e.label(s.object) + " and " + e.label(s.target),
 		conflict: second.conflict, optional: second.optional, isCommit: true,
 		apply: func(rest.Response) {
 			first.apply(a.facts)

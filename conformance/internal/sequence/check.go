@@ -26,7 +26,7 @@ func (e *execution) describe(r resource) string {
 
 // watch makes all later checks read a name.
 func (e *execution) watch(r resource) {
-	if !slices.Contains(e.watched, r) && e.supports(get(e.path(r.name, r.kind))) {
+	if !slices.Contains(e.watched, r) && e.supports(rest.Get(e.path(r.name, r.kind))) {
 		e.watched = append(e.watched, r)
 	}
 }
@@ -34,8 +34,6 @@ func (e *execution) watch(r resource) {
 func (e *execution) exists(r resource) bool {
 	return e.entries[r.name] != nil && e.entries[r.name].kind == r.kind
 }
-
-func get(path string) rest.Request { return rest.Request{Method: http.MethodGet, Path: path} }
 
 // fullCheckShare is the inverse of the share of commits after which the whole catalog is read.
 const fullCheckShare = 4
@@ -49,7 +47,7 @@ func (e *execution) checkCatalog(last step, c *change) {
 	}
 	e.checkEntries(true)
 	for _, r := range e.watched {
-		q := get(e.path(r.name, r.kind))
+		q := rest.Get(e.path(r.name, r.kind))
 		if !e.exists(r) && e.load(q).OK() {
 			e.reportf(runner.Should, runner.WrongData, "exists", "%s can be loaded, but must not exist", e.describe(r))
 		}
@@ -97,7 +95,7 @@ func (e *execution) checkEntries(withDecoys bool) {
 		if !e.exists(r) || !withDecoys && e.isDecoy(r.name) {
 			continue
 		}
-		got, t := e.load(get(e.path(r.name, r.kind))), e.entries[r.name]
+		got, t := e.load(rest.Get(e.path(r.name, r.kind))), e.entries[r.name]
 		if e.expectReadable(e.describe(r), got) && (t.history.request != nil || !bytes.Equal(t.history.body, got.Body)) {
 			t.loaded = parseLoaded(got)
 			e.compare(t, t.loaded, e.describe(r), runner.LostData)
@@ -141,13 +139,8 @@ func (e *execution) compareFacts(want, found facts, label string, harm runner.Ha
 
 // namespaceResponse has the members of the responses about a namespace and its content.
 type namespaceResponse struct {
-	Properties  map[string]string `json:"properties"`
-	Namespaces  [][]string        `json:"namespaces"`
-	Identifiers []struct {
-		Namespace []string `json:"namespace"`
-		Name      string   `json:"name"`
-	} `json:"identifiers"`
-	NextPage string `json:"next-page-token"`
+	Properties map[string]string `json:"properties"`
+	rest.Listing
 }
 
 func (e *execution) readNamespace(q rest.Request) (body namespaceResponse, got rest.Response) {
@@ -158,7 +151,7 @@ func (e *execution) readNamespace(q rest.Request) (body namespaceResponse, got r
 
 func (e *execution) checkNamespace(n int) {
 	label, path := "the namespace "+e.namespaceLabel(n), rest.NamespacePath(e.namespace(n))
-	body, got := e.readNamespace(get(path))
+	body, got := e.readNamespace(rest.Get(path))
 	if e.properties[n] == nil {
 		if got.OK() && (n != childNamespace && n != decoyChild || e.works["create-namespace in a nested namespace"]) {
 			e.reportf(runner.Should, runner.WrongData, "exists", "%s can be loaded, but must not exist", label)
@@ -175,7 +168,7 @@ func (e *execution) checkNamespace(n int) {
 			}
 		}
 		if slices.ContainsFunc(e.watched, func(r resource) bool { return r.kind == k }) {
-			e.checkList(get(k.Path(e.namespace(n))), fmt.Sprintf("the %ss in %s", k, label), want)
+			e.checkList(rest.Get(k.Path(e.namespace(n))), fmt.Sprintf("the %ss in %s", k, label), want)
 		}
 	}
 	e.checkChildren(n, label, path)
@@ -189,7 +182,7 @@ func (e *execution) checkChildren(n int, label, path string) {
 				want = append(want, e.fullName(child))
 			}
 		}
-		q := get("/namespaces")
+		q := rest.Get("/namespaces")
 		q.Query = "parent=" + strings.TrimPrefix(path, "/namespaces/")
 		e.checkList(q, "the namespaces in "+label, want)
 	}

@@ -88,9 +88,9 @@ func (s *search) execute(play func(*execution)) *execution {
 		}
 		if q := rest.CreateNamespaceRequest(e.namespace(0), nil); e.alike == nil {
 			session.SendOrSetError(q)
-		} else if got := e.send(e.reader, get(rest.NamespacePath(e.namespace(0)))); got.Status == http.StatusBadRequest {
+		} else if got := e.send(e.reader, rest.Get(rest.NamespacePath(e.namespace(0)))); got.Status == http.StatusBadRequest {
 			e.refusals["names with "+e.alike.own], e.ended = got, true // no request could drop such a namespace
-		} else if got := e.send(e.writer, q); !got.OK() || !e.send(e.reader, get(rest.NamespacePath(e.namespace(0)))).OK() {
+		} else if got := e.send(e.writer, q); !got.OK() || !e.send(e.reader, rest.Get(rest.NamespacePath(e.namespace(0)))).OK() {
 			e.refusals["names with "+e.alike.own], e.ended = got, true // other cases test unusual names
 		}
 		play(e)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/invariant"
-	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // clockPause is longer than a tick of a clock that counts whole seconds.
@@ -37,11 +36,7 @@ func (e *execution) checkHistory(h *history, body []byte, label string) {
 
 func (e *execution) noteViolations(label string, violations []invariant.Violation, isStaleTime bool) {
 	for _, v := range violations {
-		harm := runner.WrongData
-		if v.Level == runner.Quality {
-			harm = runner.WrongDetail
-		}
-		if p := e.newProblem(v.Level, harm, v.Symptom, "in "+label+", "+v.String()); !e.hasEnded() && !slices.ContainsFunc(e.violations, p.resembles) {
+		if p := e.newProblem(v.Level, v.Harm(), v.Symptom, "in "+label+", "+v.String()); !e.hasEnded() && !slices.ContainsFunc(e.violations, p.resembles) {
 			p.violation, p.isStaleTime = v, isStaleTime
 			e.violations = append(e.violations, p)
 		}

@@ -2,6 +2,11 @@
 //
 // The model shares no code with our servers. It contains only facts that each correct server must keep, and takes the
 // IDs that a server may choose from its responses. A failed sequence is shortened before it is reported.
+//
+// Another connection reads the objects after each step. A case has a sequence for each table format, and continues in the
+// default format if the server refuses one. The default seed is fixed, so the same server gets the same steps. A valid step
+// that gets an error fails the case, with the exceptions in judgeRefusal. A broken rule of package invariant fails only
+// the case for that rule, and the sequence goes on.
 package sequence
 
 import (
@@ -90,25 +95,18 @@ var profiles = []profile{
 	},
 }
 
-// Descriptions describes the cases.
-func Descriptions() (all []runner.Description) {
-	for _, p := range profiles {
-		all = append(all, runner.Description{
-			Operation: runner.ServerWide, Server: true, ID: "sequence-" + p.id, Level: runner.Should, Source: p.source,
-			Title: "after random " + p.title + ", all reads match a model",
-		})
-	}
-	return all
-}
-
 // Log takes a broken invariant for the case that reports it. If it needs an example, it calls shorten.
 type Log func(v invariant.Violation, shorten func() (text string, calls []rest.Call))
 
 // Cases returns the cases for one server.
 func Cases(log Log) (cases []runner.Case) {
-	for i, d := range Descriptions() {
-		cases = append(cases, runner.Case{Operation: d.Operation, ID: d.ID, Level: d.Level, Run: func(s *runner.Session) error {
-			return newSearch(s, i).run(s.Client, s.Client, max(len(formats), len(profiles[i].resemblances())), log)
+	for i, p := range profiles {
+		d := runner.Description{
+			Operation: runner.ServerWide, Server: true, ID: "sequence-" + p.id, Level: runner.Should, Source: p.source,
+			Title: "after random " + p.title + ", all reads match a model",
+		}
+		cases = append(cases, runner.Case{Description: d, Run: func(s *runner.Session) error {
+			return newSearch(s, i).run(s.Client, s.Client, max(len(formats), len(p.resemblances())), log)
 		}})
 	}
 	return cases

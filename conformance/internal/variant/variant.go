@@ -1,6 +1,9 @@
 // Package variant derives valid variants of a request from the REST spec: the request without each optional member or
 // parameter, with each value of an enum, and with the boundary values of each type. A new member or value in the spec
 // thus gives new variants. The table in rules.go has the limits that only the text of the specifications states.
+//
+// Clients differ in what they send, so a server must accept each variant, and must return each value as it was sent.
+// Package catalog sends each variant to a new table or view, and lets it fail only for its own difference.
 package variant
 
 import (
