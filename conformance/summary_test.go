@@ -126,7 +126,8 @@ func TestBaselineOfUntestedParts(t *testing.T) {
 	}
 }
 
-// Findings that differ in their case, their paths and their names are one entry. The page begins with the entries.
+// Findings that differ in their case, their paths and their names are one entry. The page begins with the entries,
+// and marks a shortened one.
 func TestFindingsAreGroupedBySymptom(t *testing.T) {
 	t.Parallel()
 	r := &conformance.Report{Suite: conformance.CatalogSuite, Operations: []conformance.Operation{{ID: "updateTable"}}}
@@ -134,7 +135,7 @@ func TestFindingsAreGroupedBySymptom(t *testing.T) {
 		"updateTable fails: 500 Internal Server Error (IOException: Cannot write s3://lake/a/1.json)",
 		"the metadata of the loaded table: /refs/v1/type is missing; want \"tag\"",
 		"time: createTable fails: 500 Internal Server Error (IOException: Cannot write s3://lake/b/2.json). Also wrong: date",
-		"updateTable fails: 500 Internal Server Error (NullPointerException: spec is null)",
+		"updateTable fails: 500 Internal Server Error (NullPointerException: spec is null)" + strings.Repeat(" long", 50),
 		"the metadata in the response: /refs/audit is missing",
 	} {
 		r.Results = append(r.Results, conformance.Result{
@@ -146,7 +147,8 @@ func TestFindingsAreGroupedBySymptom(t *testing.T) {
 	if err := json.Unmarshal(written(t, r.WriteJSON), &got); err != nil || fmt.Sprint(got.Findings) != want {
 		t.Errorf("got %v, %v; want %s", got.Findings, err, want)
 	}
-	if start, _, _ := strings.Cut(string(written(t, r.WriteHTML)), "<h2>Operations"); strings.Count(start, `<li><span class="tag`) != 3 {
+	start, _, _ := strings.Cut(string(written(t, r.WriteHTML)), "<h2>Operations")
+	if strings.Count(start, `<li><span class="tag`) != 3 || strings.Count(start, "…</li>") != 1 {
 		t.Errorf("the page begins with %s", start)
 	}
 }
