@@ -147,7 +147,7 @@ func defineCommits(k rest.Kind, commits ...[]commitCase) (cases []definition) {
 			func(r *caseRun) { c.run(r, c.prepare(r, k)) }).covering(c.covers)
 		// Cases without a type of update or requirement test the protocol, unless they have snapshots or are invalid.
 		d.inAllFormats = k == rest.Tables && c.format == 0 && d.Level != quality && (c.covers != "" || c.snapshots > 0 || c.isInvalid())
-		d.firstFormat = c.firstFormat
+		d.firstFormat, d.omits = c.firstFormat, strings.Fields(omittedMembers[c.id])
 		cases = append(cases, d)
 	}
 	return cases

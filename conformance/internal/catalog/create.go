@@ -33,9 +33,11 @@ const (
 
 var primitiveTypes = strings.Fields("boolean int long float double decimal(9,2) date time timestamp timestamptz string uuid fixed[16] binary")
 
+// omittedMembers contains definition.omits for the IDs of creations and commits.
 var omittedMembers = map[string]string{
 	"no-stage-create": "CreateTableRequest.stage-create", "no-properties": "CreateTableRequest.properties",
 	"no-schema-id": "Schema.schema-id", "no-partition-ids": "PartitionSpec.spec-id PartitionField.field-id",
+	"add-schema-last-column": "AddSchemaUpdate.last-column-id", "add-spec-reused-field": "PartitionField.field-id",
 }
 
 var createCases = []createCase{

@@ -1,7 +1,6 @@
 package keys
 
 import (
-
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 

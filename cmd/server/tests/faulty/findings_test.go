@@ -103,6 +103,14 @@ func TestOneFaultFailsOneCase(t *testing.T) {
 		"needs spec-id": {
 			containing(`spec":\{"fields":\[(\{[^}]*\},?)*\]\}`, respond(400)), "*/*no-partition-ids */omit-*spec-id", "createTable/omit-partition-spec.spec-id",
 		},
+		"needs field-id": {
+			containing(`"fields":\[\{"name":"part"`, respond(400)),
+			"*/*add-spec-reused-field createTable/omit-part*field-id", "createTable/omit-partition-spec.fields.field-id",
+		},
+		"needs last-column-id": {
+			containing(`"add-schema","schema"`, respond(400)),
+			"*/*add-schema-last-column */omit-*last-column-id", "updateTable/omit-staged-add-schema-last-column-id",
+		},
 		"loses comments":    {rewrite(`"doc":"a comment",`, ""), "updateTable/omit-add-schema-* updateTable/*e-add-schema", "updateTable/sample-add-schema"},
 		"lacks geometry":    {firstOf(containing(`"geometry`, respond(400)), needsNewSchema), "updateTable/*all-types", ""},
 		"fails on geometry": {containing(`"geometry`, respond(500)), "updateTable/*all-types", "updateTable/v3-all-types"},
