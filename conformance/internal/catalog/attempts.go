@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -48,6 +49,9 @@ func (a attempt) isRefusal() bool {
 	return a.Status == runner.Skipped || a.Harm == runner.RefusedRequest && slices.ContainsFunc(a.Symptoms, isClientError)
 }
 
+// mapEntry matches a pointer into a map. Variants change the names and members of its entries, so only the map is compared.
+var mapEntry = regexp.MustCompile(`^(/refs|/properties)/.*`)
+
 // repeats reports whether the failure of the control explains the problem of the attempt.
 func (a attempt) repeats(control attempt) bool {
 	switch {
@@ -59,8 +63,10 @@ func (a attempt) repeats(control attempt) bool {
 		// A control with an optional feature describes the same refusal with fewer symptoms.
 		return !slices.ContainsFunc(control.Symptoms, func(symptom string) bool { return !slices.Contains(a.Symptoms, symptom) })
 	}
-	return a.Harm.Rank() <= control.Harm.Rank() &&
-		!slices.ContainsFunc(a.Symptoms, func(symptom string) bool { return !slices.Contains(control.Symptoms, symptom) })
+	return a.Harm.Rank() <= control.Harm.Rank() && !slices.ContainsFunc(a.Symptoms, func(symptom string) bool {
+		place := mapEntry.ReplaceAllString(symptom, "$1")
+		return !slices.ContainsFunc(control.Symptoms, func(known string) bool { return mapEntry.ReplaceAllString(known, "$1") == place })
+	})
 }
 
 // testGroups tests each group of inputs with one call of test, to save requests. If a group has a problem, it calls

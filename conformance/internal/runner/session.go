@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -129,9 +130,7 @@ func (r *Session) Get(path string) map[string]any {
 	q := rest.Get(path)
 	got := r.Send(q, rest.SendOptions{})
 	if got.Err == nil && got.Status == http.StatusNotFound {
-		if err := r.RequireAdvertised(q.Operation().ID); err != nil && r.Err == nil {
-			r.Err = err
-		}
+		r.Err = cmp.Or(r.Err, r.RequireAdvertised(q.Operation().ID))
 		return nil
 	}
 	object, _ := rest.DecodeJSON(got.Body).(map[string]any)

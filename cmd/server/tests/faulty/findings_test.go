@@ -111,7 +111,13 @@ func TestOneFaultFailsOneCase(t *testing.T) {
 			containing(`"add-schema","schema"`, respond(400)),
 			"*/*add-schema-last-column */omit-*last-column-id", "updateTable/omit-staged-add-schema-last-column-id",
 		},
-		"loses comments":    {rewrite(`"doc":"a comment",`, ""), "updateTable/omit-add-schema-* updateTable/*e-add-schema", "updateTable/sample-add-schema"},
+		"loses comments": {rewrite(`"doc":"a comment",`, ""), "updateTable/omit-add-schema-* updateTable/*e-add-schema", "updateTable/sample-add-schema"},
+		"loses refs": {
+			on("updateTable", ignore("set-snapshot-ref")), "updateTable/omit-tag-* updateTable/values-tag updateTable/sample-tag", "updateTable/sample-tag",
+		},
+		"loses properties": {
+			on("updateTable", ignore("set-properties")), "updateTable/values-set-properties updateTable/sample-set-properties", "updateTable/sample-set-properties",
+		},
 		"lacks geometry":    {firstOf(containing(`"geometry`, respond(400)), needsNewSchema), "updateTable/*all-types", ""},
 		"fails on geometry": {containing(`"geometry`, respond(500)), "updateTable/*all-types", "updateTable/v3-all-types"},
 		"knows usual units": {containing(`unit":"([^bcmn]|conform)`, respond(500)), "reportMetrics/values-*", ""},
