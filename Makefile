@@ -160,12 +160,22 @@ build: ## build bin/gen, bin/server, bin/conform and bin/proxy
 	go build -ldflags=-s -o bin/ ./cmd/gen ./cmd/server ./cmd/conform ./cmd/proxy
 	go build ./... ./cmd/server/...
 
+# gen must know the folder of this clone, which -trimpath would hide.
+INSTALL_FROM_CLONE = go install -ldflags "-s -X '$(MODULE)/internal/version.checkout=$$PWD'"
+
+.PHONY: install-gen
+install-gen: ## install only gen
+	@scripts/download -deps ./cmd/gen
+	@scripts/check-install-folder ./cmd/gen
+	@$(INSTALL_FROM_CLONE) ./cmd/gen
+	@echo "Installed $$(go list -f '{{.Target}}' ./cmd/gen)"
+
 .PHONY: install
 install: ## install gen, conform, proxy and server into Go's folder for programs
 	@scripts/download -deps ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
 	@scripts/check-install-folder ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
 	@echo "Compile gen, conform and proxy"
-	@go install -ldflags "-s -X '$(MODULE)/internal/version.checkout=$$PWD'" ./cmd/gen ./cmd/conform ./cmd/proxy
+	@$(INSTALL_FROM_CLONE) ./cmd/gen ./cmd/conform ./cmd/proxy
 	@echo "Compile server; the first time takes minutes"
 	@go install -ldflags=-s ./cmd/server
 	@folder=$$(dirname "$$(go list -f '{{.Target}}' ./cmd/gen)"); echo "Installed gen, conform, proxy and server in $$folder"; \

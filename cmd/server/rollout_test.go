@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 )
 
@@ -17,6 +18,13 @@ func TestRollOut(t *testing.T) {
 		defaults, _ := a.body["defaults"].(map[string]any)
 		if a.status != 200 || a.body["idempotency-key-lifetime"] != want || defaults["idempotency-key-lifetime"] != want {
 			t.Errorf("want the lifetime %v in %d %s", want, a.status, a.text)
+		}
+	}
+	// The page's check for the guard: only a node with the guard looks at the key.
+	for node, want := range map[*process]int{off: 404, hiding: 400, advertising: 400} {
+		a := node.do(http.MethodDelete, "/v1/namespaces/no-such-namespace", "", "Idempotency-Key", "not-a-uuid")
+		if a.status != want || strings.Contains(a.text, "Idempotency-Key must be") != (want == 400) {
+			t.Errorf("the check for the guard: got %d %s, want %d", a.status, a.text, want)
 		}
 	}
 	hiding.waitForLog("idempotency.advertise")

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -32,9 +33,12 @@ func TestStarterUpgrade(t *testing.T) {
 			t.Setenv("GOWORK", "off")
 			run(t, folder, "go mod init acme/lake")
 			run(t, "../..", `"$GEN" init --generate --dir "$TEAM"; rm "$TEAM/catalog/generate.go"
-				for file in $(git ls-tree --name-only `+commit+` examples/catalog/ | grep '\.go$'); do
+				for file in $(git ls-tree --name-only `+commit+` examples/catalog/ | grep -e '\.go$' -e README); do
 					git show `+commit+`:$file | sed 's#`+module+`/examples/catalog/internal/catalog#acme/lake/catalog#' > "$TEAM/$(basename $file)"
 				done`)
+			// The team's changes are in a file that the upgrade merges, and in one that it deletes.
+			run(t, folder, `git init -q; git add -A; `+commitAll+`
+				for file in namespaces.go pages.go; do printf '// The team has changed this file.\n\n' | cat - $file > next; mv next $file; done; `+commitAll)
 			createTable := func(name, location string) string {
 				run(t, folder, "go mod tidy; go build -ldflags=-s -o server .")
 				url, server := testproc.Serve(t, shell(t, folder, "exec ./server -listen 127.0.0.1:0"))
@@ -48,8 +52,12 @@ func TestStarterUpgrade(t *testing.T) {
 				t.Fatalf("the old server has responded with %s", got)
 			}
 			// A gen from "go build" finds the library only if it runs in the clone.
-			run(t, folder, `gen() { (project=$PWD; cd "$CLONE"; "$GEN" "$@" --dir "$project"); }`+"\n"+string(steps[1])+
-				`go vet .; mkdir outside; ln -s "$PWD/outside" data/link`)
+			printed := run(t, folder, `gen() { (project=$PWD; cd "$CLONE"; "$GEN" "$@" --dir "$project"); }`+"\n"+string(steps[1])+
+				`test ! -e "$new"; go vet .; mkdir outside; ln -s "$PWD/outside" data/link`)
+			if !strings.Contains(printed, "+// The team has changed") || strings.Contains(printed, "conflicts") {
+				t.Errorf("want the change of the deleted file, and no conflict:\n%s", printed)
+			}
+			run(t, folder, `grep -q 'The team has changed' namespaces.go; grep -q healthz README.md; ! grep pages.go README.md`)
 			if got := createTable("new", filepath.Join(folder, "data/link/t")); got != "409 400 200" {
 				t.Errorf("the namespace, a table behind the link, and the load of the old table have got %s", got)
 			}

@@ -5,6 +5,7 @@ package install
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -18,7 +19,7 @@ func TestProjectLeavesItsMachine(t *testing.T) {
 	// The clone has the files of the working tree, so that the test also covers changes that are not committed.
 	run(t, "../..", `mkdir -p "$ROOT"/first/{onceberg,lake} "$ROOT/second"
 		git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -T - -cf - | tar -xf - -C "$ROOT/first/onceberg"
-		cd "$ROOT/first/onceberg"; go build -ldflags "-s -X '`+module+`/internal/version.checkout=$PWD'" -o ../gen ./cmd/gen`)
+		cd "$ROOT/first/onceberg"; make install-gen GOBIN="$ROOT/first"`)
 	lake, colleague := filepath.Join(root, "first", "lake"), filepath.Join(root, "second", "app")
 	if printed := run(t, lake, "../gen init"); !strings.HasSuffix(printed, "with: gen vendor") {
 		t.Errorf("init does not name the command:\n%s", printed)
@@ -30,6 +31,20 @@ func TestProjectLeavesItsMachine(t *testing.T) {
 
 	run(t, root, "git clone -q first/lake second/app; mv first hidden")
 	run(t, colleague, `go generate ./...; go tool gen check; go test -vet=off ./...; test -z "$(git status --porcelain)"`)
+	page, err := os.ReadFile("../../docs/tasks/build-elsewhere.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	steps := regexp.MustCompile("(?s)```\n(go mod edit -tool .*?)```").FindSubmatch(page)
+	if steps == nil {
+		t.Fatal("the page does not say how to run conform")
+	}
+	if printed := run(t, colleague, "cp -r . ../tools; cd ../tools\n"+string(steps[1])); !strings.Contains(printed, "conform URL") {
+		t.Errorf("conform has printed no help:\n%s", printed)
+	}
+	// The cure of docs/troubleshooting.md for a lost tool line.
+	run(t, colleague, `cd ../tools; go mod edit -droptool `+module+`/cmd/gen; go mod tidy
+		(go tool gen check 2>&1 || true) | grep 'no such tool "gen"'; go mod edit -tool `+module+`/cmd/gen; go mod tidy; go tool gen check`)
 	// The team may later import any package, and build for another system.
 	run(t, colleague, `cp -r . ../more; cd ../more; echo 'package main; import (_ "`+module+`/runtime/otelmetrics"; _ "`+module+`/store/storetest")' > more.go
 		go mod edit -tool `+module+`/cmd/proxy -tool `+module+`/cmd/conform; go mod tidy; GOOS=windows go list -deps . tool`)
