@@ -100,7 +100,7 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 			publish(result)
 		}
 	})
-	for _, i := range doubtful {
+	for _, i := range slices.Sorted(slices.Values(doubtful)) { // a case precedes the variant that explains it, which can be skipped too
 		r.skipRepeated(&r.Results[i], cases[i].Originals)
 		publish(r.Results[i])
 	}
@@ -120,9 +120,11 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 }
 
 // skipRepeated skips a failed case if one of the originals fails with the same harm and the same error status.
+// Two wrong results of accepted requests can have different causes, so both stay.
 func (r *Report) skipRepeated(result *Result, originals []string) {
 	for _, other := range r.Results {
-		if slices.Contains(originals, other.name()) && other.Status == Fail && other.Harm == result.Harm && other.errorStatus() == result.errorStatus() {
+		isAlike := other.Status == Fail && other.Harm == result.Harm && other.errorStatus() == result.errorStatus()
+		if slices.Contains(originals, other.name()) && isAlike && result.errorStatus() != 0 {
 			*result = Result{
 				Operation: result.Operation, Case: result.Case, Level: result.Level, Status: Skipped, Duration: result.Duration, Strict: result.Strict,
 				Finding: "it fails like " + other.name() + ", which tests the same member", Symptoms: []string{runner.Repeated},

@@ -152,3 +152,38 @@ func TestFindingsAreGroupedBySymptom(t *testing.T) {
 		t.Errorf("the page begins with %s", start)
 	}
 }
+
+// Two findings share an entry only if one fault probably causes both. The entry begins with the higher level.
+func TestPairsOfFindings(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		first, second string
+		want          int
+	}{
+		{`dropNamespace/has-table gets the error type ""; want A`, `updateTable/assert gets the error type ""; want B`, 1},
+		{"dropTable/is-view gets 400 Bad Request (E: Expecting a table)", "dropView/is-table gets 400 Bad Request (E: Expecting a view)", 1},
+		{"updateTable/a gets 406 Not Acceptable (E: No update); want 400", "updateTable/b gets 406 Not Acceptable (E: No requirement); want 400", 1},
+		{"planTableScan/values filter true: 500 Internal Server Error", "reportMetrics/values-scan filter true: 500 Internal Server Error", 1},
+		{"planTableScan/values filter true: 500 Internal Server Error", "planTableScan/values-b select empty: 500 Internal Server Error", 2},
+		{"createTable/schema response 500, /error: it is required", "replaceView/schema response 500, body: it is no JSON value", 1},
+		{"cancelPlanning/missing-plan gets 204 No Content; want 404", "reportMetrics/missing-table gets 204 No Content; want 404", 2},
+	} {
+		r := &conformance.Report{Suite: conformance.CatalogSuite}
+		for i, text := range []string{test.first, test.second} {
+			name, finding, _ := strings.Cut(text, " ")
+			operation, id, _ := strings.Cut(name, "/")
+			if strings.HasPrefix(finding, "gets") {
+				finding = operation + " " + finding
+			}
+			r.Results = append(r.Results, conformance.Result{
+				Operation: operation, Case: id, Level: []conformance.Level{conformance.Quality, conformance.Must}[i],
+				Status: conformance.Fail, Harm: conformance.WrongStatus, Finding: finding,
+			})
+		}
+		var got struct{ Findings [][]string }
+		err := json.Unmarshal(written(t, r.WriteJSON), &got)
+		if err != nil || len(got.Findings) != test.want || !strings.HasPrefix(test.second, got.Findings[0][0]+" ") {
+			t.Errorf("%q and %q: got %v, %v; want %d entries", test.first, test.second, got.Findings, err, test.want)
+		}
+	}
+}

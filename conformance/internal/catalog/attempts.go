@@ -49,13 +49,18 @@ func (a attempt) isRefusal() bool {
 	return a.Status == runner.Skipped || a.Harm == runner.RefusedRequest && slices.ContainsFunc(a.Symptoms, isClientError)
 }
 
-// mapEntry matches a pointer into a map. Variants change the names and members of its entries, so only the map is compared.
-var mapEntry = regexp.MustCompile(`^(/refs|/properties)/.*`)
+var (
+	// entryName matches the beginning of a pointer into a map. Variants rename its entries, so only their members are compared.
+	entryName = regexp.MustCompile(`^(/refs|/properties)/[^/]*`)
+	// missingEntry matches a finding about a map that lacks a whole entry.
+	missingEntry = regexp.MustCompile(`: (/refs|/properties)(/[^/ ]*)? is missing`)
+)
 
 // repeats reports whether the failure of the control explains the problem of the attempt.
 func (a attempt) repeats(control attempt) bool {
+	lacking := missingEntry.FindStringSubmatch(control.Finding)
 	switch {
-	case a.err == nil || control.err == nil:
+	case a.err == nil || control.err == nil, lacking == nil && missingEntry.MatchString(a.Finding):
 		return false
 	case a.Status != runner.Fail:
 		return true
@@ -64,8 +69,11 @@ func (a attempt) repeats(control attempt) bool {
 		return !slices.ContainsFunc(control.Symptoms, func(symptom string) bool { return !slices.Contains(a.Symptoms, symptom) })
 	}
 	return a.Harm.Rank() <= control.Harm.Rank() && !slices.ContainsFunc(a.Symptoms, func(symptom string) bool {
-		place := mapEntry.ReplaceAllString(symptom, "$1")
-		return !slices.ContainsFunc(control.Symptoms, func(known string) bool { return mapEntry.ReplaceAllString(known, "$1") == place })
+		if lacking != nil && strings.HasPrefix(symptom, lacking[1]) {
+			return false // a server that loses the entry of the control cannot show anything about other entries
+		}
+		place := entryName.ReplaceAllString(symptom, "$1")
+		return !slices.ContainsFunc(control.Symptoms, func(known string) bool { return entryName.ReplaceAllString(known, "$1") == place })
 	})
 }
 
@@ -136,8 +144,11 @@ type trialResults struct {
 }
 
 func (t *trialResults) add(name string, refusable bool, a attempt) {
-	if refusable && a.Harm == runner.RefusedRequest && !slices.Contains(a.Symptoms, "500") {
-		a.Level = quality // the server may refuse the input, but should then respond with 4xx
+	if refusable && a.Harm == runner.RefusedRequest {
+		a.Finding = "the server may refuse this, but should then respond with 4xx: " + a.Finding
+		if !slices.Contains(a.Symptoms, "500") {
+			a.Level = quality
+		}
 	}
 	switch {
 	case a.err == nil:

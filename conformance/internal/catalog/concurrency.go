@@ -71,7 +71,7 @@ func (r *caseRun) sendConcurrently(newRequest func(i int) rest.Request) []rest.R
 // of an applied request could be refused.
 func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Response {
 	for _, q := range requests {
-		if r.end(r.RequireAdvertised(q.Operation().ID)); slices.Contains(r.missingOperations(), q.Operation().ID) {
+		if r.end(r.RequireAdvertised(q.Operation().ID)); slices.Contains(r.routes.missingOperations(r.Session), q.Operation().ID) {
 			r.skipMissing(q.Operation().ID)
 		}
 	}

@@ -68,7 +68,7 @@ func testEndpointFormat(r *caseRun) {
 }
 
 func testEndpointsExist(r *caseRun) {
-	missing := slices.DeleteFunc(slices.Clone(r.missingOperations()), func(id string) bool { return !r.Client.Advertises(generated.FindOperation(id)) })
+	missing := slices.DeleteFunc(slices.Clone(r.routes.missingOperations(r.Session)), func(id string) bool { return !r.Client.Advertises(generated.FindOperation(id)) })
 	r.Calls = slices.Clone(r.routes.calls)
 	r.end(r.routes.err)
 	switch {
@@ -105,9 +105,9 @@ type routeProbe struct {
 
 // missingOperations returns the operations that the run may call, but the server lacks. The first call of a run sends
 // a request to each operation, for a missing namespace or with an incomplete body.
-func (r *caseRun) missingOperations() []string {
-	r.routes.once.Do(func() { r.WithChild("routes", r.routes.probe) })
-	return r.routes.missing
+func (p *routeProbe) missingOperations(s *runner.Session) []string {
+	p.once.Do(func() { s.WithChild("routes", p.probe) })
+	return p.missing
 }
 
 // refusesWholly reports whether a response has the error type that the spec shows for an operation that the server lacks.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // createCase is a case that creates a table.
@@ -151,7 +152,9 @@ func createTableCases() (cases []definition) {
 		newCase("createTable/location", quality, createSource, "a chosen location is used or refused", func(r *caseRun) {
 			first := r.newObject(rest.Tables)
 			o, location := first.sibling(rest.Tables, "two"), first.expand(`"location":"${location}-chosen"`)
-			r.expectApplied(o, r.tryFeature(chosenLocations, o.createRequest(location)), "{"+location+"}")
+			got := r.tryFeature(chosenLocations, o.createRequest(location))
+			r.expectPattern(runner.WrongDetail, "the metadata in the response", o.update(got), "{"+location+"}")
+			r.expectStored(o, "{"+location+"}")
 		}),
 		newCase("createTable/null-members", quality, createSource, "null in optional members is accepted, as Java sends it", func(r *caseRun) {
 			q := r.newName(rest.Tables).createRequest("")

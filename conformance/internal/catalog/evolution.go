@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // evolutionCases combine features that other cases test alone. Each of them was a bug in a released catalog, or is of such a kind.
@@ -79,7 +80,7 @@ var combinedUpdates = []commitCase{
 		requirements: assertMain(1), updates: join(addSnapshot(3, 1, 2), setMain(3)), refusal: &commitFailed,
 	},
 	{
-		id: "unassigned-schema-id", title: "a new schema can have the ID -1", source: "schema AddSchemaUpdate", level: quality,
+		id: "unassigned-schema-id", title: "the read-only ID of a new schema is ignored, even if it is -1", source: "schema Schema", level: quality,
 		updates: strings.Replace(evolveSchema, `"schema-id":1`, `"schema-id":-1`, 1), want: hasNewColumn,
 	},
 }
@@ -121,7 +122,7 @@ var combinedCases = []definition{
 			log = append(log, members{"metadata-file": o.file})
 			o.update(r.prepare(o.commitRequest("", setNumbered(n))))
 		}
-		r.expectContent("the metadata", r.load(o), encode(members{"metadata-log": log}))
+		r.expectPattern(runner.WrongDetail, "the metadata", r.load(o), encode(members{"metadata-log": log}))
 	}),
 	newCase("replaceView/old-version", should, "schema SetCurrentViewVersionUpdate", "a version from an hour ago can become current again", func(r *caseRun) {
 		o := r.newName(rest.Views)

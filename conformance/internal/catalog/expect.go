@@ -87,7 +87,7 @@ func (r *caseRun) send(q rest.Request) rest.Response {
 	switch {
 	case got.Status == http.StatusNotAcceptable && slices.Contains(mayBeUnsupported, op.ID):
 		r.skipf("the server does not support this use of %s (406)", op.ID)
-	case got.Status >= http.StatusNotFound && slices.Contains(r.missingOperations(), op.ID):
+	case got.Status >= http.StatusNotFound && slices.Contains(r.routes.missingOperations(r.Session), op.ID):
 		r.skipMissing(op.ID)
 	case got.Err != nil, got.Status == http.StatusServiceUnavailable, got.IsCallerSpecific() && got.Status != http.StatusForbidden:
 		r.end(fmt.Errorf("%s gets no final response: %v", op.ID, got))

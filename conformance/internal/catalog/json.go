@@ -54,6 +54,9 @@ func asInt(value any) int64 {
 // sameSpelling removes the differences between two spellings of a type: the space in decimal(9, 2), and default parameters.
 var sameSpelling = strings.NewReplacer("(OGC:CRS84)", "", "(OGC:CRS84, spherical)", "", "(OGC:CRS84,spherical)", "", ", ", ",")
 
+// pointerStep escapes a name, so that it is one step of a JSON pointer, and the pointer is one word of a finding.
+var pointerStep = strings.NewReplacer("/", "~1", " ", "%20")
+
 // Parts of patterns that JSON text cannot express.
 type (
 	// exactList matches a list with these elements in this order, and no others. A missing list counts as empty.
@@ -73,7 +76,10 @@ func findMismatch(pointer string, pattern, value any) string {
 	switch want := pattern.(type) {
 	case members:
 		for _, name := range slices.Sorted(maps.Keys(want)) {
-			if d := findMismatch(pointer+"/"+name, want[name], rest.AsObject(value)[name]); d != "" {
+			if d := findMismatch(pointer+"/"+pointerStep.Replace(name), want[name], rest.AsObject(value)[name]); d != "" {
+				if value == nil && pointer != "" {
+					return fmt.Sprintf("%s is missing; want %s", pointer, show(want))
+				}
 				return d
 			}
 		}

@@ -119,7 +119,7 @@ func (r *caseRun) reportLog(operation, input, name string) {
 		r.end(err)
 		return
 	}
-	if slices.Contains(r.missingOperations(), operation) {
+	if slices.Contains(r.routes.missingOperations(r.Session), operation) {
 		r.skipMissing(operation)
 		return
 	}

@@ -105,7 +105,7 @@ type sharedState struct {
 // Cases returns all cases for one run, in the order of the report.
 func Cases() []runner.Case {
 	shared := &sharedState{log: responseLog{cases: map[string]*caseLog{}}}
-	cases := sequence.Cases(shared.log.addFromSequence) // first, because they take longest
+	cases := sequence.Cases(shared.log.addFromSequence, shared.routes.missingOperations) // first, because they take longest
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
 			Description: d.Description, Originals: d.originals(),
@@ -121,10 +121,13 @@ func Cases() []runner.Case {
 	return cases
 }
 
-// originals returns, for each member that the case omits, the first variant that omits it.
+// originals returns, for each member that the case omits, the first variant that omits it. A case that is no variant
+// can test more than the omission, so only a variant of its own operation explains its failure.
 func (d definition) originals() (names []string) {
 	for _, member := range d.omits {
-		i := slices.IndexFunc(definitions(), func(other definition) bool { return strings.HasPrefix(other.ID, "omit-") && other.omits[0] == member })
+		i := slices.IndexFunc(definitions(), func(other definition) bool {
+			return strings.HasPrefix(other.ID, "omit-") && other.omits[0] == member && (other.Operation == d.Operation || strings.HasPrefix(d.ID, "omit-"))
+		})
 		if i >= 0 && definitions()[i].Description != d.Description {
 			names = append(names, definitions()[i].Operation+"/"+definitions()[i].ID)
 		}

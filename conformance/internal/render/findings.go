@@ -58,7 +58,7 @@ func (r *Report) similarityKey(result Result) string {
 	if r.OwnCases {
 		return r.symptomKey(result)
 	}
-	return result.Case
+	return fmt.Sprint(result.Blocks(), result.Case)
 }
 
 // groupName returns a text such as "createTable/etag and 3 more".
@@ -135,7 +135,5 @@ func (r *Report) Totals() string {
 		s.Pass, s.Fail, s.Quality, s.Inconclusive, known, s.Skipped, r.RoundedDuration())
 }
 
-// Findings returns the problems with the same symptom together, in the order of Problems.
-func (r *Report) Findings() [][]Result {
-	return GroupBy(r.Problems(), func(result Result) string { return fmt.Sprint(result.Blocks(), r.similarityKey(result)) })
-}
+// Findings returns the problems with the same symptom together, in the order of Problems. So each group begins with its worst problem.
+func (r *Report) Findings() [][]Result { return GroupBy(r.Problems(), r.similarityKey) }

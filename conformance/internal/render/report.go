@@ -152,14 +152,8 @@ type Group struct {
 // Groups returns a group for each operation that has results.
 func (r *Report) Groups() (groups []Group) {
 	for _, op := range append([]Operation{{ID: runner.ServerWide, Advertised: true}}, r.Operations...) {
-		g := Group{Operation: op}
-		for _, result := range r.Results {
-			if result.Operation == op.ID {
-				g.Results = append(g.Results, result)
-			}
-		}
-		if len(g.Results) > 0 {
-			groups = append(groups, g)
+		if results := filter(r.Results, func(result Result) bool { return result.Operation == op.ID }); len(results) > 0 {
+			groups = append(groups, Group{op, results})
 		}
 	}
 	return groups

@@ -18,8 +18,8 @@ var (
 	wantedStatus = regexp.MustCompile(`; want \d+`)
 	// memberPath matches the first member of a JSON pointer into the metadata, or of a fact in the model of a sequence.
 	memberPath = regexp.MustCompile(`(?:^| )(?:/metadata)?/([a-z][a-z-]+)|, ([a-z-]+)\S* is "`)
-	// variablePart matches quoted text, and words with the signs of a name, a path or a number.
-	variablePart = regexp.MustCompile(`"[^"]*"|'[^']*'|\S*([\d_/]|\w\.\w)\S*`)
+	// variablePart matches quoted text, the kind of an object, and words with the signs of a name, a path or a number.
+	variablePart = regexp.MustCompile(`"[^"]*"|'[^']*'|\b(?i:table|view)\b|\S*([\d_/]|\w\.\w)\S*`)
 	word         = regexp.MustCompile(`\pL+`)
 	formatPrefix = regexp.MustCompile(`^v\d-`)
 )
@@ -40,14 +40,18 @@ func symptomOf(result Result, text string) string {
 	switch {
 	case strings.HasPrefix(result.Case, "omit-") && result.Status == runner.Fail:
 		return result.Case[strings.LastIndex(result.Case, ".")+1:] // a server can have one message for all missing members
+	case strings.HasPrefix(result.Case, "values") && result.Status == runner.Fail:
+		return strings.Split(text, ": ")[0] // the name of the variant, which several operations can have
+	case strings.HasPrefix(text, "response 500, "):
+		return "the body of a 500" // one handler usually writes them all
 	case errorType.MatchString(text):
 		return errorType.FindString(text)
-	case quoted != nil && quoted[1] == "500" && result.Harm == runner.WrongStatus:
+	case quoted != nil && (quoted[1] == "500" || quoted[1] == "406") && result.Harm == runner.WrongStatus:
 		return quoted[1] + wantedStatus.FindString(text)
 	case quoted != nil && result.Harm != runner.LostData:
 		message := word.FindAllString(variablePart.ReplaceAllString(quoted[3], ""), messageWords)
 		if len(message) == 0 {
-			message = []string{result.Operation}
+			message = []string{result.Operation, string(result.Harm)}
 		}
 		return fmt.Sprint(quoted[1], quoted[2], message)
 	case strings.Contains(result.Case, "invalid-"), strings.HasSuffix(result.Case, "-unmet"):
@@ -60,6 +64,8 @@ func symptomOf(result Result, text string) string {
 		return cmp.Or(wantedStatus.FindString(text), result.Operation)
 	case member != nil:
 		return fmt.Sprint(member[1], member[2], result.Harm == runner.WrongDetail)
+	case wantedStatus.MatchString(text):
+		return result.Operation + wantedStatus.FindString(text) // each operation has its own checks
 	}
 	text, _, _ = strings.Cut(strings.TrimPrefix(text, result.Operation), " (")
 	return fmt.Sprint(result.Harm, variablePart.ReplaceAllString(text, ""))

@@ -107,6 +107,9 @@ func (e *execution) checkEntries(withDecoys bool) {
 // compare compares metadata with an entry of the model. The harm applies if the metadata lacks a fact of the model.
 func (e *execution) compare(t *entry, got loaded, label string, harm runner.Harm) {
 	found := got.Metadata.facts()
+	for _, key := range selectors {
+		t.facts[key] = cmp.Or(t.facts[key], found[key])
+	}
 	for _, id := range t.facts.under("snapshots") {
 		if key := "snapshots/" + id; found[key] == "" && len(t.facts.refsTo(id)) == 0 {
 			// A server may expire snapshots without a branch or tag.
@@ -130,7 +133,7 @@ func (e *execution) compareFacts(want, found facts, label string, harm runner.Ha
 	if key == "" {
 		return
 	}
-	if want[key] == "" {
+	if want[key] == "" || slices.Contains(selectors, key) {
 		harm = runner.WrongData
 	}
 	group, _, _ := strings.Cut(key, "/")

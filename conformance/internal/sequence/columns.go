@@ -57,6 +57,8 @@ func (t *dataType) MarshalJSON() ([]byte, error) {
 	return json.Marshal(t.Type)
 }
 
+func (t *dataType) id() int { return t.SchemaID }
+
 func (t *dataType) asSchema(id int) members {
 	return members{"type": "struct", "schema-id": id, "fields": t.Fields}
 }
@@ -113,7 +115,7 @@ func evolve(t *entry, s step, modify func(within *dataType) bool) *commit {
 	return &commit{
 		requirements: []members{{"type": "assert-last-assigned-field-id", "last-assigned-field-id": m.LastColumn}},
 		updates: []members{
-			{"action": "add-schema", "schema": schema.asSchema(m.nextSchemaID()), "last-column-id": last},
+			{"action": "add-schema", "schema": schema.asSchema(nextID(m.Schemas)), "last-column-id": last},
 			{"action": "set-current-schema", "schema-id": lastAdded},
 		},
 		apply: func(f facts) {
@@ -161,12 +163,7 @@ func dropColumn(t *entry, s step) *commit {
 
 // withEarlierSchema returns the commit for a schema that is not current, or nil if the table has none.
 func withEarlierSchema(t *entry, s step, build func(*dataType) *commit) *commit {
-	earlier := slices.DeleteFunc(slices.Clone(t.Metadata.Schemas), func(d *dataType) bool { return d == nil || d.SchemaID == t.Metadata.SchemaID })
-	if len(earlier) == 0 {
-		return nil
-	}
-	slices.SortFunc(earlier, func(a, b *dataType) int { return a.SchemaID - b.SchemaID })
-	return build(pick(s, earlier...))
+	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, build)
 }
 
 func useEarlierSchema(t *entry, s step) *commit {
@@ -181,7 +178,7 @@ func useEarlierSchema(t *entry, s step) *commit {
 // repeatSchema adds a schema that the table has. Its highest ID can be below last-column-id, which must stay.
 func repeatSchema(t *entry, s step) *commit {
 	return withEarlierSchema(t, s, func(schema *dataType) *commit {
-		return &commit{updates: []members{{"action": "add-schema", "schema": schema.asSchema(t.Metadata.nextSchemaID())}}, optional: true, apply: func(facts) {}}
+		return &commit{updates: []members{{"action": "add-schema", "schema": schema.asSchema(nextID(t.Metadata.Schemas))}}, optional: true, apply: func(facts) {}}
 	})
 }
 

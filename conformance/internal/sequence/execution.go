@@ -126,7 +126,7 @@ func (e *execution) send(via *rest.Client, q rest.Request) rest.Response {
 }
 
 func (e *execution) supports(q rest.Request) bool {
-	return e.session.RequireAdvertised(q.Operation().ID) == nil
+	return e.session.RequireAdvertised(q.Operation().ID) == nil && !slices.Contains(e.missing, q.Operation().ID)
 }
 
 // prepare returns the change of a step, or nil if the step does not fit the model or the server lacks its operation.

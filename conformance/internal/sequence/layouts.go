@@ -32,20 +32,6 @@ func (l layout) fact() (text string) {
 	return text
 }
 
-// otherLayouts returns the layouts in the order of their IDs, except the one with an ID.
-func otherLayouts(all []layout, id int) []layout {
-	others := slices.DeleteFunc(slices.Clone(all), func(l layout) bool { return l.id() == id })
-	slices.SortFunc(others, func(a, b layout) int { return a.id() - b.id() })
-	return others
-}
-
-func nextLayoutID(all []layout) (id int) {
-	for _, l := range all {
-		id = max(id, l.id())
-	}
-	return id + 1
-}
-
 // newLayoutField returns a field that no earlier step has used.
 func newLayoutField(t *entry, s step) layoutField {
 	source, _ := strconv.Atoi(t.facts["column-ids/"+pick(s, "id", "s.a")])
@@ -53,7 +39,7 @@ func newLayoutField(t *entry, s step) layoutField {
 }
 
 func addSpec(t *entry, fields []layoutField) members {
-	return members{"action": "add-spec", "spec": members{"spec-id": nextLayoutID(t.Metadata.Specs), "fields": append([]layoutField{}, fields...)}}
+	return members{"action": "add-spec", "spec": members{"spec-id": nextID(t.Metadata.Specs), "fields": append([]layoutField{}, fields...)}}
 }
 
 // partition replaces the fields of the default spec. In format 1 it adds a field, because that format cannot drop one.
@@ -77,11 +63,7 @@ func partition(t *entry, s step) *commit {
 
 // withEarlierSpec returns the commit for a spec that is not the default, or nil if the table has none.
 func withEarlierSpec(t *entry, s step, build func(layout) *commit) *commit {
-	others := otherLayouts(t.Metadata.Specs, t.Metadata.SpecID)
-	if len(others) == 0 {
-		return nil
-	}
-	return build(pick(s, others...))
+	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, build)
 }
 
 func useEarlierSpec(t *entry, s step) *commit {
@@ -113,7 +95,7 @@ func removeSpec(t *entry, s step) *commit {
 func sortRows(t *entry, s step) *commit {
 	field := newLayoutField(t, s)
 	field.Direction, field.NullOrder = []string{"asc", "desc"}[s.id%2], "nulls-first"
-	order := layout{OrderID: nextLayoutID(t.Metadata.Orders), Fields: []layoutField{field}}
+	order := layout{OrderID: nextID(t.Metadata.Orders), Fields: []layoutField{field}}
 	return &commit{
 		updates: []members{
 			{"action": "add-sort-order", "sort-order": members{"order-id": order.OrderID, "fields": order.Fields}},
@@ -124,13 +106,10 @@ func sortRows(t *entry, s step) *commit {
 }
 
 func useEarlierOrder(t *entry, s step) *commit {
-	others := otherLayouts(t.Metadata.Orders, t.Metadata.OrderID)
-	if len(others) == 0 {
-		return nil
-	}
-	order := pick(s, others...)
-	return &commit{
-		updates: []members{{"action": "set-default-sort-order", "sort-order-id": order.OrderID}},
-		apply:   func(f facts) { f["default-sort-order"] = order.fact() },
-	}
+	return withOther(s, t.Metadata.Orders, t.Metadata.OrderID, func(order layout) *commit {
+		return &commit{
+			updates: []members{{"action": "set-default-sort-order", "sort-order-id": order.OrderID}},
+			apply:   func(f facts) { f["default-sort-order"] = order.fact() },
+		}
+	})
 }

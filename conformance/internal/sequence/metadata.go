@@ -3,6 +3,7 @@ package sequence
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -60,6 +61,8 @@ type viewVersion struct {
 	} `json:"representations"`
 }
 
+func (v viewVersion) id() int { return v.ID }
+
 func (v viewVersion) sql() (text string) {
 	for _, r := range v.Representations {
 		text += r.SQL
@@ -69,26 +72,38 @@ func (v viewVersion) sql() (text string) {
 
 func parseLoaded(got rest.Response) (l loaded) {
 	_ = json.Unmarshal(got.Body, &l) // a member of a wrong type stays empty, and then differs from the model
+	l.Metadata.Schemas = slices.DeleteFunc(l.Metadata.Schemas, func(s *dataType) bool { return s == nil })
 	return l
 }
 
 // schema returns the schema with an ID, or nil.
 func (m *metadata) schema(id int) *dataType {
 	for _, s := range m.Schemas {
-		if s != nil && s.SchemaID == id {
+		if s.SchemaID == id {
 			return s
 		}
 	}
 	return m.OnlySchema
 }
 
-func (m *metadata) nextSchemaID() (id int) {
-	for _, s := range m.Schemas {
-		if s != nil {
-			id = max(id, s.SchemaID)
-		}
+// numbered is a schema, a layout or a version of a view.
+type numbered interface{ id() int }
+
+func nextID[T numbered](all []T) (id int) {
+	for _, item := range all {
+		id = max(id, item.id())
 	}
 	return id + 1
+}
+
+// withOther returns the commit for one of the items without the current ID, or nil if there is none.
+func withOther[T numbered](s step, all []T, current int, build func(T) *commit) *commit {
+	others := slices.DeleteFunc(slices.Clone(all), func(item T) bool { return item.id() == current })
+	if len(others) == 0 {
+		return nil
+	}
+	slices.SortFunc(others, func(a, b T) int { return a.id() - b.id() })
+	return build(pick(s, others...))
 }
 
 // facts returns the facts that the model also has. Two entries for one ID are joined, so they differ from the model.
@@ -103,6 +118,7 @@ func (m *metadata) facts() facts {
 			f.setColumns(m.schema(v.SchemaID))
 		}
 	}
+	f["current-schema-id"], f["current-version-id"] = strconv.Itoa(m.SchemaID), strconv.Itoa(m.VersionID)
 	addLayout := func(key string, layouts []layout, id int) {
 		for _, l := range layouts {
 			if l.id() == id {

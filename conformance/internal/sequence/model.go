@@ -69,9 +69,12 @@ func (f facts) under(group string) (names []string) {
 	return names
 }
 
-// firstDifference returns the first key with different values, or "". Another UUID explains all other differences.
+// selectors are the facts that select the columns. The server chooses their values, which only a step that selects columns may change.
+var selectors = []string{"current-schema-id", "current-version-id"}
+
+// firstDifference returns the first key with different values, or "". Another UUID or selector explains further differences.
 func (f facts) firstDifference(other facts) string {
-	for _, key := range slices.Concat([]string{"uuid"}, slices.Sorted(maps.Keys(f)), slices.Sorted(maps.Keys(other))) {
+	for _, key := range slices.Concat([]string{"uuid"}, selectors, slices.Sorted(maps.Keys(f)), slices.Sorted(maps.Keys(other))) {
 		if f[key] != other[key] {
 			return key
 		}
@@ -97,7 +100,7 @@ func (f facts) refsTo(snapshot string) []string {
 
 // setColumns replaces the facts about columns. The IDs are separate facts, because the server chooses those of a new table.
 func (f facts) setColumns(schema *dataType) {
-	maps.DeleteFunc(f, func(key, _ string) bool { return strings.HasPrefix(key, "column") })
+	maps.DeleteFunc(f, func(key, _ string) bool { return strings.HasPrefix(key, "column") || slices.Contains(selectors, key) })
 	schema.walk("", func(path string, c *column) {
 		f["columns/"+path], f["column-ids/"+path] = fmt.Sprintf("%s, required: %t", c.Type.Type, c.Required), strconv.Itoa(c.ID)
 	})

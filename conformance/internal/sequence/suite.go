@@ -98,15 +98,15 @@ var profiles = []profile{
 // Log takes a broken invariant for the case that reports it. If it needs an example, it calls shorten.
 type Log func(v invariant.Violation, shorten func() (text string, calls []rest.Call))
 
-// Cases returns the cases for one server.
-func Cases(log Log) (cases []runner.Case) {
+// Cases returns the cases for one server. They send no steps for its missing operations, which another case reports.
+func Cases(log Log, missingOperations func(*runner.Session) []string) (cases []runner.Case) {
 	for i, p := range profiles {
 		d := runner.Description{
 			Operation: runner.ServerWide, Server: true, ID: "sequence-" + p.id, Level: runner.Should, Source: p.source,
 			Title: "after random " + p.title + ", all reads match a model",
 		}
 		cases = append(cases, runner.Case{Description: d, Run: func(s *runner.Session) error {
-			return newSearch(s, i).run(s.Client, s.Client, max(len(formats), len(p.resemblances())), log)
+			return newSearch(s, i, missingOperations(s)).run(s.Client, s.Client, max(len(formats), len(p.resemblances())), log)
 		}})
 	}
 	return cases
@@ -124,7 +124,7 @@ func CheckNodes(s *runner.Session, nodes []*rest.Client) error {
 	var minor error
 	var calls []rest.Call
 	for i := range max(len(profiles), len(nodes)) {
-		err := newSearch(s, i).run(nodes[i%len(nodes)], nodes[(i+1)%len(nodes)], 1, nil)
+		err := newSearch(s, i, nil).run(nodes[i%len(nodes)], nodes[(i+1)%len(nodes)], 1, nil)
 		switch result := runner.NewResult(runner.Should, err); {
 		case result.Status == runner.Pass, result.Status == runner.Skipped && i > 0:
 		case result.Level == runner.Quality:
@@ -154,6 +154,7 @@ type search struct {
 	works    map[string]bool
 	refusals map[string]rest.Response
 	hasSent  map[string]bool // by action
+	missing  []string        // the operations for which the server has no handler
 
 	variant // of the current sequence
 	// advancesTime contains the actions that have set a new time after a pause.
@@ -163,10 +164,10 @@ type search struct {
 }
 
 // newSearch returns a search with the profiles in turn for growing numbers.
-func newSearch(session *runner.Session, number int) *search {
+func newSearch(session *runner.Session, number int, missing []string) *search {
 	return &search{
 		profile: profiles[number%len(profiles)], number: number, parent: session, random: rand.New(rand.NewPCG(session.Options.Seed, uint64(number))),
-		works: map[string]bool{}, refusals: map[string]rest.Response{}, advancesTime: map[string]bool{}, hasSent: map[string]bool{},
+		works: map[string]bool{}, refusals: map[string]rest.Response{}, advancesTime: map[string]bool{}, hasSent: map[string]bool{}, missing: missing,
 	}
 }
 

@@ -7,20 +7,13 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-func (m *metadata) nextVersionID() (id int) {
-	for _, v := range m.Versions {
-		id = max(id, v.ID)
-	}
-	return id + 1
-}
-
 // addVersion returns the commit of a new version. It has a new schema, unless it gets the ID of an existing one.
 func addVersion(v *entry, s step, id, schemaID int) *commit {
 	schema, sql := v.Metadata.schema(schemaID), fmt.Sprint("select ", s.id)
 	version, c := rest.ViewVersion(id, "sales", sql), &commit{}
 	if version["schema-id"] = schemaID; schemaID == lastAdded {
 		schema = structOf(1, fmt.Sprint(addedPrefix, s.id))
-		c.updates = []members{{"action": "add-schema", "schema": schema.asSchema(v.Metadata.nextSchemaID()), "last-column-id": 1}}
+		c.updates = []members{{"action": "add-schema", "schema": schema.asSchema(nextID(v.Metadata.Schemas)), "last-column-id": 1}}
 	}
 	c.updates = append(c.updates, members{"action": "add-view-version", "view-version": version})
 	c.apply = func(f facts) {
@@ -36,7 +29,7 @@ func makeCurrent(c *commit) *commit {
 }
 
 func replaceView(v *entry, s step) *commit {
-	return makeCurrent(addVersion(v, s, v.Metadata.nextVersionID(), lastAdded))
+	return makeCurrent(addVersion(v, s, nextID(v.Metadata.Versions), lastAdded))
 }
 
 // replaceWithUsedID is the commit of a client that has not seen the last version. The server assigns another ID.
@@ -46,7 +39,7 @@ func replaceWithUsedID(v *entry, s step) *commit {
 
 // replaceWithHighID leaves a gap in the IDs. The server may keep the ID, or assign another one.
 func replaceWithHighID(v *entry, s step) *commit {
-	return makeCurrent(addVersion(v, s, v.Metadata.nextVersionID()+s.id, lastAdded))
+	return makeCurrent(addVersion(v, s, nextID(v.Metadata.Versions)+s.id, lastAdded))
 }
 
 // replaceQuery keeps the schema of the view.
@@ -55,25 +48,21 @@ func replaceQuery(v *entry, s step) *commit {
 	if i < 0 {
 		return nil
 	}
-	return makeCurrent(addVersion(v, s, v.Metadata.nextVersionID(), v.Metadata.Versions[i].SchemaID))
+	return makeCurrent(addVersion(v, s, nextID(v.Metadata.Versions), v.Metadata.Versions[i].SchemaID))
 }
 
 // addUnusedVersion adds a version that does not become current.
 func addUnusedVersion(v *entry, s step) *commit {
-	c := addVersion(v, s, v.Metadata.nextVersionID(), lastAdded)
+	c := addVersion(v, s, nextID(v.Metadata.Versions), lastAdded)
 	c.apply = func(facts) {}
 	return c
 }
 
 func useEarlierVersion(v *entry, s step) *commit {
-	earlier := slices.DeleteFunc(slices.Clone(v.Metadata.Versions), func(version viewVersion) bool { return version.ID == v.Metadata.VersionID })
-	if len(earlier) == 0 {
-		return nil
-	}
-	slices.SortFunc(earlier, func(a, b viewVersion) int { return a.ID - b.ID })
-	version := pick(s, earlier...)
-	return &commit{updates: []members{{"action": "set-current-view-version", "view-version-id": version.ID}}, apply: func(f facts) {
-		f.setColumns(v.Metadata.schema(version.SchemaID))
-		f["sql"] = version.sql()
-	}}
+	return withOther(s, v.Metadata.Versions, v.Metadata.VersionID, func(version viewVersion) *commit {
+		return &commit{updates: []members{{"action": "set-current-view-version", "view-version-id": version.ID}}, apply: func(f facts) {
+			f.setColumns(v.Metadata.schema(version.SchemaID))
+			f["sql"] = version.sql()
+		}}
+	})
 }

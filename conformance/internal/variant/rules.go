@@ -1,10 +1,11 @@
 package variant
 
 import (
-	"encoding/json"
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // rule limits the variants of members, because the schemas allow more than the text of the specifications.
@@ -40,14 +41,7 @@ func findRule(operation, place string) rule {
 	return rule{}
 }
 
-func parse(text string) (value any) {
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber()
-	if err := decoder.Decode(&value); err != nil {
-		panic(err) // the text is a constant of this file
-	}
-	return value
-}
+func parse(text string) any { return rest.DecodeJSON([]byte(text)) }
 
 var rules = []rule{
 	// Members that identify an object, or that select what the request does.
@@ -157,7 +151,10 @@ var rules = []rule{
 
 	// Views.
 	{places: "ViewVersion.representations", invalid: "empty", reason: "a version needs a definition"},
-	{places: "replaceView:SQLViewRepresentation.dialect", refusable: "*", reason: "a server may keep a view from losing a dialect"},
+	{
+		places: "replaceView:SQLViewRepresentation.dialect", refusable: "*", reason: "a server may keep a view from losing a dialect",
+		only: []value{{"replaces-spark", "trino"}, {"unusual-replaces-spark", unicodeText + punctuationText}},
+	},
 	{places: "ViewVersion.default-catalog", invalid: "empty", reason: "the view spec expresses no catalog by a missing member"},
 	{
 		places: "SQLViewRepresentation.sql", reason: "it must be a SELECT statement",

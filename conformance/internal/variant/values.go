@@ -21,7 +21,8 @@ const (
 	// beyondFloat is the smallest integer that changes if a server reads it as a floating-point number.
 	beyondFloat = 1<<53 + 1
 	// unicodeText has characters of two, three and four bytes.
-	unicodeText = "grün 雪 🧊"
+	unicodeText     = "grün 雪 🧊"
+	punctuationText = `Conform.a-b/c d'e%"`
 )
 
 func number(n int64) json.Number { return json.Number(strconv.FormatInt(n, 10)) }
@@ -79,7 +80,7 @@ func stringBoundaries(of schema, isOptional bool) []value {
 	case of.keywords["format"] != nil, of.keywords["pattern"] != nil:
 		return nil
 	}
-	values := []value{{"unknown", "conform_unknown"}, {"unicode", unicodeText}, {"punctuation", `Conform.a-b/c d'e%"`}}
+	values := []value{{"unknown", "conform_unknown"}, {"unicode", unicodeText}, {"punctuation", punctuationText}}
 	if isOptional {
 		values = append(values, value{"empty", ""})
 	}

@@ -166,7 +166,7 @@ func (v Variant) Apply(request map[string]any) {
 
 func (v Variant) applyAt(parent any, path []string) any {
 	if len(path) == 0 {
-		return clone(v.Value)
+		return rest.DecodeJSON(rest.EncodeJSON(v.Value)) // a copy, because other requests use the value too
 	}
 	if list, ok := parent.([]any); ok {
 		if i, err := strconv.Atoi(path[0]); err == nil && i < len(list) {
@@ -219,24 +219,6 @@ func (v Variant) replace(current any) any {
 		}
 	}
 	return current
-}
-
-func clone(value any) any {
-	switch value := value.(type) {
-	case []any:
-		list := make([]any, len(value))
-		for i, element := range value {
-			list[i] = clone(element)
-		}
-		return list
-	case object:
-		members := object{}
-		for name, child := range value {
-			members[name] = clone(child)
-		}
-		return members
-	}
-	return value
 }
 
 // Combine groups variants that change different members, so that one request can test a whole group.

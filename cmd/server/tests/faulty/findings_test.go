@@ -90,6 +90,8 @@ func TestBookkeepingHidesNoFault(t *testing.T) {
 	}
 }
 
+const refAge = `"max-ref-age-ms":\d+,`
+
 // One fault fails one case, or none if the spec allows the behaviour.
 func TestOneFaultFailsOneCase(t *testing.T) {
 	t.Parallel()
@@ -105,7 +107,7 @@ func TestOneFaultFailsOneCase(t *testing.T) {
 		},
 		"needs field-id": {
 			containing(`"fields":\[\{"name":"part"`, respond(400)),
-			"*/*add-spec-reused-field createTable/omit-part*field-id", "createTable/omit-partition-spec.fields.field-id",
+			"*/*add-spec-reused-field */omit-*field-id", "createTable/omit-partition-spec.fields.field-id",
 		},
 		"needs last-column-id": {
 			containing(`"add-schema","schema"`, respond(400)),
@@ -114,6 +116,11 @@ func TestOneFaultFailsOneCase(t *testing.T) {
 		"loses comments": {rewrite(`"doc":"a comment",`, ""), "updateTable/omit-add-schema-* updateTable/*e-add-schema", "updateTable/sample-add-schema"},
 		"loses refs": {
 			on("updateTable", ignore("set-snapshot-ref")), "updateTable/omit-tag-* updateTable/values-tag updateTable/sample-tag", "updateTable/sample-tag",
+		},
+		"loses the age of refs": {rewrite(refAge, ""), "updateTable/omit-tag-* updateTable/values-tag updateTable/sample-tag", "updateTable/sample-tag"},
+		"lacks renameTable": {
+			on("renameTable", func(*call) *response { return unknownPath() }),
+			"getConfig/endpoints-exist server/sequence-transactions", "getConfig/endpoints-exist",
 		},
 		"loses properties": {
 			on("updateTable", ignore("set-properties")), "updateTable/values-set-properties updateTable/sample-set-properties", "updateTable/sample-set-properties",
@@ -135,7 +142,7 @@ func TestOneFaultFailsOneCase(t *testing.T) {
 func TestTwoFaultsFailTwoCases(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
-	const noSpecID = `spec":\{"fields":\[(\{[^}]*\},?)*\]\}`
+	const noSpecID, noFieldID = `spec":\{"fields":\[(\{[^}]*\},?)*\]\}`, `"fields":\[\{"name":"part"`
 	for name, test := range map[string]struct {
 		behaviour  behaviour
 		only, want string
@@ -143,6 +150,22 @@ func TestTwoFaultsFailTwoCases(t *testing.T) {
 		"wrong control and lost data": {
 			on("updateTable", firstOf(rewrite("🧊", "?"), rewriteResponse(`"doc":"a comment"`, `"doc":"another"`))),
 			"updateTable/values-add-schema", "updateTable/values-add-schema updateTable/sample-add-schema",
+		},
+		"loses the age of refs, and tags with unusual names": {
+			firstOf(rewrite(refAge, ""), containing(`"ref-name":"[^"]*🧊`, ignore("set-snapshot-ref"))),
+			"updateTable/values-tag", "updateTable/values-tag updateTable/sample-tag",
+		},
+		"changes the values of properties, and loses unusual keys": {
+			on("updateTable", firstOf(rewrite(`"conform.gr[^"]*":"[^"]*",`, ""), rewriteResponse(`"conform.new":"`, `"conform.new":"changed `))),
+			"updateTable/values-set-properties", "updateTable/values-set-properties updateTable/sample-set-properties",
+		},
+		"needs field-id in a creation, and refuses to reuse an ID": {
+			firstOf(on("createTable", containing(noFieldID, respond(400))), containing(noFieldID+`[^}]*\},\{"name":"text"`, respond(400))),
+			"*/add-spec-reused-field */omit-*field-id", "createTable/omit-partition-spec.fields.field-id updateTable/add-spec-reused-field",
+		},
+		"loses specs without field IDs, and reuses no ID": {
+			containing(noFieldID, firstOf(ignoreMembers("partition-spec"), ignore("add-spec", "set-default-spec"))),
+			"*/add-spec-reused-field */omit-*field-id", "createTable/omit-partition-spec.fields.field-id updateTable/add-spec-reused-field",
 		},
 		"two statuses for one member": {
 			containing(noSpecID, firstOf(on("createTable", respond(400)), respond(500))),
@@ -154,6 +177,55 @@ func TestTwoFaultsFailTwoCases(t *testing.T) {
 			if got := failures(report); !slices.Contains(got, want) {
 				t.Errorf("%s: %q fail, want also %s", name, got, want)
 			}
+		}
+	}
+}
+
+// selectAdded selects the last schema or version that a commit adds, although the client has not asked for it.
+func selectAdded(action string, selection members) behaviour {
+	return containing(`"`+action+`"`, editRequest(func(c *call) {
+		if !strings.Contains(c.text, `"set-current-`) {
+			c.body["updates"] = append(list(c.body["updates"]), selection)
+		}
+	}))
+}
+
+// selectRepeatedSchema selects a schema that a commit adds again.
+func selectRepeatedSchema(c *call) *response {
+	if updates := list(c.body["updates"]); len(updates) == 1 && object(updates[0])["action"] == "add-schema" {
+		for _, schema := range list(c.load(c.URL.EscapedPath())["schemas"]) {
+			if encode(object(schema)["fields"]) == encode(object(object(updates[0])["schema"])["fields"]) {
+				c.body["updates"] = []any{members{"action": "set-current-schema", "schema-id": object(schema)["schema-id"]}}
+			}
+		}
+	}
+	return nil
+}
+
+// A finding names the fault itself, and no worse harm than the fault has.
+func TestFindingsNameTheFault(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	for only, test := range map[string]struct {
+		behaviour behaviour
+		harm      conformance.Harm
+		want      string
+	}{
+		"server/sequence-views": {
+			selectAdded("add-view-version", members{"action": "set-current-view-version", "view-version-id": -1}),
+			conformance.WrongData, "current-version-id is",
+		},
+		"server/sequence-schemas": {selectRepeatedSchema, conformance.WrongData, "current-schema-id is"},
+		"replaceView/values-add-view-version": {
+			on("replaceView", containing(`"dialect":"[^s]`, respond(500))),
+			conformance.RefusedRequest, "dialect replaces-spark: the server may refuse this, but should then respond with 4xx",
+		},
+		"createTable/location":     {on("createTable", ignoreMembers("location")), conformance.WrongDetail, "/location is"},
+		"updateTable/metadata-log": {editMetadata(func(m members) { m["metadata-log"] = []any{} }), conformance.WrongDetail, "/metadata-log"},
+	} {
+		r := runCatalog(t, startCatalog(t, catalog, test.behaviour), conformance.Options{Only: []string{only}, Keep: true}).Results[0]
+		if r.Harm != test.harm || !strings.Contains(r.Finding, test.want) {
+			t.Errorf("%s: %s %q, want %s %q", only, r.Harm, r.Finding, test.harm, test.want)
 		}
 	}
 }
