@@ -2,7 +2,6 @@ package conformance
 
 import (
 	"bufio"
-	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -187,8 +186,17 @@ func (b Baseline) lostParts(r Result) (parts []string) {
 // covers reports whether a result has this failure or a milder one.
 func (f knownFailure) covers(r Result) bool {
 	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
-	isNew := func(symptom string) bool { return !describesExtent(symptom) && !slices.Contains(f.symptoms, symptom) }
+	isNew := func(symptom string) bool {
+		return !describesExtent(symptom) && !slices.ContainsFunc(f.symptoms, func(known string) bool { return known == symptom || isEarlierForm(known, symptom) })
+	}
 	return level <= 0 && harm <= 0 && (level < 0 || harm < 0 || !slices.ContainsFunc(r.Symptoms, isNew))
+}
+
+// isEarlierForm reports whether an earlier release could have written the known symptom for this one. It named only the list
+// for a wrong element, and the first member for a missing object.
+func isEarlierForm(known, symptom string) bool {
+	known = runner.At + strings.Replace(known, "snapshots-is-but-the", "/snapshots", 1) + "/"
+	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/")
 }
 
 // Apply sets Result.Known for the problems that the baseline contains, so that they do not fail the run. A failure is
@@ -202,9 +210,12 @@ func (b Baseline) Apply(r *Report) {
 	r.HasBaseline, r.Unchecked = true, nil
 	// A file without passed cases lists only the problems, so a missing case need not be new.
 	listsAllCases := slices.Contains(slices.Collect(maps.Values(b)), Pass)
+	// The cases that a new failure blocks are no further findings.
+	hasNewFailure := slices.ContainsFunc(r.Results, func(result Result) bool { return result.Status == Fail && b.judge(result).FailsRun() })
 	for i, result := range r.Results {
 		switch known := b[result.name()]; {
 		case known != "" && !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient),
+			(known == Fail || known == Pass && hasNewFailure) && slices.Contains(result.Symptoms, runner.Repeated),
 			known == Pass && result.Status == Inconclusive && !result.counts():
 			r.Unchecked = append(r.Unchecked, result.name())
 		case !r.hasJudged(result), result.Known:
@@ -254,5 +265,5 @@ func (r *Result) markLostFeature() {
 }
 
 func (r *Result) loseFeature(reason string) {
-	r.LostFeature, r.Harm, r.Finding = true, cmp.Or(r.Harm, RefusedRequest), reason+r.Finding
+	r.LostFeature, r.Finding = true, reason+r.Finding
 }

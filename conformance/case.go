@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"github.com/onceberg/onceberg/conformance/internal/keys"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
@@ -28,10 +29,10 @@ type Case struct {
 }
 
 // Cases returns the cases of Run in the order of the report.
-func Cases() []Case { return convert(keys.Descriptions(), newCase) }
+func Cases() []Case { return rest.Map(keys.Descriptions(), newCase) }
 
 func describe(cases []runner.Case) []runner.Description {
-	return convert(cases, func(c runner.Case) runner.Description { return c.Description })
+	return rest.Map(cases, func(c runner.Case) runner.Description { return c.Description })
 }
 
 func newCase(d runner.Description) Case {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/catalog"
 	"github.com/onceberg/onceberg/conformance/internal/render"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // CatalogSuite is the value of Report.Suite for a report of RunCatalog.
@@ -37,7 +38,7 @@ func TestCatalog(t *testing.T, target Target, options ...Options) {
 }
 
 // CatalogCases returns the cases of RunCatalog in the order of the report.
-func CatalogCases() []Case { return convert(describe(catalog.Cases()), newCase) }
+func CatalogCases() []Case { return rest.Map(describe(catalog.Cases()), newCase) }
 
 // WriteCatalogCases writes a list of the cases of RunCatalog as text, and the reason for each operation without a case.
 func WriteCatalogCases(w io.Writer) error {
@@ -47,7 +48,7 @@ func WriteCatalogCases(w io.Writer) error {
 // minCasesOfCause is the number of cases that make their common finding a root cause.
 const minCasesOfCause = 3
 
-var refusesCreation = regexp.MustCompile(`needs create\w+, which fails: 4\d[^4]`)
+var refusesCreation = regexp.MustCompile(`needs create\w+, which fails: 4\d[^49]`) // a conflict says nothing about the place
 
 // catalogCauses returns the symptoms that several cases have in common.
 func (r *Report) catalogCauses() (causes []string) {

@@ -86,7 +86,7 @@ func (r *Report) runCluster(ctx context.Context, target Target, c Cluster, optio
 }
 
 // ClusterCases returns the cases of RunCluster in the order of the report.
-func ClusterCases() []Case { return convert(describe(new(cluster.Suite).Cases()), newCase) }
+func ClusterCases() []Case { return rest.Map(describe(new(cluster.Suite).Cases()), newCase) }
 
 // WriteClusterCases writes a list of the cases of RunCluster as text.
 func WriteClusterCases(w io.Writer) error {

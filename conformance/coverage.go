@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// tally records for each name whether a case has tested it.
+// tally records for each name whether it counts, such as whether a case has tested it.
 type tally map[string]bool
 
 func (t tally) add(name string, tested bool) { t[name] = t[name] || tested }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/conformance/internal/enginerun"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 type engineFault struct {
@@ -109,7 +110,7 @@ func (t *engineTest) runWithFault(scenario enginerun.Scenario, f engineFault, no
 	started := time.Now()
 	o, err := t.commands.Run("t_"+strings.ReplaceAll(f.id, "-", "_"), scenario, f.fault)
 	result := EngineResult{
-		Fault: f.id, Title: f.title, Rows: o.Rows, Snapshots: o.Snapshots, Commits: convert(o.Commits, newExchange),
+		Fault: f.id, Title: f.title, Rows: o.Rows, Snapshots: o.Snapshots, Commits: rest.Map(o.Commits, newExchange),
 		Output: o.Output, Duration: time.Since(started), writeError: o.WriteError, checkError: o.CheckError,
 	}
 	result.setOutcome(cmp.Or(normal, &result))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/render"
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
 // EngineReport is the result of RunEngine: for each fault, whether the engine's rows were written once.
@@ -117,7 +118,7 @@ func (r EngineResult) Summary() string {
 func (r *EngineReport) content() *render.EngineReport {
 	return &render.EngineReport{
 		Catalog: r.Catalog, Command: r.Command(), Conclusion: r.Conclusion(), ExitCode: r.ExitCode(), Started: r.Started,
-		Duration: r.Duration, Results: convert(r.Results, EngineResult.content), Leftovers: r.Leftovers, Interrupted: r.Interrupted,
+		Duration: r.Duration, Results: rest.Map(r.Results, EngineResult.content), Leftovers: r.Leftovers, Interrupted: r.Interrupted,
 		NoSecondAppend: r.NoSecondAppend,
 	}
 }

@@ -38,7 +38,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Causes   []string   `json:"causes,omitempty"`
 		Findings [][]string `json:"findings,omitempty"` // the names of the cases with the same symptom
 		*Report
-	}{r.Summary(), r.Grades(), r.Causes(), convert(r.content().Findings(), render.Names), r})
+	}{r.Summary(), r.Grades(), r.Causes(), rest.Map(r.content().Findings(), render.Names), r})
 }
 
 // WriteCases writes a list of the cases of Run as text.
@@ -49,7 +49,7 @@ func (r *Report) content() *render.Report {
 	c := &render.Report{
 		Title: "Idempotency-Key conformance", Server: r.Server, Advertised: r.describeAdvertised(),
 		Started: r.Started, Duration: r.Duration, Conclusion: r.Conclusion(), ExitCode: r.ExitCode(),
-		Summary: render.Summary(r.Summary()), Cases: convert(r.Cases, Case.description),
+		Summary: render.Summary(r.Summary()), Cases: rest.Map(r.Cases, Case.description),
 		Leftovers: r.Leftovers, Fixed: r.Fixed, Interrupted: r.Interrupted, Unreachable: r.Unreachable, Untested: r.Untested, Unchecked: r.Unchecked,
 		HasBaseline: r.HasBaseline, IsSelection: len(r.Only) > 0, Hint: r.hint(),
 	}
@@ -85,7 +85,7 @@ func (r Result) content() render.Result {
 		Result: runner.Result{
 			Level: runner.Level(r.Level), Status: runner.Status(r.Status), Finding: r.Finding, Duration: r.Duration,
 			Commands: r.Commands, Harm: runner.Harm(r.Harm), Symptoms: r.Symptoms,
-			Exchanges: convert(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
+			Exchanges: rest.Map(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
 		},
 		Operation: r.Operation, Case: r.Case, Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),
 		IsNewCase: strings.HasSuffix(r.Finding, newCaseNote), IsUnsteady: strings.HasPrefix(r.Finding, unsteadyNote),
@@ -94,13 +94,11 @@ func (r Result) content() render.Result {
 
 // describeAdvertised returns a sentence about the features that the server advertises.
 func (r *Report) describeAdvertised() string {
-	advertised := 0
+	advertised := tally{}
 	for _, op := range r.Operations {
-		if op.Advertised {
-			advertised++
-		}
+		advertised.add(op.ID, op.Advertised)
 	}
-	operations := fmt.Sprintf("%d of %d operations", advertised, len(r.Operations))
+	operations := advertised.format("operations")
 	if r.DefaultEndpoints {
 		operations = "no endpoints, so clients assume " + operations
 	}
@@ -112,12 +110,4 @@ func (r *Report) describeAdvertised() string {
 		lifetime = "the lifetime " + r.Lifetime
 	}
 	return fmt.Sprintf("The server advertises %s, and %s that accept a key.", lifetime, operations)
-}
-
-// convert returns the result of f for each value.
-func convert[From, To any](values []From, f func(From) To) (converted []To) {
-	for _, value := range values {
-		converted = append(converted, f(value))
-	}
-	return converted
 }

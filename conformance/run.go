@@ -73,7 +73,7 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 		leftovers, err := runner.Run(ctx, client, options.forRunner(), cases, func(i int, got runner.Result) {
 			onResult(i, Result{
 				Operation: cases[i].Operation, Case: cases[i].ID, Level: Level(got.Level), Status: Status(got.Status),
-				Finding: got.Finding, Exchanges: convert(got.Exchanges, newExchange), Duration: got.Duration,
+				Finding: got.Finding, Exchanges: rest.Map(got.Exchanges, newExchange), Duration: got.Duration,
 				Commands: got.Commands, Harm: Harm(got.Harm), Symptoms: got.Symptoms, Strict: options.Strict,
 			})
 		})

@@ -165,7 +165,7 @@ func (r *Report) Causes() (causes []string) {
 	}
 	failing := slices.DeleteFunc(slices.Clone(r.Operations), func(op Operation) bool { return op.Problem == "" })
 	for _, same := range render.GroupBy(failing, func(op Operation) string { return op.Problem }) {
-		problem, affected := same[0].Problem, convert(same, func(op Operation) string { return op.ID })
+		problem, affected := same[0].Problem, rest.Map(same, func(op Operation) string { return op.ID })
 		text := fmt.Sprintf("The cases of %s are inconclusive: %s", strings.Join(affected, ", "), problem)
 		if refusesTables.MatchString(problem) {
 			text += parentHint
@@ -194,7 +194,7 @@ type Note struct {
 func (r *Report) Notes() (notes []Note) {
 	for _, same := range render.GroupBy(r.Results, func(result Result) string { return fmt.Sprint(result.Status, result.LostFeature, result.Finding) }) {
 		if first := same[0]; first.Finding != "" && !first.LostFeature && first.Status != Fail && first.Status != Inconclusive {
-			notes = append(notes, Note{first.Status, first.Finding, convert(same, Result.name)})
+			notes = append(notes, Note{first.Status, first.Finding, rest.Map(same, Result.name)})
 		}
 	}
 	return notes

@@ -166,6 +166,7 @@ func TestPairsOfFindings(t *testing.T) {
 		{"planTableScan/values filter true: 500 Internal Server Error", "reportMetrics/values-scan filter true: 500 Internal Server Error", 1},
 		{"planTableScan/values filter true: 500 Internal Server Error", "planTableScan/values-b select empty: 500 Internal Server Error", 2},
 		{"createTable/schema response 500, /error: it is required", "replaceView/schema response 500, body: it is no JSON value", 1},
+		{"updateTable/repeat-overtaken it changes /metadata/current-snapshot-id", "updateTable/branch loaded: /current-snapshot-id is 2", 2},
 		{"cancelPlanning/missing-plan gets 204 No Content; want 404", "reportMetrics/missing-table gets 204 No Content; want 404", 2},
 	} {
 		r := &conformance.Report{Suite: conformance.CatalogSuite}

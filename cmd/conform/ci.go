@@ -78,7 +78,7 @@ func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Repor
 	b.Update(r)
 	defer func() {
 		if err == nil {
-			fmt.Fprintf(stderr, "conform: the baseline is written to %s\n", s.baseline)
+			fmt.Fprintf(stderr, "conform: the baseline is written to %s%s\n", s.baseline, describeAccepted(r))
 		}
 	}()
 	if s.isStream {
@@ -93,6 +93,25 @@ func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Repor
 	}
 	_ = os.Remove(temporary)
 	return writeFile(name, b.Write) // a container may have only this file mounted
+}
+
+// describeAccepted returns sentences about the problems that a new baseline hides from later runs.
+func describeAccepted(r *conformance.Report) (text string) {
+	var losses, blocked []string
+	for _, result := range r.Results {
+		if name := result.Operation + "/" + result.Case; result.Harm == conformance.LostData {
+			losses = append(losses, name)
+		} else if slices.Contains(result.Symptoms, "repeated") {
+			blocked = append(blocked, name)
+		}
+	}
+	if losses != nil {
+		text += ". It accepts that these cases lose data: " + strings.Join(losses, ", ")
+	}
+	if blocked != nil {
+		text += ". It lacks these cases, which other findings block: " + strings.Join(blocked, ", ")
+	}
+	return text
 }
 
 // writeFiles writes the baseline, the Markdown summary and the annotations that the flags select.

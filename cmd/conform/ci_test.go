@@ -150,3 +150,15 @@ func TestBaselineKeepsEntries(t *testing.T) {
 		t.Errorf("after --only: %q, %v", text, err)
 	}
 }
+
+func TestDescribeAccepted(t *testing.T) {
+	t.Parallel()
+	got := describeAccepted(&conformance.Report{Results: []conformance.Result{
+		{Operation: "updateTable", Case: "sample-tag", Status: conformance.Fail, Harm: conformance.LostData},
+		{Operation: "updateTable", Case: "values-tag", Status: conformance.Skipped, Symptoms: []string{"repeated"}},
+		{Operation: "createTable", Case: "exists", Status: conformance.Fail, Harm: conformance.WrongStatus},
+	}})
+	if !strings.Contains(got, "lose data: updateTable/sample-tag.") || !strings.HasSuffix(got, "block: updateTable/values-tag") {
+		t.Error(got)
+	}
+}

@@ -51,7 +51,7 @@ func (a attempt) isRefusal() bool {
 
 var (
 	// entryName matches the beginning of a pointer into a map. Variants rename its entries, so only their members are compared.
-	entryName = regexp.MustCompile(`^(/refs|/properties)/[^/]*`)
+	entryName = regexp.MustCompile(`^(` + runner.At + `/(?:refs|properties))/[^/]*`)
 	// missingEntry matches a finding about a map that lacks a whole entry.
 	missingEntry = regexp.MustCompile(`: (/refs|/properties)(/[^/ ]*)? is missing`)
 )
@@ -69,7 +69,7 @@ func (a attempt) repeats(control attempt) bool {
 		return !slices.ContainsFunc(control.Symptoms, func(symptom string) bool { return !slices.Contains(a.Symptoms, symptom) })
 	}
 	return a.Harm.Rank() <= control.Harm.Rank() && !slices.ContainsFunc(a.Symptoms, func(symptom string) bool {
-		if lacking != nil && strings.HasPrefix(symptom, lacking[1]) {
+		if lacking != nil && strings.HasPrefix(symptom, runner.At+lacking[1]) {
 			return false // a server that loses the entry of the control cannot show anything about other entries
 		}
 		place := entryName.ReplaceAllString(symptom, "$1")

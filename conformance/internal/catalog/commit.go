@@ -196,7 +196,7 @@ func (c commitCase) run(r *caseRun, o *object) {
 	case c.refusal != nil:
 		r.refuse(q, *c.refusal, o)
 	case gone != "" && !contains(gone):
-		r.skipf("the case needs metadata with %s, which the server does not keep", gone)
+		r.end(runner.Repeatsf("the case needs metadata with %s, which the server does not keep", gone))
 	default:
 		before, got := o.response, r.sendValid(c.feature, q)
 		r.expectApplied(o, got, want)

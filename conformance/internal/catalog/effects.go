@@ -36,7 +36,8 @@ func echo(value any, ignored ...string) any {
 		case slices.Contains(ignored, name):
 		case name == "identifier-field-ids" && slices.Contains(ignored, "id"):
 			pattern[name] = slices.Repeat(exactList{members{}}, len(rest.AsList(child))) // only their number is known
-		case name == "parent-snapshot-id", name == "doc" && child == "": // a server may keep no history
+		// A server may keep no history. The schema ID of a snapshot is optional, so only the case for the invariants reports its loss.
+		case name == "parent-snapshot-id", name == "schema-id", name == "doc" && child == "":
 			pattern[name] = ifPresent{child}
 		default:
 			pattern[name] = echo(child, ignored...)

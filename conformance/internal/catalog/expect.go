@@ -240,7 +240,7 @@ func (r *caseRun) expectPattern(harm runner.Harm, label string, value, pattern a
 		pattern = parse(text)
 	}
 	if d := findMismatch("", pattern, value); d != "" {
-		r.end(harm.Failf("%s: %s", label, d).With(strings.Fields(d)[0]))
+		r.end(harm.Failf("%s: %s", label, d).With(runner.At + strings.Fields(d)[0]))
 	}
 }
 

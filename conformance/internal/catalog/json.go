@@ -37,11 +37,8 @@ func show(value any) string {
 // bodyOf returns the JSON object in a response, or nil.
 func bodyOf(got rest.Response) members { return rest.AsObject(rest.DecodeJSON(got.Body)) }
 
-func asStrings(value any) (texts []string) {
-	for _, element := range rest.AsList(value) {
-		texts = append(texts, fmt.Sprint(element))
-	}
-	return texts
+func asStrings(value any) []string {
+	return rest.Map(rest.AsList(value), func(element any) string { return fmt.Sprint(element) })
 }
 
 // asInt returns the value of a JSON integer, or 0.
@@ -104,6 +101,9 @@ func findMismatch(pointer string, pattern, value any) string {
 	case []any:
 		for _, element := range want {
 			if !slices.ContainsFunc(rest.AsList(value), func(v any) bool { return findMismatch("", element, v) == "" }) {
+				if i := slices.IndexFunc(rest.AsList(value), func(v any) bool { return isSameItem(rest.AsObject(element), rest.AsObject(v)) }); i >= 0 {
+					return findMismatch(fmt.Sprint(pointer, "/", i), element, rest.AsList(value)[i])
+				}
 				return fmt.Sprintf("%s has no element with %s; it is %s", pointer, show(element), show(value))
 			}
 		}
@@ -113,4 +113,10 @@ func findMismatch(pointer string, pattern, value any) string {
 		}
 	}
 	return ""
+}
+
+// isSameItem reports whether a pattern has the ID or the name of an element of a list.
+func isSameItem(pattern, element members) bool {
+	identifiers := []string{"snapshot-id", "name", "spec-id", "order-id"}
+	return slices.ContainsFunc(identifiers, func(name string) bool { return pattern[name] != nil && encode(pattern[name]) == encode(element[name]) })
 }

@@ -72,11 +72,8 @@ func (o *object) snapshotsRequest(mode string) rest.Request {
 	return withQuery(rest.Get(o.path()), "snapshots="+mode)
 }
 
-func snapshotIDs(metadata members) (ids []string) {
-	for _, snapshot := range rest.AsList(metadata["snapshots"]) {
-		ids = append(ids, encode(rest.AsObject(snapshot)["snapshot-id"]))
-	}
-	return ids
+func snapshotIDs(metadata members) []string {
+	return rest.Map(rest.AsList(metadata["snapshots"]), func(snapshot any) string { return encode(rest.AsObject(snapshot)["snapshot-id"]) })
 }
 
 // conditional sends the request source, and returns q with the ETag of the response in If-None-Match.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/conformance/internal/variant"
 )
 
@@ -92,10 +93,7 @@ func variantCases(document []byte) (cases []definition) {
 }
 
 func memberNames(variants []variant.Variant) string {
-	var names []string
-	for _, v := range variants {
-		names = append(names, v.Member)
-	}
+	names := rest.Map(variants, func(v variant.Variant) string { return v.Member })
 	return strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
 }
 
@@ -150,7 +148,10 @@ func (s sample) send(r *caseRun, o *object, changes []variant.Variant) {
 		for _, v := range changes {
 			v.Relink(q.Body)
 		}
-		o.update(r.sendValid(feature, q))
+		refs := commitEffect(nil, rest.AsObject(q.Body))["refs"]
+		if d := findMismatch("/refs", refs, o.update(r.sendValid(feature, q))["refs"]); d != "" && len(changes) == 0 {
+			r.end(runner.Repeatsf("the case needs a ref that the server accepts, but does not keep: %s", d))
+		}
 	}
 	q := s.request(o)
 	parts := partsOf(q)

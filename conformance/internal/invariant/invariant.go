@@ -60,9 +60,11 @@ var OwnCases = map[string][]string{
 
 func (v Violation) String() string { return fmt.Sprintf("%s %s (%s)", v.Pointer, v.Text, v.Source) }
 
-// Harm returns the consequence of the violation. The members that have their own cases are only bookkeeping.
+// Harm returns the consequence of the violation. The members that have their own cases are only bookkeeping, and so
+// is the optional schema ID of a snapshot.
 func (v Violation) Harm() runner.Harm {
-	if v.Level == runner.Quality || slices.Contains(slices.Concat(OwnCases["updateTable"], OwnCases["replaceView"]), v.member()) {
+	isSchemaID := v.Symptom == runner.At+"/snapshots/0/schema-id"
+	if v.Level == runner.Quality || isSchemaID || slices.Contains(slices.Concat(OwnCases["updateTable"], OwnCases["replaceView"]), v.member()) {
 		return runner.WrongDetail
 	}
 	return runner.WrongData
@@ -104,7 +106,10 @@ func (f *findings) assignCases(d *Document, isChange bool) []Violation {
 			continue
 		}
 		member := v.member()
-		if v.Case, v.Symptom = commit+"/"+CaseID, member+v.Symptom; slices.Contains(OwnCases[commit], member) {
+		if !strings.HasPrefix(v.Symptom, runner.At) {
+			v.Symptom = member + v.Symptom
+		}
+		if v.Case = commit + "/" + CaseID; slices.Contains(OwnCases[commit], member) {
 			v.Case += "-" + member
 		}
 	}

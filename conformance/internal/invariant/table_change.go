@@ -142,6 +142,7 @@ func (f *findings) checkStored(path string, sent, stored object, members []strin
 		isDefault := member == "sequence-number" && sent.number(member) == stored.number(member)
 		if sent.has(member) && sent.text(member) != stored.text(member) && !isDefault {
 			f.addf(runner.Should, snapshotFields, path+"/"+pointerEscaper.Replace(member), "is %.200q, but the commit has %.200q", stored.text(member), sent.text(member))
+			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + member // each member is a rule of its own
 		}
 	}
 }

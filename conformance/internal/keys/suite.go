@@ -27,11 +27,8 @@ func NewSuite() *Suite {
 }
 
 // Descriptions describes all cases, in the order of the report.
-func Descriptions() (all []runner.Description) {
-	for _, d := range definitions {
-		all = append(all, d.Description)
-	}
-	return all
+func Descriptions() []runner.Description {
+	return rest.Map(definitions, func(d *definition) runner.Description { return d.Description })
 }
 
 // Cases returns all cases for all operations that accept a key.

@@ -62,7 +62,7 @@ func symptomOf(result Result, text string) string {
 		return "listNamespaces"
 	case strings.HasPrefix(result.Operation, "list") && result.Harm == runner.WrongData:
 		return cmp.Or(wantedStatus.FindString(text), result.Operation)
-	case member != nil:
+	case member != nil && !strings.HasPrefix(result.Case, "repeat-"): // a second execution can change any member
 		return fmt.Sprint(member[1], member[2], result.Harm == runner.WrongDetail)
 	case wantedStatus.MatchString(text):
 		return result.Operation + wantedStatus.FindString(text) // each operation has its own checks

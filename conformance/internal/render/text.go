@@ -17,6 +17,7 @@ const (
 	maxTextRequests = 12 // per finding
 	maxTextCommands = 40
 	maxItems        = 100 // in a list
+	maxLeftovers    = 5
 	maxNotes        = 20
 	maxNames        = 30 // of cases in a sentence
 	// maxPassedLines limits the text of a run that passes with a baseline. With the program's messages about
@@ -73,7 +74,7 @@ func (r *Report) formatLists(limit int) string {
 		limited("Advertised, but not tested, because the suite has no cases:", r.Untested, limit),
 		limited("In the baseline, but not checked by this run:", r.Unchecked, limit),
 		limited("Known problems that are fixed. Remove them from the baseline:", r.Fixed, limit),
-		limited("Not removed:", r.Leftovers, limit),
+		limited("Not removed:", r.Leftovers, min(limit, maxLeftovers)),
 	) {
 		if len(s.items) > 0 {
 			out.WriteString(s.title + "\n")

@@ -25,10 +25,7 @@ func EscapeName(name string) string { return strings.ReplaceAll(url.QueryEscape(
 
 // NamespacePath returns the path of a namespace.
 func NamespacePath(name string) string {
-	var escaped []string
-	for _, level := range SplitNamespace(name) {
-		escaped = append(escaped, EscapeName(level))
-	}
+	escaped := Map(SplitNamespace(name), EscapeName)
 	return "/namespaces/" + strings.Join(escaped, "%1F") // Client.Path inserts the server's separator
 }
 

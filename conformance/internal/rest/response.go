@@ -272,6 +272,14 @@ func AsList(value any) []any {
 	return list
 }
 
+// Map returns the result of f for each value.
+func Map[From, To any](values []From, f func(From) To) (results []To) {
+	for _, value := range values {
+		results = append(results, f(value))
+	}
+	return results
+}
+
 // EncodeJSON encodes a request body or a decoded value.
 func EncodeJSON(value any) []byte {
 	text, err := json.Marshal(value)

@@ -71,7 +71,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	case !r.tablesDropped:
 		return leftovers
 	case len(leftovers) > len(c.orphans):
-		return append(leftovers, "files of dropped tables, because their clean-up needs a working server")
+		return append(leftovers, "files of dropped tables, because the run does not try to remove them if other objects stay")
 	}
 	return append(leftovers, r.removeDroppedFiles(c)...)
 }

@@ -71,6 +71,9 @@ func (o *Outcome) WithSymptomsOf(r Result) *Outcome {
 	return o
 }
 
+// At begins a symptom that is the JSON pointer of a wrong member. Earlier releases wrote less exact pointers without it.
+const At = "at"
+
 // Symptoms that describe how much a case has checked.
 const (
 	Complete = "complete"  // the case has tested all of its parts

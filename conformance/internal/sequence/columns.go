@@ -161,13 +161,8 @@ func dropColumn(t *entry, s step) *commit {
 	return c
 }
 
-// withEarlierSchema returns the commit for a schema that is not current, or nil if the table has none.
-func withEarlierSchema(t *entry, s step, build func(*dataType) *commit) *commit {
-	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, build)
-}
-
 func useEarlierSchema(t *entry, s step) *commit {
-	return withEarlierSchema(t, s, func(schema *dataType) *commit {
+	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, func(schema *dataType) *commit {
 		return &commit{
 			updates: []members{{"action": "set-current-schema", "schema-id": schema.SchemaID}}, optional: true,
 			apply: func(f facts) { f.setColumns(schema) },
@@ -177,14 +172,14 @@ func useEarlierSchema(t *entry, s step) *commit {
 
 // repeatSchema adds a schema that the table has. Its highest ID can be below last-column-id, which must stay.
 func repeatSchema(t *entry, s step) *commit {
-	return withEarlierSchema(t, s, func(schema *dataType) *commit {
+	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, func(schema *dataType) *commit {
 		return &commit{updates: []members{{"action": "add-schema", "schema": schema.asSchema(nextID(t.Metadata.Schemas))}}, optional: true, apply: func(facts) {}}
 	})
 }
 
 // removeSchema may be refused for a table with snapshots, because they could use the schema.
 func removeSchema(t *entry, s step) *commit {
-	return withEarlierSchema(t, s, func(schema *dataType) *commit {
+	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, func(schema *dataType) *commit {
 		return &commit{
 			updates:  []members{{"action": "remove-schemas", "schema-ids": []int{schema.SchemaID}}},
 			optional: len(t.Metadata.Snapshots) > 0, apply: func(facts) {},

@@ -56,10 +56,7 @@ func (p *problem) resembles(other *problem) bool {
 
 // describe returns the text of the problem with its steps.
 func (p *problem) describe(seed uint64) string {
-	var steps []string
-	for _, step := range p.steps {
-		steps = append(steps, step.text)
-	}
+	steps := rest.Map(p.steps, func(s step) string { return s.text })
 	return fmt.Sprintf("%s. Steps (seed %d): %s", p.text, seed, strings.Join(steps, "; "))
 }
 

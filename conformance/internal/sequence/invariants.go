@@ -1,7 +1,6 @@
 package sequence
 
 import (
-	"bytes"
 	"slices"
 	"time"
 
@@ -20,9 +19,6 @@ type history struct {
 
 // checkHistory checks a response to a load, and the change since the previous one.
 func (e *execution) checkHistory(h *history, body []byte, label string) {
-	if h.request == nil && bytes.Equal(h.body, body) {
-		return
-	}
 	change := invariant.Change{Before: h.document, After: invariant.Parse(body), Request: h.request}
 	*h = history{body: body, document: change.After}
 	e.noteViolations(label, slices.Concat(invariant.Check(change.After), invariant.CheckChange(change)), false)

@@ -61,13 +61,8 @@ func partition(t *entry, s step) *commit {
 	}
 }
 
-// withEarlierSpec returns the commit for a spec that is not the default, or nil if the table has none.
-func withEarlierSpec(t *entry, s step, build func(layout) *commit) *commit {
-	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, build)
-}
-
 func useEarlierSpec(t *entry, s step) *commit {
-	return withEarlierSpec(t, s, func(spec layout) *commit {
+	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{
 			updates: []members{{"action": "set-default-spec", "spec-id": spec.SpecID}}, optional: t.Metadata.Format == 1,
 			apply: func(f facts) { f["default-spec"] = spec.fact() },
@@ -77,14 +72,14 @@ func useEarlierSpec(t *entry, s step) *commit {
 
 // repeatSpec adds a spec that the table has. The server must refuse it, or reuse its ID.
 func repeatSpec(t *entry, s step) *commit {
-	return withEarlierSpec(t, s, func(spec layout) *commit {
+	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{updates: []members{addSpec(t, spec.Fields)}, optional: true, apply: func(facts) {}}
 	})
 }
 
 // removeSpec may be refused for a table with snapshots, because their manifests could use the spec.
 func removeSpec(t *entry, s step) *commit {
-	return withEarlierSpec(t, s, func(spec layout) *commit {
+	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{
 			updates:  []members{{"action": "remove-partition-specs", "spec-ids": []int{spec.SpecID}}},
 			optional: len(t.Metadata.Snapshots) > 0, apply: func(facts) {},

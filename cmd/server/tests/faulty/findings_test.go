@@ -118,6 +118,9 @@ func TestOneFaultFailsOneCase(t *testing.T) {
 			on("updateTable", ignore("set-snapshot-ref")), "updateTable/omit-tag-* updateTable/values-tag updateTable/sample-tag", "updateTable/sample-tag",
 		},
 		"loses the age of refs": {rewrite(refAge, ""), "updateTable/omit-tag-* updateTable/values-tag updateTable/sample-tag", "updateTable/sample-tag"},
+		"loses the schema ID of snapshots": {
+			editSnapshots("schema-id", nil), "updateTable/staged-layout updateTable/upgrade-1-to-2 updateTable/values-add-snapshot", "updateTable/invariants",
+		},
 		"lacks renameTable": {
 			on("renameTable", func(*call) *response { return unknownPath() }),
 			"getConfig/endpoints-exist server/sequence-transactions", "getConfig/endpoints-exist",
@@ -220,8 +223,10 @@ func TestFindingsNameTheFault(t *testing.T) {
 			on("replaceView", containing(`"dialect":"[^s]`, respond(500))),
 			conformance.RefusedRequest, "dialect replaces-spark: the server may refuse this, but should then respond with 4xx",
 		},
-		"createTable/location":     {on("createTable", ignoreMembers("location")), conformance.WrongDetail, "/location is"},
-		"updateTable/metadata-log": {editMetadata(func(m members) { m["metadata-log"] = []any{} }), conformance.WrongDetail, "/metadata-log"},
+		"updateTable/staged-layout": {editSnapshots("manifest-list", nil), conformance.LostData, "/snapshots/0/manifest-list is missing"},
+		"updateTable/invariants":    {editSnapshots("schema-id", nil), conformance.WrongDetail, "/schema-id is"},
+		"createTable/location":      {on("createTable", ignoreMembers("location")), conformance.WrongDetail, "/location is"},
+		"updateTable/metadata-log":  {editMetadata(func(m members) { m["metadata-log"] = []any{} }), conformance.WrongDetail, "/metadata-log"},
 	} {
 		r := runCatalog(t, startCatalog(t, catalog, test.behaviour), conformance.Options{Only: []string{only}, Keep: true}).Results[0]
 		if r.Harm != test.harm || !strings.Contains(r.Finding, test.want) {
@@ -280,6 +285,18 @@ func TestSilentLeftovers(t *testing.T) {
 		if len(report.Leftovers) != 1 || !strings.Contains(report.Leftovers[0], want) {
 			t.Errorf("leftovers %q, want %q", report.Leftovers, want)
 		}
+	}
+}
+
+// A namespace that stays after its drop is no reason for the hint about parents, and the text names only some leftovers.
+func TestIgnoredDropOfNamespaces(t *testing.T) {
+	t.Parallel()
+	server := startCatalog(t, newFullCatalog(t), on("dropNamespace", func(*call) *response { return &response{status: 204} }))
+	report := runCatalog(t, server, conformance.Options{Only: []string{"dropNamespace", "createNamespace", "dropTable"}})
+	var text strings.Builder
+	if err := report.WriteText(&text); err != nil || !strings.Contains(text.String(), "needs createNamespace, which fails: 409") ||
+		strings.Contains(text.String(), "--parent-namespace") || len(report.Leftovers) < 10 || strings.Count(text.String(), "\n  namespace conform") > 5 {
+		t.Error(err, len(report.Leftovers), &text)
 	}
 }
 

@@ -14,6 +14,49 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
+// editSnapshots sets a member of each snapshot in the responses, or removes it if the value is nil.
+func editSnapshots(member string, value any) behaviour {
+	return editMetadata(func(m members) {
+		for _, snapshot := range list(m["snapshots"]) {
+			if object(snapshot)[member] = value; value == nil {
+				delete(object(snapshot), member)
+			}
+		}
+	})
+}
+
+// Earlier releases wrote less exact symptoms, which still accept the same faults.
+func TestBaselineOfEarlierRelease(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	baseline, err := conformance.ReadBaseline(strings.NewReader(`
+fail updateTable/set-snapshot-ref-tag must lost-data /refs/v*/snapshot-id
+fail updateTable/staged-layout must lost-data /snapshots
+fail updateTable/invariants should wrong-data snapshots-is-but-the`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := firstOf(containing(`"tag"`, ignore("set-snapshot-ref")), editSnapshots("manifest-list", "gone"))
+	options := conformance.Options{Only: []string{"updateTable/set-snapshot-ref-tag", "updateTable/staged-layout"}, Baseline: baseline}
+	if report := runCatalog(t, startCatalog(t, catalog, b), options); report.ExitCode() != 0 || report.Summary().Known < 2 {
+		t.Errorf("%q fail, %+v", failures(report), report.Summary())
+	}
+}
+
+// The cases that need a tag are not checked if the server loses tags. They are no further findings.
+func TestBlockedCasesAreNoFindings(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	options := conformance.Options{Only: strings.Fields("*/remove-snapshot-ref */values-tag */sample-tag */values-assert-ref-snapshot-id"), Keep: true}
+	baseline := conformance.Baseline{}
+	baseline.Update(runCatalog(t, startCatalog(t, catalog, firstOf()), options))
+	options.Baseline = baseline
+	report := runCatalog(t, startCatalog(t, catalog, containing(`"tag"`, ignore("set-snapshot-ref"))), options)
+	if got := strings.Join(failures(report), " "); got != "updateTable/sample-tag" || len(report.Unchecked) != 3 {
+		t.Errorf("%q fail, %q are not checked", got, report.Unchecked)
+	}
+}
+
 // A baseline accepts its own run, but neither a worse failure nor a lost feature.
 func TestBaselineHidesNothing(t *testing.T) {
 	t.Parallel()
@@ -23,17 +66,22 @@ func TestBaselineHidesNothing(t *testing.T) {
 		before, after behaviour
 		exitCode      int
 	}{
-		"ignored requirement": {"updateTable/assert-current-schema-id-*", insteadOf(409, respond(409)), ignore("assert-current-schema-id"), 1},
-		"milder failure":      {"updateTable/assert-current-schema-id-*", ignore("assert-current-schema-id"), insteadOf(409, respond(409)), 0},
-		"another status":      {"createTable/exists", insteadOf(409, respond(400)), insteadOf(409, respond(500)), 1},
-		"another member":      {"getConfig/schema", rewriteResponse(`"defaults"`, `"a"`), rewriteResponse(`"(defaults|overrides)"`, `"a"`), 1},
-		"refused tags":        {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(400)), 1},
-		"failing tags":        {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(500)), 1},
-		"lost operation":      {"*Exists/exists", firstOf(), rewriteResponse(`"HEAD [^"]*view\}",`, ""), 1},
-		"refused step":        {"server/sequence-snapshots", firstOf(), containing(`"tag"`, respond(400)), 1},
-		"refused type":        {"createTable/v3-all-types", firstOf(), containing(`"geometry`, respond(400)), 1},
-		"skipped failure":     {"updateTable/set-snapshot-ref-tag", containing(`"tag"`, ignore("set-snapshot-ref")), containing(`"tag"`, respond(400)), 1},
-		"throttled":           {"createTable/exists", insteadOf(409, respond(400)), insteadOf(409, respond(503)), 2},
+		"ignored requirement":          {"updateTable/assert-current-schema-id-*", insteadOf(409, respond(409)), ignore("assert-current-schema-id"), 1},
+		"milder failure":               {"updateTable/assert-current-schema-id-*", ignore("assert-current-schema-id"), insteadOf(409, respond(409)), 0},
+		"another status":               {"createTable/exists", insteadOf(409, respond(400)), insteadOf(409, respond(500)), 1},
+		"another member":               {"getConfig/schema", rewriteResponse(`"defaults"`, `"a"`), rewriteResponse(`"(defaults|overrides)"`, `"a"`), 1},
+		"refused tags":                 {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(400)), 1},
+		"failing tags":                 {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(500)), 1},
+		"lost operation":               {"*Exists/exists", firstOf(), rewriteResponse(`"HEAD [^"]*view\}",`, ""), 1},
+		"refused step":                 {"server/sequence-snapshots", firstOf(), containing(`"tag"`, respond(400)), 1},
+		"refused type":                 {"createTable/v3-all-types", firstOf(), containing(`"geometry`, respond(400)), 1},
+		"skipped failure":              {"updateTable/set-snapshot-ref-tag", containing(`"tag"`, ignore("set-snapshot-ref")), containing(`"tag"`, respond(400)), 1},
+		"another member of a snapshot": {"updateTable/upgrade-1-to-2", editSnapshots("timestamp-ms", 1), editSnapshots("manifest-list", "gone"), 1},
+		"damage after a lost detail": {
+			"updateTable/upgrade-1-to-2", editSnapshots("schema-id", nil),
+			firstOf(containing("upgrade-format", editSnapshots("manifest-list", "gone")), editSnapshots("schema-id", nil)), 1,
+		},
+		"throttled": {"createTable/exists", insteadOf(409, respond(400)), insteadOf(409, respond(503)), 2},
 	} {
 		options := conformance.Options{Only: []string{test.only}}
 		var file bytes.Buffer
