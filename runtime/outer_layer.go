@@ -43,7 +43,6 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 		if !hasReturned && outer.chain.hasHandlerPanic.Load() && recover() != nil {
 			outer.finish()
 		} else if !hasReturned {
-			outer.sendPending(nil)
 			outer.chain.fail(errMiddlewarePanicked)
 			outer.chain.end(&chainEnd{response: &attempt{status: http.StatusOK, header: http.Header{}}})
 		}
@@ -82,8 +81,6 @@ type refusalWriter struct {
 	isHeld   bool
 
 	replaced bool
-	// pending sends the error that replaces a refusal. It waits for the refusal's body, which has the reason.
-	pending func(body []byte)
 }
 
 func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
@@ -91,7 +88,6 @@ func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 // Flush implements http.Flusher.
 func (w *refusalWriter) Flush() {
 	if w.start(http.StatusOK); !w.isHeld {
-		w.sendPending(nil)
 		_ = http.NewResponseController(w.ResponseWriter).Flush()
 	}
 }
@@ -105,7 +101,6 @@ func (w *refusalWriter) start(status int) {
 
 // finish ends the chain, and sends a response that was held back, unless the request must pass the chain again.
 func (w *refusalWriter) finish() *chainEnd {
-	w.sendPending(nil)
 	a := &w.response
 	a.header, a.status = w.Header(), cmp.Or(a.status, http.StatusOK)
 	end := &chainEnd{response: a}
@@ -116,7 +111,6 @@ func (w *refusalWriter) finish() *chainEnd {
 	case w.isHeld && end.reads == nil:
 		w.isHeld = false
 		a.copyTo(w)
-		w.sendPending(nil)
 	}
 	return end
 }
@@ -156,22 +150,8 @@ func (w *refusalWriter) correct(status int) {
 		w.ResponseWriter.WriteHeader(status)
 		return
 	}
-	contentType := w.Header().Get("Content-Type")
-	w.replaced, w.pending = true, func(body []byte) {
-		w.discardResponse()
-		x.sendError(x.withReason(err, contentType, body))
-	}
-	if isTimeout(status) {
-		w.sendPending(nil)
-	}
-}
-
-// sendPending sends the replacement of a refusal, unless it is sent. body is the first part of the refusal's body.
-func (w *refusalWriter) sendPending(body []byte) {
-	if send := w.pending; send != nil {
-		w.pending = nil
-		send(body)
-	}
+	w.discardResponse()
+	x.sendError(err)
 }
 
 // discardResponse ignores the body of the server's response, and removes the headers that describe it. Other
@@ -189,7 +169,6 @@ func (w *refusalWriter) Write(p []byte) (int, error) {
 	case w.isHeld:
 		return w.response.Write(p)
 	case w.replaced:
-		w.sendPending(p)
 		return len(p), nil
 	}
 	return w.ResponseWriter.Write(p)
@@ -207,14 +186,14 @@ func (x *exchange) judgeStatus(status int) (isSuccess bool, err error) {
 }
 
 // correctRefusal is judgeStatus within the guard, for a request whose handler has not run. It sends a success itself.
-func (x *exchange) correctRefusal(refusal *attempt) (isSuccess bool, err error) {
-	if !x.state.op.StateUnknown || refusal.status >= http.StatusInternalServerError {
+func (x *exchange) correctRefusal(status int) (isSuccess bool, err error) {
+	if !x.state.op.StateUnknown || status >= http.StatusInternalServerError {
 		return false, nil
 	}
-	if isSuccess, err = x.judgeStatus(refusal.status); isSuccess {
+	if isSuccess, err = x.judgeStatus(status); isSuccess {
 		x.sendRememberedSuccess()
 	}
-	return isSuccess, x.withReason(err, refusal.header.Get("Content-Type"), refusal.body.Bytes())
+	return isSuccess, err
 }
 
 // judgeRefusal decides the response to a commit that a middleware or Config.Authorize has refused. That is

@@ -89,7 +89,6 @@ type reading struct {
 	header    http.Header
 	object    jsonObject // the body, for verdict.ReadFound
 	principal string     // set if the server has called WithPrincipal
-	denial    []byte     // the body, for verdict.ReadDenied
 	// isUnverified is true if the server has denied the read behind the guard, although the caller's own request
 	// might pass. For example, its signature is valid only for that request.
 	isUnverified bool

@@ -354,7 +354,7 @@ func (a *attempt) toReading() reading {
 			found.result = verdict.ReadMissing
 		}
 	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout):
-		found.result, found.denial = verdict.ReadDenied, body
+		found.result = verdict.ReadDenied
 	case isTimeout(status), status == http.StatusTooManyRequests,
 		status >= http.StatusInternalServerError && status != http.StatusNotImplemented:
 		found.result = verdict.ReadFailed

@@ -3,13 +3,9 @@ package runtime
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 
-	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -68,33 +64,6 @@ func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
 // refusedRetryError replaces the refusal of a commit that an earlier attempt may have applied.
 func refusedRetryError(refusal error) error {
 	return stateUnknownError("refused-retry", verdict.MessageRefusedRetry+toError(refusal).Message, refusal)
-}
-
-// withReason adds the message in the body of a middleware's refusal to err, which replaces that refusal.
-// The guard logs err, so it leaves out a message that is no short line of text, or that repeats a credential.
-func (x *exchange) withReason(err error, contentType string, body []byte) error {
-	if ruleOf(err) != "refused-retry" {
-		return err
-	}
-	reason, _ := entry.ErrorMessage(contentType, body)
-	if reason == "" || logText(reason) != reason || x.repeatsCredential(reason) {
-		return err
-	}
-	cause := errors.New(reason)
-	if earlier := toError(err).Cause; earlier != nil {
-		cause = fmt.Errorf("%s: %w", reason, earlier)
-	}
-	return stateUnknownError(ruleOf(err), verdict.MessageRefusedRetry+reason, cause)
-}
-
-// repeatsCredential reports whether a text contains a word of the request's credentials, such as a token or the value of a cookie.
-func (x *exchange) repeatsCredential(text string) bool {
-	const minSecret = 8 // shorter words, such as "Bearer", are common in messages
-	return slices.ContainsFunc(x.credentials(), func(credential string) bool {
-		_, values, _ := strings.Cut(credential, "\n")
-		words := strings.FieldsFunc(values, func(r rune) bool { return strings.ContainsRune(" \n;,=\"", r) })
-		return slices.ContainsFunc(words, func(word string) bool { return len(word) >= minSecret && strings.Contains(text, word) })
-	})
 }
 
 // mayBeApplied reports whether an attempt with the key may have applied the request, or may still

@@ -37,7 +37,7 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	default:
 		k.copyChallenge(check.read)
 	}
-	return k.withReason(verdictError(check.Verdict, nil), check.read.header.Get("Content-Type"), check.read.denial)
+	return verdictError(check.Verdict, nil)
 }
 
 // replayStored sends a recorded response. If the record is damaged, the client gets an error: the

@@ -112,7 +112,7 @@ func (x *exchange) tryWithoutBody(probe reading) (done bool, err error) {
 		return false, nil
 	}
 	x.noteRefused()
-	if isSuccess, err := x.correctRefusal(a); isSuccess || err != nil {
+	if isSuccess, err := x.correctRefusal(a.status); isSuccess || err != nil {
 		return true, err
 	}
 	return true, x.sendResponse(a)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"compress/gzip"
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -167,6 +168,14 @@ func (w *ErrorWriter) readBody() (message string, staysUnchanged bool) {
 	default:
 		return "", true
 	}
-	message, hasForm := entry.ErrorMessage(w.Header().Get("Content-Type"), body)
-	return message, hasForm || strings.HasSuffix(w.r.URL.Path, "/oauth/tokens")
+	var iceberg struct{ Error struct{ Type string } }
+	if json.Unmarshal(body, &iceberg) == nil && iceberg.Error.Type != "" || strings.HasSuffix(w.r.URL.Path, "/oauth/tokens") {
+		return "", true
+	}
+	if strings.HasPrefix(w.Header().Get("Content-Type"), "text/plain") {
+		return strings.TrimSpace(string(body)), false
+	}
+	var texts struct{ Message, Detail, Error string }
+	_ = json.Unmarshal(body, &texts) // members of other types stay empty
+	return cmp.Or(texts.Message, texts.Detail, texts.Error), false
 }
