@@ -44,7 +44,7 @@ func New(catalog *url.URL, options client.Options, log *slog.Logger) (*Handler, 
 	options.Operations, options.ResolveCommits = generated.Operations, true
 	options.OnAttempt = func(a client.Attempt) {
 		if a.Pause > 0 {
-			log.Info("retrying with the same key", "operation", a.Operation.ID, "key", a.Key, "attempt", a.Number, "cause", a.Cause)
+			log.Info("retrying with the same key", "operation", a.Operation.ID, "key", a.Key, "attempt", a.Number, "status", a.Status, "cause", a.Cause)
 		}
 	}
 	options.OnResolve = func(r *http.Request, applied bool) {
