@@ -15,6 +15,30 @@ import (
 
 const troubleshootingPage = "docs/troubleshooting.md"
 
+// TestCheckOfSharedKeys follows docs/tasks/roll-out.md with nodes of an existing server.
+func TestCheckOfSharedKeys(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	for i, database := range []string{"shared.db", "shared.db", "own.db"} {
+		guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(folder, database), runtime.Config{HideLifetime: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		node := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusNotFound)
+			w.Write([]byte(`{"error":{"message":"missing","type":"NoSuchNamespaceException","code":404}}`))
+		}), guard)
+		request, response := httptest.NewRequest(http.MethodDelete, "/v1/namespaces/no-such-namespace", nil), httptest.NewRecorder()
+		request.Header = http.Header{"Authorization": {"Bearer token"}, "Idempotency-Key": {"00000000-0000-7000-8000-0123456789ab"}}
+		node.ServeHTTP(response, request)
+		closeGuard()
+		if isReplayed := response.Header().Get("Idempotency-Replayed") == "true"; response.Code != http.StatusNotFound || isReplayed != (i == 1) {
+			t.Errorf("node %d: got %d %v", i, response.Code, response.Header())
+		}
+	}
+}
+
 // TestTroubleshootingQueries checks that each query of the page finds the record of the page's commit.
 func TestTroubleshootingQueries(t *testing.T) {
 	t.Parallel()

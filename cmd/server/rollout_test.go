@@ -27,6 +27,14 @@ func TestRollOut(t *testing.T) {
 			t.Errorf("the check for the guard: got %d %s, want %d", a.status, a.text, want)
 		}
 	}
+	// The page's check for a shared database: only a node that knows the key replays the 404.
+	sharedKey, separate := newKey(t), start(t, "--data-folder="+t.TempDir(), "--idempotency.enabled")
+	for i, node := range []*process{hiding, advertising, separate} {
+		a := node.do(http.MethodDelete, "/v1/namespaces/no-such-namespace", "", "Idempotency-Key", sharedKey)
+		if isReplayed := a.header.Get("Idempotency-Replayed") == "true"; a.status != 404 || isReplayed != (node == advertising) {
+			t.Errorf("the check for a shared database on node %d: got %d %v", i, a.status, a.header)
+		}
+	}
 	hiding.waitForLog("idempotency.advertise")
 	for name, nodes := range map[string][]*process{"a": {hiding, advertising}, "b": {advertising, hiding}} {
 		key := newKey(t)
