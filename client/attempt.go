@@ -135,7 +135,7 @@ func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 	switch {
 	case l.op == getConfig:
 		return readResponse(response, maxConfigSize, classifyConfig)
-	case !l.op.Idempotent && isSuccess(response.StatusCode): // an extension of the spec may send a stream
+	case !l.op.Idempotent && !l.changesNothing && isSuccess(response.StatusCode): // an extension of the spec may send a stream
 		response.Body = streamedBody{response.Body, response.Body.Close}
 		return attempt{response: response}
 	}

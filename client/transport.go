@@ -42,7 +42,8 @@ func NewTransport(options Options) (*Transport, error) {
 }
 
 // RoundTrip sends a request and returns the final response. It retries mutations that have a key,
-// and sends other requests once. For a mutation without a final response, it returns an *Error.
+// and sends other requests once. With Options.ResolveCommits, it also repeats a request for a token.
+// For a mutation without a final response, it returns an *Error.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	m, ok := t.findMutation(r)
 	if !ok {
@@ -100,6 +101,7 @@ func (t *Transport) sendTokenRequest(r *http.Request, op *runtime.Operation) (*h
 		return nil, l.newError(0, nil, err)
 	}
 	l.buffered, l.forDuckDB = true, iceberg.EngineOf(r.Header).RepeatsWithoutKey()
+	l.request.Header.Del("Accept-Encoding") // net/http decompresses responses only without it
 	return l.sendHarmless()
 }
 

@@ -187,16 +187,18 @@ func (b Baseline) lostParts(r Result) (parts []string) {
 func (f knownFailure) covers(r Result) bool {
 	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
 	isNew := func(symptom string) bool {
-		return !describesExtent(symptom) && !slices.ContainsFunc(f.symptoms, func(known string) bool { return known == symptom || isEarlierForm(known, symptom) })
+		return !describesExtent(symptom) && !slices.ContainsFunc(f.symptoms, func(known string) bool {
+			return known == symptom || isEarlierForm(known, symptom, r.Finding)
+		})
 	}
 	return level <= 0 && harm <= 0 && (level < 0 || harm < 0 || !slices.ContainsFunc(r.Symptoms, isNew))
 }
 
 // isEarlierForm reports whether an earlier release could have written the known symptom for this one. It named only the list
 // for a wrong element, and the first member for a missing object.
-func isEarlierForm(known, symptom string) bool {
+func isEarlierForm(known, symptom, finding string) bool {
 	known = runner.At + strings.Replace(known, "snapshots-is-but-the", "/snapshots", 1) + "/"
-	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/")
+	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/") && strings.Contains(finding, " is missing; want ")
 }
 
 // Apply sets Result.Known for the problems that the baseline contains, so that they do not fail the run. A failure is

@@ -47,6 +47,7 @@ func TestRequestForTokenIsRepeated(t *testing.T) {
 		text             string
 	}{
 		"lost response": {[]reply{lost, failure(502), issued}, 200, 3, issued.body},
+		"half of it":    {[]reply{{200, issued.body[:20]}, issued}, 200, 2, issued.body},
 		"wrong secret":  {[]reply{refused}, 401, 1, refused.body},
 		"wrong scope":   {[]reply{lost, {400, `{"error":"invalid_scope"}`}}, 400, 2, "invalid_scope"},
 		"no response":   {[]reply{lost}, 503, 3, "getToken failed after 3 attempts"},

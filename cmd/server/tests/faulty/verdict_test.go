@@ -43,6 +43,24 @@ fail updateTable/invariants should wrong-data snapshots-is-but-the`))
 	}
 }
 
+// A known fault in one member of a list's elements does not accept a list that has lost elements.
+func TestEarlierBaselineHidesNoWiderFault(t *testing.T) {
+	t.Parallel()
+	baseline, err := conformance.ReadBaseline(strings.NewReader("fail createTable/schema must lost-data /current-schema/fields/*/doc"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for symptom, isKnown := range map[string]bool{"at/current-schema/fields/*/doc": true, "at/current-schema/fields": false} {
+		report := &conformance.Report{Results: []conformance.Result{{
+			Operation: "createTable", Case: "schema", Status: conformance.Fail, Level: "must", Harm: "lost-data",
+			Symptoms: []string{symptom}, Finding: "the value differs",
+		}}}
+		if baseline.Apply(report); report.Results[0].Known != isKnown {
+			t.Errorf("%s: got %+v, want known: %t", symptom, report.Results[0], isKnown)
+		}
+	}
+}
+
 // The cases that need a tag are not checked if the server loses tags. They are no further findings.
 func TestBlockedCasesAreNoFindings(t *testing.T) {
 	t.Parallel()
