@@ -104,10 +104,17 @@ func TestDocumentedOutcomes(t *testing.T) {
 		succeeds: "succeeds", falseFailure: "false failure", unreadable: "**unreadable**", conformance.FailedNotWritten: "not written",
 	}
 	for _, fault := range [][2]string{
-		{"disconnect", "the connection breaks"}, {"half", "half of the response"}, {"500", "500"}, {"502", "502"}, {"503", "503"},
-		{"503-retry-after", "503 with `Retry-After`"}, {"delay", "a long delay"},
-		{"unapplied-disconnect", "the connection breaks first"}, {"unapplied-502", "a gateway responds with 502"},
-		{"unapplied-503", "a gateway responds with 503"}, {"unapplied-503-retry-after", "a gateway responds with 503 and `Retry-After`"},
+		{"disconnect", "the connection breaks"},
+		{"half", "half of the response"},
+		{"500", "500"},
+		{"502", "502"},
+		{"503", "503"},
+		{"503-retry-after", "503 with `Retry-After`"},
+		{"delay", "a long delay"},
+		{"unapplied-disconnect", "the connection breaks first"},
+		{"unapplied-502", "a gateway responds with 502"},
+		{"unapplied-503", "a gateway responds with 503"},
+		{"unapplied-503-retry-after", "a gateway responds with 503 and `Retry-After`"},
 	} {
 		cells := []string{fault[1]}
 		for _, e := range engineRows {
