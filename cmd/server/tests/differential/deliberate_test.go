@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// harmless says what the server does where it accepts more than Java, or stores another result.
+// harmless lists the differences in which the server accepts more requests than Java, or stores a different result.
+// Each value describes the behaviour of the server.
 var harmless = map[string]string{
 	"Null and omitted members":     "Treats null as absent and does not store it. Fills in the time and summary of a view version.",
 	"IDs that the catalog assigns": "Does not need the IDs of new schemas, specs, partition fields and sort orders.",

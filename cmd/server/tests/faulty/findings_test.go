@@ -12,9 +12,9 @@ import (
 
 var harms = []conformance.Harm{conformance.WrongDetail, conformance.WrongStatus, conformance.RefusedRequest, conformance.WrongData, conformance.LostData}
 
-// expectNoHiddenFinding checks that each finding of the reports fails a strict run whose baseline has all other findings.
-// Another finding of the same case counts only if it is milder or lacks one of the symptoms, because a baseline accepts
-// the same failure and a milder one.
+// expectNoHiddenFinding checks that a baseline hides no finding of the reports. For each finding, it builds a baseline from
+// the other findings, and expects a strict run to fail. A baseline accepts a failure that is equal to a known failure or milder.
+// So a second finding of the same case enters the baseline only if it is milder, or if it lacks a symptom of the tested finding.
 func expectNoHiddenFinding(t *testing.T, reports ...*conformance.Report) {
 	t.Helper()
 	var findings []conformance.Result
@@ -92,7 +92,7 @@ func TestBookkeepingHidesNoFault(t *testing.T) {
 
 const refAge = `"max-ref-age-ms":\d+,`
 
-// One fault fails one case, or none if the spec allows the behaviour.
+// A server with a single fault fails exactly one case. If the spec allows the behaviour, the server fails no case.
 func TestOneFaultFailsOneCase(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
