@@ -20,7 +20,7 @@ func TestStarterUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	steps := regexp.MustCompile("(?s)### If gen init of 0.4 or 0.5.*?```sh\n(.*?)```").FindSubmatch(page)
+	steps := regexp.MustCompile("(?s)### If gen init of 0.4 to 0.6.*?```sh\n(.*?)```").FindSubmatch(page)
 	if steps == nil {
 		t.Fatal("the page has no steps")
 	}
