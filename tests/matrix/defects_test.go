@@ -17,7 +17,7 @@ import (
 func (w *world) addDefect(text string) { w.locked(func() { w.defects = append(w.defects, text) }) }
 
 // check500 reports a defect unless a 500 of the server is the catalog's own, a deliberate response of the
-// guard, or the single response to the fault's panic or deadline. For a commit, an internal error has the
+// guard, or the single response to the fault's panic or ended context. For a commit, an internal error has the
 // type of "state unknown" too, so only its message distinguishes it.
 func (w *world) check500(e icebergError) {
 	isInternal := e.Message == "Internal server error" || strings.Contains(e.Message, "cannot be replayed")
@@ -31,7 +31,7 @@ func (w *world) check500(e icebergError) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.hasFailedOnPurpose && oneOf(w.fault.name, "panic-before panic-after deadline-before deadline-after") {
+	if !w.hasFailedOnPurpose && oneOf(w.fault.name, "panic-before panic-after deadline-before deadline-after disconnect-in-login") {
 		w.hasFailedOnPurpose = true
 		return
 	}
@@ -39,7 +39,7 @@ func (w *world) check500(e icebergError) {
 }
 
 // panicDetector is the guard's log handler. It finds the panics that the guard recovers from, also if the
-// guard then sends another response.
+// guard then sends another response. It also collects the warnings.
 type panicDetector struct{ server *server }
 
 func (d panicDetector) Enabled(context.Context, slog.Level) bool { return true }
@@ -47,7 +47,13 @@ func (d panicDetector) WithAttrs([]slog.Attr) slog.Handler       { return d }
 func (d panicDetector) WithGroup(string) slog.Handler            { return d }
 
 func (d panicDetector) Handle(_ context.Context, record slog.Record) error {
+	if w := d.server.world.Load(); record.Level >= slog.LevelWarn {
+		w.locked(func() { w.warnings = append(w.warnings, record.Message) })
+	}
 	for attr := range record.Attrs {
+		if attr.Key == "protect-takes-over" { // each route of the matrix has the guard
+			d.server.world.Load().addDefect(record.Message)
+		}
 		if attr.Key != "cause" {
 			continue
 		}

@@ -54,11 +54,13 @@
 // The default selection runs each combination of operation, client, fault and event once on Protect or
 // on generated handlers, and a tenth of them on the other entry points. It does so once with the guard's
 // defaults, and once more for the other set-ups together; see selection_test.go.
-// These cells are the part "base". Four smaller parts have values that fit only some cells:
+// These cells are the part "base". Smaller parts have values that fit only some cells:
 //
 //   - transaction: a team's middleware runs each request in one transaction; see transaction_cells_test.go.
 //   - purge and missing: a drop with a purge, and the drop of a missing table; see drop_cells_test.go.
 //   - rollout: one node has the guard, and another node does not; see rollout_test.go.
+//   - distance: the authentication takes 300 ms, and each load 1.5 s; see distance_test.go.
+//   - quiet: at that distance, the client disconnects, and the middlewares then write no response.
 //
 // The flag -short runs a fifth of the default selection, with every value of every axis in each set-up that allows it.
 // With the race detector, a fiftieth runs.

@@ -32,6 +32,7 @@ type backend struct {
 	quota      quota // checked where the token is
 	tx         txMiddleware
 	rollout    rollout
+	distance   distance
 }
 
 func serverBackends(places ...place) (all []backend) {

@@ -178,19 +178,28 @@ var limits = []*limit{
 				oneOf(c.fault.name, "409-after commit-conflicts-before")
 		},
 	},
+	{
+		reason: "in two-phase mode, a generated handler continues after a disconnect, as it does with a key; a repetition without a key then meets its change",
+		harm:   falseRefusal | blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			authenticatesInFunction := oneOf(c.entry.name, "register handler mount4 mount5") && c.backend.auth == inHandler
+			isNewRequest := !c.ours.hasKey && !c.op.addsFile
+			return authenticatesInFunction && isNewRequest && c.fault == disconnectInLogin
+		},
+	},
 	briefWaits,
 }
 
 // briefWaits can occur beside any other limit, so findLimit treats it separately.
 var briefWaits = &limit{
-	reason: "a read must pass a transaction middleware before the guard; it waits 100 ms for the connection of its own request, which then makes way",
+	reason: "a read must pass a transaction middleware before the guard; it waits 2 seconds for the connection of its own request, which then makes way",
 	harm:   briefSelfWait, mayExceedControl: true,
 	covers: func(c cell) bool { return c.backend.hasTransactions() && c.backend.tx.side == beforeGuard },
 }
 
-// hidesHandler reports whether http.TimeoutHandler responds while the handler continues.
+// hidesHandler reports whether http.TimeoutHandler responds while the handler continues. It also does so after a disconnect.
 func (c cell) hidesHandler() bool {
-	return oneOf(c.fault.name, "slow-before slow-after") && c.backend.isStock && oneOf(c.entry.name, "http http-first http-group handler")
+	return oneOf(c.fault.name, "slow-before slow-after disconnect-before disconnect-after") && c.backend.isStock && oneOf(c.entry.name, "http http-first http-group handler")
 }
 
 // seesSuccess reports whether the handler's success reaches code of onceberg that knows of the request.

@@ -63,7 +63,7 @@ func (p *pool) wait(ctx context.Context, w *world, requestID string) (hasSlot bo
 		})
 	}
 	// A connection whose context has just ended returns at the same instant, so each check comes a moment later.
-	brief, long := noteOwnWait(time.Microsecond, briefSelfWait), noteOwnWait(100*time.Millisecond+time.Microsecond, selfWait)
+	brief, long := noteOwnWait(time.Microsecond, briefSelfWait), noteOwnWait(2*time.Second+time.Microsecond, selfWait)
 	select {
 	case p.slots <- struct{}{}:
 		hasSlot = true

@@ -79,6 +79,10 @@ func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) (_ *http.
 		refusal.write(w)
 		return r, false
 	}
+	if failure, hasArrived := n.backend.distance.travel(r.Context(), n.backend.distance.authentication); !hasArrived {
+		failure.write(w)
+		return r, false
+	}
 	token := r.Header.Get("Authorization")
 	refusal := n.world.Load().authenticate(n, r.Method, token)
 	refusal.write(w)

@@ -55,6 +55,12 @@ var families = []family{
 	{"mount", mountEntries, (*entry).scenarios, 0.1},
 	{"mount", mountTransactionEntries, centralTransactionScenarios, 0.5},
 	{"rollout", rolloutEntries, rolloutScenarios, 0.1},
+	{"distance", atDistance(far, "-far", wrappingEntries, mountEntries), (*entry).scenarios, 0.15},
+	{"distance", atDistance(far, "-far", proxyEntries), (*entry).scenarios, 0.02},
+	{"distance", atDistance(far, "-far", clientEntries), (*entry).scenarios, 0.02},
+	{"distance", atDistance(far, "-far", transactionEntries), centralTransactionScenarios, 1},
+	{"quiet", atDistance(farQuiet, "-quiet", wrappingEntries, mountEntries), disconnectScenarios, 1},
+	{"quiet", atDistance(farQuiet, "-quiet", transactionEntries), disconnectScenarios, 1},
 }
 
 func where[T any](items []T, matches func(T) bool) []T {

@@ -86,12 +86,23 @@ func failedCommit(name string, isCommitted bool, failure reply) *fault {
 	}}
 }
 
-// giveUp closes the connection to the server after a second, and responds with 504.
+// giveUp closes the connection to the server within a second after the handler has begun, and responds with 504.
 func (x exchange) giveUp() {
+	x.giveUpAfter(func() {
+		hasBegun := false
+		for n := 0; !hasBegun && n < 60; n++ { // a read of the guard may precede the handler
+			sleep(time.Second)
+			x.locked(func() { hasBegun = x.hasFault })
+		}
+	})
+}
+
+// giveUpAfter closes the connection to the server when pause has returned, and responds with 504.
+func (x exchange) giveUpAfter(pause func()) {
 	ctx, disconnect := context.WithCancel(context.Background())
 	x.request = x.request.WithContext(ctx)
 	go x.forward()
-	sleep(time.Second)
+	pause()
 	disconnect()
 	http.Error(x.writer, "gateway", http.StatusGatewayTimeout)
 }

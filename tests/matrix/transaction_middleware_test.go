@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"net/http"
@@ -59,6 +60,9 @@ func (n *node) runInTransaction(w http.ResponseWriter, r *http.Request, next fun
 	err := next(held, r)
 	if hasEnded(r.Context()) {
 		sleep(time.Microsecond) // all timers of this instant fire first, because their order is random
+	}
+	if n.backend.distance.isQuiet && errors.Is(r.Context().Err(), context.Canceled) {
+		return nil // it rolls back, and nobody waits for a response
 	}
 	if err == nil && (held.Code < 400 || n.backend.tx.usesErrors) {
 		if failure := tx.commit(); failure.status != 0 {

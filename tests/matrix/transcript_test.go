@@ -44,6 +44,8 @@ type trace struct {
 	serverResponses []string
 	clientResponses []string
 	defects         []string
+	warnings        []string // of the guard
+	logins          int      // of the mutation
 }
 
 func (w *world) count(c counter) { w.locked(func() { w.counts[c]++ }) }

@@ -20,10 +20,10 @@ const (
 	leak                              // a response has data for a principal without the right
 	overlap                           // two handlers have run at once for one key
 	blocked                           // a harmless request fails, but succeeds in the control
-	slowConflict                      // an ordinary conflict between two writers takes more than a second
+	slowConflict                      // an ordinary conflict between two writers takes too long; see longestConflict
 	defect                            // onceberg has panicked, or has sent a 500 for an internal error
 	failureCommitted                  // the team's middleware has committed the writes of a handler that has failed or refused
-	selfWait                          // a read of the guard has waited more than 100 ms for the connection that its own request holds
+	selfWait                          // a read of the guard has waited more than 2 seconds for the connection that its own request holds
 	briefSelfWait                     // it has waited for that connection at all
 )
 
@@ -68,7 +68,7 @@ func (d *deployment) run(s scenario) result {
 		d.hasKeys = bytes.Contains(client.call("GET", "/v1/config", "").body, []byte("idempotency-key-lifetime"))
 	}
 	r := result{report: client.run()}
-	r.harm = slowConflict.when(s.fault == noFault && s.event.name == "rival-commits" && time.Since(w.started) > time.Second)
+	r.harm = slowConflict.when(s.fault == noFault && s.event.name == "rival-commits" && time.Since(w.started) > d.backend.distance.longestConflict())
 	w.locked(func() { r.harm |= falseSuccess.when(r.isSuccess && len(w.history) == 0) })
 	sleep(settleTime)
 	if s.event == strangerRetries {
@@ -77,7 +77,7 @@ func (d *deployment) run(s scenario) result {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.hasEvent && w.ownWaits&selfWait == 0 {
-		panic("the request has not reached the fault: " + d.backend.name + "/" + s.String())
+		w.defects = append(w.defects, "the request has not reached the fault")
 	}
 	r.harm |= w.judge(r.report)
 	r.trace = w.trace

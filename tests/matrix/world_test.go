@@ -136,6 +136,9 @@ func (w *world) hasRightToObject() (ok bool) {
 
 // authenticate is the server's check of a token.
 func (w *world) authenticate(n *node, method, token string) reply {
+	if method != "GET" {
+		w.locked(func() { w.logins++ })
+	}
 	refusal := w.checkToken(token)
 	if refusal.status == 403 && n.setup.authorizes { // the rights are checked later
 		refusal = reply{}
@@ -157,6 +160,9 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 		return refuse(403, "ForbiddenException")
 	}
 	if n.backend.auth == inHandler {
+		if failure, hasArrived := n.backend.distance.travel(ctx, n.backend.distance.authentication); !hasArrived {
+			return failure
+		}
 		if refusal := w.authenticate(n, in.route.method, in.token); refusal.status != 0 {
 			return refusal
 		}
@@ -166,6 +172,9 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 	}
 	if in.route.method == "GET" {
 		w.count(reads)
+		if failure, hasArrived := n.backend.distance.travel(ctx, n.backend.distance.ofRead(in)); !hasArrived {
+			return failure
+		}
 		if n.backend.hasTransactions() {
 			return n.query(ctx, w, in)
 		}
