@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
 // This file covers the time before a commit has reserved its key. If a retry is refused in that time,
@@ -58,7 +56,7 @@ func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (
 		return ctx, func() {}
 	}
 	g.arrivals.add(commit.key, 1)
-	return context.WithValue(ctx, arrivalKey{g}, arrival{commit.key, time.Now()}), func() { g.arrivals.add(commit.key, -1) }
+	return context.WithValue(ctx, arrivalKey{g}, arrival{commit.key, g.cfg.Now()}), func() { g.arrivals.add(commit.key, -1) }
 }
 
 // hasDuplicate reports whether another commit with the key of r is in this process.
@@ -66,42 +64,4 @@ func (g *Guard) hasDuplicate(r *http.Request, op *Operation) bool {
 	commit, isCounted := g.arrivalOf(r.Context(), r.Header, op)
 	count := g.arrivals.add(commit.key, 0)
 	return count > 1 || count == 1 && !isCounted
-}
-
-const (
-	// lateAfter is half of the shortest pause before a retry of Iceberg's Java client.
-	lateAfter = 500 * time.Millisecond
-	// recheckTimeout is short, because the reservation may occupy the pool's only connection.
-	recheckTimeout = time.Second
-)
-
-// unlessAbandoned returns the handler for a request that has just reserved its key. Another node may
-// have refused the retry of a late commit. Such a commit runs only if its client still waits, and
-// still has the right.
-func (k *keyedRequest) unlessAbandoned() Handler {
-	commit, isCounted := k.g.arrivalOf(k.r.Context(), k.r.Header, k.state.op)
-	if !isCounted || time.Since(commit.at) < lateAfter || k.r.Context().Err() == nil && !k.hasLostRight() {
-		return k.handler
-	}
-	return func(http.ResponseWriter, *http.Request) error { return waitedTooLongError() }
-}
-
-func waitedTooLongError() error {
-	return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
-}
-
-func (k *keyedRequest) hasLostRight() bool {
-	if k.state.position.isBeforeAuthentication() {
-		return false
-	}
-	ctx, cancel := k.detachedContext(recheckTimeout)
-	defer cancel()
-	if _, err := k.g.authorize(k.r.WithContext(ctx), k.state); err != nil && ctx.Err() == nil {
-		return true
-	}
-	if len(k.credentials()) == 0 {
-		return false
-	}
-	found := k.recovery.recheck()
-	return found.result == verdict.ReadDenied && (found.status != http.StatusForbidden || k.g.cfg.Authorize == nil)
 }

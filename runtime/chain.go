@@ -22,8 +22,9 @@ type chain struct {
 	lifetime context.Context
 	// header has the response headers that were set before the outer layer.
 	header http.Header
-	// reads is set if the request passes the middlewares again; see postponedRead.
+	// reads and key come from the previous pass, if the request passes the middlewares again; see postponedRead.
 	reads []postponedRead
+	key   *keptKey
 	// hasHandlerPanic is true if the guard has passed a panic of the handler on to the middlewares.
 	hasHandlerPanic atomic.Bool
 
@@ -42,13 +43,13 @@ type chainEnd struct {
 	err error
 	// replacement is sent instead of a response that was held back.
 	replacement *attempt
-	// If reads is set, the request passes the middlewares again, with this body.
-	reads []postponedRead
-	body  []byte
+	// If next is set, the request passes the middlewares again.
+	next *nextPass
 }
 
 var (
 	errMiddlewarePanicked = errors.New("a middleware has panicked")
+	errMiddlewareSilent   = errors.New("a middleware has not passed the response on")
 	errMiddlewareRepeats  = errors.New("a middleware has sent the request to the guard again")
 )
 

@@ -114,11 +114,23 @@ func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *chainEnd) *attempt
 		return end.response
 	case a.succeeded && (end.err != nil || end.response.status != a.status && !isSuccess(end.response.status)):
 		return x.failureAfterSuccess(end)
+	case a.reportsSuccess() && end.lacksResponseOf(a):
+		return x.unconfirmedSuccess(errMiddlewareSilent)
 	case isPassedOn && a.status >= http.StatusInternalServerError && isClientError(end.response.status) && !isTimeout(end.response.status):
 		end.response.timedOut = a.timedOut // a middleware has turned the handler's error into a refusal
 		return end.response
 	}
 	return a
+}
+
+// lacksResponseOf reports whether a middleware has dropped the response of a. It may do so when it rolls back
+// after the client has left. Some middlewares further out turn that silence into an empty 200.
+func (end *chainEnd) lacksResponseOf(a *attempt) bool {
+	return end.response.isSilent || (end.response.isEmpty200() && !a.isEmpty200())
+}
+
+func (a *attempt) isEmpty200() bool {
+	return a.status == http.StatusOK && a.body.Len() == 0 && a.encode == nil
 }
 
 // failureAfterSuccess returns the result of a request in which a middleware has failed after the handler's success.

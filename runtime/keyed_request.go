@@ -49,6 +49,11 @@ type keyedRequest struct {
 	// hasFalseEvidence is true if the record describes the state before this attempt as that before the first.
 	hasFalseEvidence bool
 	mayRunFor        time.Duration // see attempt.mayRunFor
+
+	evidenceTime time.Duration // how long collectEvidence has taken
+	handlerStart time.Time     // set in two-phase mode
+	kept         *keptKey      // set if this pass leaves its reservation to the next one
+	hasKeptKey   bool          // the previous pass has made the reservation
 }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
@@ -108,7 +113,9 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 		return err
 	}
 	if k.g.transactional == nil && !k.keyPredatesGuard() {
+		start := time.Now()
 		k.claim.Audit = k.recovery.collectEvidence(k)
+		k.evidenceTime = time.Since(start)
 	}
 	return k.runOrAwaitOtherNode()
 }

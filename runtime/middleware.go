@@ -34,7 +34,7 @@ import (
 //     another token, or a commit has waited so long that its token may have expired.
 //
 // Such a read may need a connection or a lock that the caller's request holds. If a read before the handler spends
-// 100 milliseconds in these middlewares, or a second behind them, the request returns through them with a 503 that
+// two seconds in these middlewares, or three seconds in all, the request returns through them with a 503 that
 // the client never gets. The guard logs one warning, sends the read, and lets the request enter the server again.
 //
 // Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.

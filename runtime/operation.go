@@ -46,6 +46,10 @@ type Operation struct {
 	// Rule says what the operation does to a catalog. If it is nil, as in code that earlier releases have
 	// generated, the guard recognises only the operations below /v1 or with Iceberg's IDs.
 	Rule *Rule
+	// InvalidReads has the path templates of GET operations that the guard cannot use to check the right to a replay,
+	// because they require a parameter that this operation lacks. Their 400 counts as a missing route. After a 400
+	// of any other read, the right is unknown, and the caller gets no stored body.
+	InvalidReads []string
 
 	// CheckKey returns an error if the spec does not allow a key. If it is nil, keys are UUIDs of
 	// version 7, as in Iceberg's spec.

@@ -20,18 +20,19 @@ import (
 // This file replaces the refusals of commits that do not reach the protocol, such as the 401 of an authentication.
 // It also holds a response back while the guard waits for the middlewares; see chain.
 
-// serveOuterLayer passes a mutation with an entry point to the server, and returns the status of a response that has not passed the guard, or zero.
-// reads is empty at the first pass; see postponedRead.
-func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler, reads ...postponedRead) (status int) {
+// serveOuterLayer passes a mutation with an entry point to the server. It reports whether the server has sent a
+// success that has not passed the guard. pass is the zero value at the first pass; see postponedRead.
+func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler, pass nextPass) (isUnguarded bool) {
+	defer pass.key.release()
 	point := entry.Of(r.Context())
 	if !op.Idempotent || point == nil {
 		server.ServeHTTP(w, r)
-		return 0
+		return false
 	}
 	ctx, leave := g.arrive(r.Context(), r.Header, op)
 	defer leave()
 	outer := &refusalWriter{ResponseWriter: w, op: op, r: r}
-	outer.chain = chain{guard: g, point: point, lifetime: ctx, header: w.Header().Clone(), reads: reads}
+	outer.chain = chain{guard: g, point: point, lifetime: ctx, header: w.Header().Clone(), reads: pass.reads, key: pass.key}
 	outer.ctx = context.WithValue(ctx, chainKey{}, &outer.chain)
 	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
 		finish := g.commits.start(routeID(r))
@@ -50,19 +51,16 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	entry.ServeWith(outer.ctx, server, outer, r)
 	hasReturned = true
 	isGuarded := point.IsClaimed()
-	if end := outer.finish(); end.reads != nil {
+	if end := outer.finish(); end.next != nil {
 		again := point.Request.WithContext(ctx)
-		again.Body = io.NopCloser(bytes.NewReader(end.body))
+		again.Body = io.NopCloser(bytes.NewReader(end.next.body))
 		again = entry.Mark(again, point.Server)
 		entry.Of(again.Context()).IsProtected = point.IsProtected
 		clear(w.Header())
 		maps.Copy(w.Header(), outer.chain.header)
-		g.serveOuterLayer(w, again, op, server, end.reads...)
+		g.serveOuterLayer(w, again, op, server, *end.next)
 	}
-	if isGuarded {
-		return 0
-	}
-	return outer.response.status
+	return !isGuarded && outer.showsSuccess()
 }
 
 // routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.
@@ -81,6 +79,18 @@ type refusalWriter struct {
 	isHeld   bool
 
 	replaced bool
+	hasBody  bool
+}
+
+// showsSuccess reports whether the finished response is the success of a handler. A middleware may write nothing
+// after its client has left or its own check has timed out, and servers then send an empty 200.
+func (w *refusalWriter) showsSuccess() bool {
+	status := w.response.status
+	if w.ctx.Err() != nil || isPage(status, w.Header()) {
+		return false
+	}
+	isSilence := status == http.StatusOK && !w.hasBody
+	return isSuccess(status) && !isSilence
 }
 
 func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
@@ -102,13 +112,14 @@ func (w *refusalWriter) start(status int) {
 // finish ends the chain, and sends a response that was held back, unless the request must pass the chain again.
 func (w *refusalWriter) finish() *chainEnd {
 	a := &w.response
+	a.isSilent = a.status == 0
 	a.header, a.status = w.Header(), cmp.Or(a.status, http.StatusOK)
 	end := &chainEnd{response: a}
 	switch w.chain.end(end); {
 	case end.replacement != nil:
 		w.discardResponse()
 		end.replacement.copyTo(w.ResponseWriter)
-	case w.isHeld && end.reads == nil:
+	case w.isHeld && end.next == nil:
 		w.isHeld = false
 		a.copyTo(w)
 	}
@@ -165,6 +176,7 @@ func (w *refusalWriter) discardResponse() {
 }
 
 func (w *refusalWriter) Write(p []byte) (int, error) {
+	w.hasBody = w.hasBody || len(p) > 0
 	switch w.start(http.StatusOK); {
 	case w.isHeld:
 		return w.response.Write(p)

@@ -19,9 +19,18 @@ type postponedRead struct {
 	found reading
 }
 
+// nextPass has the values that a request takes into its next pass through the middlewares.
+type nextPass struct {
+	reads []postponedRead
+	body  []byte
+	key   *keptKey // optional
+}
+
 const (
-	// A read counts as blocked if it needs longer than this to reach the guard, or to return.
-	blockedInMiddlewareAfter, blockedAfter = 100 * time.Millisecond, time.Second
+	// A read counts as blocked if it has not reached the guard after blockedInMiddlewareAfter, or has not returned
+	// after blockedAfter. A slow authentication and a slow load look the same, so both are longer than ordinary ones.
+	blockedInMiddlewareAfter = 2 * time.Second
+	blockedAfter             = 3 * time.Second
 	// maxPostponedReads bounds the passes of a request. A transaction needs a read for each of its tables.
 	maxPostponedReads = 64
 )
@@ -37,9 +46,9 @@ func (x *exchange) canPassAgain() bool {
 	return hasSameBody && len(x.chain.reads) < maxPostponedReads && !x.hasCostlyReads()
 }
 
-// readOrMakeWay returns the result of a read that must precede the handler. send sends it, and gives up if it is blocked
-// for longer than its argument, unless that is zero. If so, this pass ends with a 503, and send runs again after it.
-func (x *exchange) readOrMakeWay(id string, send func(patience time.Duration) reading) reading {
+// readOrMakeWay returns the result of a read that must precede the handler. send sends it, and returns early if givesUp
+// is true and the read is blocked. If so, this pass ends with a 503, and send runs again after it.
+func (x *exchange) readOrMakeWay(id string, send func(givesUp bool) reading) reading {
 	if i := slices.IndexFunc(x.unusedReads, func(r postponedRead) bool { return r.id == id }); i >= 0 {
 		found := x.unusedReads[i].found
 		x.unusedReads = slices.Concat(x.unusedReads[:i], x.unusedReads[i+1:])
@@ -47,29 +56,38 @@ func (x *exchange) readOrMakeWay(id string, send func(patience time.Duration) re
 	}
 	c, callers := x.chain, &x.g.callers
 	if !x.canPassAgain() {
-		return send(0)
+		return send(false)
 	}
-	if found := send(blockedAfter); !found.isBlocked || !c.hold() {
+	if found := send(true); !found.isBlocked || !c.hold() {
 		return found
 	}
-	if !x.g.hasBlockedReads.Swap(true) {
-		x.g.cfg.Logger.Warn("a read of the guard may have waited for its own request, so that request passes your middlewares again; " +
-			"if a middleware before the guard holds a transaction or a lock, move it behind the guard (logged once)")
-	}
+	x.g.warnOfBlockedReads()
 	x.postponed = func(end *chainEnd) error {
-		if end == nil || errors.Is(end.err, errMiddlewarePanicked) || c.lifetime.Err() != nil {
+		if !c.allowsNextPass(end) {
 			return nil
 		}
 		// If the middlewares refuse the read, they would refuse the second pass too. The client's retry then does not make way.
-		switch later := send(0); {
+		switch later := send(false); {
 		case later.status == http.StatusTooManyRequests:
 			callers.throttled.add(x.callerID())
 		case later.status == 0 && later.result == verdict.ReadUnsupported, isUnauthenticated(later.status):
 			setNow(&callers.lastUsedToken)
 		default:
-			end.reads, end.body = append(c.reads, postponedRead{id, later}), x.state.body
+			end.next = &nextPass{reads: append(c.reads, postponedRead{id, later}), body: x.state.body}
 		}
 		return nil
 	}
 	return blockedRead
+}
+
+// allowsNextPass reports whether the middlewares have returned normally, and the client still waits. end may be nil.
+func (c *chain) allowsNextPass(end *chainEnd) bool {
+	return end != nil && !errors.Is(end.err, errMiddlewarePanicked) && c.lifetime.Err() == nil
+}
+
+func (g *Guard) warnOfBlockedReads() {
+	if !g.hasBlockedReads.Swap(true) {
+		g.cfg.Logger.Warn("a read of the guard is slow or waits for its own request, so that request passes your middlewares again; " +
+			"if a middleware before the guard holds a transaction or a lock, move it behind the guard (logged once)")
+	}
 }

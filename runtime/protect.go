@@ -123,7 +123,7 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
 		entry.Of(r.Context()).IsProtected = true
-		if status := p.g.serveOuterLayer(w, r, route.op, p.server); isSuccess(status) && !isPage(status, w.Header()) {
+		if isUnguarded := p.g.serveOuterLayer(w, r, route.op, p.server, nextPass{}); isUnguarded {
 			p.checkUnguardedSuccess(r, route)
 		}
 	}
@@ -183,7 +183,7 @@ func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 		if route, _ := routes.find(r.Method, escapedPath(r)); route == nil || h.g.isWrapping(r, route.op) {
 			server.ServeHTTP(w, r)
 		} else {
-			h.g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server)
+			h.g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server, nextPass{})
 		}
 	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { outer.ServeHTTP(w, h.WithErrorForm(r)) })

@@ -2,8 +2,11 @@ package runtime
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
@@ -82,6 +85,9 @@ type traits struct {
 	deletesAfterAnyError bool
 }
 
+// readTimeout limits a read of the guard, and the second check of a late commit. Both then count as failed.
+const readTimeout = 10 * time.Second
+
 // reading is the response to a read that the guard has sent to its own server.
 type reading struct {
 	result    verdict.Read
@@ -94,6 +100,22 @@ type reading struct {
 	isUnverified bool
 	// isStopped is true if a middleware before the guard has refused the read. For isBlocked, see postponedRead.
 	isStopped, isBlocked bool
+	// hasTimedOut is true if the read has failed because it was slow.
+	hasTimedOut bool
+	// isInconclusive is true if the server may have the route, but has neither served the read nor denied it.
+	// For example, it has responded with 400 or with a redirect.
+	isInconclusive bool
+}
+
+// leavesRightUnknown reports whether the read has neither allowed nor refused its caller, although the server has such a read.
+func (r reading) leavesRightUnknown() bool { return r.result == verdict.ReadFailed || r.isInconclusive }
+
+// failure describes an unsuccessful read for the log.
+func (r reading) failure() error {
+	if r.status == 0 || r.isBlocked {
+		return errors.New("the guard's read has got no response")
+	}
+	return fmt.Errorf("the guard's read has got the status %d", r.status)
 }
 
 // refusesCaller reports whether the response asks for a login.

@@ -32,9 +32,9 @@ func (r *ruleRecovery) isDrop() bool {
 	return r.rule.Effect == iceberg.Drop && r.r.Method == http.MethodDelete && isOneOf(r.rule.Kind, iceberg.Namespace, iceberg.Table, iceberg.View)
 }
 
-// failsToLoad reports whether the server could not load an object. A 429 says nothing about the object.
+// failsToLoad reports whether the server could not load an object. A 429 or a timeout says nothing about the object.
 func failsToLoad(found reading) bool {
-	return found.result == verdict.ReadFailed && found.status != http.StatusTooManyRequests
+	return found.result == verdict.ReadFailed && found.status != http.StatusTooManyRequests && !found.hasTimedOut
 }
 
 // isVersionBefore reports whether a table was last changed before a time in Unix milliseconds. If the read
@@ -47,6 +47,7 @@ func isVersionBefore(table reading, start int64) bool {
 // inspectUnseenDrop is inspectObject for a drop whose object no read has returned so far.
 func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (found finding) {
 	path, _ := r.objectPaths()
+	readAt := r.g.cfg.Now() // the duration of a slow read must not count as a part of the outage
 	now := r.readPatiently(path)
 	found.Read = now.result
 	start := time.UnixMilli(first.start)
@@ -60,7 +61,7 @@ func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (fou
 		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})
 	case fingerprint != "", now.result == verdict.ReadMissing && first.file == unreadableFile:
 		replaceFirstState(k, firstState{start: first.start, before: goneObject})
-	case failsToLoad(now) && first.file == unreadableFile && r.g.cfg.Now().Sub(start) >= shortOutage:
+	case failsToLoad(now) && first.file == unreadableFile && readAt.Sub(start) >= shortOutage:
 		found.Trace = verdict.NeverLoads
 	}
 	return found

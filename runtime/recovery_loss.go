@@ -109,7 +109,7 @@ func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) 
 	if a.reportsSuccess() || !r.state.position.canRead || r.isHarmless() {
 		return a, a, false
 	}
-	isSlow, request := time.Since(k.startedAt) > slowAttempt, r.parseCommit()
+	isSlow, request := time.Since(k.handlerStart) > slowAttempt, r.parseCommit()
 	if request != nil && (a.isSilent || a.classify(true) == resultUnknown) {
 		r.rememberTables(k, request)
 	}
@@ -214,7 +214,7 @@ func (r reader) askReconcile(ctx context.Context, k *keyedRequest, path string) 
 		if path == "" || r.state.standard.IsPartial() {
 			found, _ = r.readRights(found, true)
 		}
-		if found.result == verdict.ReadFailed || r.mayBeRefused(found) {
+		if found.leavesRightUnknown() || r.mayBeRefused(found) {
 			return finding{Evidence: verdict.Evidence{Read: found.result}}, true
 		}
 	}

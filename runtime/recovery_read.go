@@ -2,13 +2,12 @@ package runtime
 
 import (
 	"context"
-	"encoding/json"
 	"iter"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
@@ -20,10 +19,7 @@ import (
 
 // This file sends reads to the guard's own server, in the process and with the caller's headers.
 
-const (
-	readTimeout      = 10 * time.Second
-	delegationHeader = "X-Iceberg-Access-Delegation"
-)
+const delegationHeader = "X-Iceberg-Access-Delegation"
 
 // reader sends the reads of a request. Both implementations of recovery contain it.
 type reader struct{ *exchange }
@@ -45,15 +41,21 @@ func (r reader) probe() reading { return r.read(iceberg.NamespacesPath) }
 // read sends a GET request for an escaped path below the prefix. It asks for no storage credentials.
 func (r reader) read(path string) reading { return r.readFor(forState, path) }
 
-// readPatiently repeats a read that fails quickly, because some clients do not retry.
+// readPatiently sends a read up to three times if it fails, because some clients do not retry. A read that is
+// blocked or has timed out is not repeated, because the client would not wait for it.
 func (r reader) readPatiently(path string) reading {
 	start := time.Now()
-	for pause := 20 * time.Millisecond; ; pause *= 5 {
-		found := r.read(path)
-		if found.result != verdict.ReadFailed || found.isBlocked || time.Since(start)+pause > time.Second/2 || wait.For(r.r.Context(), pause) != nil {
-			return found
+	found := r.read(path)
+	for _, pause := range []time.Duration{20 * time.Millisecond, 100 * time.Millisecond} {
+		if found.result != verdict.ReadFailed || found.isBlocked || time.Since(start) >= blockedAfter {
+			break
 		}
+		if wait.For(r.r.Context(), pause) != nil {
+			break
+		}
+		found = r.read(path)
 	}
+	return found
 }
 
 // mayBeRefused reports whether the server may have refused the caller of a read. Anybody can claim to have
@@ -72,7 +74,7 @@ const (
 	forCredentials
 	// forAuthentication ends at the guard, so that it needs no connection to the catalog's database.
 	forAuthentication
-	// forConflict is optional, so it gets little time; see confirmConflict.
+	// forConflict is optional, so it ends if it may be blocked; see confirmConflict.
 	forConflict
 	// forStatus checks the caller's right in an API that is no catalog; see readStatus.
 	forStatus
@@ -102,21 +104,21 @@ func (r reader) readFor(purpose readPurpose, path string) reading {
 
 // readDirectly sends a read only to the guard's own position.
 func (r reader) readDirectly(path string) reading {
-	return r.readAt(targetAt(r.state.position.inner), &entry.Read{Layer: int(r.state.position.layer)}, forConflict, path, 0)
+	return r.readAt(targetAt(r.state.position.inner), &entry.Read{Layer: int(r.state.position.layer)}, forConflict, path, false)
 }
 
 // readVia sends a read to the guard's own position, and then to an entry point if it has found no route there.
 // inner may be nil. If point is nil or path is empty, it sends no read.
 func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) reading {
-	send := func(patience time.Duration) reading {
+	send := func(givesUp bool) reading {
 		if !r.hasLeftChain {
-			return r.readAlong(inner, point, purpose, path, patience)
+			return r.readAlong(inner, point, purpose, path, givesUp)
 		}
 		// The context at the guard's position may have a transaction, so the read enters like a new request. If a rate
 		// limit or the authentication stops it, that position is the last resort, provided that the transaction has ended.
-		found := r.readAlong(nil, point, purpose, path, 0)
+		found := r.readAlong(nil, point, purpose, path, false)
 		if found.isStopped && inner != nil && r.hasClosedChain {
-			return r.readAlong(inner, point, purpose, path, 0)
+			return r.readAlong(inner, point, purpose, path, false)
 		}
 		return found
 	}
@@ -126,31 +128,32 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 	case r.postponed != nil:
 		return blockedRead
 	case !r.isWithinChain() || r.g.transactional != nil:
-		return send(0)
-	case r.state.bodyRead && !r.hasRun && purpose != forAuthentication:
+		return send(false)
+	case purpose == forAuthentication:
+		return r.recheckOrMakeWay(send)
+	case r.state.bodyRead && !r.hasRun:
 		return r.readOrMakeWay(strconv.Itoa(int(purpose))+strconv.FormatBool(inner == nil)+path, send)
-	case r.state.position.isInnerDirect: // the read only tests the caller, and a slow authentication may still follow the guard
-		return send(readTimeout)
 	}
-	return send(blockedAfter)
+	// The read only tests the caller. If it passes no middleware before the guard, none of them can block it.
+	return send(!r.state.position.isInnerDirect)
 }
 
-// readAlong tries the targets of a read in turn. For patience, see sendRead.
-func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path string, patience time.Duration) reading {
+// readAlong tries the targets of a read in turn. For givesUp, see sendRead.
+func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path string, givesUp bool) reading {
 	if purpose == forStatus {
-		return r.readStatus(inner, point, path, patience)
+		return r.readStatus(inner, point, path, givesUp)
 	}
-	return r.readObject(inner, point, purpose, path, patience)
+	return r.readObject(inner, point, purpose, path, givesUp)
 }
 
 // readObject is readAlong for a read whose body counts.
-func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path string, patience time.Duration) (found reading) {
+func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path string, givesUp bool) (found reading) {
 	isDirect := inner != nil && r.state.position.isInnerDirect
 	for target := range r.targetsOf(inner, point) {
 		mark := &entry.Read{EndsAtGuard: purpose == forAuthentication, Layer: int(r.state.position.layer)}
 		mark.HasReachedGuard.Store(isDirect)
 		isDirect = false
-		next := r.readAt(target, mark, purpose, path, patience)
+		next := r.readAt(target, mark, purpose, path, givesUp)
 		if next.isBlocked {
 			return next
 		}
@@ -159,7 +162,8 @@ func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path 
 			last.isStopped = next.isStopped
 			return last
 		}
-		if next.result != verdict.ReadUnsupported || next.refusesCaller() || found.status == 0 || found.result == verdict.ReadFailed {
+		showsMore := next.result != verdict.ReadUnsupported || next.isInconclusive
+		if showsMore || found.status == 0 || found.result == verdict.ReadFailed {
 			found = next
 		}
 		if next.refusesCaller() || found.result != verdict.ReadUnsupported && (found.result != verdict.ReadFailed || !mark.HasError.Load()) {
@@ -191,10 +195,10 @@ func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, cal
 	return reading{}, false
 }
 
-func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose, path string, patience time.Duration) reading {
+func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose, path string, givesUp bool) reading {
 	timeout := readTimeout
-	if isOneOf(purpose, forAuthentication, forConflict) {
-		timeout = recheckTimeout
+	if purpose == forConflict {
+		timeout = blockedAfter
 	}
 	ctx, cancel := context.WithTimeout(entry.WithRead(target.ctx, mark), timeout)
 	defer cancel()
@@ -205,7 +209,11 @@ func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose,
 	if purpose != forCredentials {
 		request.Header.Del(delegationHeader)
 	}
-	return r.g.sendRead(target.server, request, patience)
+	found := r.g.sendRead(target.server, request, givesUp)
+	if isOneOf(found.status, http.StatusBadRequest, http.StatusUnprocessableEntity) && r.state.op.isInvalidRead(path) {
+		return reading{}
+	}
+	return found
 }
 
 // isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing
@@ -269,8 +277,7 @@ func (r reader) newRead(ctx context.Context, caller *http.Request, original *url
 	}
 	if original.RawQuery != "" { // it may select the tenant
 		query := original.Query()
-		query.Del("purgeRequested")
-		query.Del("snapshots")
+		maps.DeleteFunc(query, func(name string, _ []string) bool { return !iceberg.IsQueryOfRead(name) })
 		target.RawQuery = query.Encode()
 	}
 	request := &http.Request{
@@ -279,85 +286,10 @@ func (r reader) newRead(ctx context.Context, caller *http.Request, original *url
 		Host: caller.Host, RemoteAddr: caller.RemoteAddr, TLS: caller.TLS,
 	}
 	for name, values := range caller.Header {
-		describesMutation := strings.HasPrefix(name, "Content-") || strings.HasPrefix(name, "If-") || strings.HasSuffix(name, "Method-Override")
-		if !describesMutation && !isOneOf(name, r.state.op.KeyHeader, "Accept-Encoding", "Expect", "Range") {
+		if name != r.state.op.KeyHeader && iceberg.IsHeaderOfRead(name) {
 			request.Header[name] = slices.Clone(values)
 		}
 	}
 	request.Header.Set("Cache-Control", "no-cache")
 	return request.WithContext(ctx)
-}
-
-// sendRead returns when the context of r ends, also if a middleware waits for a lock that the
-// caller's request holds. Guard.Close waits for the handler.
-// If patience is not zero, the read counts as blocked after that time, or if it does not reach the guard quickly.
-func (g *Guard) sendRead(server http.Handler, r *http.Request, patience time.Duration) reading {
-	ctx, principal := watchPrincipal(r.Context())
-	*r = *r.WithContext(ctx)                                // the guard has made r, so it needs no copy
-	done, isCounted := make(chan reading, 2), g.startWork() // a statusWriter reports before the handler returns
-	report := func(found reading) {
-		found.principal = principal.name()
-		done <- found
-	}
-	go func() {
-		a := &attempt{header: http.Header{}}
-		start := time.Now()
-		err := callHandler(func(w http.ResponseWriter, r *http.Request) error {
-			if entry.ReadOf(ctx).EndsAtStatus {
-				w = &statusWriter{header: a.header, ctx: ctx, report: report}
-			}
-			server.ServeHTTP(w, r)
-			return nil
-		}, a, r)
-		found := reading{result: verdict.ReadFailed}
-		if hasTimedOut := a.status == 0 && time.Since(start) > lateAfter; err == nil && !hasTimedOut {
-			found = a.toReading()
-		}
-		if err != nil {
-			entry.ReadOf(ctx).HasError.Store(true)
-		}
-		if isCounted {
-			g.endWork()
-		}
-		report(found)
-	}()
-	var blocked <-chan time.Time
-	if patience > 0 {
-		blocked = time.After(blockedInMiddlewareAfter)
-	}
-	for {
-		select {
-		case found := <-done:
-			return found
-		case <-ctx.Done():
-			return reading{result: verdict.ReadFailed}
-		case <-blocked:
-			if patience == 0 || !entry.ReadOf(ctx).HasReachedGuard.Load() {
-				return blockedRead
-			}
-			blocked, patience = time.After(patience), 0
-		}
-	}
-}
-
-func (a *attempt) toReading() reading {
-	found := reading{status: a.status, header: a.header}
-	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-	switch status := a.status; {
-	case status == http.StatusOK:
-		if found.object = splitObject(body); found.object != nil {
-			found.result = verdict.ReadFound
-		}
-	case status == http.StatusNotFound: // a router sends it too, before any authentication
-		var response struct{ Error struct{ Type string } }
-		if json.Unmarshal(body, &response) == nil && strings.HasPrefix(response.Error.Type, "NoSuch") {
-			found.result = verdict.ReadMissing
-		}
-	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout):
-		found.result = verdict.ReadDenied
-	case isTimeout(status), status == http.StatusTooManyRequests,
-		status >= http.StatusInternalServerError && status != http.StatusNotImplemented:
-		found.result = verdict.ReadFailed
-	}
-	return found
 }

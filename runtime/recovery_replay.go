@@ -71,7 +71,13 @@ func (r *ruleRecovery) readForReplay(path string, isIncomplete bool, isFirstCall
 		outermost = r.state.position.entry
 	}
 	outer := r.readVia(nil, outermost, forState, path)
-	if outer.result == verdict.ReadDenied && outer.status == http.StatusForbidden || outer.result == verdict.ReadFailed && !isFirstCaller(found) {
+	// The retry may have used up the caller's quota. These middlewares have just allowed the creation to its first caller.
+	isThrottled := outer.isStopped && outer.status == http.StatusTooManyRequests
+	if isThrottled && isFirstCaller(found) {
+		return found
+	}
+	isForbidden := outer.result == verdict.ReadDenied && outer.status == http.StatusForbidden
+	if isForbidden || outer.leavesRightUnknown() {
 		return outer
 	}
 	return found
@@ -110,7 +116,10 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 		Read:              found.result,
 		ReadStatus:        found.status,
 	}
-	if found.result == verdict.ReadUnsupported && !found.isUnverified && r.mayBeRefused(found) { // such as a redirect to a login
+	// A response without data needs no right to its object, but the server must still accept the caller.
+	facts.IsInconclusive = found.isInconclusive && (facts.HasData || r.mayBeRefused(found))
+	if found.isInconclusive && found.refusesCaller() && r.mayBeRefused(found) { // such as a redirect to a login
+		facts.IsInconclusive = false
 		facts.Read, facts.ReadStatus = verdict.ReadDenied, http.StatusUnauthorized
 	}
 	return facts

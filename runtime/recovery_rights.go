@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
@@ -30,7 +29,17 @@ func (r reader) readRights(loaded reading, hasData bool) (found reading, readsOb
 
 // showsRights reports whether a read decides about the caller, so that no other read may replace it.
 func (r reading) showsRights() bool {
-	return isOneOf(r.result, verdict.ReadDenied, verdict.ReadFailed) || r.isUnverified || isSuccess(r.status) && !r.isLoginPage()
+	isDenied := r.result == verdict.ReadDenied || r.isUnverified
+	return isDenied || r.leavesRightUnknown() || isSuccess(r.status)
+}
+
+// isInvalidRead reports whether InvalidReads has the read of an escaped path below the prefix.
+func (op *Operation) isInvalidRead(path string) bool {
+	return slices.ContainsFunc(op.InvalidReads, func(template string) bool {
+		_, own := iceberg.SplitBase(template)
+		_, matches := matchPath(strings.Split(own, "/"), path)
+		return matches && strings.Count(own, "/") == strings.Count(path, "/")
+	})
 }
 
 // readNearest sends the GET operations up the path, until it finds one that the server implements.
@@ -54,12 +63,12 @@ func (r reader) readNearest(hasData bool) (found reading) {
 }
 
 // readStatus is readAlong for an API that is no catalog. Its 404 may be the handler's, so only the nearest target gets the read.
-func (r reader) readStatus(inner, point *entry.Point, path string, patience time.Duration) reading {
+func (r reader) readStatus(inner, point *entry.Point, path string, givesUp bool) reading {
 	p := r.state.position
 	for target := range r.targetsOf(inner, point) {
 		mark := &entry.Read{EndsAtStatus: true, Layer: int(p.layer)}
 		mark.HasReachedGuard.Store(inner != nil && p.isInnerDirect)
-		found := r.readAt(target, mark, forStatus, path, patience)
+		found := r.readAt(target, mark, forStatus, path, givesUp)
 		switch {
 		case isUnauthenticated(found.status) && r.isOnlyReadUnauthenticated(found, mark):
 			return reading{isStopped: !mark.HasReachedGuard.Load()}
@@ -96,7 +105,7 @@ func (w *statusWriter) Header() http.Header { return w.header }
 func (w *statusWriter) WriteHeader(status int) {
 	if w.status == 0 && status >= http.StatusOK {
 		w.status = status
-		w.report((&attempt{status: status, header: w.header.Clone()}).toReading())
+		w.report((&attempt{status: status, header: w.header.Clone()}).toReading(entry.ReadOf(w.ctx)))
 	}
 }
 

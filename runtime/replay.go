@@ -37,6 +37,9 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	default:
 		k.copyChallenge(check.read)
 	}
+	if check.read.leavesRightUnknown() {
+		return verdictError(check.Verdict, check.read.failure())
+	}
 	return verdictError(check.Verdict, nil)
 }
 

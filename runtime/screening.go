@@ -104,6 +104,9 @@ func (x *exchange) tryWithoutBody(probe reading) (done bool, err error) {
 	}
 	x.hasReadFirst = !probe.refusesCaller()
 	switch {
+	// The authentication may have ended without a result, so its response or its silence says nothing about the caller.
+	case x.r.Context().Err() != nil:
+		return true, unavailableError("client-disconnected", "The request was not executed", nil)
 	// A handler may have failed only because it had no transaction.
 	case a.request.wasRead.Load(), a.status >= http.StatusInternalServerError && probe.result != verdict.ReadFailed:
 		return x.admitUnchecked(probe)
@@ -274,7 +277,7 @@ func isUnauthenticated(status int) bool {
 
 // errorType returns the type in an error response of Iceberg's form, or an empty string.
 func (a *attempt) errorType() string {
-	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxUnscreened)
+	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
 	return strings.Trim(string(splitObject(splitObject(body)["error"])["type"]), `"`)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/onceberg/onceberg/store"
 )
@@ -29,7 +30,7 @@ func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
 // reserve reserves the key in the store. It continues if the client disconnects, so that it
 // knows whether the key was reserved.
 func (k *keyedRequest) reserve() (store.Reservation, error) {
-	k.claim.Token = store.NewToken()
+	k.chooseToken()
 	ctx, cancel := k.detachedContext(storeTimeout)
 	defer cancel()
 	return k.g.store.Reserve(ctx, k.claim)
@@ -56,7 +57,12 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 		}
 	}
 	if !takenOver && !k.keyPredatesGuard() {
-		return k.sendJudged(ctx, k.runHandler(ctx, k.unlessAbandoned()), func(ctx context.Context, a *attempt) *attempt {
+		handler := k.unlessAbandoned()
+		if k.kept != nil {
+			return waitedTooLongError() // only the middlewares get this response
+		}
+		k.handlerStart = time.Now()
+		return k.sendJudged(ctx, k.runHandler(ctx, handler), func(ctx context.Context, a *attempt) *attempt {
 			sent, stored := k.verify(ctx, a)
 			return conclude(ctx, sent, stored, true)
 		})
@@ -64,6 +70,7 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	if a := k.judgeLostAttempt(ctx); a != nil {
 		return k.sendResponse(conclude(ctx, a, a, false))
 	}
+	k.handlerStart = time.Now()
 	return k.sendJudged(ctx, k.runHandler(ctx, k.handler), func(ctx context.Context, a *attempt) *attempt {
 		a, onlyAttempt := k.judgeRerun(ctx, a)
 		return conclude(ctx, a, a, onlyAttempt)

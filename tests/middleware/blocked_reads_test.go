@@ -59,6 +59,9 @@ func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middl
 	}
 }
 
+// patience is how long a read may spend in the middlewares before it counts as blocked.
+const patience = 2 * time.Second
+
 // A drop, a rename and each replay need a read before the handler, while the request holds its connection.
 func TestRequestMakesWayForItsRead(t *testing.T) {
 	t.Parallel()
@@ -87,7 +90,8 @@ func TestRequestMakesWayForItsRead(t *testing.T) {
 					})
 				}
 				writers.Wait()
-				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > time.Second {
+				// Three writers share each connection, and each of them has up to three blocked reads.
+				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > 10*patience {
 					t.Errorf("%s, pool of %d: %d runs in %v", request, size, runs, time.Since(start))
 				}
 				if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "move it behind the guard") {
@@ -98,14 +102,14 @@ func TestRequestMakesWayForItsRead(t *testing.T) {
 	}
 }
 
-// A slow authentication looks like a full pool. Its token is valid once, so a second pass of the request would fail.
+// A very slow authentication looks like a full pool. Its token is valid once, so a second pass of the request would fail.
 func TestRequestWithUsedTokenIsNotSentAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		catalog, key, used := &stubCatalog{}, newKey(), []string{}
 		server := onGroup(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
-			<-time.After(300 * time.Millisecond)
+			<-time.After(patience + time.Second)
 			mu.Lock()
 			defer mu.Unlock()
 			if token := r.Header.Get("Authorization"); !slices.Contains(used, token) {
@@ -154,7 +158,7 @@ func TestRequestMakesWayForHandlerOfItsRead(t *testing.T) {
 			for i := range 2 {
 				start := time.Now()
 				got := serve(s, newRequest(request, key, []byte(body), "Authorization", "alice"))
-				if d := time.Since(start); d > 3*time.Second || got.Code > 204 { // a replayed drop has two reads
+				if d := time.Since(start); d > 7*time.Second || got.Code > 204 { // a replayed drop has two reads of 3 seconds
 					t.Errorf("%s, attempt %d: %d after %v", request, i, got.Code, d)
 				}
 			}
@@ -162,20 +166,20 @@ func TestRequestMakesWayForHandlerOfItsRead(t *testing.T) {
 	})
 }
 
-// A commit waits 600 ms for its connection, so the guard rechecks its caller.
+// A commit waits a second for its connection, so the guard rechecks its caller.
 func TestLateCommitDoesNotDelayOtherRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, pool := &stubCatalog{}, make(chan struct{}, 1)
 		s := onGroup(guardOn(t, newRecords(t), runtime.Config{}), withConnection(pool, anyRequest), c)
 		pool <- struct{}{}
-		time.AfterFunc(600*time.Millisecond, func() { <-pool })
+		time.AfterFunc(time.Second, func() { <-pool })
 		if got := serve(s, newRequest(updateTable, newKey(), []byte(firstAppend), "Authorization", "alice")); got.Code != 200 {
 			t.Errorf("the commit got %d %s", got.Code, got.Body)
 		}
 		start := time.Now()
 		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
-		if d := time.Since(start); d > time.Second || got.Code != 204 {
+		if d := time.Since(start); d > patience+time.Second || got.Code != 204 {
 			t.Errorf("bob's drop got %d after %v", got.Code, d)
 		}
 	})
@@ -202,7 +206,7 @@ func TestThrottledCallerDoesNotDelayOtherRequests(t *testing.T) {
 		}
 		start := time.Now()
 		got = serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
-		if d := time.Since(start); d > time.Second || got.Code != 204 {
+		if d := time.Since(start); d > patience+time.Second || got.Code != 204 {
 			t.Errorf("bob's drop got %d after %v", got.Code, d)
 		}
 	})

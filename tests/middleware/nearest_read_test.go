@@ -95,8 +95,10 @@ func TestNearestReadChecksTheRights(t *testing.T) {
 					if got := slices.DeleteFunc(object.seen, func(path string) bool { return path == c.unimplemented }); !slices.Equal(got, []string{c.read}) {
 						t.Errorf("the guard has read %q, want %s", got, c.read)
 					}
-					object.reads[c.read] = http.StatusForbidden
-					wantError(t, send(server, c.request, key), 500, runtime.TypeStateUnknown)
+					for _, status := range []int{http.StatusForbidden, http.StatusBadRequest, http.StatusConflict} {
+						object.reads[c.read] = status
+						wantError(t, send(server, c.request, key), 500, runtime.TypeStateUnknown)
+					}
 					object.reads[c.read] = http.StatusBadGateway
 					wantError(t, send(server, c.request, key), 503, "ServiceUnavailableException")
 				})

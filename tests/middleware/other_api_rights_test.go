@@ -72,6 +72,11 @@ func TestReadDecidesTheReplayInOtherAPIs(t *testing.T) {
 		"hidden":                        {"POST", cancel, cancelURL, 0, 404, 500},
 		"gone":                          {"POST", cancel, cancelURL, 0, 410, 200},
 		"not implemented":               {"POST", cancel, cancelURL, 0, 501, 200},
+		"invalid":                       {"POST", cancel, cancelURL, 0, 400, 500},
+		"not acceptable":                {"POST", cancel, cancelURL, 0, 406, 500},
+		"unprocessable":                 {"POST", cancel, cancelURL, 0, 422, 500},
+		"moved":                         {"POST", cancel, cancelURL, 0, 301, 500},
+		"sent to the login":             {"POST", cancel, cancelURL, 0, 302, 401},
 		"signed":                        {"POST", cancel, cancelURL, 1, 401, 200},
 		"signed and revoked":            {"POST", cancel, cancelURL, 1, 403, 500},
 		"signed and hidden":             {"POST", cancel, cancelURL, 1, 404, 500},
@@ -181,4 +186,24 @@ func TestReplayBehindTheLockOfAGroup(t *testing.T) {
 		send(e, "POST /orders/1/cancel", key)
 		wantResponse(t, send(e, "POST /orders/1/cancel", key), 200, privateData, true)
 	})
+}
+
+// The generator knows that the read lacks a required parameter, so its 400 is expected.
+func TestInvalidReadCountsAsNoRead(t *testing.T) {
+	for position, serve := range shopPositions() {
+		t.Run(position, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const request = "POST /orders/1/cancel"
+				operations, key := shopOperations("POST", "/orders/{id}/cancel"), newKey()
+				operations[0].InvalidReads = []string{"/orders/{id}"}
+				object := &guardedObject{reads: map[string]int{"/orders/1": http.StatusBadRequest}}
+				server := serve(guardOn(t, newRecords(t), runtime.Config{}), operations, object.serve)
+				send(server, request, key, "Authorization", "Bearer alice")
+				wantResponse(t, send(server, request, key, "Authorization", "Bearer alice"), 200, privateData, true)
+				wantError(t, send(server, request, key, "Authorization", "Bearer bob"), 500, runtime.TypeStateUnknown)
+				object.reads["/orders/1"] = http.StatusForbidden
+				wantError(t, send(server, request, key, "Authorization", "Bearer alice"), 500, runtime.TypeStateUnknown)
+			})
+		})
+	}
 }

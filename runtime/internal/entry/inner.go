@@ -28,6 +28,8 @@ type Read struct {
 	// HasError is true if the read has skipped these middlewares, and its handler has returned an error or panicked.
 	// One of them may turn that error into another response, or prepare a value that the handler needs.
 	HasError atomic.Bool
+	// HasNoRoute is true if the 400 of the read comes from runtime.RouteNotFound.
+	HasNoRoute atomic.Bool
 }
 
 type readKey struct{}

@@ -48,6 +48,8 @@ type ReplayFacts struct {
 	// Read is the result of a read with the retry's credentials, and ReadStatus is its HTTP status.
 	Read       Read
 	ReadStatus int
+	// IsInconclusive is true if Read is ReadUnsupported although the server may have the route, as after a 400.
+	IsInconclusive bool
 	// ReadsObject is false if that read only lists the namespaces. It is true if the read loads the object of the
 	// request (after a rename, under its new name), or is the nearest GET up the path.
 	ReadsObject bool
@@ -92,9 +94,11 @@ const (
 //nolint:gocyclo // a flat list of named rules
 func OnReplay(f ReplayFacts) Verdict {
 	isSuccess, isForbidden := is2xx(f.Status), f.ReadStatus == http.StatusForbidden
+	isUnconfirmed := f.Read == ReadFailed || f.Read == ReadDenied || f.IsInconclusive
+	needsSuccess := f.DeletesAfterAnyError && isSuccess
 	switch {
 	// This client would delete live files after any error. It has sent the commit, and it gets no data.
-	case f.DeletesAfterAnyError && isSuccess && f.Caller == FirstCaller && (f.Read == ReadFailed || f.Read == ReadDenied):
+	case needsSuccess && f.Caller == FirstCaller && isUnconfirmed:
 		return Verdict{Action: SucceedWithoutData, Rule: "success-without-read"}
 
 	// The caller may have lost its right, and only a later read can tell.
@@ -116,6 +120,13 @@ func OnReplay(f ReplayFacts) Verdict {
 	// The team's hook has checked the right of this retry.
 	case f.IsAuthorized:
 		return f.replay("authorized")
+
+	// The read has neither allowed nor refused the caller, and a later read would get the same response.
+	case f.IsInconclusive:
+		return Verdict{
+			Action: StateUnknown, Rule: "right-unknown",
+			Message: "This request was executed before, but the read that checks the right to its replay has no result",
+		}
 
 	// Catalogs delete the grants of an object with the object, and then forbid its read. Without this rule,
 	// the retry of a successful drop would fail.

@@ -29,7 +29,8 @@ func anyReplay(c *chooser) (s replaySituation) {
 	s.ReadsObject = !s.IsOpaque && c.either()
 	switch s.Read = pick(c, allReads...); s.Read {
 	case ReadUnsupported:
-		s.ReadStatus = pick(c, 0, 302, 401, 403, 404) // the read of a signed request is always denied
+		s.ReadStatus = pick(c, 0, 302, 400, 401, 403, 404) // the read of a signed request is always denied
+		s.IsInconclusive = isOneOf(s.ReadStatus, 302, 400)
 	case ReadFound:
 		s.ReadStatus, s.IsSameObject = 200, s.ReadsObject && c.either()
 	case ReadMissing:
@@ -47,7 +48,7 @@ func anyReplay(c *chooser) (s replaySituation) {
 // isAccepted reports whether a read has shown that the server accepts the credentials of the retry.
 // For an operation without a rule, Read is already the list of namespaces.
 func (s replaySituation) isAccepted() bool {
-	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque
+	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque && !s.IsInconclusive
 }
 
 // hasRight reports whether the facts prove that the sender of the retry may see the stored response.
@@ -71,7 +72,7 @@ func TestOnReplay(t *testing.T) {
 			isBroken: func(s situation, v Verdict) bool { return replays(v) && !s.hasRight() },
 			exceptions: map[string]func(situation) bool{
 				"without reads, the guard can check only that the credentials are those of the first request": func(s situation) bool {
-					return s.Caller == FirstCaller && s.Read == ReadUnsupported && !(s.HandlerMayAuthenticate && s.HasData)
+					return s.Caller == FirstCaller && s.Read == ReadUnsupported && !s.IsInconclusive && !(s.HandlerMayAuthenticate && s.HasData)
 				},
 				"a 403 for the list of namespaces shows that the caller is authenticated, and many principals may not list them": func(s situation) bool {
 					return s.Read == ReadDenied && s.ReadStatus == 403 && !s.ReadsObject && (s.Caller == FirstCaller || !s.HasData && !s.IsOpaque)

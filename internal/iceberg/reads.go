@@ -1,0 +1,18 @@
+package iceberg
+
+import "strings"
+
+// The guard builds a read from the request of a mutation. The generator must know which parameters that read has.
+
+// IsHeaderOfRead reports whether a read keeps a header of the mutation. name is in canonical form.
+func IsHeaderOfRead(name string) bool {
+	switch name {
+	case "Accept-Encoding", "Expect", "Range":
+		return false
+	}
+	describesMutation := strings.HasPrefix(name, "Content-") || strings.HasPrefix(name, "If-") || strings.HasSuffix(name, "Method-Override")
+	return !describesMutation
+}
+
+// IsQueryOfRead reports whether a read keeps an entry in the query of the mutation.
+func IsQueryOfRead(name string) bool { return name != "purgeRequested" && name != "snapshots" }

@@ -1,0 +1,81 @@
+package runtime
+
+import (
+	"sync/atomic"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// The second check of a late commit can be blocked like any other read, and the request then makes way; see
+// postponedRead. That check counts only while the key is reserved. So the request keeps its key, and its next pass
+// through the authentication is the check. A 503 in its place would stop all commits while the team's pool is full.
+
+// keptKey is a reservation that a request holds between two passes through the middlewares.
+type keptKey struct {
+	owner     *keyedRequest
+	stopLease func() (lost bool)
+	isTaken   atomic.Bool
+}
+
+// recheckOrMakeWay is readOrMakeWay for the second check of a late commit.
+func (x *exchange) recheckOrMakeWay(send func(givesUp bool) reading) reading {
+	if !x.canPassAgain() {
+		return send(false)
+	}
+	// Each blocked read holds a connection for seconds, and so makes the next commits late too. A signature may be
+	// valid only once, so a signed request passes again only if it must.
+	if !x.g.hasBlockedReads.Load() || isSigned(x.entryRequest()) {
+		if found := send(true); !found.isBlocked {
+			return found
+		}
+	}
+	if !x.chain.hold() {
+		return blockedRead
+	}
+	x.g.warnOfBlockedReads()
+
+	k := x.keyed
+	k.kept = &keptKey{owner: k, stopLease: k.renewLeaseInBackground(k.claim.Lease)}
+	x.postponed = func(end *chainEnd) error {
+		if !x.chain.allowsNextPass(end) {
+			k.kept.release()
+			return nil
+		}
+		end.next = &nextPass{reads: x.chain.reads, body: x.state.body, key: k.kept}
+		return nil
+	}
+	return blockedRead
+}
+
+// take hands the reservation over. It returns false if there is none, or if it is lost or already taken.
+func (r *keptKey) take() (store.Token, bool) {
+	if r == nil || r.isTaken.Swap(true) {
+		return "", false
+	}
+	isLost := r.stopLease()
+	return r.owner.claim.Token, !isLost
+}
+
+// release frees the key, unless the next pass has taken it.
+func (r *keptKey) release() {
+	token, isHeld := r.take()
+	if !isHeld {
+		return
+	}
+	k := r.owner
+	ctx, cancel := k.detachedContext(storeTimeout)
+	defer cancel()
+	if err := k.g.store.Release(ctx, k.claim.Key, token); err != nil {
+		k.log().Warn("cannot release a key, so its retry waits until the lease ends", "cause", err)
+	}
+}
+
+// chooseToken sets the token for the next reservation. That is the token of the previous pass if it has kept the key.
+func (k *keyedRequest) chooseToken() {
+	if k.chain != nil {
+		k.claim.Token, k.hasKeptKey = k.chain.key.take()
+	}
+	if !k.hasKeptKey {
+		k.claim.Token = store.NewToken()
+	}
+}

@@ -1,0 +1,77 @@
+package runtime
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// Until a commit has reserved its key, other nodes do not know of it. One of them may refuse its retry in that
+// time, and the client then deletes the commit's files. So a commit that reserves its key late runs only if a
+// check after the reservation shows that the server still accepts its caller.
+
+// lateAfter is longer than an ordinary authentication and a reservation together. It is shorter than the second
+// for which Iceberg's Java client pauses before it retries after an error response.
+const lateAfter = 750 * time.Millisecond
+
+// unlessAbandoned returns the handler for a request that has just reserved its key. If the client may have
+// given the request up, that handler only responds with 503.
+func (k *keyedRequest) unlessAbandoned() Handler {
+	if err := k.checkLateCommit(); err != nil {
+		return func(http.ResponseWriter, *http.Request) error { return err }
+	}
+	return k.handler
+}
+
+// checkLateCommit returns nil if the request may run.
+func (k *keyedRequest) checkLateCommit() error {
+	commit, isCounted := k.g.arrivalOf(k.r.Context(), k.r.Header, k.state.op)
+	if !isCounted {
+		return nil
+	}
+	if k.r.Context().Err() != nil { // after a broken connection, clients retry without a pause
+		return notExecutedError("client-disconnected", "The request was not executed")
+	}
+	// A commit to tables has no read for evidence. Other requests have no files that a refusal could cost,
+	// so the guard's own read need not make them late.
+	if k.g.cfg.Now().Sub(commit.at)-k.evidenceTime < lateAfter {
+		return nil
+	}
+	if k.hasKeptKey || k.state.position.isBeforeAuthentication() { // the authentication runs while the key is reserved
+		return nil
+	}
+	if cause := k.recheckRight(); cause != nil {
+		refusal := waitedTooLongError()
+		refusal.response.Cause = cause
+		return refusal
+	}
+	return nil
+}
+
+func waitedTooLongError() *ruledError {
+	return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
+}
+
+// recheckRight returns an error if the caller has lost its right, or if the check has no result.
+func (k *keyedRequest) recheckRight() error {
+	ctx, cancel := k.detachedContext(readTimeout)
+	defer cancel()
+	if _, err := k.g.authorize(k.r.WithContext(ctx), k.state); err != nil {
+		// The text of the hook's error may quote a token.
+		return fmt.Errorf("a second call of Config.Authorize has ended with the status %d", toError(err).Status)
+	}
+	if len(k.credentials()) == 0 {
+		return nil
+	}
+
+	found := k.recovery.recheck()
+	if found.status == http.StatusForbidden && k.g.cfg.Authorize != nil { // the caller lacks only the right to read
+		return nil
+	}
+	if found.result == verdict.ReadDenied || found.leavesRightUnknown() {
+		return fmt.Errorf("a second check of the caller's token has failed: %w", found.failure())
+	}
+	return nil
+}
