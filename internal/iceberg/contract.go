@@ -17,6 +17,8 @@ type Contract struct {
 	HasParent bool
 	// ChangesProperties is true if the body has "updates" and "removals", which must not share a key.
 	ChangesProperties bool
+	// IsCommit is true if the body has requirements and updates, for one object or for several.
+	IsCommit bool
 	// NewName is the member of the body with the name that the object gets: "namespace", "name" or "destination". A path
 	// must be able to contain that name. It is empty for the creation of a table or view, which package metadata checks.
 	NewName string
@@ -98,9 +100,9 @@ var contracts = func() map[string]Contract {
 	}
 	add(get, namespace+"/functions/{function}", Contract{}, missing("Function", "the function"))
 
-	add(post, table, Contract{}, noTable, commitFailed)
-	add(post, "/transactions/commit", Contract{}, missing("Table", "one of the tables"), commitFailed)
-	add(post, view, Contract{}, noView, commitFailed)
+	add(post, table, Contract{IsCommit: true}, noTable, commitFailed)
+	add(post, "/transactions/commit", Contract{IsCommit: true}, missing("Table", "one of the tables"), commitFailed)
+	add(post, view, Contract{IsCommit: true}, noView, commitFailed)
 	add(post, "/tables/rename", Contract{NewName: "destination"}, noTable, noDestination, nameInUse)
 	add(post, "/views/rename", Contract{NewName: "destination"}, noView, noDestination, nameInUse)
 

@@ -107,6 +107,10 @@ func matchMediaType(contentType string, candidates []string) (mediaType, declare
 // decode checks the body and stores it in dest. Bytes and raw JSON are not copied.
 func (c Content) decode(shapeName string, dest reflect.Value) {
 	shape := c.request.checker.shape(shapeName)
+	contract, isIceberg := c.request.contract()
+	if isIceberg {
+		shape = c.request.checker.tolerant()[shapeName]
+	}
 	switch {
 	case dest.Type() == reflect.TypeFor[[]byte]():
 		dest.SetBytes(c.text)
@@ -119,10 +123,12 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 		if dest.SetString(string(c.text)); shape != nil {
 			c.request.fail(invalidBody(checkTexts([]string{dest.String()}, shape)))
 		}
+	case contract.IsCommit:
+		c.request.fail(invalidBody(decodeCommit(c.text, shape, dest)))
 	default:
 		c.request.fail(invalidBody(decode(c.text, shape, dest)))
 	}
 	if c.request.err == nil {
-		c.request.fail(c.request.checkContract(c.text))
+		c.request.fail(checkContract(contract, c.text))
 	}
 }

@@ -12,12 +12,17 @@ import (
 // Checker has the shapes of a spec, prepared for checking requests. It is safe for concurrent use.
 type Checker struct {
 	linked func() map[string]*linkedShape
+	// tolerant takes the place of linked for the bodies of Iceberg's operations.
+	tolerant func() map[string]*linkedShape
 }
 
 // NewChecker returns a checker that prepares the shapes at its first use. It panics then if a
 // Limit is invalid.
 func NewChecker(shapes Shapes) *Checker {
-	return &Checker{sync.OnceValue(shapes.link)}
+	return &Checker{
+		linked:   sync.OnceValue(shapes.link),
+		tolerant: sync.OnceValue(func() map[string]*linkedShape { return shapes.tolerant().link() }),
+	}
 }
 
 // KeyCheck returns a function for runtime.Operation.CheckKey, which allows the keys that have the named shape.

@@ -17,21 +17,24 @@ import (
 // the generated code of earlier releases has them too.
 
 // contract returns the contract of the request's operation. It is empty for the operations of other APIs.
-func (r *Request) contract() (contract iceberg.Contract) {
+func (r *Request) contract() (contract iceberg.Contract, isIceberg bool) {
 	if op, ok := r.http.Context().Value(entry.OperationKey{}).(*runtime.Operation); ok {
-		contract, _ = iceberg.ContractOf(op.Method, op.Path)
+		return iceberg.ContractOf(op.Method, op.Path)
 	}
-	return contract
+	return contract, false
 }
 
 // isEmptyParent reports whether the texts of a query parameter are an empty parent of listNamespaces.
 func (p *Parameter) isEmptyParent(texts []string) bool {
-	return len(texts) == 1 && texts[0] == "" && p.name == "parent" && p.request.contract().HasParent
+	if p.name != "parent" || len(texts) != 1 || texts[0] != "" {
+		return false
+	}
+	contract, _ := p.request.contract()
+	return contract.HasParent
 }
 
 // checkContract returns the error response for a body that has the form of its schema, but that no catalog may accept.
-func (r *Request) checkContract(body []byte) error {
-	contract := r.contract()
+func checkContract(contract iceberg.Contract, body []byte) error {
 	if !contract.ChangesProperties && contract.NewName == "" {
 		return nil
 	}

@@ -60,7 +60,7 @@ func TestWithValidate(t *testing.T) {
 			"/n/tables/t", `{"requirements":[],"updates":[{"action":"set-snapshot-ref","ref-name":"r","snapshot-id":1,"type":"twig"}]}`,
 			`Field /updates/0/type must be one of "tag", "branch"`,
 		},
-		{"/n/properties", `{"removals":["a","\u0061"]}`, "Field /removals must not have equal elements"},
+		{"/n/properties", `{"removals":["a","\u0061"]}`, accepted}, // iceberg-go sends the list of its caller
 		{"/n/tables/t?snapshots=refs", "", accepted},
 		{"/n/tables/t?snapshots=some", "", `Query parameter snapshots must be one of "all", "refs"`},
 		{"?pageToken=&pageSize=01", "", accepted},
