@@ -29,7 +29,8 @@ const (
 
 // Error is an error response in Iceberg's form. A handler returns it, wrapped or not, to
 // choose the status, the type and the message. An *echo.HTTPError keeps its status and message too.
-// Any other error becomes a 500, and its text is only logged.
+// Any other error becomes a 500, and its text is only logged. On Echo, the HTTPErrorHandler can choose
+// another status for each error that is not an Error.
 type Error struct {
 	// Status is the HTTP status.
 	Status int

@@ -192,20 +192,28 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 		return nil, bodyTooLargeError(limit)
 	}
 	body, err := readAll(io.LimitReader(r.Body, limit+1), r.ContentLength)
-	if refusal, ok := errors.AsType[*Error](err); ok { // of a middleware that has replaced the body
-		return nil, refusal
+	if err != nil {
+		return nil, unreadableBodyError(r, err)
 	}
-	switch maxBytes, isTooLarge := errors.AsType[*http.MaxBytesError](err); {
-	case isTooLarge:
-		return nil, bodyTooLargeError(maxBytes.Limit)
-	case err != nil:
-		e := Errorf(http.StatusBadRequest, "", "Request body could not be read to its end")
-		e.Cause = err
-		return nil, e
-	case int64(len(body)) > limit:
+	if int64(len(body)) > limit {
 		return nil, bodyTooLargeError(limit)
 	}
 	return body, nil
+}
+
+// unreadableBodyError returns the response to an error of a request's body. If a middleware has replaced the body,
+// its error keeps its status.
+func unreadableBodyError(r *http.Request, err error) error {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal
+	}
+	if maxBytes, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return bodyTooLargeError(maxBytes.Limit)
+	}
+	if status, _ := entry.RouterStatus(err); status != 0 { // such as the 413 of Echo's BodyLimit for a chunked body
+		return routeError(r, err)
+	}
+	return &Error{Status: http.StatusBadRequest, Message: "Request body could not be read to its end", Cause: err}
 }
 
 // readAll is like io.ReadAll, but copies little if the body has the announced length. The buffer grows

@@ -1,23 +1,145 @@
 package runtime
 
 import (
+	"cmp"
+	"context"
+	"database/sql/driver"
 	"errors"
+	"io"
+	"net"
 	"net/http"
+	"slices"
+	"strings"
 
+	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/store"
 )
 
-// withRouterErrors returns a handler for which an error of the team's router, such as an *echo.HTTPError, becomes an
-// Error with the same status and message.
+// This file lets the team's router choose the status of an error. That happens before the guard sees the error, so
+// the guard judges and stores the same status that the client gets.
+
+// withRouterErrors returns a handler whose errors have passed routeError.
 func withRouterErrors(h Handler) Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		err := h(w, r)
-		if _, isOwn := errors.AsType[*Error](err); err == nil || isOwn {
-			return err
+		if errorHandlerOf(r) == nil {
+			return withRouterStatus(h(w, r))
 		}
-		if status, message := entry.RouterStatus(err); status != 0 {
-			return &Error{Status: status, Message: message, Cause: err}
-		}
+		return routeError(r, callHandler(h, w, r)) // a middleware with a transaction must also learn of a panic
+	}
+}
+
+// errorHandlerOf returns nil unless the Mount or Register of an adapter has added the request's route.
+func errorHandlerOf(r *http.Request) entry.ErrorHandler {
+	handler, _ := r.Context().Value(entry.ErrorHandlerKey{}).(entry.ErrorHandler)
+	return handler
+}
+
+// withRouterStatus turns an error of the team's router, such as an *echo.HTTPError, into an Error with the same
+// status and message. It returns other errors unchanged.
+func withRouterStatus(err error) error {
+	if _, isOwn := errors.AsType[*Error](err); err == nil || isOwn {
 		return err
 	}
+	if status, message := entry.RouterStatus(err); status != 0 {
+		return &Error{Status: status, Message: message, Cause: err}
+	}
+	return err
+}
+
+// routeError keeps err for the router's middlewares, and returns it with the status that the router's error handler
+// has chosen. err may be nil. An Error is a complete response already, so the error handler does not get it.
+func routeError(r *http.Request, err error) error {
+	handler := errorHandlerOf(r)
+	state := requestStateOf(r.Context())
+	if handler == nil || state == nil {
+		return withRouterStatus(err)
+	}
+
+	isWrapped := state.position.wrapsServer() && state.op.isMutation()
+	if c := chainOf(r.Context()); c != nil && c != chainOf(handler.OuterContext()) {
+		isWrapped = true // the team has added the outer layer as a middleware
+	}
+	handler.Record(r, err, isWrapped)
+	if isWrapped && state.failure != nil {
+		state.failure.Err = err
+	}
+	if _, isOwn := errors.AsType[*Error](err); err == nil || isOwn || isAbort(err) {
+		return err
+	}
+	return chooseError(r, state.op, handler, err)
+}
+
+// chooseError returns err with the status of the error handler, unless that status is useless or not safe.
+func chooseError(r *http.Request, op *Operation, handler entry.ErrorHandler, err error) error {
+	choice := handler.Choose(r, err)
+	// Error handlers respond with 500 to an error that they do not know, and that includes a wrapped *echo.HTTPError.
+	if choice.Status < http.StatusBadRequest || choice.Status == http.StatusInternalServerError {
+		return withRouterStatus(err)
+	}
+	if _, isPanic := errors.AsType[*panicError](err); isPanic {
+		return err
+	}
+
+	chosen := &Error{Status: choice.Status, Type: choice.Type, Message: messageOf(choice, err), RetryAfter: choice.RetryAfter, Cause: err}
+	if isSafeChoice(r, op, handler, chosen) {
+		return chosen
+	}
+	if chosen.Status == http.StatusServiceUnavailable {
+		chosen.RetryAfter = 0 // without this header, a 503 leaves the outcome open
+		return chosen
+	}
+	return withRouterStatus(err)
+}
+
+// messageOf returns the message for the client. Many error handlers send the text of the error, which may have
+// a secret and must stay out of the record.
+func messageOf(choice entry.Choice, err error) string {
+	status, message := entry.RouterStatus(err)
+	if status == choice.Status {
+		return message
+	}
+	if choice.Status >= http.StatusInternalServerError || strings.Contains(choice.Message, strings.TrimSpace(err.Error())) {
+		return http.StatusText(choice.Status)
+	}
+	return cmp.Or(choice.Message, http.StatusText(choice.Status))
+}
+
+// isSafeChoice reports whether the guard can act on the response of an error handler. The team has written that handler
+// for its own routes, where a wrong refusal neither deletes files nor lets a request run twice.
+func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
+	if !op.isMutation() || !chosen.deniesChange() {
+		return true
+	}
+	ownStatus, _ := entry.RouterStatus(chosen.Cause)
+	switch {
+	case isClientError(ownStatus): // the function itself has refused the request
+		return true
+	case isInTransaction(r.Context()): // the rollback makes each refusal true, but the store would not repeat a refused transaction
+		return !rollback.IsRepeatedAfter(r.Context(), chosen.Cause)
+	case ownStatus != 0, isInterruption(chosen.Cause):
+		return false
+	}
+	freesKey := op.Idempotent && !IsFinal(chosen.Status)
+	if op.StateUnknown || freesKey {
+		return chosen.Status != handler.DefaultStatus(r)
+	}
+	return true
+}
+
+// deniesChange reports whether clients and the guard conclude from the response that the request was not applied.
+func (e *Error) deniesChange() bool {
+	if e.Status == http.StatusServiceUnavailable {
+		return e.RetryAfter > 0
+	}
+	return isClientError(e.Status) || e.Status == http.StatusNotImplemented
+}
+
+// isInterruption reports whether a call has ended without a response, so that it may have made its change.
+func isInterruption(err error) bool {
+	if _, isNetwork := errors.AsType[*net.OpError](err); isNetwork {
+		return true
+	}
+	causes := []error{context.Canceled, context.DeadlineExceeded, io.EOF, io.ErrUnexpectedEOF, driver.ErrBadConn, store.ErrUnknownOutcome}
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }

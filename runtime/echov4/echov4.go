@@ -12,6 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/mount"
 )
 
 // Register is like Mount for an API at the root of e, behind the middlewares of e. The middlewares of a group do
@@ -21,7 +22,7 @@ func Register(e *echo.Echo, routes []codec.Route) { mountOn(e, e, routes, nil).L
 
 // HandleError writes an error of the router or of a middleware in Iceberg's form.
 func HandleError(err error, c echo.Context) {
-	if c.Response().Committed {
+	if c.Response().Committed || mount.RecordChoice(c.Response(), err) {
 		return
 	}
 	if status, message := statusOf(err); status != 0 {

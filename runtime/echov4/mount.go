@@ -25,8 +25,11 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 //
 // The routes get the protection that Protect describes, and their errors have Iceberg's form, also those of your middlewares.
 // Your own routes stay as they are, with your HTTPErrorHandler. A function of the API gets the value of c.Set(name, value)
-// as ctx.Value(name), and may return an *echo.HTTPError. In the middlewares of the group and of single operations, c.Param
+// as ctx.Value(name). In the middlewares of the group and of single operations, c.Param
 // returns the same decoded names that the function gets.
+//
+// If a function returns an error other than a *runtime.Error, your HTTPErrorHandler chooses the status. It runs before your
+// middlewares get the error, because the guard stores the response first.
 //
 // Mount panics if the group already has a route that a function of the API would replace, or if middlewares has an
 // operation that is not among the routes.
@@ -52,9 +55,12 @@ func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares [
 	e.Pre(m.layer)
 	teams := e.HTTPErrorHandler
 	e.HTTPErrorHandler = func(err error, c echo.Context) {
-		if isCommitted := c.Response().Committed; !isCommitted && m.NeedsErrorWriter(c) {
+		switch {
+		case mount.IsRecorder(c.Response()):
+			teams(err, c)
+		case m.NeedsErrorWriter(c):
 			m.serve(c, func(echo.Context) error { return err })
-		} else if !m.HandleError(c, err, isCommitted) {
+		case !m.HandleError(c, err):
 			teams(err, c)
 		}
 	}
@@ -75,7 +81,7 @@ type mounted struct {
 // layer is a middleware for e.Pre. It calls serve for the requests that the API covers.
 func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
-		if mount.HasErrorWriter(c.Response()) || !m.Covers(c.Request()) {
+		if mount.HasErrorWriter(c) || !m.Covers(c.Request()) {
 			return next(c)
 		}
 		m.serve(c, next)
@@ -85,13 +91,15 @@ func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 
 // serve runs the remaining middlewares and the handler, and gives an error response the form of the API.
 func (m mounted) serve(c echo.Context, next echo.HandlerFunc) {
-	w, ctx := m.NewErrorWriter(c.Response().Writer, c.Request()), c.Request().Context()
+	w, ctx := m.NewErrorWriter(c, c.Response().Writer), c.Request().Context()
 	c.Response().Writer = w
 	defer w.Finish()
 	if err := next(c); err != nil {
 		runtime.RecordError(ctx, err)
 		w.Fail(err)
-		m.e.HTTPErrorHandler(err, c)
+		if !w.HasFailure() {
+			m.e.HTTPErrorHandler(err, c)
+		}
 	}
 }
 
@@ -135,6 +143,22 @@ func (r router) Find(request *http.Request) mount.Route {
 }
 
 func (r router) Response(c echo.Context) http.ResponseWriter { return c.Response() }
+
+func (r router) IsCommitted(c echo.Context) bool { return c.Response().Committed }
+
+func (r router) SetStatus(c echo.Context, status int) { c.Response().Status = status }
+
+func (r router) NewContext(request *http.Request) echo.Context {
+	c := r.e.NewContext(request, nil)
+	route(r.e, c)
+	return c
+}
+
+func (r router) HandleError(c echo.Context, w http.ResponseWriter, err error) {
+	defer c.SetResponse(c.Response())
+	c.SetResponse(echo.NewResponse(w, r.e))
+	c.Error(err)
+}
 
 // route lets Echo choose the route for the request of c. It returns the request's host if that host has its own routes.
 func route(e *echo.Echo, c echo.Context) (host string) {

@@ -50,7 +50,7 @@ func readsOf(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
 	}
-	values, ok := routers.ValuesOf(c, entry.ContextName)
+	values, ok := routers.ValuesOf(c)
 	if !ok {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/mount"
 )
 
 // Register is like Mount for an API at the root of e, behind the middlewares of e. The middlewares of a group do
@@ -21,7 +22,7 @@ func Register(e *echo.Echo, routes []codec.Route) { mountOn(e, e, routes, nil).L
 
 // HandleError writes an error of the router or of a middleware in Iceberg's form.
 func HandleError(c *echo.Context, err error) {
-	if isCommitted(c) {
+	if isCommitted(c) || mount.RecordChoice(c.Response(), err) {
 		return
 	}
 	if status := echo.StatusCode(err); status != 0 {
@@ -40,7 +41,7 @@ func init() { entry.AddRouterErrors(statusOf) }
 
 // statusOf returns the status and the message of an *echo.HTTPError, or of one of Echo's errors such as echo.ErrNotFound.
 // The status is zero for other errors, also if they have the method StatusCode. The clients of other services return
-// such errors, and their 404 does not mean that a table is missing.
+// such errors, and their 404 does not mean that a table is missing. Only the team's error handler can give them a status.
 func statusOf(err error) (status int, message string) {
 	if e, ok := errors.AsType[*echo.HTTPError](err); ok && e != nil {
 		return e.Code, cmp.Or(e.Message, http.StatusText(e.Code))

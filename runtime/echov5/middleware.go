@@ -74,6 +74,10 @@ func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if p.err = p.next(c); p.err == nil || !runtime.RecordError(r.Context(), p.err) || entry.PassError(w) {
 		return
 	}
+	if inner.Committed && p.chain.Failure.Err != nil { // a mounted function has failed, and the error handler has run
+		p.err = nil
+		return
+	}
 	if !inner.Committed {
 		p.chain.Failure.Writer, p.failed, p.header = w, p.err, w.Header().Clone()
 	}

@@ -54,7 +54,7 @@ func readsOf(c *echo.Context, pass *entry.SecondPass, later func() echo.HandlerF
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
 	}
-	values, ok := routers.ValuesOf(c, entry.ContextName)
+	values, ok := routers.ValuesOf(c)
 	if !ok {
 		return nil
 	}

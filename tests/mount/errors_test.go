@@ -213,6 +213,10 @@ func (serviceError) StatusCode() int { return http.StatusNotFound }
 
 func TestErrorsOfFunctions(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
+		withStatusCode := "500 InternalServerException: Internal server error"
+		if strings.HasSuffix(v.name, "5") { // only this error handler calls the method StatusCode
+			withStatusCode = "404 NotFoundException: from the team"
+		}
 		for _, test := range []struct {
 			err  error
 			want string
@@ -225,7 +229,7 @@ func TestErrorsOfFunctions(t *testing.T) {
 			{echo4.NewHTTPError(400, errors.New("an error")).WithInternal(errors.New("secret")), "400 BadRequestException: an error"},
 			{echo4.NewHTTPError(400, echo4.Map{"field": "name"}), `400 BadRequestException: {"field":"name"}`},
 			{&runtime.Error{Status: 422, Message: "own", Cause: v.httpError(400, "cause")}, "422 UnprocessableEntityException: own"},
-			{serviceError{errors.New("secret")}, "500 InternalServerException: Internal server error"},
+			{serviceError{errors.New("secret")}, withStatusCode},
 		} {
 			guard, _ := newGuard(t)
 			for _, guard := range []*runtime.Guard{guard, nil} {

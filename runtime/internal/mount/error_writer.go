@@ -31,6 +31,7 @@ type ErrorWriter struct {
 	hasReachedHandler atomic.Bool
 	isFinished        atomic.Bool
 	cause             atomic.Pointer[error] // the error that a middleware has returned
+	failure           atomic.Pointer[failure]
 
 	status int
 	isHeld bool
@@ -38,32 +39,77 @@ type ErrorWriter struct {
 }
 
 // NewErrorWriter wraps the writer of a request that the API covers. The caller must call Finish.
-func (a *API[C]) NewErrorWriter(w http.ResponseWriter, r *http.Request) *ErrorWriter {
-	writer := &ErrorWriter{ResponseWriter: w, r: r}
+func (a *API[C]) NewErrorWriter(c C, w http.ResponseWriter) *ErrorWriter {
+	writer := &ErrorWriter{ResponseWriter: w, r: c.Request()}
+	c.Set(entry.ErrorWriterName, writer)
 	if a.hasIcebergErrors {
 		writer.api = a
 	}
 	return writer
 }
 
-// HasErrorWriter reports whether a writer leads to an ErrorWriter.
-func HasErrorWriter(w http.ResponseWriter) bool { return findErrorWriter(w) != nil }
+// HasErrorWriter reports whether NewErrorWriter has got c. A request gets a new context after each outer layer of a guard, and
+// then needs a new ErrorWriter, because that layer must have the last word on the response.
+func HasErrorWriter(c Context) bool { return c.Get(entry.ErrorWriterName) != nil }
 
 // findErrorWriter returns nil also if a middleware has wrapped the ErrorWriter in a writer without the method Unwrap.
 func findErrorWriter(w http.ResponseWriter) *ErrorWriter {
+	writer, ok := findWriter[*ErrorWriter](w)
+	if ok && writer.isFinished.Load() {
+		return findErrorWriter(writer.ResponseWriter)
+	}
+	return writer
+}
+
+// findWriter unwraps a writer until it has the type W.
+func findWriter[W http.ResponseWriter](w http.ResponseWriter) (found W, ok bool) {
 	for {
 		switch writer := w.(type) {
-		case *ErrorWriter:
-			if !writer.isFinished.Load() {
-				return writer
-			}
-			w = writer.ResponseWriter
+		case W:
+			return writer, true
 		case interface{ Unwrap() http.ResponseWriter }:
 			w = writer.Unwrap()
 		default:
-			return nil
+			return found, false
 		}
 	}
+}
+
+// errorWriterOf returns the ErrorWriter of a request, or nil. A middleware may have replaced either the writer or the context.
+func (a *API[C]) errorWriterOf(c C) *ErrorWriter {
+	if writer, ok := c.Get(entry.ErrorWriterName).(*ErrorWriter); ok {
+		return writer
+	}
+	return findErrorWriter(a.router.Response(c))
+}
+
+// HasFailure reports whether a function has failed, so that the error handler must not run again. w may be nil.
+func (w *ErrorWriter) HasFailure() bool { return w.loadFailure() != nil }
+
+func (w *ErrorWriter) loadFailure() *failure {
+	if w == nil {
+		return nil
+	}
+	return w.failure.Load()
+}
+
+// failureToSend returns the failure whose response the client must get, or nil.
+func (w *ErrorWriter) failureToSend() *failure {
+	failed := w.failure.Load()
+	if failed == nil || failed.isWrapped || w.isFinished.Load() {
+		return nil
+	}
+	if isTimeout(w.status) && w.status != failed.status && w.loadCause() == nil {
+		return nil // a timeout middleware has responded, which shows the guard that other middlewares still run
+	}
+	return failed
+}
+
+func (w *ErrorWriter) loadCause() error {
+	if stored := w.cause.Load(); stored != nil {
+		return *stored
+	}
+	return nil
 }
 
 // Unwrap lets http.ResponseController find the original writer.
@@ -74,7 +120,11 @@ func (w *ErrorWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 func (w *ErrorWriter) WriteHeader(status int) {
 	if w.status == 0 && status >= http.StatusOK {
 		isForeign := !w.hasReachedHandler.Load() || w.cause.Load() != nil
-		w.status, w.isHeld = status, isForeign && w.mayReplace()
+		w.status = status
+		w.isHeld = isForeign && w.mayReplace()
+		if w.failureToSend() != nil {
+			w.isHeld = true
+		}
 	}
 	if !w.isHeld {
 		w.ResponseWriter.WriteHeader(status)
@@ -93,7 +143,9 @@ func (w *ErrorWriter) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.WriteHeader(http.StatusOK)
 	}
-	if free := maxHeldBody - len(w.body); w.isHeld && (len(p) <= free || w.cause.Load() != nil) {
+	free := maxHeldBody - len(w.body)
+	canHold := len(p) <= free || w.cause.Load() != nil || w.failureToSend() != nil
+	if w.isHeld && canHold {
 		w.body = append(w.body, p[:min(len(p), free)]...)
 		return len(p), nil
 	}
@@ -123,6 +175,11 @@ func (w *ErrorWriter) release() {
 // such as that of an earlier middleware that recovers a panic.
 func (w *ErrorWriter) Finish() {
 	defer w.isFinished.Store(true)
+	isUnsent := w.isHeld || w.status == 0
+	if failed := w.failureToSend(); failed != nil && isUnsent {
+		w.finishFailure(failed)
+		return
+	}
 	if isMissing := w.status == 0 && w.cause.Load() != nil && w.mayReplace(); !w.isHeld && !isMissing {
 		return
 	}
@@ -136,46 +193,45 @@ func (w *ErrorWriter) Finish() {
 
 // replacement returns the error to send instead of the response that is held back, or nil.
 func (w *ErrorWriter) replacement() error {
-	var cause error
-	if stored := w.cause.Load(); stored != nil {
-		cause = *stored
+	if w.api == nil {
+		return nil
 	}
+	cause := w.loadCause()
 	who := w.api.ownerOf(w.r)
-	message, staysUnchanged := w.readBody()
+	written := readError(w.Header(), w.body)
+	coding := w.Header().Get("Content-Encoding")
 	routerStatus, routerMessage := entry.RouterStatus(cause)
 	_, hasForm := errors.AsType[*runtime.Error](cause)
 	switch {
 	case w.status < http.StatusBadRequest:
 		return responseTo(w.r, who, cause)
-	case staysUnchanged:
+	case written.Type != "", coding != "" && coding != "gzip", strings.HasSuffix(w.r.URL.Path, "/oauth/tokens"): // the last has the form of OAuth
 		return nil
 	case hasForm, routerStatus != 0 && w.status == http.StatusInternalServerError: // the team's handler does not know this error
 		return responseTo(w.r, who, cause)
 	}
-	return statusError(w.r, who, w.status, cmp.Or(routerMessage, message, http.StatusText(w.status)), cause)
+	return statusError(w.r, who, w.status, cmp.Or(routerMessage, written.Message, http.StatusText(w.status)), cause)
 }
 
-// readBody returns the message in a body of text or JSON. staysUnchanged is true if the body has Iceberg's form already,
-// or an unknown content coding. It is also true for the endpoint for tokens, whose errors have the form of OAuth.
-func (w *ErrorWriter) readBody() (message string, staysUnchanged bool) {
-	body := w.body
-	switch w.Header().Get("Content-Encoding") {
-	case "":
-	case "gzip":
+// readError returns the message in a body of text or JSON. The result has a type only if the body has Iceberg's form.
+func readError(header http.Header, body []byte) entry.Choice {
+	if header.Get("Content-Encoding") == "gzip" {
 		if unpacked, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
-			body, _ = io.ReadAll(io.LimitReader(unpacked, maxHeldBody))
+			if body, err = io.ReadAll(io.LimitReader(unpacked, maxHeldBody)); err != nil {
+				return entry.Choice{}
+			}
 		}
-	default:
-		return "", true
 	}
-	var iceberg struct{ Error struct{ Type string } }
-	if json.Unmarshal(body, &iceberg) == nil && iceberg.Error.Type != "" || strings.HasSuffix(w.r.URL.Path, "/oauth/tokens") {
-		return "", true
+	var iceberg struct {
+		Error struct{ Type, Message string }
 	}
-	if strings.HasPrefix(w.Header().Get("Content-Type"), "text/plain") {
-		return strings.TrimSpace(string(body)), false
+	if json.Unmarshal(body, &iceberg) == nil && iceberg.Error.Type != "" {
+		return entry.Choice{Type: iceberg.Error.Type, Message: iceberg.Error.Message}
+	}
+	if strings.HasPrefix(header.Get("Content-Type"), "text/plain") {
+		return entry.Choice{Message: strings.TrimSpace(string(body))}
 	}
 	var texts struct{ Message, Detail, Error string }
 	_ = json.Unmarshal(body, &texts) // members of other types stay empty
-	return cmp.Or(texts.Message, texts.Detail, texts.Error), false
+	return entry.Choice{Message: cmp.Or(texts.Message, texts.Detail, texts.Error, iceberg.Error.Message)}
 }

@@ -12,15 +12,21 @@ import (
 // NeedsErrorWriter reports whether an error handler must add an ErrorWriter. A request for the API has none if a middleware of e.Pre has
 // failed before the adapter's own, or has rewritten the path after it.
 func (a *API[C]) NeedsErrorWriter(c C) bool {
-	return !HasErrorWriter(a.router.Response(c)) && a.Covers(c.Request()) && a.ownerOf(c.Request()) != ownerTeam
+	if a.router.IsCommitted(c) || a.errorWriterOf(c).HasFailure() {
+		return false
+	}
+	return findErrorWriter(a.router.Response(c)) == nil && a.Covers(c.Request()) && a.ownerOf(c.Request()) != ownerTeam
 }
 
 // HandleError handles an error of a middleware or of the router. It returns false if the team's error handler must get the error.
 //
 // That handler also gets most errors on the routes of Iceberg's API, because it may log them, choose their status or add headers. The
-// ErrorWriter then replaces its body. isCommitted is true if Echo has begun the response.
-func (a *API[C]) HandleError(c C, err error, isCommitted bool) bool {
+// ErrorWriter then replaces its body.
+func (a *API[C]) HandleError(c C, err error) bool {
 	w, r := a.router.Response(c), c.Request()
+	if a.handleFailure(c, err) {
+		return true
+	}
 	who := a.ownerOf(r)
 	if who == ownerTeam {
 		return false
@@ -29,7 +35,7 @@ func (a *API[C]) HandleError(c C, err error, isCommitted bool) bool {
 	if writer != nil {
 		writer.Fail(err)
 	}
-	if isCommitted {
+	if a.router.IsCommitted(c) {
 		return true
 	}
 	if _, hasForm := errors.AsType[*runtime.Error](err); !hasForm && writer != nil && a.hasIcebergErrors {
@@ -39,6 +45,24 @@ func (a *API[C]) HandleError(c C, err error, isCommitted bool) bool {
 		r = a.Guarded.WithErrorForm(r)
 	}
 	runtime.WriteError(w, r, responseTo(r, who, err))
+	return true
+}
+
+// handleFailure handles an error that follows the error of a function, and reports whether a function has failed.
+// The team's error handler has then run already.
+func (a *API[C]) handleFailure(c C, err error) bool {
+	writer := a.errorWriterOf(c)
+	failed := writer.loadFailure()
+	if failed == nil || failed.isWrapped {
+		return false
+	}
+	writer.Fail(err)
+	if !a.router.IsCommitted(c) { // a middleware has dropped the response
+		failed.writeTo(a.router.Response(c))
+	}
+	if replacement := failed.replacementBy(c.Request(), err); replacement != nil {
+		a.router.SetStatus(c, replacement.Status)
+	}
 	return true
 }
 

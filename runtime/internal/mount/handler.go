@@ -37,22 +37,7 @@ func (a *API[C]) routeHandler(path string, h http.Handler) func(C) error {
 
 // operationHandler returns the handler that runs the middlewares of an operation, and then h. wrap may be nil.
 func (a *API[C]) operationHandler(h http.Handler, wrap Wrapper[C]) http.Handler {
-	serve := func(c C) error {
-		w, r := a.router.Response(c), c.Request()
-		if writer := findErrorWriter(w); writer != nil {
-			writer.hasReachedHandler.Store(true)
-		}
-		switch values, ok := routers.ValuesOf(c, entry.ContextName); {
-		case !ok:
-			live := &liveValues{Context: r.Context(), get: c.Get}
-			defer live.end()
-			r = r.WithContext(live)
-		case len(values) > 0:
-			r = r.WithContext(&copiedValues{r.Context(), values})
-		}
-		h.ServeHTTP(w, r)
-		return nil
-	}
+	serve := func(c C) error { return a.serveOperation(c, h) }
 	if wrap != nil {
 		serve = wrap(serve)
 	}
@@ -62,17 +47,65 @@ func (a *API[C]) operationHandler(h http.Handler, wrap Wrapper[C]) http.Handler 
 	})
 }
 
-// copiedValues is a context that also returns the values of an Echo context by their names. It has a copy of
-// them, because Echo reuses its context for another request, and a function may keep its own for longer.
-type copiedValues struct {
-	context.Context
-	values []routers.Value
+// serveOperation runs the handler of an operation. If the operation's function fails, it writes the response and also returns the error.
+func (a *API[C]) serveOperation(c C, h http.Handler) error {
+	w, r := a.router.Response(c), c.Request()
+	for direct := findErrorWriter(w); direct != nil; direct = findErrorWriter(direct.ResponseWriter) {
+		direct.hasReachedHandler.Store(true)
+	}
+	writer := a.errorWriterOf(c)
+	if earlier := writer.loadFailure(); earlier != nil { // a middleware repeats the request after the error
+		if a.router.IsCommitted(c) {
+			return earlier.err // the client could not get the result of a second run
+		}
+		writer.failure.Store(nil)
+	}
+
+	values, areListed := routers.ValuesOf(c)
+	o := &operationCall[C]{Context: r.Context(), api: a, c: c, writer: writer, values: values, response: failureWriter{ResponseWriter: w}}
+	if !areListed {
+		live := &liveValues{Context: r.Context(), get: c.Get}
+		defer live.end()
+		o.Context = live
+	}
+	o.request = *r.WithContext(o)
+	h.ServeHTTP(&o.response, &o.request)
+
+	failed := &o.response.failure
+	if failed.status == 0 {
+		return nil
+	}
+	if writer != nil {
+		writer.failure.Store(failed)
+	}
+	failed.writeTo(w)
+	if writer == nil && runtime.IsGuardRequest(o) { // Protect would call the error handler again
+		return nil
+	}
+	return failed.err
 }
 
-func (c *copiedValues) Value(key any) any {
-	value := c.Context.Value(key)
+// operationCall is the context of a request for an operation, and its entry.ErrorHandler. It is one struct, so that
+// a request needs one allocation.
+type operationCall[C Context] struct {
+	context.Context
+	api    *API[C]
+	c      C
+	writer *ErrorWriter // nil if the request has none
+	// values is a copy of the values in c, because Echo reuses c for another request, and a function may keep its context for longer.
+	values   []routers.Value
+	request  http.Request
+	response failureWriter
+}
+
+// Value also returns the values of the Echo context by their names.
+func (o *operationCall[C]) Value(key any) any {
+	if key == (entry.ErrorHandlerKey{}) {
+		return o
+	}
+	value := o.Context.Value(key)
 	if name, isName := key.(string); isName && value == nil {
-		for _, v := range c.values {
+		for _, v := range o.values {
 			if v.Name == name {
 				return v.Value
 			}
@@ -81,7 +114,7 @@ func (c *copiedValues) Value(key any) any {
 	return value
 }
 
-// liveValues is like copiedValues for an Echo context whose values cannot be listed, such as a team's own type.
+// liveValues returns the values of an Echo context that cannot be listed, because that context has a team's own type.
 type liveValues struct {
 	context.Context
 	mu  sync.RWMutex

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime"
@@ -21,6 +22,7 @@ import (
 type Context interface {
 	Request() *http.Request
 	Get(name string) any
+	Set(name string, value any)
 	Path() string
 }
 
@@ -38,6 +40,14 @@ type Router[C Context] interface {
 	Find(r *http.Request) Route
 	// Response returns the writer of a request.
 	Response(c C) http.ResponseWriter
+	// IsCommitted reports whether the response to a request has begun.
+	IsCommitted(c C) bool
+	// SetStatus changes the status that loggers find in a response that has begun.
+	SetStatus(c C, status int)
+	// NewContext returns a context with the route of a request, and without a writer.
+	NewContext(r *http.Request) C
+	// HandleError calls the application's error handler, and lets it write to w.
+	HandleError(c C, w http.ResponseWriter, err error)
 }
 
 // Wrapper applies the team's middlewares for one operation to its handler.
@@ -75,6 +85,8 @@ type API[C Context] struct {
 	roots [][]string
 	// hasIcebergErrors is true if the API has operations of Iceberg's spec, and the team has chosen no other form for errors.
 	hasIcebergErrors bool
+	// defaultStatus is the status of the team's error handler for unknown errors. It is nil until the guard needs it.
+	defaultStatus atomic.Pointer[int]
 }
 
 // Add adds routes to a router. It panics if wrappers has an operation without a route, because a

@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // IsRouter reports whether a handler certainly chooses a route by the method and the path of each request. Any other
@@ -42,20 +44,29 @@ type Value struct {
 	Value any
 }
 
-// ValuesOf returns the values in a context of Echo, which has no method for this. It may omit the value with the name unneeded.
+// ValuesOf returns the values in a context of Echo, which has no method for this. It omits the values of the adapters.
 // It returns false if the context has another type, such as a team's own context, or if Echo has changed its fields.
-func ValuesOf(c interface{ Get(name string) any }, unneeded string) (values []Value, ok bool) {
+func ValuesOf(c interface{ Get(name string) any }) (values []Value, ok bool) {
 	v := reflect.ValueOf(c)
 	index := storeIndex(v.Type())
 	if index == nil {
 		return nil, false
 	}
 	store := v.Elem().FieldByIndex(index)
-	if store.Len() == 0 || store.Len() == 1 && c.Get(unneeded) != nil {
+	own := []string{entry.ContextName, entry.ErrorWriterName}
+	others := store.Len()
+	for _, name := range own {
+		if c.Get(name) != nil {
+			others--
+		}
+	}
+	if others == 0 {
 		return nil, true
 	}
-	for _, name := range store.MapKeys() {
-		values = append(values, Value{name.String(), c.Get(name.String())})
+	for _, key := range store.MapKeys() {
+		if name := key.String(); !slices.Contains(own, name) {
+			values = append(values, Value{name, c.Get(name)})
+		}
 	}
 	return values, true
 }

@@ -1,0 +1,137 @@
+package mount
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+)
+
+// This file asks the team's error handler for the status of a function's error.
+
+// Choose implements entry.ErrorHandler.
+func (o *operationCall[C]) Choose(r *http.Request, err error) entry.Choice {
+	recorded := o.runErrorHandler(r, err)
+	if o.isOwn(r) {
+		o.response.chosen = recorded
+	}
+	return recorded.choice()
+}
+
+var errProbe = errors.New("onceberg checks which status the HTTPErrorHandler gives to an unknown error; no request has failed with this error")
+
+// DefaultStatus implements entry.ErrorHandler. It keeps the result, because the error handler may log each call.
+func (o *operationCall[C]) DefaultStatus(r *http.Request) int {
+	if known := o.api.defaultStatus.Load(); known != nil {
+		return *known
+	}
+	status := o.runErrorHandler(r, errProbe).choice().Status
+	o.api.defaultStatus.Store(&status)
+	return status
+}
+
+// Record implements entry.ErrorHandler.
+func (o *operationCall[C]) Record(r *http.Request, err error, isWrapped bool) {
+	if o.isOwn(r) {
+		o.response.err = err
+		o.response.isWrapped = isWrapped
+	}
+}
+
+// OuterContext implements entry.ErrorHandler.
+func (o *operationCall[C]) OuterContext() context.Context {
+	if o.writer == nil {
+		return o.Context
+	}
+	return o.writer.r.Context()
+}
+
+// isOwn reports whether r is a copy of the request that Echo has routed. The guard's reads have the same context,
+// and so may the requests that a function sends to another handler.
+func (o *operationCall[C]) isOwn(r *http.Request) bool { return r.URL == o.request.URL }
+
+func (o *operationCall[C]) runErrorHandler(r *http.Request, err error) *recorder {
+	router := o.api.router
+	recorded := &recorder{header: http.Header{}}
+	if o.isOwn(r) {
+		maps.Copy(recorded.header, o.response.Header().Clone()) // an error handler may read the ID of the request there
+		recorded.header.Del("Content-Encoding")
+		router.HandleError(o.c, recorded, err)
+	} else if runtime.IsGuardRequest(r.Context()) {
+		// A read runs in its own goroutine, and can outlast the request whose context Echo then reuses.
+		c := router.NewContext(r)
+		for _, v := range o.values {
+			c.Set(v.Name, v.Value)
+		}
+		router.HandleError(c, recorded, err)
+	}
+	return recorded
+}
+
+// recorder keeps the response of the team's error handler.
+type recorder struct {
+	header http.Header
+	status int
+	body   []byte
+	direct *entry.Choice // see RecordChoice
+}
+
+func (r *recorder) Header() http.Header { return r.header }
+
+func (r *recorder) WriteHeader(status int) {
+	if r.status == 0 && status >= http.StatusOK {
+		r.status = status
+	}
+}
+
+func (r *recorder) Write(p []byte) (int, error) {
+	r.WriteHeader(http.StatusOK)
+	r.body = append(r.body, p[:min(len(p), maxHeldBody-len(r.body))]...)
+	return len(p), nil
+}
+
+// Flush implements http.Flusher, without which Echo's Flush panics.
+func (r *recorder) Flush() {}
+
+func (r *recorder) choice() entry.Choice {
+	choice := readError(r.header, r.body)
+	choice.Status = r.status
+	if !strings.HasSuffix(choice.Type, "Exception") { // the team's own form may have a type that Iceberg's clients do not know
+		choice.Type = ""
+	}
+	if r.direct != nil {
+		choice = *r.direct
+	}
+	if seconds, err := strconv.ParseUint(r.header.Get("Retry-After"), 10, 31); err == nil {
+		choice.RetryAfter = time.Duration(seconds) * time.Second
+	}
+	return choice
+}
+
+// IsRecorder reports whether an error handler has got w to choose the status of a function's error.
+func IsRecorder(w http.ResponseWriter) bool {
+	_, ok := findWriter[*recorder](w)
+	return ok
+}
+
+// RecordChoice takes the status of err as the error handler's choice, and returns false unless IsRecorder is true of w.
+// The HandleError of an adapter calls it, because it would otherwise log the error twice, and take a 404 for an unknown route.
+func RecordChoice(w http.ResponseWriter, err error) bool {
+	recorded, ok := findWriter[*recorder](w)
+	if !ok {
+		return false
+	}
+	status, message := entry.RouterStatus(err)
+	recorded.direct = &entry.Choice{Status: status, Message: message}
+	if own, _ := errors.AsType[*runtime.Error](err); own != nil {
+		recorded.direct = &entry.Choice{Status: own.Status, Type: own.Type, Message: own.Message, RetryAfter: own.RetryAfter}
+	}
+	recorded.status = recorded.direct.Status
+	return true
+}

@@ -1,0 +1,120 @@
+package mount
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+)
+
+// After an error of a function, the team's middlewares get both the guard's response and the error, because some roll
+// back by the status and others by the error. They may then write a second response, or drop the first. So the ErrorWriter
+// gets a copy of the guard's response.
+
+// failure is the error of a function, with the guard's response to it.
+type failure struct {
+	err       error
+	isWrapped bool // see entry.ErrorHandler
+
+	status int // zero unless the guard has responded with an error
+	header http.Header
+	body   []byte
+}
+
+// failureWriter keeps the response to a function's error in memory. All other responses pass directly.
+type failureWriter struct {
+	http.ResponseWriter
+	failure
+	chosen *recorder // the response of the error handler, or nil
+}
+
+// Unwrap lets http.ResponseController find the original writer.
+func (w *failureWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w *failureWriter) WriteHeader(status int) {
+	if w.err == nil || status < http.StatusBadRequest { // the guard may have found that the request was applied
+		w.ResponseWriter.WriteHeader(status)
+		return
+	}
+	w.status = status
+	w.header = w.Header().Clone()
+	w.header.Del("Content-Encoding") // a middleware may announce its compression early
+	if w.chosen == nil || w.chosen.status != status {
+		return
+	}
+	for name, values := range w.chosen.header {
+		isReserved := strings.HasPrefix(name, "Content-") || slices.Contains([]string{"Retry-After", "Etag", "Location"}, name)
+		if !isReserved {
+			w.header[name] = values
+		}
+	}
+}
+
+func (w *failureWriter) Write(p []byte) (int, error) {
+	if w.status == 0 {
+		return w.ResponseWriter.Write(p)
+	}
+	w.body = append(w.body, p...)
+	return len(p), nil
+}
+
+func (f *failure) writeTo(w http.ResponseWriter) {
+	for name, values := range f.header {
+		w.Header()[name] = slices.Clone(values)
+	}
+	w.WriteHeader(f.status)
+	if len(f.body) > 0 {
+		_, _ = w.Write(f.body) // fails only if the client has disconnected
+	}
+}
+
+// replacementBy returns the response for the error into which a middleware has turned the function's error, such
+// as the 503 of Echo's ContextTimeout. It returns nil if the guard's response stays. The guard has not judged
+// the new status, so for a mutation it counts only if it leaves the outcome open.
+func (f *failure) replacementBy(r *http.Request, later error) *runtime.Error {
+	if f.status != http.StatusInternalServerError || f.isWrapped {
+		return nil
+	}
+	status, message := entry.RouterStatus(later)
+	ownStatus, _ := entry.RouterStatus(f.err)
+	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	switch {
+	case status < http.StatusBadRequest, status == ownStatus, status == f.status:
+		return nil
+	case isTimeout(status):
+		return codec.RouterError(r, status, message, nil) // the guard has logged the cause
+	case isRead:
+		return statusError(r, ownerAPI, status, message, nil)
+	}
+	return nil
+}
+
+func isTimeout(status int) bool {
+	return status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout
+}
+
+// finishFailure sends the response to a function's error.
+func (w *ErrorWriter) finishFailure(f *failure) {
+	replacement := f.replacementBy(w.r, w.loadCause())
+	written := readError(w.Header(), w.body)
+	isIntact := w.status == f.status && written.Type != "" && written.Type == readError(f.header, f.body).Type
+	if isIntact && replacement == nil {
+		w.Header()["Content-Type"] = f.header["Content-Type"] // a middleware may have changed the headers after the response
+		w.Header()["Retry-After"] = f.header["Retry-After"]
+		w.release()
+		return
+	}
+
+	w.isHeld = false
+	for _, name := range []string{"Content-Encoding", "Content-Length", "Retry-After"} {
+		w.Header().Del(name)
+	}
+	if replacement != nil {
+		runtime.WriteError(w.ResponseWriter, w.r, replacement)
+		return
+	}
+	f.writeTo(w.ResponseWriter)
+}
