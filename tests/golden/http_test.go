@@ -232,7 +232,8 @@ func testBodies(t *testing.T, address string) {
 	for requirement, want := range map[string]string{
 		`{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":9007199254740993}`: "main null=false 9007199254740993",
 		`{"snapshot-id":null,"ref":"ü","type":"assert-ref-snapshot-id"}`:                "ü null=true",
-		`{"type":"assert-create"}`: "",
+		`{"type":"assert-ref-snapshot-id","ref":"main"}`:                                "main null=true",
+		`{"type":"assert-create"}`:                                                      "",
 	} {
 		body := `{"requirements":[` + requirement + `],"updates":[]}`
 		a := request{"POST", "/v1/namespaces/a/tables/t", jsonBody, body}.send(t, address)
@@ -275,7 +276,7 @@ func testRefusedBodies(t *testing.T, address string) {
 		{"/v1/namespaces/a/tables/t", commit(`{"type":1}`), "Field /requirements/0/type must be a string, not an integer"},
 		{"/v1/namespaces/a/tables/t", commit(`{"type":"assert-nothing"}`), `Field /requirements/0/type has the unknown value "assert-nothing"`},
 		{"/v1/namespaces/a/tables/t", commit(`null`), "Field /requirements/0 must not be null"},
-		{"/v1/namespaces/a/tables/t", commit(`{"type":"assert-ref-snapshot-id","ref":"main"}`), "Field /requirements/0/snapshot-id is required"},
+		{"/v1/namespaces/a/tables/t", commit(`{"type":"assert-ref-snapshot-id","snapshot-id":null}`), "Field /requirements/0/ref is required"},
 		{"/v1/namespaces/a/tables/t", commit(`{"type":"assert-ref-snapshot-id","ref":1,"snapshot-id":1}`), "Field /requirements/0/ref must be a string, not an integer"},
 		{"/v1/namespaces/a/tables/t", commit(`{"snapshot-id":1.5,"ref":"main","type":"assert-ref-snapshot-id"}`), "Field /requirements/0/snapshot-id must be an integer or null, not a number"},
 		{

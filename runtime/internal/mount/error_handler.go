@@ -3,7 +3,6 @@ package mount
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -59,18 +58,24 @@ func (o *operationCall[C]) isOwn(r *http.Request) bool { return r.URL == o.reque
 func (o *operationCall[C]) runErrorHandler(r *http.Request, err error) *recorder {
 	router := o.api.router
 	recorded := &recorder{header: http.Header{}}
-	if o.isOwn(r) {
-		maps.Copy(recorded.header, o.response.Header().Clone()) // an error handler may read the ID of the request there
+	isOwn := o.isOwn(r)
+	if isOwn {
+		recorded.header = o.response.Header().Clone() // an error handler may read the ID of the request there
 		recorded.header.Del("Content-Encoding")
-		router.HandleError(o.c, recorded, err)
-	} else if runtime.IsGuardRequest(r.Context()) {
-		// A read runs in its own goroutine, and can outlast the request whose context Echo then reuses.
-		c := router.NewContext(r)
+	} else if !runtime.IsGuardRequest(r.Context()) {
+		return recorded
+	}
+
+	c := o.c
+	// A read of the guard has its own goroutine, and so has a function behind a timeout middleware. Both can outlast
+	// the request, whose context Echo then reuses.
+	if !isOwn || o.Err() != nil {
+		c = router.NewContext(r)
 		for _, v := range o.values {
 			c.Set(v.Name, v.Value)
 		}
-		router.HandleError(c, recorded, err)
 	}
+	router.HandleError(c, recorded, err)
 	return recorded
 }
 
