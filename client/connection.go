@@ -17,7 +17,9 @@ func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 		conn, ok := info.Conn.(interface{ ConnectionState() tls.ConnectionState })
 		isHTTP2.Store(ok && conn.ConnectionState().NegotiatedProtocol == "h2")
 	}})
-	patience := min(o.CheckInterval, o.AttemptTimeout, firstLoadTimeout) / 2 // before the next check or attempt
+	// The connections must be gone before the next check or attempt, but not much earlier: a healthy catalog can need
+	// two seconds to check a token and load a large table.
+	patience := min(o.CheckInterval, o.AttemptTimeout, firstLoadTimeout) * 3 / 4
 	server, host := origin(r), r.Host
 	timer := time.AfterFunc(patience, func() {
 		if o.closeIdleConnections(); isHTTP2.Load() {

@@ -58,7 +58,7 @@
 //
 // # Silent connections
 //
-// If the response to a mutation takes more than two seconds, later requests use new connections,
+// If the response to a mutation takes more than three seconds, later requests use new connections,
 // while the mutation continues. Transport closes the idle connections of Options.Base. With HTTP/2,
 // it also sends an OPTIONS request, which takes the shared connection out of use.
 //

@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,10 +17,12 @@ const (
 	// minLendingPool is the size of the smallest pool that can spare a connection. A handler may need
 	// two: its transaction, and a read beside it.
 	minLendingPool = 3
-	// A pool that hides its size must give minLendingPool connections within sizeTestTimeout. After a
-	// failure, the next test follows after sizeTestPause.
+	// sizeTestTimeout is how long requests wait for the test of a pool that hides its size; see canLend.
 	sizeTestTimeout = 500 * time.Millisecond
-	sizeTestPause   = time.Minute
+	// A pool that fails this test may be small, but also cold or busy, or the request may have ended. So the next test
+	// follows soon. The pause then grows, because each test holds up the requests on a pool that really is small.
+	firstSizeTestPause   = 2 * time.Second
+	longestSizeTestPause = time.Minute
 	// responseTimeout is the time after which a silent connection is replaced. The heartbeat on the new connection
 	// then still arrives within heartbeatTimeout.
 	responseTimeout = 2 * heartbeatPeriod
@@ -36,9 +39,10 @@ type heartbeatConn struct {
 
 	sizeTestTimeout time.Duration // tests change it
 
-	borrowing  chan struct{} // has a value during acquire, and protects the next two fields
-	isLarge    bool
-	sizeTested time.Time
+	borrowing     chan struct{} // has a value during acquire, and protects the next three fields
+	isLarge       bool
+	sizeTested    time.Time
+	sizeTestPause time.Duration
 
 	mu       sync.Mutex
 	borrowed *sql.Conn
@@ -119,7 +123,8 @@ func (c *heartbeatConn) release() {
 	}
 }
 
-// canLend reports whether the pool has at least minLendingPool connections.
+// canLend reports whether the pool is known to have at least minLendingPool connections. Without this knowledge,
+// other nodes do not take a missing heartbeat for a crash.
 func (c *heartbeatConn) canLend(ctx context.Context) bool {
 	size := c.pool.DB.Stats().MaxOpenConnections
 	switch {
@@ -127,21 +132,33 @@ func (c *heartbeatConn) canLend(ctx context.Context) bool {
 		return size >= minLendingPool
 	case c.isLarge:
 		return true
-	case time.Since(c.sizeTested) < sizeTestPause:
+	case time.Since(c.sizeTested) < c.sizeTestPause:
 		return false
 	}
+	c.isLarge = c.testSize(ctx) // database/sql does not know the limit of a pgxpool below it
 	c.sizeTested = time.Now()
+	c.sizeTestPause = min(max(4*c.sizeTestPause, firstSizeTestPause), longestSizeTestPause)
+	return c.isLarge
+}
+
+// testSize reports whether the pool gives minLendingPool connections at once. It requests them concurrently, because
+// each login with TLS and SCRAM needs about seven round trips.
+func (c *heartbeatConn) testSize(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.sizeTestTimeout)
 	defer cancel()
-	for range minLendingPool { // database/sql does not know the limit of a pgxpool below it
-		conn, err := c.pool.DB.DB.Conn(ctx)
-		if err != nil {
-			return false
-		}
-		defer conn.Close()
+	conns := make([]*sql.Conn, minLendingPool)
+	var logins sync.WaitGroup
+	for i := range conns {
+		logins.Go(func() { conns[i], _ = c.pool.DB.DB.Conn(ctx) }) // the request's own statement reports an outage
 	}
-	c.isLarge = true
-	return true
+	logins.Wait()
+
+	for _, conn := range conns {
+		if conn != nil {
+			conn.Close()
+		}
+	}
+	return !slices.Contains(conns, nil)
 }
 
 // use calls send with the connection for heartbeats, or with the pool if there is no such connection. If send gets no

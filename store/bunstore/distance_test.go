@@ -1,0 +1,70 @@
+package bunstore_test
+
+import (
+	"context"
+	"database/sql"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+// These tests run on the clock of synctest.Test, which stands still while a socket waits for the real server.
+
+// openDistant opens a store on a cold pool of unknown size. Each login takes the time in login.
+func openDistant(t *testing.T, dsn string, login *time.Duration) *sqlstore.Store {
+	config, err := pgx.ParseConfig(dsn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	delay := stdlib.OptionBeforeConnect(func(ctx context.Context, _ *pgx.ConnConfig) error { return wait.For(ctx, *login) })
+	d := database{connect: func(testing.TB, string) *sql.DB { return stdlib.OpenDB(*config, delay) }}
+	return d.open(t, dsn)
+}
+
+// lendsConnection reports whether the heartbeats of a new attempt have a connection of their own.
+func lendsConnection(t *testing.T, s *sqlstore.Store) (isLent bool) {
+	t.Helper()
+	_, err := s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
+		isLent = s.Base().Stats().InUse == 1
+		return emptyMutation(ctx)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return isLent
+}
+
+func TestColdDistantPoolLendsConnection(t *testing.T) {
+	t.Parallel()
+	_, dsn := databases[0].openMigrated(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := openDistant(t, dsn, new(300*time.Millisecond))
+		if !lendsConnection(t, s) {
+			t.Error("the pool counts as small")
+		}
+	})
+}
+
+func TestSlowStartDoesNotMakePoolSmall(t *testing.T) {
+	t.Parallel()
+	_, dsn := databases[0].openMigrated(t)
+	synctest.Test(t, func(t *testing.T) {
+		login := 600 * time.Millisecond
+		s := openDistant(t, dsn, &login)
+		if lendsConnection(t, s) {
+			t.Error("the pool has lent a connection before its size was known")
+		}
+		login = 150 * time.Millisecond
+		wait.For(t.Context(), 2*time.Second)
+		if !lendsConnection(t, s) {
+			t.Error("the pool still counts as small")
+		}
+	})
+}
