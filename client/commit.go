@@ -178,7 +178,7 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 	// A gateway may have declined an attempt that was applied, and a load that lags hides this. The conflict of
 	// the loop's own repetition must not delete files that a direct connection would have kept.
 	history.MayHaveApplied = history.MayHaveApplied || history.IsConflict && !c.keyed && c.attempts > 1
-	if c.lookup.confirmsRefusal(found, history) && c.forget() {
+	if found.allowsRefusal(history) && c.forget() {
 		return c.pending
 	}
 	return nil

@@ -26,7 +26,7 @@ func parseCommit(rule iceberg.Rule, body []byte) (commit *commitcheck.Request) {
 
 // finding is the state of a commit in all of its tables.
 type finding struct {
-	commitcheck.Resolution
+	commitcheck.Finding
 	tables map[*commitcheck.Commit]loadedObject
 	err    error // of a load
 }
@@ -37,7 +37,7 @@ func (f finding) hasPart() bool { return f.Partial || f.State == commitcheck.App
 // look loads the tables.
 func (l *commitLookup) look(ctx context.Context) finding {
 	found := finding{tables: map[*commitcheck.Commit]loadedObject{}}
-	found.Resolution, found.err = l.commit.Resolve(func(change commitcheck.Change) ([]byte, error) {
+	found.Finding, found.err = l.commit.Find(func(change commitcheck.Change) ([]byte, error) {
 		table, err := l.load(ctx, l.pathOf(change))
 		found.tables[change.Commit] = table
 		return table.Metadata, err
@@ -45,13 +45,10 @@ func (l *commitLookup) look(ctx context.Context) finding {
 	return found
 }
 
-// confirmsRefusal reports whether the caller may get the catalog's refusal, and delete the commit's files.
-func (l *commitLookup) confirmsRefusal(found finding, attempts commitcheck.Attempts) bool {
-	if found.err != nil || found.Superseded {
-		return found.Superseded
+// allowsRefusal reports whether the caller may get the catalog's refusal, and delete the commit's files.
+func (f finding) allowsRefusal(attempts commitcheck.Attempts) bool {
+	if f.err != nil || f.Superseded {
+		return f.Superseded
 	}
-	isConfirmed, err := l.commit.ConfirmsRefusal(attempts, func(change commitcheck.Change) ([]byte, error) {
-		return found.tables[change.Commit].Metadata, nil
-	})
-	return isConfirmed && err == nil
+	return f.ConfirmsRefusal(attempts)
 }

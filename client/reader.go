@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -55,14 +57,34 @@ func (r *reader) pathOf(change commitcheck.Change) string {
 
 // loadedObject is a table, a view or a namespace. The zero value is an object that does not exist.
 type loadedObject struct {
-	Location   json.RawMessage   `json:"metadata-location"`
-	Metadata   json.RawMessage   `json:"metadata"`
-	Namespace  []string          `json:"namespace"`
-	Properties map[string]string `json:"properties"`
+	Location, Metadata []byte // JSON
+	Namespace          []string
+	Properties         map[string]string
+}
+
+// parseObject reads the response to a load. It neither decodes nor copies the metadata.
+func parseObject(text []byte) (object loadedObject, err error) {
+	d := jsonread.NewDecoder(text)
+	for name := range d.Members() {
+		switch {
+		case jsonread.IsField(name, "metadata-location"):
+			object.Location = d.Value()
+		case jsonread.IsField(name, "metadata"):
+			object.Metadata = d.Value()
+		case jsonread.IsField(name, "namespace"):
+			err = json.Unmarshal(d.Value(), &object.Namespace)
+		case jsonread.IsField(name, "properties"):
+			err = json.Unmarshal(d.Value(), &object.Properties)
+		}
+		if err != nil {
+			return object, fmt.Errorf("the member %q: %w", name, err)
+		}
+	}
+	return object, d.Finish()
 }
 
 func (o loadedObject) commitResponse() []byte {
-	return fmt.Appendf(nil, `{"metadata-location":%s,"metadata":%s}`, o.Location, o.Metadata)
+	return slices.Concat([]byte(`{"metadata-location":`), o.Location, []byte(`,"metadata":`), o.Metadata, []byte("}"))
 }
 
 func (r *reader) load(ctx context.Context, path string) (loadedObject, error) {
@@ -124,7 +146,8 @@ func (r *reader) get(ctx context.Context, path string) (object loadedObject, err
 	case int64(len(text)) == r.options.MaxBuffer:
 		return object, fmt.Errorf("the response has %d bytes or more", len(text))
 	}
-	switch err := json.Unmarshal(text, &object); {
+	object, err = parseObject(text)
+	switch {
 	case err != nil || object.Namespace != nil:
 		return object, err
 	case object.Metadata == nil:

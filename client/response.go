@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 const (
@@ -183,7 +185,7 @@ func isInProgressType(errorType string) bool {
 // it. It does not check compressed bodies.
 func isCatalogBody(response *http.Response, text []byte) bool {
 	if len(bytes.TrimSpace(text)) > 0 {
-		return response.Header.Get("Content-Encoding") != "" || json.Valid(text)
+		return response.Header.Get("Content-Encoding") != "" || jsonread.ValidStandard(text)
 	}
 	// If the end of the connection is the end of the body, empty JSON was cut off.
 	untilClose := response.ProtoMajor == 1 && response.ContentLength < 0 &&

@@ -66,25 +66,33 @@ func (c *Commit) Check(metadata []byte) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	return c.check(t), nil
+}
+
+// check looks for a recognisable commit in a table.
+func (c *Commit) check(t *table) Result {
 	isMentioned := false
 	for _, added := range c.snapshots {
-		if found, ok := t.byID[*added.ID]; ok && found.ManifestList != added.ManifestList {
-			return Result{KeepFiles: true}, nil
-		}
 		isMentioned = isMentioned || t.mentions(*added.ID)
+		if !isMentioned {
+			continue
+		}
+		if found, ok := t.byID()[*added.ID]; ok && found.ManifestList != added.ManifestList {
+			return Result{KeepFiles: true}
+		}
 	}
 	switch {
 	case c.creates && c.assignedUUID != "" && !strings.EqualFold(c.assignedUUID, t.UUID):
-		return Result{KeepFiles: isMentioned}, nil
+		return Result{KeepFiles: isMentioned}
 	case c.creates && c.assignedUUID != "", isMentioned:
 		if slices.ContainsFunc(c.snapshots, t.neverHad) {
-			return Result{KeepFiles: true, Partial: true}, nil
+			return Result{KeepFiles: true, Partial: true}
 		}
-		return Result{State: Applied, KeepFiles: true}, nil
+		return Result{State: Applied, KeepFiles: true}
 	case c.creates, c.assertedUUID != "" && !strings.EqualFold(c.assertedUUID, t.UUID):
-		return Result{}, nil // the commit's table may have another name now
+		return Result{} // the commit's table may have another name now
 	}
-	return c.checkAbsent(t), nil
+	return c.checkAbsent(t)
 }
 
 // checkAbsent returns the result for a commit whose snapshots the table does not mention. A commit

@@ -2,6 +2,7 @@
 // the table's metadata. The guard, the client and the catalog server use them.
 //
 //   - Was a commit applied? [Commit.Check], or [Request.Resolve] for a whole request.
+//   - May its files be deleted after a refusal? [Request.Find], and then [Finding.ConfirmsRefusal].
 //   - Is it still in effect? [Commit.IsInEffect].
 //   - May a request run again? [MayRunAgain] in a server, [Commit.IsSafeToRepeat] in a client.
 //     Otherwise only if [Object.Footprint] is unchanged.

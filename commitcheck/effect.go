@@ -2,8 +2,6 @@ package commitcheck
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,11 +12,18 @@ import (
 // is false after a rollback, after a newer value of a property, and for an unknown kind of update.
 func (c *Commit) IsInEffect(metadata []byte) (bool, error) {
 	t, err := parseTable(metadata)
-	if err != nil || !c.isFor(t) {
+	if err != nil {
 		return false, err
 	}
-	inEffect, _, err := c.compare(metadata, t)
-	return inEffect, err
+	return c.isInEffect(t), nil
+}
+
+func (c *Commit) isInEffect(t *table) bool {
+	if !c.isFor(t) {
+		return false
+	}
+	inEffect, _ := c.compare(t)
+	return inEffect
 }
 
 // isFor reports whether a table or view has the UUID that the commit requires.
@@ -27,56 +32,43 @@ func (c *Commit) isFor(t *table) bool {
 }
 
 // compare compares the updates with a table. isKnown is false for an unknown kind of update.
-func (c *Commit) compare(metadata []byte, t *table) (inEffect, isKnown bool, err error) {
+func (c *Commit) compare(t *table) (inEffect, isKnown bool) {
 	e := &effects{
 		commit: c, table: t, holds: map[[2]string]bool{},
-		decoded: map[string]value{}, lists: map[string]*listState{}, added: map[string]snapshot{},
-	}
-	if err := json.Unmarshal(metadata, &e.members); err != nil {
-		return false, false, fmt.Errorf("commitcheck: invalid table metadata: %w", err)
+		lists: map[string]*listState{}, added: map[string]snapshot{},
 	}
 	for _, added := range c.snapshots {
 		id := strconv.FormatInt(*added.ID, 10)
-		found, exists := t.byID[*added.ID]
+		found, exists := t.byID()[*added.ID]
 		e.added[id] = added
 		e.set("snapshots", id, exists && found.ManifestList == added.ManifestList || !exists && !t.neverHad(added))
 	}
 	for _, text := range c.texts {
 		for _, update := range decodeValue([]byte(text)).get("updates").elements() {
 			if !e.compareUpdate(update) {
-				return false, false, nil
+				return false, false
 			}
 		}
 	}
 	for _, holds := range e.holds {
 		if !holds {
-			return false, true, nil
+			return false, true
 		}
 	}
-	return true, true, nil
+	return true, true
 }
 
 // effects compares the updates of a commit with metadata.
 type effects struct {
-	commit  *Commit
-	added   map[string]snapshot // the snapshots of the commit, by ID
-	table   *table
-	members map[string]json.RawMessage
-	decoded map[string]value
-	lists   map[string]*listState
+	commit *Commit
+	added  map[string]snapshot // the snapshots of the commit, by ID
+	table  *table
+	lists  map[string]*listState
 	// holds has a result for each value that the commit changes. The last update of a value counts.
 	holds map[[2]string]bool
 }
 
 func (e *effects) set(member, key string, holds bool) { e.holds[[2]string{member, key}] = holds }
-
-// member returns a member of the metadata.
-func (e *effects) member(name string) value {
-	if _, ok := e.decoded[name]; !ok {
-		e.decoded[name] = decodeValue(e.members[name])
-	}
-	return e.decoded[name]
-}
 
 // reservedProperties are accepted by catalogs, but need not be stored as properties.
 var reservedProperties = []string{
@@ -91,7 +83,7 @@ func (e *effects) compareUpdate(u value) bool {
 	case "assign-uuid":
 		e.set("uuid", "", strings.EqualFold(u.get("uuid").text(), cmp.Or(e.table.UUID, e.table.ViewUUID)))
 	case "upgrade-format-version":
-		version, err := strconv.Atoi(u.get("format-version").text())
+		version, err := strconv.ParseInt(u.get("format-version").text(), 10, 64)
 		e.set("format-version", "", err == nil && e.table.FormatVersion >= version)
 	case "set-location":
 		e.set("location", "", e.hasLocation(u.get("location").text()))
@@ -101,16 +93,16 @@ func (e *effects) compareUpdate(u value) bool {
 		}
 	case "remove-properties":
 		for _, name := range u.get("removals", "removed").elements() {
-			e.set("properties", name.text(), e.member("properties").get(name.text()).isNull())
+			e.set("properties", name.text(), e.table.member("properties").get(name.text()).isNull())
 		}
 	case "set-snapshot-ref":
 		e.set("refs", u.get("ref-name").text(), e.hasRef(u))
 	case "remove-snapshot-ref":
-		e.set("refs", u.get("ref-name").text(), e.head(u.get("ref-name").text()) == "")
+		e.set("refs", u.get("ref-name").text(), e.table.head(u.get("ref-name").text()) == "")
 	case "remove-snapshots":
 		for _, id := range u.get("snapshot-ids").elements() {
 			number, err := strconv.ParseInt(id.text(), 10, 64)
-			e.set("snapshots", id.text(), err == nil && e.table.byID[number].ID == nil)
+			e.set("snapshots", id.text(), err == nil && e.table.byID()[number].ID == nil)
 		}
 	default:
 		return e.compareListUpdate(action, u)
@@ -121,31 +113,22 @@ func (e *effects) compareUpdate(u value) bool {
 // hasLocation reports whether the update set-location is in effect. A catalog may choose the location of a
 // new table.
 func (e *effects) hasLocation(want string) bool {
-	return e.commit.creates || strings.TrimRight(want, "/") == strings.TrimRight(e.member("location").text(), "/")
+	return e.commit.creates || strings.TrimRight(want, "/") == strings.TrimRight(e.table.member("location").text(), "/")
 }
 
 // hasProperty reports whether the update set-properties is in effect for one property.
 func (e *effects) hasProperty(name, want string) bool {
-	have := e.member("properties").get(name)
+	have := e.table.member("properties").get(name)
 	if have.isNull() {
 		return slices.Contains(reservedProperties, name)
 	}
 	return have.text() == want
 }
 
-// head returns the ID of a ref's snapshot, or an empty string. Metadata need not list the main branch.
-func (e *effects) head(ref string) string {
-	id := e.member("refs").get(ref).get("snapshot-id").text()
-	if current := e.member("current-snapshot-id").text(); id == "" && ref == "main" && current != "-1" {
-		return current
-	}
-	return id
-}
-
 // hasRef reports whether the update set-snapshot-ref is in effect.
 func (e *effects) hasRef(u value) bool {
 	name, id := u.get("ref-name").text(), u.get("snapshot-id").text()
-	ref := e.member("refs").get(name)
+	ref := e.table.member("refs").get(name)
 	added, isAdded := e.added[id]
 	for _, setting := range []string{"max-ref-age-ms", "max-snapshot-age-ms", "min-snapshots-to-keep"} {
 		// Some catalogs keep the settings of a branch if an append omits them.
@@ -158,8 +141,8 @@ func (e *effects) hasRef(u value) bool {
 		return false
 	}
 	if isTag || !isAdded { // before a rollback, the branch is at a descendant too
-		return id != "" && e.head(name) == id
+		return id != "" && e.table.head(name) == id
 	}
-	head, err := strconv.ParseInt(e.head(name), 10, 64)
+	head, err := strconv.ParseInt(e.table.head(name), 10, 64)
 	return err == nil && e.table.descendsFrom(head, added)
 }

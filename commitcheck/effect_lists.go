@@ -29,7 +29,7 @@ type listState struct {
 func (e *effects) stateOf(l list) *listState {
 	if e.lists[l.member] == nil {
 		s := &listState{byID: map[string]string{}, has: map[string]bool{}}
-		for _, element := range e.member(l.member).elements() {
+		for _, element := range e.table.member(l.member).elements() {
 			definition := element.definition()
 			s.byID[element.get(l.id).text()], s.has[definition] = definition, true
 		}
@@ -72,7 +72,7 @@ func (e *effects) compareList(l list, action string, u value) {
 	case action == l.add:
 		e.set(l.member, s.lastAdded, s.has[s.lastAdded])
 	default:
-		want, current := u.get(l.chosen).text(), e.member(l.current).text()
+		want, current := u.get(l.chosen).text(), e.table.member(l.current).text()
 		e.set(l.current, "", current != "" && (want == current || want == "-1" && s.byID[current] == s.lastAdded))
 	}
 }

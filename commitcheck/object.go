@@ -2,13 +2,13 @@ package commitcheck
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Object is a table, a view or a namespace, as a load returns it. Requests such as drops and renames
@@ -36,19 +36,36 @@ func (o Object) Footprint(operation string, body []byte) string {
 		})
 		return fmt.Sprintf("%q", touched)
 	}
-	var m struct {
-		TableUUID string `json:"table-uuid"`
-		ViewUUID  string `json:"view-uuid"`
-		Updated   *int64 `json:"last-updated-ms"`
-	}
-	if json.Unmarshal(o.Metadata, &m) != nil || m.ViewUUID == "" && (m.TableUUID == "" || m.Updated == nil) {
+	uuid := uuidOf(o.Metadata)
+	if uuid == "" {
 		return ""
 	}
-	uuid := strings.ToLower(cmp.Or(m.TableUUID, m.ViewUUID))
 	if rule.Effect == iceberg.Drop || rule.Effect == iceberg.Rename {
 		return uuid
 	}
 	return uuid + " " + string(o.Location)
+}
+
+// uuidOf returns the UUID of a table or view in lower case. It is empty for invalid metadata.
+func uuidOf(metadata []byte) string {
+	var tableUUID, viewUUID string
+	var updated *int64
+	d := jsonread.NewDecoder(metadata)
+	for name := range d.Members() {
+		switch {
+		case jsonread.IsField(name, "table-uuid"):
+			d.String(&tableUUID)
+		case jsonread.IsField(name, "view-uuid"):
+			d.String(&viewUUID)
+		case jsonread.IsField(name, "last-updated-ms"):
+			updated = d.OptionalInt64()
+		}
+	}
+	isComplete := viewUUID != "" || updated != nil
+	if d.Finish() != nil || !isComplete {
+		return ""
+	}
+	return strings.ToLower(cmp.Or(tableUUID, viewUUID))
 }
 
 // HasProperties reports whether a namespace has the result of the body of an updateProperties request.

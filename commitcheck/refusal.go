@@ -1,8 +1,6 @@
 package commitcheck
 
 import (
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +22,10 @@ type Attempts struct {
 // load is as for [Request.Resolve]. It may return an old version of a table, as a replica does: if an earlier
 // attempt may have been applied, only a version that is newer than the writer's confirms the refusal.
 func (r *Request) ConfirmsRefusal(attempts Attempts, load func(Change) (metadata []byte, err error)) (bool, error) {
+	return r.confirmsRefusal(attempts, newTableLoader(load))
+}
+
+func (r *Request) confirmsRefusal(attempts Attempts, load tableLoader) (bool, error) {
 	if !r.IsRecognizable() && !r.Start.IsZero() && attempts.MayHaveApplied {
 		return r.isOutdated(load)
 	}
@@ -31,65 +33,59 @@ func (r *Request) ConfirmsRefusal(attempts Attempts, load func(Change) (metadata
 }
 
 // usesNoFiles reports whether no table uses a file of the refused request, and no running attempt can change that.
-func (r *Request) usesNoFiles(attempts Attempts, load func(Change) (metadata []byte, err error)) (bool, error) {
+func (r *Request) usesNoFiles(attempts Attempts, load tableLoader) (bool, error) {
 	isFinal := !attempts.MayHaveApplied
 	for _, change := range r.Changes {
 		if !change.Commit.IsRecognizable() {
 			continue
 		}
-		metadata, err := load(change)
-		mayBeRenamed := attempts.MayHaveApplied || attempts.IsConflict && !change.Commit.creates
-		if err != nil || metadata == nil && mayBeRenamed {
+		t, err := load(change)
+		if err != nil {
 			return false, err
 		}
-		if metadata == nil {
+		if t == nil {
+			hasExisted := attempts.IsConflict && !change.Commit.creates
+			if attempts.MayHaveApplied || hasExisted { // the table may have been renamed
+				return false, nil
+			}
 			continue
 		}
-		if isAbsent, err := change.Commit.isAbsent(metadata, attempts); !isAbsent {
-			return false, err
+		if !change.Commit.isAbsent(t, attempts) {
+			return false, nil
 		}
-		if !isFinal {
-			if isFinal, err = change.Commit.isOutdated(metadata); err != nil {
-				return false, err
-			}
-		}
+		isFinal = isFinal || change.Commit.isOutdated(t)
 	}
 	return isFinal, nil
 }
 
 // isOutdated reports whether any table fails a requirement; see [Commit.isOutdated].
-func (r *Request) isOutdated(load func(Change) (metadata []byte, err error)) (bool, error) {
+func (r *Request) isOutdated(load tableLoader) (bool, error) {
 	for _, change := range r.Changes {
-		metadata, err := load(change)
-		if err != nil || metadata == nil {
+		t, err := load(change)
+		if err != nil || t == nil {
 			return false, err
 		}
-		if isOutdated, err := change.Commit.isOutdated(metadata); isOutdated || err != nil {
-			return isOutdated, err
+		if change.Commit.isOutdated(t) {
+			return true, nil
 		}
 	}
 	return false, nil
 }
 
 // isAbsent reports whether a table uses no file of a refused commit.
-func (c *Commit) isAbsent(metadata []byte, attempts Attempts) (bool, error) {
-	result, err := c.Check(metadata)
-	if err != nil || result.State == Applied || result.Partial {
-		return false, err
-	}
-	if result.State == Unknown && !result.KeepFiles { // another table has the name
-		return !attempts.MayHaveApplied || attempts.AreKnown, nil
-	}
-	t, err := parseTable(metadata)
+func (c *Commit) isAbsent(t *table, attempts Attempts) bool {
+	result := c.check(t)
 	switch {
-	case err != nil:
-		return false, err
+	case result.State == Applied || result.Partial:
+		return false
+	case result.State == Unknown && !result.KeepFiles: // another table has the name
+		return !attempts.MayHaveApplied || attempts.AreKnown
 	case attempts.IsConflict && !attempts.AreKnown && c.isBehindBase(t): // the commit itself may be the conflict
-		return false, nil
+		return false
 	case result.State == NotApplied:
-		return true, nil
+		return true
 	}
-	return !c.mayBeInGap(t, attempts), nil
+	return !c.mayBeInGap(t, attempts)
 }
 
 // mayBeInGap reports whether a table may use the commit's files although its history has a gap, as always in
@@ -110,27 +106,25 @@ var assertedMembers = map[string]string{
 
 // isOutdated reports whether a table fails a requirement, so that a running attempt must fail too. A version
 // of the table that may be older than the commit's base fails requirements too, but proves nothing.
-func (c *Commit) isOutdated(metadata []byte) (bool, error) {
-	t, err := parseTable(metadata)
-	if err != nil || c.creates || c.mayBeOlderThanBase(t) {
-		return err == nil && c.creates, err
+func (c *Commit) isOutdated(t *table) bool {
+	if c.creates {
+		return true
 	}
-	e := &effects{decoded: map[string]value{}}
-	if err := json.Unmarshal(metadata, &e.members); err != nil {
-		return false, fmt.Errorf("commitcheck: invalid table metadata: %w", err)
+	if c.mayBeOlderThanBase(t) {
+		return false
 	}
 	// Further changes of the table assert the results of the first change.
 	return slices.ContainsFunc(decodeValue([]byte(c.texts[0])).get("requirements").elements(), func(requirement value) bool {
 		kind := strings.ToLower(requirement.get("type").text())
 		if kind == "assert-ref-snapshot-id" {
-			have, want := e.head(requirement.get("ref").text()), requirement.get("snapshot-id").text()
+			have, want := t.head(requirement.get("ref").text()), requirement.get("snapshot-id").text()
 			id, err := strconv.ParseInt(want, 10, 64)
 			knowsBase := len(c.snapshots) > 0 || err != nil || t.mentions(id)
 			return have != "" && have != want && knowsBase
 		}
 		// New schemas, specs and orders get higher IDs, so a lower ID may be that of an older version.
-		have, haveErr := strconv.Atoi(e.member(assertedMembers[kind]).text())
+		have, haveErr := strconv.Atoi(t.member(assertedMembers[kind]).text())
 		want, wantErr := strconv.Atoi(requirement.get(strings.TrimPrefix(kind, "assert-")).text())
 		return haveErr == nil && wantErr == nil && have > want
-	}), nil
+	})
 }

@@ -30,12 +30,17 @@ func TestConfirmsRefusal(t *testing.T) {
 		"gap, newer snapshot": {rival + `"sequence-number":5,"timestamp-ms":101}]`, [4]bool{false, false, false, true}},
 	} {
 		for i, a := range attempts {
-			got, err := request.ConfirmsRefusal(a, func(commitcheck.Change) ([]byte, error) {
+			load := func(commitcheck.Change) ([]byte, error) {
 				if c.members == "" {
 					return nil, nil
 				}
 				return []byte(`{"format-version":2,` + c.members + `}`), nil
-			})
+			}
+			found, err := request.Find(load)
+			if err != nil || found.ConfirmsRefusal(a) != c.want[i] {
+				t.Errorf("%s after %+v: Find gives %t, %v", name, a, found.ConfirmsRefusal(a), err)
+			}
+			got, err := request.ConfirmsRefusal(a, load)
 			if got != c.want[i] || err != nil {
 				t.Errorf("%s after %+v: %t, %v", name, a, got, err)
 			}

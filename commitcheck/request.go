@@ -91,21 +91,22 @@ type Resolution struct {
 // table does not exist. After an error, the state is [Unknown], and KeepFiles and Partial describe
 // the tables that were loaded.
 func (r *Request) Resolve(load func(Change) (metadata []byte, err error)) (Resolution, error) {
+	return r.resolve(newTableLoader(load))
+}
+
+func (r *Request) resolve(load tableLoader) (Resolution, error) {
 	deciding, others := r.splitChanges()
 	tables, inEffect := tally{states: map[State]bool{}}, true
 	for _, change := range deciding {
-		var result Result
-		metadata, err := load(change)
-		if err == nil && metadata != nil {
-			result, err = change.Commit.CheckSince(metadata, r.Start)
-		}
-		if result.State == Applied && inEffect {
-			inEffect, err = change.Commit.IsInEffect(metadata)
-		}
-		tables.add(result)
+		t, err := load(change)
 		if err != nil {
 			return tables.undecided(), err
 		}
+		result := r.checkChange(change, t)
+		if result.State == Applied && inEffect {
+			inEffect = change.Commit.isInEffect(t)
+		}
+		tables.add(result)
 	}
 	switch {
 	case len(tables.states) != 1 || tables.states[Unknown]:
@@ -119,6 +120,17 @@ func (r *Request) Resolve(load func(Change) (metadata []byte, err error)) (Resol
 		}
 	}
 	return Resolution{Result{State: Applied, KeepFiles: true}, inEffect}, nil
+}
+
+// checkChange looks for a deciding change in its table, which is nil if it does not exist.
+func (r *Request) checkChange(change Change, t *table) Result {
+	switch {
+	case t == nil:
+		return Result{}
+	case change.Commit.IsRecognizable():
+		return change.Commit.check(t)
+	}
+	return change.Commit.checkByTime(t, r.Start)
 }
 
 // splitChanges separates the changes whose tables can show whether the request was applied. These are the
@@ -136,14 +148,14 @@ func (r *Request) splitChanges() (deciding, others []Change) {
 }
 
 // areInEffect reports whether the table of each change exists and has the results of its updates.
-func areInEffect(changes []Change, load func(Change) (metadata []byte, err error)) (bool, error) {
+func areInEffect(changes []Change, load tableLoader) (bool, error) {
 	for _, change := range changes {
-		metadata, err := load(change)
-		if err != nil || metadata == nil {
+		t, err := load(change)
+		if err != nil || t == nil {
 			return false, err
 		}
-		if inEffect, err := change.Commit.IsInEffect(metadata); err != nil || !inEffect {
-			return false, err
+		if !change.Commit.isInEffect(t) {
+			return false, nil
 		}
 	}
 	return true, nil

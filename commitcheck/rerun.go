@@ -85,22 +85,30 @@ func (c *Commit) CheckSince(metadata []byte, start time.Time) (Result, error) {
 		return c.Check(metadata)
 	}
 	t, err := parseTable(metadata)
-	if err != nil || t.Updated == 0 || !c.isFor(t) {
+	if err != nil {
 		return Result{}, err
 	}
-	isNew := func(v version) bool { return v.Time >= start.UnixMilli() }
+	return c.checkByTime(t, start), nil
+}
+
+// checkByTime is [Commit.CheckSince] for a commit that is not recognisable.
+func (c *Commit) checkByTime(t *table, start time.Time) Result {
+	if t.Updated == 0 || !c.isFor(t) {
+		return Result{}
+	}
+	isNew := func(millis int64) bool { return millis >= start.UnixMilli() }
 	hasNewPrevious := slices.ContainsFunc(t.Previous, isNew)
-	if !hasNewPrevious && !isNew(version{t.Updated}) {
-		return Result{State: NotApplied}, nil
+	if !hasNewPrevious && !isNew(t.Updated) {
+		return Result{State: NotApplied}
 	}
-	inEffect, isKnown, err := c.compare(metadata, t)
+	inEffect, isKnown := c.compare(t)
 	switch {
-	case err != nil || !isKnown || len(c.actions) == 0:
-		return Result{}, err
+	case !isKnown || len(c.actions) == 0:
+		return Result{}
 	case inEffect:
-		return Result{State: Applied, KeepFiles: true}, nil
+		return Result{State: Applied, KeepFiles: true}
 	case len(t.Previous) > 0 && !hasNewPrevious: // only the current version is new
-		return Result{State: NotApplied}, nil
+		return Result{State: NotApplied}
 	}
-	return Result{}, nil
+	return Result{}
 }

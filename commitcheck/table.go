@@ -1,11 +1,6 @@
 package commitcheck
 
-import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // snapshot is a snapshot of a commit or a table.
 type snapshot struct {
@@ -21,45 +16,42 @@ func (s snapshot) hasParent() bool { return isSnapshotID(s.Parent) }
 // isSnapshotID reports whether an optional ID is set. Some writers use -1 for "no snapshot".
 func isSnapshotID(id *int64) bool { return id != nil && *id != -1 }
 
-// table has the history of a table.
+// table has the history of a table, and the text of each member of its metadata.
 type table struct {
-	FormatVersion int        `json:"format-version"`
-	UUID          string     `json:"table-uuid"`
-	LastSequence  int64      `json:"last-sequence-number"`
-	Snapshots     []snapshot `json:"snapshots"`
-	Log           []logEntry `json:"snapshot-log"`
-	ViewUUID      string     `json:"view-uuid"`
-	Updated       int64      `json:"last-updated-ms"`
-	Previous      []version  `json:"metadata-log"`
+	FormatVersion int64
+	UUID          string
+	LastSequence  int64
+	Snapshots     []snapshot
+	Log           []logEntry
+	ViewUUID      string
+	Updated       int64
+	Previous      []int64 // the times of the versions in the metadata log
 
-	byID map[int64]snapshot
+	members map[string][]byte
+	decoded map[string]value   // see member
+	index   map[int64]snapshot // see byID
 }
 
-// version is a version of a table's metadata.
-type version struct {
-	Time int64 `json:"timestamp-ms"`
-}
+type logEntry struct{ ID int64 }
 
-type logEntry struct {
-	ID int64 `json:"snapshot-id"`
-}
-
-func parseTable(metadata []byte) (*table, error) {
-	t := &table{}
-	if err := json.Unmarshal(metadata, t); err != nil {
-		return nil, fmt.Errorf("commitcheck: invalid table metadata: %w", err)
-	}
-	if t.FormatVersion == 0 { // any other JSON object would look like an empty table
-		return nil, errors.New("commitcheck: invalid table metadata: format-version is missing")
-	}
-	t.byID = make(map[int64]snapshot, len(t.Snapshots))
-	for i, s := range t.Snapshots {
-		if s.ID == nil {
-			return nil, fmt.Errorf("commitcheck: invalid table metadata: snapshots[%d].snapshot-id is missing", i)
+// byID returns the snapshots by their IDs. It builds the map at the first call, because an ordinary conflict needs none.
+func (t *table) byID() map[int64]snapshot {
+	if t.index == nil {
+		t.index = make(map[int64]snapshot, len(t.Snapshots))
+		for _, s := range t.Snapshots {
+			t.index[*s.ID] = s
 		}
-		t.byID[*s.ID] = s
 	}
-	return t, nil
+	return t.index
+}
+
+// head returns the ID of a ref's snapshot, or an empty string. Metadata need not list the main branch.
+func (t *table) head(ref string) string {
+	id := t.member("refs").get(ref).get("snapshot-id").text()
+	if current := t.member("current-snapshot-id").text(); id == "" && ref == "main" && current != "-1" {
+		return current
+	}
+	return id
 }
 
 // mentions reports whether the table has a snapshot, or names it as a parent or in the log.
@@ -95,14 +87,14 @@ func (t *table) hasAllSnapshotsSince(added snapshot) bool {
 		return false
 	}
 	ancestors := map[int64]bool{}
-	for s := added; s.hasParent() && !ancestors[*s.Parent]; s = t.byID[*s.Parent] {
+	for s := added; s.hasParent() && !ancestors[*s.Parent]; s = t.byID()[*s.Parent] {
 		ancestors[*s.Parent] = true
 	}
 	for _, s := range t.Snapshots {
 		if !s.hasParent() || ancestors[*s.Parent] || s.Time < added.Time-maxClockSkew {
 			continue
 		}
-		if _, ok := t.byID[*s.Parent]; !ok {
+		if _, ok := t.byID()[*s.Parent]; !ok {
 			return false
 		}
 	}
@@ -113,7 +105,7 @@ func (t *table) hasAllSnapshotsSince(added snapshot) bool {
 // If the snapshots between them have expired, the snapshot log decides.
 func (t *table) descendsFrom(head int64, added snapshot) bool {
 	for range len(t.Snapshots) + 1 { // clients can create a cycle
-		s, exists := t.byID[head]
+		s, exists := t.byID()[head]
 		switch {
 		case head == *added.ID:
 			return true

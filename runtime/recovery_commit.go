@@ -160,7 +160,7 @@ func (r *ruleRecovery) findCommit(request *commitcheck.Request) commitState {
 
 func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path string) reading) commitState {
 	state := commitState{request: request, tables: map[*commitcheck.Commit][]byte{}}
-	state.Resolution, _ = request.Resolve(func(change commitcheck.Change) ([]byte, error) {
+	state.Finding, _ = request.Find(func(change commitcheck.Change) ([]byte, error) {
 		path := r.rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
 		if change.Name == "" {
 			_, path = r.objectPaths()
@@ -179,7 +179,7 @@ func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path
 
 // commitState is the state of a commit in the server's tables.
 type commitState struct {
-	commitcheck.Resolution
+	commitcheck.Finding
 	request *commitcheck.Request
 	last    reading // of the last table
 	tables  map[*commitcheck.Commit][]byte
@@ -195,7 +195,7 @@ func (s commitState) presence() verdict.Presence {
 		return verdict.InPart
 	case s.Superseded:
 		return verdict.Superseded
-	case s.KeepFiles && !s.confirmsRefusal(commitcheck.Attempts{}):
+	case s.KeepFiles && !s.ConfirmsRefusal(commitcheck.Attempts{}):
 		return verdict.Hidden
 	case s.isBehind():
 		return verdict.Behind
@@ -208,17 +208,10 @@ func (s commitState) presence() verdict.Presence {
 // isBehind reports whether the tables lack the commit, but are too old to confirm a conflict.
 func (s commitState) isBehind() bool {
 	isSameTable := s.State == commitcheck.NotApplied || s.KeepFiles
-	return isSameTable && s.last.result == verdict.ReadFound && !s.confirmsRefusal(commitcheck.Attempts{IsConflict: true})
+	return isSameTable && s.last.result == verdict.ReadFound && !s.ConfirmsRefusal(commitcheck.Attempts{IsConflict: true})
 }
 
 // failsRequirement reports whether the tables have moved on without the commit. An attempt that still runs must then fail.
 func (s commitState) failsRequirement() bool {
-	return s.confirmsRefusal(commitcheck.Attempts{MayHaveApplied: true})
-}
-
-func (s commitState) confirmsRefusal(attempts commitcheck.Attempts) bool {
-	isAbsent, _ := s.request.ConfirmsRefusal(attempts, func(change commitcheck.Change) ([]byte, error) {
-		return s.tables[change.Commit], nil
-	})
-	return isAbsent
+	return s.ConfirmsRefusal(commitcheck.Attempts{MayHaveApplied: true})
 }

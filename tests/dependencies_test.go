@@ -44,8 +44,8 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/routername internal/textfile internal/yamlhint", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter internal/iceberg internal/routername internal/version internal/textfile internal/yamlhint spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/jsonread internal/routername internal/textfile internal/yamlhint", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter internal/iceberg internal/jsonread internal/routername internal/version internal/textfile internal/yamlhint spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},
@@ -60,7 +60,7 @@ func TestDependencies(t *testing.T) {
 		{"generated", generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"metadata", engine + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
-		{"commitcheck", "internal/iceberg", [][]string{iceberg, clouds, databases, generators, routers}},
+		{"commitcheck", "internal/iceberg internal/jsonread", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
 		{"client", "commitcheck internal/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "internal/faultproxy", [][]string{iceberg, clouds, databases, generators, routers}},

@@ -18,10 +18,16 @@ type Reader struct {
 	depth   int
 	failed  bool
 	lenient bool
+	// standard is true if strings may have invalid UTF-8 and half a surrogate pair.
+	standard bool
 }
 
 // New returns a reader at the start of text.
 func New(text []byte) Reader { return Reader{text: text} }
+
+// NewStandard returns a reader that accepts the same texts as encoding/json. It checks the whole syntax, but a string
+// may have invalid UTF-8 or half a surrogate pair.
+func NewStandard(text []byte) Reader { return Reader{text: text, standard: true} }
 
 // NewLenient returns a reader for a text that is validated elsewhere. It does not check the content of strings, nor of
 // the arrays and objects that [Reader.Value] returns. Other writers of Iceberg's metadata may have stored half a
@@ -31,6 +37,13 @@ func NewLenient(text []byte) Reader { return Reader{text: text, lenient: true} }
 // Valid reports whether text is a single JSON value in UTF-8, without half a surrogate pair.
 func Valid(text []byte) bool {
 	r := New(text)
+	r.Skip()
+	return r.Done()
+}
+
+// ValidStandard is a faster [encoding/json.Valid].
+func ValidStandard(text []byte) bool {
+	r := NewStandard(text)
 	r.Skip()
 	return r.Done()
 }

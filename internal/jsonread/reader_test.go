@@ -14,6 +14,7 @@ import (
 var (
 	samples = []string{
 		`{"a":[1,-0.5e+3,true,false,null,{}],"a long name":[ ]}`, `"plain text, ü表🧊 \"\\\/\b\f\n\r\t\u00fc\ud83e\uddca"`, ` 10E2 `, `0`,
+		`{"s":"ü\ud83e\uddca","n":-9223372036854775808,"p":10,"l":[{"n":1},null,{"\u0070":2}],"x":null,"y":[{"ſ":"a"}],"z":[]}`,
 	}
 	surrogate = regexp.MustCompile(`(?i)\\ud[89a-f]`)
 )
@@ -25,6 +26,10 @@ func compare(t *testing.T, text []byte) {
 	if got != want && (got || !surrogate.Match(text)) {
 		t.Fatalf("%.100q: valid is %t", text, got)
 	}
+	if jsonread.ValidStandard(text) != json.Valid(text) {
+		t.Fatalf("%.100q: ValidStandard differs from json.Valid", text)
+	}
+	compareDecoder(t, text)
 	var tokens []byte
 	for r := jsonread.NewLenient(text); r.Remaining() > 0; {
 		tokens = append(tokens, r.Token()...)

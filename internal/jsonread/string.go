@@ -64,13 +64,21 @@ func (r *Reader) skipString() (escaped bool) {
 				size = 0
 			}
 		}
-		if size == 0 && !r.lenient {
+		if size == 0 && !r.tolerates(text[i:]) {
 			break
 		}
 		i += max(size, 1)
 	}
 	r.fail()
 	return false
+}
+
+// tolerates reports whether the reader accepts the invalid character or escape at the start of rest.
+func (r *Reader) tolerates(rest []byte) bool {
+	if r.standard {
+		return rest[0] >= utf8.RuneSelf || unicodeEscape(rest) >= 0
+	}
+	return r.lenient
 }
 
 // PlainBytes tests eight bytes in little-endian order at once. It returns the number of bytes before

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // The storage clients of an engine call the catalog to renew credentials, to sign requests and to get
@@ -17,6 +19,8 @@ const (
 	refreshSuffix = "refresh-credentials-endpoint" // for S3, Google Cloud Storage and Azure
 	// maxTableSize limits the memory for a response. A larger response stays unchanged.
 	maxTableSize = 1 << 30
+	// maxReservedSize limits the memory that a Content-Length reserves before the body has arrived.
+	maxReservedSize = 32 << 20
 )
 
 // object is a JSON object whose members keep their values.
@@ -53,13 +57,17 @@ func callsCatalog(text []byte) bool {
 // credential. Engines send no commits to this URL.
 func (p *Handler) rewriteStorageSettings(response *http.Response) error {
 	var buffer bytes.Buffer
-	buffer.Grow(int(min(max(response.ContentLength, 0), maxConfigSize)) + bytes.MinRead)
+	buffer.Grow(int(min(max(response.ContentLength, 0), maxReservedSize)) + bytes.MinRead)
 	size, err := buffer.ReadFrom(io.LimitReader(response.Body, maxTableSize))
 	if err != nil {
 		return fmt.Errorf("reading the catalog's response: %w", err)
 	}
 	var body object
-	if size == maxTableSize || !p.configCallsCatalog.Load() && !callsCatalog(buffer.Bytes()) || json.Unmarshal(buffer.Bytes(), &body) != nil {
+	mayCallCatalog := p.configCallsCatalog.Load() || callsCatalog(buffer.Bytes())
+	if mayCallCatalog && size < maxTableSize {
+		body = jsonread.SplitObject[json.RawMessage](jsonread.NewStandard(buffer.Bytes()))
+	}
+	if body == nil {
 		response.Body = struct {
 			io.Reader
 			io.Closer
@@ -79,7 +87,7 @@ func (p *Handler) rewriteStorageSettings(response *http.Response) error {
 		}
 		body["storage-credentials"] = encode(credentials)
 	}
-	replaceBody(response, encode(body))
+	replaceBody(response, jsonread.JoinObject(body))
 	return nil
 }
 

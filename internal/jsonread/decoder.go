@@ -1,0 +1,162 @@
+package jsonread
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+)
+
+// Decoder reads a few members of a large text in one pass. It accepts the same texts as [encoding/json.Unmarshal], and
+// gives the same values, also for null and for a member that appears twice. It stops at its first error.
+type Decoder struct {
+	reader    Reader
+	member    []byte // the name that was read last
+	typeError error
+}
+
+// NewDecoder returns a decoder at the start of text.
+func NewDecoder(text []byte) *Decoder { return &Decoder{reader: NewStandard(text)} }
+
+// Finish returns the first error, or an error if a part of the text is left.
+func (d *Decoder) Finish() error {
+	switch {
+	case d.typeError != nil:
+		return d.typeError
+	case d.reader.Done():
+		return nil
+	}
+	return fmt.Errorf("invalid JSON %s", d.place())
+}
+
+func (d *Decoder) place() string {
+	if d.member == nil {
+		return "before the first member"
+	}
+	return fmt.Sprintf("near the member %.100q", d.member)
+}
+
+func (d *Decoder) failWithType(expected string) {
+	if !d.reader.failed {
+		d.typeError = fmt.Errorf("expected %s %s", expected, d.place())
+		d.reader.fail()
+	}
+}
+
+// skipNull reads the next value if it is null, and reports whether it was.
+func (d *Decoder) skipNull() bool {
+	if d.reader.Peek() != 'n' {
+		return false
+	}
+	d.reader.Skip()
+	return true
+}
+
+// expect reports whether the next value begins with first. Another value is an error, unless it is null.
+func (d *Decoder) expect(first byte, kind string) bool {
+	if d.reader.Peek() == first {
+		return true
+	}
+	if !d.skipNull() {
+		d.failWithType(kind)
+	}
+	return false
+}
+
+// Members reads an object, and yields the name of each member. It skips each value that the loop does not read.
+func (d *Decoder) Members() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if !d.expect('{', "an object") {
+			return
+		}
+		r := &d.reader
+		for more := r.Open('}'); more; more = r.More('}') {
+			name := r.Name()
+			if r.failed {
+				return
+			}
+			d.member = name
+			start := r.pos
+			if !yield(name) {
+				return
+			}
+			if r.pos == start {
+				r.Skip()
+			}
+		}
+	}
+}
+
+// IsField reports whether a member belongs to a field. Like encoding/json, it ignores case.
+func IsField(member []byte, field string) bool {
+	return string(member) == field || bytes.EqualFold(member, []byte(field))
+}
+
+// Value reads the next value and returns its JSON text, which is a part of the whole text.
+func (d *Decoder) Value() []byte { return d.reader.Value() }
+
+// ValueOf is like Value, but lets read decode the value in the same pass. read may leave the value unread.
+func (d *Decoder) ValueOf(read func()) []byte {
+	d.reader.Peek()
+	start := d.reader.pos
+	read()
+	if d.reader.pos == start {
+		d.reader.Skip()
+	}
+	return d.reader.Since(start)
+}
+
+// String reads a string. Null leaves target unchanged.
+func (d *Decoder) String(target *string) {
+	if !d.expect('"', "a string") {
+		return
+	}
+	text := d.reader.Text()
+	if utf8.Valid(text) {
+		*target = string(text)
+	} else {
+		*target = string(bytes.Runes(text)) // each invalid byte becomes U+FFFD
+	}
+}
+
+// Int64 reads an integer. Null leaves target unchanged.
+func (d *Decoder) Int64(target *int64) {
+	if d.skipNull() {
+		return
+	}
+	number, err := strconv.ParseInt(string(d.reader.Value()), 10, 64)
+	if err != nil {
+		d.failWithType("an integer of 64 bits")
+		return
+	}
+	*target = number
+}
+
+// OptionalInt64 reads an integer. It returns nil for null.
+func (d *Decoder) OptionalInt64() *int64 {
+	if d.skipNull() {
+		return nil
+	}
+	var number int64
+	d.Int64(&number)
+	return &number
+}
+
+// List reads an array into target, and calls read for each element. Null is an empty array.
+func List[T any](d *Decoder, target *[]T, read func(*T, *Decoder)) {
+	if !d.expect('[', "an array") || !d.reader.Open(']') {
+		*target = nil
+		return
+	}
+	list := (*target)[:0]
+	for more := true; more; more = d.reader.More(']') {
+		if len(list) == cap(list) { // append would grow a long list by only a quarter, and so copy it more often
+			list = slices.Grow(list, len(list)+1)
+		}
+		list = list[:len(list)+1]
+		read(&list[len(list)-1], d)
+	}
+	*target = list
+}

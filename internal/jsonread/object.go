@@ -1,0 +1,38 @@
+package jsonread
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+)
+
+// SplitObject returns the text of each member of an object, or nil if the text of r is not a JSON object. The
+// result shares the memory of that text.
+func SplitObject[Text ~[]byte](r Reader) map[string]Text {
+	if r.Peek() != '{' {
+		return nil
+	}
+	members := map[string]Text{}
+	for more := r.Open('}'); more; more = r.More('}') {
+		name := string(r.Name())
+		members[name] = r.Value()
+	}
+	if !r.Done() {
+		return nil
+	}
+	return members
+}
+
+// JoinObject is the reverse of [SplitObject]. It sorts the members by name, and does not check their texts again.
+func JoinObject[Text ~[]byte](members map[string]Text) []byte {
+	parts := [][]byte{[]byte("{")}
+	for i, name := range slices.Sorted(maps.Keys(members)) {
+		if i > 0 {
+			parts = append(parts, []byte(","))
+		}
+		quoted, _ := json.Marshal(name) // cannot fail on a string
+		parts = append(parts, quoted, []byte(":"), members[name])
+	}
+	return bytes.Join(append(parts, []byte("}")), nil)
+}

@@ -1,0 +1,2 @@
+// Package largetable_test measures the work of the guard, the client and the proxy on tables with many snapshots.
+package largetable_test
