@@ -69,6 +69,7 @@ func NotImplemented(op *Operation) *Error {
 // RouteNotFound returns the error for a path that matches no operation. Its status is 400,
 // because Iceberg's clients interpret a 404 as a missing warehouse, namespace or table.
 func RouteNotFound(r *http.Request) *Error {
+	noteMissingRoute(r.Context())
 	return Errorf(http.StatusBadRequest, "", "No route for request: %s %s", r.Method, r.URL.Path)
 }
 

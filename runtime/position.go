@@ -86,6 +86,13 @@ func (g *Guard) hasAllHooks() bool {
 // context, so no client can forge it. The request has the headers of a client, so you must still check its rights.
 func IsGuardRequest(ctx context.Context) bool { return entry.ReadOf(ctx) != nil }
 
+// noteMissingRoute tells the guard that the 400 of its read only means that the server has no such route.
+func noteMissingRoute(ctx context.Context) {
+	if read := entry.ReadOf(ctx); read != nil {
+		read.HasNoRoute.Store(true)
+	}
+}
+
 // endsHere records that a read has reached the guard within the server. It reports whether that is all that the read checks.
 func (g *Guard) endsHere(r *http.Request) bool {
 	if r.Method != http.MethodGet {

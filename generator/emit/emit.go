@@ -36,12 +36,13 @@ type File struct {
 // It is safe for concurrent use.
 func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 	if opts.Router == routername.None {
-		return renderTable(p, opts)
+		return renderTable(d, p, opts)
 	}
 	models, operations, err := renderModels(d, p, opts.Idiomatic)
 	if err != nil {
 		return nil, err
 	}
+	setInvalidReads(d, p, operations)
 	data := templateData{Plan: p, Operations: operations, Options: opts}
 	// The models must be in the first file that declares types. Otherwise the compiler of Go 1.26 panics on some
 	// schemas that contain themselves.

@@ -8,6 +8,7 @@ import (
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/reads"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
@@ -35,12 +36,7 @@ func removeUntypedInputs(d *document.Document, p *plan.Plan) {
 		if op.FormAsValues {
 			d.Resolve(node.Get("requestBody")).At("content", plan.FormType).Delete("schema", "encoding")
 		}
-		parameters := map[string]*document.Node{} // those of the operation replace those of the path
-		for _, parameter := range slices.Concat(item.Get("parameters").Elements(), node.Get("parameters").Elements()) {
-			parameter = d.Resolve(parameter)
-			parameters[parameter.Get("in").Str()+" "+parameter.Get("name").Str()] = parameter
-		}
-		for key, parameter := range parameters {
+		for key, parameter := range reads.Parameters(d, op) {
 			if op.Parameters[key].Type != plan.AsSchema {
 				parameter.Delete("content", "style")
 				parameter.Set("schema", document.NewObject("type", "string"))

@@ -32,6 +32,8 @@ type operation struct {
 	ErrorFuncs []errorFunc
 	// MediaTypes are the media types of the success responses.
 	MediaTypes []string
+	// InvalidReads is as in runtime.Operation.
+	InvalidReads []string
 }
 
 // newOperation adds the names and types of the Go code to an operation of the plan. op is the same operation,

@@ -18,6 +18,9 @@ func RenderRuntimeTable(p *plan.Plan) (File, error) {
 		return File{}, fmt.Errorf("%s: %s has rules for its key or writeOnly properties, which package runtime cannot check", RuntimeTableFile, p.Operations[i].ID)
 	}
 	data := templateData{Plan: p, Options: Options{Package: "runtime"}}
+	for _, op := range p.Operations {
+		data.Operations = append(data.Operations, operation{Operation: op})
+	}
 	body, err := executeTemplate("runtime_table.tmpl", data)
 	if err != nil {
 		return File{}, fmt.Errorf("rendering %s: %w", RuntimeTableFile, err)

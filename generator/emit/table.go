@@ -3,18 +3,30 @@ package emit
 import (
 	"fmt"
 
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/reads"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
 // renderTable returns only the table of operations, for a server whose handlers and models come from elsewhere.
-func renderTable(p *plan.Plan, opts Options) ([]File, error) {
+func renderTable(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 	data := templateData{Plan: p, Options: opts}
 	for i, name := range operationNames(p, opts.Idiomatic) {
 		data.Operations = append(data.Operations, operation{Operation: p.Operations[i], GoName: name})
 	}
+	setInvalidReads(d, p, data.Operations)
 	body, err := executeTemplate("table.tmpl", data)
 	if err != nil {
 		return nil, fmt.Errorf("rendering operations.gen.go: %w", err)
 	}
 	return buildFiles(map[string]string{"operations.gen.go": body}, data)
+}
+
+// setInvalidReads sets the field InvalidReads of each operation.
+func setInvalidReads(d *document.Document, p *plan.Plan, operations []operation) {
+	for i, op := range operations {
+		for _, read := range reads.FindInvalid(d, p, op.Operation) {
+			operations[i].InvalidReads = append(operations[i].InvalidReads, read.Path)
+		}
+	}
 }

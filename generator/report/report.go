@@ -10,6 +10,7 @@ import (
 	"io"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/internal/reads"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
 )
@@ -51,8 +52,9 @@ type Operation struct {
 	// ComparedHeaders are the headers and cookies that a retry must repeat.
 	ComparedHeaders []string `json:"compared_headers,omitempty"`
 
-	isOtherAPI bool // the operation has a key, and belongs to no catalog
-	status     int  // of a success
+	isOtherAPI   bool // the operation has a key, and belongs to no catalog
+	status       int  // of a success
+	invalidReads []reads.Invalid
 }
 
 // New returns the report on an analysed spec.
@@ -71,6 +73,7 @@ func New(a *generator.Analysis) Report {
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
 			SecretFields: secrets, ComparedHeaders: compared, Rule: ruleOf(op), status: op.Status, isOtherAPI: op.KeyShape != "",
+			invalidReads: reads.FindInvalid(a.Repaired, a.Plan, op),
 		})
 	}
 	return r

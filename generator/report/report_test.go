@@ -3,6 +3,7 @@ package report_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -230,6 +231,48 @@ paths:
 		err := report.New(analyze(t, spec, generator.Config{Spec: "shop.yaml", Also: []string{id}})).WriteText(&text)
 		if err != nil || !bytes.Contains(text.Bytes(), []byte(want)) {
 			t.Errorf("%s: got %v\n%s\nwant %s", id, err, &text, want)
+		}
+	}
+}
+
+func TestReportNamesInvalidReads(t *testing.T) {
+	t.Parallel()
+	const spec = `openapi: 3.1.0
+info: {title: Shop, version: '1'}
+paths:
+  /orders/{id}:
+    parameters: [{name: id, in: path, required: true, schema: {type: string}}]
+    get: {operationId: load, parameters: [%s], responses: {'200': {description: ok}}}
+    put: {operationId: change, parameters: [%s], responses: {'200': {description: ok}}}
+`
+	parameter := func(in, name string, isRequired bool) string {
+		return fmt.Sprintf("{in: %s, name: %s, required: %t, schema: {type: string}}", in, name, isRequired)
+	}
+	for _, c := range []struct{ ofRead, ofMutation, missing string }{
+		{parameter("query", "view", true), "", `query parameter "view"`},
+		{parameter("query", "view", true), parameter("query", "view", false), `query parameter "view"`},
+		{parameter("cookie", "shop", true), "", `cookie parameter "shop"`},
+		{parameter("header", "If-Match", true), parameter("header", "If-Match", true), `header parameter "If-Match"`},
+		{parameter("query", "view", false), "", ""},
+		{parameter("query", "view", true), parameter("query", "view", true), ""},
+		{parameter("header", "x-shop", true), parameter("header", "X-Shop", true), ""},
+	} {
+		config := generator.Config{Spec: "shop.yaml", Package: "shop", Router: "none", Runtime: generator.DefaultConfig().Runtime, Also: []string{"change"}}
+		analysis := analyze(t, fmt.Sprintf(spec, c.ofRead, c.ofMutation), config)
+		var text bytes.Buffer
+		if err := report.New(analysis).WriteText(&text); err != nil {
+			t.Fatal(err)
+		}
+		isPromised := bytes.Contains(text.Bytes(), []byte("checked before"))
+		if isPromised != (c.missing == "") || !bytes.Contains(text.Bytes(), []byte(c.missing)) {
+			t.Errorf("%v: got\n%s", c, &text)
+		}
+		files, err := analysis.Render()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if isListed := bytes.Contains(files[0].Text, []byte(`InvalidReads: []string{"/orders/{id}"}`)); isListed == isPromised {
+			t.Errorf("%v: the code disagrees with the report:\n%s", c, files[0].Text)
 		}
 	}
 }

@@ -2,8 +2,11 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
+	"slices"
 
+	"github.com/onceberg/onceberg/generator/internal/reads"
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
@@ -75,8 +78,13 @@ func (op Operation) describePartialRetry(rule iceberg.Rule) string {
 func (r Report) describeRights(op Operation) string {
 	const checked = "checked before a replay with "
 	const unchecked = ", so only your middlewares and Config.Authorize check them before a replay"
-	if op.resolve().Read != "" {
-		return checked + op.loadName()
+	if rule := op.resolve(); rule.Read != "" {
+		if !op.cannotRead(op.Rule.LoadID) {
+			return checked + op.loadName()
+		}
+		if !rule.IsPartial() { // Iceberg's own operations try no other GET
+			return op.describeInvalidRead() + unchecked
+		}
 	}
 	base, own := iceberg.SplitBase(op.Path)
 	templates, prefix := iceberg.PathsUp(own), checked
@@ -86,18 +94,39 @@ func (r Report) describeRights(op Operation) string {
 		}
 		templates, prefix = iceberg.ObjectsUp(op.Method, own), "checked before the replay of a body with "
 	}
+	skipped := ""
+	if op.resolve().Read != "" {
+		skipped = op.describeInvalidRead() + ", so they are "
+	}
 	for _, template := range templates {
 		for _, read := range r.Operations {
-			if read.Method == http.MethodGet && iceberg.IsSamePath(read.Path, base+template) {
-				return prefix + read.ID
+			if read.Method != http.MethodGet || !iceberg.IsSamePath(read.Path, base+template) {
+				continue
 			}
+			if !op.cannotRead(read.ID) {
+				return skipped + prefix + read.ID
+			}
+			skipped = op.describeInvalidRead() + ", so they are "
 		}
 	}
 	switch {
+	case skipped != "":
+		return op.describeInvalidRead() + unchecked
 	case op.isOtherAPI && op.Method == http.MethodDelete:
 		return "no GET up the path loads an object other than the deleted one" + unchecked
 	case op.isOtherAPI:
 		return "no GET up the path loads one object" + unchecked
 	}
 	return "no generated GET is up the path, so they are " + checked + "Iceberg's nearest GET, or else the list of namespaces"
+}
+
+// cannotRead reports whether the guard's read of a GET operation would lack a required parameter.
+func (op Operation) cannotRead(id string) bool {
+	return slices.ContainsFunc(op.invalidReads, func(read reads.Invalid) bool { return read.ID == id })
+}
+
+// describeInvalidRead says why the guard cannot use the nearest invalid read.
+func (op Operation) describeInvalidRead() string {
+	read := op.invalidReads[0]
+	return fmt.Sprintf("%s requires the %s parameter %q, which the guard cannot supply", read.ID, read.Missing.In, read.Missing.Name)
 }

@@ -1,0 +1,101 @@
+// Package reads finds the GET operations that the guard cannot use to check the right to a replay. The guard builds
+// such a read from the request of the mutation, so the read has no parameter that this request lacks.
+package reads
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+// Invalid is a GET operation that requires a parameter which the guard's read may lack.
+type Invalid struct {
+	// ID and Path are those of the GET operation.
+	ID, Path string
+	// Missing is the first such parameter.
+	Missing plan.RequestField
+}
+
+// FindInvalid returns the invalid reads among those that the guard may send for a mutation, the nearest first.
+func FindInvalid(d *document.Document, p *plan.Plan, mutation plan.Operation) (invalid []Invalid) {
+	if !mutation.Idempotent {
+		return nil
+	}
+	sent := slices.DeleteFunc(requiredFields(d, p, mutation), isDropped)
+	sent = append(sent, mutation.Credentials...)
+	for _, read := range candidates(p, mutation) {
+		for _, field := range requiredFields(d, p, read) {
+			if !slices.Contains(sent, field) {
+				invalid = append(invalid, Invalid{ID: read.ID, Path: read.Path, Missing: field})
+				break
+			}
+		}
+	}
+	return invalid
+}
+
+// candidates returns the GET operations that the guard may send for a mutation.
+func candidates(p *plan.Plan, mutation plan.Operation) (reads []plan.Operation) {
+	base, own := iceberg.SplitBase(mutation.Path)
+	_, load := iceberg.SplitBase(mutation.Rule.Load)
+	templates := slices.Concat([]string{load}, iceberg.PathsUp(own), []string{iceberg.NamespacesPath})
+	if isOtherAPI := mutation.KeyShape != ""; isOtherAPI {
+		templates = iceberg.ObjectsUp(mutation.Method, own)
+	}
+	isListed := map[string]bool{}
+	for _, template := range templates {
+		for _, op := range p.Operations {
+			if op.Method == http.MethodGet && iceberg.IsSamePath(op.Path, base+template) && !isListed[op.ID] {
+				isListed[op.ID] = true
+				reads = append(reads, op)
+			}
+		}
+	}
+	return reads
+}
+
+// requiredFields returns the required parameters of an operation, apart from those in its path.
+func requiredFields(d *document.Document, p *plan.Plan, op plan.Operation) (required []plan.RequestField) {
+	// OpenAPI ignores the declarations of the first three headers, and generated handlers ignore the key of a read.
+	ignoredHeaders := []string{"Accept", "Content-Type", "Authorization", p.KeyHeader}
+	declared := Parameters(d, op)
+	for _, key := range slices.Sorted(maps.Keys(declared)) {
+		in, name, _ := strings.Cut(key, " ")
+		if in == "header" {
+			name = http.CanonicalHeaderKey(name)
+		}
+		isIgnored := in == "path" || (in == "header" && slices.Contains(ignoredHeaders, name))
+		if declared[key].Get("required").True() && !isIgnored {
+			required = append(required, plan.RequestField{In: in, Name: name})
+		}
+	}
+	return required
+}
+
+// Parameters returns the declarations of an operation's parameters, by keys such as "query pageSize".
+func Parameters(d *document.Document, op plan.Operation) map[string]*document.Node {
+	item := d.Root.At("paths", op.Path)
+	own := item.At(strings.ToLower(op.Method), "parameters")
+	parameters := map[string]*document.Node{} // those of the operation replace those of the path
+	for _, parameter := range slices.Concat(item.Get("parameters").Elements(), own.Elements()) {
+		parameter = d.Resolve(parameter)
+		parameters[parameter.Get("in").Str()+" "+parameter.Get("name").Str()] = parameter
+	}
+	return parameters
+}
+
+// isDropped reports whether the guard leaves a parameter of the mutation out of its reads.
+func isDropped(field plan.RequestField) bool {
+	switch field.In {
+	case "header":
+		return !iceberg.IsHeaderOfRead(field.Name)
+	case "query":
+		return !iceberg.IsQueryOfRead(field.Name)
+	}
+	return false
+}
