@@ -99,16 +99,31 @@ func messageOf(choice entry.Choice, err error) string {
 	if status == choice.Status {
 		return message
 	}
-	if choice.Status >= http.StatusInternalServerError || strings.Contains(choice.Message, strings.TrimSpace(err.Error())) {
+	if choice.Status >= http.StatusInternalServerError || quotesError(choice.Message, err) {
 		return http.StatusText(choice.Status)
 	}
 	return cmp.Or(choice.Message, http.StatusText(choice.Status))
 }
 
+// quotesError reports whether a message contains the text of err, or of an error that it wraps.
+func quotesError(message string, err error) bool {
+	if err == nil {
+		return false
+	}
+	if strings.Contains(message, strings.TrimSpace(err.Error())) {
+		return true
+	}
+	if joined, isJoined := err.(interface{ Unwrap() []error }); isJoined {
+		return slices.ContainsFunc(joined.Unwrap(), func(part error) bool { return quotesError(message, part) })
+	}
+	return quotesError(message, errors.Unwrap(err))
+}
+
 // isSafeChoice reports whether the guard can act on the response of an error handler. The team has written that handler
 // for its own routes, where a wrong refusal neither deletes files nor lets a request run twice.
 func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
-	if !op.isMutation() || !chosen.deniesChange() {
+	isUsedByGuard := op.isMutation() || IsGuardRequest(r.Context())
+	if !isUsedByGuard || !chosen.deniesChange() {
 		return true
 	}
 	ownStatus, _ := entry.RouterStatus(chosen.Cause)
@@ -120,11 +135,25 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	case ownStatus != 0, isInterruption(chosen.Cause):
 		return false
 	}
-	freesKey := op.Idempotent && !IsFinal(chosen.Status)
-	if op.StateUnknown || freesKey {
+	if !op.isMutation() {
 		return chosen.Status != handler.DefaultStatus(r)
 	}
-	return true
+	// These are the everyday refusals. They cost no files, and they do not free the key for a second run.
+	if !op.StateUnknown && isOneOf(chosen.Status, http.StatusNotFound, http.StatusConflict) {
+		return true
+	}
+	// The guard confirms the conflict of a commit with a read.
+	if chosen.Status != http.StatusConflict && hasStatusCode(chosen.Cause, chosen.Status) {
+		return false
+	}
+	return chosen.Status != handler.DefaultStatus(r)
+}
+
+// hasStatusCode reports whether an error names this status itself. The default error handler of Echo 5 uses such a
+// status, although the error may come from the client of another service, after the function has made its change.
+func hasStatusCode(err error, status int) bool {
+	var coded interface{ StatusCode() int }
+	return errors.As(err, &coded) && coded.StatusCode() == status
 }
 
 // deniesChange reports whether clients and the guard conclude from the response that the request was not applied.

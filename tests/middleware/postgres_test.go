@@ -148,8 +148,7 @@ func TestPostgresDisconnectBehindTimeoutLosesNoRows(t *testing.T) {
 func TestPostgresConflictsNeedOneConnectionEach(t *testing.T) {
 	forEachTransactionPosition(t, []txcatalog.Router{txcatalog.EchoGroup}, func(t *testing.T, c *txcatalog.Catalog, router txcatalog.Router, position txcatalog.Position) {
 		const writers = 3 * txcatalog.PoolSize
-		now := time.Now() // the guard's clock stands still, so that a slow machine makes no commit late
-		client := createOrders(t, c.StartNode(router, position, runtime.Config{Now: func() time.Time { return now }}))
+		client := createOrders(t, c.StartNode(router, position, runtime.Config{}))
 		statuses, start := make([]int, writers), make(chan struct{})
 		var group sync.WaitGroup
 		for i := range statuses {

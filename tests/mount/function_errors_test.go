@@ -308,6 +308,7 @@ func TestKindsOfErrorHandlers(t *testing.T) {
 			{errNoRows, sends(404, "application/json", `{"error":{"type":"OwnException","message":"m"}}`), "404 OwnException: m"},
 			{errNoRows, sends(404, "application/json", `{"error":{"type":"not_found","message":"m"}}`), "404 NoSuchTableException: m"},
 			{errNoRows, mapsAllTo(404), "404 NoSuchTableException: Not Found"},
+			{fmt.Errorf("load: %w", errNoRows), sends(404, "text/plain", errNoRows.Error()), "404 NoSuchTableException: Not Found"},
 			{errNoRows, mapsAllTo(502), "502 InternalServerException: Bad Gateway"},
 			{errNoRows, mapsAllTo(200), "500 "},
 			{errNoRows, mapsAllTo(302), "500 "},
@@ -348,6 +349,9 @@ func TestUnknownOutcomeStaysUnknown(t *testing.T) {
 			s.expect(t, s.newTeam(errUnknown, mapsAllTo(status)), updateTable, unknown)
 		}
 		s.expect(t, s.newTeam(errUnknown, mapsAllTo(429)), dropTable, "500 ")
+		s.expect(t, s.newTeam(errUnknown, mapsAllTo(400)), dropTable, "500 ")
+		usesStatusCode := func(w http.ResponseWriter, err error) { w.WriteHeader(cmp.Or(echo5.StatusCode(err), 500)) }
+		s.expect(t, s.newTeam(fmt.Errorf("clean up: %w", serviceError{errUnknown}), usesStatusCode), updateTable, unknown)
 		s.expect(t, s.newTeam(errors.Join(errNoRows, io.ErrUnexpectedEOF), mapsNoRows), dropTable, "500 ")
 		s.expect(t, s.newTeam(s.httpError(500, "failed"), mapsAllTo(400)), dropTable, "500 ")
 	})
@@ -478,6 +482,24 @@ func TestReadsOfGuardPassErrorHandler(t *testing.T) {
 		}
 		if w.Code != http.StatusNoContent {
 			t.Error(icebergError(w))
+		}
+	})
+}
+
+// A 404 for all unknown errors must not make a failed read look like a missing table.
+func TestFailedReadGrantsNoReplay(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, readErr := range []error{context.DeadlineExceeded, errUnknown} {
+			guard, _ := newGuard(t)
+			s := setUp{version: v, guard: guard, hasKey: true}
+			a := s.newTeam(nil, mapsAllTo(404))
+			a.readErr = readErr
+			h, headers := a.start(), s.headers()
+			for _, want := range []int{http.StatusNoContent, http.StatusServiceUnavailable} {
+				if w := s.send(h, dropTable, headers...); w.Code != want {
+					t.Errorf("%v: got %s, want %d", readErr, icebergError(w), want)
+				}
+			}
 		}
 	})
 }

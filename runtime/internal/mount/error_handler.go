@@ -31,7 +31,9 @@ func (o *operationCall[C]) DefaultStatus(r *http.Request) int {
 		return *known
 	}
 	status := o.runErrorHandler(r, errProbe).choice().Status
-	o.api.defaultStatus.Store(&status)
+	if status != 0 { // some error handlers write nothing after the client has left
+		o.api.defaultStatus.Store(&status)
+	}
 	return status
 }
 
