@@ -56,7 +56,7 @@ func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (
 		return ctx, func() {}
 	}
 	g.arrivals.add(commit.key, 1)
-	return context.WithValue(ctx, arrivalKey{g}, arrival{commit.key, g.cfg.Now()}), func() { g.arrivals.add(commit.key, -1) }
+	return context.WithValue(ctx, arrivalKey{g}, arrival{commit.key, time.Now()}), func() { g.arrivals.add(commit.key, -1) }
 }
 
 // hasDuplicate reports whether another commit with the key of r is in this process.

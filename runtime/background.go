@@ -50,9 +50,10 @@ func (k *keyedRequest) renewUntilDone(ctx context.Context, key string, token sto
 func (k *keyedRequest) retryWriteInBackground(write func(context.Context) error, outcome *store.Outcome, cause error) {
 	limit, finish := k.claim.Lease, func(*store.Outcome) {}
 	if outcome != nil {
-		call := k.call
-		k.call = nil
 		limit = k.g.cfg.Lifetime
+	}
+	if call := k.call; outcome != nil && call != nil {
+		k.call = nil
 		finish = func(outcome *store.Outcome) { k.g.calls.finish(k.callID, call, outcome) }
 	}
 	log := k.log()

@@ -122,7 +122,7 @@ type Config struct {
 	// Logger receives errors with their causes. It also gets a line with the key and the name of the rule
 	// for each response that the guard replaces or refuses. The default is slog.Default.
 	Logger *slog.Logger
-	// Now returns the time that is compared with the time in keys, and with the arrival of a commit. The default is time.Now.
+	// Now returns the time that is compared with the time in keys. The default is time.Now.
 	// Leases and retention depend only on the clock of the store.
 	Now func() time.Time
 }

@@ -26,11 +26,11 @@ type Guard struct {
 	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
 
 	served          servedOperations
-	hasWarned       atomic.Bool // see warnOfPosition
-	hasIgnoredKey   atomic.Bool // see warnOfIgnoredKeys
-	hasCostlyReads  atomic.Bool // see warnOfReads
-	hasBlockedReads atomic.Bool // see readOrMakeWay
-	seesReads       atomic.Bool // a GET request has reached the guard within the server
+	hasWarned       atomic.Bool               // see warnOfPosition
+	hasIgnoredKey   atomic.Bool               // see warnOfIgnoredKeys
+	hasCostlyReads  atomic.Bool               // see warnOfReads
+	lastBlockedRead atomic.Pointer[time.Time] // see noteBlockedRead
+	seesReads       atomic.Bool               // a GET request has reached the guard within the server
 	callers         callers
 	arrivals        counter[string] // the commits, by key
 	commits         recentCommits

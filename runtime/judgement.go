@@ -129,8 +129,16 @@ func (end *chainEnd) lacksResponseOf(a *attempt) bool {
 	return end.response.isSilent || (end.response.isEmpty200() && !a.isEmpty200())
 }
 
+// maxEmptyBody is more than the size of an empty body after any compression.
+const maxEmptyBody = 64
+
+// isEmpty200 reports whether a response looks like the one that servers send if nothing was written.
 func (a *attempt) isEmpty200() bool {
-	return a.status == http.StatusOK && a.body.Len() == 0 && a.encode == nil
+	if a.status != http.StatusOK || a.encode != nil || a.body.Len() > maxEmptyBody {
+		return false
+	}
+	body, err := decodeResponse(a.header, nil, a.body.Bytes(), maxEmptyBody)
+	return err == nil && len(body) == 0
 }
 
 // failureAfterSuccess returns the result of a request in which a middleware has failed after the handler's success.

@@ -1,7 +1,9 @@
 package runtime
 
 import (
+	"net/http"
 	"sync/atomic"
+	"time"
 
 	"github.com/onceberg/onceberg/store"
 )
@@ -17,6 +19,9 @@ type keptKey struct {
 	isTaken   atomic.Bool
 }
 
+// blockedReadMemory is how long after a blocked read a late commit makes way without trying its read.
+const blockedReadMemory = 10 * time.Second
+
 // recheckOrMakeWay is readOrMakeWay for the second check of a late commit.
 func (x *exchange) recheckOrMakeWay(send func(givesUp bool) reading) reading {
 	if !x.canPassAgain() {
@@ -24,15 +29,15 @@ func (x *exchange) recheckOrMakeWay(send func(givesUp bool) reading) reading {
 	}
 	// Each blocked read holds a connection for seconds, and so makes the next commits late too. A signature may be
 	// valid only once, so a signed request passes again only if it must.
-	if !x.g.hasBlockedReads.Load() || isSigned(x.entryRequest()) {
+	if !isWithin(&x.g.lastBlockedRead, blockedReadMemory) || isSigned(x.entryRequest()) {
 		if found := send(true); !found.isBlocked {
 			return found
 		}
+		x.g.noteBlockedRead()
 	}
 	if !x.chain.hold() {
 		return blockedRead
 	}
-	x.g.warnOfBlockedReads()
 
 	k := x.keyed
 	k.kept = &keptKey{owner: k, stopLease: k.renewLeaseInBackground(k.claim.Lease)}
@@ -45,6 +50,21 @@ func (x *exchange) recheckOrMakeWay(send func(givesUp bool) reading) reading {
 		return nil
 	}
 	return blockedRead
+}
+
+// isWaiting reports whether the reservation exists, and the next pass has not taken it.
+func (r *keptKey) isWaiting() bool { return r != nil && !r.isTaken.Load() }
+
+// refusalOfNextPass returns the response if a middleware has refused the next pass with a status. The first pass may
+// have used up the caller's token or quota, so the client's retry waits for its read, and does not make way.
+func (r *keptKey) refusalOfNextPass(status int) error {
+	callers := &r.owner.g.callers
+	if status == http.StatusTooManyRequests {
+		callers.throttled.add(r.owner.callerID())
+	} else if isUnauthenticated(status) {
+		setNow(&callers.lastUsedToken)
+	}
+	return waitedTooLongError()
 }
 
 // take hands the reservation over. It returns false if there is none, or if it is lost or already taken.

@@ -102,6 +102,9 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 			defer k.finally(func() { k.shareOutcome(nil) })
 			break
 		}
+		if k.chain != nil && k.chain.key.isWaiting() { // the duplicate itself waits for the key of this request
+			break
+		}
 		if !k.waitFor(k.waitTimeLeft(), call.done) {
 			return k.inProgressError()
 		}

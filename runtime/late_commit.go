@@ -34,9 +34,9 @@ func (k *keyedRequest) checkLateCommit() error {
 	if k.r.Context().Err() != nil { // after a broken connection, clients retry without a pause
 		return notExecutedError("client-disconnected", "The request was not executed")
 	}
-	// A commit to tables has no read for evidence. Other requests have no files that a refusal could cost,
-	// so the guard's own read need not make them late.
-	if k.g.cfg.Now().Sub(commit.at)-k.evidenceTime < lateAfter {
+	// The guard loads a view before it is replaced, and that time would make each such request late. It need not count,
+	// because a view has no files that its client could delete. A commit to tables has no such load.
+	if time.Since(commit.at)-k.evidenceTime < lateAfter {
 		return nil
 	}
 	if k.hasKeptKey || k.state.position.isBeforeAuthentication() { // the authentication runs while the key is reserved

@@ -79,7 +79,6 @@ type refusalWriter struct {
 	isHeld   bool
 
 	replaced bool
-	hasBody  bool
 }
 
 // showsSuccess reports whether the finished response is the success of a handler. A middleware may write nothing
@@ -89,8 +88,7 @@ func (w *refusalWriter) showsSuccess() bool {
 	if w.ctx.Err() != nil || isPage(status, w.Header()) {
 		return false
 	}
-	isSilence := status == http.StatusOK && !w.hasBody
-	return isSuccess(status) && !isSilence
+	return isSuccess(status) && !w.response.isEmpty200()
 }
 
 func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
@@ -144,6 +142,11 @@ func (w *refusalWriter) WriteHeader(status int) {
 func (w *refusalWriter) correct(status int) {
 	x := w.chain.guard.newExchange(w.ResponseWriter, w.chain.point.Request.WithContext(w.ctx), newState(w.op))
 	x.outer = w.chain.point
+	if w.chain.key.isWaiting() && !isTimeout(status) {
+		w.discardResponse()
+		x.sendError(w.chain.key.refusalOfNextPass(status))
+		return
+	}
 	if w.leave != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
 		w.leave()
 		w.chain.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
@@ -176,12 +179,15 @@ func (w *refusalWriter) discardResponse() {
 }
 
 func (w *refusalWriter) Write(p []byte) (int, error) {
-	w.hasBody = w.hasBody || len(p) > 0
 	switch w.start(http.StatusOK); {
 	case w.isHeld:
 		return w.response.Write(p)
 	case w.replaced:
 		return len(p), nil
+	}
+	if !w.chain.point.IsClaimed() { // showsSuccess needs the start of the body
+		free := max(maxEmptyBody+1-w.response.body.Len(), 0)
+		w.response.body.Write(p[:min(len(p), free)])
 	}
 	return w.ResponseWriter.Write(p)
 }

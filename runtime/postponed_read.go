@@ -61,7 +61,7 @@ func (x *exchange) readOrMakeWay(id string, send func(givesUp bool) reading) rea
 	if found := send(true); !found.isBlocked || !c.hold() {
 		return found
 	}
-	x.g.warnOfBlockedReads()
+	x.g.noteBlockedRead()
 	x.postponed = func(end *chainEnd) error {
 		if !c.allowsNextPass(end) {
 			return nil
@@ -82,11 +82,16 @@ func (x *exchange) readOrMakeWay(id string, send func(givesUp bool) reading) rea
 
 // allowsNextPass reports whether the middlewares have returned normally, and the client still waits. end may be nil.
 func (c *chain) allowsNextPass(end *chainEnd) bool {
-	return end != nil && !errors.Is(end.err, errMiddlewarePanicked) && c.lifetime.Err() == nil
+	if end == nil || c.lifetime.Err() != nil {
+		return false
+	}
+	return !errors.Is(end.err, errMiddlewarePanicked) && !errors.Is(end.err, errMiddlewareRepeats)
 }
 
-func (g *Guard) warnOfBlockedReads() {
-	if !g.hasBlockedReads.Swap(true) {
+// noteBlockedRead records the time of a blocked read, and warns of the first one.
+func (g *Guard) noteBlockedRead() {
+	now := time.Now()
+	if g.lastBlockedRead.Swap(&now) == nil {
 		g.cfg.Logger.Warn("a read of the guard is slow or waits for its own request, so that request passes your middlewares again; " +
 			"if a middleware before the guard holds a transaction or a lock, move it behind the guard (logged once)")
 	}

@@ -162,6 +162,9 @@ func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path 
 			last.isStopped = next.isStopped
 			return last
 		}
+		if r.isHiddenBeforeGuard(next, mark) {
+			next.isInconclusive = true
+		}
 		showsMore := next.result != verdict.ReadUnsupported || next.isInconclusive
 		if showsMore || found.status == 0 || found.result == verdict.ReadFailed {
 			found = next
@@ -214,6 +217,13 @@ func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose,
 		return reading{}
 	}
 	return found
+}
+
+// isHiddenBeforeGuard reports whether a check of the authentication has ended before the guard without a clear refusal.
+// Some middlewares refuse a caller with 404. If no read has ever reached the guard, the response may be the handler's.
+func (r reader) isHiddenBeforeGuard(found reading, mark *entry.Read) bool {
+	hasEndedEarly := mark.EndsAtGuard && !mark.HasReachedGuard.Load() && r.g.seesReads.Load()
+	return hasEndedEarly && found.status != 0 && isOneOf(found.result, verdict.ReadUnsupported, verdict.ReadMissing)
 }
 
 // isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing

@@ -10,6 +10,9 @@ import (
 // requestIDHeader has the number of a request at the gateway. The guard copies it into its reads, like other headers.
 const requestIDHeader = "X-Request-Id"
 
+// briefWait is how long the guard lets a read wait in the middlewares.
+const briefWait = 2 * time.Second
+
 // pool has the connections of a node to the catalog's database.
 type pool struct {
 	slots   chan struct{}
@@ -63,7 +66,7 @@ func (p *pool) wait(ctx context.Context, w *world, requestID string) (hasSlot bo
 		})
 	}
 	// A connection whose context has just ended returns at the same instant, so each check comes a moment later.
-	brief, long := noteOwnWait(time.Microsecond, briefSelfWait), noteOwnWait(2*time.Second+time.Microsecond, selfWait)
+	brief, long := noteOwnWait(time.Microsecond, briefSelfWait), noteOwnWait(briefWait+time.Microsecond, selfWait)
 	select {
 	case p.slots <- struct{}{}:
 		hasSlot = true

@@ -68,7 +68,13 @@ func (d *deployment) run(s scenario) result {
 		d.hasKeys = bytes.Contains(client.call("GET", "/v1/config", "").body, []byte("idempotency-key-lifetime"))
 	}
 	r := result{report: client.run()}
-	r.harm = slowConflict.when(s.fault == noFault && s.event.name == "rival-commits" && time.Since(w.started) > d.backend.distance.longestConflict())
+	limit := d.backend.distance.longestConflict()
+	w.locked(func() {
+		if w.ownWaits != 0 { // that wait is a harm of its own
+			limit += briefWait
+		}
+	})
+	r.harm = slowConflict.when(s.fault == noFault && s.event.name == "rival-commits" && time.Since(w.started) > limit)
 	w.locked(func() { r.harm |= falseSuccess.when(r.isSuccess && len(w.history) == 0) })
 	sleep(settleTime)
 	if s.event == strangerRetries {

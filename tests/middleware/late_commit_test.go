@@ -1,6 +1,7 @@
 package middleware
 
 import (
+	"compress/gzip"
 	"context"
 	"fmt"
 	"io"
@@ -74,7 +75,7 @@ func TestLateCommitDoesNotRunAfterItsRetryWasRefused(t *testing.T) {
 		})
 		first := build(loggedGuard(t, records, io.Discard), func(next http.Handler) http.Handler { return check(stall(next)) }, catalog)
 
-		if got := serve(first, aliceCommits(key)); got.Code < 500 || catalog.mutations.Load() != 0 {
+		if got := serve(first, aliceCommits(key)); got.Code != 503 || catalog.mutations.Load() != 0 {
 			t.Errorf("the late commit got %d after %d runs", got.Code, catalog.mutations.Load())
 		}
 		if record, _ := records.Load(t.Context(), key); record != nil {
@@ -96,12 +97,12 @@ func TestSlowAuthenticationStopsNoCommit(t *testing.T) {
 }
 
 func TestLateCommitNeedsACheckWithAResult(t *testing.T) {
-	for _, status := range []int{0, 200, 302, 400, 408, 429, 500, 504} { // 0 is no response
+	for _, status := range []int{0, 200, 204, 302, 400, 404, 408, 429, 500, 504} { // 0 is no response
 		synctest.Test(t, func(t *testing.T) {
 			catalog := &stubCatalog{}
 			server := onGroup(loggedGuard(t, nil, io.Discard), func(next http.Handler) http.Handler {
 				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					if r.Method != http.MethodGet {
+					if !runtime.IsGuardRequest(r.Context()) {
 						<-time.After(time.Second)
 						next.ServeHTTP(w, r)
 					} else if status != 0 {
@@ -109,6 +110,7 @@ func TestLateCommitNeedsACheckWithAResult(t *testing.T) {
 					}
 				})
 			}, catalog)
+			send(server, "GET "+tableURL, "") // each client loads the table first
 			if got := serve(server, aliceCommits(newKey())); got.Code != 503 || catalog.mutations.Load() != 0 {
 				t.Errorf("after a check with %d, the commit got %d after %d runs", status, got.Code, catalog.mutations.Load())
 			}
@@ -175,4 +177,88 @@ func TestSilentAuthenticationIsNoSuccess(t *testing.T) {
 			t.Errorf("the log has %s", &log)
 		}
 	})
+}
+
+// A middleware runs its transaction again after the 503 with which the commit makes way.
+func TestLateCommitBehindARepeatingMiddleware(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		catalog := &stubCatalog{}
+		server := aroundMux(loggedGuard(t, nil, io.Discard), func(next http.Handler) http.Handler {
+			return remoteCheck(patience+time.Second, acceptAll)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				got := serve(next, r)
+				if got.Code >= 500 {
+					r.Body = io.NopCloser(strings.NewReader(firstAppend))
+					got = serve(next, r)
+				}
+				w.WriteHeader(got.Code)
+				w.Write(got.Body.Bytes())
+			}))
+		}, catalog)
+		if got := serve(server, aliceCommits(newKey())); got.Code != 200 || catalog.mutations.Load() != 1 {
+			t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+		}
+	})
+}
+
+func TestLateCommitDoesNotWaitForItsDuplicates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		catalog, key := &stubCatalog{}, newKey()
+		server := aroundMux(loggedGuard(t, nil, io.Discard), remoteCheck(2500*time.Millisecond, acceptAll), catalog)
+		var retries sync.WaitGroup
+		for i := range time.Duration(8) {
+			retries.Go(func() {
+				<-time.After((i + 1) * 1100 * time.Millisecond)
+				serve(server, aliceCommits(key))
+			})
+		}
+		got := serve(server, aliceCommits(key))
+		retries.Wait()
+		if got.Code != 200 || catalog.mutations.Load() != 1 {
+			t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+		}
+	})
+}
+
+// The authentication accepts a used token in the guard's reads, but not in a second pass of the request.
+func TestRetryOfLateCommitWithOneTimeTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var used sync.Map
+		catalog, key := &stubCatalog{}, newKey()
+		server := aroundMux(loggedGuard(t, nil, io.Discard), remoteCheck(patience+time.Second, func(r *http.Request) int {
+			if _, isUsed := used.LoadOrStore(r.Header.Get("Authorization"), true); isUsed && !runtime.IsGuardRequest(r.Context()) {
+				return http.StatusUnauthorized
+			}
+			return 0
+		}), catalog)
+		for _, want := range []int{503, 200} {
+			if got := serve(server, newRequest(updateTable, key, []byte(firstAppend), "Authorization", newKey())); got.Code != want {
+				t.Errorf("got %d, want %d", got.Code, want)
+			}
+		}
+	})
+}
+
+// A simple middleware for gzip turns silence into a 200 with a compressed empty body.
+func TestCompressedSilenceIsNoSuccess(t *testing.T) {
+	for _, runsHandler := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			records, key := newRecords(t), newKey()
+			serve(aroundMux(loggedGuard(t, records, &log), func(next http.Handler) http.Handler {
+				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if runsHandler { // and then rolls back
+						serve(next, r)
+					}
+					w.Header().Set("Content-Encoding", "gzip")
+					gzip.NewWriter(w).Close()
+				})
+			}, &stubCatalog{}), aliceCommits(key))
+			if record, _ := records.Load(t.Context(), key); record != nil && record.Final() {
+				t.Errorf("the record has the status %d", record.Outcome.Status)
+			}
+			if strings.Contains(log.String(), "without the guard") {
+				t.Errorf("the log has %s", &log)
+			}
+		})
+	}
 }

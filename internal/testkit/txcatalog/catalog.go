@@ -59,7 +59,7 @@ func New(t testing.TB) *Catalog {
 func (c *Catalog) AfterNextWrite(f func(context.Context) error) { c.afterWrite.Store(&f) }
 
 // SecondConnections returns how often a read has asked for a connection after a handler, while the mutation with its token
-// still held one. Such a read fails at once. So does a read before the handler, but it is not counted: the guard sends
+// still held one. Such a read fails at once. A read before the handler waits, and is not counted: the guard sends
 // one for a commit that has waited long, which depends on the machine.
 func (c *Catalog) SecondConnections() int64 { return c.secondConnections.Load() }
 
@@ -71,10 +71,8 @@ func (c *Catalog) transact(r *http.Request, serve func(*http.Request) (status in
 	if r.Method != http.MethodGet {
 		c.writers.Store(token, false)
 		defer c.writers.Delete(token)
-	} else if hasRun, isWriting := c.writers.Load(token); isWriting {
-		if hasRun.(bool) {
-			c.secondConnections.Add(1)
-		}
+	} else if hasRun, isWriting := c.writers.Load(token); isWriting && hasRun.(bool) {
+		c.secondConnections.Add(1)
 		return errors.New("the request already holds a connection") // a wait could last until the guard's timeout
 	}
 	tx, err := c.db.BeginTx(r.Context(), nil)
