@@ -26,7 +26,7 @@ MODULE := github.com/onceberg/onceberg
 # The groups of make help. A target without a group is listed under Other.
 HELP := Everyday: demo install build test lint generate; \
 	Code: fmt vet check report tidy deps vuln; \
-	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers routers fuzz compat test-install test-platforms; \
+	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers gorm routers fuzz compat test-install test-platforms; \
 	Catalog server: demo-server test-server test-server-race conform attacks chaos oceanbase alerts test-minio test-clouds; \
 	Tests with engines and Java: interop differential conform-java; \
 	Measurements: bench bench-handlers weight; \
@@ -127,6 +127,10 @@ corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_
 drivers: deps ## the store's tests on each PostgreSQL driver and behind PgBouncer
 	go test -vet=off -count=1 -timeout 1h ./store/bunstore -run TestDrivers -drivers
 
+.PHONY: gorm
+gorm: deps ## test GORM in the request's transaction, and crashes of servers with GORM and pgx
+	cd tests/gorm && GOWORK=off go test -vet=off -timeout 1h ./...
+
 .PHONY: routers
 routers: ## test the recipes for Gin, Fiber, chi and net/http
 	cd tests/routers && GOWORK=off go test -vet=off ./...
@@ -220,6 +224,7 @@ weight: build ## count modules, program sizes and lines; WEIGHT=build also measu
 vet: ## type-check and vet the code, and check the GitHub workflows
 	go vet ./... ./cmd/server/...
 	cd tests/routers && GOWORK=off go vet ./...
+	cd tests/gorm && GOWORK=off go vet ./...
 	@$(call tool,tools/release,github.com/rhysd/actionlint/cmd/actionlint) .github/workflows/*.yml
 
 .PHONY: fmt
@@ -232,6 +237,7 @@ lint: ## check the format, and run the linters
 	@$(LINT) run --allow-parallel-runners
 	@cd cmd/server && $(LINT) run --allow-parallel-runners
 	@cd tests/routers && GOWORK=off $(LINT) run --allow-parallel-runners
+	@cd tests/gorm && GOWORK=off $(LINT) run --allow-parallel-runners
 
 BENCH := go test -run '^$$' -timeout 1h -bench
 
@@ -329,6 +335,7 @@ tidy: ## run go mod tidy in every module
 	cd tools/release && go mod tidy
 	cd tools/collector && go mod tidy
 	cd tests/routers && go mod tidy
+	cd tests/gorm && go mod tidy
 	cd tests/speed && GOFLAGS=-mod=mod go generate . && go mod tidy
 	cd cmd/server && trap 'go mod edit -dropreplace $(MODULE)' EXIT && go mod edit -replace $(MODULE)=../.. && go mod tidy
 	@echo "Commit the changes. On main, run make pin: it restores the library's checksums in cmd/server/go.sum"

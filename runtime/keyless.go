@@ -98,11 +98,11 @@ func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 	start := time.Now()
 	err := storeFailure(x.g.exclusive.RunInTransaction(ctx, func(ctx context.Context) error {
 		x.logUnsentError(a)
-		a = x.failIfAbandoned(ctx, x.runHandler(markTransaction(ctx), x.handler))
+		a = x.failIfAbandoned(ctx, x.runTransactionalHandler(ctx, x.handler))
 		if a.succeeded {
 			return nil
 		}
-		return a.rollbackError()
+		return a.rollbackError(ctx)
 	}))
 	if observer := x.g.cfg.Observer; observer != nil {
 		observer.ObserveStore(ctx, CallTransact, time.Since(start), err)

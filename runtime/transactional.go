@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -56,12 +57,12 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 				handler = k.unlessAbandoned()
 			}
 			k.logUnsentError(a)
-			a = k.failIfAbandoned(ctx, k.runHandler(markTransaction(txCtx), handler))
+			a = k.failIfAbandoned(ctx, k.runTransactionalHandler(txCtx, handler))
 		} else if a == nil {
 			a = k.runHandler(ctx, k.handler)
 		}
 		if !a.isFinal() {
-			return store.Outcome{}, store.Abort, a.rollbackError()
+			return store.Outcome{}, store.Abort, a.rollbackError(txCtx)
 		}
 		outcome = k.outcomeOf(a)
 		if a.succeeded {
@@ -76,6 +77,13 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 		return nil, k.handleStoreError(err)
 	}
 	return holder, nil
+}
+
+// runTransactionalHandler runs a handler with a context from the store, which has the transaction.
+func (x *exchange) runTransactionalHandler(ctx context.Context, h Handler) *attempt {
+	a := x.runHandler(markTransaction(ctx), h)
+	x.reportUnusedTransaction(ctx, a)
+	return a
 }
 
 // failIfAbandoned replaces a success by an error if the client has given up, so that the transaction is rolled back.
@@ -204,7 +212,13 @@ var errHandlerFailed = errors.New("the handler failed")
 
 // rollbackError returns the error that makes the store roll back the attempt. Unless the response
 // is final, it wraps the handler's error, in which the store recognises a deadlock.
-func (a *attempt) rollbackError() error {
+//
+// After a deadline, the error matches store.ErrBusy, so that the client gets 503. The transaction in ctx is never
+// committed then. That proves nothing about a handler that has not used it, so such a handler keeps its response.
+func (a *attempt) rollbackError(ctx context.Context) error {
+	if a.hasFailedAtDeadline() && !rollback.IsUnused(ctx) {
+		return fmt.Errorf("%w: a deadline has ended the handler: %w", store.ErrBusy, a.failure())
+	}
 	if a.state.cause == nil || a.isFinal() {
 		return errHandlerFailed
 	}

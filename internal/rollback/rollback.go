@@ -12,3 +12,10 @@ func OnRollback(ctx context.Context, undo func()) {
 		tx.OnRollback(undo)
 	}
 }
+
+// IsUnused reports whether ctx has a transaction that its handler has never asked for. A rollback then undoes none of
+// the handler's statements. For the transactions of other stores than ours, IsUnused returns false.
+func IsUnused(ctx context.Context) bool {
+	tx, ok := ctx.Value(Key{}).(interface{ IsUsed() bool })
+	return ok && !tx.IsUsed()
+}

@@ -7,7 +7,7 @@
 // # Transactions
 //
 // With [Store.Transact], the backend's writes and the record share a transaction. The backend gets it
-// from the context, with [DB], [Tx] or package pgxtx:
+// from the context, with [DB], [Tx], [Join] or package pgxtx:
 //
 //	record, err := s.Transact(ctx, claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 //		_, err := bunstore.DB(ctx, db).NewInsert().Model(&table).Exec(ctx)

@@ -96,7 +96,7 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.
 	if s.closed.Load() {
 		return store.ErrClosed
 	}
-	if sqltx.From(ctx) != nil {
+	if sqltx.Exists(ctx) {
 		return errors.New("store: RunInTransaction: the context already has a transaction")
 	}
 	_, _ = s.session(ctx, s.writer) // before a handler can change it; a mutation without a key needs no table of records

@@ -7,6 +7,7 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/internal/database/sqltx"
+	"github.com/onceberg/onceberg/internal/rollback"
 )
 
 // DB returns the transaction of the mutation that runs with ctx. In transactional mode every mutation
@@ -15,6 +16,9 @@ import (
 //
 // The transaction begins with the first call of DB or [Tx]. If that fails, all
 // statements of the returned value fail with the error of the begin.
+//
+// In a transaction, BeginTx and RunInTx of the result set a savepoint, and bun ignores their options.
+// If your code asks for an isolation level there, create its bun.DB on the result of [Join].
 func DB(ctx context.Context, fallback bun.IDB) bun.IDB {
 	t := sqltx.From(ctx)
 	if t == nil {
@@ -25,7 +29,7 @@ func DB(ctx context.Context, fallback bun.IDB) bun.IDB {
 
 // Tx returns the same transaction as [DB], for code that uses database/sql or
 // sqlc. Without a transaction it returns nil and no error. The caller must neither
-// commit the transaction nor roll it back.
+// commit the transaction nor roll it back. For code that does so, use [Join].
 //
 // The isolation level is the default of the connection. On PostgreSQL that is default_transaction_isolation,
 // usually READ COMMITTED. sqlstore.OpenDB sets READ COMMITTED on MySQL and MariaDB, unless the DSN has another
@@ -42,6 +46,26 @@ func Tx(ctx context.Context) (*sql.Tx, error) {
 	return t.SQL()
 }
 
+// Join returns a replacement for pool, for database/sql and the libraries on top of it, such as GORM. Call it once,
+// and give the result to your existing code. A statement with the context of a mutation runs in the same transaction
+// as those of [DB], and fails after the mutation has returned. All other statements run on pool.
+//
+// In a mutation, BeginTx sets a savepoint. Rollback undoes the changes since then, and Commit keeps them for the
+// commit of the mutation. This differs from a transaction of its own in these ways:
+//
+//   - The isolation level applies to the whole mutation. If the mutation has already run a statement and then asks
+//     for REPEATABLE READ or more, BeginTx fails, and the store runs the mutation again at that level.
+//   - The option ReadOnly has no effect.
+//   - Locks and local settings last until the mutation ends, and deferred constraints are checked then.
+//   - Rollback also undoes the statements that the mutation has meanwhile run outside of that transaction.
+//     If there were any, the store refuses to commit the mutation, with store.ErrRefused.
+//
+// In a mutation, a query reads all its rows at once, so that other statements can run while you use them. Prepare
+// only keeps the text of a statement, so lib/pq's CopyIn needs [Tx].
+//
+// Create the store on pool itself, and set the limits of connections there. Closing the result does not close pool.
+func Join(pool *sql.DB) *sql.DB { return sqltx.Join(pool) }
+
 // OnRollback registers a function that undoes an effect of the mutation outside of
 // the database, such as a new file. It can be called before the transaction has
 // begun. The functions run in reverse order when the transaction is rolled back:
@@ -55,10 +79,6 @@ func Tx(ctx context.Context) (*sql.Tx, error) {
 //
 // Without a transaction in ctx, OnRollback only returns false.
 func OnRollback(ctx context.Context, undo func()) bool {
-	t := sqltx.From(ctx)
-	if t == nil {
-		return false
-	}
-	t.OnRollback(undo)
-	return true
+	rollback.OnRollback(ctx, undo)
+	return sqltx.Exists(ctx)
 }

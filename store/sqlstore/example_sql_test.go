@@ -12,7 +12,7 @@ import (
 
 	catalog "github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/store/sqlstore"
+	"github.com/onceberg/onceberg/store/bunstore"
 )
 
 // DBTX, Queries and New have the form of the code that sqlc generates.
@@ -34,39 +34,29 @@ func (q *Queries) CreateNamespace(ctx context.Context, name string) error {
 
 type sqlServer struct{ db *sql.DB }
 
-// dbtx returns the transaction of the request. For a read it returns the database itself.
-func (s *sqlServer) dbtx(ctx context.Context) (DBTX, error) {
-	tx, err := sqlstore.Tx(ctx)
-	if err != nil || tx == nil {
-		return s.db, err
-	}
-	return tx, nil
-}
-
 // createNamespace uses code that sqlc has generated.
 func (s *sqlServer) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
-	db, err := s.dbtx(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := New(db).CreateNamespace(ctx, strings.Join(in.Body.Namespace, "\x1f")); err != nil {
+	if err := New(s.db).CreateNamespace(ctx, strings.Join(in.Body.Namespace, "\x1f")); err != nil {
 		return nil, err
 	}
 	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace}, nil
 }
 
-// dropNamespace uses database/sql.
+// dropNamespace begins a transaction, which becomes a part of the request's transaction.
 func (s *sqlServer) dropNamespace(ctx context.Context, in catalog.DropNamespaceInput) error {
-	db, err := s.dbtx(ctx)
+	tx, err := s.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
-	_, err = db.ExecContext(ctx, "DELETE FROM namespaces WHERE name = ?", in.Namespace)
-	return err
+	defer tx.Rollback()
+	if _, err := tx.ExecContext(ctx, "DELETE FROM namespaces WHERE name = ?", in.Namespace); err != nil {
+		return err
+	}
+	return tx.Commit()
 }
 
 // Each mutation is sent twice with its key, and applied once.
-func ExampleTx() {
+func Example_databaseSQL() {
 	ctx := context.Background()
 	db, records, err := openRecords(ctx, ":memory:")
 	if err != nil {
@@ -83,7 +73,8 @@ func ExampleTx() {
 	}
 	defer guard.Close(ctx)
 	e := echo.New()
-	s := &sqlServer{db: db.DB}
+	s := &sqlServer{db: bunstore.Join(db.DB)}
+	defer s.db.Close()
 	catalog.Register(e, catalog.API{CreateNamespace: s.createNamespace, DropNamespace: s.dropNamespace}, guard)
 
 	for _, request := range []struct{ method, path, key string }{

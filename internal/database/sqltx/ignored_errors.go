@@ -15,7 +15,7 @@ import (
 // After some errors, SQLite and MySQL roll the whole transaction back, and then commit each later
 // statement separately. If Work.Do ignores such an error, three things prevent a false success:
 //
-//   - failureHook sees the errors of bun's queries, and makes the later ones fail.
+//   - failureHook and Tx.Statement see the errors of statements, and make the later ones fail.
 //   - A savepoint ends with the transaction, so checkIntact notices every other rollback.
 //   - If the pool can, SQLite refuses all commits until ours.
 
@@ -115,8 +115,15 @@ func (h failureHook) AfterQuery(_ context.Context, event *bun.QueryEvent) {
 	if h.t.pool.Dialect == sqldialect.MySQL && event.Err == nil && startsReadOnly.MatchString(event.Query) {
 		h.t.readOnly.Store(true)
 	}
-	if err := event.Err; err != nil && !errors.Is(err, sql.ErrNoRows) && event.Query != "BEGIN" && h.t.isEndedBy(err) {
-		h.t.Fail(err)
+	if event.Query != "BEGIN" {
+		h.t.noteError(event.Err)
+	}
+}
+
+// noteError sets Tx.failure if the error of a statement has ended the transaction. err may be nil.
+func (t *Tx) noteError(err error) {
+	if err != nil && !errors.Is(err, sql.ErrNoRows) && t.isEndedBy(err) {
+		t.Fail(err)
 	}
 }
 

@@ -66,14 +66,20 @@ type Work struct {
 // Run runs work in a transaction. The error is nil exactly if the result is Committed. An error of
 // Work.Do is returned unchanged, unless it is joined with ErrUnavailable or ErrConflict.
 func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
+	if isJoined(pool.DB.DB) {
+		return RolledBack, errJoinedPool
+	}
 	var t *Tx
+	var options sql.TxOptions
 	var held holdings
 	defer held.release()
 	var deadline time.Time
 	for {
 		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
-			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack}
-			return t.run()
+			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options}
+			err := t.run()
+			options.Isolation = t.isolation()
+			return err
 		})
 		if t.result != RolledBack || !errors.Is(err, ErrStale) {
 			return t.result, err
@@ -101,11 +107,14 @@ func (t *Tx) run() error {
 		_, _ = t.Begin() // endUse returns the error
 	}
 	begun, errBegin := t.endUse()
+	if err == nil {
+		err = t.endSavepoints()
+	}
 	failure := t.failed()
 	switch {
 	case errBegin != nil && !errors.Is(err, errBegin):
 		return errors.Join(errBegin, err)
-	case d.IsTransient(failure) || begun && d.IsTransient(err):
+	case d.IsTransient(failure), errors.Is(failure, errWeakIsolation), begun && d.IsTransient(err):
 		t.mayRepeat = true
 		return errors.Join(ErrConflict, err)
 	case failure != nil:

@@ -36,6 +36,10 @@ type Tx struct {
 	failure atomic.Pointer[error]
 	// readOnly is true if Work.Do has begun a read-only transaction on MySQL.
 	readOnly atomic.Bool
+	// isUsed is true if Work.Do has called From.
+	isUsed atomic.Bool
+
+	savepoints savepoints
 
 	committing sync.Mutex // is locked during COMMIT, and protects isKept
 	isKept     bool       // the pool closes the connection; see sqlpool.Pool.Keep
@@ -58,10 +62,20 @@ type Tx struct {
 }
 
 // From returns the transaction in the context of Work.Do. For other contexts it returns nil.
+// The transaction then counts as used, even if the caller finds that it needs no statement.
 func From(ctx context.Context) *Tx {
 	t, _ := ctx.Value(rollback.Key{}).(*Tx)
+	if t != nil {
+		t.isUsed.Store(true)
+	}
 	return t
 }
+
+// Exists reports whether ctx has a transaction. Unlike From, it does not count as a use.
+func Exists(ctx context.Context) bool { return ctx.Value(rollback.Key{}) != nil }
+
+// IsUsed reports whether Work.Do has called From.
+func (t *Tx) IsUsed() bool { return t.isUsed.Load() }
 
 // Begin returns the database transaction. The first call begins it.
 func (t *Tx) Begin() (bun.Tx, error) {
@@ -93,7 +107,7 @@ func (t *Tx) UseReadCommitted() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.pool.Dialect == sqldialect.Postgres {
-		t.options.Isolation = sql.LevelReadCommitted
+		t.options.Isolation = max(t.options.Isolation, sql.LevelReadCommitted)
 	}
 }
 
@@ -117,7 +131,7 @@ func (t *Tx) HasChanges() bool {
 }
 
 func (t *Tx) tryBegin() error {
-	conn, err := t.pool.DB.WithQueryHook(failureHook{t}).Conn(t.ctx)
+	conn, err := t.pool.DB.WithQueryHook(&bunSavepointHook{t: t}).WithQueryHook(failureHook{t}).Conn(t.ctx)
 	if err != nil {
 		return err
 	}

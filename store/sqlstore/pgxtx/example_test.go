@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/labstack/echo/v4"
@@ -19,7 +20,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
 )
 
-type server struct{ pool *pgxpool.Pool }
+type server struct{ pool pgxtx.Pool }
 
 // openRecords returns a store on the pool of the server.
 func openRecords(ctx context.Context, pool *pgxpool.Pool) (*bunstore.Store, error) {
@@ -30,10 +31,13 @@ func openRecords(ctx context.Context, pool *pgxpool.Pool) (*bunstore.Store, erro
 	return bunstore.New(db, bunstore.Options{})
 }
 
-// createNamespace uses pgx. With sqlc, pass db to the generated function New.
+// createNamespace uses pgx. With sqlc, pass s.pool to the generated function New.
 func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
-	db := pgxtx.DB(ctx, s.pool)
-	if _, err := db.Exec(ctx, "INSERT INTO namespaces (name) VALUES ($1)", strings.Join(in.Body.Namespace, "\x1f")); err != nil {
+	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, "INSERT INTO namespaces (name) VALUES ($1)", strings.Join(in.Body.Namespace, "\x1f"))
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace}, nil
@@ -48,8 +52,9 @@ func newHandler(ctx context.Context, pool *pgxpool.Pool) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
+	s := &server{pool: pgxtx.Join(pool)}
 	e := echo.New()
-	catalog.Register(e, catalog.API{CreateNamespace: (&server{pool}).createNamespace}, guard)
+	catalog.Register(e, catalog.API{CreateNamespace: s.createNamespace}, guard)
 	return e, nil
 }
 

@@ -7,6 +7,7 @@ package pgxtx
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 
 	"github.com/jackc/pgx/v5"
@@ -29,19 +30,32 @@ type Querier interface {
 //
 // Like a pgx.Tx, the result is not safe for concurrent use, and rows must be closed before the next
 // statement. Return the errors of statements, so that the handler runs again after a deadlock.
+// For code that begins its own transactions, use [Join].
 func DB(ctx context.Context, fallback Querier) Querier {
 	if t := sqltx.From(ctx); t != nil {
-		return querier{t}
+		return querier{t: t}
 	}
 	return fallback
 }
 
-type querier struct{ t *sqltx.Tx }
+type querier struct {
+	t         *sqltx.Tx
+	savepoint *sqltx.Savepoint // nil outside of the handler's own transactions
+}
 
 // stdlibConn is a connection of database/sql that uses pgx.
 type stdlibConn interface{ Conn() *pgx.Conn }
 
-func (q querier) conn() (*pgx.Conn, error) {
+// conn returns the connection for the next statement.
+func (q querier) conn() (conn *pgx.Conn, err error) {
+	err = q.t.Statement(q.savepoint, func(*sql.Tx) (err error) {
+		conn, err = q.nativeConn()
+		return err
+	})
+	return conn, q.pgxError(err)
+}
+
+func (q querier) nativeConn() (*pgx.Conn, error) {
 	native, err := q.t.Native(func(driverConn any) bool {
 		c, ok := driverConn.(stdlibConn)
 		return ok && c.Conn().PgConn().IsBusy()
@@ -80,10 +94,16 @@ func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 	return conn.QueryRow(ctx, sql, args...)
 }
 
+// errBatchTransaction refuses a batch whose Commit would commit the request's changes without their record.
+var errBatchTransaction = errors.New("a batch with BeginTx cannot join the transaction of the request; call Begin on the result of pgxtx.Join")
+
 func (q querier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
+	if refused := pgx.FailedBatchResults(batch, errBatchTransaction); refused.Tx() != nil {
+		return refused
+	}
 	conn, err := q.conn()
 	if err != nil {
-		return failedBatch{err: err}
+		return pgx.FailedBatchResults(batch, err)
 	}
 	return conn.SendBatch(ctx, batch)
 }
@@ -112,15 +132,3 @@ func (r failedRows) Scan(...any) error                          { return r.err }
 func (r failedRows) Values() ([]any, error)                     { return nil, r.err }
 func (failedRows) RawValues() [][]byte                          { return nil }
 func (failedRows) Conn() *pgx.Conn                              { return nil }
-
-// failedBatch is the result of a batch that was not sent.
-type failedBatch struct {
-	pgx.BatchResults // nil, as in failedRows
-	err              error
-}
-
-func (b failedBatch) Exec() (pgconn.CommandTag, error) { return pgconn.CommandTag{}, b.err }
-func (b failedBatch) Query() (pgx.Rows, error)         { return failedRows{err: b.err}, b.err }
-func (b failedBatch) QueryRow() pgx.Row                { return failedRows{err: b.err} }
-func (b failedBatch) Close() error                     { return b.err }
-func (failedBatch) Tx() pgx.Tx                         { return nil }

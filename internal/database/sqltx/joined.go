@@ -1,0 +1,206 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
+)
+
+// Join returns a database that runs each statement in the Tx of its context, or else on pool. It needs a driver,
+// because only a driver can change the effect of sql.Tx.Commit.
+func Join(pool *sql.DB) *sql.DB { return sql.OpenDB(joinedDriver{pool}) }
+
+var errJoinedPool = errors.New("the store uses the result of Join; create the store or the guard on the pool that you pass to Join")
+
+func isJoined(db *sql.DB) bool {
+	_, ok := db.Driver().(joinedDriver)
+	return ok
+}
+
+type joinedDriver struct{ pool *sql.DB }
+
+func (d joinedDriver) Connect(context.Context) (driver.Conn, error) { return d.Open("") }
+func (d joinedDriver) Open(string) (driver.Conn, error)             { return &joinedConn{pool: d.pool}, nil }
+func (d joinedDriver) Driver() driver.Driver                        { return d }
+
+// joinedConn passes statements on. It has a real connection only while it is used outside of a Tx.
+type joinedConn struct {
+	pool *sql.DB
+	conn *sql.Conn // stays the same for all statements of a sql.Conn, because they may rely on their session
+
+	// Between BeginTx and the end of that transaction, either tx or savepoint is set.
+	tx        *sql.Tx
+	savepoint *Savepoint
+	txContext context.Context
+}
+
+// joins returns the Tx in which a statement runs, or nil.
+func (c *joinedConn) joins(ctx context.Context) *Tx {
+	switch {
+	case c.savepoint != nil:
+		return c.savepoint.t
+	case c.tx != nil:
+		return nil
+	}
+	return From(ctx)
+}
+
+// send calls run with the connection or the transaction for a statement.
+func (c *joinedConn) send(ctx context.Context, run func(bun.IConn) error) error {
+	if t := c.joins(ctx); t != nil {
+		return t.Statement(c.savepoint, func(tx *sql.Tx) error { return run(tx) })
+	}
+	if c.tx != nil {
+		return run(c.tx)
+	}
+	return c.withConn(ctx, func() error { return run(c.conn) })
+}
+
+// withConn sets c.conn and calls run. After a restart of the database, it skips the broken connections of the pool.
+func (c *joinedConn) withConn(ctx context.Context, run func() error) (err error) {
+	if c.conn != nil {
+		return run()
+	}
+	for range c.pool.Stats().Idle + 1 {
+		c.conn, err = c.pool.Conn(ctx)
+		if err != nil {
+			return err
+		}
+		err = run()
+		if !errors.Is(err, driver.ErrBadConn) { // this error guarantees that the statement has not run
+			break
+		}
+		c.Close()
+	}
+	return err
+}
+
+// IsValid frees the real connection. database/sql calls it at the end of each use.
+func (c *joinedConn) IsValid() bool {
+	if c.conn != nil {
+		c.conn.Close()
+		c.conn = nil
+	}
+	return true
+}
+
+// ResetSession has no effect. Without it, database/sql would discard the connection of each cancelled transaction.
+func (*joinedConn) ResetSession(context.Context) error { return nil }
+
+// Close discards a real connection that IsValid has not freed, because its user has reported it as broken.
+func (c *joinedConn) Close() error {
+	if c.conn != nil {
+		sqlpool.Discard(c.conn)
+		c.conn = nil
+	}
+	return nil
+}
+
+// CheckNamedValue leaves the conversion of arguments to the real driver.
+func (*joinedConn) CheckNamedValue(*driver.NamedValue) error { return nil }
+
+func (c *joinedConn) Ping(ctx context.Context) error {
+	_, err := c.ExecContext(ctx, "SELECT 1", nil)
+	return err
+}
+
+func (c *joinedConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	var result sql.Result
+	err := c.send(ctx, func(conn bun.IConn) (err error) {
+		result, err = conn.ExecContext(ctx, query, originalArguments(args)...)
+		return err
+	})
+	return result, err
+}
+
+func (c *joinedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	var rows driver.Rows
+	err := c.send(ctx, func(conn bun.IConn) error {
+		source, err := conn.QueryContext(ctx, query, originalArguments(args)...) //nolint:rowserrcheck // streamedRows checks it
+		if err != nil {
+			return err
+		}
+		if c.joins(ctx) == nil {
+			rows, err = streamRows(source)
+		} else {
+			rows, err = bufferRows(source)
+		}
+		return err
+	})
+	return rows, err
+}
+
+func originalArguments(args []driver.NamedValue) []any {
+	values := make([]any, len(args))
+	for i, arg := range args {
+		values[i] = arg.Value
+		if arg.Name != "" {
+			values[i] = sql.Named(arg.Name, arg.Value)
+		}
+	}
+	return values
+}
+
+func (c *joinedConn) BeginTx(ctx context.Context, options driver.TxOptions) (_ driver.Tx, err error) {
+	level := sql.IsolationLevel(options.Isolation)
+	if t := From(ctx); t != nil {
+		c.txContext = ctx
+		c.savepoint, err = t.Savepoint(SavepointOptions{Isolation: level, Done: ctx.Done()}, func(tx *sql.Tx, statement string) error {
+			_, errSet := tx.ExecContext(ctx, statement)
+			return errSet
+		})
+		return c, err
+	}
+	return c, c.withConn(ctx, func() (err error) {
+		c.tx, err = c.conn.BeginTx(ctx, &sql.TxOptions{Isolation: level, ReadOnly: options.ReadOnly})
+		return err
+	})
+}
+
+func (c *joinedConn) Commit() error {
+	defer c.forgetTransaction()
+	if c.savepoint != nil {
+		return c.savepoint.Commit(c.txContext)
+	}
+	return c.tx.Commit()
+}
+
+func (c *joinedConn) Rollback() error {
+	defer c.forgetTransaction()
+	if c.savepoint != nil {
+		return c.savepoint.Rollback()
+	}
+	return c.tx.Rollback()
+}
+
+func (c *joinedConn) forgetTransaction() { *c = joinedConn{pool: c.pool, conn: c.conn} }
+
+func (c *joinedConn) Prepare(query string) (driver.Stmt, error) { return joinedStmt{c, query}, nil }
+
+// joinedStmt keeps only the text of a prepared statement, because each call can belong to another transaction.
+type joinedStmt struct {
+	conn  *joinedConn
+	query string
+}
+
+func (joinedStmt) Close() error  { return nil }
+func (joinedStmt) NumInput() int { return -1 }
+
+func (s joinedStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
+	return s.conn.ExecContext(ctx, s.query, args)
+}
+
+func (s joinedStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+	return s.conn.QueryContext(ctx, s.query, args)
+}
+
+// The interfaces of package driver require these methods, but database/sql calls their variants with a context.
+
+func (*joinedConn) Begin() (driver.Tx, error)                 { return nil, errors.ErrUnsupported }
+func (joinedStmt) Exec([]driver.Value) (driver.Result, error) { return nil, errors.ErrUnsupported }
+func (joinedStmt) Query([]driver.Value) (driver.Rows, error)  { return nil, errors.ErrUnsupported }

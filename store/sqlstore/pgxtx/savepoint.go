@@ -1,0 +1,86 @@
+package pgxtx
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/onceberg/onceberg/internal/database/sqltx"
+)
+
+var isolationLevels = map[pgx.TxIsoLevel]sql.IsolationLevel{
+	"":                  sql.LevelDefault,
+	pgx.ReadUncommitted: sql.LevelReadUncommitted,
+	pgx.ReadCommitted:   sql.LevelReadCommitted,
+	pgx.RepeatableRead:  sql.LevelRepeatableRead,
+	pgx.Serializable:    sql.LevelSerializable,
+}
+
+// savepointTx is a savepoint that behaves like a transaction of a pool.
+type savepointTx struct {
+	querier
+	otherMethods
+}
+
+// otherMethods supplies the methods that only pgx can implement, such as LargeObjects. It embeds them one
+// level deeper than those of querier, so that querier runs the statements.
+type otherMethods struct{ pgx.Tx }
+
+// begin sets a savepoint.
+func (q querier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
+	if options.BeginQuery != "" || options.CommitQuery != "" {
+		return nil, errors.New("a transaction with a BeginQuery or a CommitQuery cannot join the transaction of the request")
+	}
+	level, ok := isolationLevels[options.IsoLevel]
+	if !ok {
+		return nil, fmt.Errorf("unknown IsoLevel %q", options.IsoLevel)
+	}
+	var tx pgx.Tx
+	savepoint, err := q.t.Savepoint(sqltx.SavepointOptions{Parent: q.savepoint, Isolation: level}, func(_ *sql.Tx, statement string) error {
+		conn, err := q.nativeConn()
+		if err == nil {
+			tx, err = conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: statement})
+		}
+		return err
+	})
+	if err != nil {
+		return nil, q.pgxError(err)
+	}
+	return savepointTx{querier{q.t, savepoint}, otherMethods{tx}}, nil
+}
+
+func (tx savepointTx) Begin(ctx context.Context) (pgx.Tx, error) {
+	return tx.begin(ctx, pgx.TxOptions{})
+}
+
+func (tx savepointTx) Commit(ctx context.Context) error {
+	const inFailedTransaction = "25P02"
+	err := tx.savepoint.Commit(ctx)
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == inFailedTransaction {
+		return pgx.ErrTxCommitRollback
+	}
+	return tx.pgxError(err)
+}
+
+// Rollback ignores its context. If that has ended, the changes must still be undone.
+func (tx savepointTx) Rollback(context.Context) error { return tx.pgxError(tx.savepoint.Rollback()) }
+
+func (tx savepointTx) Prepare(ctx context.Context, name, query string) (*pgconn.StatementDescription, error) {
+	conn, err := tx.conn()
+	if err != nil {
+		return nil, err
+	}
+	return conn.Prepare(ctx, name, query)
+}
+
+// pgxError returns the error that the users of a pgx.Tx expect after its end, and other errors unchanged.
+func (q querier) pgxError(err error) error {
+	if q.savepoint != nil && errors.Is(err, sql.ErrTxDone) {
+		return pgx.ErrTxClosed
+	}
+	return err
+}
