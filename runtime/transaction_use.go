@@ -49,18 +49,18 @@ func (x *exchange) mustRunOnce() bool {
 	return op.Idempotent
 }
 
-// hasFailedAtDeadline reports whether a deadline has caused a server error that does not ask the client to retry.
+// hasFailedAtDeadline reports whether a deadline has caused a 500, or a 503 that does not ask the client to retry.
 // Drivers report a deadline in many ways, for example as a closed connection, so the end of the context counts too.
 func (a *attempt) hasFailedAtDeadline() bool {
 	cause := a.state.cause
-	if a.status < http.StatusInternalServerError || a.asksForRetry() {
+	if !isOneOf(a.status, http.StatusInternalServerError, http.StatusServiceUnavailable) || a.asksForRetry() {
 		return false
 	}
 	if _, isPanic := errors.AsType[*panicError](cause); isPanic {
 		return false
 	}
-	if _, isChosen := errors.AsType[*Error](cause); isChosen && a.rule != ruleTimeout {
-		return false // the handler has chosen this response
+	if own, ok := errors.AsType[*Error](cause); ok && own.Type != "" && a.rule != ruleTimeout {
+		return false // the handler has chosen this response, for example for an unknown outcome in another system
 	}
 	return a.timedOut || errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, os.ErrDeadlineExceeded)
 }

@@ -17,8 +17,9 @@ import (
 // The transaction begins with the first call of DB or [Tx]. If that fails, all
 // statements of the returned value fail with the error of the begin.
 //
-// In a transaction, BeginTx and RunInTx of the result set a savepoint, and bun ignores their options.
-// If your code asks for an isolation level there, create its bun.DB on the result of [Join].
+// In a transaction, BeginTx and RunInTx of the result set a savepoint. bun then ignores their options. It also gives
+// the function of RunInTx another context, which has the values from the first use of the transaction, and no deadline.
+// If your code needs its isolation level or its own context there, create its bun.DB on the result of [Join].
 func DB(ctx context.Context, fallback bun.IDB) bun.IDB {
 	t := sqltx.From(ctx)
 	if t == nil {

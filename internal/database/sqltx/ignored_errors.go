@@ -86,6 +86,14 @@ func (t *Tx) checkIntact() (err error) {
 // Fail makes the transaction end with an error, whatever Work.Do returns.
 func (t *Tx) Fail(err error) { t.failure.CompareAndSwap(nil, &err) }
 
+// NoteConflict returns err. If that is a conflict with another transaction, the work runs again, whatever Work.Do returns.
+func (t *Tx) NoteConflict(err error) error {
+	if t.pool.Dialect.IsTransient(err) {
+		t.Fail(err)
+	}
+	return err
+}
+
 func (t *Tx) failed() error {
 	if err := t.failure.Load(); err != nil {
 		return *err

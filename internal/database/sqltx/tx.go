@@ -36,8 +36,8 @@ type Tx struct {
 	failure atomic.Pointer[error]
 	// readOnly is true if Work.Do has begun a read-only transaction on MySQL.
 	readOnly atomic.Bool
-	// isUsed is true if Work.Do has called From.
-	isUsed atomic.Bool
+	// user is the context of the last call of From, or nil.
+	user atomic.Pointer[context.Context]
 
 	savepoints savepoints
 
@@ -66,7 +66,7 @@ type Tx struct {
 func From(ctx context.Context) *Tx {
 	t, _ := ctx.Value(rollback.Key{}).(*Tx)
 	if t != nil {
-		t.isUsed.Store(true)
+		t.user.Store(new(ctx))
 	}
 	return t
 }
@@ -75,7 +75,7 @@ func From(ctx context.Context) *Tx {
 func Exists(ctx context.Context) bool { return ctx.Value(rollback.Key{}) != nil }
 
 // IsUsed reports whether Work.Do has called From.
-func (t *Tx) IsUsed() bool { return t.isUsed.Load() }
+func (t *Tx) IsUsed() bool { return t.user.Load() != nil }
 
 // Begin returns the database transaction. The first call begins it.
 func (t *Tx) Begin() (bun.Tx, error) {
@@ -139,8 +139,13 @@ func (t *Tx) tryBegin() error {
 		t.native = driverConn
 		return nil
 	})
+	// bun.Tx.RunInTx gives its function the context of BEGIN, so that context needs the Tx and the handler's other values.
+	values := t.ctx
+	if user := t.user.Load(); user != nil {
+		values = *user
+	}
 	// The transaction has its own context, so that Native can postpone the rollback.
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.ctx))
+	ctx, cancel := context.WithCancel(context.WithoutCancel(values))
 	abort := func() {
 		cancel()
 		t.committing.Lock()

@@ -54,7 +54,8 @@ func (d deployment) start(t *testing.T, args ...string) string {
 	args = d.prepare(t, args...)
 	var urls []string
 	for range d.servers {
-		url, _ := testproc.Serve(t, exec.Command(buildServer(t), args...))
+		url, server := testproc.Serve(t, exec.Command(buildServer(t), args...))
+		t.Cleanup(func() { testproc.CheckUsesTransactions(t, server) })
 		urls = append(urls, url)
 	}
 	pooled, separate := specwatch.Transport(t, newPool(t)), specwatch.Transport(t, &http.Transport{DisableCompression: true, DisableKeepAlives: true})

@@ -1,0 +1,146 @@
+package pgxtx_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
+)
+
+var errPlanned = errors.New("planned failure")
+
+func wantError(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Errorf("error %v, want %v", err, want)
+	}
+}
+
+// habits has the ways in which code for pgx uses transactions. Each of them keeps the rows of one call of useAll.
+var habits = map[string]func(ctx context.Context, t *testing.T, db pgxtx.Pool) error{
+	"rollback after commit": func(ctx context.Context, t *testing.T, db pgxtx.Pool) error {
+		tx := must(db.Begin(ctx))
+		useAll(ctx, tx)
+		must(tx.Prepare(ctx, "one", "SELECT 1"))
+		objects := tx.LargeObjects()
+		must(objects.Create(ctx, 0))
+		err := tx.Commit(ctx)
+		wantError(t, tx.Rollback(ctx), pgx.ErrTxClosed)
+		useAll(ctx, tx)
+		return err
+	},
+	"rollback after an error": func(ctx context.Context, _ *testing.T, db pgxtx.Pool) error {
+		useAll(ctx, db)
+		tx := must(db.BeginTx(ctx, pgx.TxOptions{}))
+		useAll(ctx, tx)
+		tx.Exec(ctx, "SELECT 1/0")
+		return tx.Rollback(ctx)
+	},
+	"commit after an error": func(ctx context.Context, t *testing.T, db pgxtx.Pool) error {
+		tx := must(db.Begin(ctx))
+		useAll(ctx, tx)
+		tx.Exec(ctx, "SELECT 1/0")
+		wantError(t, tx.Commit(ctx), pgx.ErrTxCommitRollback)
+		useAll(ctx, db)
+		return nil
+	},
+	"commit after cancel": func(ctx context.Context, t *testing.T, db pgxtx.Pool) error {
+		limited, cancel := context.WithCancel(ctx)
+		tx := must(db.Begin(limited))
+		useAll(limited, tx)
+		cancel()
+		wantError(t, tx.Commit(limited), context.Canceled)
+		useAll(ctx, db)
+		return nil
+	},
+	"nested BeginFunc": func(ctx context.Context, t *testing.T, db pgxtx.Pool) error {
+		return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
+			for _, result := range []error{errPlanned, nil} {
+				wantError(t, pgx.BeginFunc(ctx, tx, func(inner pgx.Tx) error {
+					useAll(ctx, inner)
+					return result
+				}), result)
+			}
+			return nil
+		})
+	},
+	"serializable BeginTxFunc": func(ctx context.Context, t *testing.T, db pgxtx.Pool) error {
+		useAll(ctx, db)
+		return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.Serializable}, func(tx pgx.Tx) error {
+			var level string
+			err := tx.QueryRow(ctx, "SHOW transaction_isolation").Scan(&level)
+			if level != "serializable" {
+				t.Errorf("level %q", level)
+			}
+			return err
+		})
+	},
+}
+
+func TestOwnTransactionJoins(t *testing.T) {
+	pool := newPool(t)
+	records, db := must(openRecords(t.Context(), pool)), pgxtx.Join(pool)
+	for name, habit := range habits {
+		t.Run(name, func(t *testing.T) {
+			must(pool.Exec(t.Context(), "DELETE FROM namespaces"))
+			wantError(t, habit(t.Context(), t, db), nil) // outside of a mutation
+			for _, result := range []error{errPlanned, nil} {
+				wantRows(t.Context(), t, pool, 5)
+				wantError(t, records.RunInTransaction(t.Context(), func(ctx context.Context) error {
+					return errors.Join(habit(ctx, t, db), result)
+				}), result)
+			}
+			wantRows(t.Context(), t, pool, 10)
+		})
+	}
+}
+
+// A savepoint keeps the snapshot of the transaction, so the handler's own retries would all meet the conflict again.
+func TestOwnRetriesEndAfterConflict(t *testing.T) {
+	pool, tries := newPool(t), 0
+	must(pool.Exec(t.Context(), "INSERT INTO namespaces VALUES ('a')"))
+	err := must(openRecords(t.Context(), pool)).RunInTransaction(t.Context(), func(ctx context.Context) error {
+		for range 5 {
+			err := pgx.BeginTxFunc(ctx, pgxtx.Join(pool), pgx.TxOptions{IsoLevel: pgx.RepeatableRead}, func(tx pgx.Tx) error {
+				must(tx.Exec(ctx, "SELECT * FROM namespaces"))
+				tries++
+				if tries == 1 {
+					must(pool.Exec(ctx, "UPDATE namespaces SET name = 'rival'"))
+				}
+				return tx.QueryRow(ctx, "DELETE FROM namespaces RETURNING name").Scan(nil)
+			})
+			if err == nil {
+				return nil
+			}
+		}
+		return errors.New("too many conflicts")
+	})
+	if err != nil || tries != 2 {
+		t.Errorf("%d tries, error %v", tries, err)
+	}
+	wantRows(t.Context(), t, pool, 0)
+}
+
+func TestTransactionsThatCannotJoin(t *testing.T) {
+	pool := newPool(t)
+	db := pgxtx.Join(pool)
+	err := must(openRecords(t.Context(), pool)).RunInTransaction(t.Context(), func(ctx context.Context) error {
+		var batch pgx.Batch
+		batch.BeginTx(pgx.TxOptions{})
+		if db.SendBatch(ctx, &batch).Close() == nil {
+			t.Error("a batch has begun a transaction")
+		}
+		if _, err := db.BeginTx(ctx, pgx.TxOptions{CommitQuery: "COMMIT"}); err == nil {
+			t.Error("BeginTx accepts a CommitQuery")
+		}
+		tx := must(db.Begin(ctx))
+		useAll(ctx, db) // on a pool, these rows would survive the rollback
+		return tx.Rollback(ctx)
+	})
+	wantError(t, err, store.ErrRefused)
+	wantRows(t.Context(), t, pool, 0)
+}
