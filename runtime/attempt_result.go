@@ -70,10 +70,8 @@ func (x *exchange) mayBeSilence(status int) bool {
 	return status == http.StatusOK && x.state.position.wrapsServer() && x.recovery.traits().hasPlainSuccess
 }
 
-const ruleTimeout = "timeout"
-
 func timeoutError() error {
-	return stateUnknownError(ruleTimeout, "The request has timed out; it is unknown whether it was applied", nil)
+	return stateUnknownError("timeout", "The request has timed out; it is unknown whether it was applied", nil)
 }
 
 // reportsSuccess reports whether the handler itself has sent a success.

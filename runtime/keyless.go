@@ -102,7 +102,7 @@ func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 		if a.succeeded {
 			return nil
 		}
-		return a.rollbackError(ctx)
+		return x.rollbackError(ctx, a)
 	}))
 	if observer := x.g.cfg.Observer; observer != nil {
 		observer.ObserveStore(ctx, CallTransact, time.Since(start), err)

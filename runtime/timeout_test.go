@@ -27,7 +27,11 @@ func TestHandlerKeepsDeadlineOfRequest(t *testing.T) {
 				for _, r := range []request{{path: tablePath}, {path: tablePath, key: newKey()}, {path: tablesPath}} {
 					ctx, cancel := context.WithTimeout(t.Context(), timeout)
 					r.ctx, got = ctx, 0
-					server.send(r).wantError(500, runtime.TypeStateUnknown)
+					if mode == runtime.ModeTransactional { // the rollback is certain
+						server.send(r).wantError(503, "ServiceUnavailableException")
+					} else {
+						server.send(r).wantError(500, runtime.TypeStateUnknown)
+					}
 					cancel()
 					if got != want {
 						t.Errorf("mode %v, %s with the key %q: the handler ran for %v, want %v", mode, r.path, r.key, got, want)

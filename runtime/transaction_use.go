@@ -37,6 +37,13 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 		"if the operation changes nothing, add it to Config.ReadOnly (logged once for each operation)")
 }
 
+// bypassesTransaction reports whether the handler has not used the transaction in ctx, and has also succeeded
+// without one before. The first fact is not enough, because a deadline can end a handler before its first statement.
+func (x *exchange) bypassesTransaction(ctx context.Context) bool {
+	_, isReported := reportedUnused.Load(guardOperation{weak.Make(x.g), x.state.op.ID})
+	return isReported && rollback.IsUnused(ctx)
+}
+
 // mustRunOnce reports whether the operation accepts a key, and the request is expected to change data.
 func (x *exchange) mustRunOnce() bool {
 	op := x.state.op
@@ -59,7 +66,7 @@ func (a *attempt) hasFailedAtDeadline() bool {
 	if _, isPanic := errors.AsType[*panicError](cause); isPanic {
 		return false
 	}
-	if own, ok := errors.AsType[*Error](cause); ok && own.Type != "" && a.rule != ruleTimeout {
+	if own, ok := errors.AsType[*Error](cause); ok && own.Type != "" && a.rule != "timeout" {
 		return false // the handler has chosen this response, for example for an unknown outcome in another system
 	}
 	return a.timedOut || errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, os.ErrDeadlineExceeded)

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -62,7 +61,7 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 			a = k.runHandler(ctx, k.handler)
 		}
 		if !a.isFinal() {
-			return store.Outcome{}, store.Abort, a.rollbackError(txCtx)
+			return store.Outcome{}, store.Abort, k.rollbackError(txCtx, a)
 		}
 		outcome = k.outcomeOf(a)
 		if a.succeeded {
@@ -214,9 +213,9 @@ var errHandlerFailed = errors.New("the handler failed")
 // is final, it wraps the handler's error, in which the store recognises a deadlock.
 //
 // After a deadline, the error matches store.ErrBusy, so that the client gets 503. The transaction in ctx is never
-// committed then. That proves nothing about a handler that has not used it, so such a handler keeps its response.
-func (a *attempt) rollbackError(ctx context.Context) error {
-	if a.hasFailedAtDeadline() && !rollback.IsUnused(ctx) {
+// committed then. That proves nothing about a handler that bypasses it, so such a handler keeps its response.
+func (x *exchange) rollbackError(ctx context.Context, a *attempt) error {
+	if a.hasFailedAtDeadline() && !x.bypassesTransaction(ctx) {
 		return fmt.Errorf("%w: a deadline has ended the handler: %w", store.ErrBusy, a.failure())
 	}
 	if a.state.cause == nil || a.isFinal() {

@@ -134,6 +134,7 @@ func TestDeadlineInTransactionGets503(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for deadline, limit := range map[string]struct{ request, execution, statement time.Duration }{
 			"request":   {short, time.Minute, longTimeout},
+			"late request": {0, time.Minute, longTimeout},
 			"execution": {longTimeout, short, longTimeout},
 			"statement": {longTimeout, time.Minute, short},
 		} {
@@ -162,11 +163,12 @@ func TestDeadlineInTransactionGets503(t *testing.T) {
 	})
 }
 
-// The handler may have written on its own pool, so the rollback proves nothing.
+// The first request shows that the handler writes on its own pool, so a rollback proves nothing.
 func TestDeadlineOutsideOfTransactionStaysUnknown(t *testing.T) {
 	t.Parallel()
 	s, _ := databases[2].openMigrated(t)
 	guard := transactionalGuard(t, s, runtime.Config{Logger: slog.New(slog.DiscardHandler)})
+	callOperation(t.Context(), guard, "updateTable", "", `{"requirements":[],"updates":[]}`, s.Base().PingContext)
 	for _, key := range []string{"", newClaim().Key} {
 		w := callOperation(t.Context(), guard, "updateTable", key, `{"requirements":[],"updates":[]}`, func(context.Context) error {
 			return fmt.Errorf("commit: %w", context.DeadlineExceeded)
