@@ -158,7 +158,7 @@ func TestJoinedHabits(t *testing.T) {
 			}
 			return tx
 		}
-		prepared, err := n.joined.Prepare("INSERT INTO notes VALUES ('a'), ('b')")
+		prepared, err := n.joined.Prepare("INSERT INTO notes VALUES ('a'), ('b')") //nolint:sqlclosecheck // the linter misses the deferred Close
 		if err != nil {
 			t.Fatal(err)
 		}

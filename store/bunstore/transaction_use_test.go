@@ -133,10 +133,10 @@ func TestDeadlineInTransactionGets503(t *testing.T) {
 	const short, commit = 100 * time.Millisecond, `{"requirements":[],"updates":[]}`
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for deadline, limit := range map[string]struct{ request, execution, statement time.Duration }{
-			"request":   {short, time.Minute, longTimeout},
+			"request":      {short, time.Minute, longTimeout},
 			"late request": {0, time.Minute, longTimeout},
-			"execution": {longTimeout, short, longTimeout},
-			"statement": {longTimeout, time.Minute, short},
+			"execution":    {longTimeout, short, longTimeout},
+			"statement":    {longTimeout, time.Minute, short},
 		} {
 			guard := transactionalGuard(t, n.Store, runtime.Config{ExecutionTimeout: limit.execution, Logger: slog.New(slog.DiscardHandler)})
 			for library, run := range n.statementRunners() {

@@ -121,7 +121,7 @@ func (c *joinedConn) ExecContext(ctx context.Context, query string, args []drive
 func (c *joinedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	var rows driver.Rows
 	err := c.send(ctx, func(conn bun.IConn) error {
-		source, err := conn.QueryContext(ctx, query, originalArguments(args)...) //nolint:rowserrcheck // streamedRows checks it
+		source, err := conn.QueryContext(ctx, query, originalArguments(args)...)
 		if err != nil {
 			return err
 		}

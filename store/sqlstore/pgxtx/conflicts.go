@@ -18,7 +18,7 @@ func (tx savepointTx) Exec(ctx context.Context, sql string, args ...any) (pgconn
 }
 
 func (tx savepointTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	rows, err := tx.querier.Query(ctx, sql, args...) //nolint:sqlclosecheck // the caller closes them
+	rows, err := tx.querier.Query(ctx, sql, args...)
 	return watchedRows{rows, tx.t}, tx.t.NoteConflict(err)
 }
 
