@@ -5,14 +5,9 @@
 package testminio
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -23,14 +18,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/onceberg/onceberg/internal/testkit"
-	"github.com/onceberg/onceberg/internal/testkit/testproc"
+	"github.com/onceberg/onceberg/internal/testkit/minioproc"
 )
 
 // The region and the keys of the administrator.
 const (
-	Region    = "eu-test-1"
-	AccessKey = "test-access-key"
-	SecretKey = "test-secret-key"
+	Region    = minioproc.Region
+	AccessKey = minioproc.AccessKey
+	SecretKey = minioproc.SecretKey
 )
 
 // Role is a role for STS. MinIO accepts every role, and gives a session at most the rights of the caller.
@@ -69,33 +64,10 @@ type Server struct {
 // Start starts a server that ends with the test.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	program, err := findProgram()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	address := "127.0.0.1:" + testkit.FreePort(tb)
-	home := tb.TempDir()
-	cmd := exec.Command(program, "server", "--quiet", "--address", address, filepath.Join(home, "data"))
-	cmd.Env = []string{
-		"HOME=" + home, "MINIO_ROOT_USER=" + AccessKey, "MINIO_ROOT_PASSWORD=" + SecretKey, "MINIO_SITE_REGION=" + Region,
-		"MINIO_UPDATE=off",  // it would contact its vendor
-		"MINIO_BROWSER=off", // the console would listen on all addresses
-	}
-	testproc.ServeAt(tb, cmd, "http://"+address+"/minio/health/cluster") // this check includes the buckets and the users
-	s := &Server{Endpoint: Endpoint("http://" + address), http: &http.Client{Transport: &http.Transport{}}}
+	s := &Server{Endpoint: Endpoint(minioproc.Start(tb)), http: &http.Client{Transport: &http.Transport{}}}
 	s.Client = s.ClientWith(AccessKey, SecretKey, "")
 	tb.Cleanup(s.http.CloseIdleConnections)
 	return s
-}
-
-func findProgram() (string, error) {
-	cache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache"))
-	for _, name := range []string{filepath.Join(cache, "onceberg", "minio", "bin", "minio"), "minio"} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path, nil
-		}
-	}
-	return "", errors.New("MinIO is not installed: run scripts/deps minio")
 }
 
 // Proxy is a fault proxy in front of MinIO.

@@ -20,6 +20,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob"
+
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
 var (
@@ -50,7 +52,7 @@ func (b azureBucket) get(ctx context.Context, key string, offset int64) (io.Read
 	if err != nil {
 		return nil, nil, azureError(err)
 	}
-	return out.Body, objectInfo{key, orZero(out.ContentLength), orZero(out.LastModified)}, nil
+	return out.Body, objects.NewInfo(key, orZero(out.ContentLength), orZero(out.LastModified)), nil
 }
 
 func (b azureBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
@@ -58,7 +60,7 @@ func (b azureBucket) head(ctx context.Context, key string) (fs.FileInfo, error) 
 	if err != nil {
 		return nil, azureError(err)
 	}
-	return objectInfo{key, orZero(out.ContentLength), orZero(out.LastModified)}, nil
+	return objects.NewInfo(key, orZero(out.ContentLength), orZero(out.LastModified)), nil
 }
 
 func (b azureBucket) create(ctx context.Context, key string, content []byte) error {
@@ -108,7 +110,7 @@ func azureError(err error) error {
 	case bloberror.HasCode(err, bloberror.BlobNotFound):
 		return fs.ErrNotExist
 	case bloberror.HasCode(err, bloberror.ContainerNotFound):
-		return errNoBucket
+		return objects.ErrNoBucket
 	case bloberror.HasCode(err, bloberror.InvalidResourceName, bloberror.InvalidURI, bloberror.OutOfRangeInput): // the last is for a name's length
 		return errInvalidName
 	case bloberror.HasCode(err, bloberror.BlobAlreadyExists, bloberror.ConditionNotMet):
@@ -116,5 +118,5 @@ func azureError(err error) error {
 	case responded && (response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden):
 		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
 	}
-	return unknownError{err}
+	return objects.Unknown(err)
 }

@@ -11,6 +11,8 @@ import (
 
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
+
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
 // The build tags gcs and azure replace these functions with versions that use the SDKs, which have exact keys and
@@ -30,7 +32,7 @@ func (b blobBucket) get(ctx context.Context, key string, offset int64) (io.ReadC
 	if err != nil {
 		return nil, nil, blobError(err)
 	}
-	return r, objectInfo{key, r.Size(), r.ModTime()}, nil
+	return r, objects.NewInfo(key, r.Size(), r.ModTime()), nil
 }
 
 func (b blobBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
@@ -38,7 +40,7 @@ func (b blobBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, blobError(err)
 	}
-	return objectInfo{key, attributes.Size, attributes.ModTime}, nil
+	return objects.NewInfo(key, attributes.Size, attributes.ModTime), nil
 }
 
 func (b blobBucket) create(ctx context.Context, key string, content []byte) error {
@@ -77,7 +79,7 @@ func (b blobBucket) hasObjects(ctx context.Context, prefix string, counts func(s
 // for a 403 of Google Cloud Storage. Only the first can be recognised without the SDK.
 func blobError(err error) error {
 	if _, isNetwork := errors.AsType[net.Error](err); isNetwork {
-		return unknownError{err}
+		return objects.Unknown(err)
 	}
 	switch gcerrors.Code(err) {
 	case gcerrors.NotFound:
@@ -87,5 +89,5 @@ func blobError(err error) error {
 	case gcerrors.PermissionDenied:
 		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
 	}
-	return unknownError{err}
+	return objects.Unknown(err)
 }

@@ -8,17 +8,17 @@ import (
 	"io/fs"
 	"regexp"
 	"strings"
-	"time"
 
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/io/gocloud/blobfs"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // bucket is the client of a bucket in an object store. Its errors are fs.ErrNotExist, fs.ErrExist, fs.ErrPermission,
-// errNoBucket or errInvalidName only if the store has responded with its code for them.
+// objects.ErrNoBucket or errInvalidName only if the store has responded with its code for them.
 type bucket interface {
 	// get returns the content of an object from an offset on. The info is valid for the offset 0.
 	get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error)
@@ -51,7 +51,7 @@ func connectBucket(ctx context.Context, root string, properties map[string]strin
 		return nil, fmt.Errorf("%w: no file IO for %s", ErrInvalidLocation, root)
 	}
 	if err != nil {
-		return nil, unknownError{fmt.Errorf("file IO for %s: %w", root, err)}
+		return nil, objects.Unknown(fmt.Errorf("file IO for %s: %w", root, err))
 	}
 	if cloud, ok := fileIO.(*blobfs.FileIO); ok {
 		var client *s3.Client
@@ -86,17 +86,3 @@ func checkAbsent(ctx context.Context, b bucket, key string) error {
 	}
 	return err
 }
-
-// objectInfo implements fs.FileInfo.
-type objectInfo struct {
-	key      string
-	size     int64
-	modified time.Time
-}
-
-func (i objectInfo) Name() string       { return i.key[strings.LastIndex(i.key, "/")+1:] }
-func (i objectInfo) Size() int64        { return i.size }
-func (i objectInfo) ModTime() time.Time { return i.modified }
-func (objectInfo) Mode() fs.FileMode    { return fs.ModeIrregular }
-func (objectInfo) IsDir() bool          { return false }
-func (objectInfo) Sys() any             { return nil }

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"time"
 
 	iceio "github.com/apache/iceberg-go/io"
 
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
@@ -32,7 +34,7 @@ func (b customBucket) get(_ context.Context, key string, offset int64) (io.ReadC
 	if info, err := file.Stat(); err == nil {
 		return file, info, nil
 	}
-	return file, objectInfo{key: key}, nil // the size is not needed to read the whole file
+	return file, objects.NewInfo(key, 0, time.Time{}), nil // the size is not needed to read the whole file
 }
 
 func (b customBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
@@ -86,7 +88,7 @@ func customError(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrInvalid):
 		return errInvalidName
-	case s3Code(err) != "" && !storage.IsMissing(err):
+	case objects.S3Code(err) != "" && !storage.IsMissing(err):
 		return s3Error(err)
 	}
 	return err

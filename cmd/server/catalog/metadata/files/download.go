@@ -5,50 +5,13 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"time"
+
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
-// download is the body of a response of an object store. A read fails if it gets no data within stallTimeout.
-type download struct {
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	body   io.ReadCloser
-	info   fs.FileInfo
-}
-
-func startDownload(ctx context.Context, b bucket, key string, offset int64) (*download, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	// The request gets the context of the download, because the context of the call ends before the body is read.
-	d, err := callWithin(ctx, stallTimeout, func(context.Context) (*download, error) {
-		body, info, err := b.get(ctx, key, offset)
-		if err == nil && ctx.Err() != nil {
-			return nil, errors.Join(ctx.Err(), body.Close())
-		}
-		return &download{ctx, cancel, body, info}, err
-	})
-	if err != nil {
-		cancel(nil)
-		return nil, err
-	}
-	return d, nil
-}
-
-func (d *download) Read(p []byte) (int, error) {
-	timer := time.AfterFunc(stallTimeout, func() { d.cancel(errStalled) })
-	defer timer.Stop()
-	n, err := d.body.Read(p)
-	switch {
-	case err == nil, err == io.EOF: // a wrapped io.EOF is a broken connection
-		return n, err
-	case d.ctx.Err() != nil:
-		return n, endedError(d.ctx)
-	}
-	return n, unknownError{err}
-}
-
-func (d *download) Close() error {
-	defer d.cancel(nil)
-	return d.body.Close()
+// getFrom returns the request for the content of an object from an offset on.
+func getFrom(b bucket, key string, offset int64) objects.Get {
+	return func(ctx context.Context) (io.ReadCloser, fs.FileInfo, error) { return b.get(ctx, key, offset) }
 }
 
 // objectFile is an open object. Reading it from the start to the end needs one request.
@@ -60,7 +23,7 @@ type objectFile struct {
 
 	offset int64
 	// download has the content from offset on. It is nil after a seek.
-	download *download
+	download *objects.Download
 }
 
 func (f *objectFile) Stat() (fs.FileInfo, error) { return f.info, nil }
@@ -89,14 +52,14 @@ func (f *objectFile) ReadAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
-func (f *objectFile) downloadFrom(offset int64) (*download, error) {
+func (f *objectFile) downloadFrom(offset int64) (*objects.Download, error) {
 	switch {
 	case offset < 0:
 		return nil, fs.ErrInvalid
 	case offset >= f.info.Size():
 		return nil, io.EOF
 	}
-	return startDownload(f.ctx, f.bucket, f.key, offset)
+	return objects.StartDownload(f.ctx, getFrom(f.bucket, f.key, offset))
 }
 
 func (f *objectFile) Seek(offset int64, whence int) (int64, error) {

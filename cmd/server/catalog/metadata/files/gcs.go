@@ -18,6 +18,8 @@ import (
 	"gocloud.dev/blob"
 	"google.golang.org/api/googleapi"
 	"google.golang.org/api/iterator"
+
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
 var escapedInGCS = regexp.MustCompile(`[\r\n]|\.\./`)
@@ -45,7 +47,7 @@ func (b gcsBucket) get(ctx context.Context, key string, offset int64) (io.ReadCl
 	if err != nil {
 		return nil, nil, b.objectError(ctx, key, err)
 	}
-	return r, objectInfo{key, r.Attrs.Size, r.Attrs.LastModified}, nil
+	return r, objects.NewInfo(key, r.Attrs.Size, r.Attrs.LastModified), nil
 }
 
 func (b gcsBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
@@ -53,7 +55,7 @@ func (b gcsBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, b.objectError(ctx, key, err)
 	}
-	return objectInfo{key, attributes.Size, attributes.Updated}, nil
+	return objects.NewInfo(key, attributes.Size, attributes.Updated), nil
 }
 
 func (b gcsBucket) create(ctx context.Context, key string, content []byte) error {
@@ -114,11 +116,11 @@ func gcsError(err error) error {
 	case errors.Is(err, gcs.ErrObjectNotExist):
 		return fs.ErrNotExist
 	case errors.Is(err, gcs.ErrBucketNotExist):
-		return errNoBucket
+		return objects.ErrNoBucket
 	case status == http.StatusPreconditionFailed:
 		return fs.ErrExist
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
 	}
-	return unknownError{err}
+	return objects.Unknown(err)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
@@ -56,15 +57,15 @@ func (s *Store) hasObjects(ctx context.Context, folder parsedLocation, counts fu
 	connect := s.connector(ctx, folder.bucket)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stall := time.AfterFunc(stallTimeout, func() { cancel(errStalled) })
+	stall := time.AfterFunc(objects.StallTimeout, func() { cancel(objects.ErrStalled) })
 	defer stall.Stop()
-	return callWithin(ctx, maxListTime, func(ctx context.Context) (bool, error) {
+	return objects.CallWithin(ctx, maxListTime, func(ctx context.Context) (bool, error) {
 		b, err := connect()
 		if err != nil {
 			return false, err
 		}
 		return b.hasObjects(ctx, prefix, func(name string) bool {
-			stall.Reset(stallTimeout)
+			stall.Reset(objects.StallTimeout)
 			return counts(name)
 		})
 	})

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
 // parsedLocation is a location, split into the bucket and the path.
@@ -72,9 +74,5 @@ func (p parsedLocation) normalized() parsedLocation {
 		return parsedLocation{path: path.Clean(p.path)}
 	}
 	scheme, name, _ := strings.Cut(p.bucket, "://")
-	scheme = strings.ToLower(scheme)
-	if scheme == "s3a" || scheme == "s3n" {
-		scheme = "s3"
-	}
-	return parsedLocation{scheme + "://" + name, "/" + strings.TrimRight(p.key(), "/")}
+	return parsedLocation{objects.NormalScheme(scheme) + "://" + name, "/" + strings.TrimRight(p.key(), "/")}
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
 // s3Bucket is a bucket in S3 or in a compatible object store.
@@ -39,7 +41,7 @@ func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCl
 		in.Range = aws.String(fmt.Sprintf("bytes=%d-", offset))
 	}
 	out, err := b.client.GetObject(ctx, in)
-	if code := s3Code(err); c.key != nil && (code == "InvalidRequest" || code == "InvalidArgument") {
+	if code := objects.S3Code(err); c.key != nil && (code == "InvalidRequest" || code == "InvalidArgument") {
 		// S3 refuses a key for an object that was written without one.
 		plain, plainErr := b.client.GetObject(ctx, &s3.GetObjectInput{Bucket: in.Bucket, Key: in.Key, Range: in.Range})
 		if plainErr == nil {
@@ -49,7 +51,7 @@ func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCl
 	if err != nil {
 		return nil, nil, s3Error(err)
 	}
-	return out.Body, objectInfo{key, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
+	return out.Body, objects.NewInfo(key, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)), nil
 }
 
 func (b *s3Bucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
@@ -58,9 +60,9 @@ func (b *s3Bucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 		Bucket: &b.name, Key: &key, SSECustomerAlgorithm: c.algorithm, SSECustomerKey: c.key, SSECustomerKeyMD5: c.digest,
 	})
 	if err == nil {
-		return objectInfo{key, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
+		return objects.NewInfo(key, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)), nil
 	}
-	if code := s3Code(err); code != "NotFound" && code != "BadRequest" {
+	if code := objects.S3Code(err); code != "NotFound" && code != "BadRequest" {
 		return nil, s3Error(err)
 	}
 	body, info, err := b.get(ctx, key, 0) // the response to HEAD has no body, and therefore no error code
@@ -73,12 +75,12 @@ func (b *s3Bucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 func (b *s3Bucket) create(ctx context.Context, key string, content []byte) error {
 	if !b.unconditional.Load() {
 		err := b.put(ctx, key, content, aws.String("*"))
-		if s3Code(err) == "AccessDenied" { // SeaweedFS tries to create a missing bucket, and reports that it may not
-			if _, err := b.hasObjects(ctx, key, anyKey); errors.Is(err, errNoBucket) {
+		if objects.S3Code(err) == "AccessDenied" { // SeaweedFS tries to create a missing bucket, and reports that it may not
+			if _, err := b.hasObjects(ctx, key, anyKey); errors.Is(err, objects.ErrNoBucket) {
 				return err
 			}
 		}
-		if !slices.Contains([]string{"NotImplemented", "InvalidArgument", "InvalidRequest"}, s3Code(err)) {
+		if !slices.Contains([]string{"NotImplemented", "InvalidArgument", "InvalidRequest"}, objects.S3Code(err)) {
 			return s3Error(err)
 		}
 	}
@@ -131,34 +133,11 @@ func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(st
 
 var escapedInS3 = regexp.MustCompile(`[\x00-\x1f]|\.\./`)
 
-// s3Code returns the error code in a response of S3, or an empty text. For a response without a code, the SDK uses the name
-// of the status, such as "NotFound".
-func s3Code(err error) string {
-	var coded interface{ ErrorCode() string }
-	if errors.As(err, &coded) {
-		return coded.ErrorCode()
-	}
-	return ""
-}
-
 // s3Error converts an error of the SDK to an error of a bucket.
 func s3Error(err error) error {
-	if err == nil {
-		return nil
-	}
-	switch s3Code(err) {
-	case "NoSuchKey":
-		return fs.ErrNotExist
-	case "PreconditionFailed":
-		return fs.ErrExist
-	case "NoSuchBucket":
-		return errNoBucket
-	case "InvalidBucketName", "KeyTooLongError", "XMinioInvalidObjectName", "XMinioInvalidResourceName":
+	converted := objects.S3Error(err)
+	if errors.Is(converted, objects.ErrInvalidName) {
 		return errInvalidName
-	case "AccessDenied", "AllAccessDisabled", "Forbidden", "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken",
-		"KMS.NotFoundException", "KMS.DisabledException",
-		"PermanentRedirect", "AuthorizationHeaderMalformed": // the last two mean a wrong region
-		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
 	}
-	return unknownError{err}
+	return converted
 }

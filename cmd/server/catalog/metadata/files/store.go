@@ -18,6 +18,7 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 
+	"github.com/onceberg/onceberg/internal/metadata/objects"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
@@ -63,7 +64,7 @@ func (s *Store) storageOf(ctx context.Context, location string) (backend, parsed
 		return nil, file, errInvalidName
 	}
 	connect := s.connector(ctx, file.bucket)
-	b, err := callWithin(ctx, stallTimeout, func(context.Context) (bucket, error) { return connect() })
+	b, err := objects.CallWithin(ctx, objects.StallTimeout, func(context.Context) (bucket, error) { return connect() })
 	return objectStorage{b}, file, err
 }
 

@@ -41,7 +41,7 @@ const (
 	// concurrentDeletions is the number of files that Delete deletes at the same time.
 	concurrentDeletions = 16
 	// maxOutages is the number of failures of an unavailable object store after which Delete stops. Each of them can take as
-	// long as stallTimeout.
+	// long as objects.StallTimeout.
 	maxOutages = 16
 )
 

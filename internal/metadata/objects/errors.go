@@ -1,0 +1,57 @@
+package objects
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/onceberg/onceberg/internal/metadata/storage"
+)
+
+const (
+	// ErrInvalidName means that no object can have this name.
+	ErrInvalidName = storage.Refusal("the object store does not accept this name")
+	// ErrNoBucket does not prove that a file is missing: the server may have a wrong endpoint.
+	ErrNoBucket = storage.Refusal("the bucket does not exist")
+)
+
+// ErrStalled is the error of a call that has exceeded its time limit.
+var ErrStalled = errors.New("the object store does not respond")
+
+// Unknown marks a failure of an object store that says nothing about the file. It hides the cause from errors.Is:
+// a missing file with credentials, for example, is an fs.ErrNotExist too.
+func Unknown(cause error) error { return unknownError{cause} }
+
+type unknownError struct{ error }
+
+// S3Code returns the error code in a response of S3, or an empty text. For a response without a code, the SDK uses the name
+// of the status, such as "NotFound".
+func S3Code(err error) string {
+	var coded interface{ ErrorCode() string }
+	if errors.As(err, &coded) {
+		return coded.ErrorCode()
+	}
+	return ""
+}
+
+// S3Error converts an error of Amazon's SDK to an error of this package or of package fs.
+func S3Error(err error) error {
+	if err == nil {
+		return nil
+	}
+	switch S3Code(err) {
+	case "NoSuchKey":
+		return fs.ErrNotExist
+	case "PreconditionFailed":
+		return fs.ErrExist
+	case "NoSuchBucket":
+		return ErrNoBucket
+	case "InvalidBucketName", "KeyTooLongError", "XMinioInvalidObjectName", "XMinioInvalidResourceName":
+		return ErrInvalidName
+	case "AccessDenied", "AllAccessDisabled", "Forbidden", "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken",
+		"KMS.NotFoundException", "KMS.DisabledException",
+		"PermanentRedirect", "AuthorizationHeaderMalformed": // the last two mean a wrong region
+		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	}
+	return Unknown(err)
+}
