@@ -61,7 +61,7 @@ func (t *Transaction) Apply(ctx context.Context, commit *Commit, current *Table)
 	case !result.Changed:
 		return current, nil
 	}
-	return newTable(result.Table, nil)
+	return unwrittenTable(result.Table, nil)
 }
 
 var errMayBeApplied = fault.New(fault.StateUnknown, "The commit may have been applied before, but not all of its updates are in effect")

@@ -1,6 +1,6 @@
 // Package metadata parses and creates the metadata of Iceberg tables and views, and applies commits to it. It follows the
 // rules of Iceberg's Java library, and keeps the members that it does not know. It uses no database.
-// A [Warehouse] keeps the files in local folders, and a [Reader] reads them from any other storage. [SelectPage] divides
+// A [Warehouse] keeps the files in local folders or in a [Bucket], and a [Reader] reads them from any other storage. [SelectPage] divides
 // lists into pages, and [LimitRequests] limits the memory of a catalog.
 //
 // To commit to a table, a catalog
@@ -25,6 +25,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
@@ -36,7 +37,12 @@ import (
 type File struct {
 	fileLocation, location, uuid string
 	text                         []byte
+	// isWritten is nil unless this process has chosen the file's name. It is true once a Warehouse has begun to write the file.
+	isWritten *atomic.Bool
 }
+
+// beginWrite reports whether this is the first write of a file with a new name. No table can use such a file yet.
+func (f *File) beginWrite() bool { return f.isWritten != nil && !f.isWritten.Swap(true) }
 
 // FileLocation returns the location of the metadata file. It is empty for a staged table. Clients can choose its folder,
 // so a catalog must check it before it writes the file.

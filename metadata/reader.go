@@ -2,7 +2,9 @@ package metadata
 
 import (
 	"context"
+	"errors"
 	"io/fs"
+	"net/http"
 
 	"github.com/onceberg/onceberg/internal/metadata/cache"
 	"github.com/onceberg/onceberg/internal/metadata/compression"
@@ -25,7 +27,20 @@ import (
 type Reader struct {
 	open   func(ctx context.Context, location string) (fs.File, error)
 	cached *cache.Cache[fileSlot, fileVersion, storedFile]
+	ruleOf func(location string) cacheRule
 }
+
+// cacheRule says when a cached file may be used.
+type cacheRule int
+
+const (
+	// cacheWhileUnchanged opens the file for each request, and compares its size and its time.
+	cacheWhileUnchanged cacheRule = iota
+	// cacheByLocation is for a file that never changes. The file is opened only if it is not cached.
+	cacheByLocation
+	// cacheNever is for a file whose changes the Reader cannot notice.
+	cacheNever
+)
 
 // fileSlot is the place of a file in the cache.
 type fileSlot struct {
@@ -60,7 +75,11 @@ func (f storedFile) size() int64 {
 //
 // Each request opens its file and calls Stat, so that the cache notices a replaced file. Read is called only if the file is not cached.
 func NewReader(open func(ctx context.Context, location string) (fs.File, error)) *Reader {
-	return &Reader{open, cache.New[fileSlot, fileVersion](cache.DefaultSize, storedFile.size)}
+	return &Reader{
+		open:   open,
+		cached: cache.New[fileSlot, fileVersion](cache.DefaultSize, storedFile.size),
+		ruleOf: func(string) cacheRule { return cacheWhileUnchanged },
+	}
 }
 
 // LoadTable returns a stored table for the operation loadTable. If the file is missing, Iceberg's Java client gets the 404
@@ -108,9 +127,15 @@ func (r *Reader) CacheCommit(ctx context.Context, previous, next *Table) {
 	if previous != nil {
 		r.cached.Remove(fileSlot{location: previous.fileLocation})
 	}
-	if file, version, err := r.openFile(ctx, fileSlot{location: next.fileLocation}); err == nil {
-		file.Close()
-		r.cached.Put(version, storedFile{table: next})
+	slot := fileSlot{location: next.fileLocation}
+	switch r.ruleOf(slot.location) {
+	case cacheByLocation:
+		r.cached.Put(fileVersion{fileSlot: slot}, storedFile{table: next})
+	case cacheWhileUnchanged:
+		if file, version, err := r.openFile(ctx, slot); err == nil {
+			file.Close()
+			r.cached.Put(version, storedFile{table: next})
+		}
 	}
 }
 
@@ -138,20 +163,45 @@ func (r *Reader) readNew(ctx context.Context, location string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
+	if r.ruleOf(location) == cacheByLocation { // somebody may have repaired the file
+		r.cached.Remove(fileSlot{location: location})
+		r.cached.Remove(fileSlot{location: location, isView: true})
+	}
 	return storage.Read(ctx, location, file, storage.MaxNewFile(ctx))
 }
 
-// load returns a stored file, from the cache if possible.
-func (r *Reader) load(ctx context.Context, slot fileSlot, expectsNotFound bool) (stored storedFile, err error) {
-	file, version, err := r.openFile(ctx, slot)
-	if err == nil {
-		defer file.Close()
-		stored, err = r.cached.Get(ctx, version, func() (storedFile, error) { return readStored(ctx, slot, file) })
-	}
+// load returns a stored file, or the response to a failure.
+func (r *Reader) load(ctx context.Context, slot fileSlot, expectsNotFound bool) (storedFile, error) {
+	stored, err := r.loadCached(ctx, slot)
 	if fault.Is(err, fault.NotFound) {
 		err = storage.MissingMetadataError(slot.location, expectsNotFound)
 	}
 	return stored, storage.ResponseError(storage.StoredFileError(slot.location, err))
+}
+
+// loadCached returns a stored file, from the cache if possible.
+func (r *Reader) loadCached(ctx context.Context, slot fileSlot) (storedFile, error) {
+	switch r.ruleOf(slot.location) {
+	case cacheNever:
+		return r.openAndRead(ctx, slot)
+	case cacheByLocation:
+		return r.cached.Get(ctx, fileVersion{fileSlot: slot}, func() (storedFile, error) { return r.openAndRead(ctx, slot) })
+	}
+	file, version, err := r.openFile(ctx, slot)
+	if err != nil {
+		return storedFile{}, err
+	}
+	defer file.Close()
+	return r.cached.Get(ctx, version, func() (storedFile, error) { return readStored(ctx, slot, file) })
+}
+
+func (r *Reader) openAndRead(ctx context.Context, slot fileSlot) (storedFile, error) {
+	file, _, err := r.openFile(ctx, slot)
+	if err != nil {
+		return storedFile{}, err
+	}
+	defer file.Close()
+	return readStored(ctx, slot, file)
 }
 
 func readStored(ctx context.Context, slot fileSlot, file fs.File) (stored storedFile, err error) {
@@ -172,6 +222,22 @@ func readStored(ctx context.Context, slot fileSlot, file fs.File) (stored stored
 // WriteError converts an error in writing a metadata file, or in creating a folder, to the response that clients expect. The
 // status is 400 if the storage can never accept the location, 500 if it denies access, and otherwise 503. The response states that
 // the request has changed nothing, so the handler must return it before it stores the location. WriteError returns nil for nil.
+// A [*runtime.Error] keeps its status and its message.
 func WriteError(location string, err error) error {
-	return storage.ResponseError(storage.WriteError(location, err))
+	if err == nil {
+		return nil
+	}
+	converted := storage.ResponseError(storage.WriteError(location, err))
+	known, ok := errors.AsType[*runtime.Error](converted)
+	if !ok { // the file exists, or the context was canceled; a retry writes a file with another name
+		return storage.ResponseError(fault.Wrap(converted, fault.Unavailable, "Cannot write file: %s: try again", location))
+	}
+	// A 4xx needs no mark. There the mark would also claim that no earlier request has applied the commit.
+	if known.NotApplied || known.Status < http.StatusInternalServerError {
+		return converted
+	}
+	response := *known // the caller may use its error again
+	response.NotApplied = true
+	response.Cause = err
+	return &response
 }

@@ -3,6 +3,7 @@ package metadata
 import (
 	"cmp"
 	"encoding/json"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -26,7 +27,16 @@ func newTable(t *tables.Table, err error) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Table{File{t.MetadataLocation, identity.Location, identity.UUID, t.Metadata}, t}, nil
+	return &Table{File{fileLocation: t.MetadataLocation, location: identity.Location, uuid: identity.UUID, text: t.Metadata}, t}, nil
+}
+
+// unwrittenTable is newTable for a version whose file has a new name.
+func unwrittenTable(t *tables.Table, err error) (*Table, error) {
+	table, err := newTable(t, err)
+	if err == nil {
+		table.isWritten = new(atomic.Bool)
+	}
+	return table, err
 }
 
 // CreateTable returns the table for a createTable request. It has defaultLocation unless the request has a location.
@@ -35,7 +45,7 @@ func CreateTable(request any, defaultLocation string) (*Table, error) {
 	if err != nil {
 		return nil, storage.ResponseError(err)
 	}
-	return newTable(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
+	return unwrittenTable(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
 }
 
 // ParseTable parses the file of a registerTable request. It accepts the files that Iceberg's Java library can read.

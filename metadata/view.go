@@ -3,6 +3,7 @@ package metadata
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -23,7 +24,16 @@ func newView(v *views.View, err error) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &View{File{v.MetadataLocation, identity.Location, identity.UUID, v.Metadata}}, nil
+	return &View{File{fileLocation: v.MetadataLocation, location: identity.Location, uuid: identity.UUID, text: v.Metadata}}, nil
+}
+
+// unwrittenView is newView for a version whose file has a new name.
+func unwrittenView(v *views.View, err error) (*View, error) {
+	view, err := newView(v, err)
+	if err == nil {
+		view.isWritten = new(atomic.Bool)
+	}
+	return view, err
 }
 
 // CreateView returns the view for a createView request. It has defaultLocation unless the request has a location.
@@ -32,7 +42,7 @@ func CreateView(request any, defaultLocation string) (*View, error) {
 	if err != nil {
 		return nil, storage.ResponseError(err)
 	}
-	return newView(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
+	return unwrittenView(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
 }
 
 // ParseView is like [ParseTable], for the file of a registerView request.
@@ -69,5 +79,5 @@ func (v *View) Replace(ctx context.Context, request any) (*View, error) {
 	case !result.Changed:
 		return v, nil
 	}
-	return newView(result.View, nil)
+	return unwrittenView(result.View, nil)
 }

@@ -94,3 +94,25 @@ func TestSelectPage(t *testing.T) {
 		}
 	}
 }
+
+func TestNamespaceLocation(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	second := t.TempDir()
+	w := must(metadata.OpenWarehouse([]string{folder, second}, folder+"/catalog.db"))
+	check := func(location string, wantStatus int, wantParent string) {
+		err := w.CheckNamespaceLocation(location)
+		parent, _ := filepath.Split(w.NewLocationIn(location))
+		if status(0, err) != wantStatus || parent != wantParent+"/" {
+			t.Errorf("%q: %v, and new tables are in %s; want %d and %s", location, err, parent, wantStatus, wantParent)
+		}
+	}
+	check("", 200, w.Location())
+	for _, location := range []string{w.Location(), second, "file:" + folder + "/a b"} {
+		check(location, 200, location)
+		check(location+"/", 200, location)
+	}
+	for _, location := range []string{"/", "sales", "s3://lake/w", folder + "x", folder + "/a/../b", folder + "/a#b", folder + "/catalog.db"} {
+		check(location, 400, w.Location())
+	}
+}

@@ -1,0 +1,164 @@
+package metadata
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/objects"
+)
+
+// Bucket is one bucket of an object store. Implement it with the store's SDK, and pass it to [OpenBucket].
+// docs/tasks/use-a-bucket.md has the code for S3. The methods must be safe for concurrent use.
+//
+// A key is the whole name of an object in the bucket, such as "warehouse/t/metadata/1.metadata.json". The warehouse has
+// checked it, so pass it to the SDK unchanged.
+//
+// Return the errors of Amazon's SDK for S3 unchanged, because the warehouse knows their codes. With another SDK, return or wrap
+//
+//   - [fs.ErrNotExist] if the bucket exists, and the object is certainly missing,
+//   - [fs.ErrExist] if Create finds an object,
+//   - [fs.ErrPermission] if the store refuses the credentials, or has no such bucket.
+//
+// Each other error counts as an outage, and the client gets 503.
+type Bucket interface {
+	// Open returns the content of an object, and its size in bytes. The context lasts until the content is closed.
+	Open(ctx context.Context, key string) (content io.ReadCloser, size int64, err error)
+	// Create stores an object unless the key has one. It may repeat its request, and must not change content.
+	Create(ctx context.Context, key string, content []byte) error
+	// Delete deletes an object, which may be missing.
+	Delete(ctx context.Context, key string) error
+}
+
+// OpenBucket returns a warehouse in which clients may use the locations below location, such as "s3://lake/warehouse".
+// New tables and views are there too. The schemes s3, s3a and s3n name the same bucket. OpenBucket does not contact the store.
+//
+// The locations of previous stay allowed, so a catalog that moves to a bucket keeps its tables. previous may be nil.
+//
+// The warehouse ends a call to the bucket after 30 seconds without progress. It serves a cached file without any call,
+// because Iceberg never changes a metadata file. It caches only files with a UUID in their name, because other names can be used again.
+func OpenBucket(location string, bucket Bucket, previous *Warehouse) (*Warehouse, error) {
+	base := strings.TrimRight(location, "/")
+	root, prefix := splitBucket(base + "/")
+	if root == "" { // the message omits the location, which may contain a password
+		return nil, errors.New("open a bucket: its location must have the form SCHEME://BUCKET/FOLDER, with a valid name of a bucket")
+	}
+	if err := checkPortable(prefix + "table"); err != nil {
+		return nil, fmt.Errorf("open the bucket %s: the folder %w", root, err)
+	}
+	if bucket == nil {
+		return nil, fmt.Errorf("open the bucket %s: the Bucket is nil", root)
+	}
+	areas := []storageArea{bucketFolder{bucket: bucket, base: base, root: root, prefix: prefix}}
+	if previous != nil {
+		areas = append(areas, previous.areas...)
+	}
+	return newWarehouse(areas), nil
+}
+
+// bucketStart matches the scheme and the bucket of a location. A bucket of Azure has the form CONTAINER@HOST.
+var bucketStart = regexp.MustCompile(`^([a-z][a-z0-9+.-]*)://([\w.$@-]+)/`)
+
+// splitBucket splits a location into its bucket, such as "s3://lake", and its key. Both are empty if the location has no bucket.
+func splitBucket(location string) (root, key string) {
+	match := bucketStart.FindStringSubmatch(location)
+	if match == nil {
+		return "", ""
+	}
+	return objects.NormalScheme(match[1]) + "://" + match[2], location[len(match[0]):]
+}
+
+// bucketFolder is a [storageArea] in a bucket.
+type bucketFolder struct {
+	bucket Bucket
+	// base is the location of the folder, with the scheme that the catalog has chosen.
+	base string
+	// root is the bucket, as splitBucket returns it.
+	root string
+	// prefix is the start of all keys. It is empty, or ends with a slash.
+	prefix string
+}
+
+func (b bucketFolder) location() string { return b.base }
+
+func (b bucketFolder) nameOf(location string) string {
+	root, key := splitBucket(location)
+	if root != b.root || !strings.HasPrefix(key, b.prefix) {
+		return ""
+	}
+	return key[len(b.prefix):]
+}
+
+func (bucketFolder) checkName(name string) error { return checkPortable(name) }
+
+var uuidText = regexp.MustCompile(`[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)
+
+// cacheRule saves the round trip for a unique name. A job can write a file such as v1.metadata.json again, and register it on another node.
+func (bucketFolder) cacheRule(name string) cacheRule {
+	if uuidText.MatchString(path.Base(name)) {
+		return cacheByLocation
+	}
+	return cacheNever
+}
+
+func (b bucketFolder) open(ctx context.Context, name string) (fs.File, error) {
+	download, err := objects.StartDownload(ctx, b.get(b.prefix+name))
+	if err != nil {
+		return nil, err
+	}
+	return download, nil
+}
+
+func (b bucketFolder) get(key string) objects.Get {
+	return func(ctx context.Context) (io.ReadCloser, fs.FileInfo, error) {
+		content, size, err := b.bucket.Open(ctx, key)
+		return content, objects.NewInfo(key, size, time.Time{}), b.convertError(key, err)
+	}
+}
+
+// prepareTable does nothing, because the folders in a bucket need not exist.
+func (bucketFolder) prepareTable(string) error { return nil }
+
+func (b bucketFolder) create(ctx context.Context, name string, content []byte, isNew bool) (mayDelete bool, err error) {
+	if err := ctx.Err(); err != nil {
+		return false, err
+	}
+	key := b.prefix + name
+	upload := func(ctx context.Context) error { return b.convertError(key, b.bucket.Create(ctx, key, content)) }
+	err = objects.Create(ctx, content, upload, b.get(key))
+	if errors.Is(err, fs.ErrExist) || errors.Is(err, objects.ErrInvalidName) {
+		return false, err
+	}
+	// A failed upload may have arrived, and a success may have found the same content. So only a new name proves that no table uses the object.
+	return isNew, err
+}
+
+// deleteTimeout is short, because the response waits for the rollback, and a silent store may be the reason for that rollback.
+const deleteTimeout = 3 * time.Second
+
+func (b bucketFolder) remove(ctx context.Context, name string) error {
+	key := b.prefix + name
+	return objects.RunWithin(ctx, deleteTimeout, func(ctx context.Context) error { return b.convertError(key, b.bucket.Delete(ctx, key)) })
+}
+
+// convertError converts an error of a [Bucket] to an error that package storage understands. It returns nil for nil.
+func (b bucketFolder) convertError(key string, err error) error {
+	switch code := objects.S3Code(err); {
+	case code == "NoSuchBucket", code == "InvalidBucketName": // the server has chosen the bucket, so this is not the client's fault
+		return fault.Wrap(err, fault.Denied, "The bucket does not exist: %s", b.root)
+	case code != "":
+		return objects.S3Error(err)
+	}
+	local, isLocal := errors.AsType[*fs.PathError](err)
+	if isLocal && !strings.HasSuffix(local.Path, path.Base(key)) { // such as a missing file with the SDK's credentials
+		return objects.Unknown(err)
+	}
+	return err
+}

@@ -1,0 +1,138 @@
+package metadata
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// maxLocationBytes lets a catalog store each location in an indexed column.
+const maxLocationBytes = 1024
+
+// Location returns the location of the folder for new tables and views.
+func (w *Warehouse) Location() string { return w.areas[0].location() }
+
+// NewLocation returns the default location for [CreateTable] or [CreateView]. It does not contain the name, which can change.
+func (w *Warehouse) NewLocation() string { return newFolderIn(w.Location()) }
+
+// NewLocationIn is like [Warehouse.NewLocation], but follows the property "location" of a namespace unless that is empty.
+//
+// A stored namespace may have a location that [Warehouse.CheckNamespaceLocation] refuses. Such a namespace stays usable:
+// NewLocationIn logs a warning with package slog, and returns the result of NewLocation.
+func (w *Warehouse) NewLocationIn(namespaceLocation string) string {
+	if namespaceLocation == "" {
+		return w.NewLocation()
+	}
+	if err := w.CheckNamespaceLocation(namespaceLocation); err != nil {
+		slog.Warn("the location of a namespace is not allowed, so its new tables and views use the default folder", slog.Any("cause", err))
+		return w.NewLocation()
+	}
+	return newFolderIn(namespaceLocation)
+}
+
+// CheckNamespaceLocation returns a 400 if the warehouse cannot keep tables below a location. Call it before you store a new value
+// of a namespace's property "location". An empty location means the default folder.
+func (w *Warehouse) CheckNamespaceLocation(location string) error {
+	if location == "" {
+		return nil
+	}
+	firstFile := newFolderIn(location) + "/metadata/00000-" + uuid.Nil.String() + ".gz.metadata.json"
+	_, name, err := w.findArea(firstFile)
+	if err == nil {
+		err = checkPortable(name)
+	}
+	if err == nil && dotSegment.MatchString(location) { // a name on a disk no longer has these segments
+		err = errDotSegment
+	}
+	if err != nil {
+		return w.refusal(`The property "location" of a namespace`, location, err)
+	}
+	return nil
+}
+
+func newFolderIn(parent string) string {
+	return strings.TrimRight(parent, "/") + "/" + uuid.NewString()
+}
+
+// locate returns the area of a file, and the file's name in that area. The error is a 400.
+func (w *Warehouse) locate(location string) (storageArea, string, error) {
+	area, name, err := w.findArea(location)
+	if err != nil {
+		return nil, "", w.refusal("A location", location, err)
+	}
+	return area, name, nil
+}
+
+// locateFolder is like locate for the location of a table or view, which may end with a slash.
+func (w *Warehouse) locateFolder(location string) (storageArea, string, error) {
+	return w.locate(strings.TrimRight(location, "/"))
+}
+
+var (
+	errOutside    = errors.New("is outside of the warehouse")
+	errDotSegment = errors.New(`must not have the segment "." or ".."`)
+)
+
+// findArea returns the innermost area that contains a location, and the name in that area. The error is a reason for refusal.
+func (w *Warehouse) findArea(location string) (area storageArea, name string, _ error) {
+	for _, candidate := range w.areas {
+		relative := candidate.nameOf(location)
+		if relative == "" {
+			continue
+		}
+		if area == nil || len(relative) < len(name) {
+			area = candidate
+			name = relative
+		}
+	}
+	switch {
+	case area == nil:
+		return nil, "", errOutside
+	case len(location) > maxLocationBytes:
+		return nil, "", fmt.Errorf("must not exceed %d bytes together with the name of a metadata file", maxLocationBytes)
+	case strings.Contains(location, "\x00"), !utf8.ValidString(location):
+		return nil, "", errors.New("must be UTF-8 without the character NUL")
+	}
+	return area, name, area.checkName(name)
+}
+
+// refusal returns the 400 for a location. The message begins with subject.
+func (w *Warehouse) refusal(subject, location string, reason error) error {
+	var allowed []string
+	for _, area := range w.areas {
+		allowed = append(allowed, strings.TrimPrefix(area.location(), "file://"))
+	}
+	rule := "must be below " + strings.Join(allowed, " or ")
+	if !errors.Is(reason, errOutside) {
+		rule += ", and " + reason.Error()
+	}
+	return runtime.Errorf(http.StatusBadRequest, "", "%s %s: %.200q", subject, rule, location)
+}
+
+// dotSegment matches the segments "." and "..". It also matches their escaped forms, which a client or a gateway may decode.
+var dotSegment = regexp.MustCompile(`(?i)(^|/|%2f|%5c)(\.|%2e){1,2}($|/|%2f|%5c)`)
+
+// checkPortable refuses a relative path that does not name the same file for all engines and stores. PyIceberg cuts a location at
+// "#" or "?", so all files of a table would replace each other. Some stores read a backslash as a slash, or resolve "..".
+// A percent sign is an ordinary character, as in the file IO of Java and Python.
+func checkPortable(path string) error {
+	switch {
+	case strings.ContainsAny(path, `#?\`), strings.ContainsFunc(path, unicode.IsControl):
+		return errors.New(`must not contain "#", "?", a backslash or a control character`)
+	case slices.Contains(strings.Split(path, "/"), ""):
+		return errors.New("must not have an empty segment")
+	case dotSegment.MatchString(path):
+		return errDotSegment
+	}
+	return nil
+}
