@@ -76,8 +76,9 @@ func checkLocations(t *testing.T, url string) {
 func checkNamespaceLocation(t *testing.T, url, data string) {
 	t.Helper()
 	url += "/v1/namespaces"
-	send(t, http.MethodPost, url, "", `{"namespace": ["placed"], "properties": {"location": "file:/own"}}`)
-	for namespace, want := range map[string]string{"team": "file://" + data, "placed": "file:/own"} {
+	own := "file:" + data + "/own"
+	send(t, http.MethodPost, url, "", `{"namespace": ["placed"], "properties": {"location": "`+own+`"}}`)
+	for namespace, want := range map[string]string{"team": "file://" + data, "placed": own} {
 		if got := send(t, http.MethodGet, url+"/"+namespace, "", ""); !strings.Contains(got.body, `"location":"`+want+`"`) {
 			t.Errorf("want the location %s: %+v", want, got)
 		}

@@ -34,6 +34,9 @@ func (s *store) createNamespace(ctx context.Context, in catalog.CreateNamespaceI
 	if err := checkNames(row.Levels...); err != nil {
 		return nil, err
 	}
+	if err := s.files.CheckNamespaceLocation(row.Properties["location"]); err != nil {
+		return nil, err
+	}
 	if len(row.Levels) > 1 {
 		row.Parent = row.Levels[:len(row.Levels)-1]
 	}
@@ -82,6 +85,11 @@ func (s *store) updateProperties(ctx context.Context, in catalog.UpdatePropertie
 	row, err := s.findNamespace(ctx, in.NamespaceLevels(), "NO KEY UPDATE")
 	if err != nil {
 		return nil, err
+	}
+	if location := in.Body.Updates["location"]; location != row.Properties["location"] {
+		if err := s.files.CheckNamespaceLocation(location); err != nil {
+			return nil, err
+		}
 	}
 	var removed, missing []string
 	for _, name := range in.Body.Removals {

@@ -66,7 +66,11 @@ func (s *store) save(ctx context.Context, row *table, next *metadata.Table) erro
 }
 
 func (s *store) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
-	created, err := metadata.CreateTable(in.Body, s.files.NewLocation())
+	parent, err := s.findNamespace(ctx, in.NamespaceLevels(), "NO KEY UPDATE")
+	if err != nil {
+		return nil, err
+	}
+	created, err := metadata.CreateTable(in.Body, s.files.NewLocationIn(parent.Properties["location"]))
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +136,11 @@ func (s *store) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*
 	if next != current {
 		err = s.save(ctx, row, next)
 	}
-	return &catalog.CommitTableResponse{Metadata: next.JSON(), MetadataLocation: next.FileLocation()}, err
+	if err != nil {
+		return nil, err
+	}
+	s.files.CacheCommit(ctx, current, next) // the next request need not read the file
+	return &catalog.CommitTableResponse{Metadata: next.JSON(), MetadataLocation: next.FileLocation()}, nil
 }
 
 func (s *store) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {

@@ -32,6 +32,9 @@ func (s *server) newNamespace(ctx context.Context, request catalog.CreateNamespa
 	if err := cmp.Or(checkName(row.Name), row.setProperties(request.Properties)); err != nil {
 		return nil, err
 	}
+	if err := s.files.CheckNamespaceLocation(row.Properties["location"]); err != nil {
+		return nil, err
+	}
 	if parent := strings.Join(levels[:len(levels)-1], separator); parent != "" {
 		if _, err := s.findNamespace(ctx, parent); isNotFound(err) { // the spec has no 404 for this operation
 			return nil, runtime.Errorf(http.StatusBadRequest, "", "Parent namespace does not exist: %s", withDots(parent))
@@ -101,6 +104,11 @@ func (s *server) updateProperties(ctx context.Context, in catalog.UpdateProperti
 	row, err := s.findNamespace(ctx, in.Namespace)
 	if err != nil {
 		return nil, err
+	}
+	if location := in.Body.Updates["location"]; location != row.Properties["location"] {
+		if err := s.files.CheckNamespaceLocation(location); err != nil {
+			return nil, err
+		}
 	}
 	var removed, missing []string
 	for _, name := range in.Body.Removals {

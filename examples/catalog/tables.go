@@ -10,7 +10,11 @@ import (
 )
 
 func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
-	table, err := metadata.CreateTable(in.Body, s.files.NewLocation())
+	namespace, err := s.findNamespace(ctx, in.Namespace)
+	if err != nil {
+		return nil, err
+	}
+	table, err := metadata.CreateTable(in.Body, s.files.NewLocationIn(namespace.Properties["location"]))
 	if err != nil {
 		return nil, err
 	}

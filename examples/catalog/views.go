@@ -9,7 +9,11 @@ import (
 )
 
 func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*catalog.LoadViewResult, error) {
-	view, err := metadata.CreateView(in.Body, s.files.NewLocation())
+	namespace, err := s.findNamespace(ctx, in.Namespace)
+	if err != nil {
+		return nil, err
+	}
+	view, err := metadata.CreateView(in.Body, s.files.NewLocationIn(namespace.Properties["location"]))
 	if err != nil {
 		return nil, err
 	}
