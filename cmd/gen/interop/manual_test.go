@@ -52,7 +52,9 @@ func listTasks(t *testing.T) []string {
 		return at
 	}
 	slices.SortFunc(tasks, func(a, b string) int { return position(a) - position(b) })
-	return slices.DeleteFunc(tasks, func(page string) bool { return filepath.Base(page) == oapiCodegenPage })
+	return slices.DeleteFunc(tasks, func(page string) bool { // these pages have their own tests
+		return filepath.Base(page) == oapiCodegenPage || filepath.Base(page) == bucketPage
+	})
 }
 
 // followTasks follows the tutorial and some tasks in a new project.

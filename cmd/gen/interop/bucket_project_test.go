@@ -1,0 +1,94 @@
+//go:build interop
+
+package interop_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/minioproc"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+const bucketPage = "use-a-bucket.md"
+
+// bucketProject is the server of the tutorial after the steps of bucketPage. It accepts the tokens alice-token and bob-token.
+type bucketProject struct {
+	// reader has a running server.
+	reader  *reader
+	program string
+	// minio is the URL of the store, which has the bucket "lake".
+	minio string
+}
+
+// buildBucketProject starts MinIO, and follows the tutorial and bucketPage until the server runs on the bucket.
+func buildBucketProject(t *testing.T) *bucketProject {
+	t.Helper()
+	p := &bucketProject{reader: newReader(t), minio: minioproc.Start(t)}
+	p.callS3(t, "PUT", "/lake")
+	isolateFromAWS(t)
+
+	p.reader.prepareTutorial()
+	tutorial := readFile(t, filepath.Join(interop.Root, "docs", "tutorial.md"))
+	p.reader.follow(between(t, tutorial, "## 1.", "## 6. Test the server"))
+	settings := strings.NewReplacer("http://127.0.0.1:9000", p.minio, "us-east-1", minioproc.Region,
+		"YOUR-ACCESS-KEY", minioproc.AccessKey, "YOUR-SECRET-KEY", minioproc.SecretKey)
+	p.reader.follow(settings.Replace(bucketSteps(t, "## Add the bucket", "## Try it")))
+	p.program = testproc.Build(t, p.reader.folder, ".")
+	return p
+}
+
+// isolateFromAWS keeps the SDKs of all child processes away from the machine's own account.
+func isolateFromAWS(t *testing.T) {
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		if strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "") // restores the variable after the test
+			os.Unsetenv(name)
+		}
+	}
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
+}
+
+// startNode starts another server on the same database and bucket. The variables, in the form NAME=VALUE, replace those of the pages.
+func (p *bucketProject) startNode(t *testing.T, variables ...string) (url string, node *testproc.Process) {
+	t.Helper()
+	return testproc.Serve(t, p.command(t, p.program, variables...))
+}
+
+// command returns the command for a server with the variables of the pages, in an empty folder.
+func (p *bucketProject) command(t *testing.T, program string, variables ...string) *exec.Cmd {
+	script := p.reader.exports + `exec env "$@" "$0" -listen 127.0.0.1:0`
+	cmd := exec.Command("bash", append([]string{"-c", script, program}, variables...)...)
+	cmd.Dir = t.TempDir()
+	return cmd
+}
+
+// callS3 sends a request without a body to MinIO, and returns the response. It uses curl, because this module has no SDK.
+func (p *bucketProject) callS3(t *testing.T, method, path string) string {
+	t.Helper()
+	return testproc.Output(t, exec.CommandContext(t.Context(), "curl", "-fsS", "-X", method, p.minio+path,
+		"--aws-sigv4", "aws:amz:"+minioproc.Region+":s3", "--user", minioproc.AccessKey+":"+minioproc.SecretKey))
+}
+
+// bucketSteps returns the part of bucketPage between two headings.
+func bucketSteps(t *testing.T, from, to string) string {
+	t.Helper()
+	return between(t, readFile(t, filepath.Join(interop.Root, "docs", "tasks", bucketPage)), from, to)
+}
+
+func between(t *testing.T, page, from, to string) string {
+	t.Helper()
+	_, rest, _ := strings.Cut(page, from)
+	part, _, found := strings.Cut(rest, to)
+	if !found {
+		t.Fatalf("the page has no part from %q to %q", from, to)
+	}
+	return part
+}
