@@ -62,8 +62,8 @@ func (b blobBucket) remove(ctx context.Context, key string) error {
 }
 
 func (b blobBucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
-	for objects := b.client.List(&blob.ListOptions{Prefix: prefix}); ; {
-		object, err := objects.Next(ctx)
+	for listing := b.client.List(&blob.ListOptions{Prefix: prefix}); ; {
+		object, err := listing.Next(ctx)
 		switch {
 		case err == io.EOF: //nolint:errorlint // a wrapped io.EOF is a broken connection
 			return false, nil

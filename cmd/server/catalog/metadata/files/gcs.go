@@ -74,10 +74,10 @@ func (b gcsBucket) remove(ctx context.Context, key string) error {
 }
 
 func (b gcsBucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
-	objects := b.client.Objects(ctx, &gcs.Query{Prefix: prefix})
-	objects.PageInfo().MaxSize = pageSize
+	listing := b.client.Objects(ctx, &gcs.Query{Prefix: prefix})
+	listing.PageInfo().MaxSize = pageSize
 	for {
-		object, err := objects.Next()
+		object, err := listing.Next()
 		switch {
 		case errors.Is(err, iterator.Done):
 			return false, nil
