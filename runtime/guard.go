@@ -31,6 +31,7 @@ type Guard struct {
 	hasCostlyReads  atomic.Bool               // see warnOfReads
 	lastBlockedRead atomic.Pointer[time.Time] // see noteBlockedRead
 	seesReads       atomic.Bool               // a GET request has reached the guard within the server
+	reportedUnused  sync.Map                  // the IDs of operations; see reportUnusedTransaction
 	callers         callers
 	arrivals        counter[string] // the commits, by key
 	commits         recentCommits

@@ -22,6 +22,8 @@ import (
 type recovery interface {
 	// traits returns the facts about the operation and its client that need no read.
 	traits() traits
+	// isHarmless reports whether the request is known to leave the catalog unchanged, as a scan plan does.
+	isHarmless() bool
 
 	// probe sends a read for which every authenticated caller usually has the right.
 	probe() reading

@@ -13,6 +13,8 @@ type opaqueRecovery struct{ reader }
 
 func (o opaqueRecovery) traits() traits { return o.engineTraits() }
 
+func (opaqueRecovery) isHarmless() bool { return false }
+
 func (opaqueRecovery) recheck() reading { return reading{} }
 
 func (opaqueRecovery) collectEvidence(*keyedRequest) string { return "" }

@@ -5,19 +5,9 @@ import (
 	"errors"
 	"net/http"
 	"os"
-	"sync"
-	"weak"
 
 	"github.com/onceberg/onceberg/internal/rollback"
 )
-
-// reportedUnused has a guardOperation for each error that reportUnusedTransaction has logged.
-var reportedUnused sync.Map
-
-type guardOperation struct {
-	guard weak.Pointer[Guard]
-	id    string
-}
 
 // reportUnusedTransaction logs an error if a mutation has succeeded without the transaction in ctx. Its handler probably
 // writes on its own pool. After a failure, the guard would assume a rollback, and let the retry repeat the change.
@@ -28,7 +18,7 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 	if !x.mustRunOnce() {
 		return
 	}
-	if _, isReported := reportedUnused.LoadOrStore(guardOperation{weak.Make(x.g), x.state.op.ID}, true); isReported {
+	if _, isReported := x.g.reportedUnused.LoadOrStore(x.state.op.ID, true); isReported {
 		return
 	}
 	x.log().Error("a mutation has succeeded without using its transaction, so a retry can apply its change twice; " +
@@ -40,7 +30,7 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 // bypassesTransaction reports whether the handler has not used the transaction in ctx, and has also succeeded
 // without one before. The first fact is not enough, because a deadline can end a handler before its first statement.
 func (x *exchange) bypassesTransaction(ctx context.Context) bool {
-	_, isReported := reportedUnused.Load(guardOperation{weak.Make(x.g), x.state.op.ID})
+	_, isReported := x.g.reportedUnused.Load(x.state.op.ID)
 	return isReported && rollback.IsUnused(ctx)
 }
 
@@ -50,10 +40,7 @@ func (x *exchange) mustRunOnce() bool {
 	if op.Rule != nil && op.Rule.Effect == "none" {
 		return false
 	}
-	if r, ok := x.recovery.(interface{ isHarmless() bool }); ok && r.isHarmless() {
-		return false
-	}
-	return op.Idempotent
+	return op.Idempotent && !x.recovery.isHarmless()
 }
 
 // hasFailedAtDeadline reports whether a deadline has caused a 500, or a 503 that does not ask the client to retry.

@@ -48,8 +48,7 @@ type team struct {
 	// respond is the error handler. If it is nil, the handler turns errNoRows into echo.ErrNotFound, and calls the adapter's HandleError.
 	respond func(w http.ResponseWriter, err error)
 	// around is the last middleware.
-	around  func(w http.ResponseWriter, next func() error) error
-	timeout time.Duration
+	around func(w http.ResponseWriter, next func() error) error
 
 	loggerHandles, compresses, setsHandlerLater, hasOldCode, hasProtect bool
 
@@ -102,9 +101,6 @@ func (a *team) start() http.Handler {
 	if a.around == nil {
 		a.around = func(_ http.ResponseWriter, next func() error) error { return next() }
 	}
-	if a.timeout == 0 {
-		a.timeout = time.Hour
-	}
 	if strings.HasSuffix(a.name, "4") {
 		return a.start4()
 	}
@@ -127,7 +123,7 @@ func (a *team) start4() http.Handler {
 	if a.compresses {
 		e.Use(middleware4.Gzip())
 	}
-	e.Use(middleware4.BodyLimit("100B"), middleware4.ContextTimeout(a.timeout), func(next echo4.HandlerFunc) echo4.HandlerFunc {
+	e.Use(middleware4.BodyLimit("100B"), middleware4.ContextTimeout(time.Hour), func(next echo4.HandlerFunc) echo4.HandlerFunc {
 		return func(c echo4.Context) error { return a.around(c.Response(), func() error { return next(c) }) }
 	})
 	if a.hasProtect {
@@ -160,7 +156,7 @@ func (a *team) start5() http.Handler {
 	if a.compresses {
 		e.Use(middleware5.Gzip())
 	}
-	e.Use(middleware5.BodyLimit(100), middleware5.ContextTimeout(a.timeout), func(next echo5.HandlerFunc) echo5.HandlerFunc {
+	e.Use(middleware5.BodyLimit(100), middleware5.ContextTimeout(time.Hour), func(next echo5.HandlerFunc) echo5.HandlerFunc {
 		return func(c *echo5.Context) error { return a.around(c.Response(), func() error { return next(c) }) }
 	})
 	if a.hasProtect {
@@ -412,9 +408,10 @@ func TestMiddlewaresAfterFunctionError(t *testing.T) {
 func TestErrorsOfEchosMiddlewares(t *testing.T) {
 	forEachSetUp(t, func(t *testing.T, s setUp) {
 		for _, request := range []string{loadTable, updateTable} {
-			a := &team{version: s.version, guard: s.guard, timeout: time.Millisecond, loggerHandles: true}
-			a.function = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-			if header := s.expect(t, a, request, "503 "); header.Get("Retry-After") != "" || a.loggedStatus != 503 {
+			a := &team{version: s.version, guard: s.guard, loggerHandles: true}
+			a.function = func(context.Context) error { return context.DeadlineExceeded } // ContextTimeout looks only at the error
+			isRolledBack := s.isTransactional && request == updateTable
+			if header := s.expect(t, a, request, "503 "); (header.Get("Retry-After") != "") != isRolledBack || a.loggedStatus != 503 {
 				t.Errorf("%s: the logger got %d, and the headers are %v", request, a.loggedStatus, header)
 			}
 		}

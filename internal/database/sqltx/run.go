@@ -123,7 +123,7 @@ func (t *Tx) run() error {
 		return t.workError(err)
 	}
 	err = t.commitOrRepair(begun)
-	t.mayRepeat = d.IsTransient(err) || d.IsConnectionLost(err) || d.IsUnprepared(err)
+	t.mayRepeat = t.IsRepeatedAfter(err)
 	switch {
 	case t.result != RolledBack:
 	case d.IsTransient(err):
