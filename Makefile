@@ -268,10 +268,10 @@ interop: ## tests with Spark, DuckDB, and the clients of Java, Python and Go; ta
 
 .PHONY: test-minio
 test-minio: export TMPDIR ?= $(shell scripts/tmpdir)
-test-minio: ## test the catalog server on MinIO: faults, conformance, and clients with vended credentials
+test-minio: ## test the catalog server and the starter on MinIO: faults, conformance, and clients with vended credentials
 	@scripts/deps interop
 	@scripts/deps minio
-	go test -vet=off -tags interop -count=1 -timeout 1h -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop
+	go test -vet=off -tags interop -count=1 -timeout 1h -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop ./cmd/gen/interop
 
 .PHONY: test-clouds
 test-clouds: export TMPDIR ?= $(shell scripts/tmpdir)
