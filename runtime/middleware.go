@@ -104,7 +104,7 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
 		}
 		h.next.ServeHTTP(w, r)
-	case h.layer == inProtect || !g.endsHere(r):
+	case h.layer == inProtect || !g.endsHere(w, r):
 		h.serveGuarded(w, r, route, pathValues)
 	}
 }

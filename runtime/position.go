@@ -93,8 +93,9 @@ func noteMissingRoute(ctx context.Context) {
 	}
 }
 
-// endsHere records that a read has reached the guard within the server. It reports whether that is all that the read checks.
-func (g *Guard) endsHere(r *http.Request) bool {
+// endsHere records that a read has reached the guard within the server. It reports whether that is all that the read checks,
+// and then responds, so that an access log has a status.
+func (g *Guard) endsHere(w http.ResponseWriter, r *http.Request) bool {
 	if r.Method != http.MethodGet {
 		return false
 	}
@@ -102,10 +103,14 @@ func (g *Guard) endsHere(r *http.Request) bool {
 		g.seesReads.Store(true)
 	}
 	read := entry.ReadOf(r.Context())
-	if read != nil {
-		read.HasReachedGuard.Store(true)
+	if read == nil {
+		return false
 	}
-	return read != nil && read.EndsAtGuard
+	read.HasReachedGuard.Store(true)
+	if read.EndsAtGuard {
+		w.WriteHeader(http.StatusOK)
+	}
+	return read.EndsAtGuard
 }
 
 // warnOfReads logs once that the guard's reads pass a middleware that counts them.

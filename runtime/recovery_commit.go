@@ -123,11 +123,23 @@ func (r *ruleRecovery) searchCommit() (verdict.Search, jsonObject) {
 	return verdict.Search{
 		Presence:         state.presence(),
 		Read:             state.last.result,
+		MayHaveExpired:   r.mayHaveExpired(state.last),
 		TableByTable:     len(request.Changes) > 1 && r.g.transactional == nil,
 		OtherMayApply:    others.mayBeApplied,
 		OtherSucceeded:   others.succeeded,
 		FailsRequirement: state.failsRequirement,
 	}, state.last.object
+}
+
+// mayHaveExpired reports whether a read counts as refused because the caller's token has expired during the request.
+// A token that is valid only once looks the same, and its client needs the 409 to make a new commit. DuckDB makes no
+// new commit, so it loses nothing if the guard is wrong.
+func (r *ruleRecovery) mayHaveExpired(found reading) bool {
+	isRefused := found.refusesCaller() || (found.isStopped && found.result == verdict.ReadUnsupported)
+	if !isRefused || isSigned(r.entryRequest()) {
+		return false
+	}
+	return r.g.callers.hasReusableTokens.Load() || r.engine().DeletesAfterAnyError()
 }
 
 // commitSuccess returns the response for a commit that is in its tables. table may be nil.

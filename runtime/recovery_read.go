@@ -212,7 +212,11 @@ func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose,
 	if purpose != forCredentials {
 		request.Header.Del(delegationHeader)
 	}
+	passesMiddlewares := !mark.HasReachedGuard.Load()
 	found := r.g.sendRead(target.server, request, givesUp)
+	if passesMiddlewares && isSuccess(found.status) && !found.isInconclusive {
+		r.g.callers.hasReusableTokens.Store(true)
+	}
 	if isOneOf(found.status, http.StatusBadRequest, http.StatusUnprocessableEntity) && r.state.op.isInvalidRead(path) {
 		return reading{}
 	}
@@ -232,8 +236,11 @@ func (r reader) isStoppedBeforeGuard(found reading, mark *entry.Read) bool {
 	if mark.EndsAtGuard || mark.HasReachedGuard.Load() || r.state.position.isBeforeAuthentication() || !r.g.seesReads.Load() {
 		return false
 	}
-	return isUnauthenticated(found.status) || found.status == http.StatusTooManyRequests ||
-		found.result == verdict.ReadDenied && isSigned(r.entryRequest())
+	if found.result == verdict.ReadDenied && isSigned(r.entryRequest()) {
+		return true
+	}
+	mayBeUsedUp := isUnauthenticated(found.status) && !r.g.callers.hasReusableTokens.Load()
+	return mayBeUsedUp || found.status == http.StatusTooManyRequests
 }
 
 // cannotReuseCredentials reports whether a read was denied with status although its caller may have the right. A

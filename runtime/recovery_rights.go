@@ -88,6 +88,9 @@ func (r reader) isOnlyReadUnauthenticated(found reading, mark *entry.Read) bool 
 	if hasSignature(r.r) || r.isStoppedBeforeGuard(found, mark) {
 		return true
 	}
+	if r.g.callers.hasReusableTokens.Load() {
+		return false
+	}
 	hasPassedAuthentication := Principal(r.r.Context()) != "" || len(credentialsOf(r.r)) == 0
 	return hasPassedAuthentication && !mark.HasReachedGuard.Load() && !r.state.position.isBeforeAuthentication()
 }

@@ -30,6 +30,8 @@ type Search struct {
 	Presence Presence
 	// Read is the result of the last load of a table.
 	Read Read
+	// MayHaveExpired is true if that load was refused because the caller's token may have expired during the request.
+	MayHaveExpired bool
 	// TableByTable is true for a transaction with several tables in two-phase mode. Some catalogs apply
 	// such a transaction one table at a time, and can fail in the middle.
 	TableByTable bool
@@ -185,6 +187,10 @@ func AfterCommit(f CommitFacts) Verdict {
 	// An earlier run may have applied the commit, and newer snapshots may have inherited its files.
 	case s.Presence == Hidden && !f.MarkedNotApplied:
 		return Verdict{Action: StateUnknown, Rule: "history-expired", Message: messageMayBeApplied}
+
+	// The request may be the repetition of a commit that another node has applied. A read with a new token can tell.
+	case s.MayHaveExpired && !refusesCaller(f.Status):
+		return Verdict{Action: TryLater, Rule: "table-unreadable", Message: messageUnchecked}
 	}
 
 	// Neither the tables nor this node show an earlier run. Without this rule, a client without keys would

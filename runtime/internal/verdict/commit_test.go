@@ -30,6 +30,7 @@ func anyCommit(c *chooser) (s commitSituation) {
 		s.found.Read = ReadFound
 	default:
 		s.found.Read = pick(c, allReads...)
+		s.found.MayHaveExpired = isOneOf(s.found.Read, ReadDenied, ReadUnsupported) && c.either()
 	}
 	s.found.TableByTable = c.either()
 	s.found.OtherMayApply = !s.HasKey && c.either()

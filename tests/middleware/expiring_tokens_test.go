@@ -1,0 +1,60 @@
+package middleware
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// expiringAt is a remote check that refuses each token after a time.
+func expiringAt(expiry *time.Time) middlewareFunc {
+	return remoteCheck(300*time.Millisecond, func(*http.Request) int {
+		if time.Now().After(*expiry) {
+			return http.StatusUnauthorized
+		}
+		return 0
+	})
+}
+
+// Another node may have applied the commit. The token expires between the repetition and the guard's load.
+func TestConflictIsNotConfirmedWithAnExpiredToken(t *testing.T) {
+	for agent, hasEarlierRead := range map[string]bool{"duckdb/v1.5.5(linux_amd64)": false, "PyIceberg/0.12.0": true} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			catalog, expiry := &stubCatalog{}, time.Now().Add(time.Hour)
+			server := onGroup(loggedGuard(t, nil, &log), expiringAt(&expiry), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodPost {
+					w.WriteHeader(http.StatusConflict)
+					return
+				}
+				catalog.ServeHTTP(w, r)
+			}))
+			send(server, "GET "+tableURL, "", "Authorization", "alice")
+			if hasEarlierRead {
+				send(server, "DELETE "+tableURL, newKey(), "Authorization", "bob")
+			}
+			expiry = time.Now().Add(400 * time.Millisecond)
+			got := serve(server, newRequest(updateTable, "", []byte(firstAppend), "Authorization", "alice", "User-Agent", agent))
+			wantError(t, got, 503, "ServiceUnavailableException")
+		})
+	}
+}
+
+func TestExpiredTokenIsNotTakenForAUsedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		key, expiry := newKey(), time.Now().Add(time.Hour)
+		server := onGroup(loggedGuard(t, nil, &log), expiringAt(&expiry), &stubCatalog{})
+		serve(server, aliceCommits(key))
+		if got := serve(server, aliceCommits(key)); got.Code != 200 {
+			t.Fatalf("the replay got %d", got.Code)
+		}
+		expiry = time.Now().Add(400 * time.Millisecond)
+		wantError(t, serve(server, aliceCommits(key)), 500, "CommitStateUnknownException")
+		if strings.Contains(log.String(), "use up the quota") {
+			t.Errorf("the log has %s", &log)
+		}
+	})
+}
