@@ -24,7 +24,7 @@ func TestStarterUpgrade(t *testing.T) {
 	if steps == nil {
 		t.Fatal("the page has no steps")
 	}
-	for release, commit := range map[string]string{"0.4": "86d6441", "0.5": "53398fde"} {
+	for release, commit := range map[string]string{"0.4": "86d6441", "0.5": "53398fde", "0.6": "b254ba2e"} {
 		t.Run(release, func(t *testing.T) {
 			folder := t.TempDir()
 			t.Setenv("TEAM", folder)
@@ -36,9 +36,10 @@ func TestStarterUpgrade(t *testing.T) {
 				for file in $(git ls-tree --name-only `+commit+` examples/catalog/ | grep -e '\.go$' -e README); do
 					git show `+commit+`:$file | sed 's#`+module+`/examples/catalog/internal/catalog#acme/lake/catalog#' > "$TEAM/$(basename $file)"
 				done`)
-			// The team's changes are in a file that the upgrade merges, and in one that it deletes.
+			// The team's changes are in a file that the upgrade merges, and in one that it deletes. The server of 0.6 has no file to delete.
+			hasDeletedFile := run(t, folder, "find . -name pages.go") != ""
 			run(t, folder, `git init -q; git add -A; `+commitAll+`
-				for file in namespaces.go pages.go; do printf '// The team has changed this file.\n\n' | cat - $file > next; mv next $file; done; `+commitAll)
+				for file in namespaces.go $(find . -name pages.go); do printf '// The team has changed this file.\n\n' | cat - $file > next; mv next $file; done; `+commitAll)
 			createTable := func(name, location string) string {
 				run(t, folder, "go mod tidy; go build -ldflags=-s -o server .")
 				url, server := testproc.Serve(t, shell(t, folder, "exec ./server -listen 127.0.0.1:0"))
@@ -54,7 +55,7 @@ func TestStarterUpgrade(t *testing.T) {
 			// A gen from "go build" finds the library only if it runs in the clone.
 			printed := run(t, folder, `gen() { (project=$PWD; cd "$CLONE"; "$GEN" "$@" --dir "$project"); }`+"\n"+string(steps[1])+
 				`test ! -e "$new"; go vet .; mkdir outside; ln -s "$PWD/outside" data/link`)
-			if !strings.Contains(printed, "+// The team has changed") || strings.Contains(printed, "conflicts") {
+			if strings.Contains(printed, "+// The team has changed") != hasDeletedFile || strings.Contains(printed, "conflicts") {
 				t.Errorf("want the change of the deleted file, and no conflict:\n%s", printed)
 			}
 			run(t, folder, `grep -q 'The team has changed' namespaces.go; grep -q healthz README.md; ! grep pages.go README.md`)
