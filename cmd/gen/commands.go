@@ -21,6 +21,9 @@ import (
 	"github.com/onceberg/onceberg/internal/routername"
 )
 
+// stopSignals are the signals that must not end gen while only a part of the files is written.
+var stopSignals = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
+
 func newGenerateCommand(c *config) *cobra.Command {
 	return &cobra.Command{
 		Use:   "generate",
@@ -40,7 +43,8 @@ func newGenerateCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // until the process ends, in some milliseconds
+			// No signal ends the process from here on. Unlike signal.Ignore, this still lets init see the signal.
+			signal.Notify(make(chan os.Signal, 1), stopSignals...)
 			if err := a.Write(files); err != nil {
 				return err
 			}

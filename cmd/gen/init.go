@@ -1,10 +1,11 @@
 package main
 
 import (
+	"context"
 	"fmt"
-	"os"
+	"io"
 	"os/signal"
-	"syscall"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -25,7 +26,8 @@ func newInitCommand() *cobra.Command {
 			"files; only --spec replaces the copy of the spec. To choose the name of the module, run \"go mod init\" first.\n\n" +
 			"If the folder or one of its parents has a go.mod, the server becomes a part of that module.\n" +
 			"If the folder has an onceberg.yaml, init keeps it, and adds the settings that the server needs.\n" +
-			"init also updates go.sum, vendor and the Go version in go.work. If --spec replaces a spec that\n" +
+			"init also updates go.sum and vendor. In a workspace it adds the module to go.work, unless GOWORK\n" +
+			"is off. If init fails or is interrupted, it restores all files. If --spec replaces a spec that\n" +
 			"you have changed, the old text stays in a file that ends in .old.\n" +
 			"If gen comes from a clone of onceberg, go.mod gets a replace line that points to the clone.\n" +
 			"\"gen vendor\" then makes the module build on other machines.",
@@ -51,21 +53,26 @@ func runInit(cmd *cobra.Command, options starter.Options) error {
 	if err != nil {
 		return err
 	}
-	err = project.Write(cmd.Context(), func() error { return generateHandlers(cmd, project.ConfigFile) })
-	if err == nil {
-		fmt.Fprint(cmd.OutOrStdout(), project.NextSteps)
+	ctx, stop := signal.NotifyContext(cmd.Context(), stopSignals...)
+	defer stop()
+	// The generator's output waits for the end, because a later step can still remove the files that it names.
+	var summary, warnings strings.Builder
+	err = project.Write(ctx, func() error { return generateHandlers(ctx, project.ConfigFile, &summary, &warnings) })
+	if err != nil {
+		return err
 	}
-	fmt.Fprint(cmd.OutOrStdout(), project.DescribeModule()) // go.mod may have changed also after an error
-	return err
+	fmt.Fprint(cmd.OutOrStdout(), &summary)
+	fmt.Fprint(cmd.ErrOrStderr(), &warnings)
+	fmt.Fprint(cmd.OutOrStdout(), project.NextSteps, project.DescribeModule())
+	return nil
 }
 
 // generateHandlers runs the command generate with a configuration file.
-func generateHandlers(cmd *cobra.Command, configFile string) error {
-	defer signal.Reset(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // generate ignores them
+func generateHandlers(ctx context.Context, configFile string, stdout, stderr io.Writer) error {
 	generate := newGenerateCommand(&config{file: configFile})
 	generate.SetArgs([]string{})
-	generate.SetOut(cmd.OutOrStdout())
-	generate.SetErr(cmd.ErrOrStderr())
+	generate.SetOut(stdout)
+	generate.SetErr(stderr)
 	generate.SilenceErrors, generate.SilenceUsage = true, true
-	return generate.ExecuteContext(cmd.Context())
+	return generate.ExecuteContext(ctx)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/internal/version"
 )
 
-// Exit codes. A command that exits with exitError has changed no file, except that init may have written some.
+// Exit codes. A command that exits with exitError has changed no file.
 const (
 	exitOK       = 0
 	exitFindings = 1 // the generated code is stale, or two specs differ

@@ -10,21 +10,55 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// This file tells the team what a command has done to its go.mod.
+// This file tells the team what a command has done to its go.mod and go.work.
 
 // DescribeModule returns the paragraphs about go.mod after Write: the changed requirements, and the command that makes
 // the module independent of a clone. It is empty if there is nothing to say.
 func (p *Project) DescribeModule() string {
-	now, err := p.module.reread()
-	if err != nil { // Write has failed, and has removed the new file
-		return ""
-	}
-	text := describeChanges(p.module.original, now)
-	if clone := replacement(now); clone != "" && clone != "./"+copyFolder {
+	m := p.module
+	text := m.describeChanges()
+	clone := replacement(m.File)
+	if clone != "" && !isCopy(absolutePath(m.folder(), clone)) {
 		text += fmt.Sprintf("\ngo.mod takes onceberg from %s, so the module builds only where that folder exists.\n"+
 			"Before you push it, copy onceberg into the module with: gen vendor\n", clone)
 	}
 	return text
+}
+
+// describeChanges returns the paragraphs about the changes of the module and of its workspace.
+func (m *module) describeChanges() string {
+	text := describeRequirements("go.mod", m.original, m.File)
+	w := m.workspace
+	if w == nil {
+		return text
+	}
+	for _, sibling := range w.siblings() {
+		text += describeRequirements(sibling.Syntax.Name, sibling.original, sibling.File)
+	}
+	if len(w.newLines) > 0 {
+		text += fmt.Sprintf("\nThese lines in %s are new:\n  %s\n", w.Syntax.Name, strings.Join(w.newLines, "\n  "))
+	}
+	if m.sharedOnceberg != "" {
+		text += fmt.Sprintf("\nAll modules of the workspace take onceberg from %s.\n", m.sharedOnceberg)
+	}
+	return text
+}
+
+// describeSharedCopy returns a paragraph about the effect of the module's new copy on its workspace, or "".
+func (m *module) describeSharedCopy() string {
+	if m.workspace.hasSibling(onceberg) {
+		return "\ngo.work has a use line for onceberg. The workspace takes the copy only after you remove that line.\n"
+	}
+	var lines strings.Builder
+	for _, sibling := range m.workspace.siblings() {
+		if sibling.requiredVersion(onceberg) != "" {
+			fmt.Fprintf(&lines, "  %s\n", sibling.folder())
+		}
+	}
+	if lines.Len() == 0 {
+		return ""
+	}
+	return "\nIn the workspace, these modules use the new copy too. Run \"go generate ./...\" in each:\n" + lines.String()
 }
 
 // replacement returns the folder from which a module takes onceberg, or an empty string.
@@ -37,9 +71,9 @@ func replacement(file *modfile.File) string {
 	return ""
 }
 
-// describeChanges returns a paragraph with each direct requirement that differs between two versions of a go.mod.
+// describeRequirements returns a paragraph with each direct requirement that differs between two versions of a go.mod.
 // before is nil for a new module.
-func describeChanges(before, after *modfile.File) string {
+func describeRequirements(file string, before, after *modfile.File) string {
 	if before == nil {
 		return ""
 	}
@@ -67,5 +101,5 @@ func describeChanges(before, after *modfile.File) string {
 	if lines.Len() == 0 {
 		return ""
 	}
-	return "\nThese requirements in go.mod have changed:\n" + lines.String()
+	return "\nThese requirements in " + file + " have changed:\n" + lines.String()
 }

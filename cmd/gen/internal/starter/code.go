@@ -56,6 +56,18 @@ func scanCode(folder string) (existingCode, error) {
 	return code, err
 }
 
+// importsBelow reports whether the code imports a package, or a package below its path.
+func (c existingCode) importsBelow(path string) bool {
+	for imported := range c.imports {
+		if isBelow(imported, path) {
+			return true
+		}
+	}
+	return false
+}
+
+func isBelow(importPath, parent string) bool { return strings.HasPrefix(importPath+"/", parent+"/") }
+
 // router returns the router that the code uses. The default for a new server is Echo.
 func (c existingCode) router() string {
 	switch {

@@ -1,45 +1,11 @@
 package starter
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
-)
 
-// writeFiles writes files by their paths and calls next. After an error it restores the files.
-func writeFiles(files map[string][]byte, next func() error) (err error) {
-	var created []string
-	replaced := map[string][]byte{}
-	defer func() {
-		if err == nil {
-			return
-		}
-		for name, text := range replaced {
-			err = errors.Join(err, os.WriteFile(name, text, 0o644))
-		}
-		for _, name := range created {
-			os.RemoveAll(name)
-		}
-	}()
-	for name, text := range files {
-		switch before, err := os.ReadFile(name); {
-		case err == nil:
-			replaced[name] = before
-		case errors.Is(err, fs.ErrNotExist):
-			created = append(created, firstMissing(name))
-		default:
-			return err
-		}
-		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(name, text, 0o644); err != nil {
-			return err
-		}
-	}
-	return next()
-}
+	"golang.org/x/mod/modfile"
+)
 
 // firstMissing returns the highest folder of a missing file that does not exist, or else the file.
 func firstMissing(file string) string {
@@ -62,4 +28,31 @@ func relativePath(folder, target string) (string, error) {
 	}
 	relative, err := filepath.Rel(folder, target)
 	return filepath.ToSlash(relative), err
+}
+
+// folderPath returns the path with which a go.mod or go.work in a folder names the absolute path target.
+func folderPath(folder, target string) string {
+	relative, err := relativePath(folder, target)
+	switch {
+	case err != nil: // Windows has no relative path to another drive
+		return target
+	case modfile.IsDirectoryPath(relative):
+		return relative
+	}
+	return "./" + relative
+}
+
+// absolutePath is the inverse of folderPath.
+func absolutePath(folder, path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(folder, path)
+}
+
+// isSameFolder reports whether two absolute paths name one folder, perhaps through a symbolic link.
+func isSameFolder(a, b string) bool {
+	first, _ := os.Stat(a) // SameFile is false for a missing folder
+	second, _ := os.Stat(b)
+	return a == b || os.SameFile(first, second)
 }

@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -40,8 +39,9 @@ type Project struct {
 	// adoption is nil unless the project is an existing server that does not use onceberg yet.
 	adoption *adoption
 	hasCode  bool
-	// imports are the packages that the printed lines need in a folder without code.
-	imports []string
+	// imports are the packages that the printed lines need.
+	imports         []string
+	generatedFolder string
 }
 
 // Plan reads a folder and decides which files it needs. It writes nothing.
@@ -54,7 +54,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 		return nil, err
 	}
 	p := &Project{folder: folder, ConfigFile: filepath.Join(folder, generator.ConfigFile), files: map[string][]byte{}}
-	if p.module, err = findModule(folder); err != nil {
+	if p.module, err = findModule(ctx, folder); err != nil {
 		return nil, err
 	}
 	if err := p.module.requireOnceberg(ctx); err != nil {
@@ -68,6 +68,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.generatedFolder = config.Out
 	v := values{Package: config.Package, Router: config.Router}
 	if v.GeneratedPath, err = p.module.importPath(config.Out); err != nil {
 		return nil, fmt.Errorf("folder for the generated code: %w", err)
@@ -159,61 +160,4 @@ func (p *Project) addIfMissing(name string, text []byte) {
 	if file := filepath.Join(p.folder, name); !exists(file) {
 		p.files[file] = text
 	}
-}
-
-// Write writes the files, and calls generate if the project has a generated package. If that fails,
-// it restores the files. At the end it adds the modules that the code needs to go.mod.
-func (p *Project) Write(ctx context.Context, generate func() error) error {
-	if p.ConfigFile == "" {
-		generate = func() error { return nil }
-	}
-	p.files[p.module.Syntax.Name] = p.module.text()
-	if !p.hasCode {
-		if err := writeFiles(p.files, generate); err != nil {
-			return err
-		}
-		return p.addModules(ctx, p.imports)
-	}
-	// The team's code must still build with the versions that onceberg needs.
-	builtBefore := p.module.build(ctx, "./...") == nil
-	sums := filepath.Join(p.module.folder(), "go.sum")
-	p.files[sums], _ = os.ReadFile(sums) // so that it is restored; it may be missing
-	err := writeFiles(p.files, func() error {
-		if err := p.require(ctx, builtBefore); err != nil {
-			return fmt.Errorf("init has changed nothing, because %w", err)
-		}
-		return generate()
-	})
-	if err != nil {
-		return err
-	}
-	return p.addModules(ctx, p.adoption.libraryImports())
-}
-
-// addModules adds the modules of the code to go.mod, and those of imports, which the team will add.
-func (p *Project) addModules(ctx context.Context, imports []string) error {
-	return p.module.withImports(imports, func() error {
-		if err := p.module.tidy(ctx); err != nil {
-			return fmt.Errorf("all files are written, but %w", err)
-		}
-		return p.module.updateVendorAndWorkspace(ctx)
-	})
-}
-
-// require raises the versions in go.mod to those of onceberg, and chooses the lines for the team.
-func (p *Project) require(ctx context.Context, mustBuild bool) (err error) {
-	if p.adoption != nil {
-		if p.adoption.Driver, err = p.module.conflictingDriver(ctx); err != nil {
-			return err
-		}
-		text, err := render("instructions.txt", p.adoption)
-		if err != nil {
-			return err
-		}
-		p.NextSteps = string(text) + p.NextSteps
-	}
-	if !mustBuild {
-		return nil
-	}
-	return p.module.withImports(p.adoption.libraryImports(), func() error { return p.module.repairBuild(ctx) })
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"golang.org/x/mod/modfile"
@@ -21,13 +20,13 @@ const copyFolder = "third_party/onceberg"
 const copyNotice = "# A copy of onceberg\n\n`gen vendor` has written this folder, and replaces it when it runs again. Do not change its files.\n"
 
 // Vendor copies onceberg from a clone into the module of the working folder, and points go.mod to the copy. clone may
-// be empty. The result is the text for the user, and may be set also after an error.
+// be empty. The result is the text for the user. If a step fails, or if ctx ends, Vendor restores all files.
 func Vendor(ctx context.Context, clone string) (string, error) {
 	folder, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
-	m, err := findModule(folder)
+	m, err := findModule(ctx, folder)
 	if err != nil {
 		return "", err
 	}
@@ -46,7 +45,7 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 		files["README.md"] = []byte(copyNotice + commitLabel + commit + "`.\n")
 	}
 	files[".gitignore"] = []byte("# The copy needs all its files, whatever the repository ignores.\n!*\n")
-	if err := replaceCopy(filepath.Join(m.folder(), copyFolder), files); err != nil {
+	if err := changeFiles(ctx, func(j *journal) error { return m.useCopy(ctx, j, files) }); err != nil {
 		return "", err
 	}
 	size := 0
@@ -57,23 +56,20 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 	if earlier != "" && earlier != commit {
 		text += fmt.Sprintf("The commit of the copy has changed: %s -> %s\n", earlier, cmp.Or(commit, "unknown"))
 	}
-	err = m.useCopy(ctx)
-	if now, unreadable := m.reread(); unreadable == nil {
-		text += describeChanges(m.original, now)
-	}
-	return text, err
+	return text + m.describeChanges() + m.describeSharedCopy(), nil
 }
 
 // chooseClone returns the absolute path of the clone to copy. named is the argument of the command.
 func (m *module) chooseClone(ctx context.Context, named string) (clone string, err error) {
-	own, replaced := filepath.Join(m.folder(), copyFolder), filepath.FromSlash(replacement(m.File))
-	if replaced != "" && !filepath.IsAbs(replaced) {
-		replaced = filepath.Join(m.folder(), replaced)
+	replaced := m.workspace.oncebergSource().Path
+	if own := replacement(m.File); own != "" {
+		replaced = absolutePath(m.folder(), own)
 	}
+	isOtherFolder := replaced != "" && replaced != filepath.Join(m.folder(), copyFolder)
 	switch {
 	case named != "":
 		clone = named
-	case replaced != own && replaced != "" && isOnceberg(replaced):
+	case isOtherFolder && isOnceberg(replaced) && !isCopy(replaced):
 		clone = replaced
 	default:
 		if clone, err = findCheckout(ctx); err != nil {
@@ -124,47 +120,75 @@ func commitOf(ctx context.Context, clone string) string {
 	return strings.TrimSpace(string(commit))
 }
 
-// replaceCopy replaces a folder by files with relative paths. The earlier copy remains until the new one is complete.
-func replaceCopy(folder string, files map[string][]byte) error {
+// replaceCopy replaces a folder by files with relative paths.
+func replaceCopy(j *journal, folder string, files map[string][]byte) error {
 	if exists(folder) && !isCopy(folder) {
 		return fmt.Errorf("%s exists, and gen vendor has not written it; remove it first", folder)
 	}
-	next, absolute := filepath.Join(filepath.Dir(folder), ".onceberg.new"), map[string][]byte{}
-	if err := os.RemoveAll(next); err != nil { // an interrupted run may have left it
-		return err
-	}
-	for name, text := range files {
-		absolute[filepath.Join(next, name)] = text
-	}
-	return writeFiles(absolute, func() error {
-		if err := os.RemoveAll(folder); err != nil {
-			return err
+	return j.replaceFolder(folder, func(next string) error {
+		for name, text := range files {
+			if err := writeFile(filepath.Join(next, name), text); err != nil {
+				return err
+			}
 		}
-		return os.Rename(next, folder)
+		return nil
 	})
 }
 
-// useCopy points go.mod to the copy.
-func (m *module) useCopy(ctx context.Context) error {
-	if !slices.ContainsFunc(m.Require, func(r *modfile.Require) bool { return r.Mod.Path == onceberg }) {
+// useCopy writes the files of the copy, and points the module and its workspace to it.
+func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byte) error {
+	folder := filepath.Join(m.folder(), copyFolder)
+	line := replaceByFolder(onceberg, "", folder)
+	if m.requiredVersion(onceberg) == "" {
 		m.AddNewRequire(onceberg, "v0.0.0", false)
 	}
-	if err := m.AddReplace(onceberg, "", "./"+copyFolder, ""); err != nil {
+	if err := m.addReplace(line); err != nil {
 		return err
 	}
 	m.Cleanup()
-	if err := os.WriteFile(m.Syntax.Name, m.text(), 0o644); err != nil {
+	if err := m.beginChange(ctx, j); err != nil {
 		return err
 	}
-	if err := m.tidyForCopy(ctx); err != nil {
-		return fmt.Errorf("the copy is written, but %w", err)
+	users := []*module{m}
+	for _, sibling := range m.workspace.siblings() {
+		if sibling.usesCopyOf(m) {
+			sibling.inspect(ctx)
+			users = append(users, sibling)
+		}
 	}
-	return m.updateVendorAndWorkspace(ctx)
+
+	if err := replaceCopy(j, folder, files); err != nil {
+		return err
+	}
+	if err := m.saveWithWorkspace(line.target); err != nil {
+		return err
+	}
+	for _, user := range users {
+		if err := user.tidyForCopy(ctx); err != nil {
+			return err
+		}
+	}
+	if m.workspace != nil {
+		if err := m.workspace.update(ctx); err != nil {
+			return err
+		}
+	}
+	return m.updateVendorFolders(ctx, j)
+}
+
+// usesCopyOf reports whether go.mod takes onceberg from the copy in another module.
+func (m *module) usesCopyOf(other *module) bool {
+	return absolutePath(m.folder(), replacement(m.File)) == filepath.Join(other.folder(), copyFolder)
 }
 
 // tidyForCopy runs "go mod tidy" if the project lacks a module, or if that would change only go.sum. Otherwise the command could
 // remove a requirement that the team needs as soon as it adds the lines that "gen init" has printed.
 func (m *module) tidyForCopy(ctx context.Context) error {
+	if m.needsWorkspace {
+		// The temporary go.mod is never tidy, so only let the go command add the modules that are missing.
+		_, err := m.runGo(ctx, "list", "-mod=mod", "-e", "-deps", "./...", "tool")
+		return err
+	}
 	if _, err := m.runGo(ctx, "list", "-mod=readonly", "-deps", "./...", "tool"); err != nil {
 		return m.tidy(ctx)
 	}

@@ -2,11 +2,13 @@ package starter
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/mod/semver"
@@ -14,8 +16,17 @@ import (
 
 const bunModule = "github.com/uptrace/bun"
 
-// runGo runs the go command in the module, without its workspace, and returns the output.
+// runGo runs a go command that may change go.mod, and returns the output.
 func (m *module) runGo(ctx context.Context, args ...string) (string, error) {
+	if m.needsWorkspace {
+		return m.runGoWithSiblings(ctx, args...)
+	}
+	out, err := m.runGoAlone(ctx, args...)
+	return out, errors.Join(err, m.reload())
+}
+
+// runGoAlone runs the go command in the module, without its workspace, and returns the output.
+func (m *module) runGoAlone(ctx context.Context, args ...string) (string, error) {
 	return runGo(ctx, m.folder(), []string{"GOWORK=off"}, args...)
 }
 
@@ -25,16 +36,19 @@ func runGo(ctx context.Context, folder string, env []string, args ...string) (st
 	cmd.Dir, cmd.Stderr = folder, &problems
 	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
+	if errors.Is(err, exec.ErrNotFound) {
+		return "", fmt.Errorf("gen needs Go: %w", err)
+	}
 	if err != nil {
 		return string(out), fmt.Errorf("\"go %s\" failed in %s: %w\n%s", strings.Join(args, " "), folder, err, &problems)
 	}
 	return string(out), nil
 }
 
-// build compiles packages without linking them.
-func (m *module) build(ctx context.Context, args ...string) error {
-	_, err := m.runGo(ctx, append([]string{"list", "-export"}, args...)...)
-	return err
+// buildsAlone reports whether the module compiles without a workspace.
+func (m *module) buildsAlone(ctx context.Context) bool {
+	_, err := m.runGoAlone(ctx, "list", "-export", "./...")
+	return err == nil
 }
 
 // withImports calls run while the module has a temporary package with imports, so that "go mod tidy"
@@ -61,31 +75,45 @@ func (m *module) tidy(ctx context.Context) error {
 	if _, err := m.runGo(ctx, "mod", "tidy"); err != nil {
 		return err
 	}
-	tidied, err := m.reread()
-	if err != nil {
-		return err
-	}
-	newest, versions := "", map[string]string{}
-	for _, r := range tidied.Require {
-		if r.Mod.Path == bunModule || strings.HasPrefix(r.Mod.Path, bunModule+"/dialect/") {
-			if versions[r.Mod.Path] = r.Mod.Version; semver.Compare(r.Mod.Version, newest) > 0 {
-				newest = r.Mod.Version
-			}
+	if upgrades := upgradesToNewest(m.bunVersions()); len(upgrades) > 0 {
+		if err := m.get(ctx, upgrades); err != nil {
+			return err
+		}
+		if _, err := m.runGo(ctx, "mod", "tidy"); err != nil {
+			return err
 		}
 	}
-	var upgrades []string
+	if m.needsWorkspace && m.loadedAlone {
+		// A build without the workspace also needs the checksums of the modules that the workspace replaces.
+		// The command fails if go.mod requires an unpublished sibling for its tests, but the workspace still builds then.
+		_, _ = m.runGoAlone(ctx, "list", "-mod=mod", "-deps", "./...")
+	}
+	return m.reload()
+}
+
+// bunVersions returns the versions in which go.mod requires bun and its dialects.
+func (m *module) bunVersions() map[string]string {
+	versions := map[string]string{}
+	for _, r := range m.Require {
+		if r.Mod.Path == bunModule || isBelow(r.Mod.Path, bunModule+"/dialect") {
+			versions[r.Mod.Path] = r.Mod.Version
+		}
+	}
+	return versions
+}
+
+// upgradesToNewest returns the queries for "go get" that give some modules the newest of their versions.
+func upgradesToNewest(versions map[string]string) (upgrades []string) {
+	newest := ""
+	for _, version := range versions {
+		newest = newerVersion(newest, version)
+	}
 	for path, version := range versions {
 		if version != newest && semver.Prerelease(newest) == "" {
 			upgrades = append(upgrades, path+"@"+newest)
 		}
 	}
-	if len(upgrades) == 0 {
-		return nil
-	}
-	if err = m.get(ctx, upgrades); err == nil {
-		_, err = m.runGo(ctx, "mod", "tidy")
-	}
-	return err
+	return upgrades
 }
 
 // get runs "go get" for queries such as path@version.
@@ -100,38 +128,47 @@ var failedPackage = regexp.MustCompile(`(?m)^# (\S+)$|(\S+?)(?:\.test)? imports\
 // repairBuild upgrades the dependencies that do not compile with the versions that onceberg needs.
 // For example, the exporters of OpenTelemetry must be as new as its SDK.
 func (m *module) repairBuild(ctx context.Context) error {
-	const publishedModule = "{{with .Module}}{{if not (or .Main .Replace)}}{{.Path}}{{end}}{{end}}"
-	for tried := map[string]bool{}; ; {
+	list := func(args ...string) (string, error) {
+		return m.runGo(ctx, append([]string{"list", "-mod=mod"}, args...)...)
+	}
+	tried := map[string]bool{}
+	for {
 		failure := m.tidy(ctx)
 		if failure == nil {
-			failure = m.build(ctx, "-mod=mod", "./...")
+			_, failure = list("-export", "./...")
 		}
 		if failure == nil {
 			return nil
 		}
-		var upgrades []string
-		for _, match := range failedPackage.FindAllStringSubmatch(failure.Error(), -1) {
-			path, _ := m.runGo(ctx, "list", "-e", "-mod=mod", "-f", publishedModule, match[1]+match[2])
-			if path = strings.TrimSpace(path); path != "" && !tried[path] {
-				upgrades, tried[path] = append(upgrades, path+"@upgrade"), true
-			}
-		}
+		upgrades := upgradesAfter(failure, tried, list)
 		if len(upgrades) == 0 || m.get(ctx, upgrades) != nil {
 			return fmt.Errorf("the module does not build with the libraries that onceberg needs: %w", failure)
 		}
 	}
 }
 
-// updateVendorAndWorkspace updates a vendor folder, and the Go version in go.work. The module would not build otherwise.
-func (m *module) updateVendorAndWorkspace(ctx context.Context) error {
-	if exists(filepath.Join(m.folder(), "vendor", "modules.txt")) {
-		if _, err := m.runGo(ctx, "mod", "vendor"); err != nil {
-			return err
+// upgradesAfter returns the queries for "go get" that upgrade the dependencies on which a build has failed. It skips
+// the modules in tried, and adds the others to it. list runs "go list".
+func upgradesAfter(failure error, tried map[string]bool, list func(args ...string) (string, error)) (upgrades []string) {
+	var packages []string
+	for _, match := range failedPackage.FindAllStringSubmatch(failure.Error(), -1) {
+		packages = append(packages, match[1]+match[2])
+	}
+	// A build names only the file that imports a missing package, and not the package of that file.
+	const importers = `{{range .DepsErrors}}{{$last := ""}}{{range .ImportStack}}{{$last = .Pkg}}{{end}}{{$last}} {{end}}`
+	if len(packages) == 0 {
+		listed, _ := list("-e", "-f", importers, "./...")
+		packages = slices.Compact(slices.Sorted(strings.FieldsSeq(listed)))
+	}
+
+	const publishedModule = "{{with .Module}}{{if not (or .Main .Replace)}}{{.Path}}{{end}}{{end}}"
+	for _, failed := range packages {
+		path, _ := list("-e", "-f", publishedModule, failed) // the caller reports the failure of the build
+		path = strings.TrimSpace(path)
+		if path != "" && !tried[path] {
+			tried[path] = true
+			upgrades = append(upgrades, path+"@upgrade")
 		}
 	}
-	workspace, err := runGo(ctx, m.folder(), nil, "env", "GOWORK")
-	if err == nil && filepath.IsAbs(workspace) {
-		_, err = runGo(ctx, m.folder(), nil, "work", "use")
-	}
-	return err
+	return upgrades
 }

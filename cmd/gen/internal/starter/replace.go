@@ -1,0 +1,113 @@
+package starter
+
+import (
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+	gomodule "golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
+)
+
+// A workspace builds all its modules with one onceberg, and the go command refuses replace lines that disagree.
+// This file reads these lines, and keeps them in agreement.
+
+// replaceLine is a replace line of a go.mod or go.work. A target without a version is a folder.
+type replaceLine struct{ old, target gomodule.Version }
+
+func replaceByFolder(path, version, folder string) replaceLine {
+	return replaceLine{old: gomodule.Version{Path: path, Version: version}, target: gomodule.Version{Path: folder}}
+}
+
+// replaceLines returns the lines of a file in a folder with absolute paths, so that they can be compared with those of other files.
+func replaceLines(folder string, parsed []*modfile.Replace) (lines []replaceLine) {
+	for _, r := range parsed {
+		line := replaceLine{old: r.Old, target: r.New}
+		if r.New.Version == "" {
+			line.target.Path = absolutePath(folder, r.New.Path)
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// relativeTo returns the line for a file in a folder.
+func (r replaceLine) relativeTo(folder string) replaceLine {
+	if r.target.Version == "" {
+		r.target.Path = folderPath(folder, r.target.Path)
+	}
+	return r
+}
+
+// String returns the line as it is in a file.
+func (r replaceLine) String() string {
+	words := []string{"replace", r.old.Path, r.old.Version, "=>", r.target.Path, r.target.Version}
+	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
+}
+
+func (m *module) addReplace(r replaceLine) error {
+	r = r.relativeTo(m.folder())
+	return m.AddReplace(r.old.Path, r.old.Version, r.target.Path, r.target.Version)
+}
+
+// replaceLines returns all replace lines of the workspace. Those of go.work come first, because they override the others.
+// w may be nil.
+func (w *workspace) replaceLines() []replaceLine {
+	if w == nil {
+		return nil
+	}
+	lines := replaceLines(w.folder(), w.Replace)
+	for _, m := range w.modules {
+		lines = append(lines, replaceLines(m.folder(), m.Replace)...)
+	}
+	return lines
+}
+
+func onlyOnceberg(lines []replaceLine) []replaceLine {
+	return slices.DeleteFunc(lines, func(r replaceLine) bool { return r.old.Path != onceberg })
+}
+
+// oncebergSource returns the folder or the fork from which the workspace takes onceberg, or else the zero value. w may be nil.
+func (w *workspace) oncebergSource() gomodule.Version {
+	for _, sibling := range w.siblings() {
+		if sibling.path() == onceberg {
+			return gomodule.Version{Path: sibling.folder()}
+		}
+	}
+	if lines := onlyOnceberg(w.replaceLines()); len(lines) > 0 {
+		return lines[0].target
+	}
+	return gomodule.Version{}
+}
+
+// oncebergVersion returns the newest version of onceberg that a sibling requires, or "". w may be nil.
+func (w *workspace) oncebergVersion() (newest string) {
+	for _, sibling := range w.siblings() {
+		newest = newerVersion(newest, sibling.requiredVersion(onceberg))
+	}
+	return newest
+}
+
+func newerVersion(a, b string) string {
+	if semver.Compare(a, b) < 0 {
+		return b
+	}
+	return a
+}
+
+// useOnceberg makes the workspace take onceberg from source. If some replace lines disagree, it overrides them in go.work.
+// The modules keep their own lines, which they need to build without the workspace.
+func (w *workspace) useOnceberg(source gomodule.Version) error {
+	lines := onlyOnceberg(replaceLines(w.folder(), w.Replace))
+	if len(lines) > 0 && lines[0].target == source {
+		return nil
+	}
+	wanted := replaceLine{old: gomodule.Version{Path: onceberg}, target: source}
+	if len(slices.Compact(onlyOnceberg(w.replaceLines()))) < 2 {
+		return nil
+	}
+	if w.hasSibling(onceberg) { // go.work may replace one of its own modules only in a single version
+		wanted.old.Version = w.project().requiredVersion(onceberg)
+	}
+	return w.addReplace(wanted)
+}

@@ -1,0 +1,176 @@
+package starter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+	gomodule "golang.org/x/mod/module"
+)
+
+// "go mod tidy" and "go get" ignore go.work, so they fail in a module that finds a sibling only through the workspace.
+// This file runs them on a temporary go.mod that has the workspace's modules and replace lines.
+
+// inspect finds out whether the module needs its workspace. Call it before go.mod changes.
+func (m *module) inspect(ctx context.Context) {
+	if m.workspace == nil {
+		return
+	}
+	if m.original != nil {
+		m.loadedAlone = m.loadsAlone(ctx)
+		m.needsWorkspace = !m.loadedAlone
+	}
+
+	// "go mod tidy" also reads tests, tools and the files of all build tags.
+	code, _ := scanCode(m.folder()) // the go command reports an invalid file if it matters
+	for _, tool := range m.Tool {
+		code.imports[tool.Path] = true
+	}
+	for _, r := range m.workspace.connections() {
+		isUsed := code.importsBelow(r.old.Path) || m.requiredVersion(r.old.Path) != ""
+		if isUsed && !m.findsAlone(r.old.Path) {
+			m.needsWorkspace = true
+		}
+	}
+}
+
+// loadsAlone reports whether the go command finds all imports of the module without the workspace.
+func (m *module) loadsAlone(ctx context.Context) bool {
+	_, err := m.runGoAlone(ctx, "list", "-mod=readonly", "-deps", "./...")
+	return err == nil
+}
+
+// findsAlone reports whether the module's own files say where another module is.
+func (m *module) findsAlone(path string) bool {
+	isReplaced := slices.ContainsFunc(m.Replace, func(r *modfile.Replace) bool { return r.Old.Path == path })
+	if isReplaced || path == m.path() {
+		return true
+	}
+	sums, _ := os.ReadFile(m.sumFile()) // a missing file has no checksums
+	return strings.Contains(string(sums), path+" "+m.requiredVersion(path)+"/go.mod ")
+}
+
+// connections returns the replace lines that have the same effect as the workspace. Earlier lines override later ones.
+func (w *workspace) connections() (lines []replaceLine) {
+	for _, m := range w.modules {
+		lines = append(lines, replaceByFolder(m.path(), "", m.folder()))
+	}
+	return append(lines, w.replaceLines()...)
+}
+
+// runGoWithSiblings runs the go command on a temporary go.mod, and then takes over the new requirements and checksums.
+func (m *module) runGoWithSiblings(ctx context.Context, args ...string) (string, error) {
+	folder, err := os.MkdirTemp("", "onceberg-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(folder)
+	file := filepath.Join(folder, "go.mod")
+	if err := m.writeWithSiblings(file); err != nil {
+		return "", err
+	}
+
+	commandWords := 1
+	if args[0] == "mod" {
+		commandWords = 2
+	}
+	out, err := m.runGoAlone(ctx, slices.Concat(args[:commandWords], []string{"-modfile=" + file}, args[commandWords:])...)
+	if err != nil {
+		return out, err
+	}
+	result, err := readModule(file)
+	if err != nil {
+		return out, err
+	}
+	return out, errors.Join(m.addRequirements(result), addChecksums(m.sumFile(), result.sumFile()))
+}
+
+// writeWithSiblings writes the temporary go.mod and its go.sum.
+func (m *module) writeWithSiblings(file string) error {
+	temporary, err := readModule(m.Syntax.Name)
+	if err != nil {
+		return err
+	}
+	for _, r := range slices.Backward(m.workspace.connections()) {
+		if err := temporary.addReplace(r); err != nil {
+			return err
+		}
+	}
+	// The module may import a library that only a sibling requires. It must get the sibling's version, and not the latest one.
+	for _, other := range m.workspace.modules {
+		if other != m && m.requiredVersion(other.path()) == "" {
+			_, major, _ := gomodule.SplitPathVersion(other.path())
+			temporary.AddNewRequire(other.path(), gomodule.ZeroPseudoVersion(gomodule.PathMajorPrefix(major)), false)
+		}
+	}
+	temporary.Syntax.Name = file
+	return errors.Join(temporary.save(), addChecksums(temporary.sumFile(), m.sumFile()))
+}
+
+// addRequirements adds the requirements of the temporary go.mod to the real one, except for the modules of the workspace.
+// It removes no requirement, because a published version of a sibling may need other modules than its folder does.
+func (m *module) addRequirements(temporary *module) error {
+	required := map[string]*modfile.Require{}
+	for _, r := range m.Require {
+		required[r.Mod.Path] = r
+	}
+	for _, r := range temporary.Require {
+		isInWorkspace := slices.ContainsFunc(m.workspace.modules, func(other *module) bool { return other.path() == r.Mod.Path })
+		if !isInWorkspace {
+			required[r.Mod.Path] = r
+		}
+	}
+	var lines []*modfile.Require
+	for _, r := range required {
+		lines = append(lines, &modfile.Require{Mod: r.Mod, Indirect: r.Indirect})
+	}
+	m.SetRequireSeparateIndirect(lines)
+
+	if temporary.Toolchain == nil {
+		m.DropToolchainStmt()
+	}
+	if temporary.Go != nil {
+		if err := m.AddGoStmt(temporary.Go.Version); err != nil {
+			return err
+		}
+	}
+	return m.save()
+}
+
+// addChecksums adds the lines of the go.sum source to the go.sum target, in the order of the go command.
+func addChecksums(target, source string) error {
+	hashes := map[gomodule.Version][]string{}
+	for _, file := range []string{target, source} {
+		text, err := os.ReadFile(file)
+		if err != nil && exists(file) {
+			return err
+		}
+		for line := range strings.Lines(string(text)) {
+			fields := strings.Fields(line)
+			if len(fields) == 0 {
+				continue
+			}
+			if len(fields) != 3 {
+				return fmt.Errorf("%s: invalid line %q", file, strings.TrimSpace(line))
+			}
+			version := gomodule.Version{Path: fields[0], Version: fields[1]}
+			hashes[version] = union(hashes[version], fields[2])
+		}
+	}
+
+	versions := slices.Collect(maps.Keys(hashes))
+	gomodule.Sort(versions)
+	var text []byte
+	for _, version := range versions {
+		for _, hash := range hashes[version] {
+			text = fmt.Appendln(text, version.Path, version.Version, hash)
+		}
+	}
+	return writeFile(target, text)
+}
