@@ -7,32 +7,46 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"golang.org/x/mod/modfile"
 )
 
 // adoption describes the lines that a team adds to an existing server.
 type adoption struct {
 	// Router is echo, echo5, http, gin, fiber2 or fiber3.
 	Router string
-	// Driver is the name of the team's database driver if sqlguard would register it again, which panics.
-	Driver string
+	// HasOtherSQLite is true if the team has its own driver with the name "sqlite". sqlguard would register that name again, which panics.
+	HasOtherSQLite bool
 	// Generated is nil if the server needs no generated package.
 	Generated *values
-	// HasBun is true if the team uses bun, so that the keys can be in its database.
-	HasBun bool
+	// Database is the team's database if the keys are stored there. Otherwise they get a SQLite file of their own.
+	Database database
 	// ServesGenerated is true if the team has asked for generated handlers. Unlike its existing handlers, these
 	// can use the guard's transaction.
 	ServesGenerated bool
 }
 
+// newAdoption returns the lines for a server with a database.
+func newAdoption(router string, db database, servesGenerated bool) *adoption {
+	if db.Dialect == sqliteDialect && !servesGenerated {
+		// SQLite has one writer. Without a shared transaction, the guard's writes would only block those of the team.
+		db = database{}
+	}
+	return &adoption{Router: router, Database: db, ServesGenerated: servesGenerated}
+}
+
+// useDriver changes the lines so that they use the team's driver with a name from conflictingDriver.
+func (a *adoption) useDriver(name string) {
+	switch name {
+	case "sqlite":
+		a.HasOtherSQLite = true
+	case "pgx", "pg":
+		a.Database = database{Library: "sql", Dialect: pgDialect}
+	case "mysql":
+		a.Database = database{Library: "sql", Dialect: mysqlDialect}
+	}
+}
+
 // Mounts reports whether the lines serve the generated package on Echo. Mount then does the work of Protect.
 func (a *adoption) Mounts() bool { return a.ServesGenerated && a.Echo() != "" }
-
-// requiresDirectly reports whether the team's own code uses a module, according to go.mod.
-func (m *module) requiresDirectly(path string) bool {
-	return slices.ContainsFunc(m.Require, func(r *modfile.Require) bool { return r.Mod.Path == path && !r.Indirect })
-}
 
 // Echo returns the package of the adapter for Echo. It is empty for other routers.
 func (a *adoption) Echo() string {
@@ -42,11 +56,6 @@ func (a *adoption) Echo() string {
 // Fiber returns the major version of Fiber. It is empty for other routers.
 func (a *adoption) Fiber() string { return map[string]string{"fiber2": "v2", "fiber3": "v3"}[a.Router] }
 
-// Dialect returns bun's package for the team's driver.
-func (a *adoption) Dialect() string {
-	return map[string]string{"sqlite": "sqlitedialect", "pgx": "pgdialect", "pg": "pgdialect", "mysql": "mysqldialect"}[a.Driver]
-}
-
 // Imports returns the packages that the lines need.
 func (a *adoption) Imports() []string {
 	if a.Generated != nil {
@@ -55,21 +64,11 @@ func (a *adoption) Imports() []string {
 	return a.libraryImports()
 }
 
-// libraryImports is like Imports without the generated package. a may be nil.
-func (a *adoption) libraryImports() (imports []string) {
-	if a == nil {
-		return nil
-	}
-	switch {
-	case a.HasBun:
-		imports = append(imports, onceberg+"/runtime/bunguard")
-	case a.Driver == "":
-		imports = append(imports, onceberg+"/runtime/sqlguard")
-	case a.Driver == "sqlite":
-		imports = append(imports, "database/sql")
-		fallthrough
-	default:
-		imports = append(imports, bunModule, bunModule+"/dialect/"+a.Dialect(), onceberg+"/runtime/bunguard")
+// libraryImports is like Imports without the generated package.
+func (a *adoption) libraryImports() []string {
+	imports := a.guardImports()
+	if a.ServesGenerated {
+		imports = append(imports, a.joinImports()...)
 	}
 	if a.Echo() != "" {
 		imports = append(imports, onceberg+"/runtime/"+a.Echo())
@@ -78,6 +77,37 @@ func (a *adoption) libraryImports() (imports []string) {
 		imports = append(imports, "github.com/gofiber/fiber/"+a.Fiber()+"/middleware/adaptor")
 	}
 	return slices.Sorted(slices.Values(append(imports, onceberg+"/runtime")))
+}
+
+// guardImports returns the packages of the lines that create the guard.
+func (a *adoption) guardImports() []string {
+	const bunguard = onceberg + "/runtime/bunguard"
+	const dialects = bunModule + "/dialect/"
+	switch a.Database.Library {
+	case "bun":
+		return []string{bunguard}
+	case "pgx":
+		return []string{bunguard, bunModule, dialects + pgDialect, "github.com/jackc/pgx/v5/stdlib"}
+	case "gorm", "sql":
+		return []string{bunguard, bunModule, dialects + a.Database.Dialect}
+	}
+	if a.HasOtherSQLite {
+		return []string{bunguard, bunModule, dialects + sqliteDialect, "database/sql"}
+	}
+	return []string{onceberg + "/runtime/sqlguard"}
+}
+
+// joinImports returns the packages of the lines with which the team's code joins the guard's transaction.
+func (a *adoption) joinImports() []string {
+	switch a.Database.Library {
+	case "pgx":
+		return []string{onceberg + "/store/sqlstore/pgxtx"}
+	case "gorm":
+		return []string{onceberg + "/store/bunstore", "gorm.io/gorm", a.Database.evidence}
+	case "sql":
+		return []string{onceberg + "/store/bunstore"}
+	}
+	return nil
 }
 
 // ownDrivers has the packages that sqlguard links. A program may import them too.

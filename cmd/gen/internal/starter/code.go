@@ -15,14 +15,20 @@ import (
 type existingCode struct {
 	found   bool
 	imports map[string]bool
+	// serverImports is like imports, without those of tests.
+	serverImports map[string]bool
 	// runsGenerator is true if a file has a go:generate line for gen.
 	runsGenerator bool
+}
+
+func newExistingCode() existingCode {
+	return existingCode{imports: map[string]bool{}, serverImports: map[string]bool{}}
 }
 
 // scanCode reads the imports of the Go files below a folder. It ignores the generator's output, other
 // modules, and the folders that the go command ignores.
 func scanCode(folder string) (existingCode, error) {
-	code := existingCode{imports: map[string]bool{}}
+	code := newExistingCode()
 	if !exists(folder) {
 		return code, nil
 	}
@@ -38,22 +44,31 @@ func scanCode(folder string) (existingCode, error) {
 		case entry.IsDir() || ignored || filepath.Ext(name) != ".go":
 			return nil
 		}
-		source, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		parsed, err := parser.ParseFile(token.NewFileSet(), file, source, parser.ImportsOnly)
-		if err != nil {
-			return err
-		}
-		code.found, code.runsGenerator = true, code.runsGenerator || generateLine.Match(source)
-		for _, imported := range parsed.Imports {
-			path, _ := strconv.Unquote(imported.Path.Value) // the parser has checked it
-			code.imports[path] = true
-		}
-		return nil
+		return code.addFile(file)
 	})
 	return code, err
+}
+
+// addFile reads a Go file.
+func (c *existingCode) addFile(file string) error {
+	source, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	parsed, err := parser.ParseFile(token.NewFileSet(), file, source, parser.ImportsOnly)
+	if err != nil {
+		return err
+	}
+	c.found = true
+	c.runsGenerator = c.runsGenerator || generateLine.Match(source)
+	for _, imported := range parsed.Imports {
+		path, _ := strconv.Unquote(imported.Path.Value) // the parser has checked it
+		c.imports[path] = true
+		if !strings.HasSuffix(file, "_test.go") {
+			c.serverImports[path] = true
+		}
+	}
+	return nil
 }
 
 // importsBelow reports whether the code imports a package, or a package below its path.

@@ -81,7 +81,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
 		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.folder)
 	} else {
-		p.adoption = &adoption{Router: cmp.Or(o.Router, code.framework()), HasBun: p.module.requiresDirectly(bunModule), ServesGenerated: o.Generate}
+		p.adoption = newAdoption(cmp.Or(o.Router, code.framework()), p.module.findDatabase(code), o.Generate)
 	}
 	if !o.Generate && o.Spec == "" && !exists(p.ConfigFile) && !code.imports[v.GeneratedPath] {
 		p.ConfigFile = ""

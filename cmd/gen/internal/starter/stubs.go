@@ -45,7 +45,8 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 	if code.imports[v.GeneratedPath] {
 		return nil
 	}
-	lines := &adoption{Router: v.Router, Generated: &v, HasBun: p.module.requiresDirectly(bunModule), ServesGenerated: true}
+	lines := newAdoption(v.Router, p.module.findDatabase(code), true)
+	lines.Generated = &v
 	if !code.found {
 		p.imports = lines.libraryImports()
 	}

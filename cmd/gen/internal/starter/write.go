@@ -80,12 +80,16 @@ func (p *Project) generate(j *journal, generate func() error) error {
 }
 
 // chooseLines chooses the lines that the team adds to its existing server.
-func (p *Project) chooseLines(ctx context.Context) (err error) {
+func (p *Project) chooseLines(ctx context.Context) error {
 	if p.adoption == nil {
 		return nil
 	}
-	if p.adoption.Driver, err = p.module.conflictingDriver(ctx); err != nil {
-		return err
+	if p.adoption.Database.Library == "" {
+		driver, err := p.module.conflictingDriver(ctx)
+		if err != nil {
+			return err
+		}
+		p.adoption.useDriver(driver)
 	}
 	p.imports = p.adoption.libraryImports()
 	text, err := render("instructions.txt", p.adoption)
