@@ -134,7 +134,7 @@ func TestFailedCommandChangesNothing(t *testing.T) {
 		{"init services/lake", "work vendor", "exit 1", "go work vendor"},
 		{"init server --generate", "work vendor", "kill -HUP $PPID; exec sleep 600", "hangup"},
 		{"GOWORK=off init app --generate", "none", "", "example.com/lib"},
-		{"vendor app", "mod tidy", "kill -TERM $PPID; exec sleep 600", "terminated"},
+		{"vendor app", "list -modfile", "kill -TERM $PPID; exec sleep 600", "terminated"},
 		{"vendor server", "work vendor", "exit 1", "go work vendor"},
 	} {
 		t.Setenv("STEP", test.step)
