@@ -25,18 +25,19 @@ type Guard struct {
 	createdAt     time.Time
 	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
 
-	served          servedOperations
-	hasWarned       atomic.Bool               // see warnOfPosition
-	hasIgnoredKey   atomic.Bool               // see warnOfIgnoredKeys
-	hasCostlyReads  atomic.Bool               // see warnOfReads
-	lastBlockedRead atomic.Pointer[time.Time] // see noteBlockedRead
-	seesReads       atomic.Bool               // a GET request has reached the guard within the server
-	reportedUnused  sync.Map                  // the IDs of operations; see reportUnusedTransaction
-	callers         callers
-	arrivals        counter[string] // the commits, by key
-	commits         recentCommits
-	calls           inFlightCalls
-	waiting         atomic.Int64
+	served           servedOperations
+	hasWarned        atomic.Bool               // see warnOfPosition
+	hasIgnoredKey    atomic.Bool               // see warnOfIgnoredKeys
+	hasCostlyReads   atomic.Bool               // see warnOfReads
+	lastBlockedRead  atomic.Pointer[time.Time] // see noteBlockedRead
+	seesReads        atomic.Bool               // a GET request has reached the guard within the server
+	reportedUnused   sync.Map                  // the IDs of operations; see reportUnusedTransaction
+	usingTransaction sync.Map                  // the operations that have used their transaction; see mayBypassTransaction
+	callers          callers
+	arrivals         counter[string] // the commits, by key
+	commits          recentCommits
+	calls            inFlightCalls
+	waiting          atomic.Int64
 
 	mu       sync.Mutex
 	closed   bool

@@ -12,10 +12,11 @@ import (
 // reportUnusedTransaction logs an error if a mutation has succeeded without the transaction in ctx. Its handler probably
 // writes on its own pool. After a failure, the guard would assume a rollback, and let the retry repeat the change.
 func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
-	if !a.succeeded || a.isForeign || !rollback.IsUnused(ctx) {
+	if !rollback.IsUnused(ctx) {
+		x.g.usingTransaction.LoadOrStore(x.state.op, true)
 		return
 	}
-	if !x.mustRunOnce() {
+	if !a.succeeded || a.isForeign || !x.mustRunOnce() {
 		return
 	}
 	if _, isReported := x.g.reportedUnused.LoadOrStore(x.state.op.ID, true); isReported {
@@ -27,11 +28,11 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 		"if the operation changes nothing, add it to Config.ReadOnly (logged once for each operation)")
 }
 
-// bypassesTransaction reports whether the handler has not used the transaction in ctx, and has also succeeded
-// without one before. The first fact is not enough, because a deadline can end a handler before its first statement.
-func (x *exchange) bypassesTransaction(ctx context.Context) bool {
-	_, isReported := x.g.reportedUnused.Load(x.state.op.ID)
-	return isReported && rollback.IsUnused(ctx)
+// mayBypassTransaction reports whether the handler may have written on its own pool, so that a rollback proves nothing.
+// A deadline can also end a handler before its first statement, so an earlier request that has used its transaction counts too.
+func (x *exchange) mayBypassTransaction(ctx context.Context) bool {
+	_, hasUsedOne := x.g.usingTransaction.Load(x.state.op)
+	return !hasUsedOne && rollback.IsUnused(ctx)
 }
 
 // mustRunOnce reports whether the operation accepts a key, and the request is expected to change data.

@@ -215,7 +215,7 @@ var errHandlerFailed = errors.New("the handler failed")
 // After a deadline, the error matches store.ErrBusy, so that the client gets 503. The transaction in ctx is never
 // committed then. That proves nothing about a handler that bypasses it, so such a handler keeps its response.
 func (x *exchange) rollbackError(ctx context.Context, a *attempt) error {
-	if a.hasFailedAtDeadline() && !x.bypassesTransaction(ctx) {
+	if a.hasFailedAtDeadline() && !x.mayBypassTransaction(ctx) {
 		return fmt.Errorf("%w: a deadline has ended the handler: %w", store.ErrBusy, a.failure())
 	}
 	if a.state.cause == nil || a.isFinal() {

@@ -140,6 +140,12 @@ func TestDeadlineInTransactionGets503(t *testing.T) {
 		} {
 			guard := transactionalGuard(t, n.Store, runtime.Config{ExecutionTimeout: limit.execution, Logger: slog.New(slog.DiscardHandler)})
 			for library, run := range n.statementRunners() {
+				// After a deadline, database/sql does not call the joined pool. Only an earlier request then shows that the handler uses it.
+				if library == "Join" {
+					callOperation(t.Context(), guard, "updateTable", "", commit, func(ctx context.Context) error {
+						return run(context.WithoutCancel(ctx), "SELECT 1")
+					})
+				}
 				for _, key := range []string{"", newClaim().Key} {
 					endless, release := n.endlessStatement(t)
 					ctx, cancel := context.WithTimeout(t.Context(), limit.request)
@@ -163,12 +169,11 @@ func TestDeadlineInTransactionGets503(t *testing.T) {
 	})
 }
 
-// The first request shows that the handler writes on its own pool, so a rollback proves nothing.
+// The handler has never used its transaction. It may write on its own pool, so a rollback proves nothing.
 func TestDeadlineOutsideOfTransactionStaysUnknown(t *testing.T) {
 	t.Parallel()
 	s, _ := databases[2].openMigrated(t)
 	guard := transactionalGuard(t, s, runtime.Config{Logger: slog.New(slog.DiscardHandler)})
-	callOperation(t.Context(), guard, "updateTable", "", `{"requirements":[],"updates":[]}`, s.Base().PingContext)
 	for _, key := range []string{"", newClaim().Key} {
 		w := callOperation(t.Context(), guard, "updateTable", key, `{"requirements":[],"updates":[]}`, func(context.Context) error {
 			return fmt.Errorf("commit: %w", context.DeadlineExceeded)

@@ -410,8 +410,7 @@ func TestErrorsOfEchosMiddlewares(t *testing.T) {
 		for _, request := range []string{loadTable, updateTable} {
 			a := &team{version: s.version, guard: s.guard, loggerHandles: true}
 			a.function = func(context.Context) error { return context.DeadlineExceeded } // ContextTimeout looks only at the error
-			isRolledBack := s.isTransactional && request == updateTable
-			if header := s.expect(t, a, request, "503 "); (header.Get("Retry-After") != "") != isRolledBack || a.loggedStatus != 503 {
+			if header := s.expect(t, a, request, "503 "); header.Get("Retry-After") != "" || a.loggedStatus != 503 {
 				t.Errorf("%s: the logger got %d, and the headers are %v", request, a.loggedStatus, header)
 			}
 		}
