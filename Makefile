@@ -201,7 +201,7 @@ compat: deps ## test that programs, settings and databases of RELEASES (all, lat
 	go test -vet=off -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat -releases $(RELEASES)
 
 .PHONY: test-install
-test-install: ## install the last commit with go install and from an archive, and use the programs
+test-install: deps ## install the last commit with go install and from an archive, and use the programs
 	@scripts/library-version check-main
 	go test -vet=off -tags install -count=1 -timeout 1h ./tests/install
 

@@ -16,7 +16,6 @@ import (
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/generator/repair"
 	"github.com/onceberg/onceberg/generator/report"
 	"github.com/onceberg/onceberg/internal/routername"
 )
@@ -257,18 +256,12 @@ func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Config) {
 	}
 }
 
-// warnAboutJavaClient names the missing settings without which Iceberg's Java client cannot create a view, or
-// cannot retry that. The client differs from Iceberg's spec in both points.
+// warnAboutJavaClient names the missing setting without which Iceberg's Java client cannot retry the creation of a view.
+// The client sends a key with it, although Iceberg's spec declares none.
 func warnAboutJavaClient(w io.Writer, a *generator.Analysis, c generator.Config) {
-	const properties = "CreateViewRequest.properties"
 	op, found := a.Plan.Find("createView")
 	if !found || a.Read.Lookup(document.SchemaPointer("CreateViewRequest")) == nil {
 		return
-	}
-	isChecked := hasModels(c) && !slices.Contains(c.Optional, properties) && !slices.Contains(c.Raw, "CreateViewRequest")
-	if isChecked && repair.CheckOptional(a.Read, properties) == nil {
-		fmt.Fprintf(w, "gen: warning: Iceberg's Java client omits empty properties in createView, and would get a 400; "+
-			"add \"optional: [%s]\" to %s, or start with gen init --generate\n", properties, generator.ConfigFile)
 	}
 	if !op.Idempotent && a.Plan.CountMutationsWithKey() > 0 && !slices.Contains(c.Except, op.ID) {
 		fmt.Fprintf(w, "gen: warning: Iceberg's Java client sends a key with createView, and retries it; add \"also: [createView]\" to %s\n", generator.ConfigFile)

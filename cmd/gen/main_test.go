@@ -325,12 +325,10 @@ func TestWarnings(t *testing.T) {
 func TestSettingsForJavaClient(t *testing.T) {
 	t.Parallel()
 	args := []string{"--spec", icebergSpec, "--out", t.TempDir(), "--only", "createView,dropView"}
-	hints := []string{"optional: [CreateViewRequest.properties]", "also: [createView]"}
-	plain, complete := gen("", args...), gen("", append(args, "--optional", "CreateViewRequest.properties", "--also", "createView")...)
-	for _, hint := range hints {
-		if !strings.Contains(plain.stderr, hint) || complete.code != exitOK || strings.Contains(complete.stderr, hint) {
-			t.Errorf("%s: without the settings %+v, with them %+v", hint, plain, complete)
-		}
+	const hint = "also: [createView]"
+	plain, complete := gen("", args...), gen("", append(args, "--also", "createView")...)
+	if !strings.Contains(plain.stderr, hint) || complete.code != exitOK || strings.Contains(complete.stderr, hint) {
+		t.Errorf("without the setting %+v, with it %+v", plain, complete)
 	}
 }
 
