@@ -51,7 +51,8 @@ func (j *journal) track(files ...string) error {
 		case err == nil:
 			j.undo = append(j.undo, func() error { return writeFile(file, before) })
 		case errors.Is(err, fs.ErrNotExist):
-			j.trackIfMissing(file)
+			j.trackMissingFolders(filepath.Dir(file))
+			j.trackMissingFile(file)
 		default:
 			return err
 		}
@@ -59,17 +60,37 @@ func (j *journal) track(files ...string) error {
 	return nil
 }
 
-// trackIfMissing records that a file or folder does not exist yet, nor perhaps its parents.
-func (j *journal) trackIfMissing(path string) {
-	if !exists(path) {
-		created := firstMissing(path)
-		j.undo = append(j.undo, func() error { return os.RemoveAll(created) })
+func (j *journal) trackMissingFile(file string) {
+	if exists(file) { // a symbolic link without a target
+		return
 	}
+	j.undo = append(j.undo, func() error {
+		if !exists(file) {
+			return nil
+		}
+		return os.Remove(file)
+	})
+}
+
+// trackMissingFolders records which of a folder and its parents do not exist yet. The undo keeps a folder that is not empty,
+// because somebody else may write into it while the command runs.
+func (j *journal) trackMissingFolders(folder string) {
+	if exists(folder) || folder == filepath.Dir(folder) {
+		return
+	}
+	j.trackMissingFolders(filepath.Dir(folder))
+	j.undo = append(j.undo, func() error {
+		entries, _ := os.ReadDir(folder) // Remove reports a folder that cannot be read
+		if len(entries) > 0 || !exists(folder) {
+			return nil
+		}
+		return os.Remove(folder)
+	})
 }
 
 // trackGenerated records the generator's files in a folder, which may also have files of the team.
 func (j *journal) trackGenerated(folder string) error {
-	j.trackIfMissing(folder)
+	j.trackMissingFolders(folder)
 	before := generatedFiles(folder)
 	j.undo = append(j.undo, func() (err error) {
 		for _, file := range generatedFiles(folder) {
@@ -113,10 +134,11 @@ func (j *journal) replaceFolder(folder string, fill func(next string) error) err
 	if err := os.RemoveAll(backup); err != nil { // a killed run may have left it
 		return err
 	}
-	j.trackIfMissing(backup)
+	j.trackMissingFolders(backup)
 	j.backups = append(j.backups, backup)
 
 	next := filepath.Join(backup, "next")
+	j.undo = append(j.undo, func() error { return os.RemoveAll(next) })
 	if err := fill(next); err != nil {
 		return err
 	}
