@@ -42,6 +42,7 @@ func CreateView(request any, defaultLocation string) (*View, error) {
 	if err != nil {
 		return nil, storage.ResponseError(err)
 	}
+	parsed.OmitZeroTime() // the generated models of version 1 encode a missing time as 0
 	return unwrittenView(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
 }
 

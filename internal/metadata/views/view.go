@@ -38,6 +38,15 @@ func ParseCreate(body []byte) (*CreateRequest, error) {
 	return request, r.Err()
 }
 
+// OmitZeroTime makes Build treat the time 0 of the view's version as a missing time.
+func (r *CreateRequest) OmitZeroTime() {
+	object, err := rawjson.SplitObject(r.version) // Build reports the error
+	if err == nil && string(object.Get("timestamp-ms")) == "0" {
+		object.Delete("timestamp-ms")
+		r.version = object.Text()
+	}
+}
+
 // Build returns the new view, with schema ID 0 and version ID 1. The client chooses the column IDs.
 func (r *CreateRequest) Build(location string, now time.Time, newUUID func() string) (*View, error) {
 	s, err := readState([]byte(`{"format-version":1,"view-uuid":"","location":"","schemas":[],"versions":[],"current-version-id":0}`))
