@@ -140,25 +140,39 @@ func (b bucketFolder) create(ctx context.Context, name string, content []byte, i
 	return isNew, err
 }
 
-// deleteTimeout is short, because the response waits for the rollback, and a silent store may be the reason for that rollback.
-const deleteTimeout = 3 * time.Second
+// deleteWait is short, because the response waits for the rollback, and a silent store may be the reason for that rollback.
+const deleteWait = 3 * time.Second
 
-func (b bucketFolder) remove(ctx context.Context, name string) error {
+// discard returns after deleteWait at the latest. A slower deletion continues until the time limit of all calls.
+func (b bucketFolder) discard(ctx context.Context, name string) {
 	key := b.prefix + name
-	return objects.RunWithin(ctx, deleteTimeout, func(ctx context.Context) error { return b.convertError(key, b.bucket.Delete(ctx, key)) })
+	remove := func(ctx context.Context) error { return b.convertError(key, b.bucket.Delete(ctx, key)) }
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		err := objects.RunWithin(ctx, objects.StallTimeout, remove)
+		logIfNotDeleted(ctx, b, name, err)
+	}()
+	select {
+	case <-done:
+	case <-time.After(deleteWait):
+	}
 }
 
 // convertError converts an error of a [Bucket] to an error that package storage understands. It returns nil for nil.
 func (b bucketFolder) convertError(key string, err error) error {
-	switch code := objects.S3Code(err); {
-	case code == "NoSuchBucket", code == "InvalidBucketName": // the server has chosen the bucket, so this is not the client's fault
-		return fault.Wrap(err, fault.Denied, "The bucket does not exist: %s", b.root)
-	case code != "":
-		return objects.S3Error(err)
-	}
 	local, isLocal := errors.AsType[*fs.PathError](err)
 	if isLocal && !strings.HasSuffix(local.Path, path.Base(key)) { // such as a missing file with the SDK's credentials
 		return objects.Unknown(err)
+	}
+	code := objects.S3Code(err)
+	switch {
+	case code == "NoSuchBucket", code == "InvalidBucketName": // the server has chosen the bucket, so this is not the client's fault
+		return fault.Wrap(err, fault.Denied, "The bucket does not exist: %s", b.root)
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrExist), errors.Is(err, fs.ErrPermission):
+		return err // the Bucket has converted the error of another SDK, whose codes may differ from those of S3
+	case code != "":
+		return objects.S3Error(err)
 	}
 	return err
 }

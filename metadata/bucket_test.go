@@ -206,6 +206,7 @@ func TestSilentBucket(t *testing.T) {
 				t.Errorf("deadline %v: write %d and load %d after %v, want 503 after %v", deadline, written, loaded, time.Since(start), want)
 			}
 		}
+		time.Sleep(30 * time.Second) // synctest fails if a deletion is still running after its time limit
 	})
 }
 
@@ -250,4 +251,49 @@ func TestWriteErrorIsAlwaysAResponse(t *testing.T) {
 			t.Errorf("%v: got %+v", cause, *got)
 		}
 	}
+}
+
+// codedError is the error of another SDK that has the same method as those of Amazon's SDK.
+type codedError string
+
+func (e codedError) Error() string     { return string(e) }
+func (e codedError) ErrorCode() string { return string(e) }
+
+func TestConvertedErrorOfAnotherSDK(t *testing.T) {
+	t.Parallel()
+	for meaning, want := range map[error]int{fs.ErrNotExist: 404, fs.ErrPermission: 500, io.EOF: 503} {
+		w := (&memoryBucket{failure: fmt.Errorf("%w: %w", meaning, codedError("OwnCode"))}).warehouse()
+		_, err := w.ParseTable(t.Context(), "s3://lake/w/missing.json")
+		if got, ok := errors.AsType[*runtime.Error](err); !ok || got.Status != want {
+			t.Errorf("%v: got %v, want %d", meaning, err, want)
+		}
+	}
+}
+
+func TestRefusedLocationShowsNoSecret(t *testing.T) {
+	t.Parallel()
+	w := new(memoryBucket).warehouse()
+	for location, want := range map[string]string{
+		"s3a://key:se/cret@lake/w/t": `"s3a://key:xxxxx@lake/w/t"`,
+		"s3://lake/w/t?sig=secret":   `"s3://lake/w/t?xxxxx"`,
+		"abfss://lake@account/w/t":   `"abfss://lake@account/w/t"`,
+	} {
+		if err := w.CheckNamespaceLocation(location); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestSlowDeletionContinuesAfterResponse(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		bucket := &memoryBucket{delay: 10 * time.Second}
+		w := bucket.warehouse()
+		table := tableAt(w.NewLocation(), false)
+		writeAndRollBack(t.Context(), w, table)
+		time.Sleep(bucket.delay)
+		if _, stays := bucket.objects.Load(keyOf(table)); stays {
+			t.Error("the unused file stays")
+		}
+	})
 }

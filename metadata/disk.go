@@ -72,8 +72,9 @@ func (d diskFolder) create(_ context.Context, name string, content []byte, _ boo
 	return isCreated, err
 }
 
-func (d diskFolder) remove(_ context.Context, name string) error {
-	return d.access(func(root *os.Root) error { return root.Remove(name) })
+func (d diskFolder) discard(ctx context.Context, name string) {
+	err := d.access(func(root *os.Root) error { return root.Remove(name) })
+	logIfNotDeleted(ctx, d, name, err)
 }
 
 // access calls use with the folder. An os.Root follows no symbolic link out of its folder.

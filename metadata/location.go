@@ -116,7 +116,19 @@ func (w *Warehouse) refusal(subject, location string, reason error) error {
 	if !errors.Is(reason, errOutside) {
 		rule += ", and " + reason.Error()
 	}
-	return runtime.Errorf(http.StatusBadRequest, "", "%s %s: %.200q", subject, rule, location)
+	return runtime.Errorf(http.StatusBadRequest, "", "%s %s: %.200q", subject, rule, maskSecrets(location))
+}
+
+var passwordInLocation = regexp.MustCompile(`^(\w+://[^/:]*:).*@`)
+
+// maskSecrets hides the password and the query of a location. Hadoop's locations can have an access key, and those of Azure a signature.
+func maskSecrets(location string) string {
+	location = passwordInLocation.ReplaceAllString(location, "${1}xxxxx@")
+	start, _, hasQuery := strings.Cut(location, "?")
+	if hasQuery {
+		return start + "?xxxxx"
+	}
+	return location
 }
 
 // dotSegment matches the segments "." and "..". It also matches their escaped forms, which a client or a gateway may decode.

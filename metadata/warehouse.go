@@ -37,7 +37,8 @@ type storageArea interface {
 	// create writes a file unless it exists. isNew means that nobody has used this name before.
 	// mayDelete is true, also with an error, if a file of this name can only be the result of this call.
 	create(ctx context.Context, name string, content []byte, isNew bool) (mayDelete bool, err error)
-	remove(ctx context.Context, name string) error
+	// discard deletes a file that no table uses, and logs a failure.
+	discard(ctx context.Context, name string)
 }
 
 func newWarehouse(areas []storageArea) *Warehouse {
@@ -96,7 +97,8 @@ func (w *Warehouse) ParseView(ctx context.Context, fileLocation string) (*View, 
 }
 
 // Write writes a new metadata file. Call it before you store the file's location in your database.
-// It never replaces a file. In transactional mode, it deletes the file if the request is rolled back.
+// It never replaces a file. In transactional mode, it deletes the file if the request is rolled back. It keeps the file
+// if the handler has not used the request's transaction, because the handler may have stored the location through its own pool.
 //
 // In a local folder, Write syncs the file to the disk. It also creates the folders in which clients write the files of the table.
 // The umask decides which users can write there. A staged table has no file yet, and gets only these folders.
@@ -119,14 +121,18 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 	}
 	mayDelete, err := area.create(ctx, name, file.Content(), file.beginWrite())
 	if mayDelete {
-		rollback.OnRollback(ctx, func() { deleteUnused(ctx, area, name) })
+		rollback.OnRollback(ctx, func() {
+			mayBeStored := err == nil && rollback.IsUnused(ctx)
+			if !mayBeStored {
+				area.discard(context.WithoutCancel(ctx), name) // the end of the context may have caused the rollback
+			}
+		})
 	}
 	return WriteError(location, err)
 }
 
-// deleteUnused deletes the file of a request that was rolled back. If that fails, the file stays, and no table uses it.
-func deleteUnused(ctx context.Context, area storageArea, name string) {
-	err := area.remove(context.WithoutCancel(ctx), name) // the end of the context may have caused the rollback
+// logIfNotDeleted logs the error of a deletion. The file then stays, and no table uses it.
+func logIfNotDeleted(ctx context.Context, area storageArea, name string, err error) {
 	if err != nil && !storage.IsMissing(err) {
 		slog.WarnContext(ctx, "an unused metadata file could not be deleted",
 			slog.String("location", area.location()+"/"+name), slog.Any("cause", err))

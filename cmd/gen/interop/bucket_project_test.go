@@ -57,9 +57,10 @@ func isolateFromAWS(t *testing.T) {
 }
 
 // startNode starts another server on the same database and bucket. The variables, in the form NAME=VALUE, replace those of the pages.
-func (p *bucketProject) startNode(t *testing.T, variables ...string) (url string, node *testproc.Process) {
+func (p *bucketProject) startNode(t *testing.T, variables ...string) string {
 	t.Helper()
-	return testproc.Serve(t, p.command(t, p.program, variables...))
+	url, _ := testproc.Serve(t, p.command(t, p.program, variables...))
+	return url
 }
 
 // command returns the command for a server with the variables of the pages, in an empty folder.

@@ -106,7 +106,7 @@ func expect(t *testing.T, target, key, body string, status int, text string) {
 
 func (p *bucketProject) checkFaults(t *testing.T) {
 	store := testkit.StartHTTPProxy(t, p.minio)
-	url, node := p.startNode(t, "AWS_ENDPOINT_URL="+store.URL)
+	url := p.startNode(t, "AWS_ENDPOINT_URL="+store.URL)
 	table := url + salesTables + "/faults"
 	wantCalls := func(want string) {
 		t.Helper()
@@ -135,12 +135,9 @@ func (p *bucketProject) checkFaults(t *testing.T) {
 	expect(t, "POST "+table, key, fmt.Sprintf(commit, 2), 200, "")
 	expect(t, "GET "+p.reader.url+salesTables+"/faults", "", "", 200, `"n":"2"`)
 
-	// If the machine stalls, the deletion reaches its time limit. The log must then report the file.
-	isReported := regexp.MustCompile(`could not be deleted.*does not respond`).MatchString(node.Log.String())
-	list := p.callS3(t, "GET", "/lake?prefix=warehouse%2Ffaults")
-	if strings.Count(list, "<Key>") != 4 && !isReported {
-		t.Errorf("want the files of one creation and three commits: %s", list)
-	}
+	testkit.Wait(t, "only the files of one creation and three commits", func() bool {
+		return strings.Count(p.callS3(t, "GET", "/lake?prefix=warehouse%2Ffaults"), "<Key>") == 4
+	})
 }
 
 func (p *bucketProject) checkWrongSettings(t *testing.T) {
@@ -149,7 +146,7 @@ func (p *bucketProject) checkWrongSettings(t *testing.T) {
 		"AWS_SECRET_ACCESS_KEY=wrong": "this server has no access",
 		"AWS_REGION=eu-test-2":        "this server has no access",
 	} {
-		url, _ := p.startNode(t, variable)
+		url := p.startNode(t, variable)
 		request := `{"name": "new", "schema": {"type": "struct", "fields": []}}`
 		expect(t, "POST "+url+salesTables, "", request, 500, message+`","type":"InternalServerException"`)
 	}

@@ -1,0 +1,52 @@
+// Package warehouse tests metadata.Warehouse in the guard's transactions. In package metadata, these tests would add
+// the database drivers to the go.sum of each user.
+package warehouse
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/onceberg/onceberg/metadata"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/sqlguard"
+	"github.com/onceberg/onceberg/store/bunstore"
+)
+
+// A function that ignores the request's transaction may have stored the file's location through its own pool.
+func TestRollbackOfUnusedTransactionKeepsFile(t *testing.T) {
+	t.Parallel()
+	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+t.TempDir()+"/keys.db", runtime.Config{Mode: runtime.ModeTransactional})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeGuard()
+	files, err := metadata.OpenWarehouse([]string{t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	op := &runtime.Operation{ID: "create", Method: http.MethodPost, Path: "/tables", Idempotent: true, KeyHeader: "Idempotency-Key"}
+
+	for _, usesTransaction := range []bool{true, false} {
+		table, err := metadata.CreateTable([]byte(`{"name": "t", "schema": {"type": "struct", "fields": []}}`), files.NewLocation())
+		if err != nil {
+			t.Fatal(err)
+		}
+		handler := guard.Handler(op, op.Path, func(_ http.ResponseWriter, r *http.Request) error {
+			err := files.Write(r.Context(), &table.File)
+			if err == nil && usesTransaction {
+				_, err = bunstore.DB(r.Context(), nil).ExecContext(r.Context(), "SELECT 1")
+			}
+			if err != nil {
+				t.Error(err)
+			}
+			return errors.New("a later step has failed")
+		})
+		handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(op.Method, op.Path, nil))
+		_, err = files.LoadTable(t.Context(), table.FileLocation())
+		if isDeleted := err != nil; isDeleted != usesTransaction {
+			t.Errorf("the function uses its transaction: %t; the load after the rollback returns %v", usesTransaction, err)
+		}
+	}
+}
