@@ -25,7 +25,7 @@ var stricter = regexp.MustCompile(strings.Join([]string{
 	// The server does not read these members, or replaces them. A team's function may read them, so they must be valid.
 	`/(field-id|last-column-id|updates/0/snapshot-id) is (a string|1\.0)$`,
 	`^/view-version/(schema|version)-id is (absent|null|a string|1\.0)$`,
-	`^/identifier( is empty|/.* is (absent|null))$`,
+	`^/identifier( is empty|/.* is (absent|null|a number))$`,
 	// A Go map of strings cannot hold a null.
 	`/(summary|properties)/.* is null$`,
 	// Other clients could not read such a snapshot.
@@ -72,7 +72,7 @@ func variationsOf(value any) []variation {
 	list := []variation{{" is null", nil}}
 	switch value := value.(type) {
 	case string:
-		list = append(list, variation{" is in upper case", strings.ToUpper(value)}, variation{" is empty", ""})
+		list = append(list, variation{" is in upper case", strings.ToUpper(value)}, variation{" is empty", ""}, variation{" is a number", 1})
 	case float64, bool:
 		list = append(list, variation{" is a string", fmt.Sprint(value)}, variation{" is -1", -1}, variation{" is 1.0", json.Number("1.0")})
 	case []any:
