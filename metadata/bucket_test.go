@@ -206,7 +206,8 @@ func TestSilentBucket(t *testing.T) {
 				t.Errorf("deadline %v: write %d and load %d after %v, want 503 after %v", deadline, written, loaded, time.Since(start), want)
 			}
 		}
-		time.Sleep(30 * time.Second) // synctest fails if a deletion is still running after its time limit
+		// synctest fails if a deletion is still running after its time limit.
+		time.Sleep(30 * time.Second) //nolint:forbidigo // the clock is fake
 	})
 }
 
@@ -291,7 +292,7 @@ func TestSlowDeletionContinuesAfterResponse(t *testing.T) {
 		w := bucket.warehouse()
 		table := tableAt(w.NewLocation(), false)
 		writeAndRollBack(t.Context(), w, table)
-		time.Sleep(bucket.delay)
+		time.Sleep(bucket.delay) //nolint:forbidigo // the clock is fake
 		if _, stays := bucket.objects.Load(keyOf(table)); stays {
 			t.Error("the unused file stays")
 		}
