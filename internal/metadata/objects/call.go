@@ -20,7 +20,7 @@ const (
 // CallWithin returns the result of call, or an error when the context ends or the limit has passed. It does not wait for a
 // call that ignores its context, as Google's SDK does while it renews a token. The goroutine then ends with that call.
 func CallWithin[T any](ctx context.Context, limit time.Duration, call func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, ErrStalled)
+	limited, cancel := context.WithTimeoutCause(ctx, limit, ErrStalled)
 	defer cancel()
 	var result, zero T
 	done := make(chan error, 1)
@@ -32,16 +32,20 @@ func CallWithin[T any](ctx context.Context, limit time.Duration, call func(conte
 			}
 			done <- err
 		}()
-		result, err = call(ctx)
+		result, err = call(limited)
 	}()
 	select {
 	case err := <-done:
-		if err == nil || ctx.Err() == nil {
+		// A call may use ctx itself, as a download does. Go ends ctx before limited, and the call can return in between.
+		if err != nil && ctx.Err() != nil {
+			return zero, endedError(ctx)
+		}
+		if err == nil || limited.Err() == nil {
 			return result, err
 		}
-	case <-ctx.Done():
+	case <-limited.Done():
 	}
-	return zero, endedError(ctx)
+	return zero, endedError(limited)
 }
 
 // endedError returns the error of a call whose context has ended.

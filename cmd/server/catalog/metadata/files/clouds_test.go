@@ -25,6 +25,7 @@ import (
 	_ "github.com/apache/iceberg-go/io/gocloud/azure"
 	"github.com/apache/iceberg-go/io/gocloud/blobfs"
 	_ "github.com/apache/iceberg-go/io/gocloud/gcs"
+	_ "github.com/apache/iceberg-go/io/gocloud/s3"
 	"gocloud.dev/blob/azureblob"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
@@ -33,12 +34,14 @@ import (
 
 const gcsRoot, azureRoot = "gs://bucket/", "abfss://container@account.test/"
 
-// cloudStore returns a store whose SDKs of Google and Azure send all requests to a handler.
+// cloudStore returns a store whose SDKs of Amazon, Google and Azure send all requests to a handler.
 func cloudStore(t *testing.T, handler http.HandlerFunc) *files.Store {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	t.Setenv("GCE_METADATA_HOST", server.Listener.Addr().String())
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	return files.NewStore(map[string]string{
+		"s3.endpoint": server.URL, "s3.region": "us-east-1", "s3.access-key-id": "key", "s3.secret-access-key": "secret",
 		"gcs.endpoint": server.URL + "/storage/v1/", "gcs.no-auth": "true",
 		"adls.connection-string.account": "AccountName=account;AccountKey=a2V5;BlobEndpoint=" + server.URL,
 	})
@@ -78,6 +81,33 @@ func TestCloudErrors(t *testing.T) {
 			t.Errorf("%s: %v", root, err)
 		}
 		cancel()
+	}
+}
+
+// The context ends as soon as the store has the request.
+func TestEachOperationReportsItsEndedContext(t *testing.T) {
+	for name, operation := range map[string]func(context.Context, *files.Store, string) error{
+		"read": func(ctx context.Context, s *files.Store, at string) error { _, err := s.Read(ctx, at); return err },
+		"stat": func(ctx context.Context, s *files.Store, at string) error { _, err := s.Stat(ctx, at); return err },
+		"list": func(ctx context.Context, s *files.Store, at string) error {
+			_, err := s.HasFiles(ctx, at, nil)
+			return err
+		},
+		"write":  func(ctx context.Context, s *files.Store, at string) error { return s.Write(ctx, at, []byte("{}")) },
+		"delete": func(ctx context.Context, s *files.Store, at string) error { return s.Delete(ctx, at) },
+	} {
+		for _, root := range []string{"s3://bucket/", gcsRoot, azureRoot} {
+			ctx, cancel := context.WithCancel(t.Context())
+			store := cloudStore(t, func(_ http.ResponseWriter, r *http.Request) {
+				io.Copy(io.Discard, r.Body)
+				cancel()
+				<-r.Context().Done()
+			})
+			if err := operation(ctx, store, root+"silent"); !errors.Is(err, context.Canceled) {
+				t.Errorf("%s in %s: %v", name, root, err)
+			}
+			cancel()
+		}
 	}
 }
 
