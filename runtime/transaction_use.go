@@ -29,10 +29,15 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 }
 
 // mayBypassTransaction reports whether the handler may have written on its own pool, so that a rollback proves nothing.
-// A deadline can also end a handler before its first statement, so an earlier request that has used its transaction counts too.
+// A deadline can also end a handler before its first statement, so an earlier request that has used its transaction counts too,
+// unless another request has succeeded without its transaction.
 func (x *exchange) mayBypassTransaction(ctx context.Context) bool {
-	_, hasUsedOne := x.g.usingTransaction.Load(x.state.op)
-	return !hasUsedOne && rollback.IsUnused(ctx)
+	if !rollback.IsUnused(ctx) {
+		return false
+	}
+	_, hasUsed := x.g.usingTransaction.Load(x.state.op)
+	_, hasBypassed := x.g.reportedUnused.Load(x.state.op.ID)
+	return hasBypassed || !hasUsed
 }
 
 // mustRunOnce reports whether the operation accepts a key, and the request is expected to change data.

@@ -183,3 +183,22 @@ func TestDeadlineOutsideOfTransactionStaysUnknown(t *testing.T) {
 		}
 	}
 }
+
+// The handler uses its transaction for some requests, and has written on its own pool for another request.
+func TestDeadlineAfterReportedBypassStaysUnknown(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[2].openMigrated(t)
+	guard := transactionalGuard(t, s, runtime.Config{Logger: slog.New(slog.DiscardHandler)})
+	call := func(change func(context.Context) error) int {
+		return callOperation(t.Context(), guard, "dropTable", "", "", change).Code
+	}
+	call(func(ctx context.Context) error {
+		_, err := bunstore.Tx(ctx)
+		return err
+	})
+	call(s.Base().PingContext)
+	status := call(func(context.Context) error { return context.DeadlineExceeded })
+	if status != http.StatusInternalServerError {
+		t.Errorf("status %d", status)
+	}
+}
