@@ -19,7 +19,8 @@ import (
 //
 // In a transaction, BeginTx and RunInTx of the result set a savepoint. bun then ignores their options. It also gives
 // the function of RunInTx another context, which has the values from the first use of the transaction, and no deadline.
-// If your code needs its isolation level or its own context there, create its bun.DB on the result of [Join].
+// A rollback undoes all statements since the savepoint, also those that ran outside of the nested transaction.
+// If your code needs its isolation level, its own context, or transactions that overlap, create its bun.DB on the result of [Join].
 func DB(ctx context.Context, fallback bun.IDB) bun.IDB {
 	t := sqltx.From(ctx)
 	if t == nil {
@@ -44,12 +45,15 @@ func Tx(ctx context.Context) (*sql.Tx, error) {
 	if t == nil {
 		return nil, nil
 	}
+	t.AnnounceStatement()
 	return t.SQL()
 }
 
 // Join returns a replacement for pool, for database/sql and the libraries on top of it, such as GORM. Call it once,
 // and give the result to your existing code. A statement with the context of a mutation runs in the same transaction
 // as those of [DB], and fails after the mutation has returned. All other statements run on pool.
+// So pool must connect to the database of the store. If a transaction has begun without the context of a mutation,
+// it refuses statements with that context.
 //
 // In a mutation, BeginTx sets a savepoint. Rollback undoes the changes since then, and Commit keeps them for the
 // commit of the mutation. This differs from a transaction of its own in these ways:
@@ -59,10 +63,12 @@ func Tx(ctx context.Context) (*sql.Tx, error) {
 //   - The option ReadOnly has no effect.
 //   - Locks and local settings last until the mutation ends, and deferred constraints are checked then.
 //   - Rollback also undoes the statements that the mutation has meanwhile run outside of that transaction.
-//     If there were any, the store refuses to commit the mutation, with store.ErrRefused.
+//     If there were any, the store refuses to commit the mutation, with store.ErrRefused. It cannot see the statements
+//     on a result of [Tx] that you got before BeginTx.
 //
 // In a mutation, a query reads all its rows at once, so that other statements can run while you use them. Prepare
-// only keeps the text of a statement, so lib/pq's CopyIn needs [Tx].
+// only keeps the text of a statement, so lib/pq's CopyIn needs [Tx]. Scan has only the conversions of database/sql, so an
+// array needs a sql.Scanner.
 //
 // Create the store on pool itself, and set the limits of connections there. Closing the result does not close pool.
 func Join(pool *sql.DB) *sql.DB { return sqltx.Join(pool) }

@@ -21,8 +21,13 @@ type bunSavepointHook struct {
 	open []string
 }
 
-// BeforeQuery prevents a statement for a savepoint that has ended.
+// BeforeQuery announces each statement of the handler, and prevents a statement for a savepoint that has ended.
 func (h *bunSavepointHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) context.Context {
+	switch event.Query {
+	case "BEGIN", "COMMIT", "ROLLBACK": // the Tx itself sends these, and may hold its locks
+		return ctx
+	}
+	h.t.AnnounceStatement()
 	match := bunSavepoint.FindStringSubmatch(event.Query)
 	if match == nil {
 		return ctx
@@ -58,6 +63,12 @@ func (h *bunSavepointHook) AfterQuery(_ context.Context, event *bun.QueryEvent) 
 	}
 	i := slices.Index(h.open, name)
 	if i < 0 {
+		return
+	}
+	if verb == releaseSavepoint && event.Err == nil {
+		// The release has ended the later savepoints and kept their changes. They stay in the list, so that their
+		// rollback reaches the database, and its error prevents the commit.
+		h.open = slices.Delete(h.open, i, i+1)
 		return
 	}
 	h.open = h.open[:i]

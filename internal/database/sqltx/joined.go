@@ -15,7 +15,11 @@ import (
 // because only a driver can change the effect of sql.Tx.Commit.
 func Join(pool *sql.DB) *sql.DB { return sql.OpenDB(joinedDriver{pool}) }
 
-var errJoinedPool = errors.New("the store uses the result of Join; create the store or the guard on the pool that you pass to Join")
+var (
+	errJoinedPool = errors.New("the store uses the result of Join; create the store or the guard on the pool that you pass to Join")
+	errSeparateTx = errors.New("the statement has the context of a mutation, but its transaction has begun without that context, " +
+		"and would be committed separately; pass the context to BeginTx, or call GORM's WithContext before Begin or Transaction")
+)
 
 func isJoined(db *sql.DB) bool {
 	_, ok := db.Driver().(joinedDriver)
@@ -55,10 +59,13 @@ func (c *joinedConn) send(ctx context.Context, run func(bun.IConn) error) error 
 	if t := c.joins(ctx); t != nil {
 		return t.Statement(c.savepoint, func(tx *sql.Tx) error { return run(tx) })
 	}
-	if c.tx != nil {
-		return run(c.tx)
+	if c.tx == nil {
+		return c.withConn(ctx, func() error { return run(c.conn) })
 	}
-	return c.withConn(ctx, func() error { return run(c.conn) })
+	if Exists(ctx) {
+		return errSeparateTx
+	}
+	return run(c.tx)
 }
 
 // withConn sets c.conn and calls run. After a restart of the database, it skips the broken connections of the pool.

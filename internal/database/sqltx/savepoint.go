@@ -111,14 +111,37 @@ func (t *Tx) Statement(owner *Savepoint, run func(*sql.Tx) error) error {
 	if err := t.prepareStatement(owner); err != nil {
 		return err
 	}
-	for _, s := range t.savepoints.open {
+	t.savepoints.noteStatement(owner)
+	err := run(t.tx.Tx)
+	t.noteError(err)
+	return err
+}
+
+// AnnounceStatement must precede a statement of the handler that cannot go through Statement. Otherwise the
+// rollback of a Savepoint could undo it unnoticed.
+func (t *Tx) AnnounceStatement() {
+	t.savepoints.mu.Lock()
+	defer t.savepoints.mu.Unlock()
+	t.savepoints.undoCancelled()
+	t.savepoints.noteStatement(nil)
+}
+
+// noteStatement marks the open savepoints to which a statement does not belong. owner may be nil.
+func (all *savepoints) noteStatement(owner *Savepoint) {
+	for _, s := range all.open {
 		if owner == nil || owner.root != s.root {
 			s.coversOthers = true
 		}
 	}
-	err := run(t.tx.Tx)
-	t.noteError(err)
-	return err
+}
+
+// undoCancelled rolls back the savepoints whose context has ended. database/sql does that in a goroutine, and the
+// handler's next statement can be quicker.
+func (all *savepoints) undoCancelled() {
+	i := slices.IndexFunc(all.open, (*Savepoint).isCancelled)
+	if i >= 0 {
+		_ = all.open[i].undo() // an error makes the transaction fail
+	}
 }
 
 // prepareStatement begins the transaction, and returns an error if it or owner has ended. owner may be nil.
@@ -126,10 +149,7 @@ func (t *Tx) prepareStatement(owner *Savepoint) error {
 	if _, err := t.SQL(); err != nil {
 		return err
 	}
-	// database/sql rolls back in a goroutine when a context ends, and the handler's next statement can be quicker.
-	if i := slices.IndexFunc(t.savepoints.open, (*Savepoint).isCancelled); i >= 0 {
-		_ = t.savepoints.open[i].undo() // an error makes the transaction fail
-	}
+	t.savepoints.undoCancelled()
 	if failure := t.failed(); failure != nil {
 		// The failure is not wrapped. A handler that repeats its own transaction after a conflict must stop, because only a new run can succeed.
 		return fmt.Errorf("%w: %s", sql.ErrTxDone, failure.Error())
