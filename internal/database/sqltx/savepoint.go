@@ -117,6 +117,16 @@ func (t *Tx) Statement(owner *Savepoint, run func(*sql.Tx) error) error {
 	return err
 }
 
+// BetweenStatements calls run while no call of Statement runs. After Work.Do has returned, the error is sql.ErrTxDone.
+func (t *Tx) BetweenStatements(run func() error) error {
+	t.savepoints.mu.Lock()
+	defer t.savepoints.mu.Unlock()
+	if _, err := t.Begin(); err != nil {
+		return err
+	}
+	return run()
+}
+
 // AnnounceStatement must precede a statement of the handler that cannot go through Statement. Otherwise the
 // rollback of a Savepoint could undo it unnoticed.
 func (t *Tx) AnnounceStatement() {

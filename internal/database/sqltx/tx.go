@@ -225,6 +225,8 @@ func (t *Tx) undoEffects() {
 
 // endUse makes later calls of Begin fail. It may be called more than once.
 func (t *Tx) endUse() (begun bool, errBegin error) {
+	t.savepoints.mu.Lock() // a goroutine of Work.Do may still use the connection
+	defer t.savepoints.mu.Unlock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = true

@@ -7,7 +7,6 @@ package pgxtx
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 
 	"github.com/jackc/pgx/v5"
@@ -38,25 +37,17 @@ func DB(ctx context.Context, fallback Querier) Querier {
 	return fallback
 }
 
-type querier struct {
-	t         *sqltx.Tx
-	savepoint *sqltx.Savepoint // nil outside of the handler's own transactions
-}
+// querier streams its results from the connection of a transaction.
+type querier struct{ t *sqltx.Tx }
 
 // stdlibConn is a connection of database/sql that uses pgx.
 type stdlibConn interface{ Conn() *pgx.Conn }
 
 // conn returns the connection for the next statement.
-func (q querier) conn() (conn *pgx.Conn, err error) {
-	err = q.t.Statement(q.savepoint, func(*sql.Tx) (err error) {
-		conn, err = q.nativeConn()
-		return err
-	})
-	return conn, q.pgxError(err)
-}
+func (q querier) conn() (*pgx.Conn, error) { return sharedQuerier{t: q.t}.conn() }
 
-func (q querier) nativeConn() (*pgx.Conn, error) {
-	native, err := q.t.Native(func(driverConn any) bool {
+func nativeConn(t *sqltx.Tx) (*pgx.Conn, error) {
+	native, err := t.Native(func(driverConn any) bool {
 		c, ok := driverConn.(stdlibConn)
 		return ok && c.Conn().PgConn().IsBusy()
 	})
@@ -97,9 +88,14 @@ func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 // errBatchTransaction refuses a batch whose Commit would commit the request's changes without their record.
 var errBatchTransaction = errors.New("a batch with BeginTx cannot join the transaction of the request; call Begin on the result of pgxtx.Join")
 
+// beginsTransaction reports whether BeginTx was called on batch. pgx shows that only in the results.
+func beginsTransaction(batch *pgx.Batch) bool {
+	return pgx.FailedBatchResults(batch, errBatchTransaction).Tx() != nil
+}
+
 func (q querier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
-	if refused := pgx.FailedBatchResults(batch, errBatchTransaction); refused.Tx() != nil {
-		return refused
+	if beginsTransaction(batch) {
+		return pgx.FailedBatchResults(batch, errBatchTransaction)
 	}
 	conn, err := q.conn()
 	if err != nil {
@@ -116,7 +112,7 @@ func (q querier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []s
 	return conn.CopyFrom(ctx, table, columns, rows)
 }
 
-// failedRows is the result of a query that was not sent. Callers of pgx may ignore the error of
+// failedRows is the result of a query that has failed. Callers of pgx may ignore the error of
 // Query and get it from the rows.
 type failedRows struct {
 	pgx.Rows // nil; pgx adds methods to this interface in minor releases

@@ -22,16 +22,16 @@ var isolationLevels = map[pgx.TxIsoLevel]sql.IsolationLevel{
 
 // savepointTx is a savepoint that behaves like a transaction of a pool.
 type savepointTx struct {
-	querier
+	sharedQuerier
 	otherMethods
 }
 
 // otherMethods supplies the methods that only pgx can implement, such as LargeObjects. It embeds them one
-// level deeper than those of querier, so that querier runs the statements.
+// level deeper than those of sharedQuerier, so that sharedQuerier runs the statements.
 type otherMethods struct{ pgx.Tx }
 
 // begin sets a savepoint.
-func (q querier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
+func (q sharedQuerier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
 	if options.BeginQuery != "" || options.CommitQuery != "" {
 		return nil, errors.New("a transaction with a BeginQuery or a CommitQuery cannot join the transaction of the request")
 	}
@@ -41,7 +41,7 @@ func (q querier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, erro
 	}
 	var tx pgx.Tx
 	savepoint, err := q.t.Savepoint(sqltx.SavepointOptions{Parent: q.savepoint, Isolation: level}, func(_ *sql.Tx, statement string) error {
-		conn, err := q.nativeConn()
+		conn, err := nativeConn(q.t)
 		if err == nil {
 			tx, err = conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: statement})
 		}
@@ -50,7 +50,7 @@ func (q querier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, erro
 	if err != nil {
 		return nil, q.pgxError(err)
 	}
-	return savepointTx{querier{q.t, savepoint}, otherMethods{tx}}, nil
+	return savepointTx{sharedQuerier{q.t, savepoint}, otherMethods{tx}}, nil
 }
 
 func (tx savepointTx) Begin(ctx context.Context) (pgx.Tx, error) {
@@ -69,16 +69,16 @@ func (tx savepointTx) Commit(ctx context.Context) error {
 // Rollback ignores its context. If that has ended, the changes must still be undone.
 func (tx savepointTx) Rollback(context.Context) error { return tx.pgxError(tx.savepoint.Rollback()) }
 
-func (tx savepointTx) Prepare(ctx context.Context, name, query string) (*pgconn.StatementDescription, error) {
-	conn, err := tx.conn()
-	if err != nil {
-		return nil, err
-	}
-	return conn.Prepare(ctx, name, query)
+func (tx savepointTx) Prepare(ctx context.Context, name, query string) (description *pgconn.StatementDescription, err error) {
+	err = tx.withConn(func(conn *pgx.Conn) error {
+		description, err = conn.Prepare(ctx, name, query)
+		return err
+	})
+	return description, err
 }
 
 // pgxError returns the error that the users of a pgx.Tx expect after its end, and other errors unchanged.
-func (q querier) pgxError(err error) error {
+func (q sharedQuerier) pgxError(err error) error {
 	if q.savepoint != nil && errors.Is(err, sql.ErrTxDone) {
 		return pgx.ErrTxClosed
 	}

@@ -1,0 +1,80 @@
+package pgxtx
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/onceberg/onceberg/internal/database/sqltx"
+)
+
+var errEndOfBatch = errors.New("the batch has no further result")
+
+// bufferedBatch has the results of a batch in memory.
+type bufferedBatch struct {
+	pgx.BatchResults // the closed source
+	unread           []batchResult
+	err              error
+}
+
+type batchResult struct {
+	rows     pgx.Rows
+	callback func(pgx.BatchResults) error // may be nil
+}
+
+// bufferBatch reads all results of source, and closes it. The callbacks run later, because they may send statements.
+func bufferBatch(t *sqltx.Tx, batch *pgx.Batch, source pgx.BatchResults) *bufferedBatch {
+	b := &bufferedBatch{BatchResults: source}
+	for _, query := range batch.QueuedQueries { // also after an error, so that source.Close finds no callback to run
+		rows, err := source.Query()
+		if err == nil {
+			rows = bufferRows(t, rows)
+		}
+		if b.err == nil {
+			b.unread = append(b.unread, batchResult{rows, query.Fn})
+			b.err = rows.Err()
+		}
+	}
+	b.err = cmp.Or(b.err, source.Close())
+	return b
+}
+
+func (b *bufferedBatch) Query() (pgx.Rows, error) {
+	if len(b.unread) == 0 {
+		err := cmp.Or(b.err, errEndOfBatch)
+		return failedRows{err: err}, err
+	}
+	rows := b.unread[0].rows
+	b.unread = b.unread[1:]
+	return rows, rows.Err()
+}
+
+func (b *bufferedBatch) QueryRow() pgx.Row {
+	rows, _ := b.Query() // the rows have the error too
+	return firstRow{rows}
+}
+
+func (b *bufferedBatch) Exec() (pgconn.CommandTag, error) {
+	rows, err := b.Query()
+	rows.Close()
+	return rows.CommandTag(), err
+}
+
+// Close runs the callbacks of the unread results, until one of them fails.
+func (b *bufferedBatch) Close() error {
+	for len(b.unread) > 0 {
+		var err error
+		if callback := b.unread[0].callback; callback != nil {
+			err = callback(b)
+		} else {
+			_, err = b.Exec()
+		}
+		if err != nil {
+			b.err = err
+			b.unread = nil
+		}
+	}
+	return b.err
+}

@@ -1,0 +1,118 @@
+package pgxtx
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/onceberg/onceberg/internal/database/sqltx"
+)
+
+// bufferedRows has a whole result in memory.
+type bufferedRows struct {
+	pgx.Rows // the closed source, for CommandTag and TypeMap
+	t        *sqltx.Tx
+	fields   []pgconn.FieldDescription
+	current  [][]byte
+	unread   [][][]byte
+	err      error
+}
+
+// bufferRows reads source to its end. It copies all data, because pgx uses its buffers again.
+func bufferRows(t *sqltx.Tx, source pgx.Rows) *bufferedRows {
+	r := &bufferedRows{Rows: source, t: t, fields: slices.Clone(source.FieldDescriptions())}
+	for source.Next() {
+		row := slices.Clone(source.RawValues())
+		for i, value := range row {
+			row[i] = bytes.Clone(value)
+		}
+		r.unread = append(r.unread, row)
+	}
+	r.err = source.Err()
+	return r
+}
+
+func (r *bufferedRows) Err() error                                   { return r.err }
+func (r *bufferedRows) FieldDescriptions() []pgconn.FieldDescription { return r.fields }
+func (r *bufferedRows) RawValues() [][]byte                          { return r.current }
+
+func (r *bufferedRows) Close() {
+	r.current = nil
+	r.unread = nil
+}
+
+func (r *bufferedRows) Next() bool {
+	if r.err != nil || len(r.unread) == 0 {
+		r.Close()
+		return false
+	}
+	r.current = r.unread[0]
+	r.unread = r.unread[1:]
+	return true
+}
+
+func (r *bufferedRows) Scan(targets ...any) error {
+	if len(targets) == 1 {
+		if scanner, ok := targets[0].(pgx.RowScanner); ok {
+			return r.keepError(scanner.ScanRow(r))
+		}
+	}
+	return r.decode(func() error { return pgx.ScanRow(r.TypeMap(), r.fields, r.current, targets...) })
+}
+
+func (r *bufferedRows) Values() ([]any, error) {
+	if len(r.current) != len(r.fields) {
+		return nil, errors.New("there is no current row")
+	}
+	values := make([]any, len(r.current))
+	err := r.decode(func() (err error) {
+		for i, raw := range r.current {
+			values[i], err = r.value(r.fields[i], raw)
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return values, err
+}
+
+// value returns a column in its default Go type. A type that pgx does not know keeps the form in which it has arrived.
+func (r *bufferedRows) value(field pgconn.FieldDescription, raw []byte) (any, error) {
+	known, isKnown := r.TypeMap().TypeForOID(field.DataTypeOID)
+	switch {
+	case raw == nil:
+		return nil, nil
+	case isKnown:
+		return known.Codec.DecodeValue(r.TypeMap(), field.DataTypeOID, field.Format, raw)
+	case field.Format == pgx.TextFormatCode:
+		return string(raw), nil
+	}
+	return raw, nil
+}
+
+// decode calls a function that uses the connection's type map, which is not safe for concurrent use.
+func (r *bufferedRows) decode(run func() error) error {
+	return r.keepError(r.t.BetweenStatements(run))
+}
+
+// keepError returns err, and keeps the first error for Err.
+func (r *bufferedRows) keepError(err error) error {
+	if r.err == nil {
+		r.err = err
+	}
+	return err
+}
+
+// firstRow is the result of QueryRow.
+type firstRow struct{ rows pgx.Rows }
+
+func (r firstRow) Scan(targets ...any) error {
+	_, err := pgx.CollectOneRow(r.rows, func(row pgx.CollectableRow) (struct{}, error) {
+		return struct{}{}, row.Scan(targets...)
+	})
+	return err
+}

@@ -1,0 +1,95 @@
+package pgxtx
+
+import (
+	"context"
+	"database/sql"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/onceberg/onceberg/internal/database/sqltx"
+)
+
+// sharedQuerier lets code that was written for a pool share the one connection of a transaction. Such code uses
+// goroutines, and runs statements while it reads rows. So the statements take turns, and each reads its whole result.
+//
+// The store sees their errors, and runs the whole mutation again after a serialization failure. Code that repeats
+// its own transaction could not succeed, because a savepoint keeps the snapshot.
+type sharedQuerier struct {
+	t         *sqltx.Tx
+	savepoint *sqltx.Savepoint // nil outside of the handler's own transactions
+}
+
+// withConn calls run while no other statement uses the connection.
+func (q sharedQuerier) withConn(run func(*pgx.Conn) error) error {
+	return q.pgxError(q.t.Statement(q.savepoint, func(*sql.Tx) error {
+		conn, err := nativeConn(q.t)
+		if err != nil {
+			return err
+		}
+		return run(conn)
+	}))
+}
+
+// conn returns the connection for a statement that does not take turns with others.
+func (q sharedQuerier) conn() (conn *pgx.Conn, err error) {
+	err = q.withConn(func(native *pgx.Conn) error {
+		conn = native
+		return nil
+	})
+	return conn, err
+}
+
+func (q sharedQuerier) Exec(ctx context.Context, sql string, args ...any) (tag pgconn.CommandTag, err error) {
+	err = q.withConn(func(conn *pgx.Conn) error {
+		tag, err = conn.Exec(ctx, sql, args...)
+		return err
+	})
+	return tag, err
+}
+
+func (q sharedQuerier) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	var rows *bufferedRows
+	err := q.withConn(func(conn *pgx.Conn) error {
+		source, err := conn.Query(ctx, sql, args...)
+		if err != nil {
+			return err
+		}
+		rows = bufferRows(q.t, source)
+		return rows.Err()
+	})
+	if err != nil {
+		return failedRows{err: err}, err
+	}
+	return rows, nil
+}
+
+func (q sharedQuerier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	rows, _ := q.Query(ctx, sql, args...) // the rows have the error too
+	return firstRow{rows}
+}
+
+func (q sharedQuerier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
+	if beginsTransaction(batch) {
+		return pgx.FailedBatchResults(batch, errBatchTransaction)
+	}
+	var results *bufferedBatch
+	err := q.withConn(func(conn *pgx.Conn) error {
+		results = bufferBatch(q.t, batch, conn.SendBatch(ctx, batch))
+		return results.err
+	})
+	if results == nil {
+		return pgx.FailedBatchResults(batch, err)
+	}
+	return results
+}
+
+// CopyFrom does not take turns, because its source may read the rows of a query and would then wait for itself.
+func (q sharedQuerier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
+	conn, err := q.conn()
+	if err != nil {
+		return 0, err
+	}
+	count, err := conn.CopyFrom(ctx, table, columns, rows)
+	return count, q.t.NoteConflict(err)
+}
