@@ -53,6 +53,21 @@ func add(orm *gorm.DB, text string) error { return orm.Create(&Event{Text: text}
 
 func addAndFail(tx *gorm.DB) error { return errors.Join(add(tx, "undone"), errPlanned) }
 
+// Order and Item add an event in a hook of an association.
+type Order struct {
+	ID    int
+	Name  string
+	Items []Item
+}
+
+type Item struct {
+	ID      int
+	OrderID int
+	Text    string
+}
+
+func (i *Item) AfterCreate(tx *gorm.DB) error { return add(tx, i.Text) }
+
 // habits has the ways in which GORM begins a transaction. Each of them leaves the events "a" and "b".
 var habits = map[string]func(orm *gorm.DB) error{
 	"implicit": func(orm *gorm.DB) error { return errors.Join(add(orm, "a"), add(orm, "b")) },
@@ -93,6 +108,9 @@ var habits = map[string]func(orm *gorm.DB) error{
 		tx.Exec("DELETE FROM missing")
 		return errors.Join(tx.Rollback().Error, add(orm, "b"))
 	},
+	"associations and hooks": func(orm *gorm.DB) error {
+		return orm.Create(&Order{Items: []Item{{Text: "a"}, {Text: "b"}}}).Error
+	},
 	"Connection": func(orm *gorm.DB) error {
 		return errors.Join(add(orm, "a"), orm.Connection(func(conn *gorm.DB) error { return add(conn, "b") }))
 	},
@@ -127,7 +145,7 @@ func TestHabits(t *testing.T) {
 				records := must(bunstore.New(db, bunstore.Options{}))
 				plain := must(gorm.Open(d.dialector(db.DB)))
 				orm := must(gorm.Open(d.dialector(bunstore.Join(db.DB)), &gorm.Config{PrepareStmt: prepares, Logger: logger.Discard}))
-				if err := errors.Join(orm.AutoMigrate(&Event{}), orm.AutoMigrate(&Event{})); err != nil {
+				if err := errors.Join(orm.AutoMigrate(&Event{}, &Order{}, &Item{}), orm.AutoMigrate(&Event{})); err != nil {
 					t.Fatal(err)
 				}
 				check := func(habit string, err, wantErr error, want string) {
@@ -145,6 +163,11 @@ func TestHabits(t *testing.T) {
 					}
 					plain.Exec("DELETE FROM events")
 				}
+				late := records.RunInTransaction(t.Context(), func(ctx context.Context) error {
+					err := orm.Transaction(func(tx *gorm.DB) error { return add(tx.WithContext(ctx), "separate") })
+					return errors.Join(err, errPlanned)
+				})
+				check("WithContext after the begin", late, errPlanned, "")
 				for habit, run := range habits {
 					mutate := func(result error) error {
 						return records.RunInTransaction(t.Context(), func(ctx context.Context) error {
