@@ -99,6 +99,7 @@ func (w *Warehouse) ParseView(ctx context.Context, fileLocation string) (*View, 
 // Write writes a new metadata file. Call it before you store the file's location in your database.
 // It never replaces a file. In transactional mode, it deletes the file if the request is rolled back. It keeps the file
 // if the handler has not used the request's transaction, because the handler may have stored the location through its own pool.
+// It also keeps the file if a joined pool has got a call without the context of a request in the meantime.
 //
 // In a local folder, Write syncs the file to the disk. It also creates the folders in which clients write the files of the table.
 // The umask decides which users can write there. A staged table has no file yet, and gets only these folders.
@@ -122,7 +123,7 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 	mayDelete, err := area.create(ctx, name, file.Content(), file.beginWrite())
 	if mayDelete {
 		rollback.OnRollback(ctx, func() {
-			mayBeStored := err == nil && rollback.IsUnused(ctx)
+			mayBeStored := err == nil && rollback.MayBeBypassed(ctx)
 			if !mayBeStored {
 				area.discard(context.WithoutCancel(ctx), name) // the end of the context may have caused the rollback
 			}

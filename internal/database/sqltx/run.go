@@ -77,6 +77,7 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	for {
 		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
 			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options}
+			t.earlierCallsWithoutContext = callsWithoutContext.Load()
 			err := t.run()
 			options.Isolation = t.isolation()
 			return err
