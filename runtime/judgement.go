@@ -114,7 +114,7 @@ func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *chainEnd) *attempt
 		return end.response
 	case a.succeeded && (end.err != nil || end.response.status != a.status && !isSuccess(end.response.status)):
 		return x.failureAfterSuccess(end)
-	case a.reportsSuccess() && end.lacksResponseOf(a):
+	case end.lacksSuccessOf(a):
 		return x.unconfirmedSuccess(errMiddlewareSilent)
 	case isPassedOn && a.status >= http.StatusInternalServerError && isClientError(end.response.status) && !isTimeout(end.response.status):
 		end.response.timedOut = a.timedOut // a middleware has turned the handler's error into a refusal
@@ -123,9 +123,12 @@ func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *chainEnd) *attempt
 	return a
 }
 
-// lacksResponseOf reports whether a middleware has dropped the response of a. It may do so when it rolls back
+// lacksSuccessOf reports whether a middleware has dropped the successful response of a. It may do so when it rolls back
 // after the client has left. Some middlewares further out turn that silence into an empty 200.
-func (end *chainEnd) lacksResponseOf(a *attempt) bool {
+func (end *chainEnd) lacksSuccessOf(a *attempt) bool {
+	if !a.reportsSuccess() {
+		return false
+	}
 	return end.response.isSilent || (end.response.isEmpty200() && !a.isEmpty200())
 }
 

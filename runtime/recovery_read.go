@@ -162,9 +162,6 @@ func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path 
 			last.isStopped = next.isStopped
 			return last
 		}
-		if r.isHiddenBeforeGuard(next, mark) {
-			next.isInconclusive = true
-		}
 		showsMore := next.result != verdict.ReadUnsupported || next.isInconclusive
 		if showsMore || found.status == 0 || found.result == verdict.ReadFailed {
 			found = next
@@ -219,6 +216,9 @@ func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose,
 	}
 	if isOneOf(found.status, http.StatusBadRequest, http.StatusUnprocessableEntity) && r.state.op.isInvalidRead(path) {
 		return reading{}
+	}
+	if r.isHiddenBeforeGuard(found, mark) {
+		found.isInconclusive = true
 	}
 	return found
 }
