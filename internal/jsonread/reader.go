@@ -70,6 +70,12 @@ func (r *Reader) Remaining() int { return len(r.text) - r.pos }
 // Since returns the text from an earlier offset to the current one.
 func (r *Reader) Since(offset int) []byte { return r.text[offset:r.pos] }
 
+// Rest returns the text that is not read yet.
+func (r *Reader) Rest() []byte { return r.text[r.pos:] }
+
+// Advance reads the first bytes of Rest. The caller must have checked their syntax.
+func (r *Reader) Advance(size int) { r.pos += size }
+
 func (r *Reader) fail() { r.failed, r.pos = true, len(r.text) }
 
 // Peek skips white space and returns the next byte without reading it. At the end it returns 0.
@@ -236,6 +242,38 @@ func (r *Reader) IsInteger() bool {
 		}
 	}
 	return true
+}
+
+// PeekNatural returns the value that Peek has found and the size of its text, without reading it. The size
+// is 0 unless the value is an integer without a sign that fits an int64.
+func (r *Reader) PeekNatural() (number int64, size int) {
+	const maxDigits = 19 // an overflow with this many digits gives a negative number
+	rest := r.Rest()
+	for _, c := range rest {
+		if c-'0' > 9 {
+			if !endsWord[c] {
+				return 0, 0
+			}
+			break
+		}
+		number = number*10 + int64(c-'0')
+		size++
+	}
+	hasLeadingZero := size > 1 && rest[0] == '0'
+	if hasLeadingZero || size > maxDigits || number < 0 {
+		return 0, 0
+	}
+	return number, size
+}
+
+// Bool reads true or false.
+func (r *Reader) Bool() bool {
+	if r.Peek() == 't' {
+		r.skipWord("true")
+		return true
+	}
+	r.skipWord("false")
+	return false
 }
 
 func (r *Reader) skipWord(word string) {

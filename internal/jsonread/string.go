@@ -19,8 +19,9 @@ func (r *Reader) Text() []byte {
 	start := r.pos + 1
 	// Most strings have only plain bytes.
 	for text, i := r.text, start; i+8 <= len(text); i += 8 {
-		if plain := PlainBytes(binary.LittleEndian.Uint64(text[i:])); plain < 8 {
-			if i += plain; text[i] != '"' {
+		if special := specialBytes(binary.LittleEndian.Uint64(text[i : i+8])); special != 0 {
+			i += bits.TrailingZeros64(special) / 8
+			if text[i] != '"' {
 				break
 			}
 			r.pos = i + 1
@@ -42,12 +43,12 @@ func (r *Reader) skipString() (escaped bool) {
 	text := r.text
 	for i := r.pos + 1; i < len(text); {
 		if i+8 <= len(text) {
-			plain := PlainBytes(binary.LittleEndian.Uint64(text[i:]))
-			if plain == 8 {
+			special := specialBytes(binary.LittleEndian.Uint64(text[i : i+8]))
+			if special == 0 {
 				i += 8
 				continue
 			}
-			i += plain
+			i += bits.TrailingZeros64(special) / 8
 		}
 		size := 1
 		switch c := text[i]; {
@@ -81,13 +82,16 @@ func (r *Reader) tolerates(rest []byte) bool {
 	return r.lenient
 }
 
-// PlainBytes tests eight bytes in little-endian order at once. It returns the number of bytes before
-// the first quote, backslash, control character or byte outside ASCII.
-func PlainBytes(word uint64) int {
+// IsPlain reports whether eight bytes have no quote, backslash, control character or byte outside ASCII.
+func IsPlain(word uint64) bool { return specialBytes(word) == 0 }
+
+// specialBytes tests eight bytes in little-endian order at once. The lowest bit that is set in the result belongs
+// to the first byte that is not plain.
+func specialBytes(word uint64) uint64 {
 	const ones = 0x0101010101010101
 	// Each subtraction sets the high bit of a byte that is smaller than the subtrahend.
 	special := word | (word - ' '*ones) | ((word ^ '"'*ones) - ones) | ((word ^ '\\'*ones) - ones)
-	return bits.TrailingZeros64(special&(0x80*ones)) / 8
+	return special & (0x80 * ones)
 }
 
 // unescape decodes the escapes in the text of a string. An invalid escape becomes U+FFFD.

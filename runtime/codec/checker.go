@@ -45,7 +45,7 @@ type linkedShape struct {
 	names                 gotype.Names   // of members
 	required              int            // the number of required members
 	items, values, nullOr *linkedShape
-	allowsAllStrings      bool
+	plain                 plainValues
 	open, closed          bool
 	limits                []limitCheck
 	enums                 []limitCheck // those of the limits that list the values
@@ -63,7 +63,7 @@ type linkedMember struct {
 }
 
 // anyShape allows any value.
-var anyShape = &linkedShape{}
+var anyShape = &linkedShape{plain: Shape{}.plainValues()}
 
 func (s *linkedShape) orAny() *linkedShape {
 	if s == nil {
@@ -100,7 +100,7 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 		types: s.Types, items: linked[s.Items], values: linked[s.Values], nullOr: linked[s.NullOr], open: s.Open, closed: s.Closed,
 		anyOf: list(s.AnyOf...), tag: s.Tag, tagged: map[string][]*linkedShape{},
 	}
-	l.allowsAllStrings = s.Types&JSONString != 0 && s.Limits == nil && s.AnyOf == nil && s.Variants == nil
+	l.plain = s.plainValues()
 	addMembers := func(names []string) {
 		for _, name := range names {
 			shape, declared := s.Members[name]

@@ -15,9 +15,9 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 	var decoded uint64 // a bit for each field
 	entries := prepareMap(t, v)
 	for more := d.Open('}'); more; more = d.More('}') {
-		start, name := d.Offset(), d.Name()
+		start := d.Offset()
+		name, i, j := d.readName(s, t)
 		shape, mayBeNull := s.values, false
-		i := s.memberIndex(name)
 		switch {
 		case i >= s.required:
 			shape, mayBeNull = s.members[i].shape, !s.open
@@ -28,10 +28,12 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		case !s.open:
 			d.misfit++
 		}
-		switch j := t.FieldIndex(name); {
+		switch {
 		case j >= 0:
 			decoded |= 1 << j
-			if field, value := &t.Fields[j], v.Field(t.Fields[j].Index); !d.isPlainString(shape) || !d.readPlainString(field.Type, value) {
+			field := &t.Fields[j]
+			value := v.Field(field.Index)
+			if !d.readPlain(shape.orAny(), field.Type, value) {
 				err = d.readValue(shape, field.Type, value, mayBeNull)
 			}
 		case t == nil:
@@ -47,6 +49,27 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		size++
 	}
 	return size, d.checkRequired(s, present, t, v, decoded)
+}
+
+// readName reads the name of a member. It also returns its indexes in s.members and in t.Fields, or -1.
+func (d *decoder) readName(s *linkedShape, t *gotype.Type) (name []byte, member, field int) {
+	d.Peek()
+	rest := d.Rest()
+	member, field = -1, -1
+	var memberSize, fieldSize int
+	if s.members != nil {
+		member, memberSize = s.names.Match(rest)
+	}
+	if t != nil {
+		field, fieldSize = t.MatchField(rest)
+	}
+	// One match proves that the name has its usual spelling. So the other list has matched too, or lacks the name.
+	if size := max(memberSize, fieldSize); size > 0 {
+		d.Advance(size)
+		return rest[len(`"`) : size-len(`":`)], member, field
+	}
+	name = d.Name()
+	return name, s.memberIndex(name), t.FieldIndex(name)
 }
 
 // prepareMap allocates v if it is a nil map. It returns v if it is a map of strings, and otherwise nil.
@@ -66,10 +89,10 @@ func prepareMap(t *gotype.Type, v reflect.Value) map[string]string {
 // checkMember checks the value of a member against s, without storing it. The member begins at the offset start.
 // isDeclared is true if the shape of the object has the member.
 func (d *decoder) checkMember(object, s *linkedShape, name []byte, start int, isDeclared, mayBeNull bool) *shapeError {
-	if d.isPlainString(s) {
-		d.Skip()
-	} else if err := d.readValue(s, nil, reflect.Value{}, mayBeNull); err != nil {
-		return err
+	if !d.readPlain(s.orAny(), nil, reflect.Value{}) {
+		if err := d.readValue(s, nil, reflect.Value{}, mayBeNull); err != nil {
+			return err
+		}
 	}
 	if !isDeclared && !object.open && object.hasMemberInOtherCase(name) {
 		d.otherCase = append(d.otherCase, span{start, d.Offset()})

@@ -1,12 +1,6 @@
 package codec
 
-import (
-	"reflect"
-
-	"github.com/onceberg/onceberg/runtime/internal/gotype"
-)
-
-// Most values in a body are strings without limits. The functions in this file read them with few calls and allocations.
+// Most values in a body are short strings. The functions in this file copy them with few allocations.
 
 // stringBlockSize is small, because a string that the application keeps holds its whole block in memory.
 const stringBlockSize = 256
@@ -36,22 +30,4 @@ func (d *decoder) newOptionalString(text []byte) *string {
 	target := &d.optionalStrings[0]
 	*target, d.optionalStrings = d.newString(text), d.optionalStrings[1:]
 	return target
-}
-
-// isPlainString reports whether the next value is a string, and the shape allows all strings.
-func (d *decoder) isPlainString(s *linkedShape) bool {
-	return (s == nil || s.allowsAllStrings) && d.Peek() == '"'
-}
-
-// readPlainString reads a value for which isPlainString is true. If t needs more than a copy, it returns false instead.
-func (d *decoder) readPlainString(t *gotype.Type, v reflect.Value) bool {
-	switch {
-	case t.Kind == gotype.String:
-		v.SetString(d.newString(d.Text()))
-	case t.Go == reflect.TypeFor[*string]():
-		v.Set(reflect.ValueOf(d.newOptionalString(d.Text())))
-	default:
-		return false
-	}
-	return true
 }

@@ -2,7 +2,6 @@ package jsoncodec
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -12,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"unicode/utf8"
 
 	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
@@ -252,16 +250,7 @@ func isEmpty(v reflect.Value) bool {
 // have the same text.
 func (e *encoder) appendEntries(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	if t.IsStringMap {
-		entries := gotype.AsStringMap(v)
-		names := make([]string, 0, 32)
-		for name := range entries {
-			names = append(names, name)
-		}
-		slices.Sort(names)
-		for _, name := range names {
-			out = append(appendString(append(appendString(out, name), ':'), entries[name]), ',')
-		}
-		return out
+		return appendStringEntries(out, gotype.AsStringMap(v))
 	}
 	names := v.MapKeys()
 	slices.SortFunc(names, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
@@ -272,31 +261,17 @@ func (e *encoder) appendEntries(out []byte, t *gotype.Type, v reflect.Value, dep
 	return out
 }
 
-// appendString appends a string with the same escapes as Marshal.
-func appendString(out []byte, text string) []byte {
-	const hex = "0123456789abcdef"
-	out = append(out, '"')
-	copied := 0
-	for i := 0; i < len(text); {
-		if i+8 <= len(text) && jsonread.PlainBytes(binary.LittleEndian.Uint64([]byte(text[i:i+8]))) == 8 {
-			i += 8
-			continue
-		}
-		if c := text[i]; c >= ' ' && c < utf8.RuneSelf && c != '"' && c != '\\' {
-			i++
-			continue
-		}
-		char, size := utf8.DecodeRuneInString(text[i:])
-		if size == 1 || char == '\u2028' || char == '\u2029' {
-			out = append(out, text[copied:i]...)
-			copied = i + size
-			if short := strings.IndexByte("\"\\\b\f\n\r\t", text[i]); short >= 0 {
-				out = append(out, '\\', `"\bfnrt`[short])
-			} else {
-				out = append(out, '\\', 'u', hex[char>>12], hex[char>>8&15], hex[char>>4&15], hex[char&15])
-			}
-		}
-		i += size
+// appendStringEntries is appendEntries for a map of strings.
+func appendStringEntries(out []byte, entries map[string]string) []byte {
+	type entry struct{ name, value string }
+	sorted := slices.Grow(make([]entry, 0, 16), len(entries)) // a short list stays on the stack
+	for name, value := range entries {
+		sorted = append(sorted, entry{name, value})
 	}
-	return append(append(out, text[copied:]...), '"')
+	slices.SortFunc(sorted, func(a, b entry) int { return strings.Compare(a.name, b.name) })
+	for _, entry := range sorted {
+		out = append(appendString(out, entry.name), ':')
+		out = append(appendString(out, entry.value), ',')
+	}
+	return out
 }

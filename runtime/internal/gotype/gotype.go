@@ -6,6 +6,7 @@ package gotype
 import (
 	"encoding"
 	"encoding/json"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
@@ -53,6 +54,10 @@ type Type struct {
 	Required uint64
 	// IsStringMap is true if a map can be converted to StringMap.
 	IsStringMap bool
+	// IsStringPointer is true for *string.
+	IsStringPointer bool
+	// MaxInt is the largest value of a type of the kind Int.
+	MaxInt int64
 	// LastLen is the length of the last decoded slice, up to a limit. The next one is often similar.
 	LastLen atomic.Int32
 }
@@ -103,6 +108,9 @@ func (t *Type) FieldIndex(name []byte) int {
 	return t.names.Index(name)
 }
 
+// MatchField is Names.Match for t.Fields.
+func (t *Type) MatchField(text []byte) (index, size int) { return t.names.Match(text) }
+
 // AsStruct describes a union with properties next to its variants as a struct that has only these properties.
 func (t *Type) AsStruct() *Type {
 	return &Type{Kind: Struct, Go: t.Go, Fields: t.Fields, names: t.names, Additional: t.Additional}
@@ -122,6 +130,9 @@ func describe(goType reflect.Type, seen map[reflect.Type]*Type) *Type {
 	case Pointer, Nullable, Slice, Map:
 		t.Elem = describe(goType.Elem(), seen)
 		t.IsStringMap = goType.ConvertibleTo(StringMap)
+		t.IsStringPointer = goType == reflect.TypeFor[*string]()
+	case Int:
+		t.MaxInt = math.MaxInt64 >> (64 - goType.Bits())
 	case Struct:
 		if !t.addFields(seen) {
 			t.Kind = Other

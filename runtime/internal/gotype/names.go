@@ -1,41 +1,109 @@
 package gotype
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"strings"
+	"unicode/utf8"
+)
 
 // Names finds the names of an object's members. A decoder needs this for each member of a body, and comparing
 // numbers is faster than comparing strings.
 type Names struct {
-	keys  []uint64 // see keyOf
-	names []string
+	all    []string
+	labels []label
+	// last has, for each group, the position of its last label plus one. The first letter of a name selects the group.
+	last [groups]int32
 }
 
-// keyBytes is the number of bytes of a name that its key contains.
-const keyBytes = 7
+const (
+	groups = 32
+	// headSize is the number of bytes of a label that Match compares as numbers.
+	headSize = 16
+)
 
-// keyOf returns the length and the first bytes of a name as a number.
-func keyOf(name []byte) uint64 {
-	var start [8]byte
-	if cap(name) >= len(start) { // usually the name is a part of the body; the mask removes the bytes after it
-		start = [8]byte(name[:len(start)])
-	} else {
-		copy(start[:], name)
-	}
-	mask := uint64(1)<<(8*min(len(name), keyBytes)) - 1
-	return binary.LittleEndian.Uint64(start[:])&mask | uint64(min(len(name), 255))<<(8*keyBytes)
+// label is a name with its quotes and the colon.
+type label struct {
+	text       string
+	head, mask [2]uint64 // the first bytes of text, and the bits that they occupy
+	index      int32     // in Names.all
+	previous   int32     // like Names.last, for the rest of the group
 }
 
-// Add appends a name.
+// Add appends a name that n does not have yet.
 func (n *Names) Add(name string) {
-	n.keys, n.names = append(n.keys, keyOf([]byte(name))), append(n.names, name)
+	n.all = append(n.all, name)
+	if strings.ContainsFunc(name, needsEscape) {
+		return // its label would not be valid JSON
+	}
+	text := `"` + name + `":`
+	group := text[1] % groups
+	n.labels = append(n.labels, label{
+		text:     text,
+		head:     headOf(text),
+		mask:     headOf(strings.Repeat("\xff", len(text))),
+		index:    int32(len(n.all) - 1),
+		previous: n.last[group],
+	})
+	n.last[group] = int32(len(n.labels))
+}
+
+func needsEscape(char rune) bool {
+	switch char {
+	case '"', '\\', utf8.RuneError:
+		return true
+	}
+	return char < ' '
+}
+
+func headOf(text string) [2]uint64 {
+	var head [headSize]byte
+	copy(head[:], text)
+	return [2]uint64{binary.LittleEndian.Uint64(head[:]), binary.LittleEndian.Uint64(head[8:])}
 }
 
 // Index returns the position of a name in the order of the calls of Add, or -1.
 func (n *Names) Index(name []byte) int {
-	key := keyOf(name)
-	for i, own := range n.keys {
-		if own == key && (len(name) <= keyBytes || n.names[i] == string(name)) {
+	for i, own := range n.all {
+		if own == string(name) {
 			return i
 		}
 	}
 	return -1
+}
+
+// Match is a faster Index for a JSON text that begins with a member. size counts the name, its quotes and the colon.
+//
+// Match returns -1 and 0 for an unknown name. It may also do so for a known name: if the text has an escape or white
+// space before the colon, or if the text is short.
+func (n *Names) Match(text []byte) (index, size int) {
+	if len(text) < headSize {
+		return -1, 0
+	}
+	first := binary.LittleEndian.Uint64(text)
+	second := binary.LittleEndian.Uint64(text[8:headSize])
+	for next := n.last[(first>>8)%groups]; next > 0; {
+		l := &n.labels[next-1]
+		next = l.previous
+		if first&l.mask[0] != l.head[0] || second&l.mask[1] != l.head[1] {
+			continue
+		}
+		size = len(l.text)
+		if size <= headSize || l.matchesTail(text) {
+			return int(l.index), size
+		}
+	}
+	return -1, 0
+}
+
+// matchesTail compares the bytes after the head. A call of bytes.HasPrefix would slow Match down for short names too.
+func (l *label) matchesTail(text []byte) bool {
+	if len(text) < len(l.text) {
+		return false
+	}
+	for i := headSize; i < len(l.text); i++ {
+		if text[i] != l.text[i] {
+			return false
+		}
+	}
+	return true
 }

@@ -7,18 +7,46 @@ import (
 )
 
 func TestNames(t *testing.T) {
-	long := strings.Repeat("a", 256)
-	known := []string{"", "a", "a\x00", "abcdefg", "abcdefgh", "abcdefgi", long, long + "a"}
+	known := []string{"", "größe", "!", "ab"}
+	for size := 1; size < 40; size++ {
+		known = append(known, strings.Repeat("a", size), strings.Repeat("a", size)+"c")
+	}
 	var names Names
 	for _, name := range known {
 		names.Add(name)
 	}
-	for _, name := range append(known, "A", "ab", "abcdefh", "abcdefgj", long+"b") {
-		inBody := []byte(name + `":12345678}`)[:len(name)]
-		for _, text := range [][]byte{inBody, slices.Clip(inBody)} {
-			if got, want := names.Index(text), slices.Index(known, name); got != want {
-				t.Errorf("%q: %d, want %d", name, got, want)
+	for _, stem := range known {
+		for _, name := range []string{stem, stem + "b", strings.ToUpper(stem)} {
+			want := slices.Index(known, name)
+			if got := names.Index([]byte(name)); got != want {
+				t.Errorf("Index(%q) is %d, want %d", name, got, want)
 			}
+			label := `"` + name + `":`
+			wantSize := len(label)
+			if want < 0 {
+				wantSize = 0
+			}
+			if got, size := names.Match([]byte(label + `"a value of some length"`)); got != want || size != wantSize {
+				t.Errorf("Match(%s) is %d, %d, want %d, %d", label, got, size, want, wantSize)
+			}
+			for end := range len(label) {
+				if got, _ := names.Match([]byte(label)[:end]); got >= 0 {
+					t.Errorf("the incomplete label %s matches", label[:end])
+				}
+			}
+		}
+	}
+}
+
+func TestMatchIgnoresNamesThatNeedEscapes(t *testing.T) {
+	for _, name := range []string{`a"b`, `a\n`, "a\n", "a\xff"} {
+		var names Names
+		names.Add(name)
+		if got, _ := names.Match([]byte(`"` + name + `":"a value of some length"`)); got >= 0 {
+			t.Errorf("%q matches without escapes", name)
+		}
+		if got := names.Index([]byte(name)); got != 0 {
+			t.Errorf("Index(%q) is %d", name, got)
 		}
 	}
 }

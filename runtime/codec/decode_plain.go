@@ -1,0 +1,168 @@
+package codec
+
+import (
+	"math"
+	"reflect"
+	"strconv"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
+)
+
+// Most values in a body are strings, booleans and integers that are valid at first sight. The functions in this file
+// read these plain values with few calls. They never refuse a value: readValue gets all others, and writes all messages.
+
+// plainValues describes values that certainly have a shape. Other values may have that shape too.
+type plainValues struct {
+	allStrings bool
+	strings    []string // of a short enum
+	booleans   bool
+	// The integers go from minInteger up to endInteger, which is not among them.
+	minInteger, endInteger int64
+}
+
+// maxPlainEnum is the size up to which comparing the strings of an enum is faster than hashing one.
+const maxPlainEnum = 8
+
+// plainValues returns the plain values of the shape.
+func (s Shape) plainValues() (plain plainValues) {
+	isUnion := s.AnyOf != nil || s.Variants != nil || s.Tag != ""
+	if isUnion || s.NullOr != "" {
+		return plain
+	}
+	plain.booleans = s.Types.allows(JSONBoolean) && len(s.Limits) == 0
+	if s.Types.allows(JSONString) {
+		plain.allStrings = len(s.Limits) == 0
+		plain.strings = plainEnum(s.Limits)
+	}
+	if s.Types.allows(JSONInteger) {
+		plain.minInteger, plain.endInteger = plainRange(s.Limits)
+	}
+	return plain
+}
+
+// plainEnum returns the strings of a short enum, if that is the only limit.
+func plainEnum(limits []Limit) (values []string) {
+	if len(limits) != 1 || limits[0].Keyword != "enum" {
+		return nil
+	}
+	visitElements([]byte(limits[0].Value), func(element, _ []byte) {
+		r := jsonread.New(element)
+		text := r.Text()
+		if r.Done() {
+			values = append(values, string(text))
+		}
+	})
+	if len(values) > maxPlainEnum {
+		return nil
+	}
+	return values
+}
+
+// plainRange returns a range of integers that meet all limits. It is empty unless each limit is a simple bound.
+func plainRange(limits []Limit) (first, end int64) {
+	end = math.MaxInt64
+	for _, limit := range limits {
+		bound, err := strconv.ParseInt(limit.Value, 10, 32)
+		switch {
+		case limit == Limit{"format", "int32"}:
+			end = min(end, math.MaxInt32+1)
+		case limit.Keyword == "minimum" && err == nil:
+			first = max(first, bound)
+		case limit.Keyword == "maximum" && err == nil:
+			end = min(end, bound+1)
+		default:
+			return 0, 0
+		}
+	}
+	return first, end
+}
+
+// isPlainString reports whether the next value is a string, and the shape allows all strings.
+func (d *decoder) isPlainString(s *linkedShape) bool {
+	return s.orAny().plain.allStrings && d.Peek() == '"'
+}
+
+// readPlain reads the next value if it is plain, and t needs no more than a copy. Otherwise it returns false,
+// and leaves the value unread.
+func (d *decoder) readPlain(s *linkedShape, t *gotype.Type, v reflect.Value) bool {
+	switch d.Peek() {
+	case '"':
+		switch {
+		case !s.plain.allStrings:
+			return d.readPlainEnum(s, t, v)
+		case t == nil:
+			d.Skip()
+		case t.Kind == gotype.String:
+			v.SetString(d.newString(d.Text()))
+		case t.IsStringPointer:
+			v.Set(reflect.ValueOf(d.newOptionalString(d.Text())))
+		default:
+			return false
+		}
+		return true
+	case 't', 'f':
+		if !s.plain.booleans || !canStore(t, gotype.Bool) {
+			return false
+		}
+		value := d.Bool()
+		if t != nil {
+			v.SetBool(value)
+		}
+		return true
+	}
+	return d.readPlainInteger(s, t, v)
+}
+
+// canStore reports whether t has a kind, or is nil because the value is only checked.
+func canStore(t *gotype.Type, kind gotype.Kind) bool { return t == nil || t.Kind == kind }
+
+// readPlainEnum stores the string of the shape, so it needs no copy.
+func (d *decoder) readPlainEnum(s *linkedShape, t *gotype.Type, v reflect.Value) bool {
+	if s.plain.strings == nil || !canStore(t, gotype.String) {
+		return false
+	}
+	ahead := jsonread.New(d.Rest())
+	text := ahead.Text()
+	for _, value := range s.plain.strings {
+		if value != string(text) {
+			continue
+		}
+		if ahead.Failed() || !d.passPlain(s, ahead.Offset()) {
+			return false
+		}
+		if t != nil {
+			v.SetString(value)
+		}
+		return true
+	}
+	return false
+}
+
+func (d *decoder) readPlainInteger(s *linkedShape, t *gotype.Type, v reflect.Value) bool {
+	number, size := d.PeekNatural()
+	if size == 0 || number < s.plain.minInteger || number >= s.plain.endInteger {
+		return false
+	}
+	if t == nil {
+		return d.passPlain(s, size)
+	}
+	if t.Kind != gotype.Int || number > t.MaxInt || !d.passPlain(s, size) {
+		return false
+	}
+	v.SetInt(number)
+	return true
+}
+
+// passPlain moves the decoder past a value of size bytes. Like readContent, it takes a value with limits
+// from rereadBudget. It returns false instead if that budget is too small.
+func (d *decoder) passPlain(s *linkedShape, size int) bool {
+	if s.limits != nil {
+		if d.rereadBudget < size {
+			return false
+		}
+		d.rereadBudget -= size
+	}
+	d.Advance(size)
+	return true
+}

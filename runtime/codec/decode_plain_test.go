@@ -1,0 +1,106 @@
+package codec
+
+import (
+	"encoding/json"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
+)
+
+// scalarShapes returns each combination of some types and limits, and some unions.
+func scalarShapes() []Shape {
+	shapes := []Shape{
+		{NullOr: "string"},
+		{AnyOf: []string{"string"}},
+		{Discriminator: "type", Variants: map[string]string{"a": "string"}},
+	}
+	for _, types := range []JSONType{0, JSONString, JSONInteger, JSONNumber, JSONBoolean, JSONString | JSONNull, JSONObject} {
+		for _, limits := range [][]Limit{
+			nil,
+			{{"minimum", "1"}},
+			{{"maximum", "-1"}},
+			{{"minimum", "2"}, {"maximum", "127"}},
+			{{"minimum", "1.5"}},
+			{{"maximum", "9007199254740992"}},
+			{{"exclusiveMinimum", "1"}},
+			{{"minimum", "0"}, {"multipleOf", "2"}},
+			{{"format", "int32"}},
+			{{"enum", `["a", "", "\u00fc", "1", 2, false]`}},
+			{{"enum", `[1,true]`}},
+			{{"enum", `["a","ab"]`}, {"minLength", "2"}},
+		} {
+			shapes = append(shapes, Shape{Types: types, Limits: limits})
+		}
+	}
+	return shapes
+}
+
+// holderOf describes a struct with the member "value".
+func holderOf[T any]() *gotype.Type {
+	return gotype.Of(reflect.TypeFor[struct {
+		Value T `json:"value"`
+	}]())
+}
+
+// decoding has all results of a decoder that a caller can observe.
+type decoding struct {
+	value                any
+	problem              string
+	misfit, rereadBudget int
+}
+
+func decodeForComparison(text string, s *linkedShape, t *gotype.Type) decoding {
+	var v reflect.Value
+	if t != nil {
+		v = reflect.New(t.Go).Elem()
+	}
+	if err := decodeAs([]byte(text), s, t, v); err != nil {
+		return decoding{problem: err.Error()}
+	}
+	d := newDecoder([]byte(text))
+	d.readValue(s, t, v, false)
+	result := decoding{misfit: d.misfit, rereadBudget: d.rereadBudget}
+	if t != nil {
+		result.value = v.Interface()
+	}
+	return result
+}
+
+// FuzzPlainValues checks that the shortcuts for names and plain values change no value and no message.
+func FuzzPlainValues(f *testing.F) {
+	for seed := range strings.FieldsSeq(`0 1 2 3 00 01 -0 -1 1.0 1e2 1E2 1. 1-1 1x 1" 127 128 2147483647 2147483648 9007199254740993
+		9223372036854775806 9223372036854775807 9223372036854775808 18446744073709551617 true false tru falsey null {} [1] ,
+		"" "a" "ab" "A" "1" "2" "\u0061" "ü" "\ud800" "\x" "a 1,"value":2 1,"Value":2`) {
+		f.Add(seed)
+	}
+	type word string
+	holders := []*gotype.Type{
+		nil, holderOf[string](), holderOf[*string](), holderOf[word](), holderOf[*word](), holderOf[bool](), holderOf[*bool](),
+		holderOf[int8](), holderOf[int32](), holderOf[int64](), holderOf[*int64](), holderOf[uint8](), holderOf[float64](),
+		holderOf[json.Number](), holderOf[json.RawMessage](), holderOf[any](), gotype.Of(gotype.StringMap),
+	}
+	shapes := scalarShapes()
+	var with, without []*linkedShape
+	for _, shape := range shapes {
+		all := Shapes{"holder": {Members: map[string]string{"value": "value"}}, "value": shape, "string": {Types: JSONString}}
+		with = append(with, all.link()["holder"])
+		linked := all.link()
+		linked["value"].plain = plainValues{}
+		without = append(without, linked["holder"])
+	}
+	f.Fuzz(func(t *testing.T, value string) {
+		rest := value + `,"other":"text"}`
+		for i, shape := range shapes {
+			for j, holder := range holders {
+				got := decodeForComparison(`{"value": `+rest, with[i], holder)
+				// The space before the colon turns the shortcut for the name off.
+				want := decodeForComparison(`{"value" :`+rest, without[i], holder)
+				if !reflect.DeepEqual(got, want) {
+					t.Fatalf("%s in holder %d with the shape %+v:\ngot  %+v\nwant %+v", value, j, shape, got, want)
+				}
+			}
+		}
+	})
+}
