@@ -42,17 +42,11 @@ func (s Shape) plainValues() (plain plainValues) {
 }
 
 // plainEnum returns the strings of a short enum, if that is the only limit.
-func plainEnum(limits []Limit) (values []string) {
+func plainEnum(limits []Limit) []string {
 	if len(limits) != 1 || limits[0].Keyword != "enum" {
 		return nil
 	}
-	visitElements([]byte(limits[0].Value), func(element, _ []byte) {
-		r := jsonread.New(element)
-		text := r.Text()
-		if r.Done() {
-			values = append(values, string(text))
-		}
-	})
+	values := enumStrings(limits[0].Value)
 	if len(values) > maxPlainEnum {
 		return nil
 	}

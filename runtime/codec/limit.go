@@ -154,14 +154,33 @@ func enumCheck(array string) limitCheck {
 	if len(listed) == 1 {
 		problem = "must be " + listed[0]
 	}
+	texts := map[string]bool{}
+	for _, text := range enumStrings(array) {
+		texts[text] = true
+	}
 	return newCheck(0, problem, func(v limitedValue) bool {
-		// Comparing a few strings is faster than hashing one.
-		if len(listed) <= 8 && slices.Contains(listed, string(v.json)) || spellings[string(v.json)] {
+		// A mismatch must be fast too, because a union tries its variants in turn, such as for the type of each column.
+		if v.jsonType == JSONString {
+			return texts[string(v.text)]
+		}
+		if spellings[string(v.json)] {
 			return true
 		}
 		form, _ := jsoncodec.AppendCanonical(nil, v.json)
 		return forms[string(form)]
 	})
+}
+
+// enumStrings returns the decoded strings among the elements of a JSON array.
+func enumStrings(array string) (texts []string) {
+	visitElements([]byte(array), func(element, _ []byte) {
+		r := jsonread.New(element)
+		text := r.Text()
+		if r.Done() {
+			texts = append(texts, string(text))
+		}
+	})
+	return texts
 }
 
 func hasUniqueElements(v limitedValue) bool {
