@@ -79,10 +79,8 @@ var StringMap = reflect.TypeFor[map[string]string]()
 
 // AsStringMap returns a map for which IsStringMap is true.
 func AsStringMap(v reflect.Value) map[string]string {
-	if v.Type() != StringMap {
-		v = v.Convert(StringMap)
-	}
-	entries, _ := reflect.TypeAssert[map[string]string](v)
+	var entries map[string]string
+	reflect.ValueOf(&entries).Elem().Set(v) // v.Convert would compare the names of types, and allocate
 	return entries
 }
 
