@@ -268,6 +268,23 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 	return &shapeError{problem: "has the wrong type or is out of range"}
 }
 
+// readElement is readValue with a shorter way for the usual elements of long lists.
+func (d *decoder) readElement(s *linkedShape, t *gotype.Type, v reflect.Value) *shapeError {
+	if s == nil && t == nil {
+		d.Skip()
+		return nil
+	}
+	s = s.orAny()
+	if s.plain.objects && canStore(t, gotype.Struct) && d.Peek() == '{' {
+		_, err := d.readObject(s, t, v)
+		return err
+	}
+	if d.readPlain(s, t, v) {
+		return nil
+	}
+	return d.readValue(s, t, v, false)
+}
+
 // maxFirstCapacity limits the memory that a short list wastes after a long one.
 const maxFirstCapacity = 32
 
@@ -287,7 +304,7 @@ func (d *decoder) readArray(s *linkedShape, t *gotype.Type, v reflect.Value) (si
 			v.SetLen(size + 1)
 			element = v.Index(size)
 		}
-		if err := d.readValue(s.items, elementType, element, false); err != nil {
+		if err := d.readElement(s.items, elementType, element); err != nil {
 			return size, err.within(strconv.Itoa(size))
 		}
 		size++

@@ -56,20 +56,21 @@ func (d *decoder) readName(s *linkedShape, t *gotype.Type) (name []byte, member,
 	d.Peek()
 	rest := d.Rest()
 	member, field = -1, -1
-	var memberSize, fieldSize int
+	size := 0
 	if s.members != nil {
-		member, memberSize = s.names.Match(rest)
+		member, size = s.names.Match(rest)
+	} else if t != nil {
+		field, size = t.MatchField(rest)
 	}
-	if t != nil {
-		field, fieldSize = t.MatchField(rest)
+	if size == 0 {
+		name = d.Name()
+		return name, s.memberIndex(name), t.FieldIndex(name)
 	}
-	// One match proves that the name has its usual spelling. So the other list has matched too, or lacks the name.
-	if size := max(memberSize, fieldSize); size > 0 {
-		d.Advance(size)
-		return rest[len(`"`) : size-len(`":`)], member, field
+	if member >= 0 && t != nil {
+		field = t.FieldOf(s.names.At(member))
 	}
-	name = d.Name()
-	return name, s.memberIndex(name), t.FieldIndex(name)
+	d.Advance(size)
+	return rest[len(`"`) : size-len(`":`)], member, field
 }
 
 // prepareMap allocates v if it is a nil map. It returns v if it is a map of strings, and otherwise nil.

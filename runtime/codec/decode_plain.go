@@ -17,6 +17,7 @@ type plainValues struct {
 	allStrings bool
 	strings    []string // of a short enum
 	booleans   bool
+	objects    bool // readObject has all checks for an object
 	// The integers go from minInteger up to endInteger, which is not among them.
 	minInteger, endInteger int64
 }
@@ -31,6 +32,7 @@ func (s Shape) plainValues() (plain plainValues) {
 		return plain
 	}
 	plain.booleans = s.Types.allows(JSONBoolean) && len(s.Limits) == 0
+	plain.objects = s.Types.allows(JSONObject) && len(s.Limits) == 0
 	if s.Types.allows(JSONString) {
 		plain.allStrings = len(s.Limits) == 0
 		plain.strings = plainEnum(s.Limits)

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
-// scalarShapes returns each combination of some types and limits, and some unions.
-func scalarShapes() []Shape {
+// valueShapes returns each combination of some types and limits, and some unions.
+func valueShapes() []Shape {
 	shapes := []Shape{
 		{NullOr: "string"},
 		{AnyOf: []string{"string"}},
@@ -26,6 +26,7 @@ func scalarShapes() []Shape {
 			{{"maximum", "9007199254740992"}},
 			{{"exclusiveMinimum", "1"}},
 			{{"minimum", "0"}, {"multipleOf", "2"}},
+			{{"minProperties", "1"}},
 			{{"format", "int32"}},
 			{{"enum", `["a", "", "\u00fc", "1", 2, false]`}},
 			{{"enum", `[1,true]`}},
@@ -72,8 +73,9 @@ func decodeForComparison(text string, s *linkedShape, t *gotype.Type) decoding {
 func FuzzPlainValues(f *testing.F) {
 	for seed := range strings.FieldsSeq(`0 1 2 3 00 01 -0 -1 1.0 1e2 1E2 1. 1-1 1x 1" 127 128 2147483647 2147483648 9007199254740993
 		9223372036854775806 9223372036854775807 9223372036854775808 18446744073709551617 true false tru falsey null {} [1] ,
-		"" "a" "ab" "A" "1" "2" "\u0061" "ü" "\ud800" "\x" "a 1,"value":2 1,"Value":2`) {
+		"" "a" "ab" "A" "1" "2" "\u0061" "ü" "\ud800" "\x" "a 1,"value":2 1,"Value":2 {"name":"a"} {"name":1}`) {
 		f.Add(seed)
+		f.Add("[" + seed + "]")
 	}
 	type word string
 	holders := []*gotype.Type{
@@ -81,24 +83,35 @@ func FuzzPlainValues(f *testing.F) {
 		holderOf[int8](), holderOf[int32](), holderOf[int64](), holderOf[*int64](), holderOf[uint8](), holderOf[float64](),
 		holderOf[json.Number](), holderOf[json.RawMessage](), holderOf[any](), gotype.Of(gotype.StringMap),
 	}
-	shapes := scalarShapes()
-	var with, without []*linkedShape
-	for _, shape := range shapes {
-		all := Shapes{"holder": {Members: map[string]string{"value": "value"}}, "value": shape, "string": {Types: JSONString}}
-		with = append(with, all.link()["holder"])
-		linked := all.link()
-		linked["value"].plain = plainValues{}
-		without = append(without, linked["holder"])
+	holders = append(holders, holderOf[[]string](), holderOf[[]int8](), holderOf[[]item](), holderOf[[]*item]())
+	type pair struct {
+		shapes        Shapes
+		with, without *linkedShape
+	}
+	var pairs []pair
+	for _, shape := range valueShapes() {
+		for _, member := range []string{"value", "list"} {
+			all := Shapes{
+				"holder": {Members: map[string]string{"value": member}},
+				"list":   {Items: "value"},
+				"value":  shape,
+				"string": {Types: JSONString},
+			}
+			linked := all.link()
+			linked["value"].plain = plainValues{}
+			linked["list"].plain = plainValues{}
+			pairs = append(pairs, pair{all, all.link()["holder"], linked["holder"]})
+		}
 	}
 	f.Fuzz(func(t *testing.T, value string) {
 		rest := value + `,"other":"text"}`
-		for i, shape := range shapes {
+		for _, p := range pairs {
 			for j, holder := range holders {
-				got := decodeForComparison(`{"value": `+rest, with[i], holder)
+				got := decodeForComparison(`{"value": `+rest, p.with, holder)
 				// The space before the colon turns the shortcut for the name off.
-				want := decodeForComparison(`{"value" :`+rest, without[i], holder)
+				want := decodeForComparison(`{"value" :`+rest, p.without, holder)
 				if !reflect.DeepEqual(got, want) {
-					t.Fatalf("%s in holder %d with the shape %+v:\ngot  %+v\nwant %+v", value, j, shape, got, want)
+					t.Fatalf("%s in holder %d with the shapes %+v:\ngot  %+v\nwant %+v", value, j, p.shapes, got, want)
 				}
 			}
 		}

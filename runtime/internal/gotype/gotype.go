@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unique"
 )
 
 // Kind is a group of Go types that map to JSON in the same way.
@@ -105,6 +106,9 @@ func (t *Type) FieldIndex(name []byte) int {
 	}
 	return t.names.Index(name)
 }
+
+// FieldOf is a faster FieldIndex for a result of Names.At.
+func (t *Type) FieldOf(name unique.Handle[string]) int { return slices.Index(t.names.all, name) }
 
 // MatchField is Names.Match for t.Fields.
 func (t *Type) MatchField(text []byte) (index, size int) { return t.names.Match(text) }

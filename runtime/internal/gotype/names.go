@@ -4,12 +4,13 @@ import (
 	"encoding/binary"
 	"strings"
 	"unicode/utf8"
+	"unique"
 )
 
 // Names finds the names of an object's members. A decoder needs this for each member of a body, and comparing
 // numbers is faster than comparing strings.
 type Names struct {
-	all    []string
+	all    []unique.Handle[string]
 	labels []label
 	// last has, for each group, the position of its last label plus one. The first letter of a name selects the group.
 	last [groups]int32
@@ -31,7 +32,7 @@ type label struct {
 
 // Add appends a name that n does not have yet.
 func (n *Names) Add(name string) {
-	n.all = append(n.all, name)
+	n.all = append(n.all, unique.Make(name))
 	if strings.ContainsFunc(name, needsEscape) {
 		return // its label would not be valid JSON
 	}
@@ -61,10 +62,13 @@ func headOf(text string) [2]uint64 {
 	return [2]uint64{binary.LittleEndian.Uint64(head[:]), binary.LittleEndian.Uint64(head[8:])}
 }
 
+// At returns the name with an index, in a form that is fast to compare.
+func (n *Names) At(index int) unique.Handle[string] { return n.all[index] }
+
 // Index returns the position of a name in the order of the calls of Add, or -1.
 func (n *Names) Index(name []byte) int {
 	for i, own := range n.all {
-		if own == string(name) {
+		if own.Value() == string(name) {
 			return i
 		}
 	}
