@@ -26,6 +26,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
 	"github.com/onceberg/onceberg/internal/routername"
@@ -69,13 +70,14 @@ func ParseSpec(file string, spec []byte) (*document.Document, error) {
 func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c, false) }
 
 // AnalyzeForComparison is like Analyze, for one of two versions of a spec. It uses only the settings that select operations and
-// Go types, the keys, the rules and the overlays. The version need not have all operations in c.Only, nor all targets of the overlays.
+// Go types, the checks, the keys, the rules and the overlays. The version need not have all operations in c.Only, nor all targets of the overlays.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	used := DefaultConfig()
 	used.Spec, used.Header, used.Only, used.Raw, used.Optional = c.Spec, c.Header, c.Only, c.Raw, c.Optional
 	used.Rules, used.Also, used.Except = c.Rules, c.Also, c.Except
 	used.Models, used.GoNames, used.Renames = c.Models, c.GoNames, maps.Clone(c.Renames)
 	used.Overlays = c.Overlays
+	used.ValidateRequests = c.ValidateRequests
 	if c.Router == routername.None {
 		used.Router = routername.None
 	}
@@ -125,7 +127,9 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.Plan, err = plan.Build(read, a.Repaired, plan.Options{
+	plain := read.Clone()
+	spelling.Simplify(plain, c.Models == 2)
+	a.Plan, err = plan.Build(plain, a.Repaired, plan.Options{
 		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
 		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders, Rules: c.Rules, SkipInvalidRules: allowMissing,
 		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional,

@@ -113,8 +113,8 @@ func AddHeader(ctx context.Context, name, value string) {
 	}
 }
 
-// SetStatus sets the status of the success response. The default is Operation.Status. For a
-// status without a body, such as 304, the handler returns a nil body.
+// SetStatus sets the status of the success response. The default is Operation.Status, or in generated code
+// the lowest status that the spec declares for the result. For a status without a body, such as 304, the handler returns a nil body.
 func SetStatus(ctx context.Context, status int) {
 	if state := requestStateOf(ctx); state != nil {
 		state.response.status = status

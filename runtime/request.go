@@ -107,6 +107,8 @@ func (c *stateContext) Value(key any) any {
 		return c.header
 	case key == entry.OperationKey{}:
 		return c.state.op
+	case key == entry.HasStatusKey{}:
+		return c.state.response.status != 0
 	}
 	return c.Context.Value(key)
 }

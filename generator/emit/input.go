@@ -103,6 +103,10 @@ func parameterSource(p codegen.ParameterDefinition, style plan.Parameter) string
 	if style.AllowReserved {
 		source += ".AllowReserved()"
 	}
+	acceptsAnyText := p.TypeDef() == "string" && style.Shape == "" && !p.IsJson()
+	if p.Spec.AllowEmptyValue && !acceptsAnyText {
+		source += ".AllowEmpty()"
+	}
 	if style.Shape != "" {
 		source += fmt.Sprintf(".Check(%q)", style.Shape)
 	}

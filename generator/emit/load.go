@@ -36,6 +36,7 @@ func convert(d *document.Document, keyHeader string, typedErrors map[string][]pl
 	}
 	spec.RemoveUnusedComponents()
 	spec.WalkSchemas(func(_ document.Pointer, n *document.Node) { keepTypeKeywords(n) })
+	markUint8Lists(spec)
 	addDeprecationReasons(spec)
 	loaded, err := openapi3.NewLoader().LoadFromData(spec.Root.JSON())
 	if err != nil {

@@ -50,6 +50,7 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 		}
 		defaultResponse := d.Root.At("paths", op.Path, strings.ToLower(op.Method), "responses", "default")
 		operations[i] = newOperation(p.Operations[i], op, defaultResponse.IsErrorResponse())
+		operations[i].Successes = successesOf(d, p.Operations[i], op)
 		operations[i].ErrorFuncs = errorFuncs(op, typedErrors[p.Operations[i].ID], taken)
 	})
 	return code, operations, err

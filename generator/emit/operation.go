@@ -32,6 +32,8 @@ type operation struct {
 	ErrorFuncs []errorFunc
 	// MediaTypes are the media types of the success responses.
 	MediaTypes []string
+	// Successes is nil if the operation has a single success status.
+	Successes []success
 	// InvalidReads is as in runtime.Operation.
 	InvalidReads []string
 }
@@ -149,3 +151,13 @@ func (o operation) StructTag() string {
 
 // Getters returns the methods of the input struct for parameters with a default.
 func (o operation) Getters() []getter { return getters(o.GoName+"Input", o.Input) }
+
+// AllowsReserved reports whether a parameter in the query may have reserved characters without encoding.
+func (o operation) AllowsReserved() bool {
+	for _, p := range o.Parameters {
+		if p.AllowReserved {
+			return true
+		}
+	}
+	return false
+}

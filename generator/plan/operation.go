@@ -192,6 +192,12 @@ func (b *builder) setStatuses(op *Operation, node *document.Node) {
 // ranges, such as 2XX, or a default.
 func successStatus(sorted []string) int {
 	for _, status := range sorted {
+		if status == "2XX" {
+			break
+		}
+		if status == "304" { // it only accompanies another success
+			continue
+		}
 		if code, err := strconv.Atoi(status); err == nil && code >= 200 && code < 400 {
 			return code
 		}

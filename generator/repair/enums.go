@@ -9,47 +9,25 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
-
-// listedValues returns the const or the enum of a schema.
-func listedValues(n *document.Node) []*document.Node {
-	if value := n.Get("const"); value != nil {
-		return []*document.Node{value}
-	}
-	return n.Get("enum").Elements()
-}
 
 func isScalar(n *document.Node) bool {
 	return slices.Contains([]string{"string", "integer", "number"}, typeOf(n))
 }
 
-// convertToEnums gives two other spellings of an enum the usual form: values next to the $ref of a plain type, and a union of
-// constants.
+// convertToEnums replaces a schema that has values next to the $ref of a plain type by an enum.
 func (r *repairer) convertToEnums() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		ref, _ := unwrap(n)
-		if target := r.Resolve(ref); target != ref && listedValues(n) != nil && listedValues(target) == nil && isScalar(target) {
+		if target := r.Resolve(ref); target != ref && spelling.ListedValues(n) != nil && spelling.ListedValues(target) == nil && isScalar(target) {
 			n.Delete("$ref", "allOf")
 			for _, keyword := range []string{"type", "format", "nullable"} {
 				if target.Has(keyword) && !n.Has(keyword) {
 					n.Set(keyword, target.Get(keyword).Clone())
 				}
 			}
-		}
-		values := document.NewArray()
-		for _, variant := range variants(n) {
-			if variant.Has("$ref") || listedValues(variant) == nil || declaresNull(variant) {
-				return
-			}
-			values.Items = append(values.Items, listedValues(variant)...)
-		}
-		if len(variants(n)) > 1 && len(valueTypes(document.NewObject("enum", values))) == 1 {
-			if declaresNull(n) {
-				values.Items = append(values.Items, &document.Node{Kind: document.Null, Text: "null"})
-			}
-			n.Delete("oneOf", "anyOf")
-			n.Set("enum", values)
 		}
 	})
 }
@@ -58,7 +36,7 @@ func (r *repairer) convertToEnums() {
 func (r *repairer) markEnums() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		values := document.NewArray()
-		for _, value := range listedValues(n) {
+		for _, value := range spelling.ListedValues(n) {
 			switch {
 			case typeOf(n) == "string" && slices.Contains([]document.Kind{document.String, document.Number, document.Bool}, value.Kind):
 				values.Items = append(values.Items, document.NewString(value.Text))

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -30,7 +31,7 @@ func (r *repairer) nameConflictingTypes() {
 		t.owners["Operation"+id], t.owners[id+"Input"] = op, op
 	}
 	// The types of parameters are copies without a name, unless they are JSON.
-	used := r.UsedComponents(func(p document.Pointer) bool { return hasNoGoType(p) || isTextParameter(p) })
+	used := r.UsedComponents(func(p document.Pointer) bool { return hasNoGoType(p) || spelling.IsInTextParameter(p) })
 	for _, schema := range r.listSchemas() {
 		if used[document.SchemaPointer(schema.Name)] {
 			t.owners[oapi.TypeName(schema.Name)] = schema.Value
@@ -47,13 +48,6 @@ func (r *repairer) nameConflictingTypes() {
 	for _, enum := range t.enums {
 		t.nameConstants(enum)
 	}
-}
-
-// isTextParameter reports whether a pointer leads into the schema of a parameter, and not into its content.
-func isTextParameter(p document.Pointer) bool {
-	tokens := p.Tokens()
-	i := slices.Index(tokens, "parameters")
-	return i >= 1 && i <= 3 && tokens[1] != "schemas" && len(tokens) > i+2 && tokens[i+2] == "schema"
 }
 
 func isEnum(n *document.Node) bool { return typeOf(n) == "string" && len(enumValues(n)) > 0 }

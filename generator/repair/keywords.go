@@ -6,6 +6,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/origin"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
 // removeExtensions removes all extensions, after it has recorded the values of x-go-name. It also replaces the schemas true and
@@ -35,18 +36,12 @@ func (r *repairer) removeUnusedKeywords() {
 		if !n.Has("$ref") {
 			return
 		}
-		addsNull := declaresNull(n) && !declaresNull(r.Resolve(n))
+		addsNull := spelling.DeclaresNull(n) && !spelling.DeclaresNull(r.Resolve(n))
 		n.Fields = document.NewObject("$ref", n.Get("$ref")).Fields
 		if addsNull {
 			addNull(n)
 		}
 	})
-}
-
-// declaresNull reports whether the keywords of a schema allow null, in the form of OpenAPI 3.0 or 3.1.
-func declaresNull(n *document.Node) bool {
-	return n.Get("nullable").True() || slices.Contains(n.Get("type").Strings(), "null") ||
-		slices.ContainsFunc(slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements()), isNull)
 }
 
 // removeRequiredUnions removes each oneOf and anyOf whose variants only list required properties. The object has one Go type, in
@@ -105,7 +100,7 @@ func (r *repairer) onlyRequired(schemas []*document.Node, seen map[*document.Nod
 					return nil, false
 				}
 				required = append(required, nested...)
-			case keyword == "type" && value.Str() == "object", slices.Contains(annotations, keyword), slices.Contains(unusedKeywords, keyword):
+			case keyword == "type" && value.Str() == "object", slices.Contains(spelling.Annotations, keyword), slices.Contains(unusedKeywords, keyword):
 			default:
 				return nil, false
 			}
@@ -118,7 +113,7 @@ func (r *repairer) onlyRequired(schemas []*document.Node, seen map[*document.Nod
 // example.
 func (r *repairer) addImpliedTypes() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
-		switch types := valueTypes(n); {
+		switch types := spelling.ValueTypes(n); {
 		case n.Has("type") || n.Has("$ref"):
 		case len(types) > 0:
 			n.Set("type", newTypeNode(types))
@@ -129,30 +124,6 @@ func (r *repairer) addImpliedTypes() {
 			n.Set("type", document.NewString("array"))
 		}
 	})
-}
-
-// valueTypes returns the types of the values in const or enum. null is the last type.
-func valueTypes(n *document.Node) []string {
-	var types []string
-	null := false
-	for _, value := range append(n.Get("enum").Elements(), n.Get("const")) {
-		if value == nil {
-			continue
-		}
-		name := value.Kind.String()
-		if value.Kind == document.Number && !strings.ContainsAny(value.Text, ".eE") {
-			name = "integer"
-		}
-		if value.Kind == document.Null {
-			null = true
-		} else if !slices.Contains(types, name) {
-			types = append(types, name)
-		}
-	}
-	if null {
-		types = append(types, "null")
-	}
-	return types
 }
 
 // newTypeNode returns a value for the keyword type: a string for a single type, and otherwise an array.

@@ -8,10 +8,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
-
-// annotations are the keywords that describe a schema to people. A schema does not inherit them by an allOf.
-var annotations = []string{"description", "summary", "title", "example", "examples", "deprecated", "default", "$comment"}
 
 // Limits of mergeAllOf. Nested allOf can double the size of a schema at each level.
 const maxMerges, maxPointerLength = 100_000, 600
@@ -72,12 +70,12 @@ func (m *merger) merge(into, n *document.Node, p document.Pointer) error {
 		if err := m.merge(into, member, p); err != nil {
 			return err
 		}
-		into.Delete(annotations...)
+		into.Delete(spelling.Annotations...)
 	}
 	for keyword, value := range n.Members() {
 		switch old := into.Get(keyword); {
 		case keyword == "allOf":
-		case old == nil || slices.Contains(annotations, keyword):
+		case old == nil || slices.Contains(spelling.Annotations, keyword):
 			into.Set(keyword, value.Clone())
 		case !bytes.Equal(old.JSON(), value.JSON()):
 			if err := m.mergeKeyword(into, keyword, value, p.To(keyword)); err != nil {
@@ -169,7 +167,7 @@ func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
 		var chosen *document.Node
 		if chosen, err = m.narrowRef(first, second); err == nil {
 			into.Fields = chosen.Clone().Fields
-			if (nullable || declaresNull(second)) && !m.allowsNull(into) {
+			if (nullable || spelling.DeclaresNull(second)) && !m.allowsNull(into) {
 				addNull(into)
 			}
 		}
@@ -182,7 +180,7 @@ func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
 
 // unwrap returns the only schema in an allOf or in a union with null. It returns other schemas as they are.
 func unwrap(n *document.Node) (schema *document.Node, nullable bool) {
-	if list := variants(n); len(list) == 1 && declaresNull(n) && !n.Has("properties") {
+	if list := variants(n); len(list) == 1 && spelling.DeclaresNull(n) && !n.Has("properties") {
 		n, nullable = list[0], true
 	}
 	if isWrappedRef(n) {

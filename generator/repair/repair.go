@@ -14,6 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/origin"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
 // Repair is a change of a spec.
@@ -49,6 +50,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		nameInlineTypes = r.nameAllTypes
 	}
 	for _, step := range []func(){
+		func() { spelling.Simplify(d, opts.Idiomatic) },
 		r.removeExtensions,
 		ifIdiomatic(r.sortNames),
 		ifIdiomatic(r.convertToEnums),

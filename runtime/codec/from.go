@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -31,7 +32,7 @@ func encodeVariant(union *json.RawMessage, pointer any, tag string, values []str
 		}
 		field.SetString(chosen)
 	}
-	text, err := jsoncodec.Marshal(pointer)
+	text, err := marshalComplete(pointer)
 	if err == nil && tag != "" && !field.IsValid() {
 		text, err = withTag(text, tag, values)
 	}
@@ -39,6 +40,16 @@ func encodeVariant(union *json.RawMessage, pointer any, tag string, values []str
 		*union = text
 	}
 	return err
+}
+
+// marshalComplete is like jsoncodec.Marshal, but fails if the value needs a union that was never set. Within the text of
+// another union, the handler could not find that mistake.
+func marshalComplete(value any) ([]byte, error) {
+	text, err := jsoncodec.Marshal(value)
+	if err == nil && bytes.Contains(text, []byte("null")) {
+		err = gotype.CheckUnions(reflect.ValueOf(value))
+	}
+	return text, err
 }
 
 // tagField returns the string field of a struct that holds a member, and the JSON of its constant. It returns the zero

@@ -20,7 +20,7 @@ type Parameter struct {
 	separator string
 	others    []string
 
-	isJSON, exploded, encoded, reserved bool
+	isJSON, exploded, encoded, reserved, allowsEmpty bool
 }
 
 // Check sets the shape that the value must have.
@@ -61,6 +61,12 @@ func (p Parameter) AllowReserved() Parameter {
 	return p
 }
 
+// AllowEmpty declares that a client may send an empty text. It counts as absent, unless it is a valid value.
+func (p Parameter) AllowEmpty() Parameter {
+	p.allowsEmpty = true
+	return p
+}
+
 // label returns a text for messages, such as "Query parameter pageSize".
 func (p *Parameter) label() string { return p.in + " parameter " + p.name }
 
@@ -82,7 +88,7 @@ func (p *Parameter) appendTexts(texts []string, isList bool) []string {
 	case inQuery:
 		return append(texts, p.queryTexts(isList)...)
 	case inHeader:
-		if fields := r.Header[http.CanonicalHeaderKey(p.name)]; len(fields) > 0 {
+		if fields := headerFields(r, p.name); len(fields) > 0 {
 			joined := strings.Join(fields, ",") // RFC 9110 section 5.3
 			if !isList {
 				return append(texts, strings.TrimSpace(joined))
@@ -109,6 +115,15 @@ func (p *Parameter) appendTexts(texts []string, isList bool) []string {
 	return texts
 }
 
+// headerFields returns the values of a header, also of Host, which net/http keeps in another place.
+func headerFields(r *http.Request, name string) []string {
+	name = http.CanonicalHeaderKey(name)
+	if name == "Host" && r.Host != "" {
+		return []string{r.Host}
+	}
+	return r.Header[name]
+}
+
 func (p *Parameter) queryTexts(isList bool) []string {
 	texts := p.query()[p.name]
 	switch {
@@ -129,10 +144,14 @@ func (p *Parameter) queryTexts(isList bool) []string {
 }
 
 func (p *Parameter) rawQuery() string {
-	if p.reserved {
-		return strings.ReplaceAll(p.request.http.URL.RawQuery, "+", "%2B")
+	query := p.request.http.URL.RawQuery
+	if p.request.allowsSemicolons {
+		query = strings.ReplaceAll(query, ";", "%3B")
 	}
-	return p.request.http.URL.RawQuery
+	if p.reserved {
+		query = strings.ReplaceAll(query, "+", "%2B")
+	}
+	return query
 }
 
 // query returns the parsed query.

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
@@ -45,8 +47,37 @@ func (p *Parameter) read(dest reflect.Value, required bool) bool {
 		}
 		return false
 	}
-	p.request.fail(p.set(dest, texts, isList))
+	err := p.set(dest, texts, isList)
+	if err == nil {
+		return true
+	}
+
+	isEmpty := len(texts) == 1 && texts[0] == ""
+	if isEmpty && p.allowsEmpty {
+		dest.SetZero()
+		return false
+	}
+	if isList && p.set(dest, p.otherElements(texts), true) == nil {
+		return true
+	}
+	p.request.fail(err)
 	return true
+}
+
+// otherElements returns the second meaning of the texts of a list, for the case that the first is invalid. An empty text
+// is also an empty list, many clients encode the commas between elements, and a header may have empty elements.
+func (p *Parameter) otherElements(texts []string) []string {
+	switch {
+	case p.in == inHeader:
+		return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
+	case len(texts) > 1:
+		return texts
+	case texts[0] == "":
+		return nil
+	case p.in == inQuery && p.separator != ",":
+		return texts
+	}
+	return strings.Split(texts[0], ",")
 }
 
 // set parses and checks the texts of the parameter, and stores them in dest.

@@ -12,12 +12,18 @@ type Request struct {
 	checker *Checker
 	query   url.Values // nil until it is parsed
 	err     error
+
+	allowsSemicolons bool
 }
 
 // NewRequest returns a Request that finds the shapes of bodies and parameters in checker.
 func NewRequest(r *http.Request, checker *Checker) *Request {
 	return &Request{http: r, checker: checker}
 }
+
+// AllowSemicolons declares that ";" in the query belongs to a value, as it may if a parameter has allowReserved. Otherwise
+// such a query is refused, because some proxies take ";" for a separator.
+func (r *Request) AllowSemicolons() { r.allowsSemicolons = true }
 
 // Err returns the error response for the first parameter or body that is missing or invalid, or nil.
 func (r *Request) Err() error { return r.err }

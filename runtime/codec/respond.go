@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -28,7 +29,10 @@ type jsonEncoder func(result any) ([][]byte, error)
 func respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, mediaTypes []string, toJSON jsonEncoder) error {
 	status := runtime.ResponseStatus(r.Context())
 	if isNil(result) && status == op.Status {
-		return fmt.Errorf("the function for %s returned neither a response nor an error", op.ID)
+		result = orEmpty(result)
+		if isNil(result) {
+			return noResultError(op)
+		}
 	}
 	if isNil(result) || status == http.StatusNoContent || status == http.StatusNotModified {
 		return RespondEmpty(w, r)
@@ -55,8 +59,8 @@ func respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, resu
 // RespondNullable is like Respond for an operation whose response may be null. It sends a nil result
 // as null.
 func RespondNullable(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, mediaTypes ...string) error {
-	if isNil(result) && runtime.ResponseStatus(r.Context()) == op.Status {
-		result = json.RawMessage("null")
+	if runtime.ResponseStatus(r.Context()) == op.Status {
+		result = orNull(result)
 	}
 	return Respond(w, r, op, result, mediaTypes...)
 }
@@ -65,6 +69,27 @@ func RespondNullable(w http.ResponseWriter, r *http.Request, op *runtime.Operati
 func RespondEmpty(w http.ResponseWriter, r *http.Request) error {
 	runtime.WriteResponse(w, r, "", nil)
 	return nil
+}
+
+func noResultError(op *runtime.Operation) error {
+	return fmt.Errorf("the function for %s returned neither a response nor an error", op.ID)
+}
+
+// orNull replaces a nil result, and a union that was never set, by null.
+func orNull(result any) any {
+	if isNil(result) || gotype.Of(reflect.TypeOf(result)).IsUnset(reflect.ValueOf(result)) {
+		return json.RawMessage("null")
+	}
+	return result
+}
+
+// orEmpty replaces a nil slice by an empty one, because Go code treats both alike. Raw JSON cannot be empty.
+func orEmpty(result any) any {
+	v := reflect.ValueOf(result)
+	if _, isRaw := result.(json.RawMessage); isRaw || v.Kind() != reflect.Slice || !v.IsNil() {
+		return result
+	}
+	return reflect.MakeSlice(v.Type(), 0, 0).Interface()
 }
 
 func isNil(result any) bool {

@@ -19,3 +19,9 @@ func Default[T any](text string) T {
 func MarshalConstant(value, constant string) ([]byte, error) {
 	return jsoncodec.Marshal(cmp.Or(value, constant))
 }
+
+// Uint8List is an array of integers with the format uint8. A plain []uint8 is a []byte, whose JSON is a string in base64.
+type Uint8List[T ~uint8] []T
+
+// MarshalJSON writes an array of numbers.
+func (l Uint8List[T]) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(l) }

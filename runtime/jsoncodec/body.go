@@ -32,12 +32,16 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // MarshalBody returns the body of a response for a generated model: the same JSON value as Marshal,
 // and a newline. The caller writes the parts in their order. There is at least one part.
+// Unlike Marshal, it returns an error if a required union was never set.
 //
 // A json.RawMessage must be valid JSON, because MarshalBody does not read it. If it is large, it
 // is not copied either, but becomes a part. It must not change until that part is written.
 func MarshalBody(value any) (parts [][]byte, err error) {
 	var e encoder
 	last := e.encode(value, "\n")
+	if e.err == nil && e.hasUnsetUnion {
+		e.err = gotype.CheckUnions(reflect.ValueOf(value))
+	}
 	if e.err != nil {
 		return nil, e.err
 	}
@@ -64,6 +68,8 @@ type encoder struct {
 	err   error
 	// compactRaw checks raw JSON and removes its white space. The result is then a single part.
 	compactRaw bool
+	// hasUnsetUnion is true if the encoder has written a union that was never set.
+	hasUnsetUnion bool
 }
 
 //nolint:gocyclo // a flat switch with one case for each kind
@@ -91,7 +97,9 @@ func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth
 	case gotype.Raw:
 		return e.appendRaw(out, v.Bytes())
 	case gotype.Union:
-		return e.appendRaw(out, v.Field(0).Bytes())
+		text := v.Field(0).Bytes()
+		e.hasUnsetUnion = e.hasUnsetUnion || text == nil
+		return e.appendRaw(out, text)
 	case gotype.Pointer:
 		if v.IsNil() {
 			return append(out, "null"...)
@@ -163,6 +171,9 @@ func (e *encoder) appendOther(out []byte, v reflect.Value) []byte {
 	}
 	var text []byte
 	text, e.err = encode(v.Interface())
+	if e.err == nil && !e.compactRaw && gotype.CheckUnions(v) != nil {
+		e.hasUnsetUnion = true
+	}
 	return append(out, text...)
 }
 
@@ -194,7 +205,7 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 		field := &t.Fields[i]
 		value := v.Field(field.Index)
 		isConst := field.Const != "" && value.IsZero()
-		if !isConst && (field.OmitEmpty && isEmpty(value) || field.OmitNil && value.IsNil()) || hasAdditional && isReplaced(t, v, field) {
+		if !isConst && (field.OmitEmpty && isEmpty(field.Type, value) || field.OmitNil && value.IsNil()) || hasAdditional && isReplaced(t, v, field) {
 			continue
 		}
 		switch out = append(out, field.Prefix...); {
@@ -235,11 +246,11 @@ func isReplaced(t *gotype.Type, v reflect.Value, field *gotype.Field) bool {
 	return entry.IsValid() && (t.Required == 0 || !entry.IsNil() || v.Field(field.Index).IsZero())
 }
 
-// isEmpty reports whether the option omitempty omits a value.
-func isEmpty(v reflect.Value) bool {
+// isEmpty reports whether the option omitempty omits a value. An optional union that was never set is absent.
+func isEmpty(t *gotype.Type, v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Pointer:
-		return v.IsNil()
+		return v.IsNil() || t.IsUnset(v)
 	case reflect.Array, reflect.Map, reflect.Slice:
 		return v.Len() == 0
 	case reflect.Struct:

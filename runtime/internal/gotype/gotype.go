@@ -142,6 +142,8 @@ func kindOf(t reflect.Type) Kind {
 		return Number
 	case t.Kind() == reflect.Map && t.PkgPath() == "github.com/oapi-codegen/nullable":
 		return Nullable
+	case strings.HasPrefix(t.Name(), "Uint8List[") && strings.HasSuffix(t.PkgPath(), "/runtime/codec"):
+		return Slice
 	case hasOwnEncoding(t):
 		return generatedKind(t)
 	}

@@ -1,0 +1,77 @@
+package spelling
+
+import (
+	"slices"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+// DeclaresNull reports whether the keywords of a schema allow null, in the form of OpenAPI 3.0 or 3.1.
+func DeclaresNull(n *document.Node) bool {
+	return n.Get("nullable").True() || hasTypeNull(n) || slices.ContainsFunc(allVariants(n), isNull)
+}
+
+func allVariants(n *document.Node) []*document.Node {
+	return slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements())
+}
+
+func isNull(n *document.Node) bool { return n.Get("type").Str() == "null" }
+
+func hasTypeNull(n *document.Node) bool { return slices.Contains(n.Get("type").Strings(), "null") }
+
+func typesWithoutNull(n *document.Node) []string {
+	return slices.DeleteFunc(n.Get("type").Strings(), func(name string) bool { return name == "null" })
+}
+
+func onlyAddsNull(n *document.Node) bool { return isModifier(n) && DeclaresNull(n) && !n.Has("type") }
+
+// allowNull makes null a valid value of a schema.
+func allowNull(n *document.Node) {
+	switch name := n.Get("type").Str(); {
+	case DeclaresNull(n):
+	case name != "":
+		n.Set("type", document.NewArray(name, "null"))
+	default:
+		n.Set("nullable", document.NewBool(true))
+	}
+}
+
+// simplifyNullVariants gives each variant that stands for null the form "type: null".
+func (s schema) simplifyNullVariants() {
+	for _, variant := range allVariants(s.Node) {
+		if meansNull(s.doc.Resolve(variant)) {
+			variant.Fields = document.NewObject("type", "null").Fields
+		}
+	}
+}
+
+// meansNull reports whether a variant stands for null. OpenAPI 3.0 has no such type, so specs also write only "nullable: true".
+func meansNull(n *document.Node) bool {
+	if values := ListedValues(n); len(values) == 1 {
+		return values[0].Kind == document.Null
+	}
+	if n.Has("type") {
+		return hasTypeNull(n) && len(typesWithoutNull(n)) == 0
+	}
+	saysMore := func(f document.Field) bool { return f.Name != "nullable" && !isAnnotation(f.Name) }
+	return n.Get("nullable").True() && !slices.ContainsFunc(n.Fields, saysMore)
+}
+
+// simplifyNullableRef handles a schema that only wraps a $ref, if either of them allows null.
+func (s schema) simplifyNullableRef() {
+	ref := wrappedRef(s.Node)
+	if ref == nil || ref == s.Node {
+		return
+	}
+	target := s.doc.Resolve(ref)
+	switch {
+	case s.isComponent():
+	case DeclaresNull(target):
+		unwrap(s.Node)
+	case DeclaresNull(s.Node) && s.Has("type"): // OpenAPI 3.0 wants a type beside nullable, which repeats that of the target
+		if target.HasStructure() || slices.Equal(typesWithoutNull(s.Node), typesWithoutNull(target)) {
+			s.Delete("type")
+			allowNull(s.Node)
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package gotype
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"strconv"
+)
+
+// CheckUnions returns an error that names the field if a value needs a union that was never set. It walks the
+// whole value, which must have no cycle. So callers first encode the value, and call it only if they have a suspicion.
+func CheckUnions(v reflect.Value) error {
+	pointer, found := Of(v.Type()).findUnset(v)
+	switch {
+	case !found:
+		return nil
+	case pointer == "":
+		return errors.New("the union " + reflect.Indirect(v).Type().Name() + " is not set; call one of its From methods")
+	}
+	return fmt.Errorf("the union in the field %s is not set; call one of its From methods", pointer)
+}
+
+// IsUnset reports whether v is a union that was never set, or a pointer to such a union.
+func (t *Type) IsUnset(v reflect.Value) bool {
+	switch t.Kind {
+	case Pointer:
+		return !v.IsNil() && t.Elem.IsUnset(v.Elem())
+	case Union:
+		return v.Field(0).IsNil()
+	case Other:
+		if !isUnionWithFields(t.Go) || !v.Field(v.NumField()-1).IsZero() {
+			return false
+		}
+		// The fields next to the variants may be a complete value, unless the variants have a discriminator.
+		return v.IsZero() || t.Go.Implements(discriminated)
+	}
+	return false
+}
+
+var discriminated = reflect.TypeFor[interface{ Discriminator() (string, error) }]()
+
+// findUnset returns the path to a required union in v that was never set.
+func (t *Type) findUnset(v reflect.Value) (pointer string, found bool) {
+	if t.IsUnset(v) {
+		return "", true
+	}
+	switch {
+	case t.Kind == Pointer, v.Kind() == reflect.Interface:
+		if !v.IsNil() {
+			return Of(v.Elem().Type()).findUnset(v.Elem())
+		}
+	case t.Kind == Nullable:
+		value := v.MapIndex(reflect.ValueOf(true))
+		if value.IsValid() && !t.Elem.IsUnset(value) {
+			return t.Elem.findUnset(value)
+		}
+	case t.Kind == Slice, t.Kind == Map:
+		return t.findUnsetElement(v)
+	case v.Kind() == reflect.Struct:
+		return t.findUnsetField(v)
+	}
+	return "", false
+}
+
+func (t *Type) findUnsetElement(v reflect.Value) (pointer string, found bool) {
+	for key, element := range v.Seq2() {
+		pointer, found = t.Elem.findUnset(element)
+		if !found {
+			continue
+		}
+		if t.Kind == Slice {
+			return "/" + strconv.FormatInt(key.Int(), 10) + pointer, true
+		}
+		return "/" + key.String() + pointer, true
+	}
+	return "", false
+}
+
+func (t *Type) findUnsetField(v reflect.Value) (pointer string, found bool) {
+	for _, field := range t.Fields {
+		value := v.Field(field.Index)
+		if field.OmitEmpty && field.Type.IsUnset(value) {
+			continue
+		}
+		if value.IsZero() && t.hasAdditional(v, field.Name) { // the entry replaces the field, or records its absence
+			continue
+		}
+		if pointer, found = field.Type.findUnset(value); found {
+			return "/" + field.Name + pointer, true
+		}
+	}
+	if t.Additional == nil {
+		return "", false
+	}
+	return t.Additional.Type.findUnset(v.Field(t.Additional.Index))
+}
+
+func (t *Type) hasAdditional(v reflect.Value, name string) bool {
+	return t.Additional != nil && v.Field(t.Additional.Index).MapIndex(reflect.ValueOf(name)).IsValid()
+}
