@@ -114,7 +114,8 @@ func (p *Parameter) check(value reflect.Value) error {
 	if value.Kind() != reflect.Slice {
 		texts = append(texts, fmt.Sprint(value))
 	} else {
-		for _, element := range value.Seq2() {
+		for i := range value.Len() { // with an iterator, each Parameter would move to the heap
+			element := value.Index(i)
 			if text := fmt.Sprint(element); text != "" || p.in != inHeader { // RFC 9110 section 5.6.1.2
 				texts = append(texts, text)
 			}

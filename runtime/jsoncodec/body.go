@@ -202,17 +202,32 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 	for i := range t.Fields {
 		field := &t.Fields[i]
 		value := v.Field(field.Index)
-		isConst := field.Const != "" && value.IsZero()
-		if !isConst && (field.OmitEmpty && isEmpty(field.Type, value) || field.OmitNil && value.IsNil()) || hasAdditional && isReplaced(t, v, field) {
+		if hasAdditional && isReplaced(t, v, field) {
 			continue
 		}
-		switch out = append(out, field.Prefix...); {
-		case isConst:
-			out = append(out, field.Const...)
-		case field.Type.Kind == gotype.String:
-			out = appendString(out, value.String())
+		if field.Const != "" && value.IsZero() {
+			out = append(appendPrefix(out, field), field.Const...)
+			out = append(out, ',')
+			continue
+		}
+		// The most frequent kinds of fields need no call of appendValue.
+		switch field.Form {
+		case gotype.RequiredString:
+			out = appendString(appendPrefix(out, field), value.String())
+		case gotype.RequiredInt:
+			out = strconv.AppendInt(appendPrefix(out, field), value.Int(), 10)
+		case gotype.RequiredBool:
+			out = strconv.AppendBool(appendPrefix(out, field), value.Bool())
+		case gotype.OptionalString:
+			if value.IsNil() {
+				continue
+			}
+			out = appendString(appendPrefix(out, field), value.Elem().String())
 		default:
-			out = e.appendValue(out, field.Type, value, depth)
+			if isOmitted(field, value) {
+				continue
+			}
+			out = e.appendValue(appendPrefix(out, field), field.Type, value, depth)
 		}
 		out = append(out, ',')
 	}
@@ -220,6 +235,25 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 		return e.appendAdditional(out, t, v, depth)
 	}
 	return out
+}
+
+// appendPrefix appends the name of a field. A copy of a constant size is faster, because it needs no call.
+func appendPrefix(out []byte, field *gotype.Field) []byte {
+	const size = len(field.PaddedPrefix)
+	if len(field.Prefix) > size || cap(out)-len(out) < size {
+		return append(out, field.Prefix...)
+	}
+	target := (*[size]byte)(out[len(out) : len(out)+size])
+	*target = field.PaddedPrefix
+	return out[:len(out)+len(field.Prefix)]
+}
+
+// isOmitted reports whether the option of a field omits its value.
+func isOmitted(field *gotype.Field, value reflect.Value) bool {
+	if field.OmitNil {
+		return value.IsNil()
+	}
+	return field.OmitEmpty && isEmpty(field.Type, value)
 }
 
 // appendAdditional appends the additional properties of a struct, each with a comma.

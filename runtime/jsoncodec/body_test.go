@@ -22,6 +22,11 @@ func TestMarshalBodyAgreesWithEncodingJSON(t *testing.T) {
 		Strings map[string]string   `json:"strings"`
 		Flags   map[string][]*bool  `json:"flags,omitempty"`
 		Numbers map[int8][2]float32 `json:"numbers"`
+		ID      int64               `json:"thirteen-char"`
+		IsSet   bool                `json:"fourteen-chars"`
+		Doc     *string             `json:"doc,omitempty"`
+		Note    *string             `json:"note"`
+		Label   string              `json:"label,omitempty"`
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		v := rapid.Make[Value]().Draw(t, "value")

@@ -73,6 +73,30 @@ type Field struct {
 	OmitNil   bool // the option omitzero of a slice or a map
 	// Const is the JSON that replaces the zero value, from the tag const. It may be empty.
 	Const string
+	Form  Form
+	// PaddedPrefix has the first bytes of Prefix.
+	PaddedPrefix [16]byte
+}
+
+// Form is a frequent combination of a field's type and option. It is zero for other fields.
+type Form uint8
+
+// The forms. A required field has no option, and an optional one is a pointer with the option omitempty.
+const (
+	RequiredString Form = iota + 1
+	RequiredInt
+	RequiredBool
+	OptionalString
+)
+
+func (f *Field) form() Form {
+	if !f.OmitEmpty {
+		return map[Kind]Form{String: RequiredString, Int: RequiredInt, Bool: RequiredBool}[f.Type.Kind]
+	}
+	if f.Type.IsStringPointer {
+		return OptionalString
+	}
+	return 0
 }
 
 // StringMap is the most frequent type of maps. Callers handle it without reflection.
@@ -80,8 +104,11 @@ var StringMap = reflect.TypeFor[map[string]string]()
 
 // AsStringMap returns a map for which IsStringMap is true.
 func AsStringMap(v reflect.Value) map[string]string {
+	if entries, ok := reflect.TypeAssert[map[string]string](v); ok {
+		return entries
+	}
 	var entries map[string]string
-	reflect.ValueOf(&entries).Elem().Set(v) // v.Convert would compare the names of types, and allocate
+	reflect.ValueOf(&entries).Elem().Set(v) // faster than v.Convert, which compares the names of types
 	return entries
 }
 
@@ -229,6 +256,8 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 			} else if option == "" {
 				t.Required |= 1 << len(t.Fields)
 			}
+			f.Form = f.form()
+			copy(f.PaddedPrefix[:], f.Prefix)
 			t.Fields = append(t.Fields, f)
 			t.names.Add(name)
 		}
