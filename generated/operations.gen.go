@@ -159,8 +159,9 @@ func FindOperation(id string) *runtime.Operation {
 // Routes returns the routes of all operations. Pass them to Mount of package echov4, or add them to your
 // router yourself. The guard authorizes each request before the handler runs.
 func Routes(api API, guard *runtime.Guard) []codec.Route {
-	api.GetConfig = codec.WithConfigDefaults(api.GetConfig, api.endpoints(), guard)
 	table := codec.NewRouteTable(Operations)
+	api.GetConfig = codec.WatchSeparator(table, api.GetConfig)
+	api.GetConfig = codec.WithConfigDefaults(api.GetConfig, api.endpoints(), guard)
 	table.Add(OperationGetConfig, guard, api.handleGetConfig)
 	table.Add(OperationGetToken, guard, api.handleGetToken)
 	table.Add(OperationListNamespaces, guard, api.handleListNamespaces)

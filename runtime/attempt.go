@@ -49,6 +49,8 @@ type exchange struct {
 	turn         *turn         // set while a caller who is not accepted uses the store
 	hasReadFirst bool          // the server has accepted a request of the guard before the caller's own
 	deniedReads  int
+	// lacksSeparator is true if the read of the advertised namespace-separator has failed.
+	lacksSeparator bool
 	// withheldLimit is the true value of state.maxBody if admitUnchecked has lowered it, and otherwise zero.
 	withheldLimit int64
 

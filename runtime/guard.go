@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -33,6 +34,7 @@ type Guard struct {
 	seesReads        atomic.Bool               // a GET request has reached the guard within the server
 	reportedUnused   sync.Map                  // the IDs of operations; see reportUnusedTransaction
 	usingTransaction sync.Map                  // the operations that have used their transaction; see mayBypassTransaction
+	separators       separators.Table
 	callers          callers
 	arrivals         counter[string] // the commits, by key
 	commits          recentCommits
@@ -234,6 +236,7 @@ func (x *exchange) serve() (err error) {
 		reached.Store(true)
 	}
 	state.position = g.locate(x.r, x.outer, state, state.hasRule())
+	state.separators = &g.separators
 	x.recovery = newRecovery(x)
 	g.warnOfPosition(x.r, state)
 	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)

@@ -127,6 +127,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 	}
 	state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), wrapper: g, matched: route.op}
 	state.position.layer, state.failure = h.layer, h.failure
+	state.separators = &g.separators
 	if e.op.isMutation() {
 		if reads != nil {
 			state.position.inner = &entry.Point{Server: reads, Request: r}

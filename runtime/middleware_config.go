@@ -29,6 +29,7 @@ func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Ha
 
 // setLifetime changes the response in a. It replaces or removes a lifetime that the server has set, because
 // only the guard knows how long it keeps records. outer has the headers of outer middlewares.
+// It also records the advertised namespace-separator.
 func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
 	body, err := decodeResponse(a.header, outer, a.body.Bytes(), maxStoredBody)
 	if err != nil {
@@ -38,6 +39,7 @@ func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
 	if json.Unmarshal(body, &config) != nil || config == nil {
 		return errors.New("the body is not a JSON object")
 	}
+	g.separators.Learn(body)
 	config["idempotency-key-lifetime"] = strconv.AppendQuote(nil, FormatDuration(g.Lifetime()))
 	if g.cfg.HideLifetime {
 		delete(config, "idempotency-key-lifetime")

@@ -211,7 +211,10 @@ func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 		path, hasPrefix := escapedPath(r), slices.Contains(h.template, "{prefix}")
 		for _, sibling := range siblings {
 			s, ok := sibling.(*guardedHandler)
-			if !ok || s.op.Method != http.MethodGet || slices.Contains(s.template, "{prefix}") != hasPrefix {
+			if !ok || s.op.Method != http.MethodGet {
+				continue
+			}
+			if slices.Contains(s.template, "{prefix}") != hasPrefix && !isConfig(s.op) {
 				continue
 			}
 			if _, matches := matchPath(s.template, path); matches && (best == nil || len(s.template) > len(best.template)) {

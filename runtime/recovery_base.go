@@ -11,6 +11,9 @@ import (
 // An object is always loaded below base, because the load of another version may not see it. The list of namespaces
 // may exist only in another version: a spec can add tables below /v2, and leave the namespaces below /v1.
 func (r reader) baseFor(base, path string) string {
+	if isConfigRead(path) {
+		return r.configBase(base)
+	}
 	if path != iceberg.NamespacesPath {
 		return base
 	}

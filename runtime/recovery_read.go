@@ -99,6 +99,9 @@ func (r reader) readFor(purpose readPurpose, path string) reading {
 	case verdict.ReadFound, verdict.ReadMissing:
 		r.hasReadFirst = true
 	}
+	if found.result == verdict.ReadMissing && r.lacksSeparator && !isConfigRead(path) { // the server may have looked in another namespace
+		return reading{result: verdict.ReadFailed, status: http.StatusServiceUnavailable}
+	}
 	return found
 }
 
@@ -209,7 +212,7 @@ func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose,
 	if purpose != forCredentials {
 		request.Header.Del(delegationHeader)
 	}
-	passesMiddlewares := !mark.HasReachedGuard.Load()
+	passesMiddlewares := !mark.HasReachedGuard.Load() && !isConfigRead(path) // the configuration may need no token
 	found := r.g.sendRead(target.server, request, givesUp)
 	if passesMiddlewares && isSuccess(found.status) && !found.isInconclusive {
 		r.g.callers.hasReusableTokens.Store(true)
@@ -295,6 +298,7 @@ func (r reader) newRead(ctx context.Context, caller *http.Request, original *url
 	if original.RawQuery != "" { // it may select the tenant
 		query := original.Query()
 		maps.DeleteFunc(query, func(name string, _ []string) bool { return !iceberg.IsQueryOfRead(name) })
+		maps.Copy(query, target.Query())
 		target.RawQuery = query.Encode()
 	}
 	request := &http.Request{

@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
 // Request is the parameter of Config.Authorize, Config.Reconcile and Config.Replay. It is valid only
@@ -57,6 +58,7 @@ type requestState struct {
 	pathValues []pathValue
 	maxBody    int64
 	position   position
+	separators *separators.Table // of the guard
 	// wrapper is set if Middleware serves the request. matched differs from op after servedOperations.prefer.
 	wrapper *Guard
 	matched *Operation
@@ -107,6 +109,8 @@ func (c *stateContext) Value(key any) any {
 		return c.header
 	case key == entry.OperationKey{}:
 		return c.state.op
+	case key == separators.TableKey{} && c.state.separators != nil:
+		return c.state.separators
 	case key == entry.HasStatusKey{}:
 		return c.state.response.status != 0
 	}

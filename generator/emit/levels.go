@@ -25,3 +25,8 @@ func (o operation) Levels() (methods []levelsMethod) {
 	}
 	return methods
 }
+
+// HasLevels reports whether any operation has a namespace.
+func (d templateData) HasLevels() bool {
+	return slices.ContainsFunc(d.Operations, func(o operation) bool { return o.Levels() != nil })
+}

@@ -71,3 +71,8 @@ func (e Engine) HasFewRetries() bool { return e.isJava() }
 // Java does this, because RESTUtil.encodeString encodes names as HTML forms do. The result is true for
 // all versions.
 func (e Engine) EncodesSpaceAsPlus() bool { return e.isJava() }
+
+// DecodesSeparator reports whether the engine sends the advertised separator %2E as a plain dot.
+//
+// PyIceberg does this, in RestCatalog. The result is true for all versions.
+func (e Engine) DecodesSeparator() bool { return e.isPyIceberg() }

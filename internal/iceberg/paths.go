@@ -1,7 +1,6 @@
 package iceberg
 
 import (
-	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -15,23 +14,12 @@ type Identifier struct {
 	Name      string
 }
 
-// Separator joins the levels of a namespace in a path. A server may advertise its own separator.
-type Separator string
-
-// DefaultSeparator is the separator that applies if a server advertises no other. An empty Separator
-// has the same meaning.
-const DefaultSeparator Separator = "\x1f"
-
-func (s Separator) join(levels []string) string {
-	return strings.Join(levels, string(cmp.Or(s, DefaultSeparator)))
-}
-
 // escape encodes both space and plus, because some servers read "+" as a space and others do not.
 func escape(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
 
 // PathOf returns the escaped path that loads a table or view, after the prefix.
 func (r Rule) PathOf(id Identifier, separator Separator) string {
-	return Fill(r.Read, []string{escape(separator.join(id.Namespace)), escape(id.Name)})
+	return Fill(r.Read, []string{separator.join(id.Namespace), escape(id.Name)})
 }
 
 // ObjectPaths returns the escaped paths that load the object of a request before and after the request.
@@ -57,13 +45,21 @@ func (r Rule) ObjectPaths(segments []string, body func() []byte, separator Separ
 	return after, after
 }
 
+// HasNamespaceInBody reports whether the path of the object needs a Separator, because the body has the levels of its namespace.
+func (r Rule) HasNamespaceInBody() bool {
+	if r.Name == InBody {
+		return r.Kind == Namespace
+	}
+	return r.Name == InSourceAndDestination || r.Name == InChanges
+}
+
 type transaction struct {
 	Changes []struct{ Identifier Identifier } `json:"table-changes"`
 }
 
 // childPath returns the path of an object that a request adds below the parent in its path.
 func (r Rule) childPath(segments []string, child Identifier, separator Separator) string {
-	name, hasName := child.Name, child.Name != ""
+	name, hasName := escape(child.Name), child.Name != ""
 	if r.Kind == Namespace {
 		name, hasName = separator.join(child.Namespace), len(child.Namespace) > 0
 	}
@@ -73,7 +69,7 @@ func (r Rule) childPath(segments []string, child Identifier, separator Separator
 	if !hasName || parent < 0 {
 		return ""
 	}
-	return firstSegments(segments, parent) + "/" + template[parent] + "/" + escape(name)
+	return firstSegments(segments, parent) + "/" + template[parent] + "/" + name
 }
 
 // firstSegments returns the path that consists of at most n segments.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // Routes returns the routes for generated code that has no handlers. api is the generated struct,
@@ -75,7 +74,7 @@ func adaptFunction(op *runtime.Operation, function reflect.Value, mediaTypes []s
 
 // marshalChecked checks and compacts the raw JSON in a result, because the callers of Routes may rely on that.
 func marshalChecked(result any) ([][]byte, error) {
-	text, err := jsoncodec.Marshal(result)
+	text, err := marshalComplete(result)
 	return [][]byte{append(text, '\n')}, err
 }
 
@@ -85,7 +84,7 @@ func readTaggedInput(r *Request, input reflect.Value) {
 	var mediaTypes []string
 	var bodies []reflect.StructField // for each media type
 	for field, value := range input.Fields() {
-		if readTaggedParameter(r, field.Tag, value) {
+		if !field.IsExported() || readTaggedParameter(r, field.Tag, value) {
 			continue
 		}
 		for mediaType := range strings.FieldsSeq(cmp.Or(field.Tag.Get("body"), jsonType)) {

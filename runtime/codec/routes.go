@@ -27,6 +27,7 @@ func (r Route) ColonPath() string {
 type RouteTable struct {
 	routes []Route
 	taken  map[string]bool
+	config *configSource // see WatchSeparator
 }
 
 // NewRouteTable returns an empty table. operations are all operations of the spec.
@@ -41,6 +42,7 @@ func NewRouteTable(operations []*runtime.Operation) *RouteTable {
 // Add adds the route of an operation, on which the guard runs the handler. An operation below
 // {prefix} has a second route without it, unless the spec has an operation with that path.
 func (t *RouteTable) Add(op *runtime.Operation, guard *runtime.Guard, handler runtime.Handler) {
+	handler = t.config.provideTo(handler)
 	t.routes = append(t.routes, Route{op, op.Path, guard.Handler(op, op.Path, handler)})
 	short := strings.Replace(op.Path, "/{prefix}/", "/", 1)
 	if pattern := routeWithoutNames(op.Method, short); !t.taken[pattern] {

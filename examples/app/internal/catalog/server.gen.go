@@ -4,7 +4,8 @@ package catalog
 
 import (
 	"context"
-	"strings"
+
+	"github.com/onceberg/onceberg/runtime/codec"
 )
 
 // API has a function for each operation. If a function is nil, the server responds to the
@@ -261,6 +262,8 @@ type ListNamespacesInput struct {
 	PageToken *string `query:"pageToken"`
 	// parent names the namespace whose children the client wants; it is nil for the top level.
 	Parent *string `query:"parent"`
+
+	levels codec.Levels
 }
 
 // ParentLevels returns the levels of Parent, beginning with the outermost. It returns nil for the top level.
@@ -268,7 +271,7 @@ func (t ListNamespacesInput) ParentLevels() []string {
 	if t.Parent == nil {
 		return nil
 	}
-	return strings.Split(*t.Parent, "\x1f")
+	return t.levels.Split(*t.Parent)
 }
 
 // CreateNamespaceInput is the input of CreateNamespace.
@@ -284,11 +287,13 @@ type LoadNamespaceMetadataInput struct {
 	Prefix string `path:"prefix"`
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadNamespaceMetadataInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // DropNamespaceInput is the input of DropNamespace.
@@ -297,11 +302,13 @@ type DropNamespaceInput struct {
 	Prefix string `path:"prefix"`
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t DropNamespaceInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // NamespaceExistsInput is the input of NamespaceExists.
@@ -310,11 +317,13 @@ type NamespaceExistsInput struct {
 	Prefix string `path:"prefix"`
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t NamespaceExistsInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // UpdatePropertiesInput is the input of UpdateProperties.
@@ -324,11 +333,13 @@ type UpdatePropertiesInput struct {
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string                           `path:"namespace"`
 	Body      UpdateNamespacePropertiesRequest `shape:"UpdateNamespacePropertiesRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t UpdatePropertiesInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // ListTablesInput is the input of ListTables.
@@ -341,11 +352,13 @@ type ListTablesInput struct {
 	PageSize *int64 `query:"pageSize"`
 	// pageToken is empty for the first page, and then the last next-page-token; if it is nil, send all entries.
 	PageToken *string `query:"pageToken"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ListTablesInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // CreateTableInput is the input of CreateTable.
@@ -357,11 +370,13 @@ type CreateTableInput struct {
 	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []DataAccess       `header:"X-Iceberg-Access-Delegation"`
 	Body                     CreateTableRequest `shape:"CreateTableRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t CreateTableInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // ListFunctionsInput is the input of ListFunctions.
@@ -374,11 +389,13 @@ type ListFunctionsInput struct {
 	PageSize *int64 `query:"pageSize"`
 	// pageToken is empty for the first page, and then the last next-page-token; if it is nil, send all entries.
 	PageToken *string `query:"pageToken"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ListFunctionsInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // LoadFunctionInput is the input of LoadFunction.
@@ -389,11 +406,13 @@ type LoadFunctionInput struct {
 	Namespace string `path:"namespace"`
 	// function names the function within its namespace.
 	Function string `path:"function"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadFunctionInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // PlanTableScanInput is the input of PlanTableScan.
@@ -407,11 +426,13 @@ type PlanTableScanInput struct {
 	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []DataAccess          `header:"X-Iceberg-Access-Delegation"`
 	Body                     *PlanTableScanRequest `shape:"PlanTableScanRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t PlanTableScanInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // FetchPlanningResultInput is the input of FetchPlanningResult.
@@ -426,11 +447,13 @@ type FetchPlanningResultInput struct {
 	PlanID string `path:"plan-id"`
 	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []DataAccess `header:"X-Iceberg-Access-Delegation"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t FetchPlanningResultInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // CancelPlanningInput is the input of CancelPlanning.
@@ -445,11 +468,13 @@ type CancelPlanningInput struct {
 	PlanID string `path:"plan-id"`
 	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []DataAccess `header:"X-Iceberg-Access-Delegation"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t CancelPlanningInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // FetchScanTasksInput is the input of FetchScanTasks.
@@ -461,11 +486,13 @@ type FetchScanTasksInput struct {
 	// table names the table within its namespace.
 	Table string                 `path:"table"`
 	Body  *FetchScanTasksRequest `shape:"FetchScanTasksRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t FetchScanTasksInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // RegisterTableInput is the input of RegisterTable.
@@ -477,11 +504,13 @@ type RegisterTableInput struct {
 	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []DataAccess         `header:"X-Iceberg-Access-Delegation"`
 	Body                     RegisterTableRequest `shape:"RegisterTableRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t RegisterTableInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // LoadTableInput is the input of LoadTable.
@@ -500,11 +529,13 @@ type LoadTableInput struct {
 	IfNoneMatch *string `header:"If-None-Match"`
 	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []DataAccess `header:"X-Iceberg-Access-Delegation"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadTableInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // UpdateTableInput is the input of UpdateTable.
@@ -516,11 +547,13 @@ type UpdateTableInput struct {
 	// table names the table within its namespace.
 	Table string             `path:"table"`
 	Body  CommitTableRequest `shape:"CommitTableRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t UpdateTableInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // DropTableInput is the input of DropTable.
@@ -533,11 +566,13 @@ type DropTableInput struct {
 	Table string `path:"table"`
 	// purgeRequested is true if the client also wants the table's files to be deleted.
 	PurgeRequested *bool `query:"purgeRequested"` // defaults to false.
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t DropTableInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // GetPurgeRequested returns PurgeRequested, or the default false if it is absent.
@@ -556,11 +591,13 @@ type TableExistsInput struct {
 	Namespace string `path:"namespace"`
 	// table names the table within its namespace.
 	Table string `path:"table"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t TableExistsInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // UnregisterTableInput is the input of UnregisterTable.
@@ -571,11 +608,13 @@ type UnregisterTableInput struct {
 	Namespace string `path:"namespace"`
 	// table names the table within its namespace.
 	Table string `path:"table"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t UnregisterTableInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // LoadCredentialsInput is the input of LoadCredentials.
@@ -590,11 +629,13 @@ type LoadCredentialsInput struct {
 	PlanID *string `query:"planId"`
 	// referenced-by lists the views through which the client has reached this object, beginning with the outermost.
 	ReferencedBy *string `query:"referenced-by"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadCredentialsInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // SignRequestInput is the input of SignRequest.
@@ -606,11 +647,13 @@ type SignRequestInput struct {
 	// table names the table within its namespace.
 	Table string            `path:"table"`
 	Body  RemoteSignRequest `shape:"RemoteSignRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t SignRequestInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // RenameTableInput is the input of RenameTable.
@@ -629,11 +672,13 @@ type ReportMetricsInput struct {
 	// table names the table within its namespace.
 	Table string               `path:"table"`
 	Body  ReportMetricsRequest `shape:"ReportMetricsRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ReportMetricsInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // CommitTransactionInput is the input of CommitTransaction.
@@ -653,11 +698,13 @@ type ListViewsInput struct {
 	PageSize *int64 `query:"pageSize"`
 	// pageToken is empty for the first page, and then the last next-page-token; if it is nil, send all entries.
 	PageToken *string `query:"pageToken"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ListViewsInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // CreateViewInput is the input of CreateView.
@@ -667,11 +714,13 @@ type CreateViewInput struct {
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string            `path:"namespace"`
 	Body      CreateViewRequest `shape:"CreateViewRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t CreateViewInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // LoadViewInput is the input of LoadView.
@@ -684,11 +733,13 @@ type LoadViewInput struct {
 	View string `path:"view"`
 	// referenced-by lists the views through which the client has reached this object, beginning with the outermost.
 	ReferencedBy *string `query:"referenced-by"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadViewInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // ReplaceViewInput is the input of ReplaceView.
@@ -700,11 +751,13 @@ type ReplaceViewInput struct {
 	// view names the view within its namespace.
 	View string            `path:"view"`
 	Body CommitViewRequest `shape:"CommitViewRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ReplaceViewInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // DropViewInput is the input of DropView.
@@ -715,11 +768,13 @@ type DropViewInput struct {
 	Namespace string `path:"namespace"`
 	// view names the view within its namespace.
 	View string `path:"view"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t DropViewInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // ViewExistsInput is the input of ViewExists.
@@ -730,11 +785,13 @@ type ViewExistsInput struct {
 	Namespace string `path:"namespace"`
 	// view names the view within its namespace.
 	View string `path:"view"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ViewExistsInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }
 
 // RenameViewInput is the input of RenameView.
@@ -751,9 +808,11 @@ type RegisterViewInput struct {
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string              `path:"namespace"`
 	Body      RegisterViewRequest `shape:"RegisterViewRequest"`
+
+	levels codec.Levels
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t RegisterViewInput) NamespaceLevels() []string {
-	return strings.Split(t.Namespace, "\x1f")
+	return t.levels.Split(t.Namespace)
 }

@@ -1,0 +1,82 @@
+package iceberg
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Separator joins the levels of a namespace. It is URL-encoded, as a server advertises it.
+type Separator string
+
+// DefaultSeparator is the separator that applies if a server advertises no other. The spec requires every server
+// to accept it too. An empty Separator has the same meaning.
+const DefaultSeparator Separator = "\x1f"
+
+// IsDefault reports whether s is a spelling of DefaultSeparator.
+func (s Separator) IsDefault() bool { return s == "" || s.decoded() == string(DefaultSeparator) }
+
+func (s Separator) decoded() string {
+	text, err := url.PathUnescape(string(s))
+	if err != nil {
+		return string(s)
+	}
+	return text
+}
+
+// inPath returns the separator as clients write it into a path.
+func (s Separator) inPath() string {
+	if s.decoded() == string(s) {
+		return url.PathEscape(string(s))
+	}
+	return upperEscapes(string(s))
+}
+
+var percentEscape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
+
+func upperEscapes(text string) string {
+	return percentEscape.ReplaceAllStringFunc(text, strings.ToUpper)
+}
+
+// join returns the escaped path segment of a namespace. It uses DefaultSeparator if s would also split a level.
+func (s Separator) join(levels []string) string {
+	escaped := make([]string, len(levels))
+	for i, level := range levels {
+		escaped[i] = escape(level)
+	}
+	segment := strings.Join(escaped, s.inPath())
+	if s.IsDefault() || !slices.Equal(strings.Split(segment, s.inPath()), escaped) {
+		return strings.Join(escaped, DefaultSeparator.inPath())
+	}
+	return segment
+}
+
+// Split returns the levels of a decoded namespace. Older clients use DefaultSeparator, whatever the server advertises.
+func (s Separator) Split(namespace string) []string {
+	if s.IsDefault() || strings.Contains(namespace, string(DefaultSeparator)) {
+		s = DefaultSeparator
+	}
+	return strings.Split(namespace, s.decoded())
+}
+
+// SplitSegment returns the levels of a namespace in a validly escaped path segment. With the separator %2E, a plain
+// dot belongs to its level.
+func (s Separator) SplitSegment(segment string, engine Engine) []string {
+	segment = upperEscapes(segment)
+	if s.IsDefault() || strings.Contains(segment, DefaultSeparator.inPath()) {
+		s = DefaultSeparator
+	}
+	levels := strings.Split(segment, s.inPath())
+	for i, level := range levels {
+		levels[i], _ = url.QueryUnescape(level)
+	}
+	if len(levels) > 1 {
+		return levels
+	}
+	needsNoEscape := escape(s.decoded()) == s.decoded()
+	if needsNoEscape && !engine.DecodesSeparator() {
+		return levels
+	}
+	return s.Split(levels[0]) // clients and proxies differ in the characters that they escape
+}

@@ -1,0 +1,136 @@
+package handlers
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+type configFunc = func(context.Context, generated.GetConfigInput) (*generated.CatalogConfig, error)
+
+func advertising(separator string) configFunc {
+	return func(ctx context.Context, _ generated.GetConfigInput) (*generated.CatalogConfig, error) {
+		runtime.SetHeader(ctx, "Cache-Control", "max-age=60")
+		return &generated.CatalogConfig{Overrides: map[string]string{"namespace-separator": separator}}, nil
+	}
+}
+
+// echoLevels returns a server that responds with the levels that its functions get.
+func echoLevels(config configFunc) http.Handler {
+	return generated.Handler(generated.API{
+		GetConfig: config,
+		LoadNamespaceMetadata: func(_ context.Context, in generated.LoadNamespaceMetadataInput) (*generated.GetNamespaceResponse, error) {
+			return &generated.GetNamespaceResponse{Namespace: in.NamespaceLevels()}, nil
+		},
+		ListNamespaces: func(_ context.Context, in generated.ListNamespacesInput) (*generated.ListNamespacesResponse, error) {
+			return &generated.ListNamespacesResponse{Namespaces: &[]generated.Namespace{in.ParentLevels()}}, nil
+		},
+	}, nil)
+}
+
+func TestAdvertisedSeparator(t *testing.T) {
+	t.Parallel()
+	const two = `["a","b"]`
+	for _, c := range []struct{ separator, path, agent, want string }{
+		{"%2E", "/a%2Eb", "", two},
+		{"%2E", "/a%2eb", "", two},
+		{"%2E", "/a.b", "", `["a.b"]`},
+		{"%2E", "/a.b", "PyIceberg/0.12.0", two},
+		{"%2E", "/a.b%2Ec", "", `["a.b","c"]`},
+		{"%2E", "/a.b%1Fc", "", `["a.b","c"]`},
+		{"%2E", "?parent=a.b", "", two},
+		{"%2E", "?parent=a%1Fb", "", two},
+		{".", "/a.b", "", two},
+		{"%3A%3A", "/a::b", "", two},
+		{"|", "/a%7Cb", "", two},
+		{"%1F", "/a%2Eb", "", `["a.b"]`},
+		{"", "/a%1Fb", "", two},
+	} {
+		server := echoLevels(advertising(c.separator))
+		for range 2 { // first as after a restart
+			got := respond(server, "GET /v1/namespaces"+c.path, "User-Agent", c.agent)
+			if !strings.Contains(got.Body.String(), c.want) || got.Header().Get("Cache-Control") != "" {
+				t.Errorf("%v: %v %s", c, got.Header(), got.Body)
+			}
+			respond(server, "GET /v1/config")
+		}
+	}
+}
+
+func TestSeparatorOfEachWarehouse(t *testing.T) {
+	t.Parallel()
+	isDown := true
+	server := echoLevels(func(_ context.Context, in generated.GetConfigInput) (*generated.CatalogConfig, error) {
+		if isDown {
+			return nil, context.DeadlineExceeded
+		}
+		separator := map[string]string{"dot": ".", "dash": "-"}[*in.Warehouse]
+		return &generated.CatalogConfig{Overrides: map[string]string{"prefix": *in.Warehouse, "namespace-separator": separator}}, nil
+	})
+	if got := respond(server, "GET /v1/dot/namespaces/a.b"); got.Code != 503 {
+		t.Errorf("without a configuration: %d %s", got.Code, got.Body)
+	}
+	isDown = false
+	for prefix, want := range map[string]string{"dot": `["a","b-c"]`, "dash": `["a.b","c"]`, "plain": `["a.b-c"]`} {
+		if got := respond(server, "GET /v1/"+prefix+"/namespaces/a.b-c"); !strings.Contains(got.Body.String(), want) {
+			t.Errorf("%s: %s", prefix, got.Body)
+		}
+	}
+}
+
+// TestGuardReadsWithAdvertisedSeparator fails the creation of a namespace, on a node that has not served its configuration.
+func TestGuardReadsWithAdvertisedSeparator(t *testing.T) {
+	t.Parallel()
+	for _, base := range []string{"/v1", "/v1/main"} {
+		reads := make(chan string, 100)
+		missing := runtime.Errorf(404, "NoSuchNamespaceException", "missing")
+		api := generated.API{
+			GetConfig: advertising("%2E"),
+			CreateNamespace: func(context.Context, generated.CreateNamespaceInput) (*generated.CreateNamespaceResponse, error) {
+				return nil, runtime.Errorf(500, "", "failed")
+			},
+			LoadNamespaceMetadata: func(ctx context.Context, _ generated.LoadNamespaceMetadataInput) (*generated.GetNamespaceResponse, error) {
+				reads <- runtime.RawPathValue(ctx, "namespace")
+				return nil, missing
+			},
+		}
+		mux := http.NewServeMux()
+		mux.HandleFunc("GET /v1/config", func(w http.ResponseWriter, _ *http.Request) {
+			io.WriteString(w, `{"defaults":{},"overrides":{"namespace-separator":"%2E"}}`)
+		})
+		mux.Handle("/", generated.Handler(api, nil))
+
+		for name, serve := range map[string]func(*runtime.Guard) http.Handler{
+			"generated": func(g *runtime.Guard) http.Handler { return generated.Handler(api, g) },
+			"Protect":   func(g *runtime.Guard) http.Handler { return runtime.Protect(mux, g) },
+		} {
+			records, _ := memory.New(memory.Options{})
+			guard, err := runtime.NewGuard(records, runtime.Config{Volatile: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			server := serve(guard)
+			key := uuid.Must(uuid.NewV7()).String()
+			for range 2 {
+				respond(server, "POST "+base+`/namespaces {"namespace":["a.b","c"]}`, "Idempotency-Key", key)
+			}
+			guard.Close(t.Context())
+			if len(reads) == 0 {
+				t.Errorf("%s %s: no read", name, base)
+			}
+			for len(reads) > 0 {
+				if got := <-reads; got != "a.b%2Ec" {
+					t.Errorf("%s %s: the guard has read %s", name, base, got)
+				}
+			}
+		}
+	}
+}
