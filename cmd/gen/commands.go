@@ -17,6 +17,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/report"
+	"github.com/onceberg/onceberg/internal/requestdiff"
 	"github.com/onceberg/onceberg/internal/routername"
 )
 
@@ -122,13 +123,20 @@ func newReportCommand(c *config) *cobra.Command {
 	return cmd
 }
 
+// diffResult adds the changes of requests to the JSON of a report.Diff, which has them only in its text.
+type diffResult struct {
+	report.Diff
+	Requests []requestdiff.Change `json:"requests"`
+}
+
 func newDiffCommand(c *config) *cobra.Command {
 	var format string
 	var exitCode bool
 	cmd := &cobra.Command{
 		Use:   "diff OLD NEW",
 		Short: "List what another version of the spec changes in your Go code",
-		Long: "diff lists the operations that gain or lose the key, then each Go symbol that is added,\n" +
+		Long: "diff lists the operations that gain or lose the key, and the changes after which a request\n" +
+			"is refused or reaches another function. Then it lists each Go symbol that is added,\n" +
 			"removed, or changes its type or value, and then the changes of the spec. It marks those\n" +
 			"that may break clients or servers. It ignores descriptions and examples.\n" +
 			"Of the configuration it uses only the settings whose flags are listed below.",
@@ -149,17 +157,18 @@ func newDiffCommand(c *config) *cobra.Command {
 			}
 			printWarnings(cmd, specs[1])
 			warnAboutNewMutations(cmd.ErrOrStderr(), specs[0].Plan, specs[1].Plan, settings)
-			if err := writeResult(cmd, format, diff); err != nil {
+			result := diffResult{diff, requestdiff.Compare(specs[0], specs[1])}
+			if err := writeResult(cmd, format, result); err != nil {
 				return err
 			}
-			if exitCode && len(diff.Changes)+len(diff.Go) > 0 {
+			if exitCode && len(diff.Changes)+len(diff.Go)+len(result.Requests) > 0 {
 				return errFindings
 			}
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&format, "format", "text", "text or json")
-	showOnlySharedFlags(cmd, "config", "overlays", "rules", "header", "router", "models", "go-names", "only", "raw", "optional", "also", "except")
+	showOnlySharedFlags(cmd, "config", "overlays", "rules", "header", "router", "models", "go-names", "only", "raw", "optional", "also", "except", "validate")
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 1 if the specs differ")
 	return cmd
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/origin"
+	"github.com/onceberg/onceberg/internal/unionvariant"
 )
 
 // Overlap describes the variants of a union that only a check of the whole value can distinguish.
@@ -82,13 +83,7 @@ func (e *exactBuilder) originalVariant(at document.Pointer) (document.Pointer, b
 
 // overlaps reports whether a value may fit both descriptions.
 func (v Variant) overlaps(other Variant) bool {
-	differentValues := v.Tag == other.Tag && v.Values != nil && other.Values != nil &&
-		!slices.ContainsFunc(v.Values, func(value string) bool { return slices.Contains(other.Values, value) })
-	requiresTag := slices.Contains(v.Required, v.Tag) || slices.Contains(other.Required, v.Tag)
-	return slices.ContainsFunc(jsonTypes, func(name string) bool {
-		distinct := differentValues && (name == "string" && v.Tag == "" || name == "object" && requiresTag)
-		return allows(v.Types, name) && allows(other.Types, name) && !distinct
-	})
+	return unionvariant.Overlap(unionvariant.Description(v), unionvariant.Description(other))
 }
 
 // responseShapes returns the value of Operation.ResponseShapes.

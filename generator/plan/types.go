@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/unionvariant"
 )
 
 // jsonTypes are the types of JSON Schema.
@@ -62,9 +63,7 @@ func (s flatSchema) declaredTypes() []string {
 }
 
 // allows reports whether a list of types allows a type. An empty list allows all.
-func allows(types []string, name string) bool {
-	return len(types) == 0 || slices.Contains(types, name) || name == "integer" && slices.Contains(types, "number")
-}
+func allows(types []string, name string) bool { return unionvariant.Allows(types, name) }
 
 // variantTypes returns the types of all variants of the first union, or nil if a variant allows all.
 func (f *flattener) variantTypes(s flatSchema) []string {

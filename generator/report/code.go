@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/requestdiff"
 )
 
 // KeyChange is an operation for which the spec declares the idempotency key differently, or a new mutation.
@@ -28,7 +29,8 @@ type GoChange struct {
 	Breaks []string `json:"breaks"` // Servers if existing code may stop compiling or change its meaning
 }
 
-// CompareWithCode is like Compare. It also generates the code for both specs, and sets Diff.Go.
+// CompareWithCode is like Compare. It also generates the code for both specs, and sets Diff.Go. The text of the result
+// also lists the changes after which the handlers refuse a request, or pass it to another function.
 func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
 	before, err := readSymbols(old)
 	if err != nil {
@@ -40,6 +42,7 @@ func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
 	}
 	d := Compare(old, new)
 	d.Go = compareSymbols(before, after)
+	d.requests = requestdiff.Compare(old, new)
 	return d, nil
 }
 
@@ -107,7 +110,7 @@ func compareSymbols(before, after map[string]symbol) []GoChange {
 	for name, new := range after {
 		if _, existed := before[name]; !existed {
 			c := GoChange{Symbol: name, Kind: new.kind, New: new.String(), Breaks: []string{}}
-			if owner, _, _ := strings.Cut(name, "."); before[owner].declared == "interface" { // its implementations lack the method
+			if needsCode(name, new, before) {
 				c.Breaks = []string{Servers}
 			}
 			changes = append(changes, c)
@@ -119,6 +122,18 @@ func compareSymbols(before, after map[string]symbol) []GoChange {
 	return changes
 }
 
+// needsCode reports whether existing code lacks a new symbol. An implementation of an interface no longer compiles. A
+// visitor without the function of a variant compiles, but refuses that variant.
+func needsCode(name string, added symbol, before map[string]symbol) bool {
+	ownerName, _, _ := strings.Cut(name, ".")
+	owner, existed := before[ownerName]
+	if !existed || ownerName == "API" {
+		return false
+	}
+	isVariant := added.kind == "field" && strings.HasPrefix(added.declared, "func(")
+	return isVariant || owner.declared == "interface"
+}
+
 // String returns the value of a constant, or the type of another symbol.
 func (s symbol) String() string {
 	if s.kind == "const" {
@@ -127,9 +142,12 @@ func (s symbol) String() string {
 	return s.declared
 }
 
-// writeCode writes the sections about keys, rules and Go code, if they have changes.
+// writeCode writes the sections about keys, rules, requests and Go code, if they have changes.
 func (d Diff) writeCode(w io.Writer) {
-	var keys, rules []string
+	var keys, rules, requests []string
+	for _, c := range d.requests {
+		requests = append(requests, c.String())
+	}
 	for _, c := range d.Rules {
 		rules = append(rules, c.String())
 	}
@@ -143,6 +161,7 @@ func (d Diff) writeCode(w io.Writer) {
 	}{
 		{d.New.KeyHeader, keys},
 		{"Rules", rules},
+		{"Requests that may now be refused or reach another function", requests},
 		{"Go changes that may break your code", goLines(d.Go[:breaking])},
 		{"Other Go changes", goLines(d.Go[breaking:])},
 	} {
@@ -150,7 +169,7 @@ func (d Diff) writeCode(w io.Writer) {
 			fmt.Fprintf(w, "%s:\n%s\n\n", section.title, strings.Join(section.lines, "\n"))
 		}
 	}
-	if len(d.Keys)+len(d.Rules)+len(d.Go) > 0 && len(d.Changes) > 0 {
+	if len(d.Keys)+len(d.Rules)+len(d.Go)+len(requests) > 0 && len(d.Changes) > 0 {
 		fmt.Fprintln(w, "Changes of the spec:")
 	}
 }

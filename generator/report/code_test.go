@@ -44,7 +44,8 @@ func TestCompareWithCode(t *testing.T) {
 		{1, "A+, A, A-", "A-, A, A+", breaking + `changed  const LoanGradeA: "A+" -> "A-"`},
 		{1, "place: {type: string}", "place: {items: {type: string}}", breaking + "changed  type Loan: comparable with == -> not comparable\n"},
 		{2, "Code: {type: string}", "Code: {type: integer}", "changed  field Loan.ID: string -> int64\n"},
-		{2, "oneOf: [", "oneOf: [{type: boolean}, ", breaking + "added    method LoanFeeVisitor.VisitLoanFeeBoolean func(LoanFeeBoolean) error\n\nOther"},
+		{2, "oneOf: [", "oneOf: [{type: boolean}, ", breaking + "added    field LoanFeeFuncs.LoanFeeBoolean func(LoanFeeBoolean) error\n" +
+			"added    method LoanFeeVisitor.VisitLoanFeeBoolean func(LoanFeeBoolean) error\n\nOther"},
 		{2, "shelf:", "rack:", "added    type LoanRack struct\n         with AdditionalProperties, DueAt, DueAt2,"},
 		{2, "name: Idempotency-Key", "name: Desk", "idempotent\n\nIdempotency-Key:\nlend loses the key"},
 		{2, "in: header", "in: header, required: true", "lend: the key becomes required\n"},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/requestdiff"
 )
 
 // Diff lists the differences between two specs.
@@ -21,7 +22,8 @@ type Diff struct {
 	Go      []GoChange   `json:"go"` // nil unless CompareWithCode has set it
 	Changes []Change     `json:"changes"`
 
-	usages map[string]*usage // by place
+	usages   map[string]*usage // by place
+	requests []requestdiff.Change
 }
 
 // Change is a difference between two specs. Old is empty if the value was added, New if it was removed.
@@ -223,6 +225,9 @@ func (d Diff) WriteText(w io.Writer) error {
 			line += fmt.Sprintf("\n         may break %s: %s", strings.Join(c.Breaks, " and "), strings.Join(c.Operations, ", "))
 		}
 		fmt.Fprintln(w, line)
+	}
+	if len(d.requests) > 0 {
+		fmt.Fprintf(w, "%s requests that were accepted\n", count(len(d.requests), "change affects", "changes affect"))
 	}
 	if len(d.Go) > 0 {
 		fmt.Fprintf(w, "%s, %d may break your code\n", count(len(d.Go), "Go symbol differs", "Go symbols differ"), d.breakingGoChanges())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/google/uuid"
@@ -73,6 +74,13 @@ func startServer(t *testing.T, spec []byte, validate bool, models int) (*generat
 	c := specConfig("api.json")
 	c.Router, c.ValidateRequests, c.Models = "http", validate, models
 	a := m.generate(t, "specs", spec, c)
+	visitors := "package specs\n\nvar Visitors = map[string]any{\n"
+	for _, name := range sortedKeys(declaredTypes(t, m.path("specs"))) {
+		if union, ok := strings.CutSuffix(name, "Funcs"); ok {
+			visitors += fmt.Sprintf("%q: *new(%s),\n", union, name)
+		}
+	}
+	m.write(t, "specs/visitors.go", []byte(visitors+"}\n"))
 	m.write(t, "main.go", read(t, "testdata/requests/main.go"))
 	return a, startHarness(t, m.build(t, "."), "")
 }
@@ -87,7 +95,7 @@ func checkRequests(t *testing.T, spec []byte, models int) int {
 		passed := t.Run(operation.Get("operationId").Str(), func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				w := &requestWriter{t: t, values: instances{doc: a.Read}}
-				if !w.write(path, item) {
+				if !w.write("POST", path, item) {
 					return
 				}
 				if problem := h.send(w, drawResponse(t, w.values, operation)); problem != "" {

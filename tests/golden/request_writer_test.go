@@ -27,12 +27,13 @@ type requestWriter struct {
 	checks map[string]func(received json.RawMessage) string
 }
 
-// write writes a request for the POST operation of a path item. It returns false if a random value has
+// write writes a request for an operation of a path item. It returns false if a random value has
 // no encoding, such as null in a query.
-func (w *requestWriter) write(path string, item *document.Node) bool {
-	operation := item.Get("post")
+func (w *requestWriter) write(method, path string, item *document.Node) bool {
+	operation := item.Get(strings.ToLower(method))
 	w.Target, w.Header, w.checks = path, http.Header{}, map[string]func(json.RawMessage) string{}
 	for _, p := range slices.Concat(item.Get("parameters").Elements(), operation.Get("parameters").Elements()) {
+		p = w.values.doc.Resolve(p)
 		if p.Get("name").Str() == keyHeader {
 			continue
 		}
@@ -40,7 +41,7 @@ func (w *requestWriter) write(path string, item *document.Node) bool {
 			return false
 		}
 	}
-	body := operation.Get("requestBody")
+	body := w.values.doc.Resolve(operation.Get("requestBody"))
 	if body == nil || !body.Get("required").True() && rapid.IntRange(0, 3).Draw(w.t, "has body") == 0 {
 		return true
 	}

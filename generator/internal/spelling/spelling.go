@@ -63,7 +63,6 @@ func (s schema) simplifyAllOf() {
 	if len(list.Elements()) == 0 {
 		return
 	}
-	count := len(list.Items)
 	list.Items = slices.DeleteFunc(list.Items, func(member *document.Node) bool {
 		return isModifier(member) && !s.changesType(member) && absorb(s.Node, member, "")
 	})
@@ -71,9 +70,7 @@ func (s schema) simplifyAllOf() {
 	case len(list.Items) == 0:
 		s.Delete("allOf")
 	case len(list.Items) > 1 || hasStructureBeside(s.Node, "allOf"):
-	case !list.Items[0].Has("$ref"):
-		absorb(s.Node, list.Items[0], "allOf")
-	case count > 1 && s.at.Last() == "schema", DeclaresNull(list.Items[0]): // only a property needs the allOf, for its comment
+	case !list.Items[0].Has("$ref"), DeclaresNull(list.Items[0]): // a plain $ref keeps the allOf, because a description beside it is lost
 		absorb(s.Node, list.Items[0], "allOf")
 	}
 }

@@ -5,8 +5,10 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -22,6 +24,8 @@ import (
 )
 
 type request struct {
+	Method string // POST by default
+	Visits bool   // the function visits the unions in its input, and has no result
 	Target string
 	Header http.Header
 	Body   []byte
@@ -40,6 +44,8 @@ type response struct {
 type served struct {
 	Response, Replay response
 	Calls            int
+	Function         string
+	Variants         map[string][2]string
 	Received         map[string]json.RawMessage // such as "query a" or "body"
 }
 
@@ -47,9 +53,14 @@ func main() {
 	var r request
 	var s served
 	var api specs.API
-	for _, function := range reflect.ValueOf(&api).Elem().Fields() {
+	for field, function := range reflect.ValueOf(&api).Elem().Fields() {
 		function.Set(reflect.MakeFunc(function.Type(), func(args []reflect.Value) []reflect.Value {
 			s.Received, s.Calls = fields(args[1]), s.Calls+1
+			s.Function = field.Name
+			if r.Visits {
+				s.Variants = map[string][2]string{}
+				visit(args[1], "", s.Variants)
+			}
 			return r.results(args[0].Interface().(context.Context), function.Type())
 		}))
 	}
@@ -79,7 +90,7 @@ func check(err error) {
 }
 
 func (r request) send(handler http.Handler) response {
-	sent, w := httptest.NewRequest(http.MethodPost, r.Target, bytes.NewReader(r.Body)), httptest.NewRecorder()
+	sent, w := httptest.NewRequest(cmp.Or(r.Method, http.MethodPost), r.Target, bytes.NewReader(r.Body)), httptest.NewRecorder()
 	sent.Header = r.Header
 	handler.ServeHTTP(w, sent)
 	return response{w.Code, w.Header(), w.Body.Bytes()}
@@ -95,6 +106,10 @@ func (r request) results(ctx context.Context, function reflect.Type) []reflect.V
 		return []reflect.Value{noError}
 	}
 	result := reflect.New(function.Out(0))
+	if r.Visits {
+		runtime.SetStatus(ctx, http.StatusNotModified)
+		return []reflect.Value{result.Elem(), noError}
+	}
 	check(json.Unmarshal(r.Result.JSON, result.Interface()))
 	return []reflect.Value{result.Elem(), noError}
 }
@@ -103,6 +118,9 @@ func (r request) results(ctx context.Context, function reflect.Type) []reflect.V
 func fields(input reflect.Value) map[string]json.RawMessage {
 	all := map[string]json.RawMessage{}
 	for field, value := range input.Fields() {
+		if !field.IsExported() {
+			continue
+		}
 		if kind := value.Kind(); (kind == reflect.Pointer || kind == reflect.Slice || field.Type.String() == "url.Values" && field.Tag.Get("query") != "") && value.IsNil() {
 			continue
 		}
@@ -122,4 +140,36 @@ func fields(input reflect.Value) map[string]json.RawMessage {
 		all[name] = text
 	}
 	return all
+}
+
+// visit records the variant that Visit chooses for each union in a value.
+func visit(v reflect.Value, at string, variants map[string][2]string) {
+	if visitor, ok := specs.Visitors[v.Type().Name()]; ok {
+		funcs := reflect.New(reflect.TypeOf(visitor)).Elem()
+		for field, function := range funcs.Fields() {
+			function.Set(reflect.MakeFunc(field.Type, func(args []reflect.Value) []reflect.Value {
+				variants[at] = [2]string{v.Type().Name(), field.Name}
+				visit(args[0], at+"/"+field.Name, variants)
+				return []reflect.Value{reflect.Zero(field.Type.Out(0))}
+			}))
+		}
+		v.MethodByName("Visit").Call([]reflect.Value{funcs})
+		return
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		if !v.IsNil() {
+			visit(v.Elem(), at, variants)
+		}
+	case reflect.Slice, reflect.Map:
+		for key, element := range v.Seq2() {
+			visit(element, fmt.Sprint(at, "/", key), variants)
+		}
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			if field.IsExported() {
+				visit(value, at+"/"+field.Name, variants)
+			}
+		}
+	}
 }

@@ -1,0 +1,243 @@
+// Package requestdiff finds the changes of a spec after which generated handlers refuse a request that they have
+// accepted, or pass it to another function. The compiler shows none of them. The package compares the checks that the
+// handlers run, so the spelling of a schema does not matter. In doubt, it lists a change.
+package requestdiff
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/plan"
+)
+
+// Change is a change that affects requests which the old handlers accept.
+type Change struct {
+	Place      string   `json:"place"`      // such as "Snapshot.schema-id" or "query parameter pageSize"
+	Effect     string   `json:"effect"`     // such as "is required now"
+	Operations []string `json:"operations"` // their IDs in the old spec
+}
+
+// String returns the change as two lines for a terminal.
+func (c Change) String() string {
+	return fmt.Sprintf("%s %s\n         in %s", c.Place, c.Effect, strings.Join(c.Operations, ", "))
+}
+
+// version is one of the two specs.
+type version struct {
+	*generator.Analysis
+	shapes, exactShapes shapeTable
+}
+
+func newVersion(a *generator.Analysis) version {
+	return version{a, newShapeTable(a.Plan.Shapes), newShapeTable(a.Plan.ExactShapes)}
+}
+
+type comparison struct {
+	old, new  version
+	operation string // the ID of the current operation
+	changes   []Change
+}
+
+// Compare returns the changes, sorted by their place.
+func Compare(old, new *generator.Analysis) []Change {
+	c := &comparison{old: newVersion(old), new: newVersion(new), changes: []Change{}}
+	for _, before := range old.Plan.Operations {
+		c.operation = before.ID
+		c.compareRoutes(before)
+		if after, ok := new.Plan.Find(before.ID); ok {
+			c.compareKeys(before, after)
+			c.compareParameters(before, after)
+			c.compareBodies(before, after)
+			c.compareModels(before)
+		}
+	}
+	slices.SortStableFunc(c.changes, func(a, b Change) int { return strings.Compare(a.Place, b.Place) })
+	return c.changes
+}
+
+// add records a change for the current operation.
+func (c *comparison) add(place, effect string) {
+	i := slices.IndexFunc(c.changes, func(other Change) bool { return other.Place == place && other.Effect == effect })
+	if i < 0 {
+		c.changes = append(c.changes, Change{place, effect, []string{c.operation}})
+	} else if !slices.Contains(c.changes[i].Operations, c.operation) {
+		c.changes[i].Operations = append(c.changes[i].Operations, c.operation)
+	}
+}
+
+var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
+
+func routeOf(op plan.Operation) string {
+	return op.Method + " " + pathParameter.ReplaceAllString(op.Path, "{}")
+}
+
+func (c *comparison) compareRoutes(before plan.Operation) {
+	place := before.Method + " " + before.Path
+	isServed := false
+	for _, op := range c.new.Plan.Operations {
+		isSame := func(other plan.Operation) bool { return routeOf(other) == routeOf(op) }
+		switch {
+		case isSame(before):
+			isServed = true
+			if op.ID != before.ID {
+				c.add(place, "reaches "+op.ID+" now")
+			}
+		case op.Method != before.Method, slices.ContainsFunc(c.old.Plan.Operations, isSame):
+		case takesRequests(op.Path, before.Path), takesRequests(op.Path, strings.Replace(before.Path, "/{prefix}/", "/", 1)):
+			c.add(place, "reaches "+op.ID+" now if it matches "+op.Path)
+		}
+	}
+	if !isServed {
+		c.add(place, "has no route now")
+	}
+}
+
+// takesRequests reports whether a router prefers a new path template to an old one for some path. It prefers fixed text
+// in the first segment that differs.
+func takesRequests(new, old string) bool {
+	after := strings.Split(pathParameter.ReplaceAllString(new, "{}"), "/")
+	before := strings.Split(pathParameter.ReplaceAllString(old, "{}"), "/")
+	overlap := func(a, b string) bool { return a == b || strings.Contains(a+b, "{}") }
+	if !slices.EqualFunc(after, before, overlap) {
+		return false
+	}
+	for i, segment := range after {
+		if segment != before[i] {
+			return segment != "{}" && strings.Contains(before[i], "{}")
+		}
+	}
+	return true
+}
+
+func (c *comparison) compareKeys(before, after plan.Operation) {
+	place := "header " + c.new.Plan.KeyHeader
+	switch {
+	case !after.Idempotent:
+		return
+	case after.KeyRequired && !before.KeyRequired:
+		c.add(place, requiredNow)
+	case !before.Idempotent:
+		c.add(place, "was ignored; an invalid or reused key is refused now")
+	}
+	if before.Idempotent {
+		compareShapes(c.old.exactShapes, c.new.exactShapes, c.add).compare(place, before.KeyShape, after.KeyShape)
+	}
+}
+
+// node returns an operation in the repaired spec.
+func (v version) node(op plan.Operation) *document.Node {
+	return v.Repaired.Root.At("paths", op.Path, strings.ToLower(op.Method))
+}
+
+func (c *comparison) compareBodies(before, after plan.Operation) {
+	const place = "request body"
+	old := c.old.Repaired.Resolve(c.old.node(before).Get("requestBody")).Get("content")
+	new := c.new.Repaired.Resolve(c.new.node(after).Get("requestBody")).Get("content")
+	switch {
+	case new == nil:
+		return
+	case after.BodyRequired && !before.BodyRequired:
+		c.add(place, requiredNow)
+	case old == nil:
+		c.add(place, checkedNow)
+	}
+	for mediaType := range old.Members() {
+		if !new.Has(mediaType) {
+			c.add(place, "loses the media type "+mediaType)
+			continue
+		}
+		compareShapes(c.old.shapes, c.new.shapes, c.add).compare(place, before.Shapes[mediaType], after.Shapes[mediaType])
+		c.compareRanges(place, old.At(mediaType, "schema"), new.At(mediaType, "schema"), map[[2]*document.Node]bool{})
+	}
+}
+
+// parameter is a parameter in the plan and in the repaired spec.
+type parameter struct {
+	plan.Parameter
+	node *document.Node
+}
+
+// parameters returns the parameters of an operation by their place.
+func (v version) parameters(op plan.Operation) map[string]parameter {
+	all := map[string]parameter{}
+	shared := v.Repaired.Root.At("paths", op.Path, "parameters")
+	for _, node := range slices.Concat(shared.Elements(), v.node(op).Get("parameters").Elements()) {
+		node = v.Repaired.Resolve(node)
+		in := node.Get("in").Str()
+		name := node.Get("name").Str()
+		planned, ok := op.Parameters[in+" "+name]
+		if in == "header" {
+			name = http.CanonicalHeaderKey(name)
+		}
+		if ok {
+			all[in+" parameter "+name] = parameter{planned, node}
+		}
+	}
+	return all
+}
+
+// textType returns the type as which a handler parses the text of a parameter, such as "array of integer".
+func (v version) textType(schema *document.Node) string {
+	schema = v.resolve(schema)
+	if schema.Has("items") {
+		return "array of " + typeOf(v.resolve(schema.Get("items")))
+	}
+	return typeOf(schema)
+}
+
+func typeOf(schema *document.Node) string {
+	for _, name := range schema.Get("type").Strings() {
+		if name != "null" {
+			return name
+		}
+	}
+	return "JSON"
+}
+
+func (c *comparison) compareParameters(before, after plan.Operation) {
+	olds := c.old.parameters(before)
+	news := c.new.parameters(after)
+	for _, place := range slices.Sorted(maps.Keys(news)) {
+		old, existed := olds[place]
+		new := news[place]
+		isRequired := new.node.Get("required").True() && new.node.Get("in").Str() != "path"
+		if isRequired && !old.node.Get("required").True() {
+			c.add(place, requiredNow)
+		}
+		acceptsAnyText := new.Shape == "" && strings.HasSuffix(c.new.textType(new.node.Get("schema")), "string")
+		if existed {
+			c.compareParameter(place, old, new)
+		} else if !acceptsAnyText {
+			c.add(place, checkedNow)
+		}
+	}
+}
+
+func (c *comparison) compareParameter(place string, old, new parameter) {
+	from := c.old.textType(old.node.Get("schema"))
+	to := c.new.textType(new.node.Get("schema"))
+	if from != to {
+		c.add(place, "changes its type from "+from+" to "+to)
+	} else if old.Type != new.Type || old.Separator != new.Separator || old.Exploded != new.Exploded {
+		c.add(place, "has another style now")
+	}
+	if old.AllowReserved != new.AllowReserved {
+		c.add(place, "changes allowReserved")
+	}
+	acceptsAnyText := to == "string" && new.Shape == ""
+	if old.node.Get("allowEmptyValue").True() && !new.node.Get("allowEmptyValue").True() && !acceptsAnyText {
+		c.add(place, "must not be empty now")
+	}
+	if old.Shape == "" && new.Shape != "" {
+		c.add(place, "has limits now")
+	} else {
+		compareShapes(c.old.shapes, c.new.shapes, c.add).compare(place, old.Shape, new.Shape)
+	}
+	c.compareRanges(place, old.node.Get("schema"), new.node.Get("schema"), map[[2]*document.Node]bool{})
+}

@@ -1,0 +1,96 @@
+package requestdiff_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/report"
+	"github.com/onceberg/onceberg/internal/requestdiff"
+)
+
+const pets = `
+openapi: 3.1.0
+info: {title: Pets, version: "1"}
+paths:
+  /pets/{id}:
+    post:
+      operationId: add
+      parameters: [{name: size, in: query, schema: {type: integer}}]
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Pet"}}}}
+      responses: {"204": {description: ok}}
+components:
+  schemas:
+    Pet:
+      type: object
+      properties:
+        age: {type: integer, maximum: 30}
+        colour: {type: string, enum: [red, black]}
+        kind: {$ref: "#/components/schemas/Kind"}
+        friend: {$ref: "#/components/schemas/Pet"}
+    Kind: {oneOf: [{$ref: "#/components/schemas/Name"}, {type: boolean}]}
+    Name: {type: string}
+`
+
+func analyze(t *testing.T, spec string) *generator.Analysis {
+	t.Helper()
+	a, err := generator.AnalyzeForComparison([]byte(spec), generator.Config{Spec: "pets.yaml", Models: 2, ValidateRequests: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+func TestCompare(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ old, new, want string }{
+		{"maximum: 30", "maximum: 40", ""},
+		{"red, black", "black, red, white", ""},
+		{"{type: boolean}", "{type: boolean}, {type: integer}", ""},
+		{"parameters: [", "parameters: [{name: q, in: query, schema: {type: string}}, ", ""},
+		{"maximum: 30", "maximum: 20", "Pet.age has the limit maximum 20 now"},
+		{"maximum: 30", "format: int8", "Pet.age must fit int8 now"},
+		{"red, black", "red", `Pet.colour loses the value "black"`},
+		{"age: {type: integer", "age: {type: string", "Pet.age loses the type integer"},
+		{"age:", "years:", "Pet.years was not checked"},
+		{"type: object", "required: [age]", "Pet.age is required now"},
+		{"type: object", "additionalProperties: false", "Pet refuses unknown members now"},
+		{"{type: boolean}", "{type: boolean}, {const: cat, title: Cat}", "Kind may pass values of Name to the function for KindCat now"},
+		{"{type: boolean}", "{type: integer}", "Kind loses the variant KindBoolean"},
+		{"in: query", "in: query, required: true", "query parameter size is required now"},
+		{"name: size", "name: limit", "query parameter limit was not checked"},
+		{"{type: integer}", "{type: boolean}", "changes its type from integer to boolean"},
+		{"{type: integer}", "{type: integer, minimum: 1}", "query parameter size has limits now"},
+		{"parameters: [", "parameters: [{name: Idempotency-Key, in: header}, ", "header Idempotency-Key was ignored"},
+		{"requestBody: {", "requestBody: {required: true, ", "request body is required now"},
+		{"application/json", "text/plain", "loses the media type application/json"},
+		{"post:", "put:", "POST /pets/{id} has no route now"},
+		{"operationId: add", "operationId: put", "reaches put now"},
+		{"paths:", "paths:\n  /pets/all: {post: {operationId: all, responses: {'204': {description: ok}}}}", "reaches all now if it matches /pets/all"},
+	} {
+		got := ""
+		for _, change := range requestdiff.Compare(analyze(t, pets), analyze(t, strings.Replace(pets, c.old, c.new, 1))) {
+			got += change.String() + "\n"
+		}
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: got %q, want %q", c.new, got, c.want)
+		}
+	}
+}
+
+func TestTextOfNewVariant(t *testing.T) {
+	t.Parallel()
+	changed := strings.Replace(pets, "{type: boolean}", "{type: boolean}, {const: cat, title: Cat}", 1)
+	diff, err := report.CompareWithCode(analyze(t, pets), analyze(t, changed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	diff.WriteText(&text)
+	breaks, _, _ := strings.Cut(text.String(), "Other Go changes")
+	for _, want := range []string{"reach another function:\nKind may pass", "KindFuncs.KindCat"} {
+		if !strings.Contains(breaks, want) {
+			t.Errorf("%q is missing in\n%s", want, breaks)
+		}
+	}
+}

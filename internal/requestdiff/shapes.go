@@ -1,0 +1,233 @@
+package requestdiff
+
+import (
+	"encoding/json"
+	"maps"
+	"math/big"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/unionvariant"
+)
+
+const (
+	requiredNow = "is required now"
+	checkedNow  = "was not checked, and must fit its schema now"
+)
+
+// shapeTable has shapes by name. The zero shape allows any value.
+type shapeTable map[string]plan.Shape
+
+func newShapeTable(shapes []plan.Shape) shapeTable {
+	t := shapeTable{}
+	for _, s := range shapes {
+		t[s.Name] = s
+	}
+	return t
+}
+
+// get returns a shape in which null is one of the types, and not the field NullOr.
+func (t shapeTable) get(name string) plan.Shape {
+	s := t[name]
+	if s.NullOr != "" {
+		s = t[s.NullOr]
+		s.Types = slices.Concat(s.Types, []string{"null"})
+	}
+	return s
+}
+
+// shapeComparison reports the values that an old shape accepts and a new shape refuses.
+type shapeComparison struct {
+	old, new shapeTable
+	report   func(place, effect string)
+	seen     map[[2]string]bool // a shape may contain itself
+}
+
+func compareShapes(old, new shapeTable, report func(place, effect string)) shapeComparison {
+	return shapeComparison{old, new, report, map[[2]string]bool{}}
+}
+
+// componentName matches the schema in the name of a shape, such as "Circle in Figure". Shapes of inline schemas begin with a symbol.
+var componentName = regexp.MustCompile(`^\w\S*`)
+
+func (c shapeComparison) compare(place, oldName, newName string) {
+	old := c.old.get(oldName)
+	new := c.new.get(newName)
+	if new.Name == "" {
+		return
+	}
+	if old.Name == "" {
+		c.report(place, checkedNow)
+		return
+	}
+	c.compareTypes(place, old, new)
+
+	pair := [2]string{old.Name, new.Name}
+	if c.seen[pair] {
+		return
+	}
+	c.seen[pair] = !strings.ContainsAny(old.Name[:1], "=?[{") // many places share a simple shape
+	if name := componentName.FindString(old.Name); name != "" {
+		place = name
+	}
+	if len(variantsOf(old))+len(variantsOf(new)) > 0 {
+		c.compareUnions(place, old, new)
+		return
+	}
+	for _, limit := range new.Limits {
+		c.compareLimit(place, old.Limits, limit)
+	}
+	if allows(old, "array") {
+		c.compare(place+"[]", old.Items, new.Items)
+	}
+	if allows(old, "object") && allows(new, "object") {
+		c.compareMembers(place, old, new)
+	}
+}
+
+func allows(s plan.Shape, jsonType string) bool { return unionvariant.Allows(s.Types, jsonType) }
+
+func (c shapeComparison) compareTypes(place string, old, new plan.Shape) {
+	if len(old.Types) == 0 && len(new.Types) > 0 {
+		c.report(place, "must have the type "+strings.Join(new.Types, " or ")+" now")
+	}
+	for _, name := range old.Types {
+		if !allows(new, name) {
+			c.report(place, "loses the type "+name)
+		}
+	}
+}
+
+func find(members []plan.Member, name string) (shape string, ok bool) {
+	i := slices.IndexFunc(members, func(m plan.Member) bool { return m.Name == name })
+	if i < 0 {
+		return "", false
+	}
+	return members[i].Shape, true
+}
+
+func (c shapeComparison) compareMembers(place string, old, new plan.Shape) {
+	for _, name := range new.Required {
+		if !slices.Contains(old.Required, name) {
+			c.report(place+"."+name, requiredNow)
+		}
+	}
+	for _, member := range old.Members {
+		switch shape, ok := find(new.Members, member.Name); {
+		case ok:
+			c.compare(place+"."+member.Name, member.Shape, shape)
+		case new.Closed:
+			c.report(place+"."+member.Name, "is refused now")
+		default:
+			c.compare(place+"."+member.Name, member.Shape, new.Values)
+		}
+	}
+	if new.Open && !old.Open && len(new.Members) > len(new.Required) {
+		c.report(place, "has additionalProperties now, so null no longer counts as an absent member")
+	}
+	if old.Closed {
+		return
+	}
+	if new.Closed {
+		c.report(place, "refuses unknown members now")
+	}
+	for _, member := range new.Members {
+		if _, ok := find(old.Members, member.Name); !ok {
+			c.compare(place+"."+member.Name, old.Values, member.Shape)
+		}
+	}
+	c.compare(place+".*", old.Values, new.Values)
+}
+
+func variantsOf(s plan.Shape) []string {
+	names := slices.Clone(s.AnyOf)
+	for _, variant := range s.Variants {
+		names = append(names, variant.Shape)
+	}
+	return names
+}
+
+func (c shapeComparison) compareUnions(place string, old, new plan.Shape) {
+	switch {
+	case new.Discriminator != "" && new.Discriminator != old.Discriminator:
+		c.report(place+"."+new.Discriminator, "selects the variant now")
+	case new.Discriminator != "":
+		for _, variant := range old.Variants {
+			if shape, ok := find(new.Variants, variant.Name); ok {
+				c.compare(place, variant.Shape, shape)
+			} else {
+				c.report(place+"."+new.Discriminator, "loses the value "+variant.Name)
+			}
+		}
+	case len(variantsOf(old)) > 0:
+		for _, variant := range variantsOf(old) {
+			c.compare(place, variant, new.Name)
+		}
+	default:
+		c.compareWithVariants(place, old, new.AnyOf)
+	}
+}
+
+// compareWithVariants compares a shape with its counterpart in a new union. If the counterpart accepts a value, the union does.
+func (c shapeComparison) compareWithVariants(place string, old plan.Shape, variants []string) {
+	if slices.Contains(variants, old.Name) {
+		c.compare(place, old.Name, old.Name)
+		return
+	}
+	for _, variant := range variants {
+		fits := true
+		trial := shapeComparison{c.old, c.new, func(string, string) { fits = false }, maps.Clone(c.seen)}
+		trial.compare(place, old.Name, variant)
+		if fits {
+			return
+		}
+	}
+	c.report(place, "has values that may fit no variant of the new union")
+}
+
+func (c shapeComparison) compareLimit(place string, olds []plan.Limit, new plan.Limit) {
+	effect := strings.TrimSpace("has the limit "+new.Keyword+" "+new.Value) + " now"
+	for _, old := range olds {
+		switch {
+		case old.Keyword != new.Keyword:
+		case old == new, isWider(old, new):
+			return
+		case old.Keyword == "enum":
+			lost := lostValues(old.Value, new.Value)
+			if len(lost) == 0 {
+				return
+			}
+			effect = "loses the value " + strings.Join(lost, " and ")
+		}
+	}
+	c.report(place, effect)
+}
+
+// isWider reports whether a lower or upper bound allows at least the values that it has allowed.
+func isWider(old, new plan.Limit) bool {
+	from, fromOK := big.NewRat(0, 1).SetString(old.Value)
+	to, toOK := big.NewRat(0, 1).SetString(new.Value)
+	if !fromOK || !toOK {
+		return false
+	}
+	keyword := strings.ToLower(new.Keyword)
+	if strings.Contains(keyword, "min") {
+		return to.Cmp(from) <= 0
+	}
+	return strings.Contains(keyword, "max") && to.Cmp(from) >= 0
+}
+
+// lostValues returns the elements of a JSON array that another array lacks.
+func lostValues(old, new string) (lost []string) {
+	var before, after []json.RawMessage
+	_ = json.Unmarshal([]byte(old), &before) // the plan has written both texts
+	_ = json.Unmarshal([]byte(new), &after)
+	for _, value := range before {
+		if !slices.ContainsFunc(after, func(other json.RawMessage) bool { return string(other) == string(value) }) {
+			lost = append(lost, string(value))
+		}
+	}
+	return lost
+}

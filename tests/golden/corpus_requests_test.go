@@ -1,0 +1,152 @@
+//go:build corpus
+
+package golden
+
+import (
+	"encoding/json"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/requestdiff"
+	"github.com/onceberg/onceberg/internal/testkit/upstream"
+)
+
+// specServer runs the handlers of a spec.
+type specServer struct {
+	name string
+	*generator.Analysis
+	*harness
+}
+
+// reception describes how the handlers have treated a request.
+type reception struct {
+	Response servedResponse
+	Function string               // empty if the handlers have refused the request
+	Variants map[string][2]string // the union and its visited variant, by their place in the input
+}
+
+// TestCorpusDiffNamesRefusedRequests sends the same random requests to the handlers of neighbouring specs. If the old handlers
+// accept a request, the new ones must pass it to the same functions, or gen diff must name the field or the union. The
+// neighbours are consecutive releases, and each proposal or copy with the newest release. Both directions count.
+func TestCorpusDiffNamesRefusedRequests(t *testing.T) {
+	t.Parallel()
+	names := slices.Concat(upstream.Files, upstream.Find(t, "corpus/prs"),
+		[]string{"corpus/family/lakekeeper-rest-catalog.yaml", "corpus/family/duckdb-vendored.yaml"})
+	var servers []specServer
+	for _, name := range names {
+		a, h := startServer(t, upstream.Spec(t, name), true, 2)
+		servers = append(servers, specServer{name, a, h})
+	}
+	affected := 0
+	for i := 1; i < len(servers); i++ {
+		neighbour := servers[0]
+		if i < len(upstream.Files) {
+			neighbour = servers[i-1]
+		}
+		affected += compareServers(t, servers[i], neighbour) + compareServers(t, neighbour, servers[i])
+	}
+	if affected == 0 {
+		t.Error("no request has shown a difference")
+	}
+}
+
+// compareServers returns the number of accepted requests that the new server treats differently.
+func compareServers(t *testing.T, old, new specServer) (affected int) {
+	t.Helper()
+	changes := requestdiff.Compare(old.Analysis, new.Analysis)
+	accepted := 0
+	for _, op := range old.Plan.Operations {
+		requests := old.randomRequests(op)
+		if counterpart, ok := new.Plan.Find(op.ID); ok { // the old handlers may accept values that only the new spec names
+			requests = append(requests, new.randomRequests(counterpart)...)
+		}
+		for _, request := range requests {
+			before := old.receive(t, request)
+			if !strings.EqualFold(before.Function, op.ID) {
+				continue
+			}
+			accepted++
+			after := new.receive(t, request)
+			places := placesOfDifference(op, before, after)
+			if places == nil {
+				continue
+			}
+			affected++
+			if !namesAny(changes, op.ID, places) {
+				t.Errorf("%s to %s, %s: gen diff names none of %q; the response is %s", old.name, new.name, op.ID, places, after.Response.Body)
+				break
+			}
+		}
+	}
+	t.Logf("%s to %s: %d requests accepted, %d affected, %d changes listed", old.name, new.name, accepted, affected, len(changes))
+	if accepted < len(old.Plan.Operations) {
+		t.Error("the old handlers accept too few requests")
+	}
+	return affected
+}
+
+func (s specServer) randomRequests(op plan.Operation) (requests []members) {
+	random := rapid.Custom(func(t *rapid.T) members {
+		rapid.Bool().Draw(t, "unused") // rapid needs a draw
+		w := &requestWriter{t: t, values: instances{doc: s.Read}}
+		if !w.write(op.Method, op.Path, s.Read.Root.At("paths", op.Path)) {
+			return nil
+		}
+		return members{"Method": op.Method, "Target": w.Target, "Header": w.Header, "Body": w.Body, "Visits": true}
+	})
+	count := *seeds
+	if op.Method == http.MethodPost {
+		count *= 5
+	}
+	for seed := range count {
+		if request := random.Example(seed); request != nil {
+			requests = append(requests, request)
+		}
+	}
+	return requests
+}
+
+func (s specServer) receive(t *testing.T, request members) (r reception) {
+	t.Helper()
+	if err := s.exchange(request, &r); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+var refusedPlace = regexp.MustCompile(`^(?:Field|\w+ parameter) (\S+)`)
+
+// placesOfDifference returns the names of which gen diff must list one. It returns nil if both servers treat a request alike.
+func placesOfDifference(op plan.Operation, before, after reception) []string {
+	if after.Function == before.Function {
+		for _, at := range sortedKeys(before.Variants) { // the outermost union comes first
+			old, new := before.Variants[at], after.Variants[at]
+			if old[0] == new[0] && old[1] != new[1] {
+				return []string{old[0]}
+			}
+		}
+		return nil
+	}
+	var refusal struct{ Error struct{ Message string } }
+	json.Unmarshal(after.Response.Body, &refusal)
+	match := refusedPlace.FindStringSubmatch(refusal.Error.Message)
+	if match == nil {
+		return []string{op.Path, "request body"}
+	}
+	return strings.Split(strings.TrimPrefix(match[1], "/"), "/") // the field, or a field that contains it
+}
+
+func namesAny(changes []requestdiff.Change, operation string, places []string) bool {
+	return slices.ContainsFunc(changes, func(c requestdiff.Change) bool {
+		listed := strings.ToLower(strings.TrimRight(c.Place, "[].*"))
+		isListed := func(place string) bool { return place != "" && strings.HasSuffix(listed, strings.ToLower(place)) }
+		return slices.Contains(c.Operations, operation) && slices.ContainsFunc(places, isListed)
+	})
+}
