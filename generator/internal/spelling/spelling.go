@@ -104,6 +104,7 @@ func (s schema) simplifyOnlyVariant() {
 	nullable := DeclaresNull(s.Node)
 	switch {
 	case s.isComponent() && !nullable: // a named union, which may get more variants
+	case !nullable && wrappedRef(variants[0]) == nil && ListedValues(variants[0]) == nil: // programs use the union's Go type
 	case nullable && wrappedRef(variants[0]) != nil: // the plain form of OpenAPI 3.1
 	case absorb(s.Node, variants[0], keyword) && nullable:
 		allowNull(s.Node)
