@@ -18,7 +18,7 @@ import (
 // icebergFiles are the only files of package runtime that may know Iceberg's operations and engines. A new
 // file belongs to the protocol unless it is added here.
 var icebergFiles = []string{
-	"recovery_rule.go", "recovery_partial.go", "recovery_base.go", "recovery_opaque.go", "recovery_read.go", "recovery_send.go", "recovery_rights.go",
+	"recovery_rule.go", "recovery_partial.go", "recovery_base.go", "recovery_opaque.go", "recovery_read.go", "recovery_send.go", "recovery_separator.go", "recovery_rights.go",
 	"recovery_commit.go", "recovery_identity.go", "recovery_loss.go", "recovery_replay.go", "recovery_secrets.go", "recovery_undeclared.go",
 	"iceberg_operations.go", "iceberg_operations.gen.go", "served_operations.go", "outer_layer.go",
 }

@@ -224,7 +224,7 @@ func TestHelpListsOnlyFlagsWithAnEffect(t *testing.T) {
 	t.Parallel()
 	for command, want := range map[string]string{
 		"init": "dir generate help router spec", "vendor": "help", "import": "from help out source", "spec import": "from help out path repository revision",
-		"diff": "exit-code format help also config except go-names header models only optional overlays raw router rules",
+		"diff": "exit-code format help also config except go-names header models only optional overlays raw router rules validate",
 	} {
 		for _, args := range []string{command + " --help", "help " + command} {
 			var listed []string

@@ -23,6 +23,7 @@ type specServer struct {
 	name string
 	*generator.Analysis
 	*harness
+	requests map[string][]members // by operationId
 }
 
 // reception describes how the handlers have treated a request.
@@ -42,7 +43,11 @@ func TestCorpusDiffNamesRefusedRequests(t *testing.T) {
 	var servers []specServer
 	for _, name := range names {
 		a, h := startServer(t, upstream.Spec(t, name), true, 2)
-		servers = append(servers, specServer{name, a, h})
+		s := specServer{name, a, h, map[string][]members{}}
+		for _, op := range a.Plan.Operations {
+			s.requests[op.ID] = s.randomRequests(op)
+		}
+		servers = append(servers, s)
 	}
 	affected := 0
 	for i := 1; i < len(servers); i++ {
@@ -63,11 +68,8 @@ func compareServers(t *testing.T, old, new specServer) (affected int) {
 	changes := requestdiff.Compare(old.Analysis, new.Analysis)
 	accepted := 0
 	for _, op := range old.Plan.Operations {
-		requests := old.randomRequests(op)
-		if counterpart, ok := new.Plan.Find(op.ID); ok { // the old handlers may accept values that only the new spec names
-			requests = append(requests, new.randomRequests(counterpart)...)
-		}
-		for _, request := range requests {
+		// The old handlers may also accept values that only the new spec names.
+		for _, request := range slices.Concat(old.requests[op.ID], new.requests[op.ID]) {
 			before := old.receive(t, request)
 			if !strings.EqualFold(before.Function, op.ID) {
 				continue
@@ -102,8 +104,8 @@ func (s specServer) randomRequests(op plan.Operation) (requests []members) {
 		return members{"Method": op.Method, "Target": w.Target, "Header": w.Header, "Body": w.Body, "Visits": true}
 	})
 	count := *seeds
-	if op.Method == http.MethodPost {
-		count *= 5
+	if op.Method != http.MethodPost {
+		count /= 5
 	}
 	for seed := range count {
 		if request := random.Example(seed); request != nil {

@@ -69,6 +69,7 @@ func main() {
 	guard, err := runtime.NewGuard(records, runtime.Config{Volatile: true})
 	check(err)
 	handler := specs.Handler(api, guard)
+	unguarded := specs.Handler(api, nil)
 	in, out := json.NewDecoder(bufio.NewReader(os.Stdin)), json.NewEncoder(os.Stdout)
 	for {
 		r, s = request{}, served{}
@@ -76,6 +77,12 @@ func main() {
 			return
 		}
 		check(err)
+		if r.Visits { // a read of the guard would call another function
+			s.Response = r.send(unguarded)
+			s.Received = nil
+			check(out.Encode(s))
+			continue
+		}
 		if s.Response = r.send(handler); r.Header.Get(specs.KeyHeader) != "" {
 			s.Replay = r.send(handler)
 		}
