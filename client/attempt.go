@@ -38,20 +38,6 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	return nil, l.newError(1, l.request.Context().Err(), a.err)
 }
 
-// sendHarmless sends a request that changes nothing, and so needs no key, until a response is final or a limit is reached.
-// If the last response was a temporary failure of the catalog, the caller gets that response.
-func (l *retryLoop) sendHarmless() (*http.Response, error) {
-	l.changesNothing, l.mayHaveApplied, l.unprotected, l.timeout = true, false, false, l.options.AttemptTimeout
-	if l.forDuckDB {
-		l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
-	}
-	response, err := l.sendUntilFinal()
-	if err != nil && l.lastResponse != nil && isTemporary(l.lastResponse.StatusCode) {
-		return l.lastResponse, nil
-	}
-	return response, err
-}
-
 // sendOnce sends a copy of the request once and classifies the result.
 func (l *retryLoop) sendOnce() (a attempt) {
 	l.attempts++
@@ -89,8 +75,7 @@ func (l *retryLoop) sendOnce() (a attempt) {
 // record keeps the result of an attempt for later decisions.
 func (l *retryLoop) record(a *attempt) {
 	if l.changesNothing {
-		a.mayHaveApplied = false
-		a.retry = a.retry && (a.response == nil || !isDeclined(a.response)) // the engine decides how long it waits
+		l.recordHarmless(a)
 	}
 	l.lastResponse, l.mayHaveApplied = a.response, l.mayHaveApplied || a.mayHaveApplied
 	if l.attempts == 1 {
@@ -135,6 +120,8 @@ func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 	switch {
 	case l.op == getConfig:
 		return readResponse(response, maxConfigSize, classifyConfig)
+	case l.op == anyRead:
+		return l.readLoad(response)
 	case !l.op.Idempotent && !l.changesNothing && isSuccess(response.StatusCode): // an extension of the spec may send a stream
 		response.Body = streamedBody{response.Body, response.Body.Close}
 		return attempt{response: response}

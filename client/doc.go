@@ -16,7 +16,7 @@
 // Transport adds keys to the mutations in Options.Operations that are declared as
 // idempotent, if the server advertises idempotency-key-lifetime in GET /v1/config.
 // For a spec without this operation, set Options.KeyLifetime.
-// A key that the caller has set is kept. All other requests are sent once, unchanged.
+// A key that the caller has set is kept. By default, all other requests are sent once, unchanged.
 //
 // Transport reads the configuration when the caller requests it. If the caller
 // sends a mutation first, Transport requests the configuration itself, with the headers of the mutation.
@@ -53,8 +53,9 @@
 //     prevent a second application, or after a 503 with Retry-After, and loads the table again.
 //     The end is ErrUnresolved.
 //
-// On a server with keys, the retries come first. ResolveCommits also repeats a staged creation
-// and a request for a token, because neither changes the catalog.
+// On a server with keys, the retries come first. ResolveCommits also repeats the requests that
+// change nothing: each GET and HEAD, scan planning, a staged creation, and a request for a token or
+// a signature. A 429, or a Retry-After above Options.MaxBackoff, goes to the caller.
 //
 // # Silent connections
 //

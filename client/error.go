@@ -29,7 +29,7 @@ var ErrBodyTooLarge = errors.New("request body too large to retry")
 
 var errDeadline = fmt.Errorf("the deadline ends before the next attempt: %w", context.DeadlineExceeded)
 
-// Error is returned for a mutation without a final response. http.Client wraps it in a
+// Error is returned for a mutation or a repeated read without a final response. http.Client wraps it in a
 // *url.Error; use errors.As or [IsStateUnknown].
 type Error struct {
 	// Operation is the operationId.

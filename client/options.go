@@ -33,7 +33,8 @@ type Options struct {
 	// response is streamed, and not retried if it is cut off. Default: 64 MiB.
 	MaxBuffer int64
 	// ResolveCommits makes the Transport load the table if the outcome of a commit is unknown, and look
-	// for the commit's snapshot. This protects commits on servers without keys. See the package comment.
+	// for the commit's snapshot. This protects commits on servers without keys. The Transport then also
+	// repeats the requests that change nothing, such as loads. See the package comment.
 	ResolveCommits bool
 	// CheckInterval is the time after which ResolveCommits loads the table while it still waits for the
 	// response to a commit. Default: 5 seconds.

@@ -19,7 +19,7 @@ import (
 // retryLoop sends a request until a response is final.
 type retryLoop struct {
 	options *Options
-	op      *runtime.Operation // a mutation, or getConfig
+	op      *runtime.Operation // also getConfig or anyRead
 	request *http.Request      // each attempt sends a copy
 	// standard has the rule of op; see standardOf.
 	standard iceberg.Operation
@@ -41,7 +41,7 @@ type retryLoop struct {
 	stopAt       time.Time // no attempt begins later; optional
 	// awaitsRunning lifts stopAt while the server still runs an earlier attempt.
 	awaitsRunning bool
-	// changesNothing is true for a staged creation without a key, and for a request for a token.
+	// changesNothing is true for a harmless request; see harmless.go.
 	changesNothing bool
 	// forDuckDB is true if ResolveCommits forwards a request of DuckDB.
 	forDuckDB  bool

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/runtime"
 )
 
 // Transport is an http.RoundTripper that adds idempotency keys to the mutations of an
@@ -42,15 +41,12 @@ func NewTransport(options Options) (*Transport, error) {
 }
 
 // RoundTrip sends a request and returns the final response. It retries mutations that have a key,
-// and sends other requests once. With Options.ResolveCommits, it also repeats a request for a token.
+// and sends other requests once. With Options.ResolveCommits, it also repeats those that change nothing.
 // For a mutation without a final response, it returns an *Error.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	m, ok := t.findMutation(r)
 	if !ok {
-		if t.options.ResolveCommits && m.op != nil && standardOf(m.op).ID == "getToken" {
-			return t.sendTokenRequest(r, m.op)
-		}
-		return t.sendUnchanged(r)
+		return t.sendOther(r, m)
 	}
 	deadline, hasDeadline := r.Context().Deadline()
 	if !hasDeadline || r.Cancel == nil { //nolint:staticcheck // http.Client sets Cancel if it has a Timeout
@@ -73,11 +69,9 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	l.forDuckDB = t.options.ResolveCommits && iceberg.EngineOf(r.Header).RepeatsWithoutKey()
 	isResolved := l.needsResolving()
 	if isResolved || l.keyed {
-		if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
-			return nil, l.newError(0, nil, err)
+		if err := l.buffer(); err != nil {
+			return nil, err
 		}
-		l.buffered = true
-		l.request.Header.Del("Accept-Encoding") // net/http decompresses responses only without it
 	}
 	if l.keyed {
 		l.addKey()
@@ -93,22 +87,27 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	return response, err
 }
 
-// sendTokenRequest repeats a request for a token until it has a final response. Trino sends several of these requests for
-// each statement, and the statement fails if one response is lost.
-func (t *Transport) sendTokenRequest(r *http.Request, op *runtime.Operation) (*http.Response, error) {
-	l := t.newRetryLoop(r, op, 0)
-	if err := bufferBody(l.request, t.options.MaxBuffer); err != nil {
-		return nil, l.newError(0, nil, err)
+// buffer prepares the request for several attempts, whose responses the loop reads.
+func (l *retryLoop) buffer() error {
+	if err := bufferBody(l.request, l.options.MaxBuffer); err != nil {
+		return l.newError(0, nil, err)
 	}
-	l.buffered, l.forDuckDB = true, iceberg.EngineOf(r.Header).RepeatsWithoutKey()
+	l.buffered = true
 	l.request.Header.Del("Accept-Encoding") // net/http decompresses responses only without it
-	return l.sendHarmless()
+	return nil
 }
 
 // needsResolving reports whether Options.ResolveCommits may protect a mutation. That then depends on its body.
 func (l *retryLoop) needsResolving() bool {
+	if !l.options.ResolveCommits {
+		return false
+	}
 	effect := l.standard.Effect
-	return l.options.ResolveCommits && (l.forDuckDB || effect == iceberg.Commit || effect == iceberg.Create && !l.keyed)
+	if l.forDuckDB || effect == iceberg.Commit {
+		return true
+	}
+	mayBeHarmless := effect == iceberg.Create || effect == iceberg.Plan
+	return mayBeHarmless && !l.keyed
 }
 
 // configFor returns the server's configuration as it applies to a mutation. Its lifetime is 0 if the
@@ -140,10 +139,11 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	r := &reader{options: l.options, op: l.op, standard: l.standard, mutation: l.request, separator: iceberg.Separator(config.separator)}
 	commit := parseCommit(l.standard.Rule, body)
 	isRecognizable := commit != nil && commit.IsRecognizable()
+	isHarmless := l.standard.Effect == iceberg.Plan || l.standard.IsStaged(func() []byte { return body })
 	switch {
 	case isRecognizable:
 		response, err = t.newCommitLoop(l, &commitLookup{r, commit}, digest).resolve()
-	case !l.keyed && l.standard.IsStaged(func() []byte { return body }):
+	case isHarmless && !l.keyed:
 		return l.sendHarmless()
 	case l.forDuckDB:
 		response, err = l.sendForDuckDB(r, body)
@@ -195,10 +195,15 @@ func cancelAfterBody(response *http.Response, cancel func()) {
 // http.Client.CloseIdleConnections calls it.
 func (t *Transport) CloseIdleConnections() { t.options.closeIdleConnections() }
 
-// sendUnchanged sends a request once, without adding a key. It caches the server's
+// sendOther sends a request that is no mutation, without adding a key. It caches the server's
 // configuration if the response contains it.
-func (t *Transport) sendUnchanged(r *http.Request) (*http.Response, error) {
-	response, err := t.options.Base.RoundTrip(r)
+func (t *Transport) sendOther(r *http.Request, m match) (response *http.Response, err error) {
+	op := harmlessOperation(r, m)
+	if t.options.ResolveCommits && op != nil {
+		response, err = t.repeatHarmless(r, op)
+	} else {
+		response, err = t.options.Base.RoundTrip(r)
+	}
 	if err == nil {
 		t.cacheConfig(r, response)
 	}

@@ -22,7 +22,8 @@
 //     last 10,000 commits until it ends.
 //
 // The first request of CREATE TABLE AS creates no table. So the proxy sends it again after a lost
-// response or a 5xx. It does the same for a request for a token.
+// response or a 5xx. It does the same for each GET and HEAD, for scan planning, and for a request
+// for a token or a signature.
 //
 // # DuckDB
 //

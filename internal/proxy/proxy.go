@@ -87,9 +87,9 @@ func IsLoopback(host string) bool {
 func (p *Handler) writeFailure(w http.ResponseWriter, r *http.Request, err error) {
 	p.log.Warn("request failed", "method", r.Method, "path", r.URL.EscapedPath(), "error", err)
 	message := "onceberg proxy: " + strings.TrimPrefix(err.Error(), "client: ")
-	failure, isMutation := errors.AsType[*client.Error](err)
+	failure, isFromRetries := errors.AsType[*client.Error](err)
 	switch {
-	case !isMutation:
+	case !isFromRetries:
 		writeError(w, http.StatusBadGateway, "ServiceFailureException", message)
 	case errors.Is(err, client.ErrUnresolved): // a repetition by the engine is safe, and checks the table again
 		writeError(w, http.StatusInternalServerError, runtime.TypeStateUnknown, message)
