@@ -68,6 +68,7 @@ func (c *content) ref(name string) *ref {
 
 // checkRef returns an error unless a ref points to the expected snapshot. If expected is nil, the ref must not exist.
 func (s *state) checkRef(name string, expected *int64) error {
+	s.first.require(name)
 	ref := s.ref(name)
 	switch {
 	case ref == nil && expected != nil:
@@ -87,6 +88,9 @@ func (s *state) setRef(name string, to *ref) error {
 	if !s.snapshots.Has(to.snapshot) || to.snapshot == noSnapshot {
 		return fault.New(fault.Invalid, "Cannot set %s to unknown snapshot: %d", name, to.snapshot)
 	}
+	if err := s.checkKeepsRows(name, to); err != nil {
+		return err
+	}
 	repairsTimes := name == mainBranch && s.hasFutureTime()
 	if old := s.refs.Get(name); old != nil && rawjson.Equal(old, to.text) && !repairsTimes {
 		return nil
@@ -100,6 +104,18 @@ func (s *state) setRef(name string, to *ref) error {
 	}
 	s.refs.Set(name, to.text)
 	s.Changed = true
+	return nil
+}
+
+// checkKeepsRows returns an error if the writer has made a snapshot for an empty branch, and a rival was first.
+func (s *state) checkKeepsRows(name string, to *ref) error {
+	from := s.ref(name)
+	if from == nil || from.kind != "branch" {
+		return nil
+	}
+	if s.first.hidesRival(name, from.snapshot, to.snapshot) {
+		return s.outdatedError("Snapshot %d was made for an empty table, but branch %s is now at snapshot %d", to.snapshot, name, from.snapshot)
+	}
 	return nil
 }
 
