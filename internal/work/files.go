@@ -13,6 +13,21 @@ import (
 // Call it before the request has changed anything: the error is a 503 that lets the client retry. Without [Limit.Handler],
 // Reserve has no effect.
 func Reserve(ctx context.Context, size int64) error {
+	if id, ok := ctx.Value(commitKey{}).(string); ok {
+		return ReserveCommit(ctx, id, size)
+	}
+	return reserve(ctx, size)
+}
+
+type commitKey struct{}
+
+// WithCommit returns a context in which [Reserve] has the effect of [ReserveCommit]. So the files that a transaction reads
+// at the same time count with their sum.
+func WithCommit(ctx context.Context, id string) context.Context {
+	return context.WithValue(ctx, commitKey{}, id)
+}
+
+func reserve(ctx context.Context, size int64) error {
 	r := reservationOf(ctx)
 	if r == nil || size <= smallSize {
 		return nil
@@ -52,7 +67,7 @@ func ReserveCommit(ctx context.Context, id string, size int64) error {
 			Message: fmt.Sprintf("Cannot commit to metadata of more than %d MiB; increase the server's limits.work", limit>>20),
 		}
 	}
-	return Reserve(ctx, size)
+	return reserve(ctx, size)
 }
 
 // addCommit records the size of one table or view, and returns the size of all that the request commits to.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -56,21 +57,27 @@ func TestNoConnectionDuringStorageCalls(t *testing.T) {
 				config := newConfig(t, catalog.Config{Warehouse: warehouse, CacheSize: -1}, kind)
 				n, rival := newNode(t, config, mode), newNode(t, config, mode)
 				n.createTables("a", "b")
-				var interferes bool
+				var interferes atomic.Bool
+				var rivalsTurn sync.Mutex // the rival uses the same pool, and a transaction calls for both tables at once
 				rivalCommits := 0
 				bucket.onCall.Store(new(func(name string) {
+					isOfA := strings.Contains(name, "/ns/a")
+					commits := !isOfA && interferes.Swap(false)
+					if isOfA || commits {
+						rivalsTurn.Lock()
+						defer rivalsTurn.Unlock()
+					}
 					if inUse := config.DB.Stats().InUse; inUse > 0 {
 						t.Errorf("%d connections are in use during the call for %s", inUse, name)
 					}
-					if interferes {
-						interferes = false
+					if commits {
 						rivalCommits++
 						rival.post(tablePath("b"), setProperty("rival", fmt.Sprint(rivalCommits)))
 					}
 				}))
 				defer bucket.onCall.Store(nil)
 				post := func(path, body string) response {
-					interferes = true
+					interferes.Store(true)
 					return n.post(path, body)
 				}
 				first := post(tablePath("b"), setProperty("p", "1"))

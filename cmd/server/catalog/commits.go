@@ -26,9 +26,11 @@ func (c *Catalog) updateTable(ctx context.Context, _ generated.UpdateTableInput)
 		return nil, err
 	}
 	var result *tables.Result
-	err = c.changeEntry(ctx, commit.id, func(tx *database.Tx, e *database.Entry) (ch change, err error) {
-		result, ch, err = c.prepareCommit(ctx, tx, e, commit)
-		return ch, err
+	err = c.changeEntries(ctx, []entry.Identifier{commit.id}, func(tx *database.Tx, set *changeSet) (err error) {
+		var ch change
+		result, ch, err = c.prepareCommit(ctx, tx, set, commit)
+		set.add(commit.id, ch)
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -71,11 +73,12 @@ func (c *Catalog) replaceView(ctx context.Context, in generated.ReplaceViewInput
 	return viewResult(view), nil
 }
 
-// prepareCommit applies a commit to the entry with its name, which is nil if it does not exist.
-func (c *Catalog) prepareCommit(ctx context.Context, tx *database.Tx, e *database.Entry, commit tableCommit) (*tables.Result, change, error) {
+// prepareCommit applies a commit to the entry with its name, or creates that entry.
+func (c *Catalog) prepareCommit(ctx context.Context, tx *database.Tx, set *changeSet, commit tableCommit) (*tables.Result, change, error) {
+	e := set.entry(commit.id)
 	switch {
 	case e != nil && e.Kind == database.Table:
-		return c.applyToTable(ctx, tx, e, commit)
+		return c.applyToTable(ctx, tx, set, commit)
 	case !commit.Creates():
 		return nil, change{}, noSuchEntry(commit.id, database.Table)
 	case e != nil:
@@ -102,13 +105,13 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	if err != nil {
 		return nil, change{}, err
 	}
-	ch, err := c.prepareInsert(ctx, tx, p)
-	return result, ch, err
+	return result, c.prepareInsert(p), nil
 }
 
-// applyToTable applies a commit to a table, and writes the new metadata file.
-func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database.Entry, commit tableCommit) (*tables.Result, change, error) {
-	base, err := c.baseOfCommit(ctx, e)
+// applyToTable applies a commit to an existing table.
+func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, set *changeSet, commit tableCommit) (*tables.Result, change, error) {
+	e := set.entry(commit.id)
+	base, err := c.baseIn(ctx, tx, set, e)
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
@@ -129,7 +132,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, e *database
 	return result, ch, err
 }
 
-// applyToView applies a commit to a view, and writes the new metadata file.
+// applyToView applies a commit to a view.
 func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, commit *views.Commit) (*views.View, change, error) {
 	base, err := c.baseOfCommit(ctx, e)
 	if err != nil {
@@ -175,63 +178,6 @@ func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, e *dat
 		if err := tx.ScheduleDeletion(ctx, database.DeleteFile, file, c.config.Now()); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// commitTransaction commits all changes to several tables in a single transaction.
-func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTransactionInput) error {
-	commits, err := c.parseRequestCommits(ctx, "commitTransaction")
-	if err != nil {
-		return responseError(err)
-	}
-	updates := 0
-	for _, commit := range commits {
-		updates += commit.Updates()
-	}
-	if limit := c.config.Limits.Updates; updates > limit {
-		return badRequest("Request has %d updates; at most %d are allowed", updates, limit)
-	}
-	if err := c.checkTypeDepth(ctx); err != nil {
-		return err
-	}
-	ids := make([]entry.Identifier, len(commits))
-	for i, commit := range commits {
-		ids[i] = commit.id
-	}
-	return c.changeEntries(ctx, ids, func(tx *database.Tx, set *changeSet) error { return c.prepareCommits(ctx, tx, set, commits) })
-}
-
-// prepareCommits applies the commits of a transaction in their order. If one of them was applied
-// before, the whole transaction was applied before. If some of its updates are no longer in
-// effect, the error has the kind fault.StateUnknown, because after a 4xx, clients would delete
-// files that the tables use.
-func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) error {
-	stateUnknown := func(cause error) error {
-		return fault.Wrap(cause, fault.StateUnknown,
-			"This transaction was applied before, but not all of its updates are in effect")
-	}
-	repeated, changed := false, false
-	for i, commit := range commits {
-		result, ch, err := c.prepareCommit(ctx, tx, set.entry(commit.id), commit)
-		if isClientError(err) {
-			found, failed := c.anyApplied(ctx, &tx.Reader, commits[i+1:])
-			if failed != nil {
-				return failed
-			}
-			if repeated || found {
-				return stateUnknown(err)
-			}
-		}
-		if err != nil {
-			return err
-		}
-		ch.id = commit.id
-		set.changes = append(set.changes, ch)
-		repeated, changed = repeated || result.Repeated, changed || result.Changed
-	}
-	if repeated && changed {
-		return stateUnknown(nil)
 	}
 	return nil
 }

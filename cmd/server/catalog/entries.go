@@ -42,27 +42,25 @@ func getNamespaceForNewEntry(ctx context.Context, r *database.Reader, id entry.I
 	return n, err
 }
 
-// prepareInsert prepares a new table or view. It writes the metadata file if it does not exist yet.
-func (c *Catalog) prepareInsert(ctx context.Context, tx *database.Tx, p *claims.Plan) (_ change, err error) {
+// prepareInsert prepares a new table or view.
+func (c *Catalog) prepareInsert(p *claims.Plan) change {
 	file := p.File
 	e := &database.Entry{Name: p.ID.Name, Kind: file.Kind, MetadataLocation: file.MetadataLocation, UUID: file.UUID, Folders: c.claims.StoredFolders(file)}
-	if !file.IsWritten {
-		err = c.writeFile(ctx, tx, file.MetadataLocation, file.Content.Text())
-	}
-	return change{id: p.ID, next: e, file: file, claims: p}, err
+	return change{id: p.ID, next: e, file: file, claims: p, lacksFile: !file.IsWritten}
 }
 
 // createEntry adds a table or view. It returns an error if the name is taken.
 func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
 	id, file := p.ID, p.File
-	ch, err := c.prepareInsert(ctx, tx, p)
+	ch := c.prepareInsert(p)
+	err := c.writeFiles(ctx, tx, []change{ch})
 	if err == nil {
 		err = c.claims.Lock(ctx, tx, p)
 	}
 	if err != nil {
 		return err
 	}
-	inserted, err := c.storeChange(ctx, tx, ch, true)
+	inserted, err := c.storeChange(ctx, tx, ch)
 	if err != nil || inserted {
 		return err
 	}
@@ -76,7 +74,7 @@ func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, p *claims.Pl
 	return nameTakenError(id, file.Kind, existing.Kind)
 }
 
-// prepareSwap prepares a new version of an entry, and writes its metadata file. base is the entry's current content.
+// prepareSwap prepares a new version of an entry. base is the entry's current content.
 func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, base, next entry.Content) (change, error) {
 	baseFile, err := base.File()
 	if err != nil {
@@ -87,14 +85,12 @@ func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id entry.Ide
 		return change{}, err
 	}
 	ch := change{base: e, file: file, next: &database.Entry{ID: e.ID, Kind: e.Kind, Version: e.Version + 1, MetadataLocation: file.MetadataLocation}}
+	ch.lacksFile = true
 	if claims.HasSameFolders(baseFile, file) {
 		err = c.claims.CheckLocation(file.Location)
 	} else {
 		ch.claims, err = c.claims.Plan(ctx, &tx.Reader, claims.Request{ID: id, File: file, Base: e, BaseFile: &baseFile})
 		ch.next.Folders = c.claims.StoredFolders(file)
-	}
-	if err == nil {
-		err = c.writeFile(ctx, tx, file.MetadataLocation, file.Content.Text())
 	}
 	return ch, err
 }

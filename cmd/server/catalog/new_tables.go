@@ -181,7 +181,7 @@ func (c *Catalog) prepareRegistration(
 		return change{}, err
 	}
 	if replaced == nil {
-		return c.prepareInsert(ctx, tx, p)
+		return c.prepareInsert(p), nil
 	}
 	next.Folders = c.claims.StoredFolders(p.File)
 	return change{base: replaced, next: next, file: p.File, claims: p}, nil

@@ -112,23 +112,6 @@ func (c *Catalog) mayBeApplied(ctx context.Context, commit *tables.Commit, curre
 	return true, nil
 }
 
-// anyApplied reports whether at least one of the commits may have been applied before.
-func (c *Catalog) anyApplied(ctx context.Context, r *database.Reader, commits []tableCommit) (bool, error) {
-	for _, commit := range commits {
-		t, err := c.currentTable(ctx, r, commit.id)
-		if err != nil {
-			return false, err
-		}
-		if t == nil {
-			continue
-		}
-		if applied, err := c.mayBeApplied(ctx, commit.Commit, t); err != nil || applied {
-			return applied, err
-		}
-	}
-	return false, nil
-}
-
 // currentTable returns the table with a name, or nil.
 func (c *Catalog) currentTable(ctx context.Context, r *database.Reader, id entry.Identifier) (*tables.Table, error) {
 	e, err := entry.Find(ctx, r, id)

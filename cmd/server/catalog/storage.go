@@ -81,11 +81,26 @@ func (c *Catalog) loadContent(ctx context.Context, name string, kind database.Ki
 	}
 }
 
-// writeFile writes a metadata file, and deletes it if the transaction is rolled back.
-func (c *Catalog) writeFile(ctx context.Context, tx *database.Tx, location string, text []byte) error {
-	err := c.files.Write(ctx, location, text)
-	if !errors.Is(err, fs.ErrExist) && !fault.Is(err, fault.Invalid) { // in these cases the file was not written
-		tx.OnRollback(func() { c.deletions.DeleteUnusedFile(ctx, location) })
+// concurrentFiles is the number of metadata files that a request reads or writes at the same time.
+const concurrentFiles = 32
+
+// writeFiles writes the metadata files that the changes lack, and deletes them if the transaction is rolled back.
+func (c *Catalog) writeFiles(ctx context.Context, tx *database.Tx, changes []change) error {
+	mayExist := make([]bool, len(changes))
+	err := forEach(len(changes), concurrentFiles, func(i int) error {
+		ch := &changes[i]
+		if !ch.lacksFile {
+			return nil
+		}
+		ch.lacksFile = false
+		err := c.files.Write(ctx, ch.file.MetadataLocation, ch.file.Content.Text())
+		mayExist[i] = !errors.Is(err, fs.ErrExist) && !fault.Is(err, fault.Invalid) // in these cases the file was not written
+		return err
+	})
+	for i, ch := range changes {
+		if mayExist[i] {
+			tx.OnRollback(func() { c.deletions.DeleteUnusedFile(ctx, ch.file.MetadataLocation) })
+		}
 	}
 	return err
 }

@@ -5,3 +5,6 @@ func (t *Tx) IsRepeatedAfter(err error) bool {
 	d := t.pool.Dialect
 	return d.IsTransient(err) || d.IsConnectionLost(err) || d.IsUnprepared(err)
 }
+
+// StaleRuns returns the number of earlier runs that have ended with ErrStale.
+func (t *Tx) StaleRuns() int { return t.staleRuns }

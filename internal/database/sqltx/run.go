@@ -74,9 +74,9 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	var held holdings
 	defer held.release()
 	var deadline time.Time
-	for {
+	for staleRuns := 0; ; staleRuns++ {
 		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
-			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options}
+			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options, staleRuns: staleRuns}
 			t.earlierCallsWithoutContext = callsWithoutContext.Load()
 			err := t.run()
 			options.Isolation = t.isolation()

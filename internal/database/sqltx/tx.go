@@ -26,6 +26,8 @@ type Tx struct {
 	work Work
 	held *holdings
 
+	staleRuns int
+
 	// Only the goroutine of Run uses these fields.
 	result    Result
 	closed    bool

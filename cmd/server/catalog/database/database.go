@@ -165,6 +165,7 @@ type Tx struct {
 	Reader
 	onRollback       func(undo func())
 	schedulesDeletes bool
+	swaps            []pendingSwap
 	turns            *turns
 	// managed is nil if Config.Tx returns a transaction that no store of this project manages.
 	managed  *sqltx.Tx
@@ -191,14 +192,14 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 				_ = tx.beginOnce() // statements return the error
 			}
 		}
-		err = do(tx)
+		err = tx.run(ctx, do)
 	} else {
 		err = d.runTransaction(ctx, func(ctx context.Context) error {
 			t := sqltx.From(ctx)
 			t.UseReadCommitted()
 			tx = &Tx{Reader: *d.Read(), turns: d.turns, managed: t, onRollback: t.OnRollback}
 			tx.begin = func() (bun.IDB, error) { return t.Begin() }
-			return do(tx)
+			return tx.run(ctx, do)
 		})
 	}
 	if err == nil && tx.schedulesDeletes {

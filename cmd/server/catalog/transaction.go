@@ -1,0 +1,122 @@
+package catalog
+
+import (
+	"context"
+	"slices"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/work"
+)
+
+// commitTransaction commits all changes to several tables in a single transaction.
+func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTransactionInput) error {
+	commits, err := c.parseRequestCommits(ctx, "commitTransaction")
+	if err != nil {
+		return responseError(err)
+	}
+	updates := 0
+	for _, commit := range commits {
+		updates += commit.Updates()
+	}
+	if limit := c.config.Limits.Updates; updates > limit {
+		return badRequest("Request has %d updates; at most %d are allowed", updates, limit)
+	}
+	if err := c.checkTypeDepth(ctx); err != nil {
+		return err
+	}
+	ids := make([]entry.Identifier, len(commits))
+	for i, commit := range commits {
+		ids[i] = commit.id
+	}
+	return c.changeEntries(ctx, ids, func(tx *database.Tx, set *changeSet) error { return c.prepareCommits(ctx, tx, set, commits) })
+}
+
+// prepareCommits applies the commits of a transaction in their order. If one of them was applied
+// before, the whole transaction was applied before. If some of its updates are no longer in
+// effect, the error has the kind fault.StateUnknown, because after a 4xx, clients would delete
+// files that the tables use.
+func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) error {
+	stateUnknown := func(cause error) error {
+		return fault.Wrap(cause, fault.StateUnknown,
+			"This transaction was applied before, but not all of its updates are in effect")
+	}
+	if err := c.readBases(ctx, tx, set); err != nil {
+		return err
+	}
+	repeated, changed := false, false
+	for i, commit := range commits {
+		result, ch, err := c.prepareCommit(ctx, tx, set, commit)
+		if isClientError(err) {
+			found, failed := c.anyApplied(ctx, tx, set, commits[i+1:])
+			if failed != nil {
+				return failed
+			}
+			if repeated || found {
+				return stateUnknown(err)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		set.add(commit.id, ch)
+		repeated, changed = repeated || result.Repeated, changed || result.Changed
+	}
+	if repeated && changed {
+		return stateUnknown(nil)
+	}
+	return nil
+}
+
+// anyApplied reports whether at least one of the commits may have been applied before.
+func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) (bool, error) {
+	for _, commit := range commits {
+		e := set.stored(commit.id)
+		if e == nil || e.Kind != database.Table {
+			continue
+		}
+		base, err := c.baseIn(ctx, tx, set, e)
+		if err != nil {
+			return false, readErrorUnlessChanged(ctx, tx, e, err)
+		}
+		applied, err := c.mayBeApplied(ctx, commit.Commit, base.Table)
+		if err != nil || applied {
+			return applied, err
+		}
+	}
+	return false, nil
+}
+
+// readBases reads the metadata of all existing tables at the same time, for [Catalog.baseIn].
+func (c *Catalog) readBases(ctx context.Context, tx *database.Tx, set *changeSet) error {
+	set.bases = make([]entry.Content, len(set.read))
+	failures := make([]error, len(set.read))
+	err := forEach(len(set.read), concurrentFiles, func(i int) error {
+		e := set.read[i]
+		if e != nil && e.Kind == database.Table {
+			set.bases[i], failures[i] = c.baseOfCommit(work.WithCommit(ctx, e.ID), e)
+		}
+		return failures[i]
+	})
+	for i, failure := range failures {
+		if failure != nil {
+			return readErrorUnlessChanged(ctx, tx, set.read[i], failure)
+		}
+	}
+	return err
+}
+
+// baseIn is baseOfCommit for an entry whose metadata the request may have read already.
+func (c *Catalog) baseIn(ctx context.Context, tx *database.Tx, set *changeSet, e *database.Entry) (entry.Content, error) {
+	i := slices.Index(set.read, e)
+	if i >= 0 && set.bases != nil {
+		return set.bases[i], nil
+	}
+	// If the transaction changes a table twice, the second change reads the file of the first.
+	if err := c.writeFiles(ctx, tx, set.changes); err != nil {
+		return entry.Content{}, err
+	}
+	return c.baseOfCommit(ctx, e)
+}
