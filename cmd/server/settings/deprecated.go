@@ -41,5 +41,5 @@ func (s *Settings) Warnings() []string {
 		warnings = append(warnings, "auth.clients-file is set without auth.token-key-file: a restart makes all issued tokens invalid, "+
 			`so a retry after it gets "state unknown"; set auth.token-key-file to a file with a random key`)
 	}
-	return append(warnings, s.s3Warnings()...)
+	return append(warnings, s.storageWarnings()...)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
@@ -52,6 +53,26 @@ func S3Error(err error) error {
 		"KMS.NotFoundException", "KMS.DisabledException",
 		"PermanentRedirect", "AuthorizationHeaderMalformed": // the last two mean a wrong region
 		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	case "RequestTimeout", "IncompleteBody", "BadDigest", "RequestTimeTooSkewed", "IDPCommunicationError",
+		"SlowDown", "Throttling", "ThrottlingException", "KMS.ThrottlingException": // these can have the status of a permanent refusal
+		return Unknown(err)
+	}
+	var response interface{ HTTPStatusCode() int }
+	if errors.As(err, &response) {
+		return StatusError(response.HTTPStatusCode(), err)
+	}
+	return Unknown(err)
+}
+
+// StatusError converts an error without a known code by the status of its response. A permanent refusal is no outage,
+// because clients would repeat their request for ever. A 404 may come from a gateway while the store restarts.
+func StatusError(status int, err error) error {
+	switch status {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	case http.StatusMovedPermanently, http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusLengthRequired,
+		http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity, http.StatusNotImplemented:
+		return fmt.Errorf("%w: %w", storage.ErrRejected, err)
 	}
 	return Unknown(err)
 }

@@ -23,6 +23,10 @@ func (r Refusal) Error() string { return string(r) }
 // ErrNotAFile is the error for a folder, a pipe or a device.
 const ErrNotAFile = Refusal("unreadable: it is not a regular file")
 
+// ErrRejected means that the storage works, but will never accept a request of this form. Unlike a [Refusal], this is not
+// the client's fault.
+var ErrRejected = errors.New("the storage refuses the server's request")
+
 // IsMissing reports whether an error means that a file does not exist.
 func IsMissing(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
@@ -77,6 +81,8 @@ func AccessError(verb, location string, err error) error {
 		return fault.Wrap(cause, fault.Invalid, "Cannot %s file: %s: %v", verb, location, reason)
 	case errors.Is(err, context.Canceled):
 		return cause
+	case errors.Is(err, ErrRejected):
+		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: %v; the server's log has the reason", verb, location, ErrRejected)
 	case errors.Is(err, fs.ErrPermission):
 		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: this server has no access", verb, location)
 	}

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -115,8 +114,8 @@ func azureError(err error) error {
 		return errInvalidName
 	case bloberror.HasCode(err, bloberror.BlobAlreadyExists, bloberror.ConditionNotMet):
 		return fs.ErrExist
-	case responded && (response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden):
-		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	case responded:
+		return objects.StatusError(response.StatusCode, err)
 	}
 	return objects.Unknown(err)
 }

@@ -64,7 +64,7 @@ func TestCloudErrors(t *testing.T) {
 		w.WriteHeader(status)
 	})
 	for location, want := range map[string]fault.Kind{
-		gcsRoot + "404": fault.NotFound, gcsRoot + "403": fault.Denied, gcsRoot + "400": fault.Unavailable,
+		gcsRoot + "404": fault.NotFound, gcsRoot + "403": fault.Denied, gcsRoot + "400": fault.Denied,
 		azureRoot + "404-BlobNotFound": fault.NotFound, azureRoot + "404": fault.Unavailable,
 		azureRoot + "404-ContainerNotFound": fault.Invalid, azureRoot + "403-AuthorizationFailure": fault.Denied,
 	} {

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io"
 	"io/fs"
@@ -110,7 +109,8 @@ func gcsStatus(err error) int {
 
 // gcsError converts an error of Google's SDK to an error of a bucket.
 func gcsError(err error) error {
-	switch status := gcsStatus(err); {
+	status := gcsStatus(err)
+	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, gcs.ErrObjectNotExist):
@@ -119,8 +119,6 @@ func gcsError(err error) error {
 		return objects.ErrNoBucket
 	case status == http.StatusPreconditionFailed:
 		return fs.ErrExist
-	case status == http.StatusUnauthorized, status == http.StatusForbidden:
-		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
 	}
-	return objects.Unknown(err)
+	return objects.StatusError(status, err)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/onceberg/onceberg/internal/metadata/objects"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
 // s3Bucket is a bucket in S3 or in a compatible object store.
@@ -81,7 +82,7 @@ func (b *s3Bucket) create(ctx context.Context, key string, content []byte) error
 			}
 		}
 		if !slices.Contains([]string{"NotImplemented", "InvalidArgument", "InvalidRequest"}, objects.S3Code(err)) {
-			return s3Error(err)
+			return b.uploadError(err)
 		}
 	}
 	if err := checkAbsent(ctx, b, key); err != nil {
@@ -91,7 +92,17 @@ func (b *s3Bucket) create(ctx context.Context, key string, content []byte) error
 	if err == nil {
 		b.unconditional.Store(true)
 	}
-	return s3Error(err)
+	return b.uploadError(err)
+}
+
+// uploadError is s3Error with advice for the log. Several stores refuse the checksum that the SDK adds to an upload.
+func (b *s3Bucket) uploadError(cause error) error {
+	err := s3Error(cause)
+	mayBeChecksum := errors.Is(err, storage.ErrRejected) || objects.S3Code(cause) == "SignatureDoesNotMatch"
+	if mayBeChecksum && b.client.Options().RequestChecksumCalculation != aws.RequestChecksumCalculationWhenRequired {
+		return fmt.Errorf("%w; if the store does not support the checksums of Amazon's SDK, set s3.compat-mode=true in catalog.io", err)
+	}
+	return err
 }
 
 func (b *s3Bucket) put(ctx context.Context, key string, content []byte, ifNoneMatch *string) error {

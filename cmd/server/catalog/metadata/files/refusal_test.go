@@ -1,0 +1,46 @@
+package files_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	_ "github.com/apache/iceberg-go/io/gocloud/s3"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+)
+
+// Each store has its own code for an upload with a checksum that it does not know.
+func TestRefusedChecksumNamesItsCure(t *testing.T) {
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	for code, status := range map[string]int{
+		"InvalidArgument": 400, "XAmzContentSHA256Mismatch": 400, "MissingContentLength": 411, "NotImplemented": 501, "SignatureDoesNotMatch": 403,
+	} {
+		store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.Method != http.MethodPut:
+				http.Error(w, "<Error><Code>NoSuchKey</Code></Error>", http.StatusNotFound)
+			case r.Header.Get("X-Amz-Checksum-Crc32") != "":
+				http.Error(w, "<Error><Code>"+code+"</Code></Error>", status)
+			}
+		}))
+		t.Cleanup(store.Close)
+		write := func(compatMode string) error {
+			return files.NewStore(map[string]string{
+				"s3.endpoint": store.URL, "s3.region": "us-east-1", "s3.access-key-id": "dummy", "s3.secret-access-key": "dummy",
+				"s3.compat-mode": compatMode,
+			}).Write(t.Context(), "s3://lake/t/x.metadata.json", []byte(text))
+		}
+		err := write("false")
+		if cause := fmt.Sprint(errors.Unwrap(err)); !fault.Is(err, fault.Denied) || !strings.Contains(cause, "s3.compat-mode") {
+			t.Errorf("%s: got %v with the cause %s", code, err, cause)
+		}
+		if err := write("true"); err != nil {
+			t.Errorf("%s with s3.compat-mode: %v", code, err)
+		}
+	}
+}
