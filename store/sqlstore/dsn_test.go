@@ -98,3 +98,30 @@ func TestDatabaseOf(t *testing.T) {
 		}
 	}
 }
+
+func TestMySQLParametersOfOtherClients(t *testing.T) {
+	t.Parallel()
+	for query, want := range map[string]string{
+		"ssl-mode=REQUIRED": "skip-verify", "sslMode=verify_identity": "true", "ssl_mode=VERIFY_CA&tls=true": "true",
+		"ssl-mode=PREFERRED": "preferred", "ssl-mode=DISABLED": "false",
+	} {
+		for _, dsn := range []string{"mysql://u@127.0.0.1/c?", "u@tcp(127.0.0.1)/c?"} {
+			config, err := sqlstore.MySQLConfig(dsn + query)
+			if err != nil || config.TLSConfig != want || len(config.Params) != 1 {
+				t.Errorf("%s: got %+v, %v", dsn+query, config, err)
+			}
+		}
+	}
+	for _, query := range []string{"sslmode=require", "ssl-mode=REQUIRED&tls=false", "ssl-ca=/etc/ca.pem", "useSSL=true", "connect-timeout=5"} {
+		name, _, _ := strings.Cut(query, "=")
+		_, err := sqlstore.OpenDB(t.Context(), "mysql://u@127.0.0.1/c?"+query, sqlstore.Options{})
+		if _, ok := errors.AsType[*sqlstore.DSNError](err); !ok || !strings.Contains(err.Error(), `"`+name+`"`) {
+			t.Errorf("%s: got %v", query, err)
+		}
+	}
+	// The password has a question mark, so its end looks like a parameter.
+	_, err := sqlstore.OpenDB(t.Context(), "mysql://u:12?my-s3cret=@127.0.0.1/c", sqlstore.Options{})
+	if err == nil || strings.Contains(err.Error(), "s3cret") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/mysqldialect"
 
+	"github.com/onceberg/onceberg/internal/database/dsntext"
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
@@ -65,6 +66,12 @@ func mysqlConfig(dsn string) (*mysql.Config, error) {
 	if err != nil {
 		return nil, dsnSyntaxError("MySQL")
 	}
+	if err := adaptMySQLParameters(config); err != nil {
+		if dsntext.IsAmbiguous(dsn) { // the name of the parameter may be a part of the password
+			return nil, dsnSyntaxError("MySQL")
+		}
+		return nil, err
+	}
 	for timeout, value := range map[*time.Duration]time.Duration{
 		&config.Timeout: dialTimeout, &config.ReadTimeout: readTimeout, &config.WriteTimeout: writeTimeout,
 	} {
@@ -100,8 +107,9 @@ func parseMySQLURL(dsn string) (*mysql.Config, error) {
 	if port == "" {
 		port = "3306"
 	}
+	query := strings.ReplaceAll(u.RawQuery, "/", "%2F") // the driver looks for the database after the last slash
 	config, err := mysql.ParseDSN("tcp(" + net.JoinHostPort(u.Hostname(), port) + ")/" +
-		url.PathEscape(strings.TrimPrefix(u.Path, "/")) + "?" + u.RawQuery)
+		url.PathEscape(strings.TrimPrefix(u.Path, "/")) + "?" + query)
 	if err != nil {
 		return nil, err
 	}

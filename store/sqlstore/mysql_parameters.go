@@ -1,0 +1,57 @@
+package sqlstore
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/go-sql-driver/mysql"
+)
+
+// tlsOfSSLMode has the driver's value of tls for each ssl-mode of MySQL's own clients. The driver cannot check the issuer
+// of a certificate without its name, so VERIFY_CA gets the stricter check.
+var tlsOfSSLMode = map[string]string{
+	"DISABLED": "false", "PREFERRED": "preferred", "REQUIRED": "skip-verify", "VERIFY_CA": "true", "VERIFY_IDENTITY": "true",
+}
+
+var (
+	sslModeParameter = regexp.MustCompile(`(?i)^ssl[-_]?mode$`)
+	sslParameter     = regexp.MustCompile(`(?i)^(use|require)?ssl`)
+)
+
+// adaptMySQLParameters translates or refuses the parameters of other clients. The driver takes each parameter that it
+// does not know for a session variable, so the user would get a syntax error of SQL.
+func adaptMySQLParameters(config *mysql.Config) error {
+	for _, name := range slices.Sorted(maps.Keys(config.Params)) {
+		switch {
+		case sslModeParameter.MatchString(name):
+			if err := applySSLMode(config, name); err != nil {
+				return err
+			}
+		case sslParameter.MatchString(name):
+			return parameterError(name, "is not supported; use ssl-mode, and name your certificate authority in the variable SSL_CERT_FILE")
+		case strings.Contains(name, "-"):
+			return parameterError(name, "is neither a parameter of go-sql-driver/mysql nor a session variable")
+		}
+	}
+	return nil
+}
+
+func applySSLMode(config *mysql.Config, name string) error {
+	tls, isKnown := tlsOfSSLMode[strings.ToUpper(config.Params[name])]
+	if !isKnown {
+		return parameterError(name, "must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
+	}
+	if config.TLSConfig != "" && config.TLSConfig != tls {
+		return parameterError(name, "contradicts the parameter tls; remove one of them")
+	}
+	config.TLSConfig = tls
+	delete(config.Params, name)
+	return nil
+}
+
+func parameterError(name, problem string) error {
+	return &DSNError{fmt.Sprintf("the parameter %q of the MySQL DSN %s", name, problem)}
+}
