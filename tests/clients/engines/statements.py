@@ -46,6 +46,7 @@ def spark(url: str) -> Callable[..., Rows]:
 
     session = connect(url).newSession()  # a session keeps its catalogs
     session.conf.set("spark.sql.catalog.lake.uri", url)
+    session.conf.set("spark.sql.catalog.lake.rest.client.socket-timeout-ms", "60000")  # the manual's value for the proxy
     return with_sql("lake", lambda statement: session.sql(statement).collect())
 
 

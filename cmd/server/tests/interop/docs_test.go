@@ -87,18 +87,52 @@ func TestDocumentedVersions(t *testing.T) {
 	}
 }
 
-// TestDocumentedOutcomes compares the tables of the README and the manual with the outcomes that the tests
+// TestDocumentedFlink checks the release, and the table of faults, in the manual's section on Flink.
+func TestDocumentedFlink(t *testing.T) {
+	t.Parallel()
+	pom := repositoryFile(t, "cmd/server/tests/interop/flink/pom.xml")
+	library := regexp.MustCompile(`(iceberg-flink-runtime-([\d.]+))</artifactId>\s*<version>((\d+\.\d+)[^<]*)`).FindStringSubmatch(pom)
+	if library == nil {
+		t.Fatal("flink/pom.xml lacks Iceberg's library")
+	}
+	if want := "Flink " + library[2] + " with Iceberg " + library[4]; flinkTitle != want {
+		t.Errorf("the title is %q, want %q", flinkTitle, want)
+	}
+	if jar := library[1] + "-" + library[3] + ".jar"; !strings.Contains(clientsSection(t, "Flink"), jar) {
+		t.Errorf("the section on Flink lacks %s", jar)
+	}
+
+	var rows []string
+	for _, f := range flinkFaults {
+		rows = append(rows, tableRow(slices.Concat([]string{f.title}, f.summaries())...))
+	}
+	checkTableRows(t, clientsPage, "Flink", rows)
+}
+
+// TestDocumentedEngines compares the README's table with the outcomes that TestLostResponses and TestFlink expect.
+func TestDocumentedEngines(t *testing.T) {
+	t.Parallel()
+	row := func(title string, disconnected, restarted []string) string {
+		if disconnected[withProxy] != restarted[withProxy] {
+			t.Errorf("%s: the faults have different outcomes with the proxy, so they cannot share a column", title)
+		}
+		return tableRow(title, disconnected[withoutKeys], disconnected[withKeys], restarted[withKeys], restarted[withProxy])
+	}
+	var rows []string
+	for _, e := range engineRows {
+		rows = append(rows, row(e.title, e.summaries(e.want[disconnect]), e.summaries(e.afterRestart)))
+	}
+	rows = append(rows, row(flinkTitle, flinkDisconnect.summaries(), flinkRestart.summaries()))
+	checkTableRows(t, "README.md", "What each engine needs", rows)
+}
+
+// TestDocumentedOutcomes compares the tables of the manual with the outcomes that the tests
 // with real engines expect: TestLostResponses, TestEngines, TestTrino and TestProxy.
 func TestDocumentedOutcomes(t *testing.T) {
 	t.Parallel()
-	var readme, manual []string
+	var manual []string
 	for _, e := range engineRows {
-		readme = append(readme, tableRow(slices.Concat([]string{e.title}, e.summaries(disconnect), []string{e.needs()})...))
-	}
-	for fault := range lostResponses {
-		for _, e := range engineRows {
-			manual = append(manual, tableRow(slices.Concat([]string{e.title}, e.summaries(fault))...))
-		}
+		manual = append(manual, tableRow(slices.Concat([]string{e.title}, e.summaries(e.want[retryAfter]))...))
 	}
 	words := map[conformance.Outcome]string{
 		succeeds: "succeeds", falseFailure: "false failure", unreadable: "**unreadable**", conformance.FailedNotWritten: "not written",
@@ -122,13 +156,12 @@ func TestDocumentedOutcomes(t *testing.T) {
 		}
 		manual = append(manual, tableRow(append(cells, words[succeeds])...)) // RunThroughProxy accepts no other outcome
 	}
-	checkTableRows(t, "README.md", "What each engine needs", readme)
 	checkTableRows(t, clientsPage, "After a lost response", manual)
 }
 
 // summaries returns a cell for each setup.
-func (e engineRow) summaries(fault int) (cells []string) {
-	for _, want := range e.want[fault] {
+func (e engineRow) summaries(outcomes outcomesBySetup) (cells []string) {
+	for _, want := range outcomes {
 		cells = append(cells, summarize(want, e.statements()))
 	}
 	return cells
@@ -138,7 +171,7 @@ func (e engineRow) summaries(fault int) (cells []string) {
 func summarize(want expectation, all []statement) string {
 	var failures, failuresOfRows int
 	for _, s := range all {
-		switch want.of(s) {
+		switch want.of(s.kind) {
 		case succeeds:
 		case unreadable:
 			return "**can leave the table unreadable**"
@@ -147,7 +180,7 @@ func summarize(want expectation, all []statement) string {
 				failuresOfRows++
 			}
 		default:
-			return string(want.of(s))
+			return string(want.of(s.kind))
 		}
 	}
 	switch {
@@ -161,14 +194,29 @@ func summarize(want expectation, all []statement) string {
 	return "reports a false failure"
 }
 
-// needs names the first setup in which all statements succeed after each fault.
-func (e engineRow) needs() string {
-	for setup, name := range [len(setups)]string{withoutKeys: "nothing", withKeys: "keys", withProxy: "keys and the proxy"} {
-		if e.summaries(disconnect)[setup] == "succeeds" && e.summaries(retryAfter)[setup] == "succeeds" {
-			return name
+// summaries returns a cell for each setup.
+func (f flinkFault) summaries() (cells []string) {
+	for _, want := range f.want {
+		cells = append(cells, summarizeSinks(want))
+	}
+	return cells
+}
+
+// summarizeSinks describes the outcomes of Flink's sinks by the worst of them.
+func summarizeSinks(want expectation) string {
+	summary := "succeeds"
+	for _, sink := range flinkSinks {
+		switch want.of(sink) {
+		case succeeds:
+		case restartsJob:
+			summary = "recovers from its checkpoint"
+		case duplicates:
+			return "**can write rows twice**"
+		default:
+			return string(want.of(sink))
 		}
 	}
-	return "more than keys and the proxy"
+	return summary
 }
 
 func tableRow(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |" }

@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
-// setups are the columns of the README's table. Apache's server advertises no keys.
+// setups are the columns of the tables of outcomes. Apache's server advertises no keys.
 var setups = [...]struct {
 	subject  interop.Subject
 	hasProxy bool
@@ -31,6 +31,9 @@ const (
 	withKeys
 	withProxy
 )
+
+// restartSetups are the setups in which the catalog also dies and restarts.
+var restartSetups = []int{withKeys, withProxy}
 
 // lostResponses are the faults that replace the response to an applied change.
 var lostResponses = [...]struct {
@@ -48,13 +51,13 @@ const (
 	retryAfter
 )
 
-// expectation has the outcomes by the kind of statement. The default is the entry for others, and then WrittenOnce.
+// expectation has the outcomes by the kind of statement or of sink. The default is the entry for others, and then WrittenOnce.
 type expectation map[string]conformance.Outcome
 
 const others = "others"
 
-func (e expectation) of(s statement) conformance.Outcome {
-	return cmp.Or(e[s.kind], e[others], conformance.WrittenOnce)
+func (e expectation) of(kind string) conformance.Outcome {
+	return cmp.Or(e[kind], e[others], conformance.WrittenOnce)
 }
 
 const (
@@ -68,12 +71,14 @@ type (
 	outcomesByFault [len(lostResponses)]outcomesBySetup
 )
 
-// engineRow has the expected outcomes of an engine. TestDocumentedOutcomes compares the README and the manual with them.
+// engineRow has the expected outcomes of an engine. The tests in docs_test.go compare the README and the manual with them.
 type engineRow struct {
 	interop.Engine
 	title string
 	lacks []string // the kinds of statement that the engine does not have
 	want  outcomesByFault
+	// afterRestart has the outcomes if the catalog dies before it responds. Only the setups of restartSetups are tested.
+	afterRestart outcomesBySetup
 }
 
 func (e engineRow) statements() []statement {
@@ -97,24 +102,25 @@ var engineRows = []engineRow{
 		retryAfter: {withoutKeys: {
 			others: falseFailure, "INSERT": succeeds, "DELETE": succeeds, "DROP TABLE": succeeds, "UPDATE": unreadable, "CREATE OR REPLACE": unreadable,
 		}},
-	}},
+	}, afterRestart: outcomesBySetup{withKeys: allFail}},
 	{Engine: interop.Trino, title: "Trino 483 with Iceberg 1.11", want: outcomesByFault{
 		disconnect: {withoutKeys: allFail, withKeys: allButDropFail},
 		retryAfter: {withoutKeys: {
 			others: falseFailure, "INSERT": succeeds, "UPDATE": unreadable, "DELETE": unreadable, "CREATE OR REPLACE": unreadable,
 		}},
-	}},
+	}, afterRestart: outcomesBySetup{withKeys: allFail}},
 	{Engine: interop.DuckDB, title: "DuckDB 1.5", lacks: []string{"CREATE OR REPLACE"}, want: outcomesByFault{
 		disconnect: duckDBOutcomes,
 		retryAfter: duckDBOutcomes,
-	}},
+	}, afterRestart: outcomesBySetup{withKeys: duckDBOutcomes[withoutKeys]}},
 	{Engine: interop.PyIceberg, title: "PyIceberg 0.12", want: outcomesByFault{
 		disconnect: {withoutKeys: allFail, withKeys: allFail},
 		retryAfter: {withoutKeys: allFail, withKeys: allFail},
-	}},
+	}, afterRestart: outcomesBySetup{withKeys: allFail}},
 }
 
 // TestLostResponses runs each kind of statement with each engine, and loses the response after the catalog has applied the change.
+// In the subtests restart-*, the response is lost because the catalog dies.
 func TestLostResponses(t *testing.T) {
 	for _, e := range engineRows {
 		t.Run(e.Name, func(t *testing.T) {
@@ -126,31 +132,65 @@ func TestLostResponses(t *testing.T) {
 			}
 			engine := startSession(t, e.Engine)
 			for i, setup := range setups {
-				t.Run(setup.subject.Name, func(t *testing.T) { interop.RunSuite(t, setup.subject, e.suite(engine, i)) })
+				t.Run(setup.subject.Name, func(t *testing.T) { e.testLosses(t, engine, i) })
+			}
+			for _, i := range restartSetups {
+				t.Run("restart-"+setups[i].subject.Name, func(t *testing.T) { e.testRestarts(t, engine, i) })
 			}
 		})
 	}
 }
 
-// suite returns a suite with a test for each fault and each statement.
-func (e engineRow) suite(engine *session, setup int) interop.Suite {
+// statementCase is a statement with a disturbance, and its expected outcome.
+type statementCase struct {
+	faultName   string
+	statement   statement
+	disturbance disturbance
+	want        conformance.Outcome
+}
+
+// testLosses runs each statement with each fault of lostResponses.
+func (e engineRow) testLosses(t *testing.T, engine *session, setup int) {
+	var cases []statementCase
+	for i, lost := range lostResponses {
+		for _, s := range e.statements() {
+			cases = append(cases, statementCase{lost.name, s, disturbance{fault: lost.fault}, e.want[i][setup].of(s.kind)})
+		}
+	}
+	interop.RunSuite(t, setups[setup].subject, engine.suite(e.Name+"-statements", setup, cases))
+}
+
+// testRestarts kills the catalog after it has applied each statement.
+func (e engineRow) testRestarts(t *testing.T, engine *session, setup int) {
+	var catalog restartableCatalog
+	var cases []statementCase
+	for _, s := range e.statements() {
+		cases = append(cases, statementCase{"restart", s, catalog.outage(setups[setup].hasProxy), e.afterRestart[setup].of(s.kind)})
+	}
+	interop.RunSuite(t, catalog.subject(setups[setup].subject.Name), engine.suite(e.Name+"-restarts", setup, cases))
+}
+
+// suite returns a suite with a test for each case.
+func (s *session) suite(name string, setup int, cases []statementCase) interop.Suite {
 	run := func(ctx context.Context, t *testing.T, r interop.Run) (tests []report.Test, err error) {
 		path := newLossyPath(t, r.Server.URL, setups[setup].hasProxy)
-		for i, lost := range lostResponses {
-			for _, s := range e.statements() {
-				got, detail, err := engine.outcomeOf(ctx, s, path, fmt.Sprint("case", len(tests)), lost.fault)
-				if err != nil {
-					return tests, err
-				}
-				test := report.Test{Name: lost.name + ": " + s.kind, Outcome: report.Passed}
-				t.Logf("%s: %s %.200q", test.Name, got, detail)
-				if want := e.want[i][setup].of(s); got != want {
-					test.Outcome, test.Detail = report.Failed, fmt.Sprintf("%s, want %s: %s", got, want, detail)
-				}
-				tests = append(tests, test)
+		for i, c := range cases {
+			got, detail, err := s.outcomeOf(ctx, c.statement, path, fmt.Sprint("case", i), c.disturbance)
+			if err != nil {
+				return tests, err
 			}
+			tests = append(tests, compareOutcome(t, c.faultName+": "+c.statement.kind, got, c.want, detail))
 		}
 		return tests, nil
 	}
-	return interop.Suite{Name: e.Name + "-statements", AtLeast: len(lostResponses) * len(e.statements()), Run: run}
+	return interop.Suite{Name: name, AtLeast: len(cases), Run: run}
+}
+
+// compareOutcome logs an outcome, and returns a test that has passed if the outcome is the expected one.
+func compareOutcome(t *testing.T, name string, got, want conformance.Outcome, detail string) report.Test {
+	t.Logf("%s: %s %.200q", name, got, detail)
+	if got != want {
+		return report.Test{Name: name, Outcome: report.Failed, Detail: fmt.Sprintf("%s, want %s: %s", got, want, detail)}
+	}
+	return report.Test{Name: name, Outcome: report.Passed}
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -46,7 +47,7 @@ var (
 	}
 )
 
-// session is a running statements.py.
+// session is a running engine: statements.py, or flink/Jobs.java.
 type session struct {
 	requests *json.Encoder
 	results  *json.Decoder
@@ -58,7 +59,17 @@ func startSession(t *testing.T, e interop.Engine) *session {
 	if err != nil {
 		t.Fatal(err)
 	}
-	logFile, err := os.Create(filepath.Join(interop.OutFolder(), e.Name+"-statements.log"))
+	cmd := interop.Command(t.Context(), t.TempDir(), python, "-B", interop.ClientPath("engines/statements.py"), e.Name)
+	cmd.Env = append(os.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS="+strings.Join(interop.JavaFlags, " "))
+	return startSessionWith(t, e.Name, cmd)
+}
+
+// startSessionWith starts a command that reads requests from its standard input, and writes results to file descriptor 3.
+func startSessionWith(t *testing.T, name string, cmd *exec.Cmd) *session {
+	if err := os.MkdirAll(interop.OutFolder(), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	logFile, err := os.Create(filepath.Join(interop.OutFolder(), name+"-statements.log"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,8 +79,6 @@ func startSession(t *testing.T, e interop.Engine) *session {
 		t.Fatal(err)
 	}
 	defer resultsEnd.Close()
-	cmd := interop.Command(t.Context(), t.TempDir(), python, "-B", interop.ClientPath("engines/statements.py"), e.Name)
-	cmd.Env = append(os.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS="+strings.Join(interop.JavaFlags, " "))
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = logFile, logFile, []*os.File{resultsEnd}
 	requests, err := cmd.StdinPipe()
 	if err != nil {
@@ -93,13 +102,20 @@ type statementResult struct {
 
 // run runs a statement on the catalog at a URL. Its error means that the session has ended.
 func (s *session) run(url, kind, namespace, table string) (result statementResult, err error) {
-	if err = s.requests.Encode(map[string]string{"url": url, "kind": kind, "namespace": namespace, "table": table}); err == nil {
-		err = s.results.Decode(&result)
+	err = s.exchange(map[string]string{"url": url, "kind": kind, "namespace": namespace, "table": table}, &result)
+	return result, err
+}
+
+// exchange sends a request as JSON, and decodes the result. Its error means that the session has ended.
+func (s *session) exchange(request map[string]string, result any) error {
+	err := s.requests.Encode(request)
+	if err == nil {
+		err = s.results.Decode(result)
 	}
 	if err != nil {
-		return result, fmt.Errorf("statements.py has ended, see its log in %s: %w", interop.OutFolder(), err)
+		return fmt.Errorf("the engine has ended, see its log in %s: %w", interop.OutFolder(), err)
 	}
-	return result, nil
+	return nil
 }
 
 // lossyPath is the way from an engine to a catalog, on which a response can be lost.
@@ -118,11 +134,11 @@ func newLossyPath(t *testing.T, catalog string, hasProxy bool) lossyPath {
 	return path
 }
 
-// loseNextResponse lets the catalog apply the next change, and then causes a fault instead of sending the response.
+// loseNextResponse lets the catalog apply the next change that matches, and then causes a fault instead of sending the response.
 // The returned value becomes true when that has happened.
-func (p lossyPath) loseNextResponse(fault faultproxy.Fault) *atomic.Bool {
+func (p lossyPath) loseNextResponse(matches func(*http.Request) bool, fault faultproxy.Fault) *atomic.Bool {
 	var isLost atomic.Bool
-	p.network.SetFaultFor(changesCatalog, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+	p.network.SetFaultFor(matches, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		response, err := next.Fetch(r)
 		switch {
 		case err != nil:
@@ -177,27 +193,41 @@ func startApacheWithFolders(t *testing.T, r interop.Run) interop.Server {
 // missingFile matches the errors with which Spark, Trino and DuckDB report that a file of the table is gone.
 var missingFile = regexp.MustCompile(`Failed to open input stream for file|ICEBERG_MISSING_METADATA|No such file`)
 
+// disturbance replaces the response to one applied statement.
+type disturbance struct {
+	fault faultproxy.Fault
+	end   func() // optional; runs when the engine has reported its result
+}
+
 // outcomeOf runs a statement and loses its response. The outcome comes from the engine's report and from
 // the rows that the engine then reads on another connection to the catalog.
-func (s *session) outcomeOf(ctx context.Context, st statement, path lossyPath, namespace string, fault faultproxy.Fault) (outcome conformance.Outcome, detail string, err error) {
+func (s *session) outcomeOf(ctx context.Context, st statement, path lossyPath, namespace string, d disturbance) (outcome conformance.Outcome, detail string, err error) {
 	for _, kind := range st.after {
 		if result, err := s.run(path.url, kind, namespace, ""); err != nil || result.Error != "" {
 			return conformance.NotTested, kind + " without a fault: " + result.Error, err
 		}
 	}
-	isLost := path.loseNextResponse(fault)
+	isLost := path.loseNextResponse(changesCatalog, d.fault)
 	written, err := s.run(path.url, st.kind, namespace, "")
 	path.network.Restore()
+	if d.end != nil {
+		d.end()
+	}
 	if err != nil || !isLost.Load() {
 		return conformance.NotTested, "the catalog has applied no change: " + written.Error, err
 	}
-	tables, err := listTables(ctx, path.catalog, namespace)
+	return s.judge(ctx, st, written, path.catalog, namespace)
+}
+
+// judge compares the engine's report of a statement with the state of the namespace.
+func (s *session) judge(ctx context.Context, st statement, written statementResult, catalog, namespace string) (outcome conformance.Outcome, detail string, err error) {
+	tables, err := listTables(ctx, catalog, namespace)
 	if err != nil {
 		return conformance.NotTested, "", err
 	}
 	var state []string
 	for _, table := range tables {
-		read, err := s.run(path.catalog, "SELECT", namespace, table)
+		read, err := s.run(catalog, "SELECT", namespace, table)
 		if missingFile.MatchString(read.Error) {
 			return conformance.Unreadable, read.Error, nil
 		}

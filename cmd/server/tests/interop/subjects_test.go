@@ -40,6 +40,12 @@ var buildServer = testproc.Program("server")
 // URL of a proxy that checks requests and responses against Iceberg's spec.
 func startOnceberg(t *testing.T, r interop.Run, dsn string) string {
 	t.Helper()
+	return r.Serve(t, buildServer(t), prepareOnceberg(t, r, dsn)...)
+}
+
+// prepareOnceberg creates the tables of the database, and returns the arguments that start our server on it.
+func prepareOnceberg(t *testing.T, r interop.Run, dsn string) []string {
+	t.Helper()
 	binary := buildServer(t)
 	waitTimeout := "PT1M"
 	if r.Subject.InProgress == "503" {
@@ -61,7 +67,7 @@ func startOnceberg(t *testing.T, r interop.Run, dsn string) string {
 	if err := interop.RunToFile(migrate, filepath.Join(r.Dir, "migrate.log")); err != nil {
 		t.Fatal(err)
 	}
-	return r.Serve(t, binary, append([]string{"serve"}, settings...)...)
+	return append([]string{"serve"}, settings...)
 }
 
 // apache is the server with which Apache tests its own clients. It uses the JDBC catalog of the Java

@@ -55,22 +55,15 @@ const trinoRules = `rules:
 // startTrino returns the URL of a Trino server that ends with the test. An empty version means that of trino/pom.xml.
 func startTrino(t *testing.T, version string) string {
 	java, dir := findJava25(t), t.TempDir()
-	file := filepath.Join(dir, "classpath")
-	maven := interop.Command(t.Context(), "trino", "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
+	var properties []string
 	if version != "" {
-		maven.Args = append(maven.Args, "-Dtrino.version="+version)
+		properties = append(properties, "-Dtrino.version="+version)
 	}
-	if err := interop.RunToFile(maven, filepath.Join(dir, "maven.log")); err != nil {
-		t.Fatal(err)
-	}
-	classPath, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	classPath := mavenClassPath(t, "trino", properties...)
 	port := testkit.FreePort(t)
 	server := interop.ServerCommand(t, java, "-Xmx3g", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir="+dir,
 		"--add-modules=jdk.incubator.vector", "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
-		"-Djdk.attach.allowAttachSelf=true", "-cp", strings.TrimSpace(string(classPath)), "trino/Server.java", port)
+		"-Djdk.attach.allowAttachSelf=true", "-cp", classPath, "trino/Server.java", port)
 	// If Trino ignores the vended credentials, it must fail, and must not contact AWS.
 	server.Env = append(server.Env, "AWS_ACCESS_KEY_ID=invalid", "AWS_SECRET_ACCESS_KEY=invalid", "AWS_ENDPOINT_URL="+wrongEndpoint(t),
 		"AWS_SHARED_CREDENTIALS_FILE="+os.DevNull, "AWS_CONFIG_FILE="+os.DevNull)
@@ -79,6 +72,22 @@ func startTrino(t *testing.T, version string) string {
 		t.Fatal(err)
 	}
 	return "http://127.0.0.1:" + port
+}
+
+// mavenClassPath downloads the libraries of the pom.xml in a folder, and returns their class path.
+func mavenClassPath(t *testing.T, folder string, properties ...string) string {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "classpath")
+	maven := interop.Command(t.Context(), folder, "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
+	maven.Args = append(maven.Args, properties...)
+	if err := interop.RunToFile(maven, filepath.Join(dir, "maven.log")); err != nil {
+		t.Fatal(err)
+	}
+	classPath, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(classPath))
 }
 
 // findJava25 returns the path of Java 25, and installs it if necessary.
